@@ -2,6 +2,7 @@
 
 use std::future::Future;
 use std::path::{Path, PathBuf};
+use std::pin::{Pin, pin};
 
 use clap::Args;
 use serde::de::DeserializeOwned;
@@ -94,7 +95,10 @@ where
     CommandFailure: From<E>,
 {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().or_exit(Exit::Internal)?;
-    Ok(runtime.block_on(request)?)
+    let mut result = None;
+    // As a trait object, so that the scheduler is compiled once and not for each command.
+    runtime.block_on(pin!(async { result = Some(request.await) }) as Pin<&mut dyn Future<Output = ()>>);
+    Ok(result.expect("the future has completed")?)
 }
 
 #[cfg(test)]

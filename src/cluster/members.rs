@@ -3,11 +3,12 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use futures_util::FutureExt;
 use futures_util::future::join_all;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, timeout};
 
-use crate::inquiry::{AskError, MemberRequest};
+use crate::inquiry::{AskError, Inquiry, MemberRequest, Reply};
 use crate::node::PROTOCOL;
 use crate::node::{MemberStatus, NodeStatus};
 use crate::ports::OutgoingInquiry;
@@ -48,7 +49,7 @@ impl MemberClient {
         request: Q,
         limit: Duration,
     ) -> Result<Q::Response, AskError> {
-        timeout(limit, send(&self.ordinary, to, request)).await.unwrap_or(Err(AskError::TimedOut))
+        response::<Q>(self.exchange(to, request.into_inquiry(), limit).await)
     }
 
     /// Sends a request that goes out even while this node is in a long step.
@@ -60,7 +61,7 @@ impl MemberClient {
     ) -> Result<Q::Response, AskError> {
         tokio::select! {
             response = self.ask(to, request.clone(), limit) => response,
-            Ok(response) = send(&self.urgent, to, request) => Ok(response),
+            Ok(response) = send(&self.urgent, to, request.into_inquiry()).map(response::<Q>) => Ok(response),
         }
     }
 
@@ -71,10 +72,7 @@ impl MemberClient {
         request: Q,
         limit: Duration,
     ) -> Result<Q::Response, AskError> {
-        if Q::IS_NAMED && member.protocol <= PROTOCOL {
-            return Err(AskError::Unsupported);
-        }
-        self.ask(member.gossip, request, limit).await
+        response::<Q>(self.exchange_with(member, request.into_inquiry(), Q::IS_NAMED, limit).await.reply)
     }
 
     /// Asks all other live members concurrently, each with the request for its name. The replies are sorted by name.
@@ -84,18 +82,11 @@ impl MemberClient {
         request: impl Fn(&str) -> Q,
         limit: Duration,
     ) -> Vec<MemberReply<Q::Response>> {
-        let mut asked = Vec::new();
-        for member in others(status) {
-            let (node, request) = (member.name.clone(), request(&member.name));
-            asked.push(async move {
-                let began = Instant::now();
-                let reply = self.ask_member(member, request, limit).await;
-                MemberReply { node, reply, took: began.elapsed() }
-            });
-        }
-        let mut replies = join_all(asked).await;
-        replies.sort_by(|a, b| a.node.cmp(&b.node));
+        let inquiries = others(status).map(|member| (member, request(&member.name).into_inquiry())).collect();
+        let replies = self.exchange_with_each(inquiries, Q::IS_NAMED, limit).await.into_iter();
         replies
+            .map(|MemberReply { node, reply, took }| MemberReply { node, reply: response::<Q>(reply), took })
+            .collect()
     }
 
     /// Sends all other live members a request that they answer from memory.
@@ -109,16 +100,46 @@ impl MemberClient {
         }
         answers
     }
+
+    /// This and the following functions have no type parameter, so they are compiled once for all requests.
+    async fn exchange(&self, to: SocketAddr, inquiry: Inquiry, limit: Duration) -> Result<Reply, AskError> {
+        timeout(limit, send(&self.ordinary, to, inquiry)).await.unwrap_or(Err(AskError::TimedOut))
+    }
+
+    async fn exchange_with(
+        &self,
+        member: &MemberStatus,
+        inquiry: Inquiry,
+        is_named: bool,
+        limit: Duration,
+    ) -> MemberReply<Reply> {
+        let began = Instant::now();
+        let reply = match is_named && member.protocol <= PROTOCOL {
+            true => Err(AskError::Unsupported),
+            false => self.exchange(member.gossip, inquiry, limit).await,
+        };
+        MemberReply { node: member.name.clone(), reply, took: began.elapsed() }
+    }
+
+    async fn exchange_with_each(
+        &self,
+        mut inquiries: Vec<(&MemberStatus, Inquiry)>,
+        is_named: bool,
+        limit: Duration,
+    ) -> Vec<MemberReply<Reply>> {
+        inquiries.sort_by(|(a, _), (b, _)| a.name.cmp(&b.name));
+        join_all(inquiries.into_iter().map(|(to, inquiry)| self.exchange_with(to, inquiry, is_named, limit))).await
+    }
 }
 
-async fn send<Q: MemberRequest>(
-    channel: &mpsc::Sender<OutgoingInquiry>,
-    to: SocketAddr,
-    request: Q,
-) -> Result<Q::Response, AskError> {
+async fn send(channel: &mpsc::Sender<OutgoingInquiry>, to: SocketAddr, inquiry: Inquiry) -> Result<Reply, AskError> {
     let (reply, answer) = oneshot::channel();
-    channel.send((to, request.into_inquiry(), reply)).await.map_err(|_| AskError::Stopping)?;
-    Q::response(answer.await.map_err(|_| AskError::Stopping)??).ok_or(AskError::Unsupported)
+    channel.send((to, inquiry, reply)).await.map_err(|_| AskError::Stopping)?;
+    answer.await.map_err(|_| AskError::Stopping)?
+}
+
+fn response<Q: MemberRequest>(reply: Result<Reply, AskError>) -> Result<Q::Response, AskError> {
+    Q::response(reply?).ok_or(AskError::Unsupported)
 }
 
 /// The other members that count as alive.

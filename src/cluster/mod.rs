@@ -6,6 +6,7 @@
 //! jobs       background work with an owner, a schedule and a status
 //! parts      the parts that the daemon provides, and the components that are built from them
 //! tasks      the tasks that the daemon supervises
+//! threads    work on blocking threads
 //! reports    each node's gossiped report, and the facts about all nodes
 //! ```
 
@@ -25,6 +26,7 @@ mod reports;
 mod served;
 mod status;
 mod tasks;
+mod threads;
 pub(crate) mod versions;
 
 pub(crate) use authorship::{
@@ -61,4 +63,5 @@ pub use status::{
     DecisionReport, Deleted, HealthReport, LagReport, Overview, Process, SoaReport, Status, WaitReport, ZoneReport,
 };
 pub(crate) use tasks::{Ended, Tasks};
+pub(crate) use threads::spawn_blocking;
 pub(crate) use versions::{blocking, delta_lines, difference, versions};

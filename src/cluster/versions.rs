@@ -7,6 +7,7 @@ use axum::http::StatusCode;
 use tokio::sync::{mpsc, oneshot};
 
 use super::handle::Cluster;
+use super::threads::spawn_blocking;
 use crate::admin::ApiError;
 use crate::master::record_to_text;
 use crate::node::CommandError;
@@ -147,7 +148,7 @@ fn never_served(origin: &Name, missing: u32, seen: &[u32], end: Option<Unreachab
 
 /// Runs work that may take long for a large zone on a blocking thread.
 pub(crate) async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, ApiError> {
-    tokio::task::spawn_blocking(work).await.map_err(|error| {
+    spawn_blocking(work).await.map_err(|error| {
         ApiError::new(StatusCode::INTERNAL_SERVER_ERROR, format!("an error in the program, please report it: {error}"))
     })
 }

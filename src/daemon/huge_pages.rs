@@ -11,6 +11,7 @@ use std::time::Duration;
 use rustix::thread::{disable_transparent_huge_pages, transparent_huge_pages_are_disabled};
 use tokio::time::sleep;
 
+use crate::cluster::spawn_blocking;
 use crate::config::Config;
 use crate::ports::Published;
 use crate::store::Store;
@@ -45,7 +46,7 @@ impl HugePages {
     /// Enables them if these directories have a large zone file, and then follows the size of the zones.
     pub(super) async fn follow(self, directories: Vec<PathBuf>, zones: Arc<Published>) {
         // A directory may not answer.
-        let search = tokio::task::spawn_blocking(move || directories.iter().any(|path| has_large_file(path)));
+        let search = spawn_blocking(move || directories.iter().any(|path| has_large_file(path)));
         if let Ok(Ok(true)) = tokio::time::timeout(PERIOD, search).await {
             self.set(true);
         }

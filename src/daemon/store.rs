@@ -7,7 +7,7 @@ use anyhow::Context;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio_util::sync::CancellationToken;
 
-use crate::cluster::Ended;
+use crate::cluster::{Ended, spawn_blocking};
 use crate::config::Config;
 use crate::ports::{BackupRequest, HistoryRequest};
 use crate::replica::{Facts, FileNote, StoredState};
@@ -64,7 +64,7 @@ pub(super) async fn record_peers(record: PeerRecord, mut facts: watch::Receiver<
             let is_new = |facts: &Facts| facts.initialised && recorded.as_ref() != Some(&facts.peers);
             let Ok(peers) = facts.wait_for(is_new).await.map(|facts| facts.peers.clone()) else { return };
             let record = record.clone();
-            let Ok(written) = tokio::task::spawn_blocking(move || record.write(&peers).map(|()| peers)).await else {
+            let Ok(written) = spawn_blocking(move || record.write(&peers).map(|()| peers)).await else {
                 return;
             };
             match written {
@@ -99,7 +99,7 @@ pub(super) async fn keep(
             Some(reply) = snapshots.recv() => drop(writer.snapshot(reply).await),
         }
     }
-    tokio::task::spawn_blocking(move || writer.close()).await?;
+    spawn_blocking(move || writer.close()).await?;
     Ok("the store")
 }
 
@@ -120,7 +120,7 @@ pub(super) async fn back_up(
         let snapshot = snapshot.await?;
         let taken_ms = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_millis() as u64;
         let head = BackupHead::new(taken_ms, &node, &cluster);
-        let written = tokio::task::spawn_blocking(move || {
+        let written = spawn_blocking(move || {
             let mut out = BufWriter::with_capacity(BACKUP_PIECE, BodyWriter(&pieces));
             let result = snapshot.and_then(|snapshot| snapshot.write(&head, &mut out));
             if let Err(error) = result {

@@ -18,6 +18,7 @@ use crate::admin::api_request::{ApiRequest, get};
 use crate::blocking::{
     BlockingChange, ListDraft, REWRITING_FILTERS, SERVICES_FILE, Schedule, WantedFilter, is_short_name, without_quote,
 };
+use crate::cluster::spawn_blocking;
 use crate::inquiry::RESOLVER_RULES;
 
 /// How long a download of the registry is reused, and a failed one.
@@ -81,7 +82,7 @@ pub(super) async fn available(State(shared): Ctx) -> Json<AvailableFilters> {
             let fresh = cached.take().filter(|it| it.url == url && Instant::now() < it.until);
             cached.insert(fresh.unwrap_or_else(|| CachedFilters::download(url))).available.clone()
         };
-        tokio::task::spawn_blocking(refresh).await.ok()
+        spawn_blocking(refresh).await.ok()
     };
     let late = || AvailableFilters::with(Vec::new(), Some("its server has not responded yet".to_owned()));
     Json(timeout(PATIENCE, found).await.ok().flatten().unwrap_or_else(late))

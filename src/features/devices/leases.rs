@@ -16,6 +16,7 @@ use tokio_util::sync::CancellationToken;
 use super::known_devices::{KnownDevices, now_s};
 use super::lease_file::{KEA, leases};
 use crate::account;
+use crate::cluster::spawn_blocking;
 use crate::devices::{Sighting, USUAL_LEASE_FILES};
 use crate::named_file::read_soon;
 use crate::net::HardwareAddress;
@@ -94,7 +95,7 @@ pub(crate) async fn follow_leases(
                 let before = read.remove(&path).unwrap_or_default();
                 let place = path.clone();
                 // A slow disk must not stop others.
-                let looked = tokio::task::spawn_blocking(move || look(&place, before)).await;
+                let looked = spawn_blocking(move || look(&place, before)).await;
                 let Ok((after, news, problem)) = looked else { continue };
                 news.into_iter().for_each(|lease| devices.see(lease));
                 is_complete &= problem.as_ref().is_none_or(is_absent);

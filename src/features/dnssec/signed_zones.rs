@@ -6,6 +6,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
+use crate::cluster::spawn_blocking;
 use crate::dnssec::{PlanSource, Signer, SigningKeys};
 use crate::encryption::KeySealer;
 use crate::observation::DerivedZones;
@@ -52,7 +53,7 @@ pub(crate) async fn prepare(signing: Arc<Signer>, stop: CancellationToken) {
         while let Some(mut preparation) = signing.preparation() {
             loop {
                 let began = Instant::now();
-                let some = tokio::task::spawn_blocking(move || (preparation.go_on(), preparation));
+                let some = spawn_blocking(move || (preparation.go_on(), preparation));
                 let Ok((has_more, rest)) = some.await else { break };
                 if !has_more || stop.run_until_cancelled(sleep(began.elapsed() * PAUSE)).await.is_none() {
                     break;

@@ -10,14 +10,13 @@ use axum::body::Bytes;
 use axum::extract::State;
 use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
-use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
 
 use super::cluster_keys::ClusterKeysError;
 use super::state::{Ctx, EncryptionFeature};
 use crate::admin::api_request::{ApiRequest, post, post_body};
 use crate::admin::{ApiError, Caller};
-use crate::cluster::others;
+use crate::cluster::{others, spawn_blocking};
 use crate::encryption::{KeyChange, KeyStep};
 use crate::features::access::read;
 use crate::features::settings::service_addresses_wanted;

@@ -15,7 +15,7 @@ use super::state::{Ctx, ServiceAddressFeature};
 use crate::address_holder::{UnusableAddress, refusal};
 use crate::admin::ApiError;
 use crate::admin::api_request::{ApiRequest, get, post_body};
-use crate::cluster::{ClusterFacts, MemberReply, Notice, Problem, Refresh, others};
+use crate::cluster::{ClusterFacts, MemberReply, Notice, Problem, Refresh, others, spawn_blocking};
 use crate::features::access::read;
 use crate::inquiry::{SetDrained, StartDrain, ValidateAddresses};
 use crate::node::{NodeStatus, REQUEST_TIMEOUT};
@@ -191,7 +191,7 @@ async fn try_here(
     // Each check of a LAN address waits a second for another machine to answer.
     let checks = addresses.map(|(address, may_be_routed)| {
         let members = members.to_vec();
-        tokio::task::spawn_blocking(move || refusal(address, &members, may_be_routed))
+        spawn_blocking(move || refusal(address, &members, may_be_routed))
     });
     join_all(checks).await.into_iter().try_for_each(|refused| refused?.map_or(Ok(()), |reason| Err(reason.into())))
 }

@@ -11,6 +11,7 @@ use super::state::{Ctx, UsersFeature};
 use crate::access::{CredentialKind, Removal};
 use crate::admin::api_request::{ApiRequest, get, post_body};
 use crate::admin::{ApiError, Caller};
+use crate::cluster::spawn_blocking;
 use crate::cluster_state::EntryChange;
 use crate::features::access::{Confirmation, LastUse, MadeBy, SilentMember, read};
 use crate::tables::{Kind, Row, RowChange, Trouble};
@@ -117,7 +118,7 @@ impl UsersFeature {
         let rights: Option<UserScope> = rights.map(|rights| rights.parse()).transpose().map_err(invalid_scope)?;
         let hash = match (password, hash) {
             (Some(password), None) => {
-                let hashed = tokio::task::spawn_blocking(move || hash_password(&password)).await;
+                let hashed = spawn_blocking(move || hash_password(&password)).await;
                 Some(hashed.map_err(|_| ApiError::stopping())?.map_err(|error| refuse(error.to_string()))?)
             }
             (None, Some(hash)) => Some(

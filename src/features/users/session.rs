@@ -15,6 +15,7 @@ use crate::access::{CredentialKind, RefusalReason};
 use crate::admin::api_request::{ApiRequest, get, post, post_body};
 use crate::admin::{ApiError, Caller, Needs, Sessions};
 use crate::audit::RefusedClient;
+use crate::cluster::spawn_blocking;
 use crate::cluster_state::EntryChange;
 use crate::features::access::{Confirmation, read};
 use crate::inquiry::LoginFailures;
@@ -123,7 +124,7 @@ impl UsersFeature {
             true => is_right(&password, None).then_some(None)?,
             false => people.into_iter().find(|person| is_right(&password, Some(&person.hash))),
         };
-        if let Ok(Some(person)) = tokio::task::spawn_blocking(check).await {
+        if let Ok(Some(person)) = spawn_blocking(check).await {
             return Ok(person);
         }
         if let Some(client) = caller.address() {
@@ -219,7 +220,7 @@ pub(crate) async fn change_password(State(shared): Ctx, caller: Caller, body: By
         Ok(person) => person,
         Err(refusal) => return Ok(refusal),
     };
-    let hashed = tokio::task::spawn_blocking(move || hash_password(&new)).await;
+    let hashed = spawn_blocking(move || hash_password(&new)).await;
     let hash = hashed.map_err(|_| ApiError::stopping())?;
     let hash = hash.map_err(|error| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, error.to_string()))?;
     let change = EntryChange::ChangeUser { name: person.name.clone(), rights: None, hash: Some(hash.clone()) };

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use super::reading::{RefreshError, declare};
 use crate::blocking::Blocklist;
-use crate::cluster::Cluster;
 use crate::cluster::jobs::{Job, Owner};
+use crate::cluster::{Cluster, spawn_blocking};
 use crate::cluster_state::ClusterSnapshot;
 use crate::inquiry::NAME_SETS;
 use crate::replica::signing_plans;
@@ -63,7 +63,7 @@ impl Job for UnpackJob {
         let packed = zones.get(&list.zone).filter(|zone| zone.has_name_set() && !*may_stay).cloned();
         drop(zones);
         let Some(zone) = packed else { return Ok(if *may_stay { CHECK_EVERY } else { RECHECK_AFTER }) };
-        let content = tokio::task::spawn_blocking(move || zone.unpacked()).await?;
+        let content = spawn_blocking(move || zone.unpacked()).await?;
         let note = "unpacked for an earlier release, or for signing".to_owned();
         declare(&self.cluster, list, content, false, note).await?;
         // A concurrent refresh may have packed it again. Otherwise the key is gone.

@@ -12,7 +12,7 @@ use super::download::{DownloadError, Downloaded, MAX_BYTES, download};
 use super::services::{RegistryError, selected};
 use crate::admin::Remedy;
 use crate::blocking::{Blocklist, without_quote};
-use crate::cluster::{Cluster, CommandFailed};
+use crate::cluster::{Cluster, CommandFailed, spawn_blocking};
 use crate::encryption::LockedUrl;
 use crate::named_file::{open_at_once, read_opened};
 use crate::node::{Applied, Command, CommandError, Declare};
@@ -75,10 +75,10 @@ impl ReadingLimits {
         if let Ok(permit) = self.conversions.try_acquire() {
             return Ok((text, permit));
         }
-        let compressed = tokio::task::spawn_blocking(move || lz4_flex::compress_prepend_size(&text)).await?;
+        let compressed = spawn_blocking(move || lz4_flex::compress_prepend_size(&text)).await?;
         let permit = self.conversions.acquire().await.map_err(|_| RefreshError::Stopping)?;
         let restore = move || lz4_flex::decompress_size_prepended(&compressed).expect("it was just compressed");
-        Ok((tokio::task::spawn_blocking(restore).await?, permit))
+        Ok((spawn_blocking(restore).await?, permit))
     }
 }
 
@@ -126,14 +126,14 @@ impl ListReading {
             }
             None => download(&source, tag.as_ref()).map_err(RefreshError::Download),
         };
-        let found = tokio::task::spawn_blocking(get).await??;
+        let found = spawn_blocking(get).await??;
         drop(download_permit);
         let Some(Downloaded { text, tag }) = found else { return Ok(ReadList::Same) };
         let (text, _permit) = limits.conversion_of(text).await?;
         let (zone, purpose, source) = (origin.clone(), list.purpose, list.source.clone());
         let converted =
             move || Ok::<_, RefreshError>(convert(&zone, selected(&source, text)?, purpose, &disabling, may_pack)?);
-        let converted = tokio::task::spawn_blocking(converted).await;
+        let converted = spawn_blocking(converted).await;
         let ConvertedList { zone: content, rules, read, .. } = converted??;
         let records = content.written_count();
         let note = format!("{}: {}", list.shown_source(), without_quote(&read));

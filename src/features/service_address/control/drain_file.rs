@@ -3,10 +3,11 @@
 use std::io::ErrorKind;
 use std::time::Duration;
 
-use tokio::task::{JoinSet, spawn_blocking};
+use tokio::task::JoinSet;
 use tokio::time::sleep;
 
 use crate::address_holder::HolderState;
+use crate::cluster::spawn_blocking;
 use crate::ports::publish;
 
 const LOOK_EVERY: Duration = Duration::from_millis(250);

@@ -5,12 +5,13 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use tokio::sync::watch;
-use tokio::task::{JoinSet, spawn_blocking};
+use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
 use super::members::Members;
 use super::part::ServicePart;
 use crate::address_holder::StateFiles;
+use crate::cluster::spawn_blocking;
 use crate::netlink::{Link, links};
 use crate::ports::publish;
 use crate::route_announcer::RouteState;
