@@ -1,8 +1,11 @@
 #!/usr/bin/env bash
-# A RUSTC_WORKSPACE_WRAPPER for scripts/test: compiles a crate and lints it in one pass. Every warning is an error.
+# A RUSTC_WORKSPACE_WRAPPER for scripts/check and scripts/test: compiles a crate and lints it in one pass. Every warning is an error.
 #
 # `cargo clippy` would check all dependencies and this workspace a second time.
 set -euo pipefail
+
+# Optimising the core's unit tests takes longer than running them.
+[[ " $* " != *' --test '* ]] || set -- "$@" -C opt-level=0
 
 # Clippy turns off the run-time checks for null and misaligned pointers. So the crate with the unsafe code is linted in a pass of its own.
 [[ " $* " == *' --crate-name grapevine_shell '* ]] || exec clippy-driver "$@" --deny warnings
