@@ -2,57 +2,84 @@
 
 use std::fs;
 use std::os::unix::fs::{PermissionsExt, symlink};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// It fails at its first run only.
-const FLAKY: &str = "#[test]\nfn flaky() {\n    assert!(std::fs::create_dir(\"ran\").is_err());\n}\n";
+use tempfile::TempDir;
 
-fn write(path: &Path, content: &str) {
-    fs::create_dir_all(path.parent().expect("a directory")).expect("the directory is ours");
-    fs::write(path, content).expect("the directory is ours");
-    fs::set_permissions(path, fs::Permissions::from_mode(0o755)).expect("the file is ours");
-}
+/// A crate with the real scripts for testing, and empty ones for the other steps.
+struct Checkout(TempDir);
 
-/// Whether the script succeeds if one test is flaky, and one in another binary has this statement. Also returns its output.
-fn run_with(statement: &str) -> (bool, String) {
-    let directory = tempfile::tempdir().expect("a temporary directory");
-    let (root, scripts) = (directory.path().join("crate"), Path::new(env!("CARGO_MANIFEST_DIR")).join("scripts"));
-    write(
-        &root.join("Cargo.toml"),
-        "[package]\nname = \"grapevine\"\nversion = \"0.0.0\"\nedition = \"2024\"\n\n[workspace]\n",
-    );
-    write(&root.join("Cargo.lock"), "version = 4\n\n[[package]]\nname = \"grapevine\"\nversion = \"0.0.0\"\n");
-    write(&root.join("src/lib.rs"), "//! Empty.\n");
-    write(&root.join("src/main.rs"), "fn main() {}\n");
-    write(&root.join("tests/processes/main.rs"), FLAKY);
-    write(&root.join("tests/other.rs"), &format!("#[test]\nfn other() {{\n    {statement};\n}}\n"));
-    for step in ["scripts/setup", "tests/releases/build.sh", "tests/sim/mutants.sh", ".ci/run"] {
-        write(&root.join(step), "#!/bin/sh\n");
+impl Checkout {
+    fn new() -> Checkout {
+        let checkout = Checkout(tempfile::tempdir().expect("a temporary directory"));
+        let package = "name = \"grapevine\"\nversion = \"0.0.0\"\n";
+        checkout.write("Cargo.toml", &format!("[package]\n{package}edition = \"2024\"\n\n[workspace]\n"));
+        checkout.write("Cargo.lock", &format!("version = 4\n\n[[package]]\n{package}"));
+        checkout.write("src/main.rs", "fn main() {}\n");
+        for tests in ["processes", "documentation"] {
+            checkout.write(&format!("tests/{tests}.rs"), "//! Empty.\n");
+        }
+        for step in ["scripts/setup", "tests/releases/build.sh", ".ci/run"] {
+            checkout.write(step, "#!/bin/sh\n");
+        }
+        for real in ["scripts/test", "tests/runner"] {
+            symlink(Path::new(env!("CARGO_MANIFEST_DIR")).join(real), checkout.path(real)).expect("a link");
+        }
+        checkout
     }
-    for script in ["test", "rustc-with-clippy", "rustdoc-with-docs"] {
-        symlink(scripts.join(script), root.join("scripts").join(script)).expect("the directory is ours");
+
+    fn path(&self, name: &str) -> PathBuf {
+        self.0.path().join(name)
     }
-    let mut script = Command::new(root.join("scripts/test"));
-    let output = script
-        .arg("--quick")
-        .env_remove("CARGO_TARGET_DIR")
-        .env_remove("RUSTC_WORKSPACE_WRAPPER")
-        .output()
-        .expect("it runs");
-    (output.status.success(), String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
+
+    fn write(&self, name: &str, content: &str) {
+        let path = self.path(name);
+        fs::create_dir_all(path.parent().expect("a directory")).expect("the directory is ours");
+        fs::write(&path, content).expect("the directory is ours");
+        fs::set_permissions(path, fs::Permissions::from_mode(0o755)).expect("the file is ours");
+    }
+
+    /// Runs the script on a test with this attribute and this statement. The output must have `expected`.
+    #[track_caller]
+    fn assert_outcome(&self, attribute: &str, statement: &str, passes: bool, expected: &str) {
+        let tests = format!("#[test]\nfn good() {{}}\n\n#[test]\n{attribute}fn other() {{\n    {statement};\n}}\n");
+        self.write("tests/other.rs", &tests);
+        let mut script = Command::new("bash");
+        let inherited = std::env::vars().map(|(name, _)| name);
+        for name in
+            inherited.filter(|name| name.starts_with("NEXTEST") || ["CI", "CARGO_TARGET_DIR"].contains(&&**name))
+        {
+            script.env_remove(name);
+        }
+        let output = script.arg(self.path("scripts/test")).arg("--quick").output().expect("it runs");
+        let printed = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+        // On one line, because the outer script counts the results in the output of this test.
+        assert!(output.status.success() == passes && printed.contains(expected), "{statement}: {printed:?}");
+    }
 }
 
 #[test]
-fn a_test_that_passes_when_it_is_repeated_does_not_hide_a_binary_that_ends_early() {
-    for (statement, passes) in
-        [("println!()", true), ("std::process::abort()", false), ("std::process::exit(0)", false)]
-    {
-        let (has_passed, output) = run_with(statement);
-        // The outer script reads the lines of this test's output.
-        assert!(
-            has_passed == passes && output.contains("ended before it had run") != passes,
-            "{statement}: {output:?}"
-        );
-    }
+fn a_failure_an_early_end_and_a_warning_each_fail_the_script() {
+    let checkout = Checkout::new();
+    checkout.assert_outcome("", "println!()", true, "test result: ok. 2 passed; 0 failed; 0 ignored\n");
+    // This one would pass if it were repeated.
+    checkout.assert_outcome("", "assert!(std::fs::create_dir(\"ran\").is_err())", false, "FAILED. 1 passed; 1 failed");
+    checkout.assert_outcome("", "std::process::abort()", false, "of 2 tests reported a result");
+    checkout.assert_outcome("", "std::process::exit(0)", false, "of 2 tests reported a result");
+    checkout.assert_outcome("", "assert!(\"a\".len() > 0)", false, "failed: build and clippy");
+}
+
+#[test]
+fn the_mark_of_a_test_decides_whether_it_runs() {
+    let checkout = Checkout::new();
+    let marked = |marks: &str| format!("#[ignore = \"{marks}: a reason\"]\n");
+    checkout.assert_outcome(&marked("runs alone"), "panic!()", false, "failed: tests that measure time");
+    checkout.assert_outcome(
+        &marked("only with --all"),
+        "panic!()",
+        true,
+        "1 tests that run only with scripts/test --all",
+    );
+    checkout.assert_outcome(&marked("mistyped"), "println!()", false, "\"mistyped\" is no mark");
 }

@@ -5,7 +5,7 @@ on:
     branches: [main]
   pull_request:
   schedule:
-    - cron: "17 4 * * 1" # weekly: advisories appear without a change here
+    - cron: "17 4 * * 1" # weekly: all tests with new seeds, and advisories, which appear without a change here
 
 permissions:
   contents: read
@@ -13,22 +13,32 @@ permissions:
 jobs:
   test:
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    # The tests need root, and the right to create namespaces and to mount disks.
+    container:
+      image: rust:1-bookworm
+      options: --privileged --init
+    timeout-minutes: ${{ github.event_name == 'schedule' && 180 || 60 }}
     steps:
       - uses: actions/checkout@v4
-      - name: Rust
-        run: rustup toolchain install stable --profile minimal --component rustfmt,clippy && rustup default stable
+        with:
+          fetch-depth: 0 # the upgrade tests build earlier releases
+      - name: The history has the earlier releases
+        run: git config --global --add safe.directory "$PWD" && tests/releases/build.sh --check
+      - run: rustup component add rustfmt clippy
+      - uses: taiki-e/install-action@nextest
       - uses: actions/cache@v4
         with:
           path: |
-            ~/.cargo/registry
+            /usr/local/cargo/registry
             target
-          key: ${{ runner.os }}-${{ hashFiles('Cargo.lock') }}
+          key: ${{ runner.os }}-${{ hashFiles('Cargo.lock', 'Cargo.toml', 'tests/releases/commits') }}
           restore-keys: ${{ runner.os }}-
-      - name: Programs that the tests call
-        run: sudo env "PATH=$PATH" scripts/setup test
-      - name: Tests
+      - if: github.event_name != 'schedule'
         run: .ci/run
+      - if: github.event_name == 'schedule'
+        run: .ci/run --all
+        env:
+          GRAPEVINE_SEED: ${{ github.run_number }}000
 
   advisories:
     runs-on: ubuntu-latest

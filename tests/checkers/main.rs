@@ -50,6 +50,7 @@ enum Verdict {
 }
 
 #[test]
+#[ignore = "only with --all: runs three stock checkers for each file"]
 fn files_are_accepted_and_rejected_as_by_two_of_three_stock_checkers() {
     let default = corpus::singles() + DEFAULT_RANDOM_FILES;
     let count = from_environment("GRAPEVINE_CHECKERS_FILES").unwrap_or(default as u64);

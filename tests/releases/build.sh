@@ -1,23 +1,32 @@
 #!/usr/bin/env bash
-# Builds the program of the previous release, and prints its path. Tests run it beside the present one.
+# Builds the program of a release once, and prints its path. Tests run it beside the present one.
 #
-# tests/previous-release names the commit. The exit status is 3 if this clone does not have it.
+#   tests/releases/build.sh NAME       a name in tests/releases/commits
+#   tests/releases/build.sh --check    succeeds if this clone has all these commits
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
-commit=$(sed '/^#/d' tests/previous-release)
+if [[ ${1:-} == --check ]]; then
+    awk '!/^#/ { print $2 }' tests/releases/commits | xargs -n 1 git cat-file -e 2>/dev/null
+    exit
+fi
+commit=$(awk -v name="${1:-}" '$1 == name { print $2 }' tests/releases/commits)
+if [[ -z $commit ]]; then printf 'build.sh: tests/releases/commits has no release "%s"\n' "${1:-}" >&2 && exit 2; fi
 program=$PWD/target/previous/$commit
+mkdir -p target/previous
+# Several tests can start this at once.
+exec 9>target/previous/lock && flock 9
 if [[ ! -x $program ]]; then
-    if ! git cat-file -e "$commit^{commit}" 2>/dev/null; then
-        printf 'previous: this clone does not have the commit %s; git fetch --unshallow\n' "$commit" >&2
-        exit 3
+    if ! git cat-file -e "$commit" 2>/dev/null; then
+        printf 'build.sh: this clone does not have the commit %s; git fetch --unshallow\n' "$commit" >&2
+        exit 1
     fi
     source=target/previous/source
     rm -rf "$source" && mkdir -p "$source"
     git archive "$commit" | tar -x -C "$source"
-    # With the profiles of this tree, most of its dependencies are built already.
+    # With the profiles of this tree, most of its dependencies are built already. Optimising its core does not pay.
     { awk '/^\[/ { keep = !/^\[profile/ } keep' "$source/Cargo.toml"
-      awk '/^\[/ { keep = /^\[profile/ } keep' Cargo.toml; } >"$source/manifest"
+      awk '/^\[/ { keep = /^\[profile/ } keep && !/^grapevine-core/' Cargo.toml; } >"$source/manifest"
     mv "$source/manifest" "$source/Cargo.toml"
     # With the same versions, cargo would take the crates of this tree for those of the release.
     sed -i 's/^version = "\(.*\)"$/version = "\1+previous"/' "$source"/src/{core,shell}/Cargo.toml
@@ -25,7 +34,7 @@ if [[ ! -x $program ]]; then
     # Under another name it leaves target/debug/grapevine alone. Built for a test, it shares the dependencies of all tests.
     sed -i 's/^name = "grapevine"$/name = "grapevine-previous"/; /^\[lib\]$/,/^$/s/grapevine-previous/grapevine/' \
         "$source/Cargo.toml" "$source/Cargo.lock"
-    cargo test --locked --no-run --manifest-path "$source/Cargo.toml" --target-dir target --test tidy >&2
+    CARGO_INCREMENTAL=0 RUSTC_WORKSPACE_WRAPPER='' cargo test --locked --no-run --manifest-path "$source/Cargo.toml" --target-dir target --test tidy >&2
     mv target/debug/grapevine-previous "$program"
     rm -rf "$source"
 fi

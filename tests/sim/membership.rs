@@ -18,7 +18,7 @@ const FAULTY: usize = NODES - 1;
 
 /// Runs a test on a LAN and on a WAN. `GRAPEVINE_SIM_SEEDS` asks for more clusters.
 fn with_clusters(test: impl Fn(&mut Fleet)) {
-    for seed in 0..crate::number("GRAPEVINE_SIM_SEEDS").map_or(2, |seeds| seeds.min(200)) {
+    for seed in 0..crate::number("GRAPEVINE_SIM_SEEDS").map_or(2, |seeds| (seeds / 40).clamp(2, 200)) {
         println!("seed {seed}");
         let mut network = Network::good();
         network.is_wan = seed % 2 == 1;

@@ -2,7 +2,6 @@
 # Breaks the rules of replication on purpose, one at a time, and checks that the simulator detects it.
 #
 #   tests/sim/mutants.sh             every mutation, at most 500 seeds each
-#   tests/sim/mutants.sh --quick     the first two
 #   tests/sim/mutants.sh NAME...     only these
 #
 # A mutation is a file in tests/mutants. It has the name of a source file, a description, a text that appears once in that
@@ -20,11 +19,8 @@ cd "$(dirname "$0")/../.."
 seeds=500
 copy=target/mutants
 names=()
-# Optimised, the core takes minutes to build. That only pays for many seeds.
-optimised=1
 case "${1:-}" in
     '') for file in tests/mutants/*; do names+=("${file##*/}"); done ;;
-    --quick) for file in tests/mutants/*; do names+=("${file##*/}"); done && names=("${names[@]:0:2}") optimised=0 ;;
     *) names=("$@") ;;
 esac
 
@@ -39,7 +35,7 @@ cp -r tests/sim "$fresh/tests/"
     sed -n '/^\[package\]/,/^$/p' Cargo.toml | grep -v '^readme'
     printf '[workspace]\nmembers = ["src/core"]\n\n[dependencies]\ngrapevine-core = { path = "src/core" }\n'
     printf '%s.workspace = true\n' blake3 data-encoding foca ipnet lz4_flex mimalloc rand serde serde_json toml
-    printf '\n[profile.dev]\nopt-level = %d\ndebug = false\n\n' "$optimised"
+    printf '\n[profile.dev]\nopt-level = 1\ndebug = false\n\n'
     sed -n '/^\[workspace.dependencies\]/,/^$/p; /^\[workspace.lints/,$p' Cargo.toml
 } >"$fresh/Cargo.toml"
 {

@@ -244,7 +244,7 @@ fn write(page: &Path, all: &[Results]) {
 }
 
 #[test]
-#[ignore = "takes minutes even if optimised: scripts/bench membership-simulated runs it"]
+#[ignore = "manual: takes minutes even if optimised; scripts/bench membership-simulated runs it"]
 fn the_cost_of_membership_is_flat() {
     let most = number("GRAPEVINE_SIM_NODES").map_or(usize::MAX, |most| most as usize);
     let all: Vec<Results> = SIZES.into_iter().filter(|nodes| *nodes <= most).map(measure).collect();

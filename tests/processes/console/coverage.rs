@@ -1,4 +1,4 @@
-//! Finds the controls of the console that no browser test operates. `scripts/test` and `tests/processes/console/coverage.sh` run it.
+//! Finds the controls of the console that no browser test operates. `scripts/test` runs it after those tests.
 //!
 //! A control is a call in the console's source that creates a button, field or link, so those in dialogs that no test
 //! opens are found too. The browser records the call stack that created each operated element.
@@ -46,7 +46,7 @@ fn controls() -> Vec<(String, String)> {
 }
 
 #[test]
-#[ignore = "needs the record of the other tests"]
+#[ignore = "manual: scripts/test runs it after the other browser tests"]
 fn every_control_is_operated_by_a_test() {
     let record = std::fs::read_to_string(operated_calls_file().expect("the script names the record")).expect("text");
     let (operated, all) = (HashSet::<&str>::from_iter(record.lines()), controls());

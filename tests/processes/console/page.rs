@@ -2,7 +2,6 @@
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::sync::OnceLock;
 
 use serde_json::Value;
 
@@ -29,23 +28,6 @@ const VIEWS: [&str; 10] = [
 /// beside this one.
 const USABLE_MS: f64 = 3000.0;
 
-/// The tools that npm installs once: the type checker, the linter, and the rules for accessible pages.
-fn tools() -> &'static Path {
-    static PLACE: OnceLock<PathBuf> = OnceLock::new();
-    PLACE.get_or_init(|| {
-        let place = Path::new(env!("CARGO_MANIFEST_DIR")).join("target/npm");
-        let wanted = ["typescript@5", "eslint@9", "axe-core@4"];
-        let is_there = |tool: &&str| place.join("node_modules").join(tool.split('@').next().expect("a name")).exists();
-        if !wanted.iter().all(is_there) {
-            std::fs::create_dir_all(&place).expect("the directory of builds is ours");
-            let install = ["install", "--no-fund", "--no-audit", "--prefix", text(&place)];
-            let installed = Command::new("npm").args(install).args(wanted).output().expect("npm is installed");
-            assert!(installed.status.success(), "{}", said(&installed));
-        }
-        place
-    })
-}
-
 fn scripts() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("src/features")
 }
@@ -53,8 +35,10 @@ fn scripts() -> PathBuf {
 #[test]
 fn the_scripts_pass_the_type_checker_and_the_linter() {
     let run = |tool: &str, arguments: &[&str]| {
-        let found =
-            Command::new(tools().join("node_modules/.bin").join(tool)).args(arguments).current_dir(scripts()).output();
+        let found = Command::new(installed_packages("console").join("node_modules/.bin").join(tool))
+            .args(arguments)
+            .current_dir(scripts())
+            .output();
         let found = found.expect("npm installed it");
         assert!(found.status.success(), "{tool}\n{}", said(&found));
     };
@@ -74,7 +58,8 @@ fn every_view_can_be_used_by_everybody() {
     cluster.nodes[0].told(&["record", "add", ORIGIN, "pool A 127.0.68.1\npool CHECK tcp:80"]);
     until("the person on both", || cluster.nodes[1].told(&["person", "list"]).contains("ops"));
     dig(cluster.nodes[1].dns, &["+rec", "-b", "127.0.0.17", "ads.example"]);
-    let axe = std::fs::read_to_string(tools().join("node_modules/axe-core/axe.min.js")).expect("npm installed it");
+    let axe = std::fs::read_to_string(installed_packages("console").join("node_modules/axe-core/axe.min.js"))
+        .expect("npm installed it");
     for (dark, width) in [(false, 1280), (true, 390)] {
         let browser = Browser::start(dark);
         browser.resize(width, 900);
@@ -103,6 +88,7 @@ fn describe(violation: &Value) -> String {
 }
 
 #[test]
+#[ignore = "runs alone: measures the time to load"]
 fn the_page_is_usable_at_once_also_on_a_slow_phone() {
     let cluster = cluster_with_pages(2);
     let browser = Browser::start(false);

@@ -13,7 +13,7 @@ const PICTURES: [(&str, &str, u32, u32, bool); 2] =
     [("console-now", "now", 1280, 900, false), ("console-zone-dark", "zones/example.test.", 1280, 700, true)];
 
 #[test]
-#[ignore = "writes the pictures in the documentation"]
+#[ignore = "manual: writes the pictures in the documentation"]
 fn the_documentation_shows_the_console() {
     let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/images");
     std::fs::create_dir_all(&directory).expect("ours");

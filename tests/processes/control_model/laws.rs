@@ -13,7 +13,7 @@ use proptest::test_runner::{Config, RngAlgorithm, TestCaseError, TestCaseResult,
 use super::commands::{Generated, TEMPLATES};
 use super::facts::{Fact, Facts};
 use super::world::World;
-use crate::support::harness::said;
+use crate::support::harness::{rounds, said};
 
 #[derive(Clone, Debug)]
 enum Step {
@@ -216,14 +216,16 @@ pub(super) fn setting(variable: &str, default: u32) -> u32 {
 
 #[test]
 fn random_sequences_of_commands_keep_the_laws() {
-    let (first, count) = (setting("GRAPEVINE_MODEL_SEED", 1), setting("GRAPEVINE_MODEL_SEQUENCES", 2));
+    let (first, count) = (setting("GRAPEVINE_MODEL_SEED", 1), setting("GRAPEVINE_MODEL_SEQUENCES", rounds(2) as u32));
     for seed in first..first + count {
         let rng = TestRng::from_seed(RngAlgorithm::ChaCha, blake3::hash(&seed.to_le_bytes()).as_bytes());
         let max_shrink_iters = setting("GRAPEVINE_MODEL_SHRINKS", 0);
         let config = Config { cases: 1, max_shrink_iters, failure_persistence: None, ..Config::default() };
         let outcome =
             TestRunner::new_with_rng(config, rng).run(&prop::collection::vec(step(), 1..=30), |steps| check(&steps));
-        outcome.unwrap_or_else(|failure| panic!("seed {seed}; `tests/processes/control_model/run.sh 1 {seed}` shrinks it: {failure}"));
+        outcome.unwrap_or_else(|failure| {
+            panic!("seed {seed}; `tests/processes/control_model/run.sh 1 {seed}` shrinks it: {failure}")
+        });
     }
 }
 

@@ -14,7 +14,7 @@ use super::laws::setting;
 use crate::operation::shared_settings::outsider;
 use crate::support::client::dig;
 use crate::support::cluster::Cluster;
-use crate::support::harness::{Node, Scene, free_address, said, text, wait_within};
+use crate::support::harness::{Node, Scene, free_address, rounds, said, text, wait_within};
 use crate::support::web_server::{Behaviour, WebServer};
 
 struct Sequence {
@@ -114,7 +114,7 @@ fn random_sequences_of_aliases_and_checks_end_with_the_answers_of_the_model() {
     let outside = outsider(&scene);
     outside.told(&["record", "set", "corp.example", "www", "A", SERVERS[3]]);
     let first = setting("GRAPEVINE_MODEL_SEED", 1);
-    for seed in first..first + setting("GRAPEVINE_MODEL_SEQUENCES", 2) {
+    for seed in first..first + setting("GRAPEVINE_MODEL_SEQUENCES", rounds(2) as u32) {
         println!("seed {seed}");
         let cluster = Cluster::start_each(2, |_| vec!["--upstream".to_owned(), outside.dns.to_string()]);
         let (rng, port) = (StdRng::seed_from_u64(seed.into()), free_address().port());

@@ -39,7 +39,8 @@ fn pebble(scene: &Scene, resolver: SocketAddr) -> (StockProgram, String) {
     let made = run(
         "openssl",
         &[
-            &["req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "2", "-subj", "/CN=localhost"],
+            &["req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes"][..],
+            &["-days", "2", "-subj", "/CN=localhost"][..],
             &["-addext", "subjectAltName=IP:127.0.0.1", "-keyout", text(&key), "-out", text(&certificate)][..],
         ]
         .concat(),
@@ -83,7 +84,7 @@ fn certbot(scene: &Scene, zone: &Updatable, directory: &str, number: usize) -> O
         .env("REQUESTS_CA_BUNDLE", scene.path("authority.pem"))
         .stdin(Stdio::null())
         .output()
-        .expect("certbot runs: scripts/setup test")
+        .expect("certbot runs: scripts/setup all")
 }
 
 fn lego(scene: &Scene, zone: &Updatable, directory: &str, resolver: SocketAddr, number: usize) -> Output {
@@ -101,7 +102,7 @@ fn lego(scene: &Scene, zone: &Updatable, directory: &str, resolver: SocketAddr, 
         .env("RFC2136_POLLING_INTERVAL", "1")
         .stdin(Stdio::null())
         .output()
-        .expect("lego runs: scripts/setup test")
+        .expect("lego runs: scripts/setup all")
 }
 
 fn lego_over_http(scene: &Scene, node: &Node, token: &str, directory: &str, resolver: SocketAddr) -> Output {
@@ -116,10 +117,11 @@ fn lego_over_http(scene: &Scene, node: &Node, token: &str, directory: &str, reso
         .env("PDNS_POLLING_INTERVAL", "1")
         .stdin(Stdio::null())
         .output()
-        .expect("lego runs: scripts/setup test")
+        .expect("lego runs: scripts/setup all")
 }
 
 #[test]
+#[ignore = "only with --all: runs certbot, lego and Pebble"]
 fn certificates_are_issued_at_the_first_try_though_the_validator_asks_other_nodes() {
     let zone = Updatable::start(3);
     let scene = Scene::new();

@@ -9,11 +9,13 @@ use hickory_server::proto::rr::RecordType;
 
 use crate::support::client::lookup;
 use crate::support::cluster::Cluster;
-use crate::support::harness::{Node, ORIGIN, Scene, ZONE, said, text, until};
+use crate::support::harness::{Node, ORIGIN, Scene, ZONE, rounds, said, text, until};
 use crate::support::network::Net;
 
 /// The exit code of an edit beside which another one stated something different.
 const CONTESTED: i32 = 6;
+/// The scheduler decides whether two deployments overlap. Up to this many further pairs start at once, until one does.
+const EXTRA_PAIRS: usize = 200;
 const WWW: &str = "www.example.test.";
 
 fn address(last: usize) -> String {
@@ -37,19 +39,22 @@ fn deploy(node: &Node, version: &Path) -> Child {
 
 /// How many pairs of deployments are made. `GRAPEVINE_PAIRS` sets another number.
 fn pairs() -> usize {
-    std::env::var("GRAPEVINE_PAIRS").ok().and_then(|count| count.parse().ok()).unwrap_or(40)
+    std::env::var("GRAPEVINE_PAIRS").ok().and_then(|count| count.parse().ok()).unwrap_or(rounds(40))
 }
 
 #[test]
 fn of_two_deployments_at_once_at_least_one_is_told_if_the_zone_is_not_as_declared() {
     let cluster = Cluster::start(5);
-    let versions: Vec<PathBuf> = (0..2 * pairs()).map(|last| version(&cluster.nodes[0], last)).collect();
     let (mut told, mut merged) = (0, 0);
-    for (round, pair) in versions.chunks(2).enumerate() {
+    for round in 0..pairs() + EXTRA_PAIRS {
+        if round >= pairs() && merged > 0 {
+            break;
+        }
+        let pair = [2 * round, 2 * round + 1].map(|last| version(&cluster.nodes[0], last));
         let declared = [address(2 * round), address(2 * round + 1)];
         let mut one = deploy(&cluster.nodes[round % 5], &pair[0]);
         // From the same moment to one after the other.
-        std::thread::sleep(Duration::from_millis(round as u64 * 13 % 60));
+        std::thread::sleep(Duration::from_millis(if round < pairs() { round as u64 * 13 % 60 } else { 0 }));
         let was_over = one.try_wait().is_ok_and(|ended| ended.is_some());
         let other = deploy(&cluster.nodes[(round * 3 + 1) % 5], &pair[1]);
         let outputs = [one, other].map(|job| job.wait_with_output().expect("it ends"));
@@ -71,7 +76,7 @@ fn of_two_deployments_at_once_at_least_one_is_told_if_the_zone_is_not_as_declare
         }
         (told, merged) = (told + usize::from(is_told), merged + usize::from(served.len() > 1));
     }
-    eprintln!("{} pairs: {told} were told, {merged} were merged", pairs());
+    eprintln!("{told} pairs were told, and {merged} were merged");
     assert!(merged > 0, "no two deployments were made at the same time");
 }
 

@@ -10,6 +10,6 @@ pub(crate) mod powerdns;
 mod powerdns_peer;
 pub(crate) mod records;
 pub(crate) mod undo;
-pub(crate) mod update_clients;
+mod update_clients;
 pub(crate) mod update_crashes;
 pub(crate) mod updates;

@@ -7,7 +7,6 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
-use crate::edits::update_clients::installed;
 use crate::operation::http::{curl, with_http};
 use crate::support::client::dig;
 use crate::support::cluster::Cluster;
@@ -206,8 +205,9 @@ fn external_dns_finds_the_records_that_it_made() {
 }
 
 #[test]
+#[ignore = "only with --all: runs the NetBox plugin"]
 fn the_plugin_of_netbox_manages_the_records_with_its_comment() {
-    let packages = installed(&["netbox-powerdns-sync==0.0.8", "python-powerdns==2.1.0"]);
+    let packages = installed_packages("netbox");
     let scene = Scene::new();
     let (mut node, url) = with_http(&scene, "one");
     node.save("t.example", &ZONE.replace(ORIGIN, "t.example"));
@@ -217,7 +217,7 @@ fn the_plugin_of_netbox_manages_the_records_with_its_comment() {
         let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/processes/edits/netbox_sync.py");
         let mut command = Command::new("python3");
         command.arg(script).arg(format!("{url}/api/v1")).args([token.trim(), ZONE_ID]).args(known);
-        let output = command.env("PYTHONPATH", &packages).output().expect("Python runs: scripts/setup test");
+        let output = command.env("PYTHONPATH", &packages).output().expect("Python runs: scripts/setup all");
         assert!(output.status.success(), "{}", said(&output));
         let log = said(&output);
         let counts = log.lines().find_map(|line| line.strip_prefix("Record change count: "));
@@ -290,6 +290,7 @@ fn all_rrsets_of_a_zone_are_replaced_at_once() {
 }
 
 #[test]
+#[ignore = "runs alone: measures the time of a response"]
 fn a_request_is_answered_in_time_while_a_member_is_silent() {
     let cluster = http_cluster(3);
     let [first, _, silent] = &cluster.nodes[..] else { panic!("three nodes") };

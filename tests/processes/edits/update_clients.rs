@@ -2,9 +2,7 @@
 
 use std::fs;
 use std::net::{SocketAddr, UdpSocket};
-use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::sync::{Mutex, PoisonError};
 
 use hickory_server::proto::rr::RecordType;
 
@@ -13,24 +11,6 @@ use crate::support::client::dig;
 use crate::support::cluster::Cluster;
 use crate::support::harness::*;
 use crate::support::stock::StockProgram;
-
-/// The versions from PyPI. Distributions do not have them.
-const OCTODNS: [&str; 3] = ["octodns==1.22.0", "octodns-bind==1.1.0", "octodns-powerdns==1.2.0"];
-
-/// A directory with these packages from PyPI, which are installed once.
-pub(crate) fn installed(packages: &[&str]) -> PathBuf {
-    static INSTALLING: Mutex<()> = Mutex::new(());
-    let _alone = INSTALLING.lock().unwrap_or_else(PoisonError::into_inner);
-    let place = Path::new(env!("CARGO_TARGET_TMPDIR")).join(packages.join("-"));
-    if !place.exists() {
-        let fresh = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).expect("the directory is ours").keep();
-        let arguments = ["-m", "pip", "install", "--quiet", "--target", text(&fresh)];
-        let output = run("python3", &[&arguments[..], packages].concat());
-        assert!(output.status.success(), "{}", said(&output));
-        fs::rename(fresh, &place).expect("the directory is ours");
-    }
-    place
-}
 
 /// The records that octoDNS puts into the zone.
 const RECORDS: &str = "\
@@ -49,7 +29,7 @@ _sip._tcp: {type: SRV, value: {priority: 1, weight: 2, port: 5060, target: mail.
 
 /// Synchronises the zone with [`RECORDS`] at one node and then at another. `provider` describes a node to octoDNS.
 fn synchronise(nodes: &[Node], text_record: &str, provider: impl Fn(&Node) -> String) {
-    let (scene, program) = (Scene::new(), installed(&OCTODNS));
+    let (scene, program) = (Scene::new(), installed_packages("octodns"));
     fs::create_dir(scene.path("records")).expect("it is ours");
     fs::write(
         scene.path("records/example.test.yaml"),
@@ -70,7 +50,7 @@ zones:\n  example.test.: {{sources: [yaml], targets: [node]}}\n",
             .env("PYTHONPATH", &program)
             .current_dir(scene.path(""))
             .output()
-            .expect("Python runs: scripts/setup test");
+            .expect("Python runs: scripts/setup all");
         assert!(output.status.success(), "{}", said(&output));
         said(&output)
     };
@@ -88,6 +68,7 @@ zones:\n  example.test.: {{sources: [yaml], targets: [node]}}\n",
 }
 
 #[test]
+#[ignore = "only with --all: runs octoDNS"]
 fn octodns_synchronises_a_zone_and_then_finds_nothing_to_change() {
     let zone = Updatable::start(3);
     synchronise(&zone.cluster.nodes, "a \"quoted\" word", |node| {
@@ -101,6 +82,7 @@ fn octodns_synchronises_a_zone_and_then_finds_nothing_to_change() {
 }
 
 #[test]
+#[ignore = "only with --all: runs octoDNS"]
 fn octodns_does_the_same_over_the_api_of_powerdns() {
     let cluster = Cluster::start_each(3, |_| vec!["--http".to_owned(), free_address().to_string()]);
     let token = cluster.nodes[2].told(&["token", "add", "octodns", "--scope", "edit"]);
@@ -141,6 +123,7 @@ impl DhcpServer {
 }
 
 #[test]
+#[ignore = "only with --all: runs Kea"]
 fn kea_registers_the_addresses_of_dhcp_clients() {
     let zone = Updatable::start(3);
     let nodes = &zone.cluster.nodes;

@@ -168,7 +168,7 @@ fn answered_updates_are_on_all_live_nodes_once_while_nodes_die() {
         key: Key::new(Algorithm::Sha256, &secret, name, None, None).expect("a key"),
         incarnations: (0..NODES).map(|_| AtomicUsize::new(0)).collect(),
         next: AtomicUsize::new(0),
-        total: std::env::var("GRAPEVINE_UPDATES").map_or(UPDATES, |text| text.parse().expect("a number")),
+        total: std::env::var("GRAPEVINE_UPDATES").map_or(rounds(UPDATES), |text| text.parse().expect("a number")),
         answered: Mutex::default(),
         repeated: Mutex::default(),
         late: Mutex::default(),

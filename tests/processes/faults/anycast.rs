@@ -85,7 +85,7 @@ impl World {
 }
 
 #[test]
-#[ignore = "needs root: makes network namespaces"]
+#[ignore = "runs alone, needs root: measures the failover, and makes network namespaces"]
 fn clients_of_an_announced_address_get_answers_whichever_site_is_lost() {
     let mut world = World::start("a");
     // A machine in the network of the node does not see the address there: only routers lead to it.
@@ -146,8 +146,12 @@ fn the_last_announcer_stays_and_so_do_sites_that_lose_each_other() {
     assert!(world.nodes[0].told(&["status"]).contains("192.0.2.53 is announced by ns3\n"));
     world.nodes.iter().for_each(|node| drop(node.told(&["drain", "--end"])));
     world.await_sessions(2 * SITES);
-    // Routers explore stale paths after each update, and can forward in a loop for some milliseconds.
+    // The two routers of a site fall back to each other's stale path after an update, and forward in a loop until both have it.
+    // No query is lost anywhere else.
     let noticed: Vec<Noticed> = clients.into_iter().map(Client::end).collect();
+    let looped = world.sites.looped_packets();
+    println!("{looped} packets looped: {noticed:?}");
+    assert!(noticed.iter().map(|it| it.lost).sum::<usize>() <= looped, "{noticed:?}");
     assert!(noticed.iter().all(|it| it.lost * 100 < it.sent && it.longest_gap < Duration::from_secs(2)), "{noticed:?}");
     // The sites lose each other, and nothing changes.
     until("each site to use its own node", || (0..SITES).all(|site| world.sites.leads_to_own_node(site)));

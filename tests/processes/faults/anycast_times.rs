@@ -97,7 +97,7 @@ fn announce_by_script(scene: &Scene, sites: &mut Sites) {
 }
 
 #[test]
-#[ignore = "measures: benches/takeover.sh runs it"]
+#[ignore = "manual: benches/takeover.sh runs it"]
 fn anycast_times() {
     println!("| fault | routes announced by | queries lost | longest gap, ms |\n| --- | --- | ---: | ---: |");
     let World { mut nodes, sites, _scene } = World::start("m");

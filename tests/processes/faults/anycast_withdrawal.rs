@@ -342,7 +342,7 @@ fn stale_nodes_backups_and_virtual_ips_attract_no_clients() {
 }
 
 #[test]
-#[ignore = "measures: benches/takeover.sh runs it"]
+#[ignore = "manual: benches/takeover.sh runs it"]
 fn withdrawal_times() {
     println!("| situation | BIRD | FRR | GoBGP |\n| --- | ---: | ---: | ---: |");
     // One at a time: a debug build needs more than half a core to resolve at this pace, and loses queries without it.

@@ -14,7 +14,7 @@ use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
 
-use crate::support::harness::{Node, ORIGIN, PROGRAM, Scene, ZONE, run, said, text, until, wait_within};
+use crate::support::harness::{Node, ORIGIN, PROGRAM, Scene, ZONE, rounds, run, said, text, until, wait_within};
 use crate::support::network::{Net, address};
 
 const NODES: usize = 5;
@@ -121,7 +121,8 @@ fn harm(nodes: &mut [Node], net: &Net, rng: &mut StdRng, rounds: &AtomicUsize, d
 #[test]
 #[ignore = "needs root: makes network namespaces"]
 fn no_edit_is_lost_while_nodes_are_killed_paused_and_cut_off() {
-    let (edits, seed) = (number("GRAPEVINE_CHAOS_EDITS", EDITS as u64) as usize, number("GRAPEVINE_CHAOS_SEED", 1));
+    let (edits, seed) =
+        (number("GRAPEVINE_CHAOS_EDITS", rounds(EDITS) as u64) as usize, number("GRAPEVINE_CHAOS_SEED", 1));
     let (scene, net) = (Scene::new(), Net::new(NODES));
     let mut nodes: Vec<Node> = Vec::new();
     for index in 0..NODES {

@@ -10,7 +10,7 @@ use hickory_server::proto::rr::{Name, RecordType};
 
 use crate::support::client::{dig, lookup};
 use crate::support::cluster::Cluster;
-use crate::support::harness::{DEADLINE, ORIGIN, until, wait_for};
+use crate::support::harness::{DEADLINE, ORIGIN, rounds, until, wait_for};
 
 const ROUNDS: usize = 20;
 const EDITS_PER_ROUND: usize = 10;
@@ -34,7 +34,7 @@ fn no_edit_that_was_answered_once_is_lost_by_kills() {
     // The label and address of each edit, and whether it was acknowledged.
     let mut edits: BTreeMap<String, (String, bool)> = BTreeMap::new();
     let mut unanswered = 0;
-    for round in 0..ROUNDS {
+    for round in 0..rounds(ROUNDS) {
         let victim = dice.below(5);
         let moment = dice.below(EDITS_PER_ROUND);
         for i in 0..EDITS_PER_ROUND {
@@ -83,10 +83,7 @@ fn no_edit_that_was_answered_once_is_lost_by_kills() {
     }
     let zones = cluster.await_equal();
     cluster.await_files(ORIGIN);
-    println!(
-        "{} edits, {ROUNDS} kills, {unanswered} edits unanswered at the kill; all five nodes equal: {zones:?}",
-        edits.len()
-    );
+    println!("{} edits, {unanswered} edits unanswered at the kill; all five nodes equal: {zones:?}", edits.len());
 }
 
 #[test]
@@ -189,6 +186,7 @@ fn who(service: SocketAddr) -> String {
 }
 
 #[test]
+#[ignore = "runs alone: counts lost queries"]
 fn killing_a_node_loses_only_the_service_addresss_queries_in_flight() {
     let mut cluster = Cluster::start_sharing(5, &[]);
     let service = cluster.service.expect("they share one");

@@ -1,4 +1,4 @@
-//! A cluster of the previous release is upgraded node by node, while clients ask and edit.
+//! A cluster of an earlier release is upgraded node by node, while clients ask and edit.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -17,6 +17,9 @@ use crate::support::client::{ask, lookup, resolve};
 use crate::support::cluster::Cluster;
 use crate::support::harness::*;
 
+/// The names of the two releases that run beside the present program.
+const PREVIOUS: &str = "previous";
+const BEFORE_TABLES: &str = "before-tables";
 /// A zone with an error in its file on one node.
 const FAULTY: &str = "faulty.test";
 /// A zone whose file is missing on one node.
@@ -24,10 +27,10 @@ const MISSING: &str = "missing.test";
 /// No node.
 const NONE: usize = usize::MAX;
 
-/// The program of the previous release.
-fn previous() -> String {
+/// The program of a release in `tests/releases/commits`.
+fn release(name: &str) -> String {
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/releases/build.sh");
-    let built = run(text(&script), &[]);
+    let built = run(text(&script), &[name]);
     assert!(built.status.success(), "{}", said(&built));
     String::from_utf8(built.stdout).expect("a path").trim().to_owned()
 }
@@ -116,7 +119,7 @@ fn history(program: &str, node: &Node) -> Vec<Value> {
     let mut log: Value = serde_json::from_slice(&output.stdout).expect("JSON");
     let entries = log["entries"].as_array_mut().expect("a list");
     for entry in &mut *entries {
-        // The previous release has no cluster-wide ids.
+        // Not every release has cluster-wide ids.
         entry.as_object_mut().expect("an object").remove("id");
     }
     entries.iter().rev().cloned().collect()
@@ -127,7 +130,7 @@ fn held(node: &Node) -> BTreeSet<String> {
     node.status()["held"].as_array().expect("a list").iter().map(|file| word(&file["origin"])).collect()
 }
 
-/// A cluster of the previous release with a history and held files.
+/// A cluster of an earlier release with a history and held files.
 fn old_cluster(program: &str, upstream: SocketAddr) -> Cluster {
     let cluster = Cluster::start_program(3, program, &["--upstream", &upstream.to_string()]);
     for origin in [FAULTY, MISSING] {
@@ -144,8 +147,18 @@ fn old_cluster(program: &str, upstream: SocketAddr) -> Cluster {
 }
 
 #[test]
+#[ignore = "needs history: builds the previous release"]
 fn a_cluster_is_upgraded_node_by_node_under_edits_and_queries_without_a_loss() {
-    let old = previous();
+    upgrade_node_by_node(release(PREVIOUS));
+}
+
+#[test]
+#[ignore = "only with --all, needs history: builds an older release"]
+fn a_cluster_without_tables_is_upgraded_node_by_node_without_a_loss() {
+    upgrade_node_by_node(release(BEFORE_TABLES));
+}
+
+fn upgrade_node_by_node(old: String) {
     let outside = Scene::new();
     let upstream = outsider(&outside);
     let mut cluster = old_cluster(&old, upstream.dns);
@@ -202,13 +215,14 @@ fn a_cluster_is_upgraded_node_by_node_under_edits_and_queries_without_a_loss() {
 }
 
 #[test]
+#[ignore = "only with --all, needs history: builds an older release"]
 fn a_large_list_is_packed_only_while_all_members_can_apply_it() {
-    let mut cluster = Cluster::start_program(2, &previous(), &["--upstream", &free_address().to_string()]);
+    let mut cluster = Cluster::start_program(2, &release(BEFORE_TABLES), &["--upstream", &free_address().to_string()]);
     let file = cluster.scene.path("ads");
     write_list(&file, 0..11_000);
     cluster.nodes[0].told(&["blocklist", "add", "ads", text(&file)]);
     until("the list", || is_blocked(&cluster.nodes[1], "n10999.example"));
-    for (index, program, last) in [(0, PROGRAM, 11_001), (1, PROGRAM, 11_002), (1, &previous(), 11_003)] {
+    for (index, program, last) in [(0, PROGRAM, 11_001), (1, PROGRAM, 11_002), (1, &release(BEFORE_TABLES), 11_003)] {
         cluster.nodes[index].terminate();
         cluster.nodes[index].wrapper = vec![program.to_owned()];
         fs::remove_file(&file).expect("the file is ours");
@@ -225,6 +239,7 @@ fn a_large_list_is_packed_only_while_all_members_can_apply_it() {
 }
 
 #[test]
+#[ignore = "only with --all, needs history: builds an older release"]
 fn a_large_list_is_unpacked_for_an_earlier_release_that_owns_it() {
     let mut cluster = Cluster::start_program(2, PROGRAM, &["--upstream", &free_address().to_string()]);
     let file = cluster.scene.path("ads");
@@ -233,7 +248,7 @@ fn a_large_list_is_unpacked_for_an_earlier_release_that_owns_it() {
     until("the packed list", || cluster.nodes.iter().all(is_packed));
     let owner = &mut cluster.nodes[1];
     owner.terminate();
-    owner.wrapper = vec![previous()];
+    owner.wrapper = vec![release(BEFORE_TABLES)];
     owner.start();
     until("the rules as records", || is_blocked(owner, "n7.example"));
     write_list(&file, 0..11_001);
@@ -241,8 +256,9 @@ fn a_large_list_is_unpacked_for_an_earlier_release_that_owns_it() {
 }
 
 #[test]
+#[ignore = "only with --all, needs history: builds an older release"]
 fn the_history_shows_only_the_changed_field_of_a_migrated_list() {
-    let mut cluster = Cluster::start_program(1, &previous(), &["--upstream", &free_address().to_string()]);
+    let mut cluster = Cluster::start_program(1, &release(BEFORE_TABLES), &["--upstream", &free_address().to_string()]);
     let file = cluster.scene.path("ads");
     write_list(&file, 0..10);
     let node = &mut cluster.nodes[0];
@@ -256,8 +272,9 @@ fn the_history_shows_only_the_changed_field_of_a_migrated_list() {
 }
 
 #[test]
+#[ignore = "only with --all, needs history: builds an older release"]
 fn lists_of_local_files_and_revocations_work_across_an_upgrade() {
-    let mut cluster = Cluster::start_program(2, &previous(), &[]);
+    let mut cluster = Cluster::start_program(2, &release(BEFORE_TABLES), &[]);
     let list = cluster.scene.path("ads");
     fs::write(&list, "before.example\n").expect("the directory is ours");
     cluster.nodes[0].told(&["blocklist", "add", "ads", text(&list)]);
@@ -354,9 +371,10 @@ fn await_tags(cluster: &Cluster, tags: &[u8]) {
 }
 
 #[test]
+#[ignore = "only with --all, needs history: builds an older release"]
 fn each_kind_is_changed_on_old_and_new_nodes_before_during_and_after_the_switch() {
     const WAITS: &str = "the upgrade of the configuration waits for";
-    let old = previous();
+    let old = release(BEFORE_TABLES);
     let mut cluster = Cluster::start_program(2, &old, &[]);
     let restart = |node: &mut Node, program: &str| {
         node.terminate();
@@ -399,8 +417,9 @@ fn each_kind_is_changed_on_old_and_new_nodes_before_during_and_after_the_switch(
 }
 
 #[test]
+#[ignore = "only with --all, needs history: builds an older release"]
 fn aliases_become_observations_and_checks_are_accepted_once_the_last_node_is_upgraded() {
-    let mut cluster = Cluster::start_program(2, &previous(), &[]);
+    let mut cluster = Cluster::start_program(2, &release(BEFORE_TABLES), &[]);
     let await_alias = |cluster: &Cluster, address| cluster.await_answer("app.example.test.", RecordType::A, &[address]);
     cluster.nodes[0].told(&["record", "add", ORIGIN, "app ALIAS www"]);
     await_alias(&cluster, "192.0.2.80");

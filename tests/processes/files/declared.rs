@@ -136,6 +136,7 @@ fn git_checkouts_on_three_nodes_stay_clean_and_undo_no_edits_of_others() {
 }
 
 #[test]
+#[ignore = "only with --all: runs Ansible"]
 fn ansible_reports_no_change_on_the_second_run() {
     let fleet = Fleet::start(|scene, index| {
         let directory = scene.path(&format!("declared{index}"));
@@ -150,7 +151,7 @@ fn ansible_reports_no_change_on_the_second_run() {
         let module = format!("src={} dest={}", source.display(), target.display());
         let arguments = ["localhost", "--connection", "local", "--module-name", "copy", "--args", &module];
         let output = Command::new("ansible").env("HOME", fleet.scene.path("")).args(arguments).output();
-        let output = output.expect("ansible is installed: scripts/setup test");
+        let output = output.expect("ansible is installed: scripts/setup all");
         assert!(output.status.success(), "{}", said(&output));
         said(&output).contains("CHANGED")
     };

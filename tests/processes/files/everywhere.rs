@@ -7,7 +7,7 @@ use hickory_server::proto::rr::RecordType;
 
 use crate::support::client::lookup;
 use crate::support::cluster::Cluster;
-use crate::support::harness::{Node, ORIGIN, Scene, ZONE, said, text, until, wait_for, word};
+use crate::support::harness::{Node, ORIGIN, Scene, ZONE, rounds, said, text, until, wait_for, word};
 
 /// Waits for convergence on a node. Returns the exit code and the output.
 fn converge(node: &Node, origin: &str) -> (Option<i32>, String) {
@@ -22,7 +22,7 @@ fn addresses(node: &Node, label: &str, origin: &str) -> Vec<String> {
 #[test]
 fn a_wait_right_after_a_save_returns_when_every_node_serves_it() {
     let cluster = Cluster::start(3);
-    for round in 0..30 {
+    for round in 0..rounds(30) {
         let (saved_on, waits_on) = (&cluster.nodes[round % 3], &cluster.nodes[(round / 3) % 3]);
         let address = format!("10.9.0.{round}");
         saved_on.sed(ORIGIN, &format!("s/^www .*/www 300 IN A {address}/"));

@@ -142,6 +142,7 @@ fn a_service_manager_that_hangs_holds_up_no_node() {
 }
 
 #[test]
+#[ignore = "only with --all: builds the Debian package"]
 fn the_package_has_what_a_service_needs() {
     let scene = Scene::new();
     let out = scene.path("out");

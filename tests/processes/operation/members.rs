@@ -1,7 +1,5 @@
 //! Node reports, the member event log, and members whose UDP is filtered.
 
-use std::io::{Read, Write};
-use std::os::unix::net::UnixStream;
 use std::time::Instant;
 
 use serde_json::Value;
@@ -9,15 +7,6 @@ use serde_json::Value;
 use crate::support::cluster::Cluster;
 use crate::support::harness::*;
 use crate::support::network::{Net, ip};
-
-fn get(node: &Node, path: &str) -> String {
-    let mut socket = UnixStream::connect(node.data.join("grapevine.sock")).expect("the node runs");
-    write!(socket, "GET {path} HTTP/1.0\r\nHost: localhost\r\n\r\n").expect("it reads");
-    let mut response = String::new();
-    socket.read_to_string(&mut response).expect("it answers");
-    assert!(response.starts_with("HTTP/1.0 200"), "{response}");
-    response
-}
 
 fn events(node: &Node, member: &str) -> Vec<Value> {
     serde_json::from_str(&node.told(&["members", "events", member, "--json"])).expect("JSON")
@@ -33,13 +22,13 @@ fn scrapes_and_the_status_of_a_healthy_cluster_send_no_requests() {
     let cluster = Cluster::start(3);
     let [first, second, _] = &cluster.nodes[..] else { panic!("three nodes") };
     until("all clocks to be measured", || {
-        get(first, "/metrics").matches("\ngrapevine_member_clock_offset_seconds{").count() == 3
+        first.get("/metrics").matches("\ngrapevine_member_clock_offset_seconds{").count() == 3
     });
     until("all to be well", || first.ctl(&["status", "--check"]).status.success());
     let (began, before) = (Instant::now(), second.metric("gossip_requests"));
     for _ in 0..100 {
-        assert!(get(first, "/metrics").contains("grapevine_member_lag_edits{member=\"node2\"} 0"));
-        assert!(get(first, "/v1/status").contains("3 of 3 nodes serve the same zone"));
+        assert!(first.get("/metrics").contains("grapevine_member_lag_edits{member=\"node2\"} 0"));
+        assert!(first.get("/v1/status").contains("3 of 3 nodes serve the same zone"));
     }
     // Each member compares its zones with one other every second, and measures one.
     let (requests, background) = (second.metric("gossip_requests") - before, 10 + 5 * began.elapsed().as_secs());

@@ -51,6 +51,7 @@ fn questions() -> String {
 }
 
 #[test]
+#[ignore = "only with --all: runs promtool"]
 fn promtool_finds_nothing_wrong_with_the_metrics_and_the_alerts() {
     let scene = Scene::new();
     let (nodes, _) = measured(&scene);
@@ -76,6 +77,7 @@ fn promtool_finds_nothing_wrong_with_the_metrics_and_the_alerts() {
 }
 
 #[test]
+#[ignore = "only with --all: runs promtool"]
 fn the_alerts_fire_for_failing_checks_that_the_scraper_may_not_see() {
     let (scene, alerts) = (Scene::new(), packaged("alerts.yaml"));
     let series = ["names", "addresses"]
@@ -99,6 +101,7 @@ fn the_alerts_fire_for_failing_checks_that_the_scraper_may_not_see() {
 }
 
 #[test]
+#[ignore = "only with --all: runs Prometheus"]
 fn every_query_of_the_dashboard_returns_data_from_a_real_prometheus() {
     let scene = Scene::new();
     let (nodes, addresses) = measured(&scene);

@@ -2,27 +2,13 @@
 
 use std::fs;
 use std::io::Write;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::{Command, Stdio};
 
 use serde_json::{Value, json};
 
 use crate::support::cluster::Cluster;
 use crate::support::harness::*;
-
-/// The version from PyPI. Distributions do not have it.
-const VALIDATOR: &str = "openapi-spec-validator==0.7.1";
-
-fn validator() -> PathBuf {
-    let place = Path::new(env!("CARGO_TARGET_TMPDIR")).join(VALIDATOR);
-    if !place.exists() {
-        let fresh = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).expect("the directory is ours").keep();
-        let installed = run("python3", &["-m", "pip", "install", "--quiet", "--target", text(&fresh), VALIDATOR]);
-        assert!(installed.status.success(), "{}", said(&installed));
-        fs::rename(fresh, &place).expect("the directory is ours");
-    }
-    place
-}
 
 /// A request with values for everything that it needs.
 fn url_of(path: &str) -> String {
@@ -35,6 +21,7 @@ fn url_of(path: &str) -> String {
 }
 
 #[test]
+#[ignore = "only with --all: runs an OpenAPI validator"]
 fn the_server_does_what_its_openapi_document_says() {
     let cluster = Cluster::start_each(2, |_| vec!["--http".to_owned(), free_address().to_string()]);
     let node = &cluster.nodes[0];
@@ -96,7 +83,7 @@ fn the_server_does_what_its_openapi_document_says() {
     fs::write(&file, document.to_string()).expect("the directory is ours");
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/processes/operation/openapi.py");
     let mut check = Command::new("python3");
-    check.args([text(&script), text(&file)]).env("PYTHONPATH", validator());
+    check.args([text(&script), text(&file)]).env("PYTHONPATH", installed_packages("openapi"));
     let mut check =
         check.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("python runs");
     check.stdin.take().expect("a pipe").write_all(answers.as_bytes()).expect("it reads");

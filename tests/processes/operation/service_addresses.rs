@@ -35,7 +35,7 @@ fn await_one_holder(net: &Net, address: &str) -> usize {
 }
 
 #[test]
-#[ignore = "needs root: makes network namespaces"]
+#[ignore = "runs alone, needs root: measures the failover, and makes network namespaces"]
 fn clients_of_a_service_address_get_answers_whichever_machine_is_lost() {
     let (scene, net) = (Scene::new(), Net::new(NODES + 1));
     let mut nodes = cluster(&scene, &net);
@@ -271,7 +271,7 @@ fn measure(server: &str, scene: &Scene, net: &Net, nodes: &mut [Node], mut keepa
 }
 
 #[test]
-#[ignore = "measures: benches/takeover.sh runs it"]
+#[ignore = "manual: benches/takeover.sh runs it"]
 fn takeover_times() {
     let (scene, net) = (Scene::new(), Net::new(NODES + 1));
     let mut nodes = cluster(&scene, &net);

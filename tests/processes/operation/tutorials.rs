@@ -6,7 +6,7 @@ use std::process::Command;
 use crate::support::harness::PROGRAM;
 
 #[test]
-#[ignore = "needs root: creates network namespaces"]
+#[ignore = "only with --all, needs root: follows the tutorials, and creates network namespaces"]
 fn the_tutorials_work_as_printed() {
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/documentation/tutorials.sh");
     let run = Command::new(script).env("GRAPEVINE_BIN", PROGRAM).output().expect("it runs");

@@ -37,7 +37,7 @@ fn random_adguard_rules_keep_their_precedence() {
     ];
     let names = ["a.net", "b.a.net", "c.b.a.net", "ba.net", "a.net.org", "d.a.net"];
     let upstream = Upstream::with_address(REAL);
-    for seed in 0..25 {
+    for seed in 0..rounds(25) as u64 {
         let (mut rng, scene) = (StdRng::seed_from_u64(seed), Scene::new());
         let rules = [(); 5].map(|()| {
             (

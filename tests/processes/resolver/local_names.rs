@@ -126,7 +126,7 @@ fn random_edits_undos_and_restarts_give_the_answers_of_the_model() {
         &cluster.nodes[0],
         &format!("settings set resolver.upstreams {}\nsettings set resolver.routes {routes}", outside.dns),
     );
-    for step in 0..120 {
+    for step in 0..rounds(120) {
         let (index, is_narrow) = (rng.random_range(0..3), step / 20 % 2 == 1);
         // The client moves between the views.
         command(

@@ -139,7 +139,7 @@ fn clients_that_change_nodes_see_one_resolver_also_while_a_node_restarts() {
 
 /// Prints its figures: `cargo test --release --test processes ten_thousand -- --ignored --nocapture`.
 #[test]
-#[ignore = "takes five minutes, and needs an idle machine"]
+#[ignore = "manual: takes five minutes, and needs an idle machine"]
 fn ten_thousand_names_are_asked_once_per_ttl() {
     const NAMES: u64 = 10_000;
     const TTLS: u64 = 4;

@@ -29,7 +29,9 @@ pub(crate) struct Browser {
 impl Browser {
     pub(crate) fn start(dark: bool) -> Browser {
         let (scene, at) = (Scene::new(), free_address());
-        let driver = StockProgram::start("chromedriver", &scene.path(""), &[&format!("--port={}", at.port())], &[]);
+        // The browser is killed, and cannot delete its temporary files.
+        let (home, port) = (scene.path(""), format!("--port={}", at.port()));
+        let driver = StockProgram::start("chromedriver", &home, &[&port], &[("TMPDIR", text(&home))]);
         let base = format!("http://{at}");
         until("the driver", || ureq::get(format!("{base}/status")).call().is_ok());
         let profile = format!("--user-data-dir={}", text(&scene.path("profile")));
@@ -43,8 +45,17 @@ impl Browser {
         if dark {
             flags.push("--blink-settings=preferredColorScheme=0");
         }
-        let options = json!({ "args": flags });
-        let wanted = json!({ "goog:chromeOptions": options, "acceptInsecureCerts": true, "goog:loggingPrefs": { "browser": "WARNING" } });
+        // The headless shell starts in a fifth of the CPU time of the whole browser, but not every distribution has it.
+        let (name, options) = match find_program("chromium-headless-shell") {
+            Some(shell) => ("chrome-headless-shell", json!({ "args": flags, "binary": shell })),
+            None => ("chrome", json!({ "args": flags })),
+        };
+        let wanted = json!({
+            "browserName": name,
+            "goog:chromeOptions": options,
+            "acceptInsecureCerts": true,
+            "goog:loggingPrefs": { "browser": "WARNING" },
+        });
         let session = call(&format!("{base}/session"), &json!({ "capabilities": { "alwaysMatch": wanted } }));
         let id = session["sessionId"].as_str().expect("a session").to_owned();
         let browser = Browser { session: format!("{base}/session/{id}"), _driver: driver, _scene: scene };
@@ -199,7 +210,7 @@ impl Drop for Browser {
     }
 }
 
-/// The file that collects the calls which created the operated controls, for `tests/processes/console/coverage.sh`.
+/// The file that collects the calls which created the operated controls, for `console::coverage`.
 pub(crate) fn operated_calls_file() -> Option<PathBuf> {
     std::env::var_os("GRAPEVINE_OPERATED").map(PathBuf::from)
 }

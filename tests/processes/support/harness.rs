@@ -3,8 +3,10 @@
 
 use std::fmt::Debug;
 use std::fs::{self, File, OpenOptions};
+use std::io::{self, Read, Write};
 use std::net::{SocketAddr, TcpListener, UdpSocket};
 use std::os::unix::fs::PermissionsExt;
+use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Output, Stdio};
 use std::sync::atomic::{AtomicU16, Ordering};
@@ -24,7 +26,7 @@ pub(crate) const DEADLINE: Duration = Duration::from_secs(45);
 /// The pause between the first two checks of a fact. Later ones grow with the time that has passed, because most checks start a
 /// process, and other tests run beside this one.
 const PAUSE: Duration = Duration::from_millis(5);
-const LONGEST_PAUSE: Duration = Duration::from_millis(100);
+const LONGEST_PAUSE: Duration = Duration::from_millis(500);
 /// The range of free ports. It is below the range that the system uses for other sockets, so that nobody takes a port
 /// before it is used or while its node is restarted.
 const PORTS: std::ops::Range<u16> = 10_000..32_000;
@@ -80,6 +82,11 @@ pub(crate) fn wait_within<T, E: Debug>(limit: Duration, what: &str, mut look: im
 /// Checks repeatedly until the condition is true.
 pub(crate) fn until(what: &str, mut look: impl FnMut() -> bool) {
     wait_for(what, || if look() { Ok(()) } else { Err("not so") });
+}
+
+/// The number of random rounds for a test: `full`, or a quarter of it if `GRAPEVINE_SHORT_RUNS` is set.
+pub(crate) fn rounds(full: usize) -> usize {
+    if std::env::var_os("GRAPEVINE_SHORT_RUNS").is_some() { full.div_ceil(4) } else { full }
 }
 
 /// A loopback address that is free for UDP and TCP, and that no other call has returned.
@@ -209,8 +216,7 @@ impl Node {
     pub(crate) fn await_up(&mut self) {
         wait_for("the node to be up", || {
             assert!(self.ended().is_none(), "{} ended instead of serving:\n{}", self.name, self.log());
-            let output = self.ctl(&["status", "--json"]);
-            output.status.success().then_some(()).ok_or(said(&output))
+            self.try_get("/v1/status")
         });
     }
 
@@ -300,8 +306,26 @@ impl Node {
         String::from_utf8(output.stdout).expect("the command line speaks UTF-8")
     }
 
+    /// The body of the response to a GET request on its control socket. Polling with it starts no process.
+    pub(crate) fn get(&self, path: &str) -> String {
+        self.try_get(path).unwrap_or_else(|error| panic!("{path} on {}: {error}", self.name))
+    }
+
+    fn try_get(&self, path: &str) -> io::Result<String> {
+        let mut socket = UnixStream::connect(self.data.join("grapevine.sock"))?;
+        socket.set_read_timeout(Some(DEADLINE))?;
+        socket.write_all(format!("GET {path} HTTP/1.0\r\nHost: localhost\r\n\r\n").as_bytes())?;
+        let mut response = String::new();
+        socket.read_to_string(&mut response)?;
+        match response.split_once("\r\n\r\n") {
+            Some((head, body)) if head.starts_with("HTTP/1.0 200") => Ok(body.to_owned()),
+            _ => Err(io::Error::other(response)),
+        }
+    }
+
+    /// The output of `grapevine status --json`.
     pub(crate) fn status(&self) -> Value {
-        serde_json::from_str(&self.told(&["status", "--json"])).expect("the status is JSON")
+        serde_json::from_str(&self.get("/v1/status")).expect("the status is JSON")
     }
 
     /// The zone in the output of `grapevine status`.
@@ -324,7 +348,7 @@ impl Node {
 
     /// A counter of `grapevine metrics`.
     pub(crate) fn metric(&self, name: &str) -> u64 {
-        let page = self.told(&["metrics"]);
+        let page = self.get("/metrics");
         // Some counters are one metric with a label.
         let sample = match name.split_once('_') {
             Some(("queries", transport)) if name != "queries_dropped" => {
@@ -391,15 +415,26 @@ impl Drop for Ending {
 pub(crate) fn run(program: &str, arguments: &[&str]) -> Output {
     let mut command = Command::new(program);
     command.args(arguments).env_remove("GRAPEVINE_CONTROL").stdin(Stdio::null());
-    command.output().unwrap_or_else(|error| panic!("{program}: {error}; is it installed? scripts/setup test"))
+    command.output().unwrap_or_else(|error| panic!("{program}: {error}; is it installed? scripts/setup all"))
 }
 
-/// The path of a program that `scripts/setup test` installs. Servers are in sbin, which is not in every user's PATH.
+/// The path of a program that `scripts/setup` installs.
 pub(crate) fn installed(name: &str) -> PathBuf {
+    find_program(name).unwrap_or_else(|| panic!("{name} is missing: scripts/setup all"))
+}
+
+/// The path of a program. Servers are in sbin, which is not in every user's PATH.
+pub(crate) fn find_program(name: &str) -> Option<PathBuf> {
     let path = std::env::var_os("PATH").unwrap_or_default();
     let mut places = std::env::split_paths(&path).chain(["/usr/local/sbin", "/usr/sbin", "/sbin"].map(PathBuf::from));
-    let found = places.find_map(|place| Some(place.join(name)).filter(|path| path.is_file()));
-    found.unwrap_or_else(|| panic!("{name} is missing: scripts/setup test"))
+    places.find_map(|place| Some(place.join(name)).filter(|path| path.is_file()))
+}
+
+/// The directory with these packages from PyPI or npm, which `scripts/setup` installs.
+pub(crate) fn installed_packages(name: &str) -> PathBuf {
+    let place = Path::new(env!("CARGO_MANIFEST_DIR")).join("target/packages").join(name);
+    assert!(place.exists(), "{} is missing: scripts/setup all", place.display());
+    place
 }
 
 /// The whole output of a command.
@@ -419,5 +454,5 @@ pub(crate) fn word(value: &Value) -> String {
 
 /// Whether the tests run as root.
 pub(crate) fn is_root() -> bool {
-    String::from_utf8_lossy(&run("id", &["-u"]).stdout).trim() == "0"
+    rustix::process::geteuid().is_root()
 }

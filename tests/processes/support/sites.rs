@@ -139,6 +139,16 @@ impl Sites {
         said(&route)
     }
 
+    /// The number of packets whose TTL has expired at the routers, which happens only in a forwarding loop.
+    pub(crate) fn looped_packets(&self) -> usize {
+        let count = |router: String| {
+            // IpInHdrErrors    3    0.0
+            let counters = self.shell(&router, "nstat --zeros --ignore --noupdate IpInHdrErrors");
+            counters.split_whitespace().find_map(|word| word.parse::<usize>().ok()).expect("a counter")
+        };
+        (0..SITES).flat_map(|site| [format!("bird{site}"), format!("frr{site}")]).map(count).sum()
+    }
+
     /// Whether the clients of a site are led to its own node.
     pub(crate) fn leads_to_own_node(&self, site: usize) -> bool {
         self.route(site, "192.0.2.53").contains(&format!("via 10.{}.0.", 90 + site))

@@ -22,8 +22,8 @@ struct Consumer {
 }
 
 impl Consumer {
-    fn start(name: &'static str, primary: SocketAddr) -> Consumer {
-        let (scene, at) = (Scene::new(), free_address());
+    fn start(name: &'static str, at: SocketAddr, primary: SocketAddr) -> Consumer {
+        let scene = Scene::new();
         let home = scene.path("");
         let (directory, port, from) = (text(&home), at.port(), primary.port());
         let (arguments, config): (&[&str], String) = match name {
@@ -81,18 +81,14 @@ fn serial(at: SocketAddr, zone: &str) -> Option<u32> {
 
 #[test]
 fn other_servers_take_their_zones_from_a_catalog() {
-    let mut cluster = Cluster::start_sharing(2, &[]);
+    // No node restarts beside the consumers, because they back off for minutes after a failed transfer.
+    let consumers = ["named", "knotd", "pdns_server"].map(|name| (name, free_address()));
+    let notified = consumers.map(|(_, at)| format!("--also-notify={at}"));
+    let cluster = Cluster::start_sharing(2, &notified.each_ref().map(String::as_str));
     let service = cluster.service.expect("a shared address");
     cluster.nodes[0].told(&["zone", "catalog", CATALOG]);
     until("the catalog on all nodes", || cluster.nodes.iter().all(|node| serial(node.dns, CATALOG).is_some()));
-    let consumers = ["named", "knotd", "pdns_server"].map(|name| Consumer::start(name, service));
-    for node in &mut cluster.nodes {
-        node.flags.extend(consumers.iter().flat_map(|to| ["--also-notify".to_owned(), to.at.to_string()]));
-        node.terminate();
-        node.start();
-    }
-    // A consumer whose first transfer failed during the restarts retries on the next NOTIFY.
-    cluster.nodes[0].told(&["record", "add", ORIGIN, "notified A 192.0.2.7", "--wait", "all"]);
+    let consumers = consumers.map(|(name, at)| Consumer::start(name, at, service));
     for consumer in &consumers {
         until("the zone that existed", || serial(consumer.at, ORIGIN).is_some());
     }

@@ -97,6 +97,8 @@ remote-control:\n control-enable: no\nstub-zone:\n name: \"test\"\n stub-addr: {
                     let answers =
                         [format!("www.{ORIGIN}"), format!("missing.{ORIGIN}")].map(|name| self.resolve(&name));
                     refused.extend(answers.into_iter().filter(|answer| answer.contains("SERVFAIL")));
+                    // A bogus answer lasts for a TTL, so this pace misses none.
+                    std::thread::sleep(Duration::from_millis(200));
                 }
                 refused
             });

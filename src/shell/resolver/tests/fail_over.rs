@@ -34,6 +34,7 @@ async fn ask_until(resolver: &Arc<Resolver>, what: &str, mut is_so: impl FnMut(&
 }
 
 #[tokio::test]
+#[ignore = "runs alone: measures the time of an answer"]
 async fn in_the_given_order_others_are_only_asked_while_the_first_one_fails() {
     let (first, second) = (ScriptedServer::start(normal).await, ScriptedServer::start(normal).await);
     let resolver = start(&[&first, &second], UpstreamOrder::Given);

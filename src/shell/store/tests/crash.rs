@@ -19,7 +19,7 @@ const CHILD: &str = "GRAPEVINE_TEST_STORE";
 
 /// Not a test by itself, but the process that is killed. It writes one entry after another and reports each.
 #[test]
-#[ignore = "started by another test"]
+#[ignore = "manual: started by another test"]
 fn writing_child() {
     let Some(directory) = std::env::var_os(CHILD) else { return };
     let (mut store, saved) = Store::open(Path::new(&directory)).expect("the store opens");

@@ -39,7 +39,7 @@ pub(super) fn try_all(node: &Node, values: &Values, rng: &mut StdRng) -> Vec<Str
         let taken = taken.iter().filter(|value| !value.flag.as_ref().is_some_and(of_control));
         let (options, positional): (Vec<_>, Vec<_>) = taken.partition(|value| value.flag.is_some());
         let count = options.len() + positional.len();
-        for round in 0..(TIMES * count).max(1) {
+        for round in 0..(rounds(TIMES) * count).max(1) {
             // Each option has its turn. Others would only hide what is wrong with it.
             let option = options.get(round % count.max(1)).copied();
             let mut arguments = line(name, option, &commands, values, rng);

@@ -63,7 +63,7 @@ pub(super) fn try_all(node: &Node, values: &Values, rng: &mut StdRng) -> Vec<Str
     requests.sort_by_key(|(method, path, _)| *method == "delete" || path.ends_with("/delete"));
     let mut problems = Vec::new();
     for (method, path, operation) in requests {
-        for _ in 0..TIMES {
+        for _ in 0..rounds(TIMES) {
             problems.extend(client.try_one(method, path, &operation, rng));
         }
     }

@@ -18,11 +18,13 @@ const TTL_SLACK: u32 = 25;
 const MAX_SHOWN: usize = 5;
 
 #[test]
+#[ignore = "only with --all: an import oracle"]
 fn every_difference_from_dnsmasq_is_reported() {
     compare(dnsmasq::generate, dnsmasq::start);
 }
 
 #[test]
+#[ignore = "only with --all: an import oracle"]
 fn every_difference_from_unbound_is_reported() {
     compare(unbound::generate, unbound::start);
 }
