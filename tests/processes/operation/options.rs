@@ -51,7 +51,8 @@ fn a_flood_is_limited_and_told_to_come_by_tcp() {
         truncated += u64::from(slipped);
         node.metric("responses_withheld") > 0 && truncated > 0
     });
-    assert!(node.metric("responses_slipped") >= truncated);
+    // A worker counts a batch after it has sent the responses.
+    until("the truncated responses to be counted", || node.metric("responses_slipped") >= truncated);
     let over_tcp = dig(node.dns, &["+tcp", "+short", "www.example.test", "A"]);
     assert!(over_tcp.contains("192."), "TCP is not limited: {over_tcp}");
 }

@@ -153,7 +153,7 @@ fn other_zones_are_answered_over_every_encrypted_transport() {
             assert!(said(&output).contains(expected), "{transport} {name}:\n{}", said(&output));
         }
     }
-    assert!(node.metric("resolved_from_cache") >= 4);
+    until("the cache hits to be counted", || node.metric("resolved_from_cache") >= 4);
 }
 
 /// An Unbound that validates, and forwards everything as this section says.
