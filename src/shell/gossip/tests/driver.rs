@@ -47,12 +47,16 @@ fn node_status(name: &str, members: Vec<MemberStatus>) -> NodeStatus {
 struct Scripted<F> {
     events: Arc<Mutex<Vec<Event>>>,
     script: F,
+    /// The time from the first event to the only deadline.
+    delay: Option<Duration>,
     deadline: Option<Duration>,
 }
 
 impl<F: FnMut(&Event) -> Vec<Effect> + Send> Core for Scripted<F> {
     fn handle(&mut self, event: Event, now: Now) -> Vec<Effect> {
-        if matches!(event, Event::Tick) && self.deadline.is_some_and(|deadline| now.mono >= deadline) {
+        if let Some(delay) = self.delay.take() {
+            self.deadline = Some(now.mono + delay);
+        } else if matches!(event, Event::Tick) && self.deadline.is_some_and(|deadline| now.mono >= deadline) {
             self.deadline = None;
         }
         let effects = (self.script)(&event);
@@ -85,7 +89,7 @@ impl Running {
 
     async fn start_with(
         script: impl FnMut(&Event) -> Vec<Effect> + Send + 'static,
-        deadline: Option<Duration>,
+        delay: Option<Duration>,
     ) -> Running {
         let events = Arc::new(Mutex::new(Vec::new()));
         let endpoint = Endpoint::bind(any_port(), secrets("home", &[1]), Arc::default()).await.unwrap();
@@ -98,7 +102,8 @@ impl Running {
             history: mpsc::channel(1).0,
             shutdown: shutdown.clone(),
         };
-        let (driver, ports) = Driver::new(Scripted { events: events.clone(), script, deadline }, endpoint, options);
+        let core = Scripted { events: events.clone(), script, delay, deadline: None };
+        let (driver, ports) = Driver::new(core, endpoint, options);
         Running { addr, ports, zones, events, shutdown, task: tokio::spawn(driver.run()) }
     }
 
