@@ -29,6 +29,8 @@ pub mod net;
 pub mod node;
 pub mod observation;
 pub mod querylog;
+#[cfg(any(test, feature = "testing"))]
+pub mod random_tests;
 pub mod rendezvous;
 pub mod replica;
 pub mod report;

@@ -14,6 +14,7 @@ use super::listed_names::listed_names;
 use super::subject::Subject;
 use super::tests::Decisions;
 use crate::cluster_state::*;
+use crate::random_tests::rounds;
 use crate::zone::{Name, catalog_name};
 
 fn random_change(rng: &mut StdRng) -> BlockingChange {
@@ -71,8 +72,8 @@ fn meaning(decisions: &Decisions) -> impl PartialEq + std::fmt::Debug {
 
 #[test]
 fn a_draft_accepts_and_means_the_same_as_single_changes() {
-    let mut accepted = 0;
-    for seed in 0..40 {
+    let (mut accepted, seeds) = (0, rounds(40));
+    for seed in 0..seeds {
         let (mut rng, mut singly) = (StdRng::seed_from_u64(seed), Decisions::with(""));
         for round in 0..3 {
             // The later rounds move the records of the first one into the tables.
@@ -92,12 +93,12 @@ fn a_draft_accepts_and_means_the_same_as_single_changes() {
             assert_eq!(meaning(&together), meaning(&singly), "seed {seed}: {changes:#?}");
         }
     }
-    assert!(accepted > 1000, "{accepted}");
+    assert!(accepted as u64 > 25 * seeds, "{accepted}");
 }
 
 #[test]
 fn records_and_tables_mean_the_same_also_after_a_switch_in_either_direction() {
-    for seed in 0..20 {
+    for seed in 0..rounds(20) {
         let (mut rng, mut as_records) = (StdRng::seed_from_u64(seed), Decisions::with(""));
         as_records.has_old_member = true;
         let mut switching = as_records.clone();

@@ -183,6 +183,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
+    use crate::random_tests::rounds;
 
     const HEAD: &str = "; a zone\n$TTL 60\n@ SOA ns hm ( 1 2 3\n 4 5 ) ; serial first\n@ NS ns\nns A 192.0.2.1\n";
 
@@ -229,7 +230,7 @@ mod tests {
     }
 
     proptest! {
-        #![proptest_config(ProptestConfig::with_cases(4000))]
+        #![proptest_config(ProptestConfig::with_cases(rounds(4000)))]
         #[test]
         fn what_changed_says_what_the_whole_says(
             old in prop::collection::vec(line(), 0..30),

@@ -13,6 +13,7 @@ use std::sync::atomic::{AtomicU16, Ordering};
 use std::time::{Duration, Instant};
 
 use grapevine::master::Marker;
+pub(crate) use grapevine_core::random_tests::rounds;
 use hickory_server::proto::rr::RecordType;
 use serde_json::Value;
 use tempfile::TempDir;
@@ -82,11 +83,6 @@ pub(crate) fn wait_within<T, E: Debug>(limit: Duration, what: &str, mut look: im
 /// Checks repeatedly until the condition is true.
 pub(crate) fn until(what: &str, mut look: impl FnMut() -> bool) {
     wait_for(what, || if look() { Ok(()) } else { Err("not so") });
-}
-
-/// The number of random rounds for a test: `full`, or a quarter of it if `GRAPEVINE_SHORT_RUNS` is set.
-pub(crate) fn rounds(full: usize) -> usize {
-    if std::env::var_os("GRAPEVINE_SHORT_RUNS").is_some() { full.div_ceil(4) } else { full }
 }
 
 /// A loopback address that is free for UDP and TCP, and that no other call has returned.

@@ -10,6 +10,7 @@ use super::*;
 use crate::access::Rule;
 use crate::blocking::{BlockingChange, ForWhom, GroupClients, ListPurpose, Subject, listed_names, new_policy_zone};
 use crate::cluster_state::{ClusterChange, ClusterSnapshot, EntryChange};
+use crate::random_tests::rounds;
 use crate::secondary::CatalogZone;
 use crate::settings::strings;
 use crate::tables::RowChange;
@@ -219,8 +220,8 @@ impl World {
 
 #[test]
 fn no_decision_is_lost_when_nodes_that_were_separated_meet_again() {
-    let mut restarts = 0;
-    for seed in 0..8 {
+    let (mut restarts, seeds) = (0, rounds(8));
+    for seed in 0..seeds {
         let (mut world, mut rng) = (World::new(3), StdRng::seed_from_u64(seed));
         let (mut added, mut removed, mut number) = (BTreeSet::new(), BTreeSet::new(), 0);
         for round in 0..6 {
@@ -271,7 +272,7 @@ fn no_decision_is_lost_when_nodes_that_were_separated_meet_again() {
         let now_s = world.now().wall_ms / 1000;
         assert!((0..3).all(|at| world.snapshot(at).state().blocking().paused_until_s > now_s), "seed {seed}");
     }
-    assert!(restarts > 20);
+    assert!(2 * restarts > 5 * seeds, "{restarts}");
 }
 
 #[test]

@@ -8,6 +8,7 @@ use rand::{RngExt, SeedableRng};
 
 use super::world::{World, a, content, name};
 use crate::node::{Applied, Command, CommandError, Declare, Edit, Event, Severity, Ticket};
+use crate::random_tests::rounds;
 use crate::replica::{EditOrigin, EditSource, IncarnationId};
 use crate::zone::{Change, NameSetBuilder, Record, RecordKey, Zone};
 
@@ -100,7 +101,7 @@ fn a_refresh_does_not_bring_back_a_list_that_was_deleted_meanwhile() {
 
 #[test]
 fn concurrent_refreshes_and_edits_converge_on_a_downloaded_version() {
-    for seed in 0..24 {
+    for seed in 0..rounds(24) {
         let (mut world, mut random) = (World::with_list(3), StdRng::seed_from_u64(seed));
         let (mut serials, mut starts) = ([0; 3], vec![0]);
         for step in 0..10 {

@@ -9,6 +9,7 @@ use proptest::test_runner::RngSeed;
 
 use super::*;
 use crate::access::{Rule, TsigKey};
+use crate::random_tests::rounds;
 use crate::settings::{Setting, elements, list};
 use crate::users::{Token, User};
 
@@ -233,7 +234,7 @@ impl World {
 
 proptest! {
     #![proptest_config(ProptestConfig {
-        cases: std::env::var("GRAPEVINE_TABLE_SEQUENCES").map_or(300, |count| count.parse().expect("a number")),
+        cases: std::env::var("GRAPEVINE_TABLE_SEQUENCES").map_or(rounds(300), |count| count.parse().expect("a number")),
         rng_seed: RngSeed::Fixed(1),
         max_shrink_iters: 5000,
         failure_persistence: None,

@@ -6,6 +6,7 @@ use proptest::prelude::*;
 
 use super::versions::page;
 use super::*;
+use crate::random_tests::rounds;
 use crate::replica::{UnusableSerial, WholeSource, find_serial};
 use crate::zone::Zone;
 
@@ -139,6 +140,7 @@ fn versions_of_a_whole_zone_are_found_unless_two_had_one_serial() {
 }
 
 proptest! {
+    #![proptest_config(ProptestConfig::with_cases(rounds(256)))]
     #[test]
     fn a_secondary_of_any_node_has_the_zone_once_the_nodes_agree(
         steps in prop::collection::vec((0..8u8, 0..3usize, 0..3usize, 0..6u8), 1..60),
