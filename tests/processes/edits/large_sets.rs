@@ -48,6 +48,7 @@ fn assert_linear(scope: &str, count: usize, kinds: &[(&str, NthChange)]) {
 }
 
 #[test]
+#[ignore = "runs alone: a request has a time limit"]
 fn ten_times_the_changes_in_one_request_take_about_ten_times_the_cpu_time() {
     let kinds: [(&str, NthChange); 5] = [
         ("blocks", |n| json!({"block": {"names": [format!("b{n}.example")]}})),
@@ -59,7 +60,7 @@ fn ten_times_the_changes_in_one_request_take_about_ten_times_the_cpu_time() {
         ),
         ("lists", |n| json!({"list": {"name": format!("l{n}"), "source": "https://lists.example/hosts"}})),
     ];
-    assert_linear("edit:rpz", 500, &kinds);
+    assert_linear("edit:rpz", 1_000, &kinds);
 }
 
 #[test]
