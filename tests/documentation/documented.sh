@@ -9,9 +9,7 @@
 # to tests/documentation/tutorials.sh, which needs root; DOCUMENTED_TUTORIALS=no skips them.
 set -euo pipefail
 # The addresses of the examples can be real ones in this machine's network.
-if [[ -z ${DOCUMENTED_ISOLATED:-} ]] && unshare --net ip link set lo up 2>/dev/null; then
-    DOCUMENTED_ISOLATED=1 exec unshare --net sh -c 'ip link set lo up && exec "$@"' sh "$0" "$@"
-fi
+[[ -n ${DOCUMENTED_ISOLATED:-} ]] || DOCUMENTED_ISOLATED=1 exec "$(dirname "$0")/../runner/isolated.sh" "$0" "$@"
 cd "$(dirname "$0")/../.."
 bin=$(realpath "${GRAPEVINE_BIN:-target/release/grapevine}") port=${DOCUMENTED_PORT:-5800} root=$PWD
 (($#)) || set -- README.md docs/*/*.md
