@@ -42,6 +42,8 @@ static DOMAINS: LazyLock<HashSet<Vec<u8>>> = LazyLock::new(|| {
     names.chain(by_address).map(wire).collect()
 });
 static LOCALHOST: LazyLock<Vec<u8>> = LazyLock::new(|| b"\x09localhost\0".to_vec());
+static LOOPBACK: LazyLock<[Name<Vec<u8>>; 2]> =
+    LazyLock::new(|| [Ipv4Addr::LOCALHOST.into(), Ipv6Addr::LOCALHOST.into()].map(reverse));
 
 fn reverse(address: IpAddr) -> Name<Vec<u8>> {
     Name::reverse_from_addr(address).expect("the reverse name of an address is short")
@@ -66,8 +68,7 @@ pub(super) fn answer(name: &[u8], rtype: u16) -> Option<Message<Vec<u8>>> {
     answer.push((&owner, rtype)).ok()?;
     let mut answer = answer.answer();
     let is_localhost = *apex == **LOCALHOST;
-    let loopback = [Ipv4Addr::LOCALHOST.into(), Ipv6Addr::LOCALHOST.into()];
-    let is_loopback = loopback.into_iter().any(|address| reverse(address) == owner);
+    let is_loopback = LOOPBACK.contains(&owner);
     match rtype {
         Rtype::A if is_localhost => answer.push((&owner, Class::IN, TTL, A::new(Ipv4Addr::LOCALHOST))).ok()?,
         Rtype::AAAA if is_localhost => answer.push((&owner, Class::IN, TTL, Aaaa::new(Ipv6Addr::LOCALHOST))).ok()?,
