@@ -124,7 +124,7 @@ fn start_node(bound: BoundNode, config: &Config, parts: &mut Parts) -> anyhow::R
     });
     let (seeds_in, seeds) = watch::channel(config.gossip.join.iter().map(ToString::to_string).collect());
     let options = DriverOptions { clock, seeds, zones: zones.clone(), history: parts.get(), shutdown: stop.clone() };
-    let (driver, ports) = Driver::new(node, endpoint, options);
+    let (driver, ports) = Driver::new(Box::new(node), endpoint, options);
     let cluster = Cluster {
         status_handle: ports.status_handle.clone(),
         zones,

@@ -197,6 +197,7 @@ pub(super) struct OptRecord<'q> {
 
 impl<'q> OptRecord<'q> {
     /// The record of the response to one query.
+    #[inline(always)]
     pub(super) fn new(edns: &'q Edns<'q>, context: &Context<'q>) -> OptRecord<'q> {
         let subnet = edns.named_client(context.server, context.client).and_then(|named| named.echo);
         let cookie = edns.response_cookie(context);

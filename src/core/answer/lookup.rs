@@ -18,6 +18,7 @@ pub(super) enum Found<'z> {
 }
 
 /// Looks up a name at or below the zone's origin.
+#[inline(always)]
 pub(super) fn find<'z>(zone: &'z Zone, name: &NameBuf<'_>, rtype: RecordType) -> Found<'z> {
     if zone.has_cuts() {
         return descend(zone, name, rtype, Seen::Nothing);
@@ -52,6 +53,7 @@ pub(super) fn find_glue<'z>(zone: &'z Zone, name: &[u8], cut: usize) -> Option<N
 
 /// The data at a name. Names with only NSEC3 records do not count: they are hashes, not names of the zone (RFC 5155
 /// §7.2.8).
+#[inline(always)]
 fn node_at<'z>(zone: &'z Zone, hash: NameHash, name: &[u8]) -> Option<NameEntry<'z>> {
     let hash_only = |node: NameEntry<'_>| {
         node.get(RecordType::NSEC3).is_some()

@@ -98,6 +98,7 @@ pub(super) struct Message<'z, 'q> {
 
 impl<'z, 'q> Message<'z, 'q> {
     /// Begins a response of at most `limit` bytes with header and question.
+    #[inline(always)]
     pub(super) fn new(
         bytes: &'q mut Vec<u8>,
         header: QueryHeader,

@@ -387,6 +387,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
         self.if_seen(self.zones.find_by(name.lower(), name.labels()), name)
     }
 
+    #[inline(always)]
     fn if_seen(&self, zone: Option<&'z Arc<Zone>>, name: &NameBuf<'q>) -> Option<&'z Zone> {
         let is_seen = |zone: &&Zone| !zone.is_hidden() || self.context.may_transfer && !zone.is_internal(name.lower());
         zone.map(|zone| &**zone).filter(is_seen)
@@ -598,7 +599,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
     }
 
     /// Adds the proofs that no closer names exist than the wildcards in the answer (RFC 4035 §3.1.3.3).
-    #[inline]
+    #[inline(always)]
     fn prove_wildcards(&mut self) -> Result<(), Full> {
         while !self.wildcards.is_empty() {
             let (zone, name, encloser) = self.wildcards.remove(0);

@@ -193,8 +193,8 @@ pub enum DriverError {
 }
 
 /// The loop and all that it owns.
-pub struct Driver<C> {
-    core: C,
+pub struct Driver {
+    core: Box<dyn Core>,
     clock: SystemClock,
     shutdown: CancellationToken,
     metrics: Arc<Metrics>,
@@ -267,9 +267,9 @@ impl Wake {
     }
 }
 
-impl<C: Core> Driver<C> {
+impl Driver {
     /// Creates a driver and its ports. Nothing happens before [`Driver::run`].
-    pub fn new(core: C, endpoint: Endpoint, options: DriverOptions) -> (Driver<C>, Ports) {
+    pub fn new(core: Box<dyn Core>, endpoint: Endpoint, options: DriverOptions) -> (Driver, Ports) {
         let (commands_in, commands) = mpsc::channel(MAX_COMMANDS);
         let (questions_in, questions) = mpsc::channel(1);
         let (inquiries, inquiries_in, asked) = InquiryChannels::new();

@@ -44,6 +44,11 @@ const LATE_TIME: Duration = Duration::from_secs(9);
 /// An upstream that is being asked.
 type Asked = Pin<Box<dyn Future<Output = (Option<UpstreamReply>, Arc<Upstream>)> + Send>>;
 
+/// This is not async, because each crate that awaits it would compile the transports and the validator again.
+fn start_asking(upstream: Arc<Upstream>, query: UpstreamQuery) -> Asked {
+    Box::pin(async move { (upstream.ask(query).await, upstream) })
+}
+
 /// Waits for the first one that has answered or failed, and removes it.
 async fn first_of(running: &mut Vec<Asked>) -> (Option<UpstreamReply>, Arc<Upstream>) {
     poll_fn(|context| {
@@ -170,8 +175,7 @@ impl Upstreams {
                 let is_suspect = upstream.is_suspect(self.order);
                 next = now + if is_suspect { Duration::ZERO } else { patience };
                 silent.push((upstream, Some(now + patience)));
-                let (upstream, query) = (Arc::clone(upstream), query.clone());
-                running.push(Box::pin(async move { (upstream.ask(query).await, upstream) }));
+                running.push(start_asking(Arc::clone(upstream), query.clone()));
                 continue;
             }
             let is_hopeless = all_fail(list);

@@ -4,7 +4,7 @@ use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::join_all;
+use futures_util::future::{BoxFuture, join_all};
 
 use tokio::time::timeout;
 
@@ -32,7 +32,7 @@ pub async fn any_answers(settings: &ResolverSettings, time: Duration) -> bool {
 const MAX_TESTED: usize = 64;
 
 /// The upstreams that give no response within the time, each with the reason. Must be called on a tokio runtime.
-pub async fn silent_upstreams(settings: &ResolverSettings, time: Duration) -> Vec<String> {
+pub fn silent_upstreams(settings: &ResolverSettings, time: Duration) -> BoxFuture<'_, Vec<String>> {
     let mut shared = SharedByUpstreams::new(
         &ResolverSettings { upstream_sockets: 4, routes: Vec::new(), ..settings.clone() },
         Arc::default(),
@@ -51,5 +51,5 @@ pub async fn silent_upstreams(settings: &ResolverSettings, time: Duration) -> Ve
             });
         }
     }
-    join_all(tests).await.into_iter().flatten().collect()
+    Box::pin(async { join_all(tests).await.into_iter().flatten().collect() })
 }

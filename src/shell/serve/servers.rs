@@ -195,8 +195,7 @@ impl Servers {
             later: BTreeMap::new(),
             encrypted,
         };
-        let (responder, clients) = (Arc::clone(&running.responder), Arc::clone(&running.clients));
-        running.tasks.spawn(deferred::run(queue, responder, clients, stop.clone()));
+        running.serve_deferred(queue);
         self.bound.into_iter().try_for_each(|bound| running.serve(bound))?;
         for BoundTls { listeners, acceptor, protocol } in self.tls {
             let encryption = || Some((acceptor.clone(), protocol));
@@ -234,7 +233,7 @@ impl Servers {
     }
 }
 
-/// The servers while they run.
+/// The servers while they run. Its methods that spawn tasks are not async: the caller's crate would compile those, for size.
 struct Running {
     responder: Arc<Responder>,
     clients: Arc<Clients>,
@@ -273,6 +272,10 @@ impl Running {
             }
         }
         self.serve(bound)
+    }
+
+    fn serve_deferred(&mut self, queue: mpsc::Receiver<deferred::DeferredQuery>) {
+        self.tasks.spawn(deferred::run(queue, self.responder.clone(), self.clients.clone(), self.stop.clone()));
     }
 
     fn serve_quic(&mut self, quic: &QuicServer) -> Result<(), ServeError> {

@@ -103,7 +103,7 @@ impl Running {
             shutdown: shutdown.clone(),
         };
         let core = Scripted { events: events.clone(), script, delay, deadline: None };
-        let (driver, ports) = Driver::new(core, endpoint, options);
+        let (driver, ports) = Driver::new(Box::new(core), endpoint, options);
         Running { addr, ports, zones, events, shutdown, task: tokio::spawn(driver.run()) }
     }
 
@@ -384,7 +384,7 @@ impl Member {
         let core = MemberCore { membership, timers: BTreeMap::new(), count: 0, started: false };
         let seeds = seed.map(|seed| format!("localhost:{}", seed.port())).into_iter().collect();
         let (driver, ports) = Driver::new(
-            core,
+            Box::new(core),
             endpoint,
             DriverOptions {
                 clock,

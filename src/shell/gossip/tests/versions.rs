@@ -65,7 +65,7 @@ impl Running {
             history,
             shutdown: shutdown.clone(),
         };
-        let (driver, ports) = Driver::new(node, endpoint, options);
+        let (driver, ports) = Driver::new(Box::new(node), endpoint, options);
         let Ports { commands, versions, writes, written, files: offer, .. } = ports;
         let writer = Writer::start(store, writes, written).unwrap();
         let driver = tokio::spawn(driver.run());
