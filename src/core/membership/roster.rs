@@ -94,7 +94,8 @@ impl RosterDigest {
         let run = run_hash(&member.identity);
         match member.state {
             MemberState::Alive | MemberState::Suspect => {
-                self.live[bucket(member.identity.addr)] ^= run ^ member.report.as_ref().map_or(0, |it| it.hash());
+                // With 0 for no report, the total would equal that of a roster in which the member is down.
+                self.live[bucket(member.identity.addr)] ^= run ^ member.report.as_ref().map_or(1, |it| it.hash());
             }
             MemberState::Down if !member.is_private => self.gone ^= run,
             MemberState::Left if !member.is_forgotten() => self.gone ^= run.rotate_left(1),

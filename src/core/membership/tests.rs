@@ -672,3 +672,14 @@ fn a_member_that_left_is_missed_on_all_nodes_until_it_is_forgotten_there() {
         net.run_until("all see it", 30 * SECOND, Net::agreed);
     }
 }
+
+#[test]
+fn a_roster_differs_from_one_in_which_a_member_without_a_report_is_down() {
+    let identity = Identity::new(([192, 0, 2, 1], 7946).into(), 1, "ns1", 1).expect("a valid name");
+    let [alive, down] = [MemberState::Alive, MemberState::Down].map(|state| {
+        let mut digest = RosterDigest::default();
+        digest.toggle(&Member::new(identity.clone(), 0, state, Now { mono: Duration::ZERO, wall_ms: 1 }));
+        digest.total()
+    });
+    assert_ne!(alive, down);
+}
