@@ -24,8 +24,8 @@ pub struct Sighting {
 
 /// How often the node asks whether another machine has the address, in milliseconds.
 const PROBE_EVERY_MS: u64 = 5000;
-/// A machine is reported if it still has the address after this time. One that gives way to this node does not count.
-const CONFIRM_MS: u64 = 1000;
+/// A machine is reported if it still has the address after this time. The kernel of a crashed member keeps it for two seconds.
+const CONFIRM_MS: u64 = 2500;
 /// A machine that was not seen for this long does not have the address any more. Sleeping phones miss some probes.
 const GONE_MS: u64 = 20_000;
 /// How often the node defends the address at most, so that two machines do not fill the network (RFC 5227 §2.4).

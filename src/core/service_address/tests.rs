@@ -193,6 +193,16 @@ fn another_machine_with_the_address_is_reported_once_and_so_is_its_end() {
 }
 
 #[test]
+fn the_kernel_of_a_crashed_member_is_no_other_machine() {
+    // It answers for two more seconds, at any moment between two probes.
+    for from_ms in (20_000..25_000).step_by(250) {
+        let kernel = Stranger { has: from_ms..from_ms + 2000, answers: true, announces_every_ms: None };
+        let done = One::new().meet(40_000, &kernel);
+        assert!(times(&done, |effect| matches!(effect, HolderEffect::Found(..))).is_empty(), "{from_ms}");
+    }
+}
+
+#[test]
 fn a_fight_for_the_address_does_not_fill_the_network() {
     // It answers each announcement with ten of its own.
     let stranger = Stranger { has: 20_000..200_000, answers: true, announces_every_ms: Some(20) };
