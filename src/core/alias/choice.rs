@@ -29,7 +29,7 @@ pub enum TargetLook {
     Circular,
 }
 
-/// When the target last returned each address.
+/// Until when each address is kept.
 #[derive(Clone, Debug, Default)]
 pub(super) struct AnsweredAddresses(BTreeMap<IpAddr, Duration>);
 
@@ -61,6 +61,7 @@ impl AnsweredAddresses {
         let found = match (look, target) {
             (TargetLook::Addresses(found, _), _) => found,
             (TargetLook::Own(found), _) => {
+                self.0 = found.iter().map(|address| (*address, Duration::ZERO)).collect();
                 let of_family = |is_v4| found.iter().filter(move |it| it.is_ipv4() == is_v4).take(MOST);
                 return of_family(true).chain(of_family(false)).copied().collect();
             }
@@ -70,7 +71,7 @@ impl AnsweredAddresses {
             }
             _ => return served.clone(),
         };
-        self.0.extend(found.iter().flatten().flatten().map(|address| (*address, now)));
+        self.0.extend(found.iter().flatten().flatten().map(|address| (*address, now + KEPT)));
         let mut wanted = BTreeSet::new();
         for (found, is_v4) in found.iter().zip([true, false]) {
             let served = || served.iter().filter(|address| address.is_ipv4() == is_v4).copied();
@@ -80,7 +81,7 @@ impl AnsweredAddresses {
             };
             // If none of them is answered, the target has moved.
             let is_in_turns = served().any(|address| found.contains(&address));
-            let is_recent = |address: &IpAddr| now - *self.0.entry(*address).or_insert(now) < KEPT;
+            let is_recent = |address: &IpAddr| now < *self.0.entry(*address).or_insert(now + KEPT);
             let kept: Vec<IpAddr> = served().filter(|_| is_in_turns).filter(is_recent).collect();
             let of_type: BTreeSet<IpAddr> = found.iter().copied().take(MOST).collect();
             let room = MOST - of_type.len();
@@ -128,6 +129,14 @@ mod tests {
         }
         let many: Vec<u8> = (0..=255).collect();
         assert_eq!(answered.wanted(&served, &look(&many), AliasTarget::Answers, (KEPT, 0)).len(), MOST);
+    }
+
+    #[test]
+    fn an_address_from_the_own_zones_is_not_kept_when_the_target_becomes_an_outside_name() {
+        let mut answered = AnsweredAddresses::default();
+        let mut wanted = |served, look| answered.wanted(&served, &look, AliasTarget::Answers, (KEPT, 0));
+        let own = wanted(set(&[]), TargetLook::Own(set(&[1, 2])));
+        assert_eq!(wanted(own, look(&[2])), set(&[2]));
     }
 
     #[test]
