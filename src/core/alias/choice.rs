@@ -88,7 +88,8 @@ impl AnsweredAddresses {
             wanted.extend(kept.into_iter().filter(|address| !of_type.contains(address)).take(room));
             wanted.extend(of_type);
         }
-        self.0.retain(|address, _| wanted.contains(address));
+        // The change may have to wait, and an address that is forgotten until then would be kept again.
+        self.0.retain(|address, _| wanted.contains(address) || served.contains(address));
         wanted
     }
 }
@@ -136,7 +137,8 @@ mod tests {
         let mut answered = AnsweredAddresses::default();
         let mut wanted = |served, look| answered.wanted(&served, &look, AliasTarget::Answers, (KEPT, 0));
         let own = wanted(set(&[]), TargetLook::Own(set(&[1, 2])));
-        assert_eq!(wanted(own, look(&[2])), set(&[2]));
+        assert_eq!(wanted(own.clone(), look(&[2])), set(&[2]));
+        assert_eq!(wanted(own, look(&[2])), set(&[2]), "also if the first result was not stored");
     }
 
     #[test]
