@@ -2,6 +2,7 @@
 //! validator must accept every answer of every node, with cached data of any age.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::time::Duration;
 
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
@@ -10,6 +11,7 @@ use rand::{RngExt, SeedableRng};
 use super::parent_answer::ParentAnswer;
 use super::rollover::KEY_TTL;
 use super::*;
+use crate::clock::Now;
 use crate::zone::Name;
 
 const NODES: usize = 5;
@@ -27,6 +29,8 @@ const DAYS: u32 = 60;
 const CLOCK_DIFFERENCE_S: i64 = 600;
 /// The number of clusters in a normal test. `GRAPEVINE_SIM_SEEDS` sets another one.
 const SEEDS: u64 = 8;
+/// With this seed, most clocks jump while a new key waits that no node has seen appear.
+const REGRESSION: u64 = 341;
 
 /// Data that caches may still hold, with the time when they last fetched it.
 struct Cached<T> {
@@ -51,11 +55,10 @@ struct SimNode {
     /// Nodes in the same partition reach each other.
     part: usize,
     clock_s: i64,
-    /// The last change of the keys, and when the node saw it.
-    seen: Option<(u32, Option<u32>)>,
-    /// Its note on the parent, and when it saw the last change.
+    key_timer: ChangeTimer,
+    /// Its note on the parent.
     note: Option<ParentNote>,
-    noted: Option<(u32, Option<u32>)>,
+    parent_timer: ChangeTimer,
     alone_since_s: Option<u32>,
 }
 
@@ -90,6 +93,10 @@ impl SimNode {
     fn now_s(&self, now_s: u32) -> u32 {
         (i64::from(now_s) + self.clock_s) as u32
     }
+
+    fn now(&self, now_s: u32) -> Now {
+        Now { mono: Duration::from_secs(now_s.into()), wall_ms: u64::from(self.now_s(now_s)) * 1000 }
+    }
 }
 
 struct World {
@@ -123,9 +130,9 @@ impl World {
             is_up: true,
             part: 0,
             clock_s: 0,
-            seen: None,
+            key_timer: ChangeTimer::default(),
             note: None,
-            noted: None,
+            parent_timer: ChangeTimer::default(),
             alone_since_s: None,
         };
         let is_parent_quick = rng.random_bool(0.3);
@@ -219,12 +226,8 @@ impl World {
             node.note = Some(next);
         }
         let note = node.note.as_ref()?;
-        let seen = node.noted.get_or_insert((note.since_s, None));
-        if seen.0 != note.since_s {
-            *seen = (note.since_s, Some(now_s));
-        }
-        let seen_s = seen.1.map(|seen_s| now_s - seen_s);
-        (note.ds == found.ds).then(|| note.records(found.is_direct, clock_s, seen_s))
+        let age_s = node.parent_timer.age_s(note.since_s, node.now(now_s));
+        (note.ds == found.ds).then(|| note.records(found.is_direct, age_s))
     }
 
     /// The maintenance that each node runs once a minute in a real cluster.
@@ -236,14 +239,9 @@ impl World {
         }
         let parent = self.look_at_parent(index);
         let node = &mut self.nodes[index];
-        let seen = node.seen.get_or_insert((plan.changed_s, None));
-        if seen.0 != plan.changed_s {
-            *seen = (plan.changed_s, Some(now_s));
-        }
-        let seen_s = seen.1.map(|seen_s| now_s - seen_s);
         let situation = Situation {
             now_s: node.now_s(now_s),
-            seen_s,
+            age_s: node.key_timer.age_s(plan.changed_s, node.now(now_s)),
             is_responsible: reached[0] == index,
             is_complete: reached.len() == NODES,
             parent: parent.as_ref(),
@@ -321,7 +319,7 @@ impl World {
             let node = &mut self.nodes[index];
             // After a restart a node has seen nothing.
             if !node.is_up {
-                (node.seen, node.noted) = (None, None);
+                (node.key_timer, node.parent_timer) = Default::default();
             }
             node.alone_since_s = if is_alone { node.alone_since_s.or(Some(self.now_s)) } else { None };
         }
@@ -356,7 +354,7 @@ fn is_valid(ds: &[Vec<u8>], (keys, of_keys): &(Tags, Tags), of_records: &Tags) -
 fn no_answer_of_any_node_is_invalid_for_sixty_days() {
     let mut changes = 0_u64;
     let seeds = std::env::var("GRAPEVINE_SIM_SEEDS").ok().and_then(|seeds| seeds.parse().ok()).unwrap_or(SEEDS);
-    for seed in 0..seeds {
+    for seed in (0..seeds).chain([REGRESSION]) {
         let mut world = World::new(seed);
         let (mut parents, mut keys, mut records) = (
             Cached { seen: BTreeMap::new(), ttl: DS_TTL },

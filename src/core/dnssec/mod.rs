@@ -10,6 +10,7 @@
 //! ```
 
 mod chain;
+mod change_timer;
 #[cfg(test)]
 mod cluster_tests;
 mod key;
@@ -30,6 +31,7 @@ mod upkeep;
 mod zone_signer;
 
 pub use chain::Denial;
+pub use change_timer::ChangeTimer;
 pub use key::{Algorithm, UnknownAlgorithm, ZoneKey, key_tag};
 pub use key_file::{KeyFileError, public_key, read_key};
 pub use key_stage::{KeyStage, LeavingReason, is_revoked};

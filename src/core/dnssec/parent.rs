@@ -69,14 +69,10 @@ impl ParentNote {
         })
     }
 
-    /// The current records. `seen_s` is how long ago this node saw them change, if it did: that duration is immune to
-    /// clock errors.
-    pub fn records(&self, is_direct: bool, now_s: u32, seen_s: Option<u32>) -> ParentRecords {
+    /// The current records, which changed `age_s` seconds ago.
+    pub fn records(&self, is_direct: bool, age_s: u32) -> ParentRecords {
         let forgotten_after_s = self.settled_s.saturating_sub(self.since_s);
-        let settled_in_s = match seen_s {
-            Some(seen_s) => forgotten_after_s.saturating_sub(seen_s),
-            None => self.settled_s.saturating_sub(now_s),
-        };
+        let settled_in_s = forgotten_after_s.saturating_sub(age_s);
         ParentRecords { ds: self.ds.clone(), settled_in_s, forgotten_after_s, is_direct }
     }
 }
@@ -177,17 +173,15 @@ mod tests {
         let next = |known: Option<&ParentNote>, found: ParentAnswer, now_s| {
             ParentNote::next(known, &origin, &found, HOUR, now_s).expect("something new")
         };
-        let departure =
-            |note: &ParentNote, now_s, seen_s| ParentRecords::departure(Some(&note.records(true, now_s, seen_s)));
+        let departure = |note: &ParentNote, age_s| ParentRecords::departure(Some(&note.records(true, age_s)));
         let unknown = next(None, found(&[], None), 1000);
-        assert_eq!(departure(&unknown, 1000, None), Departure::Later(UNKNOWN_TTL_S + HOUR));
+        assert_eq!(departure(&unknown, 0), Departure::Later(UNKNOWN_TTL_S + HOUR));
         assert_eq!(ParentNote::next(Some(&unknown), &origin, &found(&[], None), HOUR, 2000), None);
         let named = next(Some(&unknown), found(&[2, 1, 2], Some(24 * HOUR)), 2000);
-        assert_eq!((named.ds.len(), departure(&named, 900_000, None)), (2, Departure::Named(25 * HOUR)));
+        assert_eq!((named.ds.len(), departure(&named, 900_000)), (2, Departure::Named(25 * HOUR)));
         let gone = next(Some(&named), found(&[], None), 5000);
-        assert_eq!(departure(&gone, 5000 + 24 * HOUR, None), Departure::Later(HOUR));
-        assert_eq!(departure(&gone, 5000 + 25 * HOUR, None), Departure::Safe);
-        assert_eq!(departure(&gone, 9_000_000, Some(HOUR)), Departure::Later(24 * HOUR), "a clock was moved");
+        assert_eq!(departure(&gone, 24 * HOUR), Departure::Later(HOUR));
+        assert_eq!(departure(&gone, 25 * HOUR), Departure::Safe);
         assert_eq!(ParentRecords::departure(None), Departure::Unknown);
         for note in [unknown, named, gone] {
             assert_eq!(note.to_string().parse(), Ok(note));

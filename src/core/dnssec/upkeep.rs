@@ -17,8 +17,8 @@ const DAY_S: u32 = 86_400;
 pub struct Situation<'s> {
     /// The time in seconds since 1970.
     pub now_s: u32,
-    /// How long ago the member saw the keys change, if it did. That duration is immune to clock errors.
-    pub seen_s: Option<u32>,
+    /// The age of the keys in seconds, from a [`ChangeTimer`](super::ChangeTimer).
+    pub age_s: u32,
     /// Whether this member is responsible for the zone.
     pub is_responsible: bool,
     /// Whether all members have the current keys.
@@ -32,7 +32,7 @@ pub struct Situation<'s> {
 /// The next automatic rollover step, once all members are reachable. `None` if there is none, or if a user has to do
 /// something first.
 pub fn next_step(plan: &SigningPlan, situation: &Situation<'_>) -> Option<RolloverStep> {
-    let age_s = situation.seen_s.unwrap_or((situation.now_s.wrapping_sub(plan.changed_s) as i32).max(0) as u32);
+    let age_s = situation.age_s;
     rollover::next_step(plan, age_s, situation.parent, situation.memory).or_else(|| {
         let days = plan.roll_days.filter(|_| !plan.has(KeyUse::Next) && !plan.has(KeyUse::Past))?;
         Some(RolloverStep { in_s: (u32::from(days) * DAY_S).saturating_sub(age_s), keys: None })

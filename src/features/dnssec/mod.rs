@@ -9,7 +9,6 @@ pub(crate) mod handlers;
 mod import;
 mod key_files;
 mod parent;
-mod parent_watch;
 mod renewal;
 mod report;
 pub(crate) mod signed_zones;
@@ -18,7 +17,6 @@ mod step;
 mod undo;
 
 pub use handlers::{RollKey, SignZone, UnsignZone};
-pub use parent_watch::ParentWatch;
 pub use report::SignedZone;
 pub(crate) use report::ds_text;
 pub(crate) use state::DnssecFeature;

@@ -1,7 +1,7 @@
 //! Queries the parent zone for a zone's DS records, and records for all members when they changed.
 
 use std::collections::HashMap;
-use std::sync::Arc;
+use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
 use super::state::{DnssecFeature, now_s};
@@ -78,11 +78,11 @@ impl DnssecFeature {
         known: Option<&ParentNote>,
     ) -> Option<(ParentNote, ParentRecords)> {
         let found = self.find_parent_records(origin).await?;
-        let next = ParentNote::next(known, origin, &found, self.key_ttl(origin), now_s());
-        let is_new = next.as_ref().is_some_and(|next| known.is_none_or(|known| known.since_s != next.since_s));
+        let now = self.now();
+        let next = ParentNote::next(known, origin, &found, self.key_ttl(origin), (now.wall_ms / 1000) as u32);
         let note = next.or_else(|| known.cloned())?;
-        let seen_s = self.parents.seen_s(&note, is_new);
-        let records = note.records(found.is_direct, now_s(), seen_s);
+        let mut timers = self.parents.lock().unwrap_or_else(PoisonError::into_inner);
+        let records = note.records(found.is_direct, timers.entry(origin.clone()).or_default().age_s(note.since_s, now));
         Some((note, records))
     }
 

@@ -11,9 +11,12 @@ use super::handlers::refused;
 
 use super::state::{DnssecFeature, now_s};
 use crate::admin::ApiError;
+use crate::clock::Now;
 use crate::cluster::jobs::{Job, Owner};
 use crate::cluster_state::ClusterSnapshot;
-use crate::dnssec::{KeyUse, Memory, ParentNote, ParentRecords, SigningPlan, Situation, next_plan, next_step};
+use crate::dnssec::{
+    ChangeTimer, KeyUse, Memory, ParentNote, ParentRecords, SigningPlan, Situation, next_plan, next_step,
+};
 use crate::node::NodeStatus;
 use crate::rendezvous::choose_member;
 use crate::zone::{Name, catalog_name};
@@ -38,8 +41,9 @@ const MAX_CLOCK_DIFFERENCE_MS: i64 = 600_000;
 /// This node's observations of a signed zone.
 #[derive(Clone, Default)]
 struct Observed {
-    /// The last key change. The instant is missing if the change preceded this node's first check.
-    keys: Option<(u32, Option<Instant>)>,
+    /// The timestamp of the last key change, and its age.
+    changed_s: u32,
+    timer: ChangeTimer,
     /// When the parent was last queried.
     asked: Option<Instant>,
     /// When the keys change next.
@@ -47,11 +51,12 @@ struct Observed {
 }
 
 impl Observed {
-    fn see(&mut self, plan: &SigningPlan) {
-        let seen = self.keys.get_or_insert((plan.changed_s, None));
-        if seen.0 != plan.changed_s {
-            *self = Observed { keys: Some((plan.changed_s, Some(Instant::now()))), ..Observed::default() };
+    /// Returns the age of the keys in seconds.
+    fn see(&mut self, plan: &SigningPlan, now: Now) -> u32 {
+        if self.changed_s != plan.changed_s {
+            (self.changed_s, self.asked, self.step) = (plan.changed_s, None, None);
         }
+        self.timer.age_s(plan.changed_s, now)
     }
 
     /// Whether to query the parent again.
@@ -69,7 +74,9 @@ impl DnssecFeature {
         failed: &mut Option<StepFailed>,
     ) -> Duration {
         let plans = self.present_plans();
-        plans.iter().for_each(|plan| observed.entry(plan.origin.clone()).or_default().see(plan));
+        for plan in &plans {
+            observed.entry(plan.origin.clone()).or_default().see(plan, self.now());
+        }
         let node_status = self.cluster.node_status().await;
         let is_mine = |zone: &Name| choose_member(zone, node_status.names_alive()) == Some(&node_status.name);
         let parents = self.ask_parents(&plans, &is_mine, observed).await;
@@ -82,7 +89,7 @@ impl DnssecFeature {
             let Some(observed) = observed.get_mut(&plan.origin) else { continue };
             let situation = Situation {
                 now_s: now_s(),
-                seen_s: observed.keys.and_then(|(_, seen)| Some(seen?.elapsed().as_secs() as u32)),
+                age_s: observed.see(&plan, self.now()),
                 is_responsible: is_mine(&plan.origin),
                 is_complete,
                 parent: parents.get(&plan.origin),

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::state::{DnssecFeature, now_s};
 use super::step::SigningStep;
 use crate::cluster::{Notice, Problem};
-use crate::dnssec::{KeyUse, SigningPlan, Situation, key_tag, next_step};
+use crate::dnssec::{ChangeTimer, KeyUse, SigningPlan, Situation, key_tag, next_step};
 use crate::wall_clock::wall_ms;
 use crate::zone::Name;
 
@@ -87,7 +87,7 @@ impl DnssecFeature {
         let now_s = now_s();
         let situation = Situation {
             now_s,
-            seen_s: None,
+            age_s: ChangeTimer::default().age_s(plan.changed_s, self.now()),
             is_responsible: true,
             is_complete: missing.is_empty(),
             parent: parent.as_ref(),

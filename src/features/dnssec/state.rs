@@ -1,21 +1,25 @@
 //! The state and the dependencies of DNSSEC signing.
 
-use std::sync::Arc;
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex};
+use std::time::Instant;
 
-use super::parent_watch::ParentWatch;
+use crate::clock::Now;
 use crate::cluster::{Cluster, Component, Parts};
-use crate::dnssec::Signer;
+use crate::dnssec::{ChangeTimer, Signer};
 use crate::encryption::KeySealer;
 use crate::resolver::ResolverSlot;
 use crate::wall_clock::wall_ms;
+use crate::zone::Name;
 
 pub(crate) struct DnssecFeature {
     pub(super) cluster: Cluster,
     pub(crate) signing: Arc<Signer>,
     pub(super) resolver: Arc<ResolverSlot>,
     pub(super) sealer: Arc<KeySealer>,
-    /// The DS records of the parent zones.
-    pub(super) parents: Arc<ParentWatch>,
+    /// The age of each zone's DS records at its parent.
+    pub(super) parents: Mutex<HashMap<Name, ChangeTimer>>,
+    began: Instant,
 }
 
 impl Component for DnssecFeature {
@@ -25,8 +29,15 @@ impl Component for DnssecFeature {
             signing: parts.get(),
             resolver: parts.get(),
             sealer: parts.get(),
-            parents: Arc::default(),
+            parents: Mutex::default(),
+            began: Instant::now(),
         }
+    }
+}
+
+impl DnssecFeature {
+    pub(super) fn now(&self) -> Now {
+        Now { mono: self.began.elapsed(), wall_ms: wall_ms() }
     }
 }
 
