@@ -92,7 +92,8 @@ fn clusters_under_faults_converge_and_lose_nothing() {
 
 #[test]
 fn service_addresses_have_a_holder_whatever_happens_to_the_nodes() {
-    run_small(service_addresses::run, &["addresses taken", "crashes", "planned stops", "splits", "stops for a while"]);
+    let expected = ["addresses taken", "crashes", "planned stops", "splits", "stops for a while"];
+    run_small(service_addresses::run, &[212], &expected);
 }
 
 #[test]
@@ -103,21 +104,23 @@ fn a_node_announces_an_address_only_while_it_can_serve_it() {
         "restarts with a known fault",
         "returns for lack of another route",
     ];
-    run_small(anycast::run, &expected);
+    run_small(anycast::run, &[], &expected);
 }
 
 #[test]
 fn answers_follow_from_the_written_records_and_the_outside_world() {
-    run_small(observations::run, &["observations", "restarts", "incremental transfers"]);
+    run_small(observations::run, &[310], &["observations", "restarts", "incremental transfers"]);
 }
 
-/// Runs the seeds of a simulation that has a world of its own. All of these events must have happened.
-fn run_small(run: fn(u64) -> Result<Report, String>, expected: &[&str]) {
+/// Runs the seeds of a simulation that has a world of its own, and the seeds that once found errors in it. All of
+/// the expected events must have happened.
+fn run_small(run: fn(u64) -> Result<Report, String>, regressions: &[u64], expected: &[&str]) {
     let one = number("GRAPEVINE_SIM_SEED");
     let first = one.or(number("GRAPEVINE_SIM_FIRST")).unwrap_or(0);
     let count = if one.is_some() { 1 } else { number("GRAPEVINE_SIM_SEEDS").unwrap_or(SEEDS) };
     let mut total = Report::default();
     let failures: Vec<String> = (first..first + count)
+        .chain(regressions.iter().copied().filter(|_| one.is_none()))
         .filter_map(|seed| run(seed).map(|report| total.add(&report)).err())
         .take(ENOUGH_FAILURES as usize)
         .collect();

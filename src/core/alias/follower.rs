@@ -15,7 +15,9 @@ const CHANGE_EVERY: Duration = Duration::from_secs(60);
 #[derive(Clone, Debug, Default)]
 pub struct AliasFollower {
     answered: AnsweredAddresses,
-    /// When this member last changed the observation.
+    /// Whether the last lookup left the cluster's own zones.
+    is_outside: bool,
+    /// When this member last changed the observation, if the target was outside.
     changed: Option<Duration>,
 }
 
@@ -42,11 +44,11 @@ impl AliasFollower {
         let served: BTreeSet<_> = of_target().filter(|_| !is_settling).flat_map(|it| &it.addresses).copied().collect();
         let addresses = self.answered.wanted(&served, look, state, (now.mono, now_s));
         let wanted = AliasObservation { target: alias.target.clone(), state, addresses };
+        self.is_outside = !matches!(look, TargetLook::Own(_) | TargetLook::Circular);
         if current == std::slice::from_ref(&wanted) {
             return AliasStep::Keep;
         }
-        let may_wait =
-            current.len() == 1 && !served.is_empty() && !matches!(look, TargetLook::Own(_) | TargetLook::Circular);
+        let may_wait = current.len() == 1 && !served.is_empty() && self.is_outside;
         match self.changed.map(|changed| (changed + CHANGE_EVERY).saturating_sub(now.mono)) {
             Some(early) if may_wait && !early.is_zero() => AliasStep::Wait(early),
             _ => AliasStep::Replace(wanted),
@@ -55,7 +57,7 @@ impl AliasFollower {
 
     /// Notes that a replacement is stored.
     pub fn note_stored(&mut self, now: Now) {
-        self.changed = Some(now.mono);
+        self.changed = self.is_outside.then_some(now.mono);
     }
 }
 
