@@ -3,7 +3,7 @@
 //! 1. No decision takes the last route away, except a forced drain.
 //! 2. The address has an announcer within a bound while any node that is not drained could serve it.
 //! 3. A node that has found that it cannot serve it stops announcing within 15 s if a healthy one is in contact. It does not
-//!    return while the fault lasts, also not after a restart.
+//!    return while the fault lasts, also not after a restart. A node that has not caught up since its start knows that.
 //!    A node that does not answer also leaves it to one that answers and has to stay.
 //! 4. A completed drain holds.
 //! 5. No node announces a virtual IP, or an address of other sites.
@@ -94,7 +94,8 @@ impl Oracle {
 
     fn check_withdrawal(&mut self, world: &mut World, pair @ (index, address): Pair) -> Result<(), String> {
         let (site, now_ms, route) = (&world.sites[index], world.now_ms, route_of(world, address));
-        let has_found = site.runs(now_ms) && site.condition.for_addresses(&route).0 != Fitness::Fit;
+        let has_found =
+            site.runs(now_ms) && (!site.has_caught_up || site.condition.for_addresses(&route).0 != Fitness::Fit);
         let is_stale = site.faults.is_disk_full;
         let is_broken = |address: &IpAddr| site.faults.broken.contains(address);
         let is_known = |address: &IpAddr| is_broken(address) && site.condition.answers_at(*address) == Some(false);

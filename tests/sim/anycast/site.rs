@@ -32,6 +32,8 @@ pub(super) struct Site {
     pub(super) name: String,
     pub(super) faults: Faults,
     pub(super) started_ms: u64,
+    /// Whether the process has had the same zones as another member.
+    pub(super) has_caught_up: bool,
     pub(super) announcer: Announcer,
     pub(super) condition: NodeCondition,
     pub(super) freshness: Freshness,
@@ -42,7 +44,8 @@ pub(super) struct Site {
 impl Site {
     pub(super) fn new(name: String, faults: Faults) -> Site {
         let (announcer, condition, lans, offers) = Default::default();
-        Site { name, faults, started_ms: 0, announcer, condition, freshness: Freshness::new(true), lans, offers }
+        let freshness = Freshness::new(true);
+        Site { name, faults, started_ms: 0, has_caught_up: false, announcer, condition, freshness, lans, offers }
     }
 
     /// A new process begins at this time. It has only what the last one has stored.
@@ -50,7 +53,7 @@ impl Site {
         let drain = self.condition.drain.filter(|drain| drain.persist).map(|drain| Drain { force: false, ..drain });
         self.condition =
             NodeCondition { drain, drain_file: self.condition.drain_file.take(), ..NodeCondition::default() };
-        (self.announcer, self.offers) = Default::default();
+        (self.announcer, self.offers, self.has_caught_up) = Default::default();
         (self.freshness, self.lans) = (Freshness::new(true), Lans::new(self.name.clone(), self.lans.to_save()));
         (self.started_ms, self.faults.lost_until_ms) = (at_ms, at_ms);
     }

@@ -254,6 +254,7 @@ impl World {
             has_compared,
             has_equal: has_compared && !is_disk_full,
         };
+        site.has_caught_up |= facts.has_equal;
         (site.condition.outdated, site.condition.unresolved) =
             (site.freshness.outdated(facts, uptime_ms), unresolved(&tests));
         for address in self.plan.addresses.iter().filter(|_| self.now_ms.is_multiple_of(500)) {
