@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Instant;
 
 use super::caught::Caught;
 use super::checksum::Hash;
@@ -25,6 +26,8 @@ pub(super) struct TrackedFile {
     pub said: Option<Box<(Hash, Zone)>>,
     /// The file as it was read a moment ago, while it is needed again at once.
     pub reading: Option<Box<Reading>>,
+    /// Since when every look has found that one of the texts has become empty.
+    pub emptied_since: Option<Instant>,
     /// The warnings about the present text. `None` if they are unknown.
     pub warnings: Option<Vec<String>>,
     /// Whether there may be notes about the file from the node's last run that were not read yet.
@@ -48,6 +51,7 @@ impl TrackedFile {
             arrival,
             said: None,
             reading: None,
+            emptied_since: None,
             warnings: None,
             has_notes: false,
             caught: Vec::new(),

@@ -144,6 +144,15 @@ impl Reading {
         effort.allows_bytes(self.text.len()) && effort.allows_records(records)
     }
 
+    /// Whether a text is empty that was not known to be empty in an earlier reading.
+    pub(super) fn has_emptied(&self, before: &[SourceFile]) -> bool {
+        let is_empty = |source: &SourceFile| source.signature.is_some_and(|stamp| stamp.size == 0);
+        self.sources
+            .iter()
+            .zip(before)
+            .any(|(now, before)| now.path == before.path && is_empty(now) && !is_empty(before))
+    }
+
     /// Whether the file is large, and a program goes on writing it. Blocks until its last write is `pause` ago. Small files are
     /// not waited for: they are written in a moment, and a start must stay quick.
     pub(super) fn is_unfinished(&self, pause: Duration) -> bool {
