@@ -2,12 +2,12 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use super::caught::Caught;
 use super::checksum::Hash;
 use super::effort::LARGE;
-use super::read::{Reading, SourceFile};
+use super::read::{FileStamp, Reading, SourceFile};
 use crate::master::ZoneFile;
 use crate::working_copy::Arrival;
 use crate::zone::Zone;
@@ -26,8 +26,8 @@ pub(super) struct TrackedFile {
     pub said: Option<Box<(Hash, Zone)>>,
     /// The file as it was read a moment ago, while it is needed again at once.
     pub reading: Option<Box<Reading>>,
-    /// Since when every look has found that one of the texts has become empty.
-    pub emptied_since: Option<Instant>,
+    /// The last text that was found to have become empty, and when.
+    pub emptied: Option<(FileStamp, Instant)>,
     /// The warnings about the present text. `None` if they are unknown.
     pub warnings: Option<Vec<String>>,
     /// Whether there may be notes about the file from the node's last run that were not read yet.
@@ -51,7 +51,7 @@ impl TrackedFile {
             arrival,
             said: None,
             reading: None,
-            emptied_since: None,
+            emptied: None,
             warnings: None,
             has_notes: false,
             caught: Vec::new(),
@@ -62,6 +62,14 @@ impl TrackedFile {
     pub(super) fn places(&self) -> impl Iterator<Item = &Path> {
         let texts = self.sources.iter().flat_map(|source| &source.places).filter(|place| **place != self.path);
         texts.chain([&self.path]).map(PathBuf::as_path)
+    }
+
+    /// Whether a reading that began at this time is too early, because a text has been empty for less than `pause`. A
+    /// writer truncates a file before it writes, and the notification of that can arrive later.
+    pub(super) fn awaits_writer(&mut self, reading: &Reading, began: Instant, pause: Duration) -> bool {
+        let Some(stamp) = reading.emptied(&self.sources) else { return false };
+        self.emptied.take_if(|(seen, _)| *seen != stamp);
+        began < self.emptied.get_or_insert((stamp, Instant::now())).1 + pause
     }
 
     /// Keeps the content of a large file. If it equals the served zone, that zone is kept, so the content is in memory

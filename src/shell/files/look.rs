@@ -37,7 +37,7 @@ impl FileWork {
         }
         let entry = self.entry_at(&path, Arrival::Found);
         let length = || FileStamp::now(&path).map_or(0, FileStamp::length);
-        let (sources, emptied_since) = (entry.sources.clone(), entry.emptied_since.take());
+        let sources = entry.sources.clone();
         if earlier.is_none() && !self.effort.allows_bytes(length()) {
             return Err(TooLong);
         }
@@ -71,11 +71,7 @@ impl FileWork {
                 Ok(None)
             }
             Err(Unread::Failed(error)) => Ok(Some(FileEvent::Unreadable(error.to_string()))),
-            // A writer truncates a file before it writes, and the notification of that can arrive after this look.
-            Ok(reading)
-                if reading.has_emptied(&sources) && emptied_since.is_none_or(|since| began < since + UNSEEN) =>
-            {
-                self.entry_at(&path, Arrival::Found).emptied_since = emptied_since.or(Some(Instant::now()));
+            Ok(reading) if self.entry_at(&path, Arrival::Found).awaits_writer(&reading, began, UNSEEN) => {
                 self.look_again(UNSEEN);
                 Ok(None)
             }

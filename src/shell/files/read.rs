@@ -144,13 +144,11 @@ impl Reading {
         effort.allows_bytes(self.text.len()) && effort.allows_records(records)
     }
 
-    /// Whether a text is empty that was not known to be empty in an earlier reading.
-    pub(super) fn has_emptied(&self, before: &[SourceFile]) -> bool {
-        let is_empty = |source: &SourceFile| source.signature.is_some_and(|stamp| stamp.size == 0);
-        self.sources
-            .iter()
-            .zip(before)
-            .any(|(now, before)| now.path == before.path && is_empty(now) && !is_empty(before))
+    /// The first text that is empty, and was not known to be empty in an earlier reading.
+    pub(super) fn emptied(&self, before: &[SourceFile]) -> Option<FileStamp> {
+        let empty = |source: &SourceFile| source.signature.filter(|stamp| stamp.size == 0);
+        let pairs = self.sources.iter().zip(before);
+        pairs.filter(|(now, before)| now.path == before.path && empty(before).is_none()).find_map(|(now, _)| empty(now))
     }
 
     /// Whether the file is large, and a program goes on writing it. Blocks until its last write is `pause` ago. Small files are

@@ -245,17 +245,21 @@ fn a_tree_of_included_files_is_edited_and_written_back_where_the_records_are() {
 
 #[test]
 fn a_truncated_included_file_removes_its_records_only_if_it_stays_empty() {
-    let scene = Scene::new();
-    let node = scene.serving_node("node");
-    let part = node.zones.join("hosts");
-    fs::write(&part, "host1 A 10.4.0.1\n").expect("ours");
-    node.sed(ORIGIN, "$ a $INCLUDE hosts");
-    until("the host to be served", || answers(&node, "host1") == ["10.4.0.1"]);
-    written_back(&node);
-    let truncated = Instant::now();
-    fs::write(&part, "").expect("ours");
-    until("the host to be removed", || answers(&node, "host1").is_empty());
-    assert!(truncated.elapsed() >= Duration::from_millis(500), "a writer had only {:?}", truncated.elapsed());
+    // The padding makes the zone large, so that another worker reads it.
+    for padding in [1, 6000] {
+        let scene = Scene::new();
+        let node = scene.serving_node("node");
+        let part = node.zones.join("hosts");
+        fs::write(&part, "host1 A 10.4.0.1\n").expect("ours");
+        fs::write(node.zones.join("padding"), format!(";{}\n", " ".repeat(98)).repeat(padding)).expect("ours");
+        node.sed(ORIGIN, "$ a $INCLUDE hosts\\n$INCLUDE padding");
+        until("the host to be served", || answers(&node, "host1") == ["10.4.0.1"]);
+        written_back(&node);
+        let truncated = Instant::now();
+        fs::write(&part, "").expect("ours");
+        until("the host to be removed", || answers(&node, "host1").is_empty());
+        assert!(truncated.elapsed() >= Duration::from_millis(500), "a writer had only {:?}", truncated.elapsed());
+    }
 }
 
 #[test]
