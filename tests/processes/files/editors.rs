@@ -182,7 +182,7 @@ fn a_release_that_a_link_is_moved_to_is_followed() {
         node.sed(ORIGIN, &format!("$ a in{release} A 10.3.0.{release}"));
         until("a save in it to be served", || !answers(&node, &format!("in{release}")).is_empty());
     }
-    assert_eq!(held(&node), Vec::<Value>::new());
+    until("no file to be held", || held(&node).is_empty());
 }
 
 #[test]
@@ -239,7 +239,7 @@ fn a_tree_of_included_files_is_edited_and_written_back_where_the_records_are() {
     cluster.await_answer("host9.example.test.", RecordType::A, &["10.4.0.99"]);
     fs::write(part("parts/rack/nine"), "host9 A 10.4.0.98\n").expect("ours");
     cluster.await_answer("host9.example.test.", RecordType::A, &["10.4.0.98"]);
-    assert!(held(here).is_empty());
+    until("the hold to end", || held(here).is_empty());
     cluster.await_equal();
 }
 

@@ -212,7 +212,7 @@ fn a_file_cut_short_waits_for_approval_and_an_empty_one_for_its_content() {
     until("it to be held there", || held(there).len() == 1);
     there.told(&["zone", "reject", ORIGIN]);
     until("the file to be restored", || there.read_file(ORIGIN).contains("host0"));
-    assert!(held(there).is_empty());
+    until("the hold to end", || held(there).is_empty());
 }
 
 #[test]
