@@ -132,6 +132,8 @@ fn devices_stay_apart_when_leases_end_and_names_repeat() {
     command(&other, "block --device phone-005302 games.example");
     command(&other, "block --device 192.0.2.98 old.example");
     assert!(is_blocked("+subnet=192.0.2.99/32"));
+    // The log looks up a query's device a moment later, so the address must not change hands before that.
+    until("the logged query", || command(&other, "query list --client 00:00:5e:00:53:02").contains("games.example"));
     std::fs::write(&leases, "0 00:00:5e:00:53:01 192.0.2.99 tablet *\n0 00:00:5e:00:53:02 192.0.2.98 tv *\n")
         .expect("ours");
     wait_for("the reason for the device that asked, at its new address", || {
