@@ -151,10 +151,15 @@ impl Wanted {
             if count == 0 || self.after.as_ref().is_some_and(is_before) {
                 continue;
             }
-            next.push(InOrder(block));
-            if next.len() > self.limit {
-                next.pop();
-                is_more = true;
+            if next.len() < self.limit {
+                next.push(InOrder(block));
+                continue;
+            }
+            // Most names are beyond the page, and cost one comparison.
+            is_more = true;
+            let candidate = InOrder(block);
+            if let Some(mut last) = next.peek_mut().filter(|last| candidate < **last) {
+                *last = candidate;
             }
         }
         let (mut keys, mut last) = (Vec::new(), None);
