@@ -37,6 +37,8 @@ impl Browser {
         let profile = format!("--user-data-dir={}", text(&scene.path("profile")));
         // Without these flags it looks for updates on the Internet.
         let mut flags = vec!["--headless", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-sync"];
+        // Without a GPU, the animation of a loading page takes the CPU from the node that it waits for.
+        flags.push("--force-prefers-reduced-motion");
         flags.extend(["--disable-background-networking", "--disable-component-update", "--hide-scrollbars", &profile]);
         if is_root() {
             // Chromium does not start as root with its sandbox.
