@@ -86,15 +86,17 @@ fn the_cluster_page_invites_saves_a_backup_and_forgets_members() {
     for (view, is_killed) in [("cluster", true), ("now", false)] {
         visit(&browser, view, "node2");
         if is_killed {
-            cluster.nodes[1].kill()
+            cluster.nodes[1].kill();
         } else {
-            cluster.nodes[1].terminate()
+            cluster.nodes[1].terminate();
+            // The page can still show the earlier failure, whose button has the same label.
+            browser.await_text("main", "node2 was stopped at");
         }
         browser.click("main button >> Forget node2");
         browser.click("dialog button.main");
         until("the removal", || !cluster.nodes[0].told(&["status"]).contains("node2 "));
         cluster.nodes[1].start();
-        until("the return", || cluster.nodes[0].sees_alive(2));
+        until("the return", || cluster.nodes.iter().all(|node| node.sees_alive(2)));
     }
 }
 
