@@ -1,5 +1,6 @@
 //! The Prometheus exposition: counters, and gauges from the node's current status.
 
+use std::collections::BTreeMap;
 use std::fmt::{Display, Write};
 
 use crate::blocking::mentions_group_filter;
@@ -232,12 +233,15 @@ fn lags(page: &mut String, status: &Status) {
 fn resolver_gauges(page: &mut String, resolver: &ResolverReport) {
     gauge(page, "cache_answers", "Answers in the resolver cache.", [(String::new(), resolver.answers)]);
     gauge(page, "cache_bytes", "The memory size of the cache.", [(String::new(), resolver.bytes)]);
-    let each = |value: fn(&UpstreamReport) -> f64| {
-        resolver.upstreams.iter().map(move |upstream| {
-            let (address, domain) = (label(&upstream.address), label(&upstream.domain));
-            (format!("{{upstream={address},domain={domain}}}"), value(upstream))
-        })
-    };
+    // An address can be both an upstream and a fallback. A series must be unique, so it has the sum of both.
+    let mut upstreams = BTreeMap::<String, UpstreamReport>::new();
+    for upstream in &resolver.upstreams {
+        let labels = format!("{{upstream={},domain={}}}", label(&upstream.address), label(&upstream.domain));
+        let sum = upstreams.entry(labels).or_insert_with(|| UpstreamReport { asked: 0, failed: 0, ..upstream.clone() });
+        (sum.asked, sum.failed) = (sum.asked + upstream.asked, sum.failed + upstream.failed);
+    }
+    let each =
+        |value: fn(&UpstreamReport) -> f64| upstreams.iter().map(move |(labels, sum)| (labels.clone(), value(sum)));
     let latency = each(|upstream| f64::from(upstream.latency_ms.unwrap_or(0)) / 1000.0);
     gauge(page, "upstream_latency_seconds", "The average latency of each upstream.", latency);
     gauge(page, "upstream_asked", "Queries to each upstream resolver since the start.", each(|up| up.asked as f64));

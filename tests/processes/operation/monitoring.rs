@@ -101,6 +101,20 @@ fn the_alerts_fire_for_failing_checks_that_the_scraper_may_not_see() {
 }
 
 #[test]
+fn an_upstream_that_is_also_the_fallback_has_one_series() {
+    let (scene, outside) = (Scene::new(), Scene::new());
+    let server = super::shared_settings::outsider(&outside);
+    let upstream = server.dns.to_string();
+    let mut node = scene.node("one");
+    node.start();
+    for key in ["resolver.upstreams", "resolver.fallback"] {
+        node.told(&["settings", "set", key, &upstream]);
+    }
+    until("both roles", || node.told(&["upstream", "list"]).matches(&format!("{upstream} ")).count() >= 2);
+    assert_eq!(node.told(&["metrics"]).matches("\ngrapevine_upstream_asked{").count(), 1);
+}
+
+#[test]
 #[ignore = "only with --all: runs Prometheus"]
 fn every_query_of_the_dashboard_returns_data_from_a_real_prometheus() {
     let scene = Scene::new();
