@@ -56,7 +56,7 @@ fn main() -> ExitCode {
 fn ten_views() -> ClusterSnapshot {
     let base = questions::zones();
     let (mut zones, mut rows) =
-        (ZoneSet::clone(&base), EntryDraft::new(&base, base.state().tables().clone(), Author::default(), true));
+        (ZoneSet::clone(&base), EntryDraft::new(&base, base.state().tables().clone(), Author::default()));
     for number in 0..10 {
         let networks = [10, 127].map(|first| format!("{first}.{number}.0.0/24").parse().expect("a network")).into();
         let view = View { name: format!("v{number}").parse().expect("a name"), networks };

@@ -86,7 +86,7 @@ step() {
 if [[ ! -e $root/debian/etc/debian_version ]]; then
     printf 'Making a Debian system, once.\n'
     mkdir -p "$root"
-    debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus,sudo,curl,bind9-dnsutils,procps,libunbound8 \
+    debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus,sudo,curl,bind9-dnsutils,procps,ca-certificates,libunbound8 \
         bookworm "$root/debian" >"$root/log" || { tail "$root/log" >&2 && exit 1; }
 fi
 

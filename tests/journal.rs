@@ -53,7 +53,7 @@ fn node(saved: StoredState, clock: Duration) -> Node {
         name: "ns1".to_owned(),
         cluster: "test".to_owned(),
         gossip: "127.0.0.1:7946".parse().expect("an address"),
-        id: 1,
+        id: grapevine::membership::process_id(1),
         seeds: Vec::new(),
         joins: false,
         settings: Default::default(),

@@ -31,7 +31,7 @@ jobs:
           path: |
             /usr/local/cargo/registry
             target
-          key: ${{ runner.os }}-${{ hashFiles('Cargo.lock', 'Cargo.toml', 'tests/releases/commits') }}
+          key: ${{ runner.os }}-${{ hashFiles('Cargo.lock', 'Cargo.toml', 'tests/previous-release') }}
           restore-keys: ${{ runner.os }}-
       - if: github.event_name != 'schedule'
         run: .ci/run

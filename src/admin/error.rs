@@ -86,7 +86,6 @@ fn status_of(error: &CommandError) -> StatusCode {
         | CommandError::Changed { .. }
         | CommandError::Whole(_)
         | CommandError::Twice(_)
-        | CommandError::OldMember(_)
         | CommandError::Unmet(_)
         | CommandError::OldSerial { .. } => StatusCode::CONFLICT,
         CommandError::Decision(refused) => status_of_change(refused),

@@ -24,9 +24,6 @@ impl Remedy for CommandError {
                  silent one counts as down after some seconds"
                     .to_owned()
             }
-            CommandError::OldMember(member) => {
-                format!("; upgrade and start it, or if it is gone for good: `grapevine member remove {member}`")
-            }
             CommandError::HasCluster => "; see `grapevine status`".to_owned(),
             CommandError::Outdated { zone, expected, .. } => format!(
                 ": `grapevine zone log {zone}` shows who changed it, and `grapevine zone diff {zone} {expected}` what; check \
@@ -54,7 +51,6 @@ impl Remedy for TableError {
     fn remedy(&self) -> Option<String> {
         match self {
             TableError::NoKey => Some("; `grapevine key generate` makes one".to_owned()),
-            TableError::OldLimit(_) => Some("; `grapevine status` lists the others".to_owned()),
             _ => None,
         }
     }

@@ -16,14 +16,17 @@ pub(super) struct VersionArgs {
 #[derive(Serialize)]
 struct ReleaseReport {
     version: &'static str,
+    /// `null` unless this is a release build from a Git checkout.
+    commit: Option<&'static str>,
 }
 
 pub(super) fn run(args: &VersionArgs) -> Result<Exit, CommandFailure> {
-    let version = env!("CARGO_PKG_VERSION");
+    let (version, commit) = (env!("CARGO_PKG_VERSION"), option_env!("GRAPEVINE_COMMIT"));
     if args.json.json {
-        print_json(&ReleaseReport { version })?
+        print_json(&ReleaseReport { version, commit })?
     } else {
-        print(&format!("grapevine {version}\n"))?
+        let commit = commit.map(|commit| format!(" ({commit})")).unwrap_or_default();
+        print(&format!("grapevine {version}{commit}\n"))?
     }
     Ok(Exit::Ok)
 }

@@ -4,5 +4,4 @@ pub(super) mod node_address;
 pub(super) mod node_client;
 
 pub use node_address::RemoteServer;
-pub(crate) use node_client::if_known;
 pub use node_client::{ClientError, ControlClient, WOULD_DELETE};

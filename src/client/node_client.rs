@@ -204,12 +204,3 @@ impl ControlClient {
         ClientError::Broken { node: self.endpoint.to_string(), reason: reason.to_string() }
     }
 }
-
-/// An answer, or `None` if the node runs a release that does not know the request.
-pub(crate) fn if_known<T>(answer: Result<T, ClientError>) -> Result<Option<T>, ClientError> {
-    match answer {
-        Ok(answer) => Ok(Some(answer)),
-        Err(ClientError::Refused { status: 404, .. }) => Ok(None),
-        Err(error) => Err(error),
-    }
-}

@@ -4,19 +4,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::http::StatusCode;
-use futures_util::future::join_all;
 use tokio::sync::{mpsc, oneshot};
 
 use super::authorship::source_of;
-use super::members::{ANSWER_TIME, MemberClient, others};
+use super::members::MemberClient;
 use super::served::served;
 use crate::admin::{ApiError, Caller, Remedy};
 use crate::cluster_state::{Decisions, EntryChange};
-use crate::inquiry::{Capabilities, SIGNING, ServedZone, ServiceStates};
-use crate::membership::MemberState;
-use crate::node::{
-    Applied, Command, CommandError, Decide, Edit, Inspection, InspectionResult, MemberStatus, NodeStatus,
-};
+use crate::inquiry::ServedZone;
+use crate::node::{Applied, Command, CommandError, Decide, Edit, Inspection, InspectionResult, NodeStatus};
 use crate::ports::{CommandRequest, HistoryRequest, InspectionRequest, Published, StatusHandle};
 use crate::replica::{EditSource, HistoryEntry, HistoryPage, HistoryQuery};
 use crate::tables::{Irreversible, RowChange};
@@ -152,28 +148,6 @@ impl Cluster {
             let found = page.entries.into_iter().find_map(|(number, entry)| visit(number, entry));
             if found.is_some() || !page.more || older_than.is_none() {
                 return Ok(found);
-            }
-        }
-    }
-
-    /// The first live member that lacks a capability or is suspected.
-    pub(crate) async fn member_without(&self, status: &NodeStatus, capability: &str) -> Option<String> {
-        let lacks = async |member: &MemberStatus| {
-            let is_suspected = member.report.is_some() && member.state != MemberState::Alive;
-            (is_suspected || !self.has_capability(member, capability).await).then(|| member.name.clone())
-        };
-        join_all(others(status).map(lacks)).await.into_iter().flatten().next()
-    }
-
-    /// Whether a member has a capability. It is queried only if it has no report.
-    pub(super) async fn has_capability(&self, member: &MemberStatus, capability: &str) -> bool {
-        match &member.report {
-            Some(report) => report.has(capability),
-            // Releases of protocol 5 that sign zones do not list it, but they know this request.
-            None if capability == SIGNING => self.members.ask(member.gossip, ServiceStates, ANSWER_TIME).await.is_ok(),
-            None => {
-                let known = self.members.ask(member.gossip, Capabilities, ANSWER_TIME).await;
-                known.is_ok_and(|known| known.iter().any(|known| known == capability))
             }
         }
     }

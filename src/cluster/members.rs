@@ -9,7 +9,6 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, timeout};
 
 use crate::inquiry::{AskError, Inquiry, MemberRequest, Reply};
-use crate::node::PROTOCOL;
 use crate::node::{MemberStatus, NodeStatus};
 use crate::ports::OutgoingInquiry;
 
@@ -65,16 +64,6 @@ impl MemberClient {
         }
     }
 
-    /// Sends a request to a member, unless its release cannot read the request.
-    pub(crate) async fn ask_member<Q: MemberRequest>(
-        &self,
-        member: &MemberStatus,
-        request: Q,
-        limit: Duration,
-    ) -> Result<Q::Response, AskError> {
-        response::<Q>(self.exchange_with(member, request.into_inquiry(), Q::IS_NAMED, limit).await.reply)
-    }
-
     /// Asks all other live members concurrently, each with the request for its name. The replies are sorted by name.
     pub(crate) async fn ask_each<Q: MemberRequest>(
         &self,
@@ -83,7 +72,7 @@ impl MemberClient {
         limit: Duration,
     ) -> Vec<MemberReply<Q::Response>> {
         let inquiries = others(status).map(|member| (member, request(&member.name).into_inquiry())).collect();
-        let replies = self.exchange_with_each(inquiries, Q::IS_NAMED, limit).await.into_iter();
+        let replies = self.exchange_with_each(inquiries, limit).await.into_iter();
         replies
             .map(|MemberReply { node, reply, took }| MemberReply { node, reply: response::<Q>(reply), took })
             .collect()
@@ -106,29 +95,19 @@ impl MemberClient {
         timeout(limit, send(&self.ordinary, to, inquiry)).await.unwrap_or(Err(AskError::TimedOut))
     }
 
-    async fn exchange_with(
-        &self,
-        member: &MemberStatus,
-        inquiry: Inquiry,
-        is_named: bool,
-        limit: Duration,
-    ) -> MemberReply<Reply> {
+    async fn exchange_with(&self, member: &MemberStatus, inquiry: Inquiry, limit: Duration) -> MemberReply<Reply> {
         let began = Instant::now();
-        let reply = match is_named && member.protocol <= PROTOCOL {
-            true => Err(AskError::Unsupported),
-            false => self.exchange(member.gossip, inquiry, limit).await,
-        };
+        let reply = self.exchange(member.gossip, inquiry, limit).await;
         MemberReply { node: member.name.clone(), reply, took: began.elapsed() }
     }
 
     async fn exchange_with_each(
         &self,
         mut inquiries: Vec<(&MemberStatus, Inquiry)>,
-        is_named: bool,
         limit: Duration,
     ) -> Vec<MemberReply<Reply>> {
         inquiries.sort_by(|(a, _), (b, _)| a.name.cmp(&b.name));
-        join_all(inquiries.into_iter().map(|(to, inquiry)| self.exchange_with(to, inquiry, is_named, limit))).await
+        join_all(inquiries.into_iter().map(|(to, inquiry)| self.exchange_with(to, inquiry, limit))).await
     }
 }
 

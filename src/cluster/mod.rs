@@ -48,7 +48,7 @@ pub use parts::{Parts, Registry};
 pub(crate) use permitted::Permissions;
 pub use problem::{Notice, Problem};
 pub(crate) use readiness::{CATCH_UP_TIME, has_zones};
-pub(crate) use reports::cluster_facts::{ClusterFacts, health_of};
+pub(crate) use reports::cluster_facts::ClusterFacts;
 pub(crate) use reports::compare::ReportDiskFault;
 pub(crate) use reports::facts::Refresh;
 pub(crate) use reports::gauge::{Gauge, label};

@@ -170,7 +170,7 @@ pub struct Overview {
     /// The holders of the service addresses.
     #[serde(default)]
     pub service: Vec<ServiceAddress>,
-    /// The members of an earlier release. Until they are upgraded or forgotten, its limits apply to the configuration.
+    /// The members that keep the cluster level from rising, until they are upgraded or removed.
     #[serde(default)]
     pub upgrade_waits_for: Vec<String>,
 }
@@ -202,7 +202,7 @@ pub struct HealthReport {
     /// How far its clock is ahead of this node's, in milliseconds.
     #[serde(default)]
     pub clock_offset_ms: Option<i64>,
-    /// The capabilities that not every release has.
+    /// The features that it announces to nodes of release 0.1.0.
     #[serde(default)]
     pub capabilities: Vec<String>,
 }

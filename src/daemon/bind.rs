@@ -26,6 +26,7 @@ use crate::features::dnssec::signed_zones;
 use crate::features::encryption::{ClusterKeys, NodeKeys, load_keys};
 use crate::features::settings::SharedSettings;
 use crate::gossip::{Endpoint, Secrets, SystemClock};
+use crate::membership::process_id;
 use crate::metrics::Metrics;
 use crate::node::{Node, NodeConfig, WAITING_BYTES};
 use crate::ports::{HistoryRequest, Published};
@@ -174,7 +175,7 @@ async fn node_config(config: &Config, bound: SocketAddr, sealer: Arc<KeySealer>)
         name: config.name.clone(),
         cluster: config.cluster.clone(),
         gossip: advertise,
-        id,
+        id: process_id(id),
         // The driver resolves them, and repeats that regularly.
         seeds: Vec::new(),
         joins: !config.gossip.join.is_empty(),

@@ -16,7 +16,7 @@ use grapevine::features::devices::KnownDevices;
 use grapevine::features::encryption::{ClusterKeys, ClusterKeysError};
 use grapevine::features::settings::SharedSettings;
 use grapevine::inquiry::{DecisionOutcome, Inquiry, Reply, ServedVersion};
-use grapevine::membership::MemberState;
+use grapevine::membership::{LEVEL, LOWEST_LEVEL, MemberState};
 use grapevine::metrics::Metrics;
 use grapevine::node::{self, Applied, CommandError, MemberStatus, NodeStatus, ZoneStatus};
 use grapevine::ports::{
@@ -25,7 +25,7 @@ use grapevine::ports::{
 };
 use grapevine::query_store::QueryStore;
 use grapevine::querylog::{FoundQueries, KeptSpan, NodeFigures};
-use grapevine::report::{MemberHealth, OwnAnswer};
+use grapevine::report::{DEFAULT_SITE, NodeDetails, NodeReport, NodeVitals, OwnAnswer};
 use grapevine::resolver::ResolverSlot;
 use grapevine::secret_files::SecretFiles;
 use grapevine::serve::{ServeConfig, Servers};
@@ -163,6 +163,7 @@ pub(crate) async fn settle_all(mut requests: mpsc::Receiver<SettleRequest>) {
 /// Answers for another member that serves the same version and holds these files.
 pub(crate) async fn answer_all(mut inquiries: mpsc::Receiver<OutgoingInquiry>, held: Vec<HeldFile>) {
     let of = |zone: &Name| held.iter().find(|held| held.origin == *zone).cloned();
+    let now_ms = || SystemTime::now().duration_since(UNIX_EPOCH).expect("it is later than 1970").as_millis() as u64;
     while let Some((_, inquiry, reply)) = inquiries.recv().await {
         let answer = match inquiry {
             Inquiry::Held => Reply::Held(held.clone()),
@@ -171,7 +172,7 @@ pub(crate) async fn answer_all(mut inquiries: mpsc::Receiver<OutgoingInquiry>, h
             Inquiry::Approve { may_delete: false, .. } => Reply::Decided(DecisionOutcome::WouldDelete),
             Inquiry::Approve { .. } => Reply::Decided(DecisionOutcome::Done("deleted".to_owned())),
             Inquiry::Reject(_) => Reply::Decided(DecisionOutcome::Done("restored".to_owned())),
-            Inquiry::Resolve(_) | Inquiry::ResolveWith { .. } => Reply::Resolved(None),
+            Inquiry::ResolveWith { .. } => Reply::Resolved(None),
             Inquiry::TryAddresses(_) => Reply::AddressesTried(Ok(())),
             Inquiry::Named(..) => Reply::Named(None),
             Inquiry::Change(_) => Reply::Change(None),
@@ -197,16 +198,25 @@ pub(crate) async fn answer_all(mut inquiries: mpsc::Receiver<OutgoingInquiry>, h
             Inquiry::ConsoleHosts => Reply::ConsoleHosts(Default::default()),
             Inquiry::Revoke(_) => Reply::Revoked,
             Inquiry::Remove { .. } => panic!("the node under test has room for its own edits"),
-            Inquiry::Report | Inquiry::Vitals => panic!("the member knows only protocol 5"),
-            Inquiry::Routers => Reply::Routers(Vec::new()),
+            Inquiry::Report => {
+                let details = NodeDetails { files: held.clone(), ..NodeDetails::default() };
+                let [site, release] = [DEFAULT_SITE, "1.2.3"].map(str::to_owned);
+                let is_healthy = details.is_healthy();
+                Reply::Report(Box::new(NodeReport {
+                    site,
+                    release,
+                    is_healthy,
+                    details: Some(details),
+                    ..NodeReport::default()
+                }))
+            }
+            Inquiry::Vitals => Reply::Vitals(NodeVitals { wall_ms: now_ms(), queries: 0 }),
+            Inquiry::Resolve(_) | Inquiry::Health | Inquiry::OtherMachines | Inquiry::Routers => {
+                panic!("it is retired")
+            }
             Inquiry::Stay(_) | Inquiry::StayFor(..) => Reply::Stays(false),
             Inquiry::Service => Reply::Service(Default::default()),
-            Inquiry::OtherMachines => Reply::OtherMachines(Vec::new()),
-            Inquiry::Clock => {
-                let now = SystemTime::now().duration_since(UNIX_EPOCH).expect("it is later than 1970");
-                Reply::Clock(now.as_millis() as u64)
-            }
-            Inquiry::Health => Reply::Health(MemberHealth { version: "1.2.3".to_owned(), ..MemberHealth::default() }),
+            Inquiry::Clock => Reply::Clock(now_ms()),
             Inquiry::ChangeKeys(_) => Reply::KeysChanged(Err("no key".to_owned())),
             Inquiry::Ask(..) | Inquiry::AskAs { .. } => {
                 Reply::Asked(OwnAnswer { message: Err("no DNS server".to_owned()), took_us: 0 })
@@ -355,11 +365,12 @@ pub(crate) fn held(origin: &str) -> HeldFile {
     }
 }
 
-/// The view of the first of two live members.
+/// The view of the first of two live members. The other one runs the previous release.
 pub(crate) fn node_status(zones: Vec<ZoneStatus>) -> Arc<NodeStatus> {
     let member = |index: u16| MemberStatus {
         this_node: index == 1,
         in_sync: true,
+        protocol: if index == 1 { LEVEL } else { LOWEST_LEVEL },
         ..MemberStatus::new(format!("n{index}"), ([127, 0, 0, 1], 7300 + index).into(), MemberState::Alive, 1_000)
     };
     Arc::new(NodeStatus {
@@ -374,7 +385,7 @@ pub(crate) fn node_status(zones: Vec<ZoneStatus>) -> Arc<NodeStatus> {
         problems: Vec::new(),
         warnings: Vec::new(),
         disk_fault: None,
-        without_observations: None,
+        level: LOWEST_LEVEL,
         health_score: 0,
         at_ms: 1_000,
         members: vec![member(1), member(2)],

@@ -98,7 +98,7 @@ impl Story {
                 name: NODES[index].1.to_owned(),
                 cluster: "fuzzed".to_owned(),
                 gossip: address(index),
-                id: index as u64 + 1,
+                id: grapevine::membership::process_id(index as u64 + 1),
                 seeds: if index == 1 { vec![address(0)] } else { Vec::new() },
                 joins: index == 1,
                 settings: Default::default(),

@@ -1,17 +1,19 @@
 #!/usr/bin/env bash
 # Builds the program of a release once, and prints its path. Tests run it beside the present one.
 #
-#   tests/releases/build.sh NAME       a name in tests/releases/commits
-#   tests/releases/build.sh --check    succeeds if this clone has all these commits
+#   tests/releases/build.sh previous         the release in tests/previous-release
+#   tests/releases/build.sh before-tables    135870b, whose nodes do not form a cluster with the present ones
+#   tests/releases/build.sh --check          succeeds if this clone has both commits
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
-if [[ ${1:-} == --check ]]; then
-    awk '!/^#/ { print $2 }' tests/releases/commits | xargs -n 1 git cat-file -e 2>/dev/null
-    exit
-fi
-commit=$(awk -v name="${1:-}" '$1 == name { print $2 }' tests/releases/commits)
-if [[ -z $commit ]]; then printf 'build.sh: tests/releases/commits has no release "%s"\n' "${1:-}" >&2 && exit 2; fi
+previous=$(grep -v '^#' tests/previous-release) before_tables=135870b368f2889b95855830c1a0bb78d7f0836a
+case ${1:-} in
+    previous) commit=$previous ;;
+    before-tables) commit=$before_tables ;;
+    --check) git cat-file -e "$previous" 2>/dev/null && git cat-file -e "$before_tables" 2>/dev/null && exit || exit 1 ;;
+    *) printf 'build.sh: there is no release "%s"\n' "${1:-}" >&2 && exit 2 ;;
+esac
 program=$PWD/target/previous/$commit
 mkdir -p target/previous
 # Several tests can start this at once.

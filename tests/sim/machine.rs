@@ -32,6 +32,8 @@ pub(crate) enum Standing {
 pub(crate) struct Machine {
     pub(crate) node: Option<Node>,
     pub(crate) standing: Standing,
+    /// Whether it runs the previous release.
+    pub(crate) is_old: bool,
     pub(crate) name: String,
     pub(crate) addr: SocketAddr,
     pub(crate) served: Arc<ZoneSet>,
@@ -70,6 +72,7 @@ impl Machine {
         Machine {
             node: None,
             standing: Standing::Member,
+            is_old: false,
             name: format!("node{index}"),
             addr: addr_of(index),
             served: Arc::default(),

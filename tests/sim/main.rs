@@ -12,6 +12,7 @@ mod fleet;
 mod foca_alone;
 mod kept;
 mod ledger;
+mod levels;
 mod machine;
 mod membership;
 mod nemesis;

@@ -195,7 +195,7 @@ impl Run {
     }
 
     /// Splits the network into two random parts.
-    fn split(&mut self, both_ways: bool) {
+    pub(crate) fn split(&mut self, both_ways: bool) {
         let side: Vec<bool> = self.world.machines.iter().map(|_| self.world.rng.random_bool(0.5)).collect();
         for a in 0..side.len() {
             for b in 0..side.len() {

@@ -33,7 +33,7 @@ const LONG_LOG_IN: u64 = 500;
 const LONG_LOG: u32 = 4200;
 /// One in this many runs begins with a disk that fills up.
 const FULL_DISK_IN: u64 = 10;
-/// One in this many runs begins with an upgrade from the earlier release.
+/// One in this many runs begins with an upgrade from store format 3, and as many with one from the previous cluster level.
 const UPGRADE_IN: u64 = 10;
 /// One in this many runs has people and tools that edit zone files.
 const PEOPLE_IN: u64 = 2;
@@ -86,7 +86,12 @@ pub(crate) fn run(seed: u64, trace: bool) -> Result<Report, String> {
         run.world.report.count("runs with thousands of zones");
         zones.extend((0..MANY_ZONES).map(|number| format!("zone{number}.many.example.")));
     }
+    let raises_level = seed % UPGRADE_IN == 6 && !many_zones;
+    run.world.machines.iter_mut().for_each(|machine| machine.is_old = raises_level);
     run.form(&zones);
+    if raises_level {
+        run.raise_level();
+    }
     if seed % LONG_LOG_IN == LONG_LOG_IN - 3 {
         run.outlast_the_log();
     }

@@ -83,6 +83,7 @@ fn clusters_under_faults_converge_and_lose_nothing() {
             "datagrams lost",
             "datagrams repeated",
             "older versions found",
+            "rolling upgrades to the next level",
         ]);
         let expected = expected.chain(rare.into_iter().filter(|_| count >= 2 * REPRESENTATIVE));
         let never: Vec<_> = expected.filter(|what| total.get(what) == 0).collect();

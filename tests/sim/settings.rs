@@ -34,7 +34,7 @@ impl Run {
             unites: true,
         };
         self.world.report.count("settings of the cluster changed");
-        let change = EntryChange::Set { change, edit: ListEdit::default(), default: None, seals: false }.into();
+        let change = EntryChange::Set { change, edit: ListEdit::default(), default: None }.into();
         let decide = Decide { change, wait: None, source };
         self.world.command(index, ticket, Command::Decide(decide));
     }

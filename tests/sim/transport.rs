@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use grapevine::gossip::{DatagramHead, MAX_PAYLOAD, Verdict};
-use grapevine::node::{Event, InboundId, REQUEST_TIMEOUT, RequestId};
+use grapevine::node::{Event, InboundId, PROTOCOL, REQUEST_TIMEOUT, RequestId};
 use rand::RngExt;
 
 use crate::machine::Machine;
@@ -128,7 +128,10 @@ impl World {
         }
     }
 
-    pub(crate) fn request(&mut self, from: usize, id: RequestId, to: SocketAddr, payload: Vec<u8>) {
+    pub(crate) fn request(&mut self, from: usize, id: RequestId, to: SocketAddr, mut payload: Vec<u8>) {
+        if self.machines[from].is_old {
+            payload[0] = PROTOCOL;
+        }
         self.traffic.count(payload.len() + STREAM_OVERHEAD);
         self.traffic.requests += 1;
         let Some(target) = self.connect(from, to) else {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use grapevine::gossip::Freshness;
-use grapevine::membership::Settings;
+use grapevine::membership::{Settings, process_id};
 use grapevine::node::{Command, Effect, Event, InboundId, Node, NodeConfig, PersistId, Severity, Ticket};
 use grapevine::zone::{Name, Zone, ZoneContent};
 use rand::rngs::StdRng;
@@ -147,7 +147,7 @@ impl World {
             name: machine.name.clone(),
             cluster: "simulated".to_owned(),
             gossip: machine.addr,
-            id: seed,
+            id: process_id(seed) - (u64::from(machine.is_old) << 32),
             seeds: seeds.iter().map(|seed| addr_of(*seed)).collect(),
             joins: !seeds.is_empty(),
             settings: self.settings.clone(),

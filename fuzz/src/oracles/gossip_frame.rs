@@ -11,8 +11,8 @@ use std::time::Duration;
 use grapevine::codec;
 use grapevine::gossip::{ClusterKey, Keyring, MAX_PAYLOAD, NoiseStream, Opened, Sealer, Secrets};
 use grapevine::master::ZoneFile;
-use grapevine::membership::{Identity, MemberRecord};
-use grapevine::node::{Effect, Event, InboundId, Node, NodeConfig, RequestId, WAITING_BYTES};
+use grapevine::membership::{Identity, LEVEL, MemberEntry, MemberRecord, process_id};
+use grapevine::node::{Effect, Event, InboundId, Node, NodeConfig, PROTOCOL, RequestId, WAITING_BYTES};
 use grapevine::zone::{Name, RecordType, ZoneContent};
 use tokio::io::{AsyncWriteExt, DuplexStream, duplex};
 
@@ -30,9 +30,7 @@ const PEER: &str = "192.0.2.2:7946";
 const MAX_EVENTS: usize = 128;
 /// The size of a stream in memory, larger than any input.
 const PIPE: usize = 1 << 20;
-/// The number of `Roster` among requests, of `Pulled` among responses, and of a state among the pulled items, in the
-/// wire codec.
-const REQUEST_ROSTER: u8 = 0;
+/// The number of `Pulled` among responses, and of a state among the pulled items, in the wire codec.
 const RESPONSE_PULLED: u8 = 3;
 const PULLED_STATE: u8 = 1;
 /// The bits for the kind of a datagram in its first byte. The protocol's version is above them. The first byte of a
@@ -165,8 +163,6 @@ struct Bench {
     theirs: Sealer,
     /// Requests without a response.
     asked: Vec<RequestId>,
-    /// The version of the protocol, from the node's first datagram.
-    protocol: u8,
     refuse_writes: bool,
 
     elapsed: Duration,
@@ -195,17 +191,19 @@ impl Bench {
             mine: sealer(),
             theirs: sealer(),
             asked: Vec::new(),
-            protocol: 0,
             refuse_writes: false,
 
             elapsed: Duration::ZERO,
             next_inbound: 0,
         };
         bench.handle(Event::Files(vec![first_zone().into()]));
-        let identity = Identity::new(PEER.parse().expect("an address"), 1, "peer", 2).expect("a name");
-        let roster = vec![MemberRecord { identity, incarnation: 0, state: MemberState::Alive, since_ms: 0 }];
-        assert_ne!(bench.protocol, 0, "the seed is sent an announcement");
-        bench.request([&[bench.protocol, REQUEST_ROSTER][..], &codec::encode(&roster)].concat());
+        let identity = Identity::new(PEER.parse().expect("an address"), 1, "peer", process_id(2)).expect("a name");
+        let record = MemberRecord { identity, incarnation: 0, state: MemberState::Alive, since_ms: 0 };
+        let (roster, membership) = (vec![MemberEntry { record, report: None }], bench.node.membership());
+        let imported =
+            membership.call(now(Duration::ZERO), &mut Vec::new(), |it, now, out| it.import(roster, now, out));
+        imported.expect("a valid roster");
+        bench.handle(Event::Tick);
         assert!(!bench.asked.is_empty(), "a new member is asked what it has");
         bench
     }
@@ -217,14 +215,14 @@ impl Bench {
             0 => {
                 let mut payload = payload[..payload.len().min(MAX_PAYLOAD)].to_vec();
                 if let Some(first) = payload.first_mut().filter(|_| !raw) {
-                    *first = self.protocol << DATAGRAM_KIND.count_ones() | *first & DATAGRAM_KIND;
+                    *first = PROTOCOL << DATAGRAM_KIND.count_ones() | *first & DATAGRAM_KIND;
                 }
                 let payload = send(&mut self.theirs, &mut self.mine, &payload);
                 self.handle(Event::Datagram { from: address(PEER), payload });
             }
-            1 => self.request(versioned(self.protocol)),
-            2 => self.respond(Ok(versioned(self.protocol))),
-            3 => self.respond(Ok(state_response(self.protocol, payload))),
+            1 => self.request(versioned(LEVEL)),
+            2 => self.respond(Ok(versioned(PROTOCOL))),
+            3 => self.respond(Ok(state_response(PROTOCOL, payload))),
             4 => self.respond(Err("cut".to_owned())),
             5 => {
                 self.elapsed += Duration::from_millis(payload.iter().map(|&byte| u64::from(byte) * 16).sum());
@@ -256,7 +254,6 @@ impl Bench {
                     Effect::SendByStream { .. } => {}
                     Effect::SendDatagram { payload, .. } => {
                         assert!(payload.len() <= MAX_PAYLOAD, "a long datagram");
-                        self.protocol = payload[0] >> DATAGRAM_KIND.count_ones();
                     }
                     Effect::SendRequest { id, payload, .. } => {
                         assert!(payload.len() <= codec::MAX_DECODED);
@@ -322,7 +319,7 @@ fn config() -> NodeConfig {
         name: "me".to_owned(),
         cluster: CLUSTER.to_owned(),
         gossip,
-        id: 1,
+        id: process_id(1),
         seeds,
         joins: false,
         settings,

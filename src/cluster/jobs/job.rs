@@ -42,8 +42,6 @@ pub(crate) trait Job: Send + Sync + 'static {
     const BACKOFF: Backoff = Backoff { first: Duration::from_secs(1), longest: Duration::from_secs(5) };
     /// The wait before the first run of a key.
     const DELAY: Duration = Duration::ZERO;
-    /// Only members with this capability own keys.
-    const CAPABILITY: Option<&'static str> = None;
     /// Whether the job logs and reports its failures itself.
     const HAS_OWN_NOTICE: bool = false;
     /// Whether `status` shows its errors, which anonymous clients can read. Otherwise it refers to the log.

@@ -1,7 +1,6 @@
 //! Runs one job on this node.
 
 use std::collections::{HashMap, HashSet};
-use std::net::SocketAddr;
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,8 +14,6 @@ use super::job::{Job, Owner};
 use super::results::{JobResults, JobStatus};
 use crate::cluster::handle::Cluster;
 use crate::jobs::Schedule;
-use crate::membership::MemberState;
-use crate::node::NodeStatus;
 use crate::pace::pause_after;
 use crate::ports::{RecentStatus, StatusScope};
 use crate::wall_clock::wall_ms;
@@ -25,8 +22,6 @@ use crate::wall_clock::wall_ms;
 const TICK: Duration = Duration::from_millis(250);
 /// How often keys are checked for changed input while the zones stay the same.
 const POLL: Duration = Duration::from_secs(1);
-/// How long the capability of a member without a report is remembered.
-const CAPABILITY_AGE: Duration = Duration::from_secs(60);
 /// A key is reported after this many consecutive failures. Single ones are normal while a node starts or is busy.
 const REPORTED_FAILURES: u32 = 3;
 
@@ -70,7 +65,6 @@ struct Runner<J: Job> {
     needs_members: bool,
     /// The members that can own keys.
     candidates: Vec<String>,
-    capable: HashMap<SocketAddr, (bool, Instant)>,
     polled: Instant,
     last_run_ms: Option<u64>,
     schedule: Schedule<J::Key>,
@@ -91,7 +85,6 @@ pub(crate) async fn run_job<J: Job>(job: J, cluster: Cluster, results: JobResult
         keys: HashSet::new(),
         needs_members: false,
         candidates: Vec::new(),
-        capable: HashMap::new(),
         polled: Instant::now(),
         last_run_ms: None,
         schedule: Schedule::default(),
@@ -139,7 +132,8 @@ impl<J: Job> Runner<J> {
         let reading = began.elapsed();
         let (name, candidates) = if self.needs_members {
             let status = self.status.get().await;
-            (status.name.clone(), self.candidates_in(&status).await)
+            // A node refuses edits until it is in a cluster.
+            (status.name.clone(), status.names_alive().filter(|_| status.initialised).map(str::to_owned).collect())
         } else {
             Default::default()
         };
@@ -157,33 +151,6 @@ impl<J: Job> Runner<J> {
             self.schedule.expedite(self.began.elapsed(), has_changed);
         }
         reading + began.elapsed()
-    }
-
-    /// The live members with the job's capability. There are none until this node is in a cluster, because it refuses edits.
-    async fn candidates_in(&mut self, status: &NodeStatus) -> Vec<String> {
-        self.capable.retain(|_, (_, asked)| asked.elapsed() < CAPABILITY_AGE);
-        let mut candidates = Vec::new();
-        for member in &status.members {
-            let is_candidate = match (J::CAPABILITY, self.capable.get(&member.gossip)) {
-                _ if !status.initialised => false,
-                _ if member.this_node => true,
-                _ if member.state != MemberState::Alive => false,
-                (None, _) => true,
-                (Some(_), Some((is_capable, _))) if member.report.is_none() => *is_capable,
-                (Some(capability), _) => {
-                    let is_capable = self.cluster.has_capability(member, capability).await;
-                    // A member whose report disappears may have been downgraded, so a report is not remembered.
-                    if member.report.is_none() {
-                        self.capable.insert(member.gossip, (is_capable, Instant::now()));
-                    } else {
-                        self.capable.remove(&member.gossip);
-                    }
-                    is_capable
-                }
-            };
-            candidates.extend(is_candidate.then(|| member.name.clone()));
-        }
-        candidates
     }
 
     fn assign(&mut self, name: &str) {

@@ -44,7 +44,7 @@ impl ClusterFacts {
 }
 
 /// The health in a report, without the number of queries.
-pub(crate) fn health_of(report: &NodeReport) -> MemberHealth {
+fn health_of(report: &NodeReport) -> MemberHealth {
     let details = report.details.as_ref();
     MemberHealth {
         version: report.release.clone(),

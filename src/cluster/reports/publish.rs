@@ -8,29 +8,10 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::own_report::LastReport;
 use super::state::Reports;
-use crate::inquiry::{
-    ALIASES, CONFIRMS_CHECKS, LOCAL_NAMES, LOGGED_ADDRESSES, NAME_SETS, OBSERVATIONS, RESOLVER_RULES, SEALED_URLS,
-    SEVERAL_RECORDS, SIGNING, VIEWS, WHOLE_CHANGES,
-};
 use crate::node::{Inspection, InspectionResult};
-use crate::report::{DiskFault, NodeDetails, NodeReport};
+use crate::report::{CAPABILITIES, DiskFault, NodeDetails, NodeReport};
 use crate::wall_clock::wall_ms;
 
-/// The features of this release that not every release has.
-const CAPABILITIES: [&str; 12] = [
-    SEALED_URLS,
-    SEVERAL_RECORDS,
-    ALIASES,
-    SIGNING,
-    WHOLE_CHANGES,
-    OBSERVATIONS,
-    LOCAL_NAMES,
-    RESOLVER_RULES,
-    VIEWS,
-    LOGGED_ADDRESSES,
-    NAME_SETS,
-    CONFIRMS_CHECKS,
-];
 /// How often the facts without a notification are read, such as the state of upstreams.
 const POLL: Duration = Duration::from_millis(500);
 /// The pause after a change, for each member. It bounds the traffic of a flapping node.
@@ -41,8 +22,10 @@ const JUMP_MS: u64 = 1000;
 /// Publishes this node's report whenever it changes. It never ends.
 pub(crate) async fn publish_reports(reports: Arc<Reports>) {
     loop {
-        if let Some(InspectionResult::Condition { problems, warnings, members, .. }) = reports.condition().await {
-            reports.publish_report(problems, warnings).await;
+        if let Some(InspectionResult::Condition { problems, warnings, uses_tcp, members, .. }) =
+            reports.condition().await
+        {
+            reports.publish_report(problems, warnings, uses_tcp).await;
             sleep(PAUSE_PER_MEMBER * members as u32).await;
         }
         let _ = timeout(POLL, reports.changed.notified()).await;
@@ -69,16 +52,16 @@ impl Reports {
 
     /// The current report, which is also published. `None` if the node is stopping.
     pub(crate) async fn present_report(&self) -> Option<Arc<NodeReport>> {
-        let InspectionResult::Condition { problems, warnings, .. } = self.condition().await? else {
+        let InspectionResult::Condition { problems, warnings, uses_tcp, .. } = self.condition().await? else {
             return None;
         };
-        Some(self.publish_report(problems, warnings).await)
+        Some(self.publish_report(problems, warnings, uses_tcp).await)
     }
 
     /// Builds the report from the core's problems and warnings, and publishes it if it has changed.
-    async fn publish_report(&self, problems: Vec<String>, warnings: Vec<String>) -> Arc<NodeReport> {
+    async fn publish_report(&self, problems: Vec<String>, warnings: Vec<String>, uses_tcp: bool) -> Arc<NodeReport> {
         let mut last = self.own_report.last.lock().await;
-        let mut report = self.build_report(problems, warnings);
+        let mut report = NodeReport { uses_tcp, ..self.build_report(problems, warnings) };
         let expected_ms = last.clocks.1.saturating_add(last.clocks.0.elapsed().as_millis() as u64);
         let has_jumped = wall_ms().abs_diff(expected_ms) > JUMP_MS;
         report.clock_jumps = last.report.clock_jumps.wrapping_add(has_jumped.into());
@@ -90,23 +73,17 @@ impl Reports {
         Arc::clone(&last.report)
     }
 
-    /// The report without its counters.
+    /// The report without its counters and its transport.
     pub(crate) fn build_report(&self, problems: Vec<String>, warnings: Vec<String>) -> NodeReport {
         let mut report = NodeReport {
             site: self.own_report.site.clone(),
             release: self.process.version.clone(),
-            capabilities: self.capabilities(),
+            capabilities: CAPABILITIES.map(str::to_owned).to_vec(),
             started_ms: self.process.started_ms,
-            // The core warns of nothing else.
-            uses_tcp: !warnings.is_empty(),
             ..NodeReport::default()
         };
         let mut details = NodeDetails { dns: self.process.dns.clone(), problems, warnings, ..NodeDetails::default() };
         self.sources().for_each(|source| source.report(&mut report, &mut details));
         NodeReport { is_healthy: details.is_healthy(), details: Some(details), ..report }
-    }
-
-    pub(crate) fn capabilities(&self) -> Vec<String> {
-        CAPABILITIES.map(str::to_owned).to_vec()
     }
 }

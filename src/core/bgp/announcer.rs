@@ -143,7 +143,7 @@ impl Announcer {
 
     /// Answers a member that asks whether this node keeps announcing these addresses. A yes binds it.
     pub fn promise(&mut self, addresses: &[IpAddr], to: Impairment, now_ms: u64) -> bool {
-        // Nodes of protocol 5 ask for all service addresses.
+        // The member may not know yet that an address is a virtual IP.
         let asked: Vec<&IpAddr> = addresses.iter().filter(|address| !self.virtual_ips.contains(address)).collect();
         let stays = |address: &&IpAddr| {
             let route = self.routes.values().find(|route| route.addresses.contains(address));

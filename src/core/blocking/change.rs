@@ -93,10 +93,7 @@ pub enum BlockingChange {
     /// Ends a pause now.
     Resume(Option<String>),
     /// Stores the rows with late changes again.
-    Rewrite {
-        /// Set after `EntryChange::SwitchBack`: all rows are converted into records for nodes of the last release.
-        is_for_old_nodes: bool,
-    },
+    Rewrite,
 }
 
 /// The clients that a rule applies to.

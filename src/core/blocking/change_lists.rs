@@ -58,9 +58,6 @@ impl BlockingDraft {
     pub(super) fn switch_list(&mut self, name: &str, is_off: bool) -> DraftResult {
         let name = list_name(name)?;
         let Some(known) = self.list(&name) else { return refuse(BlockingRefusal::NoList(name)) };
-        if is_off && !self.tables.is_switched() {
-            return refuse(BlockingRefusal::OldMembers);
-        }
         self.update_list(Subscription { is_off, ..known.clone() })?;
         let state = if is_off { "disabled" } else { "enabled" };
         Ok(ChangeTexts::done(format!("blocklist {name} {state}"), format!("list {name} is {state}\n")))

@@ -118,7 +118,7 @@ impl BlockingDraft {
             BlockingChange::ForgetDevice(name) => self.forget_device(name),
             BlockingChange::Pause { group, seconds } => self.pause(group.as_deref(), *seconds),
             BlockingChange::Resume(group) => self.resume(group.as_deref()),
-            BlockingChange::Rewrite { is_for_old_nodes } => Ok(self.rewrite(*is_for_old_nodes)),
+            BlockingChange::Rewrite => Ok(self.rewrite()),
         }?;
         let edit = self.edits.entry(origin).or_default();
         edit.notes.extend(Some(note).filter(|note| !note.is_empty()));
@@ -153,28 +153,21 @@ impl BlockingDraft {
         Ok(edits)
     }
 
-    /// Marks as changed the rows that are not stored in the cluster's current format.
-    fn rewrite(&mut self, is_for_old_nodes: bool) -> ChangeTexts {
+    /// Marks as changed the rows with late changes.
+    fn rewrite(&mut self) -> ChangeTexts {
         fn stored<K: PolicyKind>(rows: &BTreeMap<String, K>, ids: &[RowId]) -> Changed<K> {
             ids.iter()
                 .filter(|id| id.schema().is::<K>())
                 .map(|id| (id.key.clone(), rows.get(&id.key).cloned()))
                 .collect()
         }
-        // Records cannot hold these rows.
-        let kept = BTreeSet::from_iter(
-            [Trouble::Invalid, Trouble::Later].into_iter().flat_map(|it| self.tables.with_trouble(it)),
-        );
         // The records of a conversion can arrive after its marker.
         let late = self.tables.with_trouble(Trouble::Late).filter(|id| self.before.rows.recorded.contains(id));
-        let mut ids = Vec::from_iter(late.cloned());
-        ids.extend(self.tables.policy_ids().filter(|id| is_for_old_nodes && !kept.contains(id)));
-        let rows = &self.before.rows;
+        let (ids, rows) = (Vec::from_iter(late.cloned()), &self.before.rows);
         (self.lists, self.refreshes) = (stored(&rows.lists, &ids), stored(&rows.refreshes, &ids));
         (self.groups, self.devices) = (stored(&rows.groups, &ids), stored(&rows.devices, &ids));
         self.pauses = stored(&rows.pauses, &ids);
-        let has_records = |list: &Subscription| list.source != Subscription::LOCKED_SOURCE && !list.is_off;
-        self.lists.retain(|_, list| list.as_ref().is_none_or(has_records));
+        self.lists.retain(|_, list| list.as_ref().is_none_or(|list| list.source != Subscription::LOCKED_SOURCE));
         ChangeTexts::default()
     }
 

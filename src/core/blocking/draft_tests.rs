@@ -13,7 +13,6 @@ use super::hours::Hours;
 use super::listed_names::listed_names;
 use super::subject::Subject;
 use super::tests::Decisions;
-use crate::cluster_state::*;
 use crate::random_tests::rounds;
 use crate::zone::{Name, catalog_name};
 
@@ -74,10 +73,10 @@ fn meaning(decisions: &Decisions) -> impl PartialEq + std::fmt::Debug {
 fn a_draft_accepts_and_means_the_same_as_single_changes() {
     let (mut accepted, seeds) = (0, rounds(40));
     for seed in 0..seeds {
-        let (mut rng, mut singly) = (StdRng::seed_from_u64(seed), Decisions::with(""));
-        for round in 0..3 {
-            // The later rounds move the records of the first one into the tables.
-            singly.has_old_member = round == 0 && seed % 2 == 0;
+        // In every other sequence, the changes move these records into the tables.
+        let records = if seed % 2 == 0 { super::merge_tests::RECORDS } else { "" };
+        let (mut rng, mut singly) = (StdRng::seed_from_u64(seed), Decisions::with(records));
+        for _ in 0..3 {
             let (mut together, mut changes) = (singly.clone(), Vec::new());
             for _ in 0..20 {
                 changes.push(random_change(&mut rng));
@@ -94,29 +93,4 @@ fn a_draft_accepts_and_means_the_same_as_single_changes() {
         }
     }
     assert!(accepted as u64 > 25 * seeds, "{accepted}");
-}
-
-#[test]
-fn records_and_tables_mean_the_same_also_after_a_switch_in_either_direction() {
-    for seed in 0..rounds(20) {
-        let (mut rng, mut as_records) = (StdRng::seed_from_u64(seed), Decisions::with(""));
-        as_records.has_old_member = true;
-        let mut switching = as_records.clone();
-        for step in 0..80 {
-            if step % 20 == 19 {
-                switching.has_old_member ^= true;
-            }
-            if step == 39 {
-                let back = switching
-                    .check_all(Some(EntryChange::SwitchBack), &[BlockingChange::Rewrite { is_for_old_nodes: true }]);
-                switching.commit(&back.expect("records can hold every row"));
-                assert!(switching.snapshot().state().tables().suits_old_nodes(), "seed {seed}");
-            }
-            let change = random_change(&mut rng);
-            let [one, other] =
-                [&mut as_records, &mut switching].map(|it| it.check(&change).map(|edits| it.commit(&edits)));
-            assert_eq!(one, other, "seed {seed}, step {step}");
-            assert_eq!(meaning(&as_records), meaning(&switching), "seed {seed}, step {step}: {change:?}");
-        }
-    }
 }

@@ -6,11 +6,11 @@ use super::group_member::GroupMember;
 use super::policy_zones::policy_zone;
 use super::tables::group::Group;
 use super::tables::subscription::Subscription;
-use super::tests::{Decisions, Edits, NOW_MS, device, group, list, members};
-use crate::cluster_state::*;
-use crate::tables::{Schema, Trouble};
+use super::tests::{Decisions, NOW_MS, device, group, list, members};
+use crate::tables::{Author, RowId, Schema, TableDraft, Trouble};
+use crate::zone::catalog_name;
 
-const RECORDS: &str = "kids.rpz-group TXT 192.0.2.1 192.0.2.2\nguests.rpz-group TXT 192.0.2.9\n\
+pub(super) const RECORDS: &str = "kids.rpz-group TXT 192.0.2.1 192.0.2.2\nguests.rpz-group TXT 192.0.2.9\n\
                        ads.rpz-list TXT https://ads.example/\nads.rpz-scope TXT kids guests\n";
 
 /// The same configuration as records, and in the tables.
@@ -147,19 +147,13 @@ fn only_a_change_of_a_row_itself_moves_it_out_of_the_zone() {
 }
 
 #[test]
-fn changes_that_are_concurrent_with_the_conversion_for_an_old_node_apply() {
+fn changes_that_are_concurrent_with_a_conversion_into_records_apply() {
     let [_, mut away] = starts();
     let mut converted = away.clone();
-    converted.has_old_member = true;
-    let rewrite = |decided: &mut Decisions| {
-        let edits = decided.check(&BlockingChange::Rewrite { is_for_old_nodes: false });
-        decided.commit(&edits.expect("records can hold every row"));
-    };
-    let conversion =
-        converted.check_all(Some(EntryChange::SwitchBack), &[BlockingChange::Rewrite { is_for_old_nodes: true }]);
-    let Edits(mut conversion, _) = conversion.expect("records can hold every row");
-    let (catalog, marks) = conversion.pop().expect("the edit of the catalog");
-    converted.apply(catalog, &marks);
+    let rewrite = |decided: &mut Decisions| decided.commit(&decided.check(&BlockingChange::Rewrite).expect("an edit"));
+    let mut marks = TableDraft::new(converted.snapshot().state().tables().clone(), Author::default());
+    ["kids", "guests"].iter().for_each(|name| marks.mark_as_converted(&RowId::of::<Group>(name)));
+    converted.apply(catalog_name(), &marks.finish());
     for change in [kids(&["192.0.2.3"], &["192.0.2.1"], Some(true)), BlockingChange::RemoveGroup("guests".to_owned())] {
         let edits = away.check(&change).expect("a valid change");
         away.commit(&edits);
@@ -167,7 +161,9 @@ fn changes_that_are_concurrent_with_the_conversion_for_an_old_node_apply() {
     }
     // The records arrive last.
     rewrite(&mut converted);
-    conversion.into_iter().for_each(|(zone, changes)| converted.apply(zone, &changes));
+    let zones = ["", &RECORDS[..RECORDS.find("ads.").expect("a list")]].map(|text| Decisions::with(text).snapshot());
+    let [empty, written] = zones.each_ref().map(|zones| zones.get(&policy_zone()).expect("the zone"));
+    converted.apply(policy_zone(), &empty.diff(written));
     let meaning = |decided: &Decisions| {
         let blocking = decided.snapshot().state().blocking().clone();
         let group = |it: &ClientGroup| {
@@ -176,11 +172,7 @@ fn changes_that_are_concurrent_with_the_conversion_for_an_old_node_apply() {
         (Vec::from_iter(blocking.groups.iter().map(group)), blocking.lists.clone(), blocking.ignored.clone())
     };
     assert_eq!(meaning(&converted), meaning(&away));
-    for has_old_member in [true, false] {
-        let mut stored = converted.clone();
-        stored.has_old_member = has_old_member;
-        rewrite(&mut stored);
-        assert_eq!(meaning(&stored), meaning(&away));
-        assert_eq!(stored.snapshot().state().tables().with_trouble(Trouble::Late).count(), 0);
-    }
+    rewrite(&mut converted);
+    assert_eq!(meaning(&converted), meaning(&away));
+    assert_eq!(converted.snapshot().state().tables().with_trouble(Trouble::Late).count(), 0);
 }

@@ -160,9 +160,6 @@ pub enum BlockingRefusal {
     /// This list is disabled, so it is not refreshed.
     #[error("the list {0} is disabled")]
     ListIsOff(String),
-    /// A member's release would apply a disabled list.
-    #[error("a list can be disabled only once all members are upgraded")]
-    OldMembers,
     /// The URL of a list cannot be decrypted.
     #[error("the list {} cannot be changed: {}", .0.list, .0)]
     LockedList(LockedUrl),
@@ -186,7 +183,6 @@ impl BlockingRefusal {
                 | BlockingRefusal::NotInGroup { .. }
                 | BlockingRefusal::NoList(_)
                 | BlockingRefusal::ListIsOff(_)
-                | BlockingRefusal::OldMembers
                 | BlockingRefusal::LockedList(_)
         )
     }

@@ -31,8 +31,6 @@ fn name(text: &str) -> Name {
 #[derive(Clone, Default)]
 pub(crate) struct Decisions {
     zones: BTreeMap<Name, ZoneContent>,
-    /// Whether a member runs release 135870b, so that changes are written as records.
-    pub(super) has_old_member: bool,
     pub(super) node: &'static str,
     version: u64,
 }
@@ -66,7 +64,7 @@ impl Decisions {
     ) -> Result<Edits, ChangeRefused> {
         let zones = self.snapshot();
         let author = Author::new(NOW_MS, &format!("ns{}", self.node), "ann");
-        let mut entries = EntryDraft::new(&zones, zones.state().tables().clone(), author, !self.has_old_member);
+        let mut entries = EntryDraft::new(&zones, zones.state().tables().clone(), author);
         entry.iter().try_for_each(|entry| entries.apply(entry))?;
         let mut draft = draft(&zones);
         changes.iter().try_for_each(|change| draft.apply(change, zones.get(&change.zone())))?;

@@ -4,8 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
-use crate::inquiry::CONFIRMS_CHECKS;
-use crate::membership::MemberState;
+use crate::membership::{LEVEL, MemberState};
 use crate::node::NodeStatus;
 use crate::rendezvous::weight;
 
@@ -32,11 +31,10 @@ impl Probers {
     pub fn of(status: &NodeStatus) -> Probers {
         let knows_cluster = status.initialised && !status.rejoining;
         let active = || status.members.iter().filter(|member| member.state.is_active());
-        let live = active()
-            .filter(|member| knows_cluster && member.state == MemberState::Alive && member.supports_observations());
+        let live = active().filter(|member| knows_cluster && member.state == MemberState::Alive);
         let down = || status.missing().filter(|member| member.state == MemberState::Down);
-        // An earlier release would not overrule this node's verdicts after a partition, so it keeps its vote.
-        let old = down().filter(|member| member.report.as_ref().is_some_and(|report| !report.has(CONFIRMS_CHECKS)));
+        // The previous release would not overrule this node's verdicts after a partition, so it keeps its vote.
+        let old = down().filter(|member| status.level < LEVEL && member.protocol < LEVEL);
         let suspect = active().filter(|member| member.state == MemberState::Suspect);
         Probers {
             me: status.name.clone(),

@@ -9,8 +9,8 @@ use crate::replica::{EntryEdit, NoteKind, catalog_notes_of};
 use crate::secondary::MirroredZone;
 use crate::settings::{ClusterSetting, ListEdit};
 use crate::tables::{
-    Author, ChangeRefused, DeletedZone, Kind, MissedChange, RowChange, RowDelta, RowId, TableDraft, TableError, Tables,
-    Trouble,
+    Author, ChangeRefused, DeletedZone, Format, Kind, MissedChange, RowChange, RowDelta, RowId, TableDraft, TableError,
+    Tables, Trouble,
 };
 use crate::users::{Logout, Token, User, UserScope};
 use crate::view::{View, ViewDraft, ViewEdit, ViewRefusal};
@@ -53,8 +53,6 @@ pub enum EntryChange {
         edit: ListEdit,
         /// The value that nodes use if the cluster has none.
         default: Option<String>,
-        /// Whether all members can read it if it is sealed.
-        seals: bool,
     },
     /// Adds a secondary zone, or changes its primaries.
     Follow(MirroredZone),
@@ -87,10 +85,8 @@ pub enum EntryChange {
     Reseal(Trouble),
     /// Deletes the tombstones from before this time, in milliseconds since 1970.
     ExpireTombstones(u64),
-    /// Ends a rolling upgrade.
-    Switch,
-    /// Returns to the forms that old nodes read.
-    SwitchBack,
+    /// Deletes these notes about aliases in their legacy form.
+    DropAliasNotes(Vec<String>),
 }
 
 impl From<RowChange> for EntryChange {
@@ -147,7 +143,7 @@ impl EntryChange {
         if let EntryChange::EndSessions { ended, .. } = self {
             revocations.sessions.insert(ended.clone());
         }
-        let mut draft = EntryDraft::new(zones, zones.state().tables().clone(), Author::default(), false);
+        let mut draft = EntryDraft::new(zones, zones.state().tables().clone(), Author::default());
         if draft.apply(self).is_ok() {
             revocations.credentials = draft.rows.revoked();
         }
@@ -168,13 +164,11 @@ pub struct EntryDraft<'z> {
 }
 
 impl EntryDraft<'_> {
-    /// Begins with the tables of these zones. If all members are upgraded, the first change also ends the upgrade.
-    pub fn new(zones: &ZoneSet, tables: Tables, author: Author, are_all_upgraded: bool) -> EntryDraft<'_> {
+    /// Begins with the tables of these zones. The first change also writes the [`Format`] marker.
+    pub fn new(zones: &ZoneSet, tables: Tables, author: Author) -> EntryDraft<'_> {
         let mut rows = TableDraft::new(tables, author);
-        if are_all_upgraded && !rows.tables().is_switched() {
-            // If a later release has written the marker, the old forms still work.
-            let _ = rows.switch();
-        }
+        // This fails only if a later release has written it.
+        let _ = rows.change(&RowChange::put(&Format {}));
         let (views, local, observed, notes) = Default::default();
         EntryDraft { zones, idle_size: rows.size(), rows, views, local, observed, notes }
     }
@@ -197,8 +191,8 @@ impl EntryDraft<'_> {
                 self.change(&RowChange::update(&User { rights, hash, name: old.name }))?;
             }
             EntryChange::EndSessions { ended, now_s } => self.end_sessions(ended, *now_s)?,
-            EntryChange::Set { change, edit, default, seals } => {
-                self.notes.push(self.rows.set(change, edit, default.as_deref(), *seals)?)
+            EntryChange::Set { change, edit, default } => {
+                self.notes.push(self.rows.set(change, edit, default.as_deref())?)
             }
             EntryChange::Follow(zone) if zone.origin.has_view() => Err(ViewRefusal::OnlyRecords(zone.origin.clone()))?,
             EntryChange::Follow(zone) => {
@@ -237,9 +231,10 @@ impl EntryDraft<'_> {
             }
             EntryChange::Reseal(trouble) => self.rows.reseal(*trouble),
             EntryChange::ExpireTombstones(time_ms) => self.rows.expire_tombstones(*time_ms),
-            // `new` has written the marker, unless an old member has appeared meanwhile.
-            EntryChange::Switch => self.idle_size = 0,
-            EntryChange::SwitchBack => self.rows.switch_back()?,
+            EntryChange::DropAliasNotes(notes) => {
+                self.observed
+                    .extend(EntryEdit { kind: NoteKind::Alias, remove: notes.clone(), add: Vec::new() }.changes());
+            }
         }
         Ok(())
     }

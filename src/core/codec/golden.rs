@@ -34,9 +34,9 @@ pub struct Golden {
 }
 
 impl Golden {
-    /// Values that are in the data directory.
+    /// Values that are in the data directory. Format 5 has the encodings of format 4.
     pub fn stored(part: &str) -> Golden {
-        Golden::open(Format::Store, &format!("store-{}", crate::replica::STORE_FORMAT), part)
+        Golden::open(Format::Store, "store-4", part)
     }
 
     /// Values that nodes send to each other, or that they compute and have to agree on.

@@ -313,7 +313,7 @@ fn the_golden_answers_between_members() {
     let report = NodeReport {
         site: "berlin".to_owned(),
         release: "0.1.0".to_owned(),
-        capabilities: vec![SIGNING.to_owned()],
+        capabilities: vec!["signing".to_owned()],
         started_ms: 1_700_000_000_000,
         clock_jumps: 2,
         is_healthy: true,
@@ -346,7 +346,7 @@ fn the_golden_answers_between_members() {
         Lists(vec![list]),
         Service(service),
         OtherMachines(vec![other]),
-        Abilities(vec![SEALED_URLS.to_owned()]),
+        Abilities(vec!["sealed-urls".to_owned()]),
         CredentialUses(vec![used]),
         RefusedAttempts(vec![refused]),
         Devices { seen: vec![sighting()], problems: vec!["no permission".to_owned()] },

@@ -1,4 +1,4 @@
-//! Requests between members, and their replies.
+//! Requests between members, and their replies. The position of a variant is its encoding, so retired ones stay.
 
 use std::net::IpAddr;
 
@@ -37,13 +37,13 @@ pub enum Inquiry {
     },
     /// Write the served zone back into its held file.
     Reject(Name),
-    /// Resolve a name outside the cluster's zones. The member asks its cache and its upstreams, and no other member.
+    /// Retired.
     Resolve(OutsideQuestion),
     /// Remove the answers about names at or below this one from the cache.
     Flush(Name),
     /// The secondary zones that the member could not refresh.
     Mirrors,
-    /// The member's report about itself.
+    /// Retired.
     Health,
     /// The member's answer to a DNS query, as its clients get it.
     Ask(Name, RecordType),
@@ -80,9 +80,9 @@ pub enum Inquiry {
         /// The client's address.
         client: IpAddr,
     },
-    /// The machines outside the cluster that have a service address which the member holds.
+    /// Retired.
     OtherMachines,
-    /// What the member's program can read, besides what every release can.
+    /// The member's [capabilities](crate::report::CAPABILITIES).
     Abilities,
     /// When the member last accepted each token, key and rule.
     CredentialUses,
@@ -105,7 +105,7 @@ pub enum Inquiry {
     },
     /// Hand over the member's service addresses, or take some again.
     Drain(bool),
-    /// The member's sessions with routers.
+    /// Retired.
     Routers,
     /// Whether the member goes on announcing these service addresses for ten seconds, whatever happens to it.
     Stay(Vec<IpAddr>),
@@ -126,7 +126,7 @@ pub enum Inquiry {
     Vitals,
     /// Drain the member with these options.
     DrainWith(Drain),
-    /// Like `Resolve`, but only if the member has the same upstreams for the name.
+    /// Resolve a name from the member's cache or upstreams, if it has the same upstreams for the name.
     ResolveWith {
         /// The question.
         question: OutsideQuestion,
@@ -157,31 +157,6 @@ pub enum ChangeName {
     /// The id of its set. It means the newest set with that id.
     Set(String),
 }
-
-/// The ability to read sealed URLs of lists in the policy zone, and sealed settings.
-pub const SEALED_URLS: &str = "sealed-urls";
-/// The ability to read a group of clients, or those that a list is for, from several records.
-pub const SEVERAL_RECORDS: &str = "several-records";
-/// The ability to follow the targets of ALIAS records.
-pub const ALIASES: &str = "aliases";
-/// The ability to derive zones from observations, and to run health checks.
-pub const OBSERVATIONS: &str = "observations";
-/// The member answers by view.
-pub const VIEWS: &str = "views";
-/// The ability to answer local names.
-pub const LOCAL_NAMES: &str = "local-names";
-/// Device rules, upstreams by host name, routes to the default upstreams, and `resolver.deny`.
-pub const RESOLVER_RULES: &str = "resolver-rules";
-/// The query log has the answered addresses.
-pub const LOGGED_ADDRESSES: &str = "logged-addresses";
-/// The ability to apply the packed rules of large blocklists.
-pub const NAME_SETS: &str = "name-sets";
-/// The member records that checked addresses work as soon as one other member is unreachable.
-pub const CONFIRMS_CHECKS: &str = "confirms-checks";
-/// The ability to sign zones.
-pub const SIGNING: &str = "signing";
-/// The member records all edits of a command as one change.
-pub const WHOLE_CHANGES: &str = "whole-changes";
 
 /// The answer to an [`Inquiry`].
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]

@@ -9,9 +9,5 @@ mod message;
 mod requests;
 
 pub use edits::{By, EditId, KnownEdit};
-pub use message::{
-    ALIASES, AskError, CONFIRMS_CHECKS, ChangeName, ChangeOutline, DecisionOutcome, Inquiry, LOCAL_NAMES,
-    LOGGED_ADDRESSES, NAME_SETS, OBSERVATIONS, RESOLVER_RULES, Reply, SEALED_URLS, SEVERAL_RECORDS, SIGNING,
-    ServedVersion, VIEWS, WHOLE_CHANGES,
-};
+pub use message::{AskError, ChangeName, ChangeOutline, DecisionOutcome, Inquiry, Reply, ServedVersion};
 pub use requests::*;

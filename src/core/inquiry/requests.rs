@@ -15,10 +15,10 @@ use crate::blocking::ListState;
 use crate::devices::Sighting;
 use crate::encryption::KeyChange;
 use crate::querylog::{FoundQueries, QuerySearch};
-use crate::report::{MemberHealth, NodeReport, NodeVitals, OwnAnswer};
+use crate::report::{NodeReport, NodeVitals, OwnAnswer};
 use crate::resolution::{OutsideQuestion, SharedAnswer};
 use crate::secondary::MirrorState;
-use crate::service_address::{Drain, Impairment, OtherMachine, RouterSession, ServiceReport};
+use crate::service_address::{Drain, Impairment, ServiceReport};
 use crate::settings::NodeSetting;
 use crate::users::FailedLogins;
 use crate::working_copy::HeldFile;
@@ -28,8 +28,6 @@ use crate::zone::{Name, RecordType};
 pub trait MemberRequest: Clone + Send + Sync + 'static {
     /// Its unique name, see [`Inquiry::name`].
     const NAME: &'static str;
-    /// Whether the request is a [`NamedRequest`], which members of protocol 5 would count as malformed.
-    const IS_NAMED: bool = false;
     /// The member's response.
     type Response: Send;
     /// The request in its wire format.
@@ -52,7 +50,6 @@ pub trait NamedRequest: Clone + Send + Sync + Serialize + DeserializeOwned + 'st
 
 impl<Q: NamedRequest> MemberRequest for Q {
     const NAME: &'static str = Q::WIRE_NAME;
-    const IS_NAMED: bool = true;
     type Response = Q::Answer;
 
     fn into_inquiry(self) -> Inquiry {
@@ -90,6 +87,7 @@ macro_rules! requests {
                 match self {
                     Inquiry::Named(name, _) => name,
                     $(Inquiry::$($inquiry)* => stringify!($name),)*
+                    Inquiry::Resolve(_) | Inquiry::Health | Inquiry::OtherMachines | Inquiry::Routers => "retired",
                 }
             }
         }
@@ -143,18 +141,12 @@ requests! {
     /// Resolves a name, if the member has the upstreams with this fingerprint.
     struct SharedResolution(question: OutsideQuestion, upstreams: u64, is_relay: bool) -> Option<SharedAnswer>:
         [ResolveWith { question, upstreams, is_relay }] => [Resolved(it)] it;
-    /// Resolves a name for a member of protocol 5.
-    struct LegacyResolution(it: OutsideQuestion) -> Option<SharedAnswer>:
-        [Resolve(it)] => [Resolved(it)] it;
     /// Removes the cached answers at and below a name, and counts them.
     struct FlushCache(it: Name) -> u64:
         [Flush(it)] => [Flushed(it)] it;
     /// Lists the secondary zones whose refresh fails.
     struct FailingSecondaries -> Vec<MirrorState>:
         [Mirrors] => [Mirrors(it)] it;
-    /// The health of a member without a node report.
-    struct LegacyHealth -> MemberHealth:
-        [Health] => [Health(it)] it;
     /// The member's answer to a query from its own machine.
     struct LocalQuery(first: Name, second: RecordType) -> OwnAnswer:
         [Ask(first, second)] => [Asked(it)] it;
@@ -182,10 +174,7 @@ requests! {
     /// The state of each service address.
     struct ServiceStates -> ServiceReport:
         [Service] => [Service(it)] it;
-    /// Lists the machines outside the cluster that use a service address.
-    struct AddressConflicts -> Vec<OtherMachine>:
-        [OtherMachines] => [OtherMachines(it)] it;
-    /// The capabilities of a member without a node report.
+    /// The previous release requests the capabilities of a member whose report it lacks.
     struct Capabilities -> Vec<String>:
         [Abilities] => [Abilities(it)] it;
     /// The last use of each credential.
@@ -209,9 +198,6 @@ requests! {
     /// Drains the member with options.
     struct StartDrain(it: Drain) -> Result<(), String>:
         [DrainWith(it)] => [Drained(it)] it;
-    /// Lists the BGP sessions.
-    struct RouterSessions -> Vec<RouterSession>:
-        [Routers] => [Routers(it)] it;
     /// Whether the member promises to announce these addresses for ten seconds.
     struct KeepAnnouncing(it: Vec<IpAddr>) -> bool:
         [Stay(it)] => [Stays(it)] it;

@@ -1,4 +1,4 @@
-//! Members that leave on purpose, and members that an operator tells the cluster to forget.
+//! Members that leave on purpose, members that an operator removes, and nodes below the cluster level.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -13,7 +13,7 @@ use crate::clock::Now;
 /// The number of members that receive a good-bye directly, and that each of them forwards it to.
 const GOODBYE_FANOUT: usize = 32;
 
-/// The id in the good-bye of a forgotten member. No process has it, so older versions ignore the message.
+/// The id in the good-bye of a forgotten member. No process has it.
 const NO_PROCESS: u64 = 0;
 
 impl Membership {
@@ -42,8 +42,32 @@ impl Membership {
         !gone.is_empty()
     }
 
+    /// The same for a member of which only the address is known.
+    pub fn forget_address(&mut self, addr: SocketAddr, now: Now, out: &mut Vec<Output>) {
+        self.drop_saved_peer(addr, out);
+        self.spread_goodbye(&Identity::unknown_at(addr), now, out);
+    }
+
+    /// Refuses nodes below this level from now on. Such a node is still a member here if it was removed during a partition.
+    pub fn set_level(&mut self, level: u8, now: Now, out: &mut Vec<Output>) {
+        self.level = level;
+        let older = self.roster.iter().filter(|member| member.identity.level() < level && !member.is_forgotten());
+        for identity in older.map(|member| member.identity.clone()).collect::<Vec<Identity>>() {
+            self.set_left(&identity, FORGOTTEN, now, out);
+        }
+        self.follow_size(now, out);
+    }
+
+    pub(super) fn drop_saved_peer(&mut self, addr: SocketAddr, out: &mut Vec<Output>) {
+        self.saved_peers.retain(|&saved| saved != addr);
+        out.push(Output::Removed(addr));
+    }
+
     /// Marks a member as forgotten, and forwards that if it was news.
     fn receive_farewell(&mut self, farewell: &Identity, now: Now, out: &mut Vec<Output>) {
+        if farewell.is_unknown() && self.saved_peers.contains(&farewell.addr) {
+            return self.forget_address(farewell.addr, now, out);
+        }
         let is_meant = |known: &&Member| {
             known.identity.generation == farewell.generation && !known.state.is_active() && !known.is_forgotten()
         };

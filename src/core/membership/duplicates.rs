@@ -47,7 +47,7 @@ struct Duplicate {
 }
 
 impl Membership {
-    /// Whether a packet is for this node, and from the latest run of its sender.
+    /// Whether a packet is for this node, and from the latest run of a node that supports the cluster level.
     pub(super) fn admit(
         &mut self,
         from: SocketAddr,
@@ -58,6 +58,10 @@ impl Membership {
         let src = &header.src;
         if src.addr == self.me().addr {
             // From an earlier run of this node, or from a node that uses this node's address.
+            return false;
+        }
+        if src.level() < self.level {
+            out.push(Output::Refused(src.clone()));
             return false;
         }
         if let Some(known) = self.roster.get(src.addr)

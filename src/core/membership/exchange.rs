@@ -2,7 +2,6 @@
 //!
 //! Private suspicions and verdicts are never exported. The verdicts of other nodes are imported as suspicions.
 
-use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -67,29 +66,10 @@ impl Membership {
     /// This node, and the members in all parts of the roster that differ from another node's.
     pub fn export(&self, theirs: &RosterDigest) -> Vec<MemberEntry> {
         let ours = self.digest();
-        if ours == *theirs {
+        if ours == *theirs || self.duplicate().is_some() {
             return Vec::new();
         }
-        self.entries(|member| ours.differs_at(theirs, member))
-    }
-
-    /// The roster for a node of protocol 5. That node believes every verdict, so it gets none about members that `theirs`
-    /// lists as alive, and none at all before its own roster is known.
-    pub fn export_to_old(&self, theirs: Option<&[MemberRecord]>) -> Vec<MemberRecord> {
-        let live = theirs.into_iter().flatten().filter(|record| record.state.is_active());
-        let live: BTreeSet<SocketAddr> = live.map(|record| record.identity.addr).collect();
-        let is_harmless = |member: &Member| {
-            member.state != MemberState::Down && !member.is_forgotten()
-                || theirs.is_some() && !live.contains(&member.identity.addr)
-        };
-        self.entries(is_harmless).into_iter().map(|entry| entry.record).collect()
-    }
-
-    fn entries(&self, is_wanted: impl Fn(&Member) -> bool) -> Vec<MemberEntry> {
-        if self.duplicate().is_some() {
-            return Vec::new();
-        }
-        let others = self.roster.iter().filter(|member| is_wanted(member));
+        let others = self.roster.iter().filter(|member| ours.differs_at(theirs, member));
         MemberEntry::of(&self.as_member()).into_iter().chain(others.filter_map(MemberEntry::of)).collect()
     }
 
@@ -129,7 +109,7 @@ impl Membership {
         } else if record.since_ms == FORGOTTEN && self.is_joining(now) {
             self.merge_record(record, from, now, out);
         } else if record.state == MemberState::Left {
-            self.saved_peers.retain(|&saved| saved != addr);
+            self.drop_saved_peer(addr, out);
         }
     }
 

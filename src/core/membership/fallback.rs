@@ -36,7 +36,7 @@ impl Membership {
     /// Whether datagrams for a member go over a stream.
     pub fn uses_stream(&self, to: SocketAddr, now: Now) -> bool {
         let is_wanted = self.stream_demand(to).is_some() || self.paths.demand_of(to, now).is_some();
-        is_wanted && self.roster.is_extended(to)
+        is_wanted && self.roster.get(to).is_some()
     }
 
     /// This node's demand in a message to a member.
@@ -103,7 +103,7 @@ impl Membership {
             false => paths.demand_of(member, now) == Some(StreamDemand::Host),
         };
         let has_room = paths.tests.len() < MAX_TESTS && !paths.tests.contains_key(&member);
-        if has_room && !is_explained && !self.left && self.roster.is_extended(member) {
+        if has_room && !is_explained && !self.left && self.roster.get(member).is_some() {
             self.send_echoes(member, PathTest::default(), kinds, self.settings.probe_period, now, out);
         }
     }
@@ -197,7 +197,7 @@ impl Membership {
     /// Finds out whether a new fault is this node's own.
     fn compare_with_other_paths(&mut self, now: Now, out: &mut Vec<Output>) {
         self.paths.faults_in_a_row += 1;
-        self.paths.is_own_fault = self.paths.faults_in_a_row >= OWN_FAULT.min(self.roster.extended_count());
+        self.paths.is_own_fault = self.paths.faults_in_a_row >= OWN_FAULT.min(self.alive_count());
         if self.paths.faults_in_a_row == 1 {
             for other in self.roster.sample(&mut self.rng, OWN_FAULT) {
                 self.test_path(other, now, out);
@@ -213,7 +213,7 @@ impl Membership {
             let names: Vec<String> = members.map(|(addr, _)| self.name_of(*addr)).collect();
             let peers = match names.len() {
                 0 => return None,
-                _ if self.paths.is_own_fault && self.roster.extended_count() > 1 => "the other members".to_owned(),
+                _ if self.paths.is_own_fault && self.alive_count() > 1 => "the other members".to_owned(),
                 1..=OWN_FAULT => names.join(", "),
                 count => format!("{} and {} other members", names[0], count - 1),
             };

@@ -35,9 +35,10 @@ fn the_golden_messages_of_membership() {
     }
     golden.value("RosterDigest", &digest);
     let of_protocol_6 = 0x6776_0a06_0000_0007_u64;
-    assert_eq!(Identity { id: of_protocol_6, ..member(1) }.protocol(), 6);
+    assert_eq!(Identity { id: of_protocol_6, ..member(1) }.level(), 6);
     golden.value("the id of a process", &of_protocol_6);
-    golden.value("the id of a process with protocol 7", &process_id(7));
+    golden.value("the id of a process with protocol 7", &(of_protocol_6 + (1 << 32)));
+    golden.value("the id of a process with level 8", &process_id(7));
     variants!(golden, StreamDemand { Path, Host });
     variants!(golden, EchoKind { Small, Large, Stream });
     let testimony = Testimony { suspect: member(1), incarnation: 300, witness: member(2).addr };

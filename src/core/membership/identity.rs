@@ -4,15 +4,15 @@ use std::net::SocketAddr;
 
 use serde::{Deserialize, Serialize};
 
+use super::LEVEL;
+
 /// The most bytes in a node's name. A name must fit into a DNS label, and many names must fit into one datagram.
 pub const MAX_NAME: usize = 63;
 
-/// The upper half of the id of a process with protocol 6. Later protocols count up from it. Nodes of protocol 5 forward ids
-/// unchanged, so every node knows the protocol of a member before it sends anything to it.
-const PROTOCOL_MARK: u32 = 0x6776_0a06;
-/// The first protocol whose nodes derive zones from observations. It adds no message.
-pub const OBSERVATIONS_PROTOCOL: u8 = 7;
-/// The number of marks. One in 2^28 random ids of protocol 5 looks like one of them.
+/// The upper half of the id of a process that supports level 6. Later levels count up from it. So every node knows the highest level
+/// of a member before it sends anything to it.
+const LEVEL_MARK: u32 = 0x6776_0a06;
+/// The number of marks. Earlier releases have random ids, of which one in 2^28 looks like a mark.
 const MARKS: u32 = 16;
 
 /// One run of one node. Each restart has a higher generation.
@@ -72,22 +72,12 @@ impl Identity {
         self.name.is_empty()
     }
 
-    /// The highest version of the protocol that the node knows.
-    pub fn protocol(&self) -> u8 {
-        match ((self.id >> 32) as u32).wrapping_sub(PROTOCOL_MARK) {
+    /// The highest cluster level that the node supports.
+    pub fn level(&self) -> u8 {
+        match ((self.id >> 32) as u32).wrapping_sub(LEVEL_MARK) {
             later @ ..MARKS => 6 + later as u8,
             _ => 5,
         }
-    }
-
-    /// Whether the node knows the messages that protocol 6 adds to protocol 5.
-    pub fn is_extended(&self) -> bool {
-        self.protocol() >= 6
-    }
-
-    /// Whether the node derives zones from observations and CHECK records.
-    pub fn supports_observations(&self) -> bool {
-        self.protocol() >= OBSERVATIONS_PROTOCOL
     }
 
     /// Whether this is a later run than `other`. The order is total, so all nodes agree on it.
@@ -133,9 +123,9 @@ impl foca::Identity for Identity {
     }
 }
 
-/// The id of a process: the mark of its protocol, and a random number.
+/// The id of a process: the mark of its highest level, and a random number.
 pub fn process_id(random: u64) -> u64 {
-    u64::from(PROTOCOL_MARK + 1) << 32 | u64::from((random ^ random >> 32) as u32)
+    u64::from(LEVEL_MARK + u32::from(LEVEL) - 6) << 32 | u64::from((random ^ random >> 32) as u32)
 }
 
 /// The generation of a node that starts now. It is higher than all earlier ones even if the store or the clock went

@@ -36,8 +36,7 @@ pub(super) enum Notice {
         /// The latest known run of that node.
         last: Identity,
     },
-    /// The sender has relayed a probe of the receiver, and its target has not answered. This and the following notices are
-    /// protocol 6.
+    /// The sender has relayed a probe of the receiver, and its target has not answered.
     Nack {
         /// The number of the probe.
         probe: foca::ProbeNumber,

@@ -19,8 +19,6 @@ pub(super) struct Probes {
     pub(super) answers: Option<(Duration, Duration)>,
     /// The beginning of the first probe after the last answer.
     pub(super) silent_since: Option<Duration>,
-    /// The time of the last answer of a member of protocol 5.
-    pub(super) last_old_answer: Duration,
     /// Whether the silence is in the event log.
     pub(super) is_isolated: bool,
 }

@@ -49,18 +49,18 @@ impl Membership {
                 has_direct_ack: false,
             });
         } else if is_indirect {
-            self.fall_back(requests.sent.iter().map(|(to, _)| *to).collect(), now, out);
+            self.fall_back(requests.sent.len(), now, out);
         }
     }
 
-    /// Notes the helpers of a probe without an ack, and repeats its ping over a stream.
-    fn fall_back(&mut self, helpers: Vec<SocketAddr>, now: Now, out: &mut Vec<Output>) {
+    /// Notes the number of helpers of a probe without an ack, and repeats its ping over a stream.
+    fn fall_back(&mut self, helpers: usize, now: Now, out: &mut Vec<Output>) {
         let Some(probe) = self.probes.current.as_mut().filter(|probe| !probe.is_answered) else { return };
         if self.settings.lifeguard {
-            probe.expected_nacks = helpers.iter().filter(|helper| self.roster.is_extended(**helper)).count();
+            probe.expected_nacks = helpers;
         }
         let (target, number) = (probe.target.clone(), probe.number);
-        if target.is_extended() && !self.uses_stream(target.addr, now) {
+        if !self.uses_stream(target.addr, now) {
             self.send_by_stream(target.addr, self.packet(&target, Message::Ping(number), &[]), out);
         }
     }
@@ -73,7 +73,7 @@ impl Membership {
                 self.on_answer(origin, now, out);
                 origin
             }
-            &Message::PingReq { probe_number: probe, .. } if self.settings.lifeguard && header.src.is_extended() => {
+            &Message::PingReq { probe_number: probe, .. } if self.settings.lifeguard => {
                 let origin = header.src.addr;
                 if self.probes.relayed.insert((origin, probe)) {
                     after(out, now, self.settings.probe_rtt, TimerKind::Nack { origin, probe });

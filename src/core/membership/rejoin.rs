@@ -48,9 +48,8 @@ impl Membership {
             self.missing().into_iter().sample(&mut self.rng, if alone { ANNOUNCE_TO_ALONE } else { ANNOUNCE_TO });
         let announcement = |to| self.packet(&Identity::unknown_at(to), Message::Announce, &[]);
         out.extend(missing.iter().map(|&to| Output::Send { to, payload: announcement(to) }));
-        // The protocol of a seed is unknown. A node of protocol 5 counts the stream as a malformed message.
         let tries_seeds = alone && self.lonely_announcements.is_multiple_of(SEED_BY_STREAM);
-        let takes_stream = |to: &&SocketAddr| self.roster.get(**to).map_or(tries_seeds, |it| it.identity.is_extended());
+        let takes_stream = |to: &&SocketAddr| tries_seeds || self.roster.get(**to).is_some();
         let by_stream = missing.iter().filter(takes_stream).map(|&to| (to, announcement(to))).collect::<Vec<_>>();
         if let Some((to, payload)) = by_stream.into_iter().choose(&mut self.rng) {
             self.send_by_stream(to, payload, out);

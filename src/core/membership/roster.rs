@@ -68,7 +68,7 @@ impl Member {
         self.state == MemberState::Left && self.since_ms == FORGOTTEN
     }
 
-    /// Its latest report. Nodes of protocol 5 have none.
+    /// Its latest report.
     pub fn report(&self) -> Option<&Arc<NodeReport>> {
         self.report.as_ref()?.content()
     }
@@ -133,8 +133,6 @@ pub struct Roster {
     digest: RosterDigest,
     /// Over the identities of the live members.
     live_runs: u64,
-    /// The number of live members that know only protocol 5.
-    live_old: usize,
 }
 
 impl Roster {
@@ -173,21 +171,6 @@ impl Roster {
         self.members.is_empty()
     }
 
-    /// Whether the member at an address knows the messages of protocol 6.
-    pub fn is_extended(&self, addr: SocketAddr) -> bool {
-        self.get(addr).is_some_and(|member| member.identity.is_extended())
-    }
-
-    /// The number of live members that know protocol 6.
-    pub(super) fn extended_count(&self) -> usize {
-        self.live.len() - self.live_old
-    }
-
-    /// Whether a live member knows only protocol 5.
-    pub fn has_old_members(&self) -> bool {
-        self.live_old > 0
-    }
-
     /// A hash of the live members and of this node. It is equal on nodes that find the same runs alive.
     pub fn live_hash(&self, me: &Identity) -> u64 {
         self.live_runs ^ run_hash(me)
@@ -212,7 +195,6 @@ impl Roster {
         if member.state.is_active() {
             self.live.push(addr);
             self.live_runs ^= run_hash(&member.identity);
-            self.live_old += usize::from(!member.identity.is_extended());
         }
         let latest = self.address_of(&member.identity.name).and_then(|other| self.get(other));
         if latest.is_none_or(|other| member.identity.is_later_than(&other.identity)) {
@@ -230,7 +212,6 @@ impl Roster {
         if member.state.is_active() {
             self.live.swap_remove(index);
             self.live_runs ^= run_hash(&member.identity);
-            self.live_old -= usize::from(!member.identity.is_extended());
             if let Some((_, moved)) = self.live.get(index).and_then(|moved| self.members.get_mut(moved)) {
                 *moved = index;
             }

@@ -20,7 +20,7 @@ pub enum Output {
         /// At most [`super::MAX_PAYLOAD`] bytes.
         payload: Vec<u8>,
     },
-    /// Send a datagram over a stream. Only nodes of protocol 6 accept that.
+    /// Send a datagram over a stream.
     Stream {
         /// A gossip address.
         to: SocketAddr,
@@ -45,6 +45,10 @@ pub enum Output {
     },
     /// A member left on purpose. May follow [`Output::Down`] for the same run if the good-bye arrived late.
     Left(Identity),
+    /// A member of an earlier run, of which only the address is known, was removed.
+    Removed(SocketAddr),
+    /// A node does not support the cluster level, and its packet was dropped.
+    Refused(Identity),
     /// This node continues under a new generation, which must be saved.
     Renewed(Identity),
     /// Another live node has this node's address, or had its name first; the message has the details. This node has

@@ -19,7 +19,9 @@ use super::probes::Probes;
 use super::runtime::{Collector, FocaRequests, TimerKind};
 use super::source::Source;
 use super::suspicions::Suspicions;
-use super::{Health, Identity, Malformed, Member, Output, ProtocolTimer, Roster, Settings, VersionedReport};
+use super::{
+    Health, Identity, LOWEST_LEVEL, Malformed, Member, Output, ProtocolTimer, Roster, Settings, VersionedReport,
+};
 use crate::clock::Now;
 use crate::codec::encode;
 
@@ -39,6 +41,8 @@ pub struct Membership {
     pub(super) foca_count: u64,
     pub(super) settings: Settings,
     pub(super) rng: StdRng,
+    /// The cluster level.
+    pub(super) level: u8,
     /// Copied on write, while the node reads an earlier version.
     pub(super) roster: Arc<Roster>,
     /// This node's incarnation, which foca does not expose.
@@ -83,6 +87,7 @@ impl Membership {
             health: Health::new(settings.lifeguard),
             settings,
             rng,
+            level: LOWEST_LEVEL,
             roster: Arc::default(),
             incarnation: 0,
             report: None,
@@ -318,7 +323,7 @@ impl Membership {
         packet_payload(&header, updates)
     }
 
-    /// Sends a notice of protocol 6 on its way to all members.
+    /// Sends a notice on its way to all members.
     pub(super) fn spread(&mut self, notice: &Notice, now: Now, out: &mut Vec<Output>) {
         let count = if self.alive_count() <= SEND_TO_ALL { SEND_TO_ALL } else { ORIGIN_FANOUT };
         self.send_to_some(count, notice, now, out);
@@ -334,9 +339,7 @@ impl Membership {
     fn send_to_some(&mut self, count: usize, notice: &Notice, now: Now, out: &mut Vec<Output>) {
         let payload = notice.payload();
         for to in self.roster.sample(&mut self.rng, count) {
-            if self.roster.is_extended(to) {
-                self.send(to, payload.clone(), now, out);
-            }
+            self.send(to, payload.clone(), now, out);
         }
     }
 

@@ -104,8 +104,8 @@ impl Net {
     }
 
     fn boot(&mut self, index: usize, name: &str, generation: u64, seeds: Vec<SocketAddr>, peers: Vec<SocketAddr>) {
-        // Such nodes are taken for ones of protocol 5.
-        let id = if name.starts_with("old") { self.rng.random() } else { process_id(self.rng.random()) };
+        // Such nodes support only the previous level.
+        let id = process_id(self.rng.random()) - (u64::from(name.starts_with("old")) << 32);
         let rng = StdRng::from_seed(self.rng.random());
         let me = Identity::new(self.nodes[index].addr, generation, name, id).unwrap();
         let mut membership = Membership::new(me, Settings::default(), seeds, peers, rng);

@@ -20,6 +20,10 @@ impl Membership {
         if addr == self.me().addr {
             return self.learn_about_me(update, source, now, out);
         }
+        // A node below the level is listed only as down, so that it holds up the next level until it is removed.
+        if identity.level() < self.level && (update.state() != State::Down || self.is_live(addr)) {
+            return;
+        }
         let Some(known) = self.roster.get(addr).filter(|known| !identity.is_later_than(&known.identity)) else {
             return self.learn_of_run(update, source, now, out);
         };
@@ -49,7 +53,7 @@ impl Membership {
         let (identity, incarnation) = (update.id(), update.incarnation());
         if update.state() == State::Down && !self.is_live(identity.addr) {
             Arc::make_mut(&mut self.roster).put(Member::new(identity.clone(), incarnation, MemberState::Down, now));
-            return self.recheck(identity.addr, identity.is_extended(), now, out);
+            return self.recheck(identity.addr, true, now, out);
         }
         self.set_alive(identity, incarnation, source, now, out);
         if update.state() != State::Alive {
@@ -73,9 +77,6 @@ impl Membership {
     /// Handles an answer of a member, which proves that the path works in both directions.
     pub(super) fn on_answer(&mut self, identity: &Identity, now: Now, out: &mut Vec<Output>) {
         self.probes.note_answer(now);
-        if !identity.is_extended() {
-            self.probes.last_old_answer = now.mono;
-        }
         let Some(known) = self.roster.get(identity.addr).filter(|known| known.identity == *identity) else { return };
         let (incarnation, is_private) = (known.incarnation, known.is_private);
         match known.state {
@@ -159,9 +160,6 @@ impl Membership {
         if update.id() != self.me() || update.state() == State::Alive {
             return;
         }
-        if update.state() == State::Down && source.is_spread() && !self.roster.is_extended(from) {
-            return self.renew(now, out);
-        }
         if update.incarnation() >= self.incarnation {
             self.health.suspected();
             // After the highest incarnation foca begins a new generation.
@@ -172,7 +170,7 @@ impl Membership {
         }
     }
 
-    /// Begins a new generation. Nodes of protocol 5 accept a member that they have declared down in no other way.
+    /// Begins a new generation. A member that has left returns in no other way.
     pub(super) fn renew(&mut self, now: Now, out: &mut Vec<Output>) {
         self.apply(foca::Member::down(self.me().clone()), true, now, out);
     }

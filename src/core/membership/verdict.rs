@@ -204,7 +204,7 @@ impl Membership {
         let is_told = !known.is_private || self.suspicions.all.get(&addr).is_some_and(|it| it.has_verdict);
         let suspicion = is_told.then(|| foca::Member::new(known.identity.clone(), known.incarnation, State::Suspect));
         let ping = self.packet(&known.identity, Message::Ping(0), suspicion.as_slice());
-        if is_by_stream && known.identity.is_extended() && !self.uses_stream(addr, now) {
+        if is_by_stream && !self.uses_stream(addr, now) {
             self.send_by_stream(addr, ping.clone(), out);
         }
         self.send(addr, ping, now, out);
@@ -235,16 +235,13 @@ impl Membership {
             return self.retire(&identity, successor, now, out);
         }
         let is_private = known.is_private || self.probes.connected_since().is_none();
-        // Nodes of protocol 5 believe a gossiped verdict. They get none from a node that they do not answer.
-        let is_spread = !is_private && (!self.roster.has_old_members() || self.probes.last_old_answer > began);
         self.change(addr, |member| {
             let down = Member::new(identity.clone(), incarnation, MemberState::Down, now);
             *member = Member { is_private, report: member.report.take(), ..down };
         });
-        self.apply(foca::Member::new(identity.clone(), incarnation, State::Down), is_spread, now, out);
-        let transports = if identity.is_extended() { "UDP or TCP" } else { "UDP" };
+        self.apply(foca::Member::new(identity.clone(), incarnation, State::Down), !is_private, now, out);
         let caveat = if is_private && self.roster.len() > 1 { ", but this node may be isolated" } else { "" };
-        let reason = format!("no answer over {transports} for {} s{caveat}{addresses}", (now.mono - began).as_secs());
+        let reason = format!("no answer over UDP or TCP for {} s{caveat}{addresses}", (now.mono - began).as_secs());
         if !witnesses.contains(&self.me().addr) {
             witnesses.push(self.me().addr);
         }

@@ -4,9 +4,10 @@ use std::sync::Arc;
 
 use super::wait::{Spread, Wait};
 use crate::blocking::ChangeOutcome;
-use crate::cluster_state::ClusterChange;
+use crate::cluster_state::{ClusterChange, EntryChange};
 use crate::replica::{
-    DropRefused, EditSource, EditTerms, EntryEdit, FileNote, IncarnationId, Rival, VersionHash, WholeSource, ZoneNote,
+    DropRefused, EditOrigin, EditSource, EditTerms, EntryEdit, FileNote, IncarnationId, Rival, VersionHash,
+    WholeSource, ZoneNote,
 };
 use crate::tables::ChangeRefused;
 use crate::zone::{Change, Name, Prerequisite, RecordType, Zone, catalog_name};
@@ -176,6 +177,14 @@ pub enum Part {
     Delete(Name),
     /// Changes something that the cluster has decided.
     Decide(ClusterChange),
+}
+
+impl Command {
+    /// A change of the tables that the node makes by itself.
+    pub(super) fn system(change: EntryChange, note: String) -> Command {
+        let source = EditSource { note, ..EditSource::new(EditOrigin::System) };
+        Command::Decide(Decide { change: change.into(), wait: None, source })
+    }
 }
 
 impl Part {
@@ -444,9 +453,6 @@ pub enum CommandError {
         /// Why it is refused.
         reason: Box<CommandError>,
     },
-    /// The change has a CHECK record or an observation, which this member may not support.
-    #[error("health checks need a release that supports them on every member, and {0} is not known to run one")]
-    OldMember(String),
     /// Too many edits are waiting.
     #[error("too many edits are waiting to be stored; try again")]
     Busy,

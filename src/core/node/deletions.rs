@@ -4,7 +4,7 @@
 //! them once the zone is restored, or drops them if another zone takes the name.
 
 use super::state::NodeState;
-use super::{Command, Decide, Edit, Severity};
+use super::{Command, Edit, Severity};
 use crate::blocking::policy_zone;
 use crate::cluster_state::EntryChange;
 use crate::replica::{ActorId, Dot, EditMode, EditOrigin, EditRequest, EditSource, VersionVector, ZoneReplica};
@@ -13,11 +13,6 @@ use crate::zone::{Change, Name};
 
 /// The deletions of one name that are remembered.
 const MAX_GENERATIONS: usize = 4;
-
-fn system(change: EntryChange, note: String) -> Command {
-    let source = EditSource { note, ..EditSource::new(EditOrigin::System) };
-    Command::Decide(Decide { change: change.into(), wait: None, source })
-}
 
 fn dots(version: &VersionVector) -> Vec<([u8; 16], u64)> {
     version.iter().map(|(actor, seq)| (actor.0, seq)).collect()
@@ -83,7 +78,7 @@ impl NodeState {
         );
         self.out.report(Severity::Warn, message);
         let change = EntryChange::KeepMissed { key, seen: dots(version), missed };
-        Some(system(change, format!("edits of the deleted zone {origin} kept")))
+        Some(Command::system(change, format!("edits of the deleted zone {origin} kept")))
     }
 
     /// Whether a deleted zone with missed edits exists again.
@@ -127,7 +122,7 @@ impl NodeState {
             self.out.report(Severity::Warn, message);
         }
         let change = EntryChange::DropMissed { key: DeletedZone::key_of(&origin, generation), missed };
-        commands.push(system(change, format!("kept edits of zone {origin} settled")));
+        commands.push(Command::system(change, format!("kept edits of zone {origin} settled")));
         commands
     }
 }

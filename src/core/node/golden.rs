@@ -80,8 +80,10 @@ fn the_golden_datagrams() {
         Rumour(gossip.clone(), vec![short]),
         Census(census.clone()),
         Tunnel { from: here(), demand: Some(StreamDemand::Host), datagram: vec![1, 2, 3] },
+        Vote { from: here(), level: 8 },
     });
     golden.bytes("a datagram with an Extension", &extension_datagram(&Extension::Census(census)));
+    golden.bytes("a refusal", &refusal_datagram());
     golden.bytes("a datagram of membership", &membership_datagram(b"payload"));
     golden.bytes("a datagram with Gossip", &gossip_datagram(&gossip));
     golden.bytes("a datagram with a Confirmation", &confirmation_datagram(&asked));

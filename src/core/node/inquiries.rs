@@ -43,7 +43,7 @@ impl Inquiries {
     /// Asks another member.
     pub(super) fn ask(&mut self, state: &mut NodeState, ticket: Ticket, to: SocketAddr, inquiry: Inquiry) {
         match inquiry {
-            Inquiry::Resolve(_) | Inquiry::ResolveWith { .. } => {}
+            Inquiry::ResolveWith { .. } => {}
             Inquiry::Revoke(_) => self.ask_by_stream(state, ticket, to, inquiry.clone()),
             _ => return self.ask_by_stream(state, ticket, to, inquiry),
         }

@@ -62,6 +62,8 @@ pub enum InspectionResult {
         disk_fault: Option<DiskFault>,
         /// Its warnings.
         warnings: Vec<String>,
+        /// Whether it gossips over TCP, because datagrams are dropped.
+        uses_tcp: bool,
         /// The number of other live members.
         members: usize,
     },
@@ -126,12 +128,16 @@ impl Node {
             Inspection::Members => {
                 Ok(InspectionResult::Members(Box::new(self.status_of_members(self.state.out.now()))))
             }
-            Inspection::Condition => Ok(InspectionResult::Condition {
-                problems: self.problems(),
-                disk_fault: self.state.durability.disk_fault(),
-                warnings: self.state.swim.read(|swim| swim.path_warnings()),
-                members: self.state.membership.alive_count(),
-            }),
+            Inspection::Condition => {
+                let of_paths = self.state.swim.read(|swim| swim.path_warnings());
+                Ok(InspectionResult::Condition {
+                    problems: self.problems(),
+                    disk_fault: self.state.durability.disk_fault(),
+                    uses_tcp: !of_paths.is_empty(),
+                    warnings: of_paths.into_iter().chain(self.state.level_warnings()).collect(),
+                    members: self.state.membership.alive_count(),
+                })
+            }
             Inspection::MemberEvents => {
                 Ok(InspectionResult::MemberEvents(self.state.swim.read(|swim| swim.events().cloned().collect())))
             }

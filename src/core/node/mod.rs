@@ -15,7 +15,7 @@
 //! - Who sends edits to whom, and when: `sync::push` and `sync::pull`. The messages are in `wire`.
 //! - Which members count as serving a version: `sync::peers` and `sync::census`. The digest is built in `snapshot`.
 //! - When a node starts a cluster from its files: `bootstrap`.
-//! - When a rolling upgrade switches to the tables: `upgrade`.
+//! - When the cluster level rises: `level_votes`. Which nodes it refuses: `level`.
 //! - Edits that are concurrent with the deletion of their zone: `deletions`.
 //! - Membership during a long step: `shared_membership`.
 
@@ -31,6 +31,8 @@ mod event;
 mod golden;
 mod inquiries;
 mod inspect;
+mod level;
+mod level_votes;
 mod no_version;
 #[expect(clippy::module_inception, reason = "the module's one concept has its name")]
 mod node;
@@ -46,7 +48,7 @@ mod status;
 mod sync;
 #[cfg(test)]
 pub(crate) mod tests;
-mod upgrade;
+mod upkeep;
 mod version_search;
 mod versions;
 mod wait;

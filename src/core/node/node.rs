@@ -14,14 +14,14 @@ use super::outbox::Timer;
 use super::shared_membership::deliver;
 use super::state::NodeState;
 use super::sync::Synchronisation;
-use super::upgrade::TableUpkeep;
+use super::upkeep::TableUpkeep;
 use super::versions::Versions;
 use super::wire::{self, Datagram, Extension, Request, Response};
 use super::{
     Applied, Command, Effect, Event, InboundId, NodeConfig, PersistId, RequestId, Severity, SharedMembership, Ticket,
 };
 use crate::clock::Now;
-use crate::membership::{Identity, MemberEventKind, Membership, Output, next_generation, process_id};
+use crate::membership::{Identity, LEVEL, MemberEventKind, Membership, Output, next_generation};
 use crate::replica::{Changed, Facts, Replica, StoredState, VersionName, Write};
 use crate::report::WriteFailure;
 use crate::zone::{Zone, ZoneSet};
@@ -32,13 +32,15 @@ pub const WAITING_BYTES: usize = 32 << 20;
 /// The daemon without I/O. See the [module](super).
 pub struct Node {
     pub(super) state: NodeState,
-    edits: Edits,
+    pub(super) edits: Edits,
     upkeep: TableUpkeep,
     pub(super) sync: Synchronisation,
     versions: Versions,
     inquiries: Inquiries,
     pub(super) started_ms: u64,
     is_started: bool,
+    /// What the last review of the level depended on.
+    level_input: (bool, bool, u64, usize),
     /// The version of the catalog in the last [`Effect::UnstoredCatalog`].
     unstored_catalog: Option<[u8; 8]>,
 }
@@ -48,8 +50,8 @@ impl Node {
     pub fn new(config: NodeConfig, saved: StoredState, now: Now) -> Node {
         let mut rng = StdRng::seed_from_u64(config.seed);
         let facts = Facts { generation: next_generation(saved.facts.generation, now.wall_ms), ..saved.facts.clone() };
-        let (name, id) = (config.name.clone(), process_id(config.id));
-        let me = Identity { addr: config.gossip, generation: facts.generation, name, id };
+        let me =
+            Identity { addr: config.gossip, generation: facts.generation, name: config.name.clone(), id: config.id };
         let (seeds, peers) = (config.seeds.clone(), [&facts.peers[..], &saved.former_peers].concat());
         let bootstrap = Bootstrap::new(config.joins, saved.former_peers.clone(), facts.initialised);
         let membership_rng = StdRng::seed_from_u64(rng.next_u64());
@@ -68,6 +70,7 @@ impl Node {
             inquiries: Inquiries::default(),
             started_ms: now.wall_ms,
             is_started: false,
+            level_input: Default::default(),
             unstored_catalog: None,
         }
     }
@@ -93,6 +96,7 @@ impl Node {
             self.on_timer(timer);
             self.pass_on();
         }
+        self.review_level_if_changed();
         self.sync.announce_soon(&mut self.state);
         self.report_unstored_catalog();
         let mut effects = self.state.out.take();
@@ -132,11 +136,33 @@ impl Node {
         state.persist_facts();
         let unrecorded = state.replica.record_start();
         state.persist(unrecorded);
+        state.follow_level();
         state.with_membership(|membership, now, out| membership.start(now, out));
+        // Before any sync: a member that was upgraded earlier has deleted the notes that identify this node's legacy records.
+        for command in state.convert_aliases(|_| true) {
+            self.edits.enqueue(state, None, command);
+        }
         self.make_wanted();
         self.sync.start(&mut self.state);
         if !self.state.bootstrap.is_done() {
             self.state.out.arm(CHECK_PERIOD, Timer::Bootstrap);
+        }
+    }
+
+    /// A new cluster gets its level at once, so that it has it after a failure.
+    fn review_level_if_changed(&mut self) {
+        let state = &self.state;
+        if state.level() < LEVEL {
+            let input = (
+                state.bootstrap.is_done(),
+                state.is_rejoining(),
+                state.membership.live_hash(),
+                state.facts.peers.len(),
+            );
+            if std::mem::replace(&mut self.level_input, input) != input {
+                self.review_level();
+                self.pass_on();
+            }
         }
     }
 
@@ -191,6 +217,7 @@ impl Node {
                 for command in self.upkeep.due(state) {
                     self.edits.enqueue(state, None, command);
                 }
+                self.review_level();
             }
             Timer::Announce => self.sync.on_announce_timer(state),
             Timer::Census => self.sync.on_census_timer(state),
@@ -230,6 +257,7 @@ impl Node {
         }
         state.persist(writes);
         if changed.publish {
+            state.follow_level();
             state.publish();
         }
         if from.is_some() && !changed.news.is_empty() {
@@ -308,6 +336,7 @@ impl Node {
             Ok(Datagram::Gossip(gossip)) => self.sync.on_gossip(state, gossip, Vec::new()),
             Ok(Datagram::Extension(Extension::Rumour(gossip, short))) => self.sync.on_gossip(state, gossip, short),
             Ok(Datagram::Extension(Extension::Census(census))) => self.sync.on_census(state, census),
+            Ok(Datagram::Extension(Extension::Vote { from, level })) => self.on_vote(from, level),
             Ok(Datagram::Confirmation(message)) => {
                 if let Some(from) = self.edits.on_confirmation(state, message) {
                     self.sync.ask(state, from);
@@ -322,11 +351,8 @@ impl Node {
     fn on_request(&mut self, inbound: InboundId, payload: &[u8]) {
         let state = &mut self.state;
         let response = match wire::decode::<Request>(payload) {
-            Ok(Request::Roster(records)) => {
-                let ours = state.swim.read(|membership| membership.export_to_old(Some(&records)));
-                state.import_records(records);
-                Response::Roster(ours)
-            }
+            _ if !state.admits_request(payload) => Response::Gone,
+            Ok(Request::Roster(_)) => Response::Gone,
             Ok(Request::Members(digest)) => Response::Members(state.swim.read(|membership| membership.export(&digest))),
             Ok(Request::Summaries { .. }) if state.bootstrap.is_returning() => Response::Gone,
             Ok(Request::Summaries { root }) => state.summaries(root),
@@ -370,6 +396,7 @@ impl Node {
                 self.sync.on_gone(addr);
                 self.edits.review_waits(state, false);
             }
+            Output::Refused(identity) => state.refuse(&identity),
             Output::Renewed(Identity { generation, .. }) => {
                 state.facts.generation = generation;
                 state.persist_facts();
@@ -389,7 +416,7 @@ impl Node {
                 state.out.report(Severity::Info, message.to_owned());
             }
             // `with_membership` has carried these out.
-            Output::Idle | Output::Send { .. } | Output::Stream { .. } | Output::After { .. } => {}
+            Output::Idle | Output::Removed(_) | Output::Send { .. } | Output::Stream { .. } | Output::After { .. } => {}
         }
     }
 

@@ -15,7 +15,7 @@ pub struct NodeConfig {
     pub cluster: String,
     /// Its gossip address as the others reach it.
     pub gossip: SocketAddr,
-    /// The node's random id, new with each process.
+    /// The id of its process, from [`crate::membership::process_id`].
     pub id: u64,
     /// Gossip addresses of nodes to join by. A node without any starts a cluster.
     pub seeds: Vec<SocketAddr>,

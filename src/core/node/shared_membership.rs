@@ -15,7 +15,7 @@ use super::wire::{self, Datagram, Extension, MAX_RUMOUR, MemberQuestion};
 use crate::access::Revocations;
 use crate::clock::Now;
 use crate::inquiry::{Inquiry, Reply};
-use crate::membership::{Identity, Malformed, Membership, Output, ProtocolTimer, Roster};
+use crate::membership::{Identity, LEVEL, Malformed, Membership, Output, ProtocolTimer, Roster};
 
 /// Ids of inquiries with this bit are not the node's, which counts from 1.
 const WITHOUT_NODE: u64 = 1 << 63;
@@ -97,7 +97,8 @@ impl SharedMembership {
         effects
     }
 
-    /// Sends the datagrams among the effects over streams if their paths need that.
+    /// Sends the datagrams among the effects over streams if their paths need that, and marks the requests for members
+    /// that support this node's highest level.
     pub(super) fn route(&self, effects: &mut [Effect], now: Now) {
         let membership = &self.lock().membership;
         for effect in effects {
@@ -106,6 +107,10 @@ impl SharedMembership {
                 && membership.uses_stream(*to, now)
             {
                 *effect = by_stream(membership, *to, std::mem::take(payload));
+            } else if let Effect::SendRequest { to, payload, .. } = effect
+                && membership.roster().get(*to).is_some_and(|member| member.identity.level() >= LEVEL)
+            {
+                payload[0] = LEVEL;
             }
         }
     }

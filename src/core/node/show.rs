@@ -19,18 +19,19 @@ impl Node {
         let mut members: Vec<MemberStatus> =
             self.state.membership.roster().iter().map(|member| self.member(member)).collect();
         let me = self.state.membership.me();
-        let (report, warnings, health) =
+        let (report, mut warnings, health) =
             self.state.swim.read(|swim| (swim.report().cloned(), swim.path_warnings(), swim.health()));
+        warnings.extend(self.state.level_warnings());
         let this_node = MemberStatus::new(me.name.clone(), me.addr, MemberState::Alive, self.started_ms);
         members.push(MemberStatus {
             this_node: true,
             in_sync: true,
-            protocol: me.protocol(),
+            protocol: me.level(),
             ..this_node.with_report(report)
         });
-        let unreached = self.state.unreached().iter();
+        let unreached = self.state.unreached().filter(|_| !self.state.is_rejoining());
         members.extend(
-            unreached.map(|&gossip| MemberStatus::new(gossip.to_string(), gossip, MemberState::Down, self.started_ms)),
+            unreached.map(|gossip| MemberStatus::new(gossip.to_string(), gossip, MemberState::Down, self.started_ms)),
         );
         members.sort_by(|a, b| (&a.name, a.gossip).cmp(&(&b.name, b.gossip)));
         NodeStatus {
@@ -44,7 +45,7 @@ impl Node {
             rejoining: self.state.is_rejoining(),
             problems: self.problems(),
             disk_fault: self.state.durability.disk_fault(),
-            without_observations: self.state.member_without_observations(),
+            level: self.state.level(),
             warnings,
             health_score: health.score(),
             at_ms: now.wall_ms,
@@ -83,11 +84,7 @@ impl Node {
         let in_sync =
             member.state.is_active() && self.sync.peers().get(*addr).is_some_and(|peer| peer.root == Some(root));
         let node_status = MemberStatus::new(name.clone(), *addr, member.state, member.since_ms);
-        MemberStatus {
-            in_sync,
-            protocol: member.identity.protocol(),
-            ..node_status.with_report(member.report().cloned())
-        }
+        MemberStatus { in_sync, protocol: member.identity.level(), ..node_status.with_report(member.report().cloned()) }
     }
 
     /// The cluster removes the members of its own catalog zones itself, which is no drift.

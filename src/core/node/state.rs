@@ -9,6 +9,7 @@ use rand::rngs::StdRng;
 
 use super::bootstrap::Bootstrap;
 use super::durability::Durability;
+use super::level::Levels;
 use super::outbox::Outbox;
 use super::recent_roots::RecentRoots;
 use super::shared_membership::{MembersSnapshot, SharedMembership};
@@ -16,7 +17,7 @@ use super::snapshot::Snapshot;
 use super::wire::WireError;
 use super::{Applied, CommandError, Effect, NodeConfig, RequestId, Severity, Ticket};
 use crate::clock::Now;
-use crate::membership::{MemberEntry, MemberRecord, Membership, Output};
+use crate::membership::{LEVEL, MemberEntry, Membership, Output};
 use crate::replica::{ActorId, Changed, EditSource, Facts, IncarnationId, Replica, Write};
 use crate::tables::Tables;
 use crate::zone::{Name, ZoneSet};
@@ -38,6 +39,7 @@ pub(super) struct NodeState {
     pub(super) replica: Replica,
     /// The tables as of their last use. See [`NodeState::tables`].
     pub(super) tables: Tables,
+    pub(super) levels: Levels,
     pub(super) bootstrap: Bootstrap,
     pub(super) durability: Durability,
     pub(super) recent_roots: RecentRoots,
@@ -70,6 +72,7 @@ impl NodeState {
         let (swim, membership) = SharedMembership::new(membership, now);
         NodeState {
             swim,
+            levels: Levels::new(!facts.peers.is_empty()),
             bootstrap,
             durability: Durability::new(config.waiting_bytes),
             recent_roots: RecentRoots::default(),
@@ -101,11 +104,6 @@ impl NodeState {
         }
     }
 
-    /// The same for a member of protocol 5.
-    pub(super) fn import_records(&mut self, records: Vec<MemberRecord>) {
-        self.import_members(records.into_iter().map(|record| MemberEntry { record, report: None }).collect());
-    }
-
     /// Handles the due timers of membership.
     pub(super) fn tick_membership(&mut self) {
         self.with_swim(|swim, now, effects| effects.extend(swim.tick(now)));
@@ -124,8 +122,15 @@ impl NodeState {
     pub(super) fn follow_membership(&mut self) {
         for event in self.swim.catch_up(&mut self.membership) {
             self.members_changed |= matches!(event, Output::Up(_) | Output::Left(_));
+            if let Output::Removed(removed) = event
+                && self.facts.peers.contains(&removed)
+            {
+                self.facts.peers.retain(|addr| *addr != removed);
+                self.persist_facts();
+            }
             self.member_events.push_back(event);
         }
+        self.levels.has_had_peer |= !self.membership.roster().is_empty();
         if self.membership.alive_count() <= SMALL_CLUSTER {
             self.save_peers();
         }
@@ -136,23 +141,20 @@ impl NodeState {
         if !std::mem::take(&mut self.members_changed) {
             return;
         }
-        let peers: Vec<SocketAddr> = self
-            .membership
-            .roster()
-            .iter()
-            .filter(|member| !member.is_forgotten())
-            .map(|member| member.identity.addr)
-            .collect();
+        let listed = self.membership.roster().iter().filter(|member| !member.is_forgotten());
+        let peers: Vec<SocketAddr> = listed.map(|member| member.identity.addr).chain(self.unreached()).collect();
         if peers != self.facts.peers {
             self.facts.peers = peers;
             self.persist_facts();
         }
     }
 
-    /// The members of the node's last run, if it has not reached any since it started. Only their addresses are known.
-    pub(super) fn unreached(&self) -> &[SocketAddr] {
-        let is_alone = self.membership.roster().is_empty() && !self.is_rejoining();
-        if is_alone { &self.facts.peers } else { &[] }
+    /// The members of the node's last run that it has no news of. Only their addresses are known. Once it has reached any member, they
+    /// count only during an upgrade, because they may run the previous release.
+    pub(super) fn unreached(&self) -> impl Iterator<Item = SocketAddr> {
+        let roster = self.membership.roster();
+        let peers = if roster.is_empty() || self.levels.stored < LEVEL { &self.facts.peers[..] } else { &[] };
+        peers.iter().copied().filter(|addr| roster.get(*addr).is_none())
     }
 
     /// The gossip addresses of the live members, without this node.
@@ -179,9 +181,9 @@ impl NodeState {
     /// Treats a member that is down as having left.
     pub(super) fn forget(&mut self, ticket: Ticket, member: &str) {
         let mut is_known = self.with_membership(|membership, now, out| membership.forget(member, now, out));
-        if let Some(at) = self.unreached().iter().position(|addr| addr.to_string() == member) {
-            self.facts.peers.remove(at);
-            self.persist_facts();
+        let unreached = self.unreached().find(|addr| addr.to_string() == member);
+        if let Some(addr) = unreached {
+            self.with_membership(|membership, now, out| membership.forget_address(addr, now, out));
             is_known = true;
         } else if is_known {
             self.members_changed = true;
@@ -262,7 +264,11 @@ impl NodeState {
     pub(super) fn not_understood(&mut self, from: SocketAddr, error: &WireError) {
         self.out.push(Effect::Malformed);
         if matches!(error, WireError::Version(_)) {
-            self.out.report_once(Severity::Error, format!("messages of the node at {from} are ignored: {error}"));
+            self.note_incompatible(
+                from,
+                Severity::Error,
+                format!("messages of the node at {from} are ignored: {error}"),
+            );
         }
     }
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::membership::{MemberState, OBSERVATIONS_PROTOCOL};
+use crate::membership::{LEVEL, LOWEST_LEVEL, MemberState};
 use crate::report::{DEFAULT_SITE, DiskFault, NodeReport};
 use crate::zone::Name;
 
@@ -37,9 +37,9 @@ pub struct NodeStatus {
     /// Why its disk refuses writes, if it does. The JSON has this in `problems`.
     #[serde(skip)]
     pub disk_fault: Option<DiskFault>,
-    /// A member that is not known to support observations. While there is one, aliases keep their legacy form.
-    #[serde(skip)]
-    pub without_observations: Option<String>,
+    /// The cluster level. It rises when all members support a higher one.
+    #[serde(default = "lowest_level")]
+    pub level: u8,
     /// Faults that the node works around, each with the remedy.
     #[serde(default)]
     pub warnings: Vec<String>,
@@ -55,12 +55,10 @@ pub struct NodeStatus {
 }
 
 impl NodeStatus {
-    /// A member whose release lacks a capability that came after observations, even if it is down.
-    pub fn member_lacking(&self, capability: &str) -> Option<String> {
-        let lacks = |member: &&MemberStatus| {
-            !member.is_forgotten() && member.report.as_ref().is_some_and(|it| !it.has(capability))
-        };
-        self.members.iter().find(lacks).map(|member| member.name.clone()).or_else(|| self.without_observations.clone())
+    /// The members that keep the cluster level from rising, also if they are down or stopped.
+    pub fn upgrade_waits_for(&self) -> impl Iterator<Item = &MemberStatus> {
+        let active = self.members.iter().filter(|member| member.state.is_active());
+        active.chain(self.missing()).filter(|member| self.level < LEVEL && member.protocol < LEVEL)
     }
 
     /// The names of the members that are alive and not suspected, this node included.
@@ -99,16 +97,16 @@ pub struct MemberStatus {
     /// Its site.
     #[serde(default = "default_site")]
     pub site: String,
-    /// The highest version of the protocol between nodes that it knows.
-    #[serde(default = "default_protocol")]
+    /// The highest cluster level that it is known to support.
+    #[serde(default = "lowest_level")]
     pub protocol: u8,
-    /// Its latest report. Members of protocol 5 have none.
+    /// Its latest report.
     #[serde(skip)]
     pub report: Option<Arc<NodeReport>>,
 }
 
-fn default_protocol() -> u8 {
-    super::PROTOCOL
+fn lowest_level() -> u8 {
+    LOWEST_LEVEL
 }
 
 fn default_site() -> String {
@@ -126,7 +124,7 @@ impl MemberStatus {
             this_node: false,
             in_sync: false,
             site: default_site(),
-            protocol: default_protocol(),
+            protocol: LOWEST_LEVEL,
             report: None,
         }
     }
@@ -134,11 +132,6 @@ impl MemberStatus {
     /// The same member with its report.
     pub fn with_report(self, report: Option<Arc<NodeReport>>) -> MemberStatus {
         MemberStatus { site: report.as_ref().map_or(self.site, |report| report.site.clone()), report, ..self }
-    }
-
-    /// Whether its release supports observations and health checks.
-    pub fn supports_observations(&self) -> bool {
-        self.protocol >= OBSERVATIONS_PROTOCOL
     }
 
     /// Whether a person told the cluster to forget the member.

@@ -173,8 +173,7 @@ impl Synchronisation {
         for peer in state.membership.roster().sample(&mut state.rng, 1) {
             self.ask(state, peer);
         }
-        // Nodes of protocol 5 know no census.
-        if self.announced != state.durability.publications() || state.membership.roster().has_old_members() {
+        if self.announced != state.durability.publications() {
             self.announce(state);
         }
         self.send_census_in_turn(state);

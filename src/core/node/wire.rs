@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::codec::{self, DecodeError};
 
 use crate::inquiry::{Inquiry, Reply};
-use crate::membership::{self, MemberEntry, MemberRecord, RosterDigest, StreamDemand};
+use crate::membership::{self, LEVEL, MemberEntry, MemberRecord, RosterDigest, StreamDemand};
 use crate::replica::{
     ActorId, Batch, DepsBase, Digest, Dot, IncarnationId, Summary, VersionHash, VersionName, VersionVector,
 };
@@ -19,11 +19,10 @@ pub(super) const MAX_RUMOUR: usize = membership::MAX_PAYLOAD - GOSSIP_HEAD;
 /// The most bytes of a [`Gossip`] without batches and points.
 const GOSSIP_HEAD: usize = 60;
 
-/// The version of all messages between nodes. It rises when a node of an older version would misread one; nodes of
-/// different versions do not form a cluster, and say so.
+/// The version of the encoding, at the start of each message. Requests between nodes that support [`LEVEL`] start with that instead,
+/// because a stream does not identify its sender: see [`super::level`].
 pub const PROTOCOL: u8 = 5;
-/// Protocol 6 adds messages to protocol 5, and changes none. They are sent only to members that know them, see
-/// [`membership::Identity::is_extended`]. This is the first byte of a datagram with an [`Extension`].
+/// The first byte of a datagram with an [`Extension`].
 const EXTENSION: u8 = 6 << KIND_BITS;
 
 /// What follows in a datagram: the low bits of its first byte. The protocol's version is in the others.
@@ -52,7 +51,7 @@ pub(super) struct Gossip {
     pub(super) batches: Vec<Enclosed>,
 }
 
-/// A datagram of protocol 6.
+/// A datagram of one of the further kinds.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) enum Extension {
     /// Gossip whose batches have shortened dependencies.
@@ -68,6 +67,13 @@ pub(super) enum Extension {
         /// The datagram.
         #[serde(with = "serde_bytes")]
         datagram: Vec<u8>,
+    },
+    /// The sender and all members that it knows support a level.
+    Vote {
+        /// The sender's gossip address.
+        from: SocketAddr,
+        /// The level.
+        level: u8,
     },
 }
 
@@ -151,7 +157,7 @@ impl Enclosed {
 pub(super) enum WireError {
     /// The sender speaks another version of the protocol.
     #[error(
-        "it uses version {0} of the protocol between nodes, this one version {PROTOCOL}: run the same release of \
+        "it uses version {0} of the protocol between nodes, this one version {LEVEL}: run the same release of \
          grapevine on both"
     )]
     Version(u8),
@@ -238,6 +244,11 @@ pub(super) fn extension_datagram(message: &Extension) -> Vec<u8> {
     bytes
 }
 
+/// The answer to a refused node. Every release logs a datagram of an unknown version.
+pub(super) fn refusal_datagram() -> Vec<u8> {
+    vec![LEVEL << KIND_BITS]
+}
+
 /// Whether a datagram is about membership, which chooses the transport itself.
 pub(super) fn is_about_membership(datagram: &[u8]) -> bool {
     datagram.first() == Some(&(PROTOCOL << KIND_BITS | MEMBERSHIP))
@@ -290,7 +301,7 @@ pub(super) fn encode<T: Serialize>(message: &T) -> Vec<u8> {
 /// Decodes a request or a response.
 pub(super) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, WireError> {
     match bytes.split_first() {
-        Some((&PROTOCOL, message)) => Ok(codec::decode(message)?),
+        Some((&(PROTOCOL | LEVEL), message)) => Ok(codec::decode(message)?),
         Some((&version, _)) => Err(WireError::Version(version)),
         None => Err(DecodeError::new("an empty message").into()),
     }
@@ -299,7 +310,7 @@ pub(super) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, WireError> 
 /// What a node asks another over a stream. Answers need no memory of earlier requests but for a transfer's chunks.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) enum Request {
-    /// The whole roster; the asker's own comes along.
+    /// Retired: only nodes below the lowest level send it.
     Roster(Vec<MemberRecord>),
     /// Which version of each zone is held, unless the root is this one.
     Summaries {
@@ -331,14 +342,14 @@ pub(super) enum Request {
         /// Versions that the asker has served lately, to tell the difference to.
         known: Vec<VersionHash>,
     },
-    /// The members that differ from a roster with this digest. Protocol 6.
+    /// The members that differ from a roster with this digest.
     Members(Box<RosterDigest>),
 }
 
 /// The answer to a [`Request`].
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) enum Response {
-    /// The whole roster.
+    /// Retired.
     Roster(Vec<MemberRecord>),
     /// Both hold the same.
     Same {

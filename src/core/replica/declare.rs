@@ -52,11 +52,7 @@ impl Replica {
         }
         let expect = declaration.expect.map(|expect| zone.as_seen(expect));
         let declaration = Declaration { expect, ..*declaration };
-        let Declared { batch, mut changes } =
-            zone.state().declare(&declaration, dot, self.hlc.next_declaring(wall_ms))?;
-        let spared = self.spared_addresses(zone.snapshot());
-        spared.told(&mut changes);
-        Ok(Declared { batch: batch.and_then(|batch| spared.spare(batch)), changes })
+        Ok(zone.state().declare(&declaration, dot, self.hlc.next_declaring(wall_ms))?)
     }
 }
 

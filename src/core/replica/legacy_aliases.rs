@@ -1,19 +1,17 @@
-//! The legacy form of aliases, which a cluster uses until all its members support observations.
+//! Reads the form in which release 135870b stores aliases: A and AAAA records in the zone, listed by a note in the catalog.
 //!
-//! One member keeps the addresses in the zone as A and AAAA records, and first lists them in a note in the catalog. They are
-//! not written records, so edits skip them, and they are removed from each version that users see.
+//! A node converts them into observations when it starts. They are not written records, so they are removed from each version that
+//! users see, also from those in the history.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
 use std::net::IpAddr;
 use std::str::FromStr;
 use std::sync::Arc;
 
-use super::catalog::{NoteKind, catalog_notes_of};
-use super::spared_addresses::SparedAddresses;
-use super::{Cause, HistoryEntry, HistoryPage, Replica};
-use crate::observation::AliasTarget;
-use crate::zone::{Name, Record, RecordKey, RecordType, RrsetBuf, Zone, ZoneSet, address_in, address_record};
+use super::catalog::{NoteKind, catalog_notes, catalog_notes_of, following_zones};
+use super::{Cause, HistoryEntry, HistoryPage};
+use crate::observation::{AliasObservation, AliasTarget, Observation, replace_observations};
+use crate::zone::{Change, Name, Record, RecordKey, RecordType, RrsetBuf, Zone, ZoneSet, address_in, address_record};
 
 /// The addresses of one alias: `ZONE OWNER TARGET STATE ADDRESS…`.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -28,13 +26,6 @@ pub struct AliasNote {
     pub state: AliasTarget,
     /// The addresses that are or were the alias's, the latest first.
     pub addresses: Vec<IpAddr>,
-}
-
-impl fmt::Display for AliasNote {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} {} {} {}", self.zone, self.owner, self.target, self.state)?;
-        self.addresses.iter().try_for_each(|address| write!(f, " {address}"))
-    }
 }
 
 impl FromStr for AliasNote {
@@ -56,28 +47,38 @@ impl FromStr for AliasNote {
     }
 }
 
-/// The notes about the aliases of a zone. If separated members have written several about one, they are joined.
-pub fn alias_notes(zones: &ZoneSet, zone: &Name) -> BTreeMap<Name, AliasNote> {
-    let mut notes = BTreeMap::<Name, AliasNote>::new();
-    for note in catalog_notes_of(zones, NoteKind::Alias, zone).iter().filter_map(|text| text.parse::<AliasNote>().ok())
-    {
-        match notes.get_mut(&note.owner) {
-            Some(known) => {
-                known.state = known.state.min(note.state);
-                let more = note.addresses.into_iter().filter(|address| !known.addresses.contains(address));
-                let more: Vec<IpAddr> = more.collect();
-                known.addresses.extend(more);
-            }
-            None => drop(notes.insert(note.owner.clone(), note)),
+/// For each zone with wanted notes: the changes that replace their records by observations, and the texts of the notes.
+pub fn alias_conversions(
+    zones: &ZoneSet,
+    is_wanted: impl Fn(&AliasNote) -> bool,
+) -> BTreeMap<Name, (Vec<Change>, Vec<String>)> {
+    let (mut conversions, mut following) = (BTreeMap::<Name, (Vec<Change>, Vec<String>)>::new(), None);
+    for text in catalog_notes(zones, NoteKind::Alias) {
+        let Some(AliasNote { zone, owner, target, state, addresses }) = text.parse().ok().filter(&is_wanted) else {
+            continue;
+        };
+        let is_secondary = following.get_or_insert_with(|| following_zones(zones)).contains(&zone);
+        let editable = zones.get(&zone).filter(|zone| !zone.is_signed() && !is_secondary);
+        let (changes, notes) = conversions.entry(zone).or_default();
+        notes.push(text);
+        let Some(zone) = editable else { continue };
+        // A new CNAME can shadow the records, so the served zone need not have them.
+        changes.extend(addresses.iter().map(|address| Change::Remove(address_record(&owner, *address))));
+        let has_alias = zone.get(owner.as_wire()).is_some_and(|entry| entry.alias().is_some());
+        if has_alias && zone.alias_observations(&owner).is_empty() {
+            let addresses = addresses.into_iter().filter(|it| zone.has(&address_record(&owner, *it))).collect();
+            let observation = Observation::Alias(AliasObservation { target, state, addresses });
+            changes.push(replace_observations(&owner, [], [observation]));
         }
     }
-    notes
+    conversions
 }
 
 /// A zone without the address records that the notes list.
 pub fn without_alias_addresses(zones: &ZoneSet, zone: &Arc<Zone>) -> Arc<Zone> {
-    let notes = if zone.has_aliases() { alias_notes(zones, zone.origin()) } else { BTreeMap::new() };
-    let noted = notes.values().flat_map(|note| note.addresses.iter().map(|it| address_record(&note.owner, *it)));
+    let texts = if zone.has_aliases() { catalog_notes_of(zones, NoteKind::Alias, zone.origin()) } else { Vec::new() };
+    let notes: Vec<AliasNote> = texts.iter().filter_map(|text| text.parse().ok()).collect();
+    let noted = notes.iter().flat_map(|note| note.addresses.iter().map(|it| address_record(&note.owner, *it)));
     let records: BTreeSet<RecordKey> = noted.filter(|record| zone.has(record)).collect();
     if records.is_empty() {
         return Arc::clone(zone);
@@ -169,19 +170,6 @@ impl HistoryPage {
     }
 }
 
-impl Replica {
-    /// The addresses of the aliases in a zone.
-    pub(super) fn spared_addresses(&self, zone: &Zone) -> SparedAddresses {
-        if !zone.has_aliases() {
-            return SparedAddresses::default();
-        }
-        let notes = alias_notes(self.served(), zone.origin()).into_iter();
-        let is_alias = |owner: &Name| zone.get(owner.as_wire()).is_some_and(|node| node.alias().is_some());
-        let of = |note: AliasNote| note.addresses.into_iter().collect();
-        SparedAddresses(notes.filter(|(owner, _)| is_alias(owner)).map(|(owner, note)| (owner, of(note))).collect())
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -195,8 +183,9 @@ mod tests {
             let (zone, owner, target) =
                 (name("shop.example."), name("www.shop.example."), name("www.provider.example."));
             let note = AliasNote { zone, owner, target, state, addresses };
-            golden.text(&format!("AliasNote, {state}"), &note.to_string());
-            assert_eq!(note.to_string().parse(), Ok(note));
+            let text = format!("shop.example. www.shop.example. www.provider.example. {state} 192.0.2.1 2001:db8::1");
+            golden.text(&format!("AliasNote, {state}"), &text);
+            assert_eq!(text.parse(), Ok(note));
         }
         golden.check();
         assert!("shop.example.".parse::<AliasNote>().is_err());

@@ -7,7 +7,7 @@
 //!   blocklists, `list_versions`.
 //! - The additions and removals of a deployment: `declare` and `marks`.
 //! - Configuration changes in the history: `decided`.
-//! - Aliases in a cluster with members of earlier releases: `legacy_aliases` and `spared_addresses`.
+//! - Aliases that earlier releases stored: `legacy_aliases`.
 //! - The migration from earlier store formats: `format_3`.
 
 mod batch;
@@ -55,7 +55,6 @@ mod scratch;
 mod serial_search;
 mod short_deps;
 mod soa;
-mod spared_addresses;
 mod stage;
 mod state;
 mod statements;
@@ -88,7 +87,7 @@ pub use history::{
 };
 pub use id::{ActorId, Dot, Hlc, IncarnationId, Stamp};
 pub use inspect::{ShadowRule, Shadowed, Standing};
-pub use legacy_aliases::{AliasNote, alias_notes, remove_former_alias_addresses, without_alias_addresses};
+pub use legacy_aliases::{AliasNote, alias_conversions, remove_former_alias_addresses, without_alias_addresses};
 pub use marks::signing_plans;
 pub use notes::{ZoneNote, rrset_notes, zone_notes};
 pub use packed::{is_added_since, is_bound_to_declaration, is_declared};

@@ -9,7 +9,7 @@ use super::{ActorId, Batch, HistoryEntry, HistoryHead, IncarnationId, StateChunk
 use crate::zone::{Name, ZoneDelta};
 
 /// The format of the rows that this version writes. It rises when an older version could misread them.
-pub const STORE_FORMAT: u32 = 4;
+pub const STORE_FORMAT: u32 = 5;
 
 /// Writes that are stored together or not at all.
 #[derive(Clone, Debug)]

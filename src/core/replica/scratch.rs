@@ -5,7 +5,6 @@
 
 use super::edit::EditRequest;
 use super::edit_error::EditError;
-use super::spared_addresses::SparedAddresses;
 use super::state::{ApplyError, ZoneState};
 use super::{Batch, Dot, Hlc};
 use crate::zone::Name;
@@ -22,11 +21,10 @@ impl Scratch {
     pub(super) fn try_edit(
         &mut self,
         request: &EditRequest<'_>,
-        spared: &SparedAddresses,
         dot: Dot,
         hlc: Hlc,
     ) -> Result<Option<Batch>, EditError> {
-        let batch = self.0.prepare(request, dot, hlc)?.and_then(|batch| spared.spare(batch));
+        let batch = self.0.prepare(request, dot, hlc)?;
         if let Some(batch) = &batch {
             self.0.apply(batch).expect("a batch applies to the state that it was made for");
         }

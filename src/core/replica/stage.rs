@@ -120,8 +120,7 @@ impl Replica {
         let zone = self.serving(origin).ok_or(StageError::NoSuchZone)?;
         let terms = terms_as_seen(zone, request.mode, 0);
         let request = EditRequest { mode: terms.as_ref().map_or(request.mode, EditMode::OnTerms), ..request.clone() };
-        let batch = zone.state().prepare(&request, zone.next_dot(ActorId([0; 16])), self.hlc)?;
-        Ok(batch.and_then(|batch| self.spared_addresses(zone.snapshot()).spare(batch)))
+        Ok(zone.state().prepare(&request, zone.next_dot(ActorId([0; 16])), self.hlc)?)
     }
 
     /// Whether edits of this zone are on their way to disk.
@@ -253,7 +252,6 @@ impl Replica {
             return Err(StageError::Busy);
         }
         let mut hlc = self.hlc;
-        let spared = self.get(incarnation).map(|zone| self.spared_addresses(zone.snapshot())).unwrap_or_default();
         let zone = self.get_mut(incarnation).ok_or(StageError::NoSuchZone)?;
         let mut dot = zone.next_dot(actor);
         if dot.seq != zone.state().version().get(actor) + 1 {
@@ -271,11 +269,8 @@ impl Replica {
             let mode = terms.as_ref().map_or(request.mode, EditMode::OnTerms);
             let request = &EditRequest { mode, ..request.clone() };
             let batch = match &mut scratch {
-                Some(scratch) => scratch.try_edit(request, &spared, dot, time),
-                None => {
-                    let batch = zone.state().prepare(request, dot, time);
-                    batch.map(|batch| batch.and_then(|batch| spared.spare(batch)))
-                }
+                Some(scratch) => scratch.try_edit(request, dot, time),
+                None => zone.state().prepare(request, dot, time),
             };
             outcomes.push(batch.map(|batch| {
                 let changes = batch.is_some();

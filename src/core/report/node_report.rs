@@ -14,6 +14,21 @@ use crate::working_copy::HeldFile;
 /// The site of all nodes without the setting `site`.
 pub const DEFAULT_SITE: &str = "default";
 
+/// The features that nodes of release e8373fd use only with members that list them. This release decides by the cluster level.
+pub const CAPABILITIES: [&str; 11] = [
+    "sealed-urls",
+    "several-records",
+    "aliases",
+    "signing",
+    "whole-changes",
+    "observations",
+    "local-names",
+    "resolver-rules",
+    "views",
+    "logged-addresses",
+    "name-sets",
+];
+
 /// The maximum length of a site, a release or a capability.
 const MAX_WORD: usize = 63;
 
@@ -24,7 +39,7 @@ pub struct NodeReport {
     pub site: String,
     /// Its software version.
     pub release: String,
-    /// Its capabilities that not every release has.
+    /// See [`CAPABILITIES`].
     pub capabilities: Vec<String>,
     /// The start of its process, in milliseconds since 1970.
     pub started_ms: u64,
@@ -98,11 +113,6 @@ pub struct NodeVitals {
 }
 
 impl NodeReport {
-    /// Whether the node has a capability.
-    pub fn has(&self, capability: &str) -> bool {
-        self.capabilities.iter().any(|known| known == capability)
-    }
-
     /// Whether its strings can be shown in tables and labels.
     pub fn is_valid(&self) -> bool {
         let is_word =

@@ -47,7 +47,7 @@ pub struct RouterSession {
     pub problem: Option<String>,
 }
 
-/// A session with the facts that protocol 5 has no fields for.
+/// A session with its interface and its prefixes.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct RouterState {
     /// The session.

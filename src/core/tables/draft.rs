@@ -39,9 +39,6 @@ pub enum TableError {
     /// A later release has written the row.
     #[error("{} {} was written by a later release; change it on an upgraded node", .0.schema().noun, .0.key)]
     Later(RowId),
-    /// The row exceeds a limit of the old forms.
-    #[error("{0} until all members are upgraded")]
-    OldLimit(String),
     /// An undo does not find the row as the change left it.
     #[error("{} {} has changed since; undo the later change first", .0.schema().noun, .0.key)]
     ChangedSince(RowId),
@@ -129,15 +126,11 @@ pub struct TableDraft {
     before: Tables,
     pub(super) tables: Tables,
     pub(super) author: Author,
-    /// Whether URLs with secrets are encrypted.
-    pub(super) seals_urls: bool,
-    /// Whether the present change is written as cells, even without the marker.
-    pub(super) forces_cells: bool,
     changed: BTreeSet<RowId>,
     removed: BTreeSet<RecordKey>,
     added: BTreeSet<RecordKey>,
-    /// The authors of rewritten records in old forms.
-    pub(super) kept_authors: BTreeMap<RecordKey, Author>,
+    /// The authors of re-encrypted records in old forms.
+    kept_authors: BTreeMap<RecordKey, Author>,
 }
 
 impl TableDraft {
@@ -145,17 +138,7 @@ impl TableDraft {
     pub fn new(mut tables: Tables, author: Author) -> TableDraft {
         tables.hide(&BTreeSet::new());
         let (removed, added, changed, kept_authors) = Default::default();
-        TableDraft {
-            before: tables.clone(),
-            tables,
-            author,
-            seals_urls: true,
-            forces_cells: false,
-            changed,
-            removed,
-            added,
-            kept_authors,
-        }
+        TableDraft { before: tables.clone(), tables, author, changed, removed, added, kept_authors }
     }
 
     /// The tables with the changes so far.
@@ -193,9 +176,7 @@ impl TableDraft {
         if is_settled && before == fields && !decoded.has(Unreadable::Locked) {
             return Ok(String::new());
         }
-        if self.tables.writes_old_form(schema) && !self.forces_cells {
-            self.write_old_form(id, fields)?;
-        } else if *is_revert && row.is_none() && migration::policy::is_moved(schema, &decoded) {
+        if *is_revert && row.is_none() && migration::policy::is_moved(schema, &decoded) {
             // The row returns to the zone `rpz`, so a tombstone would delete concurrent changes.
             self.edit(&Vec::from_iter(tables.records(id).cloned()), &[migration::policy::marker(id)]);
         } else {
@@ -217,7 +198,7 @@ impl TableDraft {
         let record = match cell.secrecy(id.schema()) {
             Secrecy::Plain => encode(false),
             Secrecy::Sealed => encode(true),
-            Secrecy::SealedUrls => encode(self.seals_urls).or_else(|| encode(false)),
+            Secrecy::SealedUrls => encode(true).or_else(|| encode(false)),
         };
         match record.ok_or(TableError::NoKey)? {
             record if record.rdata.as_wire().len() > MAX_CELL => Err(TableError::TooLong(id.clone())),

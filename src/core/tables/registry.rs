@@ -1,7 +1,7 @@
 //! The list of all tables. Each is declared in the module of its feature.
 
 use super::kind::Schema;
-use super::kinds::{DeletedZone, Format, Irreversible};
+use super::kinds::{ClusterLevel, DeletedZone, Format, Irreversible};
 use crate::access::{Rule, TsigKey};
 use crate::blocking::{Group, ListFile, ListRefresh, Pause, Subscription};
 use crate::devices::Device;
@@ -14,6 +14,7 @@ use crate::view::View;
 
 pub(super) static SCHEMAS: &[Schema] = &[
     Schema::of::<CatalogZone>(),
+    Schema::of::<ClusterLevel>(),
     Schema::of::<DeletedZone>(),
     Schema::of::<Device>(),
     Schema::of::<Format>(),

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::cell::is_cell;
 use super::draft::{RowChange, TableDraft, TableError};
-use super::kind::{Kind, Schema};
+use super::kind::Kind;
 use super::store::{RowId, Tables};
 use crate::settings::{ClusterSetting, ListEdit, Setting, SettingChange, elements};
 
@@ -27,20 +27,15 @@ impl TableDraft {
     /// Changes a setting. Returns the description.
     ///
     /// The values in `change` are those that the user saw and wanted, and may be outdated. So a list changes only by `edit`.
-    /// `default` is the value that nodes use if the cluster has none. `seals` says whether URLs with secrets are encrypted.
+    /// `default` is the value that nodes use if the cluster has none.
     pub fn set(
         &mut self,
         change: &ClusterSetting,
         edit: &ListEdit,
         default: Option<&str>,
-        seals: bool,
     ) -> Result<String, TableError> {
         let change = ClusterSetting { changed_ms: self.tables.next_change_ms(change.changed_ms), ..change.clone() };
         let mut setting = Setting::after(&change);
-        self.seals_urls = seals;
-        if self.tables.writes_old_form(&Schema::of::<Setting>()) && !self.tables.exceeds_old_form(&change) {
-            return self.append_old_setting(&change).map(|()| Setting::describe(None, Some(&setting)));
-        }
         let default = || elements(default).unwrap_or_default();
         if change.value.is_none() {
             setting.elements = default();
@@ -51,9 +46,7 @@ impl TableDraft {
         let author = self.author.clone();
         self.author.at_ms = change.changed_ms;
         let removed = Vec::from_iter(edit.removed.iter().cloned().map(Value::String));
-        self.forces_cells = true;
         let description = self.change_dropping(&RowChange::put(&setting), &removed)?;
-        self.forces_cells = false;
         self.change(&RowChange::put(&SettingChange::new(&change)))?;
         self.author = author;
         self.trim_log();

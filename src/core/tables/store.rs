@@ -296,8 +296,9 @@ impl Tables {
         self.slot(id).is_some_and(|slot| !slot.rows.is_empty() || slot.troubles.iter().any(is_hidden))
     }
 
-    pub(super) fn key_count(&self, table: &str) -> usize {
-        self.slots.get(table).map_or(0, Map::size)
+    /// Whether a key is in use, or has the tombstone of a row.
+    pub fn has_had_key(&self, id: &RowId) -> bool {
+        self.slot(id).is_some()
     }
 
     pub(super) fn slot(&self, id: &RowId) -> Option<&Slot> {

@@ -8,6 +8,7 @@ mod compose;
 mod negative_ttl;
 mod networks;
 mod prerequisites;
+mod reserved_names;
 mod served;
 mod table;
 #[cfg(test)]
@@ -18,6 +19,7 @@ pub use compose::differences;
 pub use negative_ttl::negative_ttl_changes;
 pub use networks::Views;
 pub use prerequisites::overlay_prerequisites;
+pub use reserved_names::zone_with_reserved_name;
 pub use served::{SERIAL_OFFSET, ViewZones, overlay_obstacle};
 pub use table::{View, ViewDraft, ViewEdit, ViewRefusal};
 pub use update::{displaced_by_cname, overlay_changes};

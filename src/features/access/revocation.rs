@@ -19,14 +19,13 @@ use super::state::AccessFeature;
 use crate::access::{EndedSessions, Removal, Revocations};
 use crate::admin::{ApiError, Caller};
 use crate::cluster::jobs::{Job, Owner};
-use crate::cluster::{CommandFailed, others, served};
+use crate::cluster::{CommandFailed, others};
 use crate::cluster_state::{ClusterSnapshot, EntryChange};
-use crate::inquiry::{ApplyRevocations, AskError, ServedZone, StoreRemoval};
+use crate::inquiry::{ApplyRevocations, StoreRemoval};
 use crate::node::{Command, CommandError, Decide, MemberStatus, NodeStatus};
 use crate::replica::{EditOrigin, EditSource};
 use crate::tables::{ChangeRefused, TableError};
 use crate::wall_clock::wall_ms;
-use crate::zone::catalog_name;
 
 /// How long this node's disk may take before another member is asked to store a revocation.
 const DISK_TIME: Duration = Duration::from_secs(10);
@@ -58,7 +57,7 @@ pub struct Confirmation {
 }
 
 impl Confirmation {
-    /// Reads the headers of a response. A node of an earlier release sends none.
+    /// Reads the headers of a response.
     pub(crate) fn read(headers: &HeaderMap) -> Confirmation {
         let text = |name| headers.get(name).and_then(|value| value.to_str().ok());
         let names = |name| text(name).into_iter().flat_map(|names| names.split(", ")).map(str::to_owned).collect();
@@ -162,7 +161,7 @@ impl AccessFeature {
             others(&node_status).map(|member| timeout(CONFIRM_TIME, self.confirmed_in_time(member, &revocations)));
         let replies = others(&node_status).zip(join_all(asked).await);
         let pending: Vec<String> =
-            replies.filter(|(_, reply)| *reply != Ok(true)).map(|(member, _)| member.name.clone()).collect();
+            replies.filter(|(_, reply)| reply.is_err()).map(|(member, _)| member.name.clone()).collect();
         let down = node_status.missing().map(|member| member.name.clone()).collect();
         let confirmation = Confirmation { confirmed: 1 + others(&node_status).count() - pending.len(), pending, down };
         if let Some(members) = confirmation.unconfirmed() {
@@ -182,37 +181,22 @@ impl AccessFeature {
     }
 
     /// Makes several attempts that overlap, because a long step can begin on either node while a request is under way.
-    async fn confirmed_in_time(&self, member: &MemberStatus, revocations: &Revocations) -> bool {
+    async fn confirmed_in_time(&self, member: &MemberStatus, revocations: &Revocations) {
         let attempt = |number: u32| async move {
             sleep(CONFIRM_TIME / 3 * number).await;
             self.confirmed_by(member, revocations).await
         };
         tokio::select! {
-            is_confirmed = attempt(0) => is_confirmed,
-            is_confirmed = attempt(1) => is_confirmed,
-            is_confirmed = attempt(2) => is_confirmed,
+            () = attempt(0) => {}
+            () = attempt(1) => {}
+            () = attempt(2) => {}
         }
     }
 
-    /// Repeats the request until the member confirms. Returns `false` if it never will.
-    async fn confirmed_by(&self, member: &MemberStatus, revocations: &Revocations) -> bool {
-        let (members, to) = (&self.cluster.members, member.gossip);
-        loop {
-            match members.ask_urgently(to, ApplyRevocations(revocations.clone()), CONFIRM_TIME).await {
-                Ok(()) => return true,
-                // An earlier release knows no logouts, and applies the rest once it serves the same catalog.
-                Err(AskError::Unsupported) if !revocations.sessions.is_empty() => return false,
-                Err(AskError::Unsupported) => {
-                    let here = served(&self.cluster.zones, &catalog_name());
-                    let is_stored_here = revocations.pending(self.cluster.zones.load().state().tables()).is_empty();
-                    if is_stored_here
-                        && members.ask_urgently(to, ServedZone(catalog_name()), CONFIRM_TIME).await == Ok(here)
-                    {
-                        return true;
-                    }
-                }
-                _ => {}
-            }
+    /// Repeats the request until the member confirms.
+    async fn confirmed_by(&self, member: &MemberStatus, revocations: &Revocations) {
+        let request = ApplyRevocations(revocations.clone());
+        while self.cluster.members.ask_urgently(member.gossip, request.clone(), CONFIRM_TIME).await.is_err() {
             sleep(10 * AGAIN).await;
         }
     }

@@ -21,7 +21,6 @@ const VERSIONS_SEARCHED: usize = 200;
 pub(crate) async fn adopt_aliases(cluster: &Cluster, origin: &Name) -> Result<Vec<String>, ApiError> {
     let Some(zone) = cluster.zones.load().get(origin).cloned() else { return Ok(Vec::new()) };
     let alone = ZoneSet::new([zone.clone()]).into();
-    let can_observe = cluster.node_status().await.without_observations.is_none();
     let (mut observations, mut changes, mut warnings) = (Vec::new(), Vec::new(), Vec::new());
     for (addresses, Alias { owner, target, .. }) in
         zone.aliases().map(|alias| (transferred(&zone, &alone, &alias), alias))
@@ -37,7 +36,7 @@ pub(crate) async fn adopt_aliases(cluster: &Cluster, origin: &Name) -> Result<Ve
         changes.extend(addresses.iter().map(|address| Change::Remove(address_record(&owner, *address))));
         // The name keeps its addresses until the next lookup.
         let observation = Observation::Alias(AliasObservation { target, state: AliasTarget::Answers, addresses });
-        observations.extend(can_observe.then(|| replace_observations(&owner, [], [observation])));
+        observations.push(replace_observations(&owner, [], [observation]));
     }
     if warnings.len() > MAX_TOLD {
         let more = warnings.split_off(MAX_TOLD).len();
@@ -50,7 +49,7 @@ pub(crate) async fn adopt_aliases(cluster: &Cluster, origin: &Name) -> Result<Ve
     }
     warnings.extend(flattened(cluster, &zone).await?);
     let zones = cluster.zones.load();
-    warnings.extend(zones.get(origin).into_iter().flat_map(|zone| zone_remarks(&zones, zone, false)));
+    warnings.extend(zones.get(origin).into_iter().flat_map(|zone| zone_remarks(zone, false)));
     Ok(warnings)
 }
 

@@ -4,7 +4,6 @@ mod adoption;
 mod feature;
 mod group_commit;
 mod jobs;
-mod legacy;
 mod notices;
 mod state;
 mod target;

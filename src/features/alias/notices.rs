@@ -1,6 +1,6 @@
 //! Notices about ALIAS records.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::time::{Duration, UNIX_EPOCH};
 
@@ -12,7 +12,7 @@ use crate::cluster::Gauge;
 use crate::cluster_state::ClusterSnapshot;
 use crate::node::Applied;
 use crate::observation::{AliasObservation, AliasTarget, NameAddresses};
-use crate::replica::{AliasNote, alias_notes, following_zones};
+use crate::replica::following_zones;
 use crate::text::span;
 use crate::zone::{Alias, Change, Name, RecordType, Zone, ZoneSet, lua_warning};
 
@@ -23,7 +23,7 @@ const LOOK_TIME: Duration = Duration::from_secs(4);
 const LOOK_AGAIN: Duration = Duration::from_millis(50);
 
 /// The ALIAS and LUA records of a zone that have no effect here. `is_foreign` is set for a secondary or pre-signed zone.
-pub(crate) fn zone_remarks(zones: &ZoneSet, zone: &Zone, is_foreign: bool) -> Vec<String> {
+pub(crate) fn zone_remarks(zone: &Zone, is_foreign: bool) -> Vec<String> {
     let without_address = |Alias { owner, target, .. }| {
         format!(
             "{owner} has no address here: it is an alias of {target} (TYPE65401) in a secondary or pre-signed zone, and \
@@ -31,10 +31,8 @@ pub(crate) fn zone_remarks(zones: &ZoneSet, zone: &Zone, is_foreign: bool) -> Ve
              instead of the alias; turn that off before you adopt the zone"
         )
     };
-    let notes = if zone.has_aliases() { alias_notes(zones, zone.origin()) } else { BTreeMap::new() };
     let overridden = |Alias { owner, target, .. }| {
-        let is_written = |address: &IpAddr| notes.get(&owner).is_none_or(|note| !note.addresses.contains(address));
-        let address = zone.get(owner.as_wire())?.addresses().into_iter().find(is_written)?;
+        let address = zone.get(owner.as_wire())?.addresses().pop_first()?;
         let rtype = if address.is_ipv4() { RecordType::A } else { RecordType::AAAA };
         Some(format!(
             "{owner} is an alias of {target}, but its own {rtype} records override that; remove them to follow the target"
@@ -52,32 +50,16 @@ pub(crate) fn all_remarks(zones: &ClusterSnapshot, caller: &Caller) -> Vec<Strin
     let with = zones.iter().filter(|zone| zone.has_aliases() || zone.lua_names().next().is_some());
     let with: Vec<_> = with.filter(|zone| !zone.is_hidden() && caller.may_read(zones, zone.origin())).collect();
     let following = if with.is_empty() { BTreeSet::new() } else { following_zones(zones) };
-    with.into_iter().flat_map(|it| zone_remarks(zones, it, it.is_signed() || following.contains(it.origin()))).collect()
+    with.into_iter().flat_map(|it| zone_remarks(it, it.is_signed() || following.contains(it.origin()))).collect()
 }
 
 fn has_address(zone: &Zone, owner: &Name) -> bool {
     zone.get(owner.as_wire()).is_some_and(|entry| !NameAddresses::of(zone, entry).primary.is_empty())
 }
 
-/// The observation of an alias, or the equivalent of its legacy form. `notes` are those of its zone.
-fn observed(zone: &Zone, alias: &Alias, notes: &BTreeMap<Name, AliasNote>) -> Option<AliasObservation> {
-    let Some(note) = notes.get(&alias.owner) else { return zone.alias_observation(alias) };
-    let mut addresses = zone.get(alias.owner.as_wire())?.addresses();
-    addresses.retain(|address| note.addresses.contains(address));
-    Some(AliasObservation { target: note.target.clone(), state: note.state, addresses })
-}
-
 /// The addresses that a name has by its alias.
-pub(crate) fn alias_addresses(zones: &ZoneSet, zone: &Zone, alias: &Alias) -> BTreeSet<IpAddr> {
-    addresses_by(zone, alias, &alias_notes(zones, zone.origin()))
-}
-
-fn addresses_by(zone: &Zone, alias: &Alias, notes: &BTreeMap<Name, AliasNote>) -> BTreeSet<IpAddr> {
-    let primary = zone.get(alias.owner.as_wire()).map(|entry| NameAddresses::of(zone, entry));
-    match primary.filter(|_| !notes.contains_key(&alias.owner)) {
-        Some(addresses) => addresses.from_alias,
-        None => observed(zone, alias, notes).map(|it| it.addresses).unwrap_or_default(),
-    }
+pub(crate) fn alias_addresses(zone: &Zone, alias: &Alias) -> BTreeSet<IpAddr> {
+    zone.get(alias.owner.as_wire()).map(|entry| NameAddresses::of(zone, entry).from_alias).unwrap_or_default()
 }
 
 /// The problem with the target of an alias, if there is one. `now` is the time since 1970.
@@ -113,10 +95,9 @@ fn problem(zone: &Zone, Alias { owner, target, .. }: &Alias, note: &AliasObserva
 }
 
 /// The addresses of the aliases in a version of a zone, as comments below its text.
-pub(crate) fn alias_comments(zones: &ZoneSet, zone: &Zone) -> String {
-    let notes = alias_notes(zones, zone.origin());
+pub(crate) fn alias_comments(zone: &Zone) -> String {
     let comments = zone.aliases().filter_map(|alias| {
-        let own: Vec<String> = addresses_by(zone, &alias, &notes).iter().map(IpAddr::to_string).collect();
+        let own: Vec<String> = alias_addresses(zone, &alias).iter().map(IpAddr::to_string).collect();
         let Alias { owner, target, .. } = alias;
         (!own.is_empty()).then(|| format!("; {owner} has the addresses of {target} now: {}\n", own.join(", ")))
     });
@@ -130,8 +111,7 @@ impl AliasFeature {
         let with =
             zones.iter().filter(|zone| zone.has_aliases() && anonymous.may_read(&zones, zone.origin()) == is_public);
         with.flat_map(|zone| {
-            let notes = alias_notes(&zones, zone.origin());
-            let of = |alias: Alias| self.alias_problem(&zones, zone, &alias, &observed(zone, &alias, &notes)?);
+            let of = |alias: Alias| self.alias_problem(&zones, zone, &alias, &zone.alias_observation(&alias)?);
             zone.aliases().filter_map(of).take(MAX_TOLD).collect::<Vec<_>>()
         })
         .collect()
@@ -143,9 +123,8 @@ impl AliasFeature {
             Gauge::new("alias_up", "0 if the alias's target cannot be resolved or has no address, otherwise 1.");
         let zones = self.cluster.zones.load();
         for zone in zones.iter().filter(|zone| zone.has_aliases() && caller.may_read(&zones, zone.origin())) {
-            let notes = alias_notes(&zones, zone.origin());
             for (state, alias) in
-                zone.aliases().filter_map(|alias| Some((observed(zone, &alias, &notes)?.state, alias)))
+                zone.aliases().filter_map(|alias| Some((zone.alias_observation(&alias)?.state, alias)))
             {
                 let labels = [("zone", zone.origin().to_string()), ("name", alias.owner.to_string())];
                 up.add(&labels, u64::from(state == AliasTarget::Answers));
@@ -184,11 +163,10 @@ impl AliasFeature {
             let Some(zone) = zones.get(origin).filter(|zone| !added.is_empty() && !zone.is_signed()) else {
                 return Vec::new();
             };
-            let notes = alias_notes(&zones, origin);
             let alias_at = |owner: &Name| zone.get(owner.as_wire()).and_then(|node| node.alias());
             let is_open = |owner: &&Name| {
                 let Some(alias) = alias_at(owner) else { return false };
-                let observation = observed(zone, &alias, &notes).filter(|it| it.target == alias.target);
+                let observation = zone.alias_observation(&alias).filter(|it| it.target == alias.target);
                 observation.is_none_or(|it| it.state == AliasTarget::Answers && !has_address(zone, owner))
             };
             if began.elapsed() < LOOK_TIME && added.iter().any(|owner| is_open(&owner)) {
@@ -197,7 +175,7 @@ impl AliasFeature {
             }
             let told = added.iter().filter(|owner| !has_address(zone, owner)).map(|owner| {
                 let problem =
-                    alias_at(owner).and_then(|it| self.alias_problem(&zones, zone, &it, &observed(zone, &it, &notes)?));
+                    alias_at(owner).and_then(|it| self.alias_problem(&zones, zone, &it, &zone.alias_observation(&it)?));
                 problem.unwrap_or_else(|| format!("{owner} has no address yet; `grapevine status` warns if that lasts"))
             });
             return told.take(MAX_TOLD).collect();

@@ -22,7 +22,6 @@ use crate::cluster::{blocking, source_of};
 use crate::features::access::read;
 use crate::features::explain::reason;
 use crate::features::zones::{Edited, Saves, answer, parse_wait, report, who};
-use crate::inquiry::RESOLVER_RULES;
 
 use super::messages::result_message;
 use super::state::{BlockingFeature, Ctx};
@@ -357,12 +356,6 @@ impl BlockingFeature {
         let Some(device) = device else { return Ok(place) };
         if place != ForWhom::Everybody {
             return Err(bad("a rule for a device cannot also have a group or another policy zone"));
-        }
-        if let Some(member) = self.cluster.status_handle.last_members().member_lacking(RESOLVER_RULES) {
-            return Err(ApiError::new(
-                StatusCode::CONFLICT,
-                format!("{member} is not known to support device rules; upgrade and start it, or remove the member"),
-            ));
         }
         self.devices.rule_client(device).map(ForWhom::Device)
     }

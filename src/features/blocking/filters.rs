@@ -6,7 +6,6 @@ use std::time::{Duration, Instant};
 
 use axum::Json;
 use axum::extract::State;
-use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 
@@ -19,7 +18,6 @@ use crate::blocking::{
     BlockingChange, ListDraft, REWRITING_FILTERS, SERVICES_FILE, Schedule, WantedFilter, is_short_name, without_quote,
 };
 use crate::cluster::spawn_blocking;
-use crate::inquiry::RESOLVER_RULES;
 
 /// How long a download of the registry is reused, and a failed one.
 const KEEP: Duration = Duration::from_secs(3600);
@@ -126,12 +124,6 @@ impl BlockingFeature {
         }
         if request.schedules.len() > MAX_SCHEDULES {
             return Err(bad(format!("a filter has at most {MAX_SCHEDULES} schedules")));
-        }
-        let old_member = self.cluster.status_handle.last_members().member_lacking(RESOLVER_RULES);
-        if let Some(member) = old_member.filter(|_| request.enabled) {
-            let message =
-                format!("{member} is not known to support content filters; upgrade and start it, or remove the member");
-            return Err(ApiError::new(StatusCode::CONFLICT, message));
         }
         let hours: BTreeSet<_> =
             request.schedules.iter().map(|it| it.read().map(Some)).collect::<Result<_, _>>().map_err(bad)?;

@@ -82,7 +82,6 @@ impl Remedy for BlockingRefusal {
             Refusal::PauseTooShort => "; `grapevine pause --end` ends one".to_owned(),
             Refusal::NoList(_) => "; `grapevine blocklist list` shows all".to_owned(),
             Refusal::ListIsOff(list) => format!("; `grapevine blocklist enable {list}` enables it"),
-            Refusal::OldMembers => "; `grapevine status` lists the others".to_owned(),
             Refusal::LockedList(url) => url.remedy()?,
             _ => return None,
         })

@@ -18,14 +18,12 @@ impl ChecksFeature {
     /// Adds the problems of all checks.
     pub(super) fn add_problems(&self, status: &NodeStatus, notices: &mut Notices) {
         let checks = self.reports(&Caller::default(), |_| true);
-        let old_member = status.without_observations.as_ref().filter(|_| !checks.is_empty());
-        let old_member = old_member.map(|it| format!("{it} runs a release that ignores health checks; upgrade it"));
         let cut_off = self.monitor().is_cut_off().then(|| {
             "health checks find no address dead, because this node reaches neither another member nor a checked server; \
              check its network, or remove the members that will not return"
                 .to_owned()
         });
-        notices.public.extend(Problem::Checks.says_all(cut_off.into_iter().chain(old_member)));
+        notices.public.extend(Problem::Checks.says_all(cut_off));
         let (public, hidden) = self.split_by_reader(checks, &Caller::public_reader());
         notices.public.extend(problems(&public, status.at_ms));
         for of_zone in hidden.chunk_by(|one, other| one.zone == other.zone) {

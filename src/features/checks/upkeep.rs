@@ -8,7 +8,6 @@ use crate::checks::{CheckUpkeep, Conclusions};
 use crate::cluster::jobs::{Job, Owner};
 use crate::cluster::{Cluster, CommandFailed};
 use crate::cluster_state::ClusterSnapshot;
-use crate::inquiry::OBSERVATIONS;
 use crate::zone::Name;
 
 /// The pause after a run. A zone runs earlier as soon as it needs changes.
@@ -38,7 +37,6 @@ impl Job for CheckUpkeepJob {
     type Error = CommandFailed;
     const NAME: &'static str = "health check upkeep";
     const HAS_PUBLIC_ERRORS: bool = true;
-    const CAPABILITY: Option<&'static str> = Some(OBSERVATIONS);
 
     fn keys(&self, zones: &ClusterSnapshot) -> Vec<Name> {
         let mut due = self.due();

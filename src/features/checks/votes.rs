@@ -42,7 +42,7 @@ impl ChecksFeature {
         }
         let Some(member) = others(status).find(|member| member.name == node) else { return votes };
         for targets in targets.chunks(VOTES_PER_REQUEST) {
-            match self.cluster.members.ask_member(member, AskVotes(targets.to_vec()), ANSWER_TIME).await {
+            match self.cluster.members.ask(member.gossip, AskVotes(targets.to_vec()), ANSWER_TIME).await {
                 Ok(more) => votes.extend(more),
                 Err(_) => break,
             }

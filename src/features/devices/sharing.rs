@@ -16,9 +16,9 @@ use super::known_devices::{DeviceNews, KnownDevices};
 use crate::cluster::{Cluster, Ended, MemberClient, others};
 use crate::cluster_state::ClusterSnapshot;
 use crate::devices::{AddressEnd, Sighting};
-use crate::inquiry::{ListDevices, NamedRequest, RESOLVER_RULES, ShareDevices};
+use crate::inquiry::{ListDevices, NamedRequest, ShareDevices};
 use crate::local::Lease;
-use crate::node::{NodeStatus, REQUEST_TIMEOUT};
+use crate::node::REQUEST_TIMEOUT;
 use crate::ports::{RecentStatus, StatusScope};
 
 /// The maximum number of devices per message.
@@ -74,7 +74,7 @@ impl DeviceSharing {
                     let node_status = node_status.get().await;
                     if let Some(member) = others(&node_status).map(|member| member.gossip).choose(&mut rand::rng()) {
                         let devices = Arc::clone(&self.devices);
-                        asked.spawn(fetch_all(self.cluster.members.clone(), member, devices, knows_ends(&node_status)));
+                        asked.spawn(fetch_all(self.cluster.members.clone(), member, devices));
                     }
                 }
                 count = self.news.recv_many(&mut batch, MAX_TOLD), if told.len() < MAX_WAITING => {
@@ -82,8 +82,6 @@ impl DeviceSharing {
                         return Ok("the devices of clients");
                     }
                     let node_status = node_status.get().await;
-                    let has_ends = knows_ends(&node_status);
-                    batch.retain(|(_, end)| has_ends || end.is_none());
                     for member in others(&node_status).map(|member| member.gossip) {
                         told.spawn(share(self.cluster.members.clone(), member, batch.clone()));
                     }
@@ -107,18 +105,11 @@ fn leases_of_others(zones: &ClusterSnapshot, own: &str) -> Vec<Sighting> {
         .collect()
 }
 
-/// Whether all members understand the requests about ends. Earlier releases count them as malformed.
-fn knows_ends(node_status: &NodeStatus) -> bool {
-    node_status.member_lacking(RESOLVER_RULES).is_none()
-}
-
 /// Learns all that a member knows. Returns whether it responded.
-async fn fetch_all(members: MemberClient, member: SocketAddr, devices: Arc<KnownDevices>, has_ends: bool) -> bool {
+async fn fetch_all(members: MemberClient, member: SocketAddr, devices: Arc<KnownDevices>) -> bool {
     let Ok((seen, _)) = members.ask(member, ListDevices, REQUEST_TIMEOUT).await else { return false };
     devices.learn(&seen);
-    if has_ends {
-        devices.learn_ends(&members.ask(member, ListEnds, REQUEST_TIMEOUT).await.unwrap_or_default());
-    }
+    devices.learn_ends(&members.ask(member, ListEnds, REQUEST_TIMEOUT).await.unwrap_or_default());
     true
 }
 

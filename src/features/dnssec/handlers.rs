@@ -15,7 +15,6 @@ use crate::admin::{ApiError, Caller, parse_base_origin};
 use crate::cluster::TAKEN_OVER;
 use crate::dnssec::{Algorithm, Denial, KeyUse, PlannedKey, SigningPlan, begin, end, finish, new_keys, wanted_keys};
 use crate::features::access::read;
-use crate::inquiry::SIGNING;
 use crate::zone::Name;
 
 /// The options for signing a zone.
@@ -258,7 +257,7 @@ impl DnssecFeature {
         ending.with_keys(ending.keys.iter().map(|planned| PlannedKey { is_for, ..planned.clone() }).collect(), now_s())
     }
 
-    /// Signs the zone with this plan from now on, if all live members support it.
+    /// Signs the zone with this plan from now on.
     pub(super) async fn change(
         &self,
         plan: SigningPlan,
@@ -266,11 +265,6 @@ impl DnssecFeature {
         caller: &Caller,
     ) -> Result<Json<SignedZone>, ApiError> {
         let node_status = self.cluster.node_status().await;
-        if let Some(silent) = self.cluster.member_without(&node_status, SIGNING).await {
-            return Err(refused(format!(
-                "{silent} runs a release that cannot sign zones, or does not answer; update it first"
-            )));
-        }
         self.check_clock(&node_status).await?;
         let (plan, record_warnings) = self.put_plan(plan, step, caller).await?;
         Ok(Json(SignedZone { record_warnings, ..self.report(plan).await }))

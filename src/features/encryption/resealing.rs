@@ -1,4 +1,4 @@
-//! The jobs that encrypt stored secrets: again after a key rotation, and for the first time once all members can read them.
+//! The jobs that encrypt stored secrets: again after a key rotation, and those that were stored unencrypted.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -77,8 +77,8 @@ impl SealUrlsJob {
 
 impl Job for SealUrlsJob {
     type Key = UrlStore;
-    /// The last obstacle, so that each is logged once.
-    type State = Option<String>;
+    /// Whether the lack of a key is logged.
+    type State = bool;
     type Error = CommandFailed;
     const NAME: &'static str = "encryption of URLs";
     const DELAY: Duration = DELAY;
@@ -93,21 +93,20 @@ impl Job for SealUrlsJob {
         Owner::hashed(&POLICY_ZONE)
     }
 
-    async fn run(&self, store: &UrlStore, logged: &mut Option<String>) -> Result<Duration, CommandFailed> {
+    async fn run(&self, store: &UrlStore, is_logged: &mut bool) -> Result<Duration, CommandFailed> {
         const NOTE: &str = "URLs sealed";
-        let UrlSealer { cluster, sealer, .. } = &*self.urls;
-        let obstacle = self.urls.obstacle_to_sealing().await;
-        if let Some(why) = obstacle.as_deref().filter(|_| obstacle != *logged) {
-            let warning = if *store == UrlStore::Tables { readable_setting(why) } else { readable(why) };
-            tracing::warn!("{warning}");
+        let UrlSealer { cluster, sealer, keys } = &*self.urls;
+        if !keys.is_secret() {
+            if !std::mem::replace(is_logged, true) {
+                tracing::warn!("{}", if *store == UrlStore::Tables { readable_setting() } else { readable() });
+            }
+            return Ok(INTERVAL);
         }
-        *logged = obstacle;
         let command = match store {
-            UrlStore::Tables => logged.is_none().then(|| reseal(Trouble::Unsealed, NOTE)),
+            UrlStore::Tables => Some(reseal(Trouble::Unsealed, NOTE)),
             UrlStore::PolicyZone => {
                 let (zones, zone) = (Arc::clone(&cluster.zones.load()), policy_zone());
-                // A URL that is encrypted with an old key can get the new one despite an obstacle.
-                let changes = zones.get(&zone).map(|policy| sealer.seal_lists(policy, logged.is_some()));
+                let changes = zones.get(&zone).map(|policy| sealer.seal_lists(policy, false));
                 let changes = changes.filter(|changes| !changes.is_empty());
                 changes.map(|changes| Command::Edit(Edit { zone, changes, serial: None, source: source(NOTE) }))
             }

@@ -1,4 +1,4 @@
-//! Encrypts the passwords and tokens in the URLs of an edit, once all members can read that. An earlier release would lose them.
+//! Encrypts the passwords and tokens in the URLs of an edit.
 
 use std::sync::Arc;
 
@@ -6,7 +6,6 @@ use super::cluster_keys::ClusterKeys;
 use crate::blocking::POLICY_ZONE;
 use crate::cluster::{Cluster, Component, Parts};
 use crate::encryption::{KeySealer, without_secrets};
-use crate::inquiry::SEALED_URLS;
 use crate::settings::ClusterSetting;
 use crate::zone::{Change, Name, Record, RecordKey, Zone};
 
@@ -16,7 +15,7 @@ const NO_KEY: &str = "this cluster has no key to encrypt it with; `grapevine key
 pub(crate) struct UrlSealer {
     pub(super) cluster: Cluster,
     pub(super) sealer: Arc<KeySealer>,
-    keys: Arc<dyn ClusterKeys>,
+    pub(super) keys: Arc<dyn ClusterKeys>,
 }
 
 impl Component for UrlSealer {
@@ -26,51 +25,24 @@ impl Component for UrlSealer {
 }
 
 /// The warning about URLs that are not encrypted.
-pub(super) fn readable(obstacle: &str) -> String {
-    format!("a password or a token in the URL of a list is stored unencrypted: {obstacle}")
+pub(super) fn readable() -> String {
+    format!("a password or a token in the URL of a list is stored unencrypted: {NO_KEY}")
 }
 
 /// The warning about an unencrypted secret in a row of the tables.
-pub(super) fn readable_setting(obstacle: &str) -> String {
-    format!("a password or a token in the cluster's configuration is stored unencrypted: {obstacle}")
+pub(super) fn readable_setting() -> String {
+    format!("a password or a token in the cluster's configuration is stored unencrypted: {NO_KEY}")
 }
 
 impl UrlSealer {
-    /// Why URLs cannot be encrypted now. A member that is down may run an earlier release.
-    pub(super) async fn obstacle_to_sealing(&self) -> Option<String> {
-        if !self.keys.is_secret() {
-            return Some(NO_KEY.to_owned());
-        }
-        self.obstacle_to(SEALED_URLS).await
-    }
-
-    /// Why the cluster cannot use a capability that earlier releases lack.
-    async fn obstacle_to(&self, ability: &str) -> Option<String> {
-        let node_status = self.cluster.node_status().await;
-        if !node_status.initialised {
-            return Some("this node has not reached its cluster yet".to_owned());
-        }
-        if let Some(away) = node_status.missing().next() {
-            let name = &away.name;
-            return Some(format!(
-                "it is encrypted once {name} is back, or is removed with `grapevine member remove {name}`"
-            ));
-        }
-        let old = self.cluster.member_without(&node_status, ability).await?;
-        Some(format!("it is encrypted once {old} runs this release and answers"))
-    }
-
     /// A warning if a change of the settings has a secret that cannot be encrypted.
-    pub(crate) async fn readable_secret(&self, change: &ClusterSetting) -> Option<String> {
-        if change.without_secrets() == *change {
-            return None;
-        }
-        self.obstacle_to_sealing().await.map(|obstacle| readable_setting(&obstacle))
+    pub(crate) fn readable_secret(&self, change: &ClusterSetting) -> Option<String> {
+        (!self.keys.is_secret() && change.without_secrets() != *change).then(readable_setting)
     }
 
     /// A warning if the URL of a new list has a secret that cannot be encrypted.
     pub(crate) fn readable_url(&self, url: &str) -> Option<String> {
-        (!self.keys.is_secret() && without_secrets(url) != url).then(|| readable(NO_KEY))
+        (!self.keys.is_secret() && without_secrets(url) != url).then(readable)
     }
 
     /// Whether a URL in the policy zone needs a former key of the cluster.
@@ -80,12 +52,12 @@ impl UrlSealer {
     }
 
     /// Encrypts the URLs in an edit, to keep their secrets out of the history. Returns a warning if they stay readable.
-    pub(crate) async fn seal_urls(&self, zone: &Name, changes: &mut [Change]) -> Option<String> {
+    pub(crate) fn seal_urls(&self, zone: &Name, changes: &mut [Change]) -> Option<String> {
         if zone.to_string() != POLICY_ZONE || changes.iter().all(|change| self.sealed(zone, change).is_none()) {
             return None;
         }
-        if let Some(obstacle) = self.obstacle_to_sealing().await {
-            return Some(readable(&obstacle));
+        if !self.keys.is_secret() {
+            return Some(readable());
         }
         for change in changes {
             if let Some(sealed) = self.sealed(zone, change) {
@@ -96,7 +68,7 @@ impl UrlSealer {
     }
 
     /// Encrypts the URLs in a whole zone that is deployed.
-    pub(crate) async fn seal_zone(&self, content: &mut Zone) -> Option<String> {
+    pub(crate) fn seal_zone(&self, content: &mut Zone) -> Option<String> {
         if content.origin().to_string() != POLICY_ZONE {
             return None;
         }
@@ -104,8 +76,8 @@ impl UrlSealer {
         if changes.is_empty() {
             return None;
         }
-        if let Some(obstacle) = self.obstacle_to_sealing().await {
-            return Some(readable(&obstacle));
+        if !self.keys.is_secret() {
+            return Some(readable());
         }
         let mut sealed = content.to_content();
         for change in changes {

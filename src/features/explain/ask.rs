@@ -98,7 +98,6 @@ pub(crate) async fn ask(
     let node_status = shared.cluster.node_status().await;
     let members = &shared.cluster.members;
     let others = async {
-        // Members of an earlier release know only the first request.
         match client {
             None => members.ask_each(&node_status, |_| LocalQuery(name.clone(), rtype), ASK_TIME).await,
             Some(client) => {

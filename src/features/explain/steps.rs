@@ -336,7 +336,7 @@ impl ExplainFeature {
         let zones = self.cluster.zones.load();
         let zone = zones.get(zone)?;
         let alias = zone.get(owner.as_wire())?.alias()?;
-        (!alias_addresses(&zones, zone, &alias).is_empty()).then_some(alias.target)
+        (!alias_addresses(zone, &alias).is_empty()).then_some(alias.target)
     }
 
     /// A step outside the cluster's zones. All but the first are CNAME targets from upstreams. `is_subject` says

@@ -1,7 +1,6 @@
 //! Atomic change sets: several changes, across zones, that one request applies and one request undoes.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Json;
@@ -10,7 +9,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
-use tokio::sync::{MutexGuard, OnceCell};
+use tokio::sync::MutexGuard;
 
 use crate::cluster::{blocking, request_of, set_of, source_of};
 use crate::features::access::read;
@@ -31,7 +30,7 @@ use crate::blocking::{
 use crate::cluster_state::{ClusterChange, EntryChange};
 use crate::features::blocking::result_message;
 use crate::features::local::LocalRequest;
-use crate::node::{Applied, Command, Declare, NodeStatus, Part, Together, Wait, WaitFor};
+use crate::node::{Applied, Command, Declare, Part, Together, Wait, WaitFor};
 use crate::replica::{EditOrigin, EditSource, EditTerms};
 use crate::zone::{Name, RecordType, ViewName, catalog_name};
 
@@ -185,7 +184,6 @@ struct SetDraft {
     settings: BTreeMap<String, Vec<ChangeSetting>>,
     /// The views that have been added to.
     views: BTreeSet<ViewName>,
-    status: OnceCell<Arc<NodeStatus>>,
 }
 
 pub(crate) const CHANGE_TOGETHER: ApiRequest<ChangeSet, ChangedSet> =
@@ -306,13 +304,11 @@ impl HistoryFeature {
             }
             OneChange::View(request) => {
                 self.permissions.check_right(caller, Needs::Admin, None)?;
-                let status = draft.status.get_or_init(|| self.cluster.node_status()).await;
-                return self.views.parts(request, status, &mut draft.views, warnings);
+                return self.views.parts(request, &mut draft.views, warnings);
             }
             OneChange::Local(request) => {
                 self.permissions.check_right(caller, Needs::Admin, None)?;
-                let status = draft.status.get_or_init(|| self.cluster.node_status()).await;
-                let edit = self.local.edit(request, status, warnings).await?;
+                let edit = self.local.edit(request, warnings).await?;
                 return Ok(vec![Part::Decide(EntryChange::Local(edit).into())]);
             }
             OneChange::Rule(rule) => {
@@ -356,7 +352,7 @@ impl HistoryFeature {
         let request = RecordsRequest { verb, lines, ttl, ..RecordsRequest::default() };
         let (edit, whole) = request.edit(&zone, caller.who())?;
         let mut changes = self.permissions.permitted(caller, &zone, edit.changes)?;
-        warnings.extend(self.urls.seal_urls(&zone, &mut changes).await);
+        warnings.extend(self.urls.seal_urls(&zone, &mut changes));
         Ok(Part::Records { zone, changes, serial: edit.serial, terms: EditTerms { whole, expect, seen: Vec::new() } })
     }
 
@@ -376,7 +372,7 @@ impl HistoryFeature {
             return Err(ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message));
         }
         warnings.extend(unfit);
-        warnings.extend(self.urls.seal_zone(&mut content).await);
+        warnings.extend(self.urls.seal_zone(&mut content));
         let source = EditSource::new(EditOrigin::Api);
         let (content, dry_run, wait, compared_with) = (Box::new(content), false, None, None);
         Ok(Part::Declare(Declare { content, prune, may_shrink, dry_run, wait, compared_with, expect, source }))

@@ -171,7 +171,7 @@ pub(crate) async fn show(
     let zones = shared.cluster.zones.load().zones().clone();
     streamed(JSON, move |out| {
         let current = zones.get(&origin).filter(|current| current.serial() == zone.serial());
-        let comments = current.map(|current| alias_comments(&zones, current)).unwrap_or_default();
+        let comments = current.map(|current| alias_comments(current)).unwrap_or_default();
         let text = String::from_utf8(render(&zone, None)).map_err(std::io::Error::other)? + &comments;
         Ok(serde_json::to_writer(
             out,

@@ -1,6 +1,6 @@
-//! Reports the rows of the cluster's tables that need attention, and the progress of a rolling upgrade.
+//! Reports the rows of the cluster's tables that need attention.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::reports::ConfigurationConflict;
@@ -10,7 +10,6 @@ use crate::cluster::{Cluster, Component, Parts};
 use crate::dnssec::SigningKeys;
 use crate::encryption::without_secrets;
 use crate::features::settings::SharedSettings;
-use crate::node::{MemberStatus, NodeStatus, PROTOCOL};
 use crate::secondary::MirroredZone;
 use crate::settings::{RivalSettings, Setting, SettingChange, SettingHead, SettingLog};
 use crate::tables::{Kind, Role, RowId, Tables, Trouble};
@@ -49,7 +48,7 @@ impl TableConflicts {
     }
 
     /// The problems for the status. It is public, so rows are only counted.
-    pub(crate) fn table_problems(&self, node_status: &NodeStatus) -> Vec<String> {
+    pub(crate) fn table_problems(&self) -> Vec<String> {
         let decisions = self.cluster.decisions();
         let tables = decisions.tables();
         let mut problems = Vec::from_iter(self.setting_conflicts(decisions.settings()).into_iter().map(|(_, why)| why));
@@ -63,31 +62,7 @@ impl TableConflicts {
             format!("this node ignores the configuration {table:?}, which a later release wrote; upgrade this node")
         }));
         problems.extend(locked(tables));
-        let active = old_members(node_status).filter(|member| member.state.is_active());
-        let active = Vec::from_iter(active.map(|member| member.name.as_str())).join(", ");
-        if !active.is_empty() && tables.hidden_from_old_nodes().next().is_some() {
-            // Credentials are not named here, because readers see the status.
-            let name =
-                |id: RowId| if id.schema().is::<Setting>() { id.key } else { format!("some {}s", id.schema().noun) };
-            let lacking = Vec::from_iter(BTreeSet::from_iter(tables.hidden_from_old_nodes().map(name))).join(", ");
-            problems.push(format!(
-                "members of an earlier release ({active}) lack a part of the cluster's configuration: {lacking}; if this \
-                 persists, it exceeds their limits, so shorten it or upgrade them"
-            ));
-        }
         problems
-    }
-
-    /// The members for which the cluster still writes its configuration in the formats of the last release.
-    pub(crate) fn upgrade_waits_for(&self, node_status: &NodeStatus) -> Vec<String> {
-        let decisions = self.cluster.decisions();
-        let tables = decisions.tables();
-        // The release of a member that this node has not reached since its start is unknown.
-        let is_upgrading = || old_members(node_status).any(|member| member.state.is_active()) || tables.has_old_forms();
-        old_members(node_status)
-            .filter(|_| !tables.is_switched() && is_upgrading())
-            .map(|member| member.name.clone())
-            .collect()
     }
 
     /// The settings whose concurrent changes cannot all apply, each with an explanation.
@@ -166,10 +141,4 @@ fn locked(tables: &Tables) -> Vec<String> {
         )
     };
     counts.into_iter().map(report).collect()
-}
-
-/// The members that run the last release, or ran it when they were last seen.
-fn old_members(node_status: &NodeStatus) -> impl Iterator<Item = &MemberStatus> {
-    let active = node_status.members.iter().filter(|member| member.state.is_active());
-    active.chain(node_status.missing()).filter(|member| !member.this_node && member.protocol <= PROTOCOL)
 }

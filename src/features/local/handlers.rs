@@ -14,9 +14,7 @@ use crate::admin::{ApiError, Caller, Needs};
 use crate::cluster::{Notice, Problem, blocking};
 use crate::cluster_state::ClusterSnapshot;
 use crate::features::zones::{RecordVerb, RecordsRequest};
-use crate::inquiry::LOCAL_NAMES;
 use crate::local::{DeviceName, LocalDomain, LocalEdit, LocalRecord, NameRefusal};
-use crate::node::NodeStatus;
 use crate::tables::Tables;
 
 use crate::observation::OwnName;
@@ -56,8 +54,8 @@ pub(crate) struct LocalReport {
     pub(super) devices: Option<Vec<DeviceName>>,
     /// Whether the limit has shortened a list.
     pub(super) more: bool,
-    /// A member whose release does not support local names. Until it is upgraded, none can be added.
-    pub(crate) old_member: Option<String>,
+    /// Always `null`: all members support local names.
+    pub(super) old_member: Option<String>,
     /// The local names that are not answered as written, each with the remedy.
     pub(super) warnings: Vec<String>,
 }
@@ -79,7 +77,6 @@ pub(super) async fn list(
     caller: Caller,
     Query(query): Query<LocalQuery>,
 ) -> Result<Json<LocalReport>, ApiError> {
-    let old_member = shared.cluster.node_status().await.member_lacking(LOCAL_NAMES);
     blocking(move || {
         let (decisions, text) = (shared.cluster.decisions(), query.text.unwrap_or_default().to_ascii_lowercase());
         let (tables, is_wanted) = (decisions.tables(), |name: &Name| name.to_string().contains(&text));
@@ -96,7 +93,7 @@ pub(super) async fn list(
             devices: caller.may(Needs::QueryReader, None).then(|| first(devices, limit, &mut more)),
             device_domain: assigned.map(|(domain, _)| domain),
             more,
-            old_member,
+            old_member: None,
             warnings: shared.warnings().into_iter().map(|it| it.text).collect(),
         })
     })
@@ -111,12 +108,7 @@ fn first<'a, T: Clone + 'a>(mut all: impl Iterator<Item = &'a T>, limit: usize, 
 
 impl LocalFeature {
     /// Parses a change, and adds the warnings about it.
-    pub(crate) async fn edit(
-        &self,
-        request: LocalRequest,
-        status: &NodeStatus,
-        warnings: &mut Vec<String>,
-    ) -> Result<LocalEdit, ApiError> {
+    pub(crate) async fn edit(&self, request: LocalRequest, warnings: &mut Vec<String>) -> Result<LocalEdit, ApiError> {
         let LocalRequest { verb, lines, ttl, domains, remove_domains: removed_domains } = request;
         let lines = RecordsRequest { verb, lines, ttl, source: Some("local".to_owned()), ..RecordsRequest::default() };
         let records = match lines.lines.is_empty() {
@@ -129,12 +121,6 @@ impl LocalFeature {
             let message = format!("one change adds at most {MAX_RECORDS} local names; split it, or use a zone");
             return Err(ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message));
         }
-        if let Some(member) = status.member_lacking(LOCAL_NAMES).filter(|_| !added.is_empty()) {
-            let message = format!(
-                "{member} is not known to support local names; upgrade and start it, or run `grapevine member remove {member}`"
-            );
-            return Err(ApiError::new(StatusCode::CONFLICT, message));
-        }
         warnings.extend(hidden(&self.cluster.zones.load(), added.into_iter()));
         Ok(edit)
     }
@@ -142,10 +128,7 @@ impl LocalFeature {
     /// The local names that are not answered as written.
     pub(super) fn warnings(&self) -> Vec<Notice> {
         let (zones, decisions) = (self.cluster.zones.load(), self.cluster.decisions());
-        let mut names = local_names(decisions.tables()).peekable();
-        let is_used = names.peek().is_some() || self.domain.borrow().is_some();
-        let old = self.cluster.status_handle.last_members().member_lacking(LOCAL_NAMES).filter(|_| is_used);
-        let old = old.map(|member| format!("{member} runs a release that ignores local names; upgrade it"));
+        let names = local_names(decisions.tables());
         let conflicts = decisions.local().conflicts().take(MAX_WARNINGS).map(|name| {
             Problem::LocalConflict { name: name.clone() }.says(format!(
                 "the local name {name} has a CNAME beside another record, so that CNAME is not answered; see \
@@ -158,7 +141,7 @@ impl LocalFeature {
                 .then(|| format!("devices get no names, because {domain} is in a signed zone; change devices.domain"))
         });
         let hidden = Problem::LocalNames.says_all(hidden(&zones, names));
-        Problem::LocalNames.says_all(old.into_iter().chain(signed)).chain(conflicts).chain(hidden).collect()
+        Problem::LocalNames.says_all(signed).chain(conflicts).chain(hidden).collect()
     }
 }
 

@@ -7,11 +7,11 @@ use super::{commands, handlers};
 use crate::admin::Needs::{Admin, Reader};
 use crate::admin::routes::{ApiRoute, on};
 use crate::cli::{CommandSpec, HelpGroup};
-use crate::cluster::{Parts, ReportDiskFault, Responders, Tasks, health_of, publish_reports, watch_members};
+use crate::cluster::{Parts, ReportDiskFault, Responders, Tasks, publish_reports, watch_members};
 use crate::config::Config;
 use crate::features::Feature;
-use crate::inquiry::{Capabilities, CurrentVitals, FullReport, LegacyHealth, WallClock};
-use crate::report::{MemberHealth, NodeVitals};
+use crate::inquiry::{Capabilities, CurrentVitals, FullReport, WallClock};
+use crate::report::{CAPABILITIES, NodeVitals};
 use crate::wall_clock::wall_ms;
 
 impl Feature for MembersFeature {
@@ -35,15 +35,11 @@ impl Feature for MembersFeature {
 
     fn responders(on: &mut Responders<'_, Self>) {
         on.now(|_, WallClock| wall_ms());
-        on.now(|members, Capabilities| members.reports.capabilities());
+        on.now(|_, Capabilities| CAPABILITIES.map(str::to_owned).to_vec());
         on.now(|members, CurrentVitals| NodeVitals { wall_ms: wall_ms(), queries: members.reports.queries_received() });
         on.later(|members, ReportDiskFault {}| async move { members.reports.disk_fault().await });
         on.later(|members, FullReport| async move {
             Some(Box::new(Arc::unwrap_or_clone(members.reports.present_report().await?)))
-        });
-        on.later(|members, LegacyHealth| async move {
-            let report = members.reports.present_report().await?;
-            Some(MemberHealth { queries: members.reports.queries_received(), ..health_of(&report) })
         });
     }
 

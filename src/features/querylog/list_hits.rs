@@ -12,7 +12,7 @@ use crate::admin::ApiError;
 use crate::admin::api_request::{ApiRequest, get};
 use crate::blocking::list_of;
 use crate::cluster::blocking;
-use crate::inquiry::{NamedRequest, RESOLVER_RULES};
+use crate::inquiry::NamedRequest;
 use crate::querylog::PolicyHits;
 use crate::wall_clock::wall_ms;
 
@@ -45,13 +45,7 @@ pub(super) const LIST_HITS: ApiRequest<(), ListHits> =
 
 pub(super) async fn list_hits(State(shared): Ctx) -> Result<Json<ListHits>, ApiError> {
     let (status, from_ms) = (shared.cluster.node_status().await, wall_ms().saturating_sub(DAY_MS));
-    // Earlier releases count the request as malformed.
-    let of_others = async {
-        match status.member_lacking(RESOLVER_RULES) {
-            None => shared.cluster.members.ask_each(&status, |_| CountHits(from_ms), COUNT_TIME).await,
-            Some(_) => Vec::new(),
-        }
-    };
+    let of_others = shared.cluster.members.ask_each(&status, |_| CountHits(from_ms), COUNT_TIME);
     let (own, replies) = tokio::join!(shared.policy_hits(from_ms), of_others);
     let counted = BTreeMap::from_iter(replies.into_iter().filter_map(|it| Some((it.node, it.reply.ok()?))));
     let others = status.members.iter().filter(|member| !member.this_node && !member.is_forgotten());

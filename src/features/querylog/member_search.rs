@@ -6,14 +6,14 @@ use serde::{Deserialize, Serialize};
 
 use super::state::QueryLogFeature;
 use crate::cluster::MemberReply;
-use crate::inquiry::{LOGGED_ADDRESSES, NamedRequest, SearchQueries};
+use crate::inquiry::NamedRequest;
 use crate::node::NodeStatus;
 use crate::querylog::{FoundQueries, QuerySearch};
 
 /// How long a node may search. A large store on a slow disk takes a while.
 pub(super) const SEARCH_TIME: Duration = Duration::from_secs(8);
 
-/// Like [`SearchQueries`], with the answered addresses of each query.
+/// Like [`crate::inquiry::SearchQueries`], with the answered addresses of each query.
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) struct SearchWithAddresses(pub(super) QuerySearch);
 
@@ -23,16 +23,12 @@ impl NamedRequest for SearchWithAddresses {
 }
 
 impl QueryLogFeature {
-    /// While a member runs an earlier release, the results have no addresses.
     pub(super) async fn search_members(
         &self,
         status: &NodeStatus,
         search: impl Fn(&str) -> QuerySearch,
     ) -> Vec<MemberReply<FoundQueries>> {
         let members = &self.cluster.members;
-        if status.member_lacking(LOGGED_ADDRESSES).is_some() {
-            return members.ask_each(status, |node| SearchQueries(search(node)), SEARCH_TIME).await;
-        }
         let join = |(mut found, addresses): (FoundQueries, Vec<Vec<u8>>)| {
             found.queries.iter_mut().zip(addresses).for_each(|(query, packed)| query.addresses = packed);
             found

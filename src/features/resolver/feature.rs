@@ -11,7 +11,7 @@ use crate::cli::{CommandSpec, HelpGroup};
 use crate::cluster::{Cluster, Parts, Responders, Tasks};
 use crate::config::Config;
 use crate::features::Feature;
-use crate::inquiry::{FlushCache, LegacyResolution, ProbeUpstreams, SharedResolution};
+use crate::inquiry::{FlushCache, ProbeUpstreams, SharedResolution};
 use crate::report::{NodeDetails, NodeReport};
 
 impl Feature for ResolverFeature {
@@ -35,10 +35,6 @@ impl Feature for ResolverFeature {
 
     fn responders(on: &mut Responders<'_, Self>) {
         on.now(|it, FlushCache(name)| it.resolver.get().map_or(0, |resolver| resolver.flush(&name)));
-        on.later(|it, LegacyResolution(question)| async move {
-            let Some(resolver) = it.resolver.get() else { return Some(None) };
-            Some(resolver.answer_member(question).await)
-        });
         on.later(|it, SharedResolution(question, upstreams, is_relay)| async move {
             let Some(resolver) = it.resolver.get() else { return Some(None) };
             Some(resolver.answer_member_with(question, upstreams, is_relay).await)

@@ -97,7 +97,7 @@ impl CacheSharing {
     }
 }
 
-/// The live nodes that have this node's upstreams and reach them. Those of members of protocol 5 are unknown.
+/// The live nodes that have this node's upstreams and reach them.
 fn sharers_in(node_status: &NodeStatus) -> Vec<MemberStatus> {
     let own = node_status.members.iter().find(|member| member.this_node).and_then(|own| own.report.as_deref());
     let shares = |member: &&MemberStatus| {

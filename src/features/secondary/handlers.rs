@@ -133,7 +133,7 @@ pub(crate) async fn mirrors(State(shared): Ctx) -> Json<Vec<MirrorReport>> {
     let report = |mirror: MirroredZone| MirrorReport {
         serial: zones.get(&mirror.origin).map(|zone| zone.soa().serial),
         problem: states.iter().find(|state| state.origin == mirror.origin).and_then(|state| state.problem.clone()),
-        remark: zones.get(&mirror.origin).and_then(|zone| zone_remarks(&zones, zone, true).into_iter().next()),
+        remark: zones.get(&mirror.origin).and_then(|zone| zone_remarks(zone, true).into_iter().next()),
         primaries: mirror.primaries.iter().map(ToString::to_string).collect(),
         origin: mirror.origin,
     };

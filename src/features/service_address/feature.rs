@@ -12,10 +12,7 @@ use crate::cli::{CommandSpec, HelpGroup};
 use crate::cluster::{Parts, Responders, Tasks};
 use crate::config::Config;
 use crate::features::Feature;
-use crate::inquiry::{
-    AddressConflicts, KeepAnnouncing, KeepAnnouncingFor, RouterSessions, ServiceStates, SetDrained, StartDrain,
-    ValidateAddresses,
-};
+use crate::inquiry::{KeepAnnouncing, KeepAnnouncingFor, ServiceStates, SetDrained, StartDrain, ValidateAddresses};
 use crate::ports::publish;
 use crate::report::{NodeDetails, NodeReport};
 use crate::service_address::{Drain, Impairment};
@@ -41,8 +38,6 @@ impl Feature for ServiceAddressFeature {
 
     fn responders(on: &mut Responders<'_, Self>) {
         on.now(|it, ServiceStates| it.service.report());
-        on.now(|it, AddressConflicts| it.service.others.borrow().clone());
-        on.now(|it, RouterSessions| it.routes.sessions.borrow().iter().map(|state| state.session.clone()).collect());
         on.now(|it, KeepAnnouncing(addresses)| it.routes.stays(&addresses, Impairment::None));
         on.now(|it, KeepAnnouncingFor(addresses, impairment)| it.routes.stays(&addresses, impairment));
         on.later(|it, SetDrained(is_drained)| async move {

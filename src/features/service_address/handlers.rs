@@ -239,10 +239,8 @@ pub(crate) fn notices(addresses: &[ServiceAddress], is_drained: impl Fn(&str) ->
     notices.extend(addresses.iter().flat_map(about_conflicts));
     for address in addresses.iter().filter(|address| address.is_virtual_ip) {
         notices.extend(address.routers.iter().filter(|it| it.is_announced).map(|NodeSession { node, .. }| {
-            Problem::Cluster.says(format!(
-                "{node} announces the virtual IP {} by BGP; upgrade it, or compare its bgp.prefixes",
-                address.address
-            ))
+            Problem::Cluster
+                .says(format!("{node} announces the virtual IP {} by BGP; compare its bgp.prefixes", address.address))
         }));
     }
     let describe = |absence: Absence<'_>| {

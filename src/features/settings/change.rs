@@ -11,7 +11,7 @@ use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep};
 
-use super::doubts::{needs_resolver_rules, without_effect};
+use super::doubts::without_effect;
 use super::draft::{SettingDraft, unprocessable};
 use super::report::{SettingOnNode, SettingsOfNodes, addresses, describe, on_node};
 use super::state::{Ctx, SettingsFeature};
@@ -20,9 +20,8 @@ use crate::admin::{ApiError, Caller};
 use crate::cluster_state::EntryChange;
 use crate::encryption::HIDDEN;
 use crate::features::access::read;
-use crate::inquiry::RESOLVER_RULES;
 use crate::settings::{
-    ClusterSetting, ListEdit, RivalSettings, Setting, SettingChange, SettingLog, ValueSource, elements, list, strings,
+    ClusterSetting, ListEdit, RivalSettings, Setting, SettingChange, SettingLog, ValueSource, elements, list,
 };
 use crate::tables::OrderedSet;
 use crate::wall_clock::wall_ms;
@@ -275,10 +274,10 @@ impl SettingsFeature {
         }
         self.try_value(&change).await?;
 
-        let warning = self.urls.readable_secret(&change).await;
+        let warning = self.urls.readable_secret(&change);
         let [seen, wanted] = [&stored, &change.value].map(|value| value.as_deref().or(default.as_deref()));
         let edit = ListEdit::between(seen, wanted);
-        let entry = Some(EntryChange::Set { change: change.clone(), edit, default, seals: warning.is_none() });
+        let entry = Some(EntryChange::Set { change: change.clone(), edit, default });
         let warning = warning
             .or_else(|| without_effect(key, change.value.as_deref(), self.cluster.zones.load().state().blocking()));
         Ok(CheckedSetting { change, entry, warning, losses })
@@ -286,16 +285,6 @@ impl SettingsFeature {
 
     /// Refuses a value that a member cannot use.
     async fn try_value(&self, ClusterSetting { key, value, before, .. }: &ClusterSetting) -> Result<(), ApiError> {
-        if let Some(member) = self.cluster.node_status().await.member_lacking(RESOLVER_RULES)
-            && strings(value.as_deref()).any(|element| needs_resolver_rules(key, &element))
-        {
-            return Err(ApiError::new(
-                StatusCode::CONFLICT,
-                format!(
-                    "{member} is not known to support this value of {key}; upgrade and start it, or remove the member"
-                ),
-            ));
-        }
         if key == SERVICE {
             let old = addresses(before.as_deref());
             let new = addresses(value.as_deref()).into_iter().filter(|address| !old.contains(address)).collect();
@@ -328,13 +317,8 @@ impl SettingsFeature {
         let deadline = Instant::now() + SPREAD_TIME;
         loop {
             let node_status = self.cluster.node_status().await;
-            let SettingsOfNodes { nodes, older, silent } = self.settings_of_nodes(&node_status).await;
-            let old = |node| {
-                let problem = "it runs an earlier release, which has no settings of the cluster".to_owned();
-                SettingOnNode { node, value: None, place: String::new(), problem: Some(problem) }
-            };
-            let others = older.into_iter().map(old).collect();
-            let (used_by, warnings) = (Vec::new(), Vec::new());
+            let SettingsOfNodes { nodes, silent } = self.settings_of_nodes(&node_status).await;
+            let (used_by, others, warnings) = Default::default();
             let mut spread = ChangedSetting { change: change.clone(), used_by, others, late: silent, warnings };
             // A problem can still be that of the previous value, so it is final only at the deadline.
             let (mut has_problem, newest) = (false, self.value_of_cluster(&change.key));

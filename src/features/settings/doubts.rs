@@ -2,19 +2,7 @@
 
 use crate::blocking::{Blocking, GroupMember};
 use crate::net::{network, unmapped};
-use crate::resolver::UpstreamAddress;
 use crate::settings::strings;
-
-/// Whether an element needs the capability [`crate::inquiry::RESOLVER_RULES`]. An earlier release would drop the whole
-/// list because of it, or answer a client that it denies.
-pub(super) fn needs_resolver_rules(key: &str, element: &str) -> bool {
-    let is_new = |text: &str| text == "default" || text.parse().is_ok_and(|it: UpstreamAddress| it.host.is_some());
-    match key {
-        "resolver.upstreams" => is_new(element),
-        "resolver.routes" => element.split_once('=').is_some_and(|(_, upstreams)| upstreams.split(',').any(is_new)),
-        _ => key == "resolver.deny",
-    }
-}
 
 /// The warning for the elements of a value in TOML that match nothing.
 pub(super) fn without_effect(key: &str, value: Option<&str>, blocking: &Blocking) -> Option<String> {

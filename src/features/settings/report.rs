@@ -12,9 +12,9 @@ use super::doubts::without_effect;
 use super::state::{Ctx, SettingsFeature};
 use crate::admin::Caller;
 use crate::admin::api_request::{ApiRequest, get};
-use crate::cluster::{ANSWER_TIME, Cluster, ClusterFacts, MemberReply};
+use crate::cluster::{Answers, Cluster, ClusterFacts};
 use crate::encryption::without_secrets;
-use crate::inquiry::{AskError, UsedSettings};
+use crate::inquiry::UsedSettings;
 use crate::node::NodeStatus;
 use crate::settings::{ClusterSetting, NodeSetting, ValueSource, strings};
 
@@ -61,8 +61,6 @@ type ByNode = BTreeMap<String, Vec<NodeSetting>>;
 /// The answers of all live nodes.
 pub(super) struct SettingsOfNodes {
     pub(super) nodes: ByNode,
-    /// The members of an earlier release, which do not support cluster-wide settings.
-    pub(super) older: Vec<String>,
     /// The members that did not answer.
     pub(super) silent: Vec<String>,
 }
@@ -72,7 +70,7 @@ pub(crate) const SETTINGS: ApiRequest<(), SettingsReport> =
 
 pub(crate) async fn settings(State(shared): Ctx, caller: Caller) -> Json<SettingsReport> {
     let node_status = shared.cluster.node_status().await;
-    let SettingsOfNodes { nodes, older, silent } = shared.settings_of_nodes(&node_status).await;
+    let SettingsOfNodes { nodes, silent } = shared.settings_of_nodes(&node_status).await;
     let decisions = shared.cluster.decisions();
     let log = decisions.settings();
     let own = shared.settings.own();
@@ -90,10 +88,7 @@ pub(crate) async fn settings(State(shared): Ctx, caller: Caller) -> Json<Setting
         let value = shown(&caller, value.or(here));
         SettingReport { key: key.to_owned(), help: help.to_owned(), value, change, others }
     };
-    Json(SettingsReport {
-        settings: known.into_iter().chain(later).map(report).collect(),
-        silent: [older, silent].concat(),
-    })
+    Json(SettingsReport { settings: known.into_iter().chain(later).map(report).collect(), silent })
 }
 
 pub(crate) const SETTINGS_LOG: ApiRequest<(), Vec<ClusterSetting>> =
@@ -124,26 +119,17 @@ impl SettingsFeature {
 impl SettingsFeature {
     /// Queries all live nodes for their settings.
     pub(super) async fn settings_of_nodes(&self, node_status: &NodeStatus) -> SettingsOfNodes {
-        let nodes = ByNode::from([(node_status.name.clone(), self.chosen_settings())]);
-        let mut found = SettingsOfNodes { nodes, older: Vec::new(), silent: Vec::new() };
-        for MemberReply { node, reply, .. } in
-            self.cluster.members.ask_each(node_status, |_| UsedSettings, ANSWER_TIME).await
-        {
-            match reply {
-                Ok(settings) => drop(found.nodes.insert(node, settings)),
-                Err(AskError::Unsupported) => found.older.push(node),
-                _ => found.silent.push(node),
-            }
-        }
-        found
+        let Answers { replies, silent } = self.cluster.members.ask_all(node_status, UsedSettings).await;
+        let own = (node_status.name.clone(), self.chosen_settings());
+        SettingsOfNodes { nodes: replies.into_iter().chain([own]).collect(), silent }
     }
 
     /// Describes the nodes whose settings differ from the cluster's: first the differences that need attention, then
     /// those that are probably intended.
-    pub(crate) fn other_settings(&self, node_status: &NodeStatus, facts: &ClusterFacts) -> (Vec<String>, Vec<String>) {
+    pub(crate) fn other_settings(&self, facts: &ClusterFacts) -> (Vec<String>, Vec<String>) {
         let nodes: ByNode = facts.details().map(|(node, details)| (node.clone(), details.settings.clone())).collect();
         let keys: BTreeSet<&String> = nodes.values().flatten().map(|setting| &setting.key).collect();
-        let (mut problems, mut meant) = (self.table_conflicts.table_problems(node_status), Vec::new());
+        let (mut problems, mut meant) = (self.table_conflicts.table_problems(), Vec::new());
         for key in keys {
             let value = self.value_of_cluster(key);
             let value = value.as_ref();

@@ -21,7 +21,7 @@ impl StatusFeature {
     /// The overview of an otherwise complete status, and its variant for `reader`, who lacks the scope `read`.
     pub(crate) fn overview(&self, status: &Status, facts: ClusterFacts, reader: &Caller) -> (Overview, Overview) {
         let node_status = &status.node_status;
-        let (unused, settings) = self.settings.other_settings(node_status, &facts);
+        let (unused, settings) = self.settings.other_settings(&facts);
         let of_features = self.reports.notices(status, &facts);
         let (service, clocks) = (self.service_address.addresses(node_status, &facts), facts.clocks());
         let ClusterFacts { health, lags, unreachable, .. } = facts;
@@ -64,7 +64,7 @@ impl StatusFeature {
         let is_silent = others(node_status).any(|member| !health.contains_key(&member.name));
         let is_well = notices.is_empty() && lags.is_empty() && held == 0 && node_status.initialised && !is_silent;
         let (summary, lags) = (summary(node_status, &health, lags.first()), lags.iter().map(Lag::report).collect());
-        let upgrade_waits_for = self.table_conflicts.upgrade_waits_for(node_status);
+        let upgrade_waits_for = node_status.upgrade_waits_for().map(|member| member.name.clone()).collect();
         let whole = Overview {
             upgrade_waits_for,
             summary,
@@ -289,7 +289,7 @@ mod tests {
             problems: Vec::new(),
             warnings: Vec::new(),
             disk_fault: None,
-            without_observations: None,
+            level: crate::membership::LEVEL,
             health_score: 0,
             at_ms: 65_000,
             members: states.iter().enumerate().map(member).collect(),

@@ -10,7 +10,7 @@ use tokio_util::sync::CancellationToken;
 use super::cached::CachedStatusJson;
 use crate::cluster::{Cluster, Component, Parts, Process, Reports};
 use crate::features::dnssec::DnssecFeature;
-use crate::features::history::{HistoryFeature, TableConflicts};
+use crate::features::history::HistoryFeature;
 use crate::features::secondary::SecondaryFeature;
 use crate::features::service_address::ServiceAddressFeature;
 use crate::features::settings::SettingsFeature;
@@ -27,7 +27,6 @@ pub(crate) struct StatusFeature {
     pub(super) resolver: Arc<ResolverSlot>,
     pub(super) stop: CancellationToken,
     pub(super) reports: Arc<Reports>,
-    pub(super) table_conflicts: Arc<TableConflicts>,
     pub(super) dnssec: Arc<DnssecFeature>,
     pub(super) history: Arc<HistoryFeature>,
     pub(super) secondary: Arc<SecondaryFeature>,
@@ -51,7 +50,6 @@ impl Component for StatusFeature {
             resolver: parts.get(),
             stop: parts.get(),
             reports: parts.component(),
-            table_conflicts: parts.component(),
             dnssec: parts.component(),
             history: parts.component(),
             secondary: parts.component(),

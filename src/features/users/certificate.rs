@@ -24,7 +24,7 @@ pub(crate) async fn authority(State(shared): Ctx) -> Result<Json<String>, ApiErr
         hosts.extend(theirs);
         answered.push(node);
     }
-    // These members are down or run an earlier release. Most consoles are at the gossip address.
+    // These members did not answer. Most consoles are at the gossip address.
     let others = node_status.members.iter().filter(|member| !member.this_node && !member.is_forgotten());
     for member in others.filter(|member| !answered.contains(&member.name)) {
         hosts.extend([member.name.clone(), member.gossip.ip().to_string()]);

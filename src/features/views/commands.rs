@@ -91,8 +91,6 @@ pub(crate) fn known_views(
     ask(async {
         match client.send(LIST_VIEWS).await {
             Ok(report) => Ok(report.views.into_iter().map(|view| view.name).collect()),
-            // The node runs an earlier release.
-            Err(ClientError::Refused { status: 404, .. }) => Ok(BTreeSet::new()),
             Err(ClientError::Refused { status: 401 | 403, .. }) => {
                 Ok(client.send(ZONES).await?.iter().filter_map(|zone| zone.origin.view()).chain(apparent()).collect())
             }

@@ -30,7 +30,7 @@ impl Feature for ViewsFeature {
         tasks.spawn_job(NegativeTtlJob { cluster: parts.get(), signer: parts.get() });
     }
 
-    fn notices(&self, status: &Status, _: &ClusterFacts, notices: &mut Notices) {
-        notices.restricted.extend(self.warnings(&status.node_status));
+    fn notices(&self, _: &Status, _: &ClusterFacts, notices: &mut Notices) {
+        notices.restricted.extend(self.warnings());
     }
 }

@@ -15,9 +15,8 @@ use crate::admin::api_request::{ApiRequest, get};
 use crate::cluster::blocking;
 use crate::cluster_state::EntryChange;
 use crate::features::local::local_names;
-use crate::inquiry::VIEWS;
 use crate::net::network;
-use crate::node::{NodeStatus, Part};
+use crate::node::Part;
 use crate::view::{View, ViewEdit};
 use crate::zone::{Name, ViewName};
 
@@ -86,11 +85,10 @@ pub(crate) struct OverlayReport {
 pub(super) const LIST_VIEWS: ApiRequest<(), ViewsReport> = get("/v1/views", "The views, with their networks and zones");
 
 pub(super) async fn list(State(shared): State<Arc<ViewsFeature>>) -> Result<Json<ViewsReport>, ApiError> {
-    let status = shared.cluster.node_status().await;
     blocking(move || {
         Json(ViewsReport {
             views: shared.reports(),
-            warnings: shared.warnings(&status).into_iter().map(|it| it.text).collect(),
+            warnings: shared.warnings().into_iter().map(|it| it.text).collect(),
         })
     })
     .await
@@ -122,18 +120,11 @@ impl ViewsFeature {
     pub(crate) fn parts(
         &self,
         ViewRequest { verb, name, networks }: ViewRequest,
-        status: &NodeStatus,
         added: &mut BTreeSet<ViewName>,
         warnings: &mut Vec<String>,
     ) -> Result<Vec<Part>, ApiError> {
         let networks = networks.iter().map(|text| parse_network(text, warnings)).collect::<Result<_, _>>()?;
         let view = View { name: name.clone(), networks };
-        if let (ViewVerb::Add, Some(member)) = (verb, status.member_lacking(VIEWS)) {
-            let message = format!(
-                "{member} is not known to run a release with views; upgrade and start it, or run `grapevine member remove {member}`"
-            );
-            return Err(ApiError::new(StatusCode::CONFLICT, message));
-        }
         let decisions = self.cluster.decisions();
         let before = decisions.tables().get::<View>(name.as_str()).map_or(0, |row| row.networks.len());
         if verb == ViewVerb::Add && added.insert(name.clone()) && self.leftovers().contains(&name) {
@@ -155,8 +146,9 @@ impl ViewsFeature {
                 let rules = decisions.rules().into_iter().filter(|rule| rule.ends_with(&format!(" view={name}")));
                 warnings
                     .extend(rules.map(|rule| format!("the client of the access rule `{rule}` is refused from now on")));
+                let zones = self.cluster.zones.load();
                 let overlays =
-                    status.zones.iter().map(|zone| zone.origin.clone()).filter(|it| it.view().as_ref() == Some(&name));
+                    zones.iter().map(|zone| zone.origin().clone()).filter(|it| it.view().as_ref() == Some(&name));
                 return Ok(overlays
                     .map(Part::Delete)
                     .chain([Part::Decide(EntryChange::RemoveView(name.clone()).into())])

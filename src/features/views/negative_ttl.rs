@@ -8,7 +8,6 @@ use crate::cluster::jobs::{Job, Owner};
 use crate::cluster::{Cluster, CommandFailed};
 use crate::cluster_state::ClusterSnapshot;
 use crate::dnssec::Signer;
-use crate::inquiry::VIEWS;
 use crate::view::negative_ttl_changes;
 use crate::zone::{Change, Name, ZoneSet};
 
@@ -32,7 +31,6 @@ impl Job for NegativeTtlJob {
     type Error = CommandFailed;
 
     const NAME: &'static str = "negative TTL update";
-    const CAPABILITY: Option<&'static str> = Some(VIEWS);
 
     fn keys(&self, zones: &ClusterSnapshot) -> Vec<()> {
         if self.changes(zones).is_empty() { Vec::new() } else { vec![()] }

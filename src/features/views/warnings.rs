@@ -6,10 +6,8 @@ use super::state::ViewsFeature;
 use crate::admin::Remedy;
 use crate::cluster::{Notice, Problem};
 use crate::features::local::local_names;
-use crate::inquiry::VIEWS;
 use crate::local::has_addresses;
 use crate::master::doubts;
-use crate::node::NodeStatus;
 use crate::replica::following_zones;
 use crate::view::overlay_obstacle;
 use crate::zone::{
@@ -21,7 +19,7 @@ const MAX_WARNINGS: usize = 10;
 
 impl ViewsFeature {
     /// The views that do not apply as written.
-    pub(super) fn warnings(&self, status: &NodeStatus) -> Vec<Notice> {
+    pub(super) fn warnings(&self) -> Vec<Notice> {
         let zones = self.cluster.zones.load();
         let overlays = Vec::from_iter(zones.iter().filter(|zone| zone.is_overlay() && zone.written_count() > 0));
         let orphans = local_names(zones.state().tables())
@@ -33,12 +31,6 @@ impl ViewsFeature {
             return Problem::Views.says_all(orphans).collect();
         }
         let flaws = BTreeSet::from_iter(overlays.iter().flat_map(|overlay| self.flaws(overlay.origin())));
-        let old = status
-            .member_lacking(VIEWS)
-            .filter(|name| status.members.iter().any(|it| it.name == *name && it.state.is_active()));
-        let old = old.map(|member| {
-            format!("{member} runs a release that ignores views and does not protect their records; upgrade it")
-        });
         let conflicts = zones.views().conflicts().take(MAX_WARNINGS).map(|(network, [first, other])| {
             let text = format!(
                 "{network} is in the views {first} and {other}, and {first} applies; run `grapevine view remove VIEW \
@@ -58,7 +50,7 @@ impl ViewsFeature {
             Problem::ViewUnserved { zone: origin.clone(), reason }.says(text)
         });
         let others = Problem::Views.says_all(flaws.into_iter().take(MAX_WARNINGS).chain(orphans));
-        Problem::Views.says_all(old).chain(conflicts).chain(unserved).chain(others).collect()
+        conflicts.chain(unserved).chain(others).collect()
     }
 
     /// The removed views that still have records or local names, which were added concurrently.

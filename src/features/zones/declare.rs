@@ -99,7 +99,7 @@ pub(crate) async fn declare(
         note: request.note.unwrap_or_default(),
         ..source_of(&caller)
     };
-    let readable = shared.urls.seal_zone(&mut content).await;
+    let readable = shared.urls.seal_zone(&mut content);
     if request.only_create && !request.dry_run {
         shared.permissions.refuse_mere_editor(&caller, &origin, "the creation")?;
         // The new file keeps the comments of the text.

@@ -173,7 +173,7 @@ pub(super) async fn submit(shared: &ZonesFeature, caller: &Caller, mut direct: D
         .permissions
         .permitted(caller, &origin, std::mem::take(&mut edit.changes))
         .map_err(|error| no_zone(shared, &origin).unwrap_or(error))?;
-    let readable = shared.urls.seal_urls(&origin, &mut edit.changes).await;
+    let readable = shared.urls.seal_urls(&origin, &mut edit.changes);
     let removals = Vec::from_iter(
         edit.changes
             .iter()

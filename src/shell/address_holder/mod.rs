@@ -27,6 +27,6 @@ pub use holder_thread::{HolderPorts, HolderThread};
 pub use orders::RouteProbe;
 pub use own_answer::{SelfCheckError, ask_itself};
 pub use setter::run;
-pub use setter_process::{AddressPermission, AddressSetter, NO_PERMISSION};
+pub use setter_process::{AddressPermission, AddressSetter};
 pub use state_files::StateFiles;
 pub use trial::{UnusableAddress, refusal};

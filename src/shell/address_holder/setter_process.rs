@@ -95,7 +95,8 @@ impl AddressPermission {
 }
 
 /// The way out if the node may not set addresses.
-pub const NO_PERMISSION: &str = "it may not set addresses; `sudo grapevine service permit` on that machine allows it";
+pub(super) const NO_PERMISSION: &str =
+    "it may not set addresses; `sudo grapevine service permit` on that machine allows it";
 
 /// The running process. It removes all addresses when this is dropped.
 #[derive(Debug)]

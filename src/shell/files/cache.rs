@@ -20,7 +20,6 @@ use super::read::{Reading, SourceFile};
 use super::rewrite::Rewrite;
 use super::short_name::is_short;
 use super::{origin, write};
-use crate::blocking::list_of;
 use crate::codec::{self, DecodeError};
 use crate::master::{Marker, ZoneFile};
 use crate::zone::Name;
@@ -88,7 +87,7 @@ impl Cache {
         for origin in &origins {
             for part in [Part::Text, Part::Agreed, Part::Warnings] {
                 let path = self.path(origin, part);
-                if path.metadata().is_ok_and(|file| is_for_log(origin, part, file.len()))
+                if path.metadata().is_ok_and(|file| file.len() <= MAX_VALUE as u64)
                     && let Ok(value) = fs::read(path)
                 {
                     if part == Part::Agreed {
@@ -261,7 +260,7 @@ impl Cache {
 
     /// Replaces a part, in the log if it fits.
     fn put(&self, origin: &Name, part: Part, value: &[u8]) -> io::Result<()> {
-        if is_for_log(origin, part, value.len() as u64) {
+        if value.len() <= MAX_VALUE {
             self.contents().log.put(origin, part, value)?;
             return self.remove_file(origin, part);
         }
@@ -312,12 +311,6 @@ impl Cache {
     fn contents(&self) -> MutexGuard<'_, Contents> {
         self.contents.lock().unwrap_or_else(PoisonError::into_inner)
     }
-}
-
-/// Whether a part of this length is kept in the log. The agreed state of a blocklist is not: after a downgrade, release
-/// `135870b` must find it, or it takes the file, which lacks the packed rules, for a save that removes them.
-fn is_for_log(origin: &Name, part: Part, length: u64) -> bool {
-    length <= MAX_VALUE as u64 && (part != Part::Agreed || list_of(origin).is_none())
 }
 
 /// The name of a part in the directory of its zone.

@@ -140,7 +140,7 @@ mod tests {
             problems: Vec::new(),
             warnings: Vec::new(),
             disk_fault: None,
-            without_observations: None,
+            level: crate::membership::LEVEL,
             health_score: 0,
             at_ms,
             members,

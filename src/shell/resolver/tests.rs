@@ -259,7 +259,7 @@ async fn a_private_address_comes_only_from_names_that_may_have_one() {
         checking_disabled: false,
         is_validated: false,
     };
-    assert!(resolver.answer_member(asked).await.is_none(), "another member decides for itself");
+    assert!(resolver.answer_own(asked).await.is_none(), "another member decides for itself");
     assert_eq!(ask(&resolver, "nas.permitted.net.").await.1, Some(10));
     let route = Route {
         domains: vec!["example.net.".parse().unwrap()],

@@ -247,7 +247,7 @@ impl Backup {
         let database = database.map_err(|error| BackupError::Snapshot(Box::new(error.into())))?;
         let head = fill(path, &database)?;
         if head.format != FORMAT {
-            migrate::from_3(path, &database)?;
+            migrate::convert(path, &database, head.format)?;
         }
         let saved = load::load(path, &database).map_err(|error| damaged(error.to_string()))?;
         let (replica, alarms) = Replica::load(saved);

@@ -81,9 +81,9 @@ impl Store {
         }
         let (database, format) = open_existing(&path, &opener)?;
         if format != FORMAT {
-            let conversion = migrate::from_3(&path, &database)?;
+            migrate::convert(&path, &database, format)?;
             tracing::info!(
-                file = %path.display(), from = format, to = FORMAT, zones = conversion.zones, entries = conversion.entries,
+                file = %path.display(), from = format, to = FORMAT,
                 "the store of an earlier release was converted; that release cannot read it any more"
             );
         }

@@ -68,6 +68,16 @@ pub enum StoreError {
         /// The cause.
         source: Box<redb::Error>,
     },
+    /// An earlier release has stored a zone whose name now stands for a view. Nothing was changed.
+    #[error("cannot convert {}: it has the zone {zone}, and a last label that begins with @ now names a view. Start the earlier \
+        release, save the zone with `grapevine zone show`, add it under another name, delete it there, and upgrade again",
+        path.display())]
+    ReservedName {
+        /// The file.
+        path: PathBuf,
+        /// The zone.
+        zone: crate::zone::Name,
+    },
     /// The content of the file has changed since it was written, by a failing disk or by another program. Nothing was
     /// changed.
     #[error("{} is damaged ({what}): check the disk, move the file away and {START_AGAIN}", path.display())]

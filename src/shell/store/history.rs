@@ -342,13 +342,12 @@ pub(super) fn last_edits(
     Ok(found)
 }
 
-/// Replaces all entries of an earlier format by converted ones, and returns their number. A damaged entry stays as it
-/// is.
-pub(super) fn convert(transaction: &WriteTransaction, converted: &Converted) -> Result<u64, redb::Error> {
+/// Replaces all entries of an earlier format by converted ones. A damaged entry stays as it is.
+pub(super) fn convert(transaction: &WriteTransaction, converted: &Converted) -> Result<(), redb::Error> {
     let (mut log, mut index) = (transaction.open_table(HISTORY)?, transaction.open_table(HISTORY_OF)?);
     let numbers = log.iter()?.map(|row| Ok(row?.0.value())).collect::<Result<Vec<u64>, StorageError>>()?;
     let mut meta = transaction.open_table(META)?;
-    let (mut entries, mut totals) = (0, Totals { bytes: 0, ..totals(&meta, &log)? });
+    let mut totals = Totals { bytes: 0, ..totals(&meta, &log)? };
     for number in numbers {
         let old = log.get(number)?.map(|row| row.value().to_vec()).unwrap_or_default();
         let entry = unpack(number, &old).and_then(|plain| {
@@ -362,14 +361,13 @@ pub(super) fn convert(transaction: &WriteTransaction, converted: &Converted) -> 
                 length = row.len() as u64;
                 index.insert((entry.zone.as_wire(), number), length)?;
                 log.insert(number, row.as_slice())?;
-                entries += 1;
             }
             Err(error) => tracing::error!(%error, "a part of the history is lost"),
         }
         totals.bytes += length;
     }
     set_totals(&mut meta, &totals)?;
-    Ok(entries)
+    Ok(())
 }
 
 /// Reads entries, the newest first.

@@ -8,36 +8,44 @@ use redb::{Database, WriteTransaction};
 use super::rows::{CHUNKS, JOURNAL, META, META_FORMAT, RowKey};
 use super::{FORMAT, StoreError, history, load};
 use crate::codec;
-use crate::replica::{Converted, SavedZone};
+use crate::replica::{Converted, SavedZone, StoredState};
+use crate::view::zone_with_reserved_name;
 
 /// The oldest format that can be converted: that of the first release.
 pub(super) const OLDEST: u32 = 3;
 
-/// What was converted.
-pub(super) struct Conversion {
-    /// The number of incarnations of zones, with the catalog.
-    pub(super) zones: usize,
-    /// The number of entries of the history.
-    pub(super) entries: u64,
-}
-
-/// Converts a store of format 3.
-pub(super) fn from_3(path: &Path, database: &Database) -> Result<Conversion, StoreError> {
-    let converted = Converted::from_format_3(load::load(path, database)?);
-    let write = || -> Result<u64, redb::Error> {
-        let transaction = database.begin_write()?;
-        converted.stored.zones.iter().try_for_each(|zone| replace_zone(&transaction, zone))?;
-        let entries = history::convert(&transaction, &converted)?;
-        transaction.open_table(META)?.insert(META_FORMAT, FORMAT.to_be_bytes().as_slice())?;
-        transaction.commit()?;
-        Ok(entries)
-    };
-    let failed = |source| StoreError::Unconverted { path: path.to_owned(), source: Box::new(source) };
-    let entries = write().map_err(failed)?;
+/// Converts a store of an earlier format. Format 5 has the encodings of format 4, but releases of that format can misread its content.
+pub(super) fn convert(path: &Path, database: &Database, format: u32) -> Result<(), StoreError> {
+    let saved = load::load(path, database)?;
+    if format > OLDEST {
+        check_names(path, &saved)?;
+        return commit(path, database, None);
+    }
+    let converted = Converted::from_format_3(saved);
+    check_names(path, &converted.stored)?;
+    commit(path, database, Some(&converted))?;
     for owner in &converted.removed {
         tracing::warn!(%owner, "records of type TYPE65535 were removed, because this type is reserved now");
     }
-    Ok(Conversion { zones: converted.stored.zones.len(), entries })
+    Ok(())
+}
+
+fn check_names(path: &Path, saved: &StoredState) -> Result<(), StoreError> {
+    zone_with_reserved_name(saved).map_or(Ok(()), |zone| Err(StoreError::ReservedName { path: path.to_owned(), zone }))
+}
+
+/// Writes the format, and the rows that were converted from format 3.
+fn commit(path: &Path, database: &Database, converted: Option<&Converted>) -> Result<(), StoreError> {
+    let write = || -> Result<(), redb::Error> {
+        let transaction = database.begin_write()?;
+        if let Some(converted) = converted {
+            converted.stored.zones.iter().try_for_each(|zone| replace_zone(&transaction, zone))?;
+            history::convert(&transaction, converted)?;
+        }
+        transaction.open_table(META)?.insert(META_FORMAT, FORMAT.to_be_bytes().as_slice())?;
+        Ok(transaction.commit()?)
+    };
+    write().map_err(|source| StoreError::Unconverted { path: path.to_owned(), source: Box::new(source) })
 }
 
 /// Replaces the rows of an incarnation. It has the same rows as before, with other content.

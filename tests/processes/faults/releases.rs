@@ -129,7 +129,7 @@ fn data_of_every_release_opens_whole() {
         let release = Release::unpack(commit);
         let mut node = release.node("node1");
         node.start();
-        assert_eq!(node.log().contains("the store of an earlier release was converted"), commit == "eff50b8");
+        assert!(node.log().contains("the store of an earlier release was converted"));
         assert_whole(&release, &node);
         // `4a3b72a` remembered a missing file by its path, which is another one in this test.
         let files: BTreeSet<String> =

@@ -8,11 +8,12 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::thread;
 
+use grapevine::membership::{LEVEL, LOWEST_LEVEL};
 use hickory_server::proto::rr::{RData, RecordType};
 use serde_json::Value;
 
 use crate::operation::shared_settings::outsider;
-use crate::resolver::large_lists::{is_blocked, is_packed, write_list};
+use crate::resolver::large_lists::write_list;
 use crate::support::client::{ask, lookup, resolve};
 use crate::support::cluster::Cluster;
 use crate::support::harness::*;
@@ -27,7 +28,7 @@ const MISSING: &str = "missing.test";
 /// No node.
 const NONE: usize = usize::MAX;
 
-/// The program of a release in `tests/releases/commits`.
+/// The program of a release that `tests/releases/build.sh` knows.
 fn release(name: &str) -> String {
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/releases/build.sh");
     let built = run(text(&script), &[name]);
@@ -125,6 +126,26 @@ fn history(program: &str, node: &Node) -> Vec<Value> {
     entries.iter().rev().cloned().collect()
 }
 
+/// The cluster level on a node of this release.
+fn level(node: &Node) -> u8 {
+    node.status()["level"].as_u64().expect("a number") as u8
+}
+
+/// Stops a node, and starts it with the present program.
+fn upgrade(node: &mut Node) {
+    node.terminate();
+    node.wrapper = vec![PROGRAM.to_owned()];
+    node.start();
+}
+
+/// Runs a command with the program of the node's release, and returns its output.
+fn own_command(node: &Node, arguments: &[&str]) -> String {
+    let program = node.wrapper.first().map_or(PROGRAM, String::as_str);
+    let output = run(program, &[arguments, &["--control", text(&node.data)]].concat());
+    assert!(output.status.success(), "{arguments:?} on {}: {}", node.name, said(&output));
+    said(&output)
+}
+
 /// The zones whose files are held on a node.
 fn held(node: &Node) -> BTreeSet<String> {
     node.status()["held"].as_array().expect("a list").iter().map(|file| word(&file["origin"])).collect()
@@ -149,17 +170,7 @@ fn old_cluster(program: &str, upstream: SocketAddr) -> Cluster {
 #[test]
 #[ignore = "needs history: builds the previous release"]
 fn a_cluster_is_upgraded_node_by_node_under_edits_and_queries_without_a_loss() {
-    upgrade_node_by_node(release(PREVIOUS));
-}
-
-#[test]
-#[ignore = "only with --all, needs history: builds an older release"]
-fn a_cluster_without_tables_is_upgraded_node_by_node_without_a_loss() {
-    upgrade_node_by_node(release(BEFORE_TABLES));
-}
-
-fn upgrade_node_by_node(old: String) {
-    let outside = Scene::new();
+    let (old, outside) = (release(PREVIOUS), Scene::new());
     let upstream = outsider(&outside);
     let mut cluster = old_cluster(&old, upstream.dns);
     let backup = cluster.nodes[0].home.join("old.backup");
@@ -184,6 +195,7 @@ fn upgrade_node_by_node(old: String) {
                 let now = history(program, node);
                 assert_eq!(now[..history_before.len()], history_before, "the history of {}", node.name);
             }
+            until("the level to rise with the last node", || level(node) == if at == 2 { LEVEL } else { LOWEST_LEVEL });
             // Edits go on at nodes of both releases.
             let count = clients.acknowledged().len();
             until("more edits", || clients.acknowledged().len() > count + 6);
@@ -216,98 +228,21 @@ fn upgrade_node_by_node(old: String) {
 
 #[test]
 #[ignore = "only with --all, needs history: builds an older release"]
-fn a_large_list_is_packed_only_while_all_members_can_apply_it() {
-    let mut cluster = Cluster::start_program(2, &release(BEFORE_TABLES), &["--upstream", &free_address().to_string()]);
-    let file = cluster.scene.path("ads");
-    write_list(&file, 0..11_000);
-    cluster.nodes[0].told(&["blocklist", "add", "ads", text(&file)]);
-    until("the list", || is_blocked(&cluster.nodes[1], "n10999.example"));
-    for (index, program, last) in [(0, PROGRAM, 11_001), (1, PROGRAM, 11_002), (1, &release(BEFORE_TABLES), 11_003)] {
-        cluster.nodes[index].terminate();
-        cluster.nodes[index].wrapper = vec![program.to_owned()];
-        fs::remove_file(&file).expect("the file is ours");
-        cluster.nodes[index].start();
-        until("both members", || cluster.nodes[0].sees_alive(2));
-        until("the list without its source", || is_blocked(&cluster.nodes[index], "n7.example"));
-        write_list(&file, 0..last + 1);
-        let is_upgraded = cluster.nodes[1].wrapper == [PROGRAM];
-        for node in &cluster.nodes {
-            until("the new list", || is_blocked(node, &format!("n{last}.example")) && is_packed(node) == is_upgraded);
-            assert!(is_blocked(node, "www.n7.example") && !is_blocked(node, "good.n5000.example"));
-        }
-    }
-}
-
-#[test]
-#[ignore = "only with --all, needs history: builds an older release"]
-fn a_large_list_is_unpacked_for_an_earlier_release_that_owns_it() {
-    let mut cluster = Cluster::start_program(2, PROGRAM, &["--upstream", &free_address().to_string()]);
-    let file = cluster.scene.path("ads");
-    write_list(&file, 0..11_000);
-    cluster.nodes[1].told(&["blocklist", "add", "ads", text(&file)]);
-    until("the packed list", || cluster.nodes.iter().all(is_packed));
-    let owner = &mut cluster.nodes[1];
-    owner.terminate();
-    owner.wrapper = vec![release(BEFORE_TABLES)];
-    owner.start();
-    until("the rules as records", || is_blocked(owner, "n7.example"));
-    write_list(&file, 0..11_001);
-    until("the next refresh", || cluster.nodes.iter().all(|node| is_blocked(node, "n11000.example")));
-}
-
-#[test]
-#[ignore = "only with --all, needs history: builds an older release"]
 fn the_history_shows_only_the_changed_field_of_a_migrated_list() {
     let mut cluster = Cluster::start_program(1, &release(BEFORE_TABLES), &["--upstream", &free_address().to_string()]);
     let file = cluster.scene.path("ads");
     write_list(&file, 0..10);
     let node = &mut cluster.nodes[0];
     node.told(&["blocklist", "add", "ads", text(&file)]);
-    node.terminate();
-    node.wrapper = vec![PROGRAM.to_owned()];
-    node.start();
-    until("the switch to tables", || node.ctl(&["blocklist", "disable", "ads"]).status.success());
+    upgrade(node);
+    node.told(&["blocklist", "disable", "ads"]);
     let log = node.told(&["zone", "log", "rpz", "-n", "1", "--json"]);
     assert!(log.contains("is_off") && log.contains("\"changed\"") && !log.contains("\"source\": ["), "{log}");
 }
 
-#[test]
-#[ignore = "only with --all, needs history: builds an older release"]
-fn lists_of_local_files_and_revocations_work_across_an_upgrade() {
-    let mut cluster = Cluster::start_program(2, &release(BEFORE_TABLES), &[]);
-    let list = cluster.scene.path("ads");
-    fs::write(&list, "before.example\n").expect("the directory is ours");
-    cluster.nodes[0].told(&["blocklist", "add", "ads", text(&list)]);
-    cluster.nodes[0].told(&["token", "add", "ci"]);
-    let has_rule = |node: &Node, name: &str| said(&node.ctl(&["zone", "show", "ads.list"])).contains(name);
-    until("the list to be read", || has_rule(&cluster.nodes[1], "before.example"));
-    for name in ["upgraded.example", "restarted.example"] {
-        cluster.nodes[0].terminate();
-        cluster.nodes[0].wrapper = vec![PROGRAM.to_owned()];
-        cluster.nodes[0].start();
-        until("the old member", || cluster.nodes[0].sees_alive(2));
-        let malformed = cluster.nodes[1].metric("gossip_malformed");
-        assert!(said(&cluster.nodes[0].ctl(&["job", "list"])).contains("node2 did not answer, or runs a release"));
-        assert_eq!(cluster.nodes[1].metric("gossip_malformed"), malformed, "it was sent a request that it cannot read");
-        fs::write(&list, format!("before.example\n{name}\n")).expect("the directory is ours");
-        until("the list to be read again", || has_rule(&cluster.nodes[1], name));
-        until("the approval of its file", || cluster.nodes[0].log().contains("are approved for the cluster"));
-    }
-    assert_eq!(cluster.nodes[0].log().matches("remove the list if no administrator added it").count(), 1);
-    cluster.await_equal();
-    assert_eq!(cluster.nodes[0].told(&["token", "remove", "ci"]), "token ci removed on all nodes\n");
-    assert!(cluster.nodes[1].told(&["token", "list"]).starts_with("no tokens"));
-
-    cluster.nodes[0].terminate();
-    fs::remove_dir_all(&cluster.nodes[0].data).expect("the directory is ours");
-    cluster.nodes[0].start();
-    fs::write(&list, "before.example\nrebuilt.example\n").expect("the directory is ours");
-    until("the list to outlast the data directory", || has_rule(&cluster.nodes[1], "rebuilt.example"));
-}
-
 /// Adds one row of each kind, and removes those with another tag.
 fn change_each_kind(node: &Node, tag: u8, removed: Option<u8>) {
-    // The change with tag 4 would move the shared group into the tables, where the forgotten node cannot remove a client.
+    // The change with tag 4 would move the shared group into the tables, where a node of 135870b cannot remove a client.
     let group = |tag: u8| if tag == 4 { "g4" } else { "shared" };
     let mut lines = vec![
         format!("token add t{tag}"),
@@ -337,9 +272,9 @@ fn change_each_kind(node: &Node, tag: u8, removed: Option<u8>) {
     lines.iter().for_each(|line| drop(node.told(&Vec::from_iter(line.split(' ')))));
 }
 
-/// Waits until all running nodes list exactly the rows with these tags.
-fn await_tags(cluster: &Cluster, tags: &[u8]) {
-    for node in cluster.running() {
+/// Waits until the nodes list exactly the rows with these tags.
+fn await_tags(nodes: &[Node], tags: &[u8]) {
+    for node in nodes {
         wait_for("the same configuration", || {
             let listings = [
                 &["token", "list"][..],
@@ -351,7 +286,7 @@ fn await_tags(cluster: &Cluster, tags: &[u8]) {
                 &["blocklist", "list"],
                 &["pause"],
             ];
-            let listed = listings.map(|command| node.told(command));
+            let listed = listings.map(|command| own_command(node, command));
             let is_right = |tag: u8| {
                 let marks = [
                     format!("t{tag} "),
@@ -371,87 +306,155 @@ fn await_tags(cluster: &Cluster, tags: &[u8]) {
 }
 
 #[test]
-#[ignore = "only with --all, needs history: builds an older release"]
-fn each_kind_is_changed_on_old_and_new_nodes_before_during_and_after_the_switch() {
-    const WAITS: &str = "the upgrade of the configuration waits for";
-    let old = release(BEFORE_TABLES);
-    let mut cluster = Cluster::start_program(2, &old, &[]);
-    let restart = |node: &mut Node, program: &str| {
-        node.terminate();
-        node.wrapper = vec![program.to_owned()];
-        node.start();
-    };
+#[ignore = "needs history: builds the previous release"]
+fn a_removed_node_of_the_previous_release_is_refused_and_contributes_its_edits_once_it_is_upgraded() {
+    let mut cluster = Cluster::start_program(3, &release(PREVIOUS), &[]);
     change_each_kind(&cluster.nodes[0], 1, None);
-    restart(&mut cluster.nodes[0], PROGRAM);
-    let waits = format!("{WAITS} {};", cluster.nodes[1].name);
-    until("the status to name the old node", || said(&cluster.nodes[0].ctl(&["status"])).contains(&waits));
-    change_each_kind(&cluster.nodes[0], 2, None);
-    await_tags(&cluster, &[1, 2]);
-    change_each_kind(&cluster.nodes[1], 3, Some(2));
-    await_tags(&cluster, &[1, 3]);
-
-    // The old node is forgotten, and revokes rows that the switched cluster has too.
-    cluster.nodes[1].terminate();
-    let name = cluster.nodes[1].name.clone();
-    until("the member to be forgotten", || cluster.nodes[0].ctl(&["members", "forget", &name]).status.success());
-    change_each_kind(&cluster.nodes[0], 4, None);
-    let serial = cluster.nodes[0].zone("rpz").expect("the zone")["serial"].to_string();
-    assert!(!said(&cluster.nodes[0].ctl(&["status"])).contains(WAITS));
-    cluster.nodes[0].terminate();
-    cluster.nodes[1].start();
-    change_each_kind(&cluster.nodes[1], 5, Some(1));
-    let seed = cluster.nodes[1].gossip.to_string();
-    cluster.nodes[0].flags.extend(["--join".to_owned(), seed]);
+    cluster.nodes[0].kill();
+    cluster.nodes[0].wrapper = vec![PROGRAM.to_owned()];
     cluster.nodes[0].start();
-    await_tags(&cluster, &[3, 4, 5]);
+    cluster.await_equal();
+    change_each_kind(&cluster.nodes[0], 2, None);
+    await_tags(&cluster.nodes, &[1, 2]);
 
-    restart(&mut cluster.nodes[1], PROGRAM);
-    until("the upgrade to end", || cluster.running().all(|node| !said(&node.ctl(&["status"])).contains(WAITS)));
-    change_each_kind(&cluster.nodes[1], 6, Some(4));
-    await_tags(&cluster, &[3, 5, 6]);
+    // After a power cut, the last node is alone with an edit, and then stays down. The others know only its address.
+    cluster.nodes.iter_mut().for_each(Node::kill);
+    cluster.nodes[2].start();
+    change_each_kind(&cluster.nodes[2], 3, Some(2));
+    cluster.nodes[2].told(&["record", "add", ORIGIN, "unsent 60 TXT here"]);
+    cluster.nodes[2].kill();
+    cluster.nodes[1].wrapper = vec![PROGRAM.to_owned()];
+    cluster.nodes[..2].iter_mut().for_each(Node::start);
+    let away = cluster.nodes[2].gossip.to_string();
+    change_each_kind(&cluster.nodes[1], 4, None);
+    await_tags(&cluster.nodes[..2], &[1, 2, 4]);
+    for node in &cluster.nodes[..2] {
+        until("the wait for the old node", || {
+            node.status()["overview"]["upgrade_waits_for"] == serde_json::json!([away])
+        });
+        assert_eq!(level(node), LOWEST_LEVEL);
+    }
+    cluster.nodes[1].told(&["member", "remove", &away]);
+    until("the level to rise", || cluster.running().all(|node| level(node) == LEVEL));
 
-    // The group g4 was a row at that serial, and has been converted into records since.
-    cluster.nodes[0].told(&["zone", "rollback", "rpz", &serial, "--yes"]);
-    let groups = cluster.nodes[0].told(&["group", "list"]);
-    assert!(groups.contains("10.4.1.0/24") && !groups.contains("g6"), "{groups}");
+    cluster.nodes[0].told(&["record", "add", ORIGIN, "later 60 TXT here"]);
+    cluster.nodes[2].start();
+    until("the refusal in the status", || cluster.nodes[0].told(&["status"]).contains("is refused"));
+    until("the reason in the old node's log", || cluster.nodes[2].log().contains("run the same release"));
+    await_tags(&cluster.nodes[2..], &[1, 3]);
+    assert!(lookup(cluster.nodes[2].dns, "later.example.test.", RecordType::TXT).is_empty());
+    assert!(
+        cluster.nodes[0].sees_alive(2)
+            && lookup(cluster.nodes[0].dns, "unsent.example.test.", RecordType::TXT).is_empty()
+    );
+
+    upgrade(&mut cluster.nodes[2]);
+    await_tags(&cluster.nodes, &[1, 3, 4]);
+    for (node, owner) in cluster.nodes.iter().flat_map(|node| [(node, "unsent"), (node, "later")]) {
+        until("the edits of both sides", || {
+            !lookup(node.dns, &format!("{owner}.example.test."), RecordType::TXT).is_empty()
+        });
+    }
+    until("the end of the warning", || !cluster.nodes[0].told(&["status"]).contains("is refused"));
+}
+
+#[test]
+#[ignore = "needs history: builds the previous release"]
+fn a_node_that_never_had_a_peer_joins_a_cluster_of_the_previous_release_which_refuses_its_store() {
+    let old = release(PREVIOUS);
+    let cluster = Cluster::start_program(1, &old, &[]);
+    let mut node = cluster.scene.node("new");
+    node.start();
+    node.told(&["token", "add", "ci"]);
+    assert_eq!(level(&node), LEVEL);
+    node.terminate();
+    let mut node = node.joining(&cluster.nodes[0]);
+    node.start();
+    until("its token on the old node", || cluster.nodes[0].told(&["token", "list"]).contains("ci "));
+    until("the zone", || !lookup(node.dns, "www.example.test.", RecordType::A).is_empty());
+    assert_eq!(level(&node), LOWEST_LEVEL);
+    node.terminate();
+    node.wrapper = vec![old];
+    let (code, log) = node.refuse();
+    assert!(code != 0 && log.contains("newer grapevine"), "{log}");
 }
 
 #[test]
 #[ignore = "only with --all, needs history: builds an older release"]
-fn aliases_become_observations_and_checks_are_accepted_once_the_last_node_is_upgraded() {
+fn nodes_that_skip_a_release_form_two_clusters_whose_edits_are_merged_afterwards() {
     let mut cluster = Cluster::start_program(2, &release(BEFORE_TABLES), &[]);
     let await_alias = |cluster: &Cluster, address| cluster.await_answer("app.example.test.", RecordType::A, &[address]);
+    change_each_kind(&cluster.nodes[0], 1, None);
     cluster.nodes[0].told(&["record", "add", ORIGIN, "app ALIAS www"]);
     await_alias(&cluster, "192.0.2.80");
+    await_tags(&cluster.nodes, &[1]);
     let legacy = cluster.nodes[0].zone(ORIGIN).expect("the zone")["serial"].to_string();
-    let check = ["check", "maintenance", "mail.example.test", "192.0.2.25"];
-    let unknown = said(&run(PROGRAM, &["check", "list", "--control", text(&cluster.nodes[0].data)]));
-    assert!(unknown.contains("runs an earlier release"), "{unknown}");
-    for index in 0..2 {
-        cluster.nodes[index].terminate();
-        cluster.nodes[index].wrapper = vec![PROGRAM.to_owned()];
-        cluster.nodes[index].start();
-        cluster.await_equal();
-        await_alias(&cluster, "192.0.2.80");
-        let checked = cluster.nodes[0].ctl(&check);
-        assert_eq!(checked.status.success(), index == 1, "{}", said(&checked));
-        until("views to depend on the upgrade", || {
-            cluster.nodes[0].ctl(&["view", "add", "inside"]).status.success() == (index == 1)
-        });
-        if index == 0 {
-            let node = &cluster.nodes[0];
-            let refused = said(&node.ctl(&["record", "batch", ORIGIN, "remove app ALIAS\nadd app A 192.0.2.80"]));
-            assert!(refused.contains("remove the alias first"), "{refused}");
-            node.told(&["record", "batch", ORIGIN, "remove mail A\nadd mail ALIAS www"]);
-            cluster.await_answer("mail.example.test.", RecordType::A, &["192.0.2.80"]);
-            node.told(&["undo", "--yes"]);
-            cluster.await_answer("mail.example.test.", RecordType::A, &["192.0.2.25"]);
-        }
-    }
+
+    upgrade(&mut cluster.nodes[0]);
+    until("the refusal in the status", || cluster.nodes[0].told(&["status"]).contains("is refused"));
+    until("the reason in the old node's log", || cluster.nodes[1].log().contains("run the same release"));
+    change_each_kind(&cluster.nodes[0], 4, None);
+    cluster.nodes[0].told(&["view", "add", "inside", "192.0.2.0/24"]);
+    cluster.nodes[0].told(&["record", "add", ORIGIN, "secret A 192.0.2.9", "--view", "inside"]);
+    until("the old node to be alone", || cluster.nodes[1].sees_alive(1));
+    change_each_kind(&cluster.nodes[1], 5, Some(1));
+    cluster.nodes[1].told(&["record", "set", ORIGIN, "www A 192.0.2.81"]);
+    until("the old node's alias", || {
+        lookup(cluster.nodes[1].dns, "app.example.test.", RecordType::A) == ["192.0.2.81"]
+    });
+    assert!(!cluster.nodes[1].told(&["zones"]).contains("inside"), "it has received a view");
+
+    upgrade(&mut cluster.nodes[1]);
+    await_tags(&cluster.nodes, &[4, 5]);
+    await_alias(&cluster, "192.0.2.81");
+    until("the level to rise", || cluster.running().all(|node| level(node) == LEVEL));
     let node = &cluster.nodes[0];
-    until("the conversion", || !node.told(&["record", "list", ORIGIN, "app"]).contains("192.0.2.80"));
+    until("no written address", || !node.told(&["record", "list", ORIGIN, "app"]).contains("192.0.2."));
     node.told(&["record", "batch", ORIGIN, "remove app\nadd app CNAME mail"]);
     node.told(&["zone", "rollback", ORIGIN, &legacy, "--yes"]);
-    node.told(&["record", "set", ORIGIN, "www A 192.0.2.81"]);
-    await_alias(&cluster, "192.0.2.81");
+    node.told(&["record", "set", ORIGIN, "www A 192.0.2.82"]);
+    await_alias(&cluster, "192.0.2.82");
+}
+
+#[test]
+#[ignore = "only with --all, needs history: builds an older release"]
+fn a_list_of_a_local_file_is_still_read_after_an_upgrade_and_on_a_rebuilt_node() {
+    let mut cluster = Cluster::start_program(2, &release(BEFORE_TABLES), &[]);
+    let list = cluster.scene.path("ads");
+    fs::write(&list, "before.example\n").expect("the directory is ours");
+    cluster.nodes[0].told(&["blocklist", "add", "ads", text(&list)]);
+    let has_rule = |node: &Node, name: &str| said(&node.ctl(&["zone", "show", "ads.list"])).contains(name);
+    until("the list to be read", || has_rule(&cluster.nodes[1], "before.example"));
+    upgrade(&mut cluster.nodes[1]);
+    for name in ["upgraded.example", "restarted.example"] {
+        upgrade(&mut cluster.nodes[0]);
+        fs::write(&list, format!("before.example\n{name}\n")).expect("the directory is ours");
+        until("the list to be read again", || has_rule(&cluster.nodes[1], name));
+        until("the approval of its file", || cluster.nodes[0].log().contains("are approved for the cluster"));
+    }
+    assert_eq!(cluster.nodes[0].log().matches("remove the list if no administrator added it").count(), 1);
+    cluster.await_equal();
+    cluster.nodes[0].terminate();
+    fs::remove_dir_all(&cluster.nodes[0].data).expect("the directory is ours");
+    cluster.nodes[0].start();
+    fs::write(&list, "before.example\nrebuilt.example\n").expect("the directory is ours");
+    until("the list to outlast the data directory", || has_rule(&cluster.nodes[1], "rebuilt.example"));
+}
+
+#[test]
+#[ignore = "only with --all, needs history: builds an older release"]
+fn a_zone_whose_name_reads_as_a_view_stops_the_upgrade_until_it_is_deleted() {
+    let old = release(BEFORE_TABLES);
+    let mut cluster = Cluster::start_program(1, &old, &[]);
+    let node = &mut cluster.nodes[0];
+    own_command(node, &["zone", "create", "lab.\\@home"]);
+    node.terminate();
+    node.wrapper = vec![PROGRAM.to_owned()];
+    let (code, log) = node.refuse();
+    assert!(code != 0 && log.contains("home., and a last label that begins with @"), "{log}");
+    node.wrapper = vec![old];
+    node.start();
+    own_command(node, &["zone", "delete", "lab.\\@home", "--yes"]);
+    upgrade(node);
+    assert_eq!(lookup(node.dns, "www.example.test.", RecordType::A), ["192.0.2.80"]);
 }

@@ -156,6 +156,8 @@ fn the_package_has_what_a_service_needs() {
     assert!(built.status.success(), "{}", said(&built));
     let package = said(&built).trim().to_owned();
     let root = scene.path("root");
+    let depends = said(&run("dpkg-deb", &["--field", &package, "Depends"]));
+    assert!(depends.contains("procps") && depends.contains("ca-certificates"), "for reloads and for TLS: {depends}");
     assert!(run("dpkg-deb", &["-x", &package, text(&root)]).status.success());
     for file in [
         "usr/bin/grapevine",

@@ -172,7 +172,7 @@ fn the_password_of_a_private_list_is_read_by_nobody_but_the_nodes() {
 }
 
 #[test]
-fn urls_are_sealed_once_every_member_can_read_that() {
+fn urls_are_sealed_at_once_also_while_a_member_is_down() {
     let scene = Scene::new();
     let mut first = scene.node("n1");
     first.start();
@@ -184,9 +184,9 @@ fn urls_are_sealed_once_every_member_can_read_that() {
     let url = format!("http://ann:{PASSWORD}@{}/hosts", free_address());
     first.told(&["block", "ads.example"]);
     let added = said(&first.ctl(&["record", "add", "rpz", &format!("paid.rpz-list TXT {url}")]));
-    assert!(added.contains("encrypted once n2"), "{added}");
+    assert!(!added.contains("unencrypted"), "{added}");
     let stored = |node: &Node| node.told(&["zone", "show", "rpz"]);
-    assert!(stored(&first).contains(PASSWORD));
+    assert!(!stored(&first).contains(PASSWORD));
     second.start();
     until("the URL to be sealed", || {
         [&first, &second].iter().all(|node| stored(node).contains("sealed:") && !stored(node).contains(PASSWORD))

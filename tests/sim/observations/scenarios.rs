@@ -3,8 +3,7 @@
 use std::sync::Arc;
 
 use grapevine::checks::Probers;
-use grapevine::inquiry::{CONFIRMS_CHECKS, OBSERVATIONS};
-use grapevine::report::NodeReport;
+use grapevine::membership::{LEVEL, LOWEST_LEVEL};
 use grapevine::zone::Zone;
 use rand::RngExt;
 
@@ -180,9 +179,9 @@ fn a_member_of_an_earlier_release_keeps_its_vote_while_it_is_down() {
     cluster.pass(30);
     let machine = &cluster.world.machines[0];
     let mut status = machine.node.as_ref().expect("it runs").node_status(machine.clock(cluster.world.now));
-    for (capability, quorum) in [(CONFIRMS_CHECKS, 1), (OBSERVATIONS, 2)] {
-        let report = Arc::new(NodeReport { capabilities: vec![capability.to_owned()], ..NodeReport::default() });
-        status.members.iter_mut().for_each(|member| member.report = Some(Arc::clone(&report)));
+    for (level, quorum) in [(LEVEL, 1), (LOWEST_LEVEL, 2)] {
+        status.level = level;
+        status.members.iter_mut().for_each(|member| member.protocol = level);
         assert_eq!(Probers::of(&status).quorum(), quorum);
     }
 }

@@ -42,7 +42,6 @@ fn an_isolated_node_exports_neither_its_suspicions_nor_its_verdicts() {
     for _ in 0..90 {
         net.run_for(SECOND);
         assert!(export(net.at(5)).iter().all(|entry| entry.record.state == MemberState::Alive));
-        assert!(net.at(5).export_to_old(Some(&[])).iter().all(|record| record.state == MemberState::Alive));
     }
     assert_eq!((net.at(5).alive_count(), net.at(5).health().score()), (0, 0));
     assert_eq!(net.at(5).events().filter(|event| event.kind == MemberEventKind::Isolated).count(), 1);
@@ -63,17 +62,6 @@ fn a_verdict_of_another_node_ends_with_an_answer_of_the_member() {
         net.run_for(SECOND / 5);
         assert_eq!((net.suspicion(), net.downs()), (None, 0));
     }
-}
-
-#[test]
-fn a_node_of_protocol_5_gets_no_verdict_about_a_member_that_it_finds_alive() {
-    let mut net = Net::started(3, 4);
-    net.run_until("all see all", 30 * SECOND, Net::agreed);
-    let before = net.at(1).export_to_old(None);
-    net.kill(3);
-    net.run_until("down", 20 * SECOND, Net::agreed);
-    let lists_it = |theirs| net.at(0).export_to_old(theirs).iter().any(|record| record.identity.name == "node-3");
-    assert_eq!([None, Some(&before[..]), Some(&[])].map(lists_it), [false, false, true]);
 }
 
 #[test]
@@ -174,27 +162,28 @@ fn a_node_that_moves_leaves_no_failed_member_behind() {
 }
 
 #[test]
-fn nodes_that_hear_only_each_other_gossip_no_verdict_to_nodes_of_protocol_5() {
-    for seed in 0..5 {
-        let mut net = Net::started(seed, 2);
-        for index in 3..7 {
-            net.add(addr(index), &format!("old-{index}"), vec![addr(1)]);
-        }
-        net.run_until("all see all", 30 * SECOND, Net::agreed);
-        net.run_for(10 * SECOND);
-        net.deaf = vec![0, 1];
-        net.recorded.clear();
-        net.run_until("the verdicts", 90 * SECOND, |net| net.at(0).alive_count() == 1 && net.at(1).alive_count() == 1);
-        let is_verdict = |it: &foca::Member<Identity>| it.state() == foca::State::Down && !it.id().is_extended();
-        assert!(!net.packets().any(|packet| packet.updates.iter().any(is_verdict)));
+fn a_node_below_the_level_is_dropped_and_returns_neither_by_itself_nor_by_gossip() {
+    let mut net = Net::started(9, 2);
+    let old = net.add(addr(3), "old", vec![addr(1)]);
+    net.run_until("all see all", 30 * SECOND, Net::agreed);
+    net.call(0, |membership, now, out| membership.set_level(LEVEL, now, out));
+    net.kill(old);
+    net.boot(old, "old", net.clock().wall_ms, vec![addr(1), addr(2)], Vec::new());
+    for _ in 0..20 {
+        net.run_for(SECOND);
+        net.pull(0, 1);
+        assert_ne!(net.state(old, 0), Some(MemberState::Alive));
     }
+    assert!(net.nodes[0].outputs.iter().any(|it| matches!(it, Output::Refused(identity) if identity.name == "old")));
+    assert_eq!(net.state(old, 1), Some(MemberState::Alive), "the other node has the lower level");
 }
 
 #[test]
 fn one_difference_costs_a_small_part_of_the_roster_with_one_node_in_each_subnet() {
     let mut net = Net::started(10, 1);
     let entry = |subnet: u8| {
-        let identity = Identity::new(([10, 1, subnet, 53], 7946).into(), 1, &format!("ns{subnet}"), 1).unwrap();
+        let identity =
+            Identity::new(([10, 1, subnet, 53], 7946).into(), 1, &format!("ns{subnet}"), process_id(1)).unwrap();
         let record = MemberRecord { identity, incarnation: 0, state: MemberState::Alive, since_ms: 1 };
         MemberEntry { record, report: None }
     };

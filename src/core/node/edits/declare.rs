@@ -151,8 +151,6 @@ impl NodeState {
         let declaration = Declaration { content, prune: declare.prune, expect: declare.expect, source: &source };
         let declared = self.replica.declare(&declaration, actor, wall_ms);
         let declared = declared.map_err(|error| refusal(error, content.origin()))?;
-        self.refuses_new_forms(&declared.changes).map_or(Ok(()), Err)?;
-        self.refuses_legacy_address(content.origin(), &declared.changes, |key| content.has(key)).map_or(Ok(()), Err)?;
         self.refuses_overlay_edit(content.origin(), &declared.changes).map_or(Ok(()), Err)?;
         let served = self.replica.serving(content.origin()).map(|zone| zone.snapshot());
         let (lost, records) = served.map_or((0, 0), |served| loss(served, content, &declared.changes));

@@ -8,6 +8,7 @@ use crate::cluster_state::ClusterChange;
 use crate::node::state::NodeState;
 use crate::node::{Applied, Command, CommandError, Decide, Detail, DirectEdit, Edit, Severity};
 use crate::replica::{EditOrigin, EditSource, Replacement, Staged, WholeSource};
+use crate::view::ViewRefusal;
 use crate::zone::{Change, Name, Record, RecordKey, RecordType, Zone};
 
 impl NodeState {
@@ -42,17 +43,7 @@ impl NodeState {
         if self.replica.serving(&zone).is_none() && self.replica.current(&zone).is_some() {
             return Some(CommandError::Replaced(zone));
         }
-        let is_added = |key: &_| {
-            changes.iter().any(|change| {
-                matches!(change, Change::Add(it) if it.key() == *key)
-                    || matches!(change, Change::AddDefault(it) if it == key)
-            })
-        };
-        if let Some(refused) = self
-            .refuses_new_forms(changes)
-            .or_else(|| self.refuses_overlay_edit(&zone, changes))
-            .or_else(|| self.refuses_legacy_address(&zone, changes, is_added))
-        {
+        if let Some(refused) = self.refuses_overlay_edit(&zone, changes) {
             return Some(refused);
         }
         changes.iter().any(|change| signs_zone(change, &zone)).then(|| {
@@ -61,6 +52,18 @@ impl NodeState {
                  signed file in place of the old one"
             ))
         })
+    }
+
+    /// Refuses the content of a new or whole zone that is pre-signed, and is an overlay or has CHECK records.
+    pub(in crate::node) fn refuses_new_zone(&self, content: &Zone) -> Option<CommandError> {
+        if content.is_overlay() && content.is_signed() {
+            return Some(CommandError::Decision(ViewRefusal::OnlyRecords(content.origin().clone()).into()));
+        }
+        let is_checked = |name: &&Name| content.get(name.as_wire()).is_some_and(|entry| entry.check().is_some());
+        let name = content.checked_names().find(is_checked).filter(|_| content.is_signed())?;
+        Some(CommandError::Invalid(format!(
+            "{name} has a health check, which cannot work in a pre-signed zone; remove it, or let the cluster sign the zone"
+        )))
     }
 
     /// Works out the changes that a new version of a whole zone would make, and makes none.

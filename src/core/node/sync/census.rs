@@ -55,9 +55,7 @@ impl Synchronisation {
         let census = Census { gossip: state.gossip_head(), roster: state.swim.roster_hash(), live, serving, is_reply };
         let payload = wire::extension_datagram(&Extension::Census(census));
         for to in targets {
-            if state.membership.roster().is_extended(to) {
-                state.out.send(to, payload.clone());
-            }
+            state.out.send(to, payload.clone());
         }
     }
 

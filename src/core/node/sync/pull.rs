@@ -29,19 +29,15 @@ impl Synchronisation {
         if !self.sessions.admit(peer) {
             return;
         }
-        let (now, is_extended) = (state.out.now().mono, state.membership.roster().is_extended(peer));
-        let known = self.peers.entry(peer);
-        let is_new = known.asked.replace(now).is_none();
-        let is_roster_wanted = if is_extended { known.is_roster_wanted } else { is_new };
+        let (now, known) = (state.out.now().mono, self.peers.entry(peer));
+        known.asked = Some(now);
+        let is_roster_wanted = known.is_roster_wanted;
         let is_small = state.membership.alive_count() <= SMALL_CLUSTER;
         let recently = self.sessions.roster_asked.is_some_and(|at| now < at + ROSTER_AGAIN);
         let session = Session::new();
         if is_roster_wanted && (is_small || !recently) {
             self.sessions.roster_asked = Some(now);
-            let request = state.swim.read(|membership| match is_extended {
-                true => Request::Members(Box::new(membership.digest())),
-                false => Request::Roster(membership.export_to_old(None)),
-            });
+            let request = Request::Members(Box::new(state.swim.read(|membership| membership.digest())));
             self.go_on(state, peer, session, SessionStep::Roster, request);
         } else {
             self.ask_for_summaries(state, peer, session);
@@ -104,10 +100,6 @@ impl Synchronisation {
 
     fn step(&mut self, state: &mut NodeState, peer: SocketAddr, mut session: Session, response: Response) {
         match (std::mem::replace(&mut session.step, SessionStep::Roster), response) {
-            (SessionStep::Roster, Response::Roster(records)) => {
-                state.import_records(records);
-                self.ask_for_summaries(state, peer, session);
-            }
             (SessionStep::Roster, Response::Members(entries)) => {
                 self.peers.entry(peer).is_roster_wanted = false;
                 state.import_members(entries);

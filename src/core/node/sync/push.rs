@@ -44,7 +44,7 @@ impl Synchronisation {
     /// Sends new batches to members: from their author to all of a small cluster, otherwise to a few random members.
     /// `from` is the member that they came from.
     pub(in crate::node) fn push(&mut self, state: &mut NodeState, news: Vec<Arc<Batch>>, from: Option<SocketAddr>) {
-        if news.is_empty() {
+        if news.is_empty() || state.membership.alive_count() == 0 {
             return;
         }
         let fanout = match (from, state.membership.alive_count()) {
@@ -56,12 +56,8 @@ impl Synchronisation {
         };
         let targets = state.membership.roster().sample(&mut state.rng, fanout + 1);
         let has_many_actors = news.iter().any(|batch| batch.deps.iter().nth(FEW_ACTORS).is_some());
-        let (mut whole, mut short) = (None, None);
+        let datagrams = if has_many_actors { state.short_datagrams(&news) } else { state.datagrams(&news) };
         for to in targets.into_iter().filter(|to| Some(*to) != from).take(fanout) {
-            let datagrams = match has_many_actors && state.membership.roster().is_extended(to) {
-                true => short.get_or_insert_with(|| state.short_datagrams(&news)),
-                false => whole.get_or_insert_with(|| state.datagrams(&news)),
-            };
             datagrams.iter().for_each(|payload| state.out.send(to, payload.clone()));
         }
     }
@@ -101,7 +97,7 @@ impl Synchronisation {
         }
         let payload =
             wire::gossip_datagram(&Gossip { points: std::mem::take(&mut self.points), ..state.gossip_head() });
-        let is_epidemic = state.membership.alive_count() > PUSH_TO_ALL && !state.membership.roster().has_old_members();
+        let is_epidemic = state.membership.alive_count() > PUSH_TO_ALL;
         for to in self.next_to_announce(state, if is_epidemic { EPIDEMIC_FANOUT } else { ANNOUNCE_FANOUT }) {
             state.out.send(to, payload.clone());
         }

@@ -214,7 +214,7 @@ impl World {
             unites: true,
         };
         let edit = crate::settings::ListEdit::between(change.before.as_deref(), change.value.as_deref());
-        self.decide(at, &EntryChange::Set { change, edit, default: None, seals: true }.into())
+        self.decide(at, &EntryChange::Set { change, edit, default: None }.into())
     }
 }
 

@@ -30,7 +30,9 @@ fn told(node: &mut Node, id: RequestId, result: Result<Vec<u8>, String>) -> Resu
 #[test]
 fn an_inquiry_reaches_the_shell_of_the_other_member_and_its_reply_comes_back() {
     let (mut here, mut there) = (started(false), started(false));
-    let (id, payload) = inquire(&mut here);
+    let (id, mut payload) = inquire(&mut here);
+    // As for a member of this release.
+    payload[0] = crate::membership::LEVEL;
     let effects = handle(&mut there, Event::Request { inbound: InboundId(3), payload });
     let [Effect::Inquiry { inbound: InboundId(3), inquiry: Inquiry::Held }] = &effects[..] else {
         panic!("{effects:?}")
@@ -67,7 +69,7 @@ fn datagrams(effects: Vec<Effect>) -> (Vec<Vec<u8>>, Vec<Effect>) {
 fn questions_about_other_zones_go_in_a_datagram_and_large_answers_over_a_stream() {
     let mut world = world::World::new(2);
     let question = OutsideQuestion { name: [0].into(), rtype: 1, checking_disabled: false, is_validated: false };
-    let inquiry = Inquiry::Resolve(question);
+    let inquiry = Inquiry::ResolveWith { question, upstreams: 1, is_relay: false };
     let to = world.addresses[1];
     for (length, by_stream) in [(100, false), (5000, true)] {
         let now = world.now();

@@ -10,6 +10,7 @@ mod large;
 mod lists;
 mod returning;
 mod statements;
+mod upgrades;
 mod whole;
 pub(in crate::node) mod world;
 
@@ -52,7 +53,7 @@ fn fresh(joins: bool) -> Node {
         name: "ns1".to_owned(),
         cluster: "test".to_owned(),
         gossip: "127.0.0.1:7946".parse().expect("an address"),
-        id: 1,
+        id: crate::membership::process_id(1),
         seeds: Vec::new(),
         joins,
         settings: Default::default(),
@@ -72,7 +73,8 @@ fn started(joins: bool) -> Node {
 }
 
 fn ask(node: &mut Node, request: &Request) -> Response {
-    let effects = handle(node, Event::Request { inbound: InboundId(1), payload: wire::encode(request) });
+    let payload = crate::codec::encode(&(crate::membership::LEVEL, request));
+    let effects = handle(node, Event::Request { inbound: InboundId(1), payload });
     let payload = effects.into_iter().find_map(|effect| match effect {
         Effect::Respond { payload, .. } => Some(payload),
         _ => None,

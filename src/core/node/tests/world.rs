@@ -52,7 +52,7 @@ fn config(addresses: &[SocketAddr], i: usize, run: u64) -> NodeConfig {
         name: format!("ns{i}"),
         cluster: "test".to_owned(),
         gossip: addresses[i],
-        id: 100 * run + i as u64 + 1,
+        id: crate::membership::process_id(100 * run + i as u64 + 1),
         seeds: addresses[..i.min(1)].to_vec(),
         joins: i > 0,
         settings: Default::default(),
@@ -176,6 +176,7 @@ impl World {
 
     fn perform(&mut self, at: usize, effect: Effect) {
         match effect {
+            Effect::SendDatagram { to, .. } | Effect::SendByStream { to, .. } if !self.addresses.contains(&to) => {}
             Effect::SendDatagram { to, payload } | Effect::SendByStream { to, payload } => {
                 let to = self.index_of(to);
                 self.datagrams += 1;
@@ -249,8 +250,13 @@ impl World {
 
     /// Adds a node that begins with the content of a store.
     pub(in crate::node) fn join(&mut self, disk: Kept) -> usize {
+        self.join_at(SocketAddr::from(([127, 0, 0, 1], 7000 + self.nodes.len() as u16)), disk)
+    }
+
+    /// The same with a gossip address.
+    pub(in crate::node) fn join_at(&mut self, address: SocketAddr, disk: Kept) -> usize {
         let at = self.nodes.len();
-        self.addresses.push(SocketAddr::from(([127, 0, 0, 1], 7000 + at as u16)));
+        self.addresses.push(address);
         self.nodes.push(Node::new(config(&self.addresses, at, 1), disk.read(), self.now()));
         self.disks.push(disk);
         self.events.push_back((at, Event::Files(Vec::new())));

@@ -1,10 +1,10 @@
-//! The marker that ends a rolling upgrade from release 135870b.
+//! The marker that nodes of release e8373fd need.
 
 use serde::{Deserialize, Serialize};
 
 use crate::tables::{Field, Kind, Role};
 
-/// While this row exists, changes are written as cells, and otherwise in the old forms.
+/// Without this row, such a node can write the old forms, in which a concurrent change reverts the removal of a user.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Format {}
 

@@ -1,9 +1,11 @@
 //! The tables that belong to no single feature.
 
+mod cluster_level;
 mod deleted_zone;
 mod format;
 mod irreversible;
 
+pub use cluster_level::ClusterLevel;
 pub use deleted_zone::{DeletedZone, MissedChange};
 pub use format::Format;
 pub use irreversible::Irreversible;

@@ -9,7 +9,7 @@ use crate::dnssec::SigningKeys;
 use crate::encryption::KeySealer;
 use crate::secondary::{CatalogZone, MirroredZone};
 use crate::settings::{ClusterSetting, Setting};
-use crate::tables::kind::{Fields, from_fields, to_fields};
+use crate::tables::kind::{Fields, to_fields};
 use crate::tables::{Kind, Schema, Trouble};
 use crate::users::{Token, User};
 use crate::zone::{Name, Rdata, RecordKey, RecordType, catalog_name, rdata};
@@ -26,7 +26,6 @@ pub(super) struct Form {
     /// Whether the texts have notes with their authors.
     pub(super) has_authors: bool,
     pub(super) read: fn(&str) -> Option<OldRow>,
-    pub(super) write: fn(&Fields) -> Option<String>,
 }
 
 static FORMS: [Form; 8] = [
@@ -43,7 +42,6 @@ static FORMS: [Form; 8] = [
                 object(json!({ "name": name, "scope": scope, "hash": hash })),
             ))
         },
-        write: |fields| from_fields(fields).map(|Token { name, scope, hash }| format!("{name} {scope} {hash}")),
     },
     Form {
         label: "person",
@@ -54,7 +52,6 @@ static FORMS: [Form; 8] = [
             let [name, rights, hash] = words(text)?;
             Some((User::key_of(name), String::new(), object(json!({ "name": name, "rights": rights, "hash": hash }))))
         },
-        write: |fields| from_fields(fields).map(|User { name, rights, hash }| format!("{name} {rights} {hash}")),
     },
     Form {
         label: "tsig",
@@ -62,7 +59,6 @@ static FORMS: [Form; 8] = [
         is_sealed: true,
         has_authors: true,
         read: |text| Some(row(&text.parse::<TsigKey>().ok()?)),
-        write: |fields| from_fields::<TsigKey>(fields).map(|key| key.to_string()),
     },
     Form {
         label: "access",
@@ -70,7 +66,6 @@ static FORMS: [Form; 8] = [
         is_sealed: false,
         has_authors: true,
         read: |text| Some(row(&Rule { text: text.to_owned() })),
-        write: |fields| from_fields(fields).map(|Rule { text }| text),
     },
     Form {
         label: "mirror",
@@ -78,7 +73,6 @@ static FORMS: [Form; 8] = [
         is_sealed: false,
         has_authors: false,
         read: |text| Some(row(&text.parse::<MirroredZone>().ok()?)),
-        write: |fields| from_fields::<MirroredZone>(fields).map(|zone| zone.to_string()),
     },
     Form {
         label: "catalog",
@@ -86,7 +80,6 @@ static FORMS: [Form; 8] = [
         is_sealed: false,
         has_authors: false,
         read: |text| Some(row(&CatalogZone { origin: text.parse().ok()? })),
-        write: |fields| from_fields(fields).map(|CatalogZone { origin }| origin.to_string()),
     },
     Form {
         label: "signing",
@@ -94,32 +87,9 @@ static FORMS: [Form; 8] = [
         is_sealed: true,
         has_authors: false,
         read: |text| Some(row(&SigningKeys { plan: text.to_owned() })),
-        write: |fields| from_fields(fields).map(|SigningKeys { plan }| plan),
     },
     // A text is one change in a log. See `setting_log`.
-    Form {
-        label: "setting",
-        table: Setting::TABLE,
-        is_sealed: false,
-        has_authors: false,
-        read: |_| None,
-        write: |fields| {
-            let setting: Setting = from_fields(fields)?;
-            let (value, Setting { key, head, .. }) = (setting.value(), setting);
-            let (changed_ms, who, node) = (head.changed_ms, head.who, head.node);
-            // With the same value before it, `settings undo` skips the entry.
-            serde_json::to_string(&ClusterSetting {
-                key,
-                before: value.clone(),
-                value,
-                changed_ms,
-                who,
-                node,
-                unites: false,
-            })
-            .ok()
-        },
-    },
+    Form { label: "setting", table: Setting::TABLE, is_sealed: false, has_authors: false, read: |_| None },
 ];
 
 pub(super) static OWNERS: LazyLock<Vec<Name>> = LazyLock::new(|| {

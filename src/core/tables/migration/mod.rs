@@ -4,8 +4,6 @@
 //! override single fields of it, and only the removal of the row removes it. So the row keeps the dots of its old record: a
 //! removal by an old node applies however late it arrives, and there is no conversion that a crash could interrupt.
 //!
-//! Until the [`super::Format`] marker exists, changes are written in the old forms.
-//!
 //! The blocking configuration has other old forms and rules: see [`policy`].
 
 mod authors;
@@ -13,11 +11,10 @@ mod forms;
 pub(super) mod policy;
 mod read;
 mod setting_log;
-mod write;
 
 pub(super) use authors::{author_notes, author_of, is_author_note, with_notes};
 pub(super) use forms::{lacks_instances, plain, resealed, schema_at};
 pub(super) use read::{cells, places};
 
 #[cfg(test)]
-mod tests;
+pub(super) mod tests;

@@ -121,7 +121,7 @@ fn concurrent_changes_of_a_list_with_a_default_merge_by_element() {
         let [seen, wanted] = [&before, &value].map(|it| it.as_deref().or(default.as_deref()));
         let edit = ListEdit::between(seen, wanted);
         let change = ClusterSetting { key, value: value.clone(), before, changed_ms: 1, who, node, unites: true };
-        replica.edit(|draft| draft.set(&change, &edit, default.as_deref(), true)).expect("a change");
+        replica.edit(|draft| draft.set(&change, &edit, default.as_deref())).expect("a change");
         assert_eq!(replica.value(LIST), value);
     };
     let merged = |shared: &[Option<&[u32]>], first: &[Option<&[u32]>], second: &[Option<&[u32]>]| {
@@ -305,7 +305,7 @@ fn the_log_of_settings_is_bounded_and_keeps_the_last_change_of_each() {
         ClusterSetting { key, value: Some(number.to_string()), before: None, changed_ms: 1, who, node, unites: true }
     };
     let changes = [change("a", 0)].into_iter().chain((0..250).map(|number| change("b", number)));
-    one.edit(|draft| changes.into_iter().try_for_each(|it| draft.set(&it, &ListEdit::default(), None, true).map(drop)))
+    one.edit(|draft| changes.into_iter().try_for_each(|it| draft.set(&it, &ListEdit::default(), None).map(drop)))
         .expect("changes");
     let log: Vec<_> = one.tables.all::<SettingChange>().collect();
     assert_eq!((log.len(), &log[0].change.key[..], one.value("b").as_deref()), (201, "a", Some("249")));
@@ -364,6 +364,7 @@ fn the_golden_cells_of_each_kind() {
     ]);
     one.set(LIST, networks([1, 2]));
     one.set(LIST, networks([2]));
+    one.change(&RowChange::put(&ClusterLevel { level: 8 }));
     let mut golden = Golden::lasting("tables");
     for id in one.tables.ids() {
         for (number, RecordKey { owner, rtype, rdata }) in one.tables.records(&id).enumerate() {

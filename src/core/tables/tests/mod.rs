@@ -22,6 +22,8 @@ pub(super) struct Replica {
     pub(super) records: BTreeMap<RecordKey, BTreeSet<Dot>>,
     seen: BTreeSet<Dot>,
     pub(super) tables: Tables,
+    /// Whether it writes the old forms.
+    is_old: bool,
 }
 
 fn soa() -> Soa {
@@ -36,11 +38,13 @@ impl Replica {
     /// A replica that writes the old forms.
     pub(super) fn old() -> Replica {
         let tables = Tables::new(Arc::new(KeySealer::new(vec![[1; 32]])));
-        Replica { name: "ns1", records: BTreeMap::new(), seen: BTreeSet::new(), tables }
+        Replica { name: "ns1", records: BTreeMap::new(), seen: BTreeSet::new(), tables, is_old: true }
     }
 
+    /// The same replica after its upgrade.
     pub(super) fn switched(mut self) -> Replica {
-        self.edit(TableDraft::switch).expect("the marker");
+        self.is_old = false;
+        self.change(&RowChange::put(&Format {}));
         self
     }
 
@@ -56,6 +60,9 @@ impl Replica {
         let number = self.seen.len() as u64 + 1;
         let mut draft = TableDraft::new(self.tables.clone(), Author::new(1000 * number, self.name, "ann"));
         change(&mut draft)?;
+        if self.is_old {
+            draft.rewrite_as_old_forms();
+        }
         Ok(self.commit(draft.finish()))
     }
 
@@ -104,7 +111,15 @@ impl Replica {
         let (who, node) = ("ann".to_owned(), self.name.to_owned());
         let edit = ListEdit::between(before.as_deref(), value.as_deref());
         let change = ClusterSetting { key: key.to_owned(), value, before, changed_ms: 1, who, node, unites: true };
-        self.edit(|draft| draft.set(&change, &edit, None, true)).expect("a valid change")
+        let is_old = self.is_old;
+        let set = |draft: &mut TableDraft| {
+            if is_old {
+                draft.append_old_setting(&change);
+                return Ok(String::new());
+            }
+            draft.set(&change, &edit, None)
+        };
+        self.edit(set).expect("a valid change")
     }
 
     pub(super) fn value(&self, key: &str) -> Option<String> {

@@ -166,7 +166,7 @@ impl World {
                 self.replicas.iter_mut().for_each(Replica::publish);
                 let before = facts(&self.replicas[at].tables);
                 // In the old form, this writes a key anew. A rotation needs all members, so that never happens in a partition.
-                if !self.has_old_node && !self.replicas[at].tables.has_old_forms() {
+                if !self.has_old_node && self.replicas[at].records.keys().all(cell::is_cell) {
                     self.replicas[at].maintain(|draft| draft.reseal(Trouble::OldKey));
                 }
                 return assert_eq!(facts(&self.replicas[at].tables), before);
@@ -179,7 +179,7 @@ impl World {
         let read = self.read[at].clone().and_then(|value| elements(value.as_deref()));
         let Some(delta) = self.change(at, action) else { return };
         let after = facts(&self.replicas[at].tables);
-        let mut undone = self.replicas[at].clone();
+        let mut undone = Replica { is_old: false, ..self.replicas[at].clone() };
         if !delta.writes::<Setting>(&undone.tables) && undone.undo(&delta).is_ok() {
             assert_eq!(facts(&undone.tables), before, "an undo restores the state");
         }
@@ -255,7 +255,7 @@ proptest! {
             events: Vec::new(),
             serial: 1,
         };
-        for (_, action) in before_upgrade.into_iter().filter(|(_, it)| !matches!(it, Action::Pull(_) | Action::Reseal)) {
+        for (_, action) in before_upgrade.into_iter().filter(|(_, it)| !matches!(it, Action::Pull(_) | Action::Reseal | Action::Undo(_))) {
             world.step(0, action);
         }
         let old = world.replicas[0].clone();

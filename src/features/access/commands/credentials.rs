@@ -1,8 +1,7 @@
 //! The author and the last use of tokens, keys and rules, as the lists of these show them.
 
 use crate::access::CredentialKind;
-use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, TextTable, ago, ask, now_ms, print_json};
-use crate::client::if_known;
+use crate::cli::{Alignment, CommandFailure, ControlArgs, TextTable, ago, now_ms, print_json};
 use crate::features::access::credentials::{
     CREDENTIALS, CredentialReport, CredentialsReport, LastUse, MadeBy, SilentMember,
 };
@@ -18,24 +17,18 @@ pub(super) struct LongArgs {
     long: bool,
 }
 
-/// All that the cluster knows about the entries of one kind. `None` if the node runs a release without it.
-pub(crate) fn find(args: &ControlArgs, kind: CredentialKind) -> Result<Option<CredentialsReport>, CommandFailure> {
-    let client = args.client()?;
-    let mut report = ask(async { if_known(client.send(CREDENTIALS).await) })?;
-    report.iter_mut().for_each(|report| report.credentials.retain(|entry| entry.kind == kind));
+/// All that the cluster knows about the entries of one kind.
+pub(crate) fn find(args: &ControlArgs, kind: CredentialKind) -> Result<CredentialsReport, CommandFailure> {
+    let mut report = args.ask(CREDENTIALS)?;
+    report.credentials.retain(|entry| entry.kind == kind);
     Ok(report)
-}
-
-/// The node runs a release without what was asked.
-pub(super) fn too_old() -> CommandFailure {
-    CommandFailure::say(Exit::No, "this node runs an earlier release, which does not record that; use another node")
 }
 
 impl LongArgs {
     /// Prints the long JSON if that is wanted. Returns whether it was.
     pub(super) fn print_long(&self, args: &ControlArgs, kind: CredentialKind) -> Result<bool, CommandFailure> {
         if self.long {
-            print_json(&find(args, kind)?.ok_or_else(too_old)?)?;
+            print_json(&find(args, kind)?)?;
         }
         Ok(self.long)
     }
@@ -43,24 +36,16 @@ impl LongArgs {
 
 /// A table of entries with these columns, then the creation and the last use of each. The first column has the
 /// names.
-pub(crate) fn table<const N: usize>(
-    columns: [&str; N],
-    rows: Vec<[String; N]>,
-    report: Option<&CredentialsReport>,
-) -> String {
+pub(crate) fn table<const N: usize>(columns: [&str; N], rows: Vec<[String; N]>, report: &CredentialsReport) -> String {
     let columns: Vec<(&str, Alignment)> =
         columns.into_iter().chain(["CREATED", "LAST USED"]).map(|title| (title, Alignment::Left)).collect();
     let (mut table, now_ms) = (TextTable::new(&columns), now_ms());
     for row in rows {
-        let entry = report.and_then(|report| report.credentials.iter().find(|entry| entry.name == row[0]));
+        let entry = report.credentials.iter().find(|entry| entry.name == row[0]);
         let cells = entry.map_or_else(|| ["-", "-"].map(str::to_owned), |entry| cells(entry, now_ms));
         table.cells(row.into_iter().chain(cells).collect());
     }
-    let note = match report {
-        Some(report) => unknown("last uses", &report.unknown_on),
-        None => "\nthis node runs an earlier release, which does not record creators and last uses\n".to_owned(),
-    };
-    table.render() + &note
+    table.render() + &unknown("last uses", &report.unknown_on)
 }
 
 fn cells(CredentialReport { kind, made, last_use, .. }: &CredentialReport, now_ms: u64) -> [String; 2] {

@@ -1,10 +1,9 @@
 //! `grapevine access`: what clients may do with the zones.
 
-use super::credentials::{self, LongArgs, too_old, unknown};
+use super::credentials::{self, LongArgs, unknown};
 use super::revocation::revoke;
 use crate::access::{CredentialKind, RefusalReason, RefusedAttempts};
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ago, ask, now_ms, print, print_json};
-use crate::client::if_known;
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ago, now_ms, print, print_json};
 use crate::features::access::credentials::{REFUSED, RefusedOn};
 use crate::features::access::handlers::{ADD_RULE, AddedRule, REMOVE_RULE, RULES};
 use crate::zone::ViewName;
@@ -99,12 +98,11 @@ fn list(args: &AccessListArgs) -> Result<(), CommandFailure> {
         return print("no rules; `grapevine access add --help` shows examples\n");
     }
     let known = credentials::find(&args.control, CredentialKind::Rule)?;
-    print(&credentials::table(["RULE"], rules.into_iter().map(|rule| [rule]).collect(), known.as_ref()))
+    print(&credentials::table(["RULE"], rules.into_iter().map(|rule| [rule]).collect(), &known))
 }
 
 fn refused(args: &AccessRefusedArgs) -> Result<(), CommandFailure> {
-    let client = args.control.client()?;
-    let report = ask(async { if_known(client.send(REFUSED).await) })?.ok_or_else(too_old)?;
+    let report = args.control.ask(REFUSED)?;
     if args.json.json {
         return print_json(&report);
     }

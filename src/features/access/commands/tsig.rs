@@ -128,7 +128,7 @@ fn list(args: &TsigListArgs) -> Result<Exit, CommandFailure> {
     } else {
         let known = credentials::find(&args.control, CredentialKind::Key)?;
         let rows = keys.iter().map(|key| [key.name.to_string(), key.algorithm.clone()]).collect();
-        print(&credentials::table(["KEY", "ALGORITHM"], rows, known.as_ref()))?;
+        print(&credentials::table(["KEY", "ALGORITHM"], rows, &known))?;
     }
     Ok(Exit::Ok)
 }

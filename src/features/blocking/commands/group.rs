@@ -8,8 +8,6 @@ use crate::blocking::GroupMember;
 use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, ShowArgs, TextTable, print, print_json};
 use crate::features::blocking::change::{GroupRequest, REMOVE_GROUP, SET_GROUP};
 use crate::features::blocking::report::GroupReport;
-use crate::features::status::STATUS;
-use crate::inquiry::WHOLE_CHANGES;
 
 /// Manages client groups, each with its own blocklists and blocked names
 #[derive(clap::Subcommand, Debug)]
@@ -119,16 +117,7 @@ fn change_clients(
 fn remove(args: &GroupRemoveArgs) -> Result<Exit, CommandFailure> {
     let client = args.control.client()?;
     let exit = told(&change(&client, REMOVE_GROUP.with(&args.name))?)?;
-    // An earlier release records the group and its zone as separate changes.
-    let status = args.control.ask(STATUS).ok();
-    let own = status.as_ref().and_then(|status| status.overview.health.get(&status.node_status.name));
-    let undo = match own.is_none_or(|own| own.capabilities.iter().any(|it| it == WHOLE_CHANGES)) {
-        true => "`grapevine undo` restores it",
-        false => {
-            "this node runs an earlier release: its own `grapevine undo` restores the rules, if any, and then the group"
-        }
-    };
-    print(&format!("no client was given, so the whole group was removed; {undo}\n"))?;
+    print("no client was given, so the whole group was removed; `grapevine undo` restores it\n")?;
     Ok(exit)
 }
 

@@ -47,8 +47,7 @@ pub(crate) fn run(args: &PauseArgs) -> Result<Exit, CommandFailure> {
             return Err(CommandFailure::say(Exit::No, message));
         }
         if args.json.json {
-            let too_old = || CommandFailure::say(Exit::Refused, "this node is too old for `pause --json`; upgrade it");
-            print_json(&report.active_pauses.ok_or_else(too_old)?)?;
+            print_json(&report.active_pauses)?;
         } else {
             print(&report.pauses)?;
         }

@@ -1,6 +1,6 @@
-//! Replaces the name set of a list with records when a member cannot read it, or its zone is signed.
+//! Replaces the name set of a list with records when its zone is signed.
 //!
-//! This is not a part of the refresh: a disabled list has none, and its owner may be down or run the earlier release.
+//! This is not a part of the refresh: a disabled list has none, and its owner may be down.
 
 use std::time::Duration;
 
@@ -9,7 +9,6 @@ use crate::blocking::Blocklist;
 use crate::cluster::jobs::{Job, Owner};
 use crate::cluster::{Cluster, spawn_blocking};
 use crate::cluster_state::ClusterSnapshot;
-use crate::inquiry::NAME_SETS;
 use crate::replica::signing_plans;
 
 /// The pause between runs. A change of the condition ends it early.
@@ -18,9 +17,8 @@ const CHECK_EVERY: Duration = Duration::from_secs(3600);
 pub(super) const RECHECK_AFTER: Duration = Duration::from_secs(1);
 
 /// Whether a list may have a name set.
-pub(super) fn may_pack(cluster: &Cluster, list: &Blocklist, zones: &ClusterSnapshot) -> bool {
-    let is_signed = zones.get(&list.zone).is_some_and(|zone| !signing_plans(zone).is_empty());
-    !is_signed && cluster.status_handle.last_members().member_lacking(NAME_SETS).is_none()
+pub(super) fn may_pack(list: &Blocklist, zones: &ClusterSnapshot) -> bool {
+    zones.get(&list.zone).is_none_or(|zone| signing_plans(zone).is_empty())
 }
 
 /// Whether a list has a name set.
@@ -39,7 +37,6 @@ impl Job for UnpackJob {
     type State = bool;
     type Error = RefreshError;
     const NAME: &'static str = "blocklist unpacking";
-    const CAPABILITY: Option<&'static str> = Some(NAME_SETS);
 
     fn keys(&self, zones: &ClusterSnapshot) -> Vec<Blocklist> {
         zones.state().blocking().lists.iter().filter(|list| is_packed(list, zones)).cloned().collect()
@@ -54,17 +51,17 @@ impl Job for UnpackJob {
     }
 
     fn has_changed(&self, list: &Blocklist, may_stay: &bool, zones: &ClusterSnapshot) -> bool {
-        *may_stay && !may_pack(&self.cluster, list, zones)
+        *may_stay && !may_pack(list, zones)
     }
 
     async fn run(&self, list: &Blocklist, may_stay: &mut bool) -> Result<Duration, RefreshError> {
         let zones = self.cluster.zones.load();
-        *may_stay = may_pack(&self.cluster, list, &zones);
+        *may_stay = may_pack(list, &zones);
         let packed = zones.get(&list.zone).filter(|zone| zone.has_name_set() && !*may_stay).cloned();
         drop(zones);
         let Some(zone) = packed else { return Ok(if *may_stay { CHECK_EVERY } else { RECHECK_AFTER }) };
         let content = spawn_blocking(move || zone.unpacked()).await?;
-        let note = "unpacked for an earlier release, or for signing".to_owned();
+        let note = "unpacked for signing".to_owned();
         declare(&self.cluster, list, content, false, note).await?;
         // A concurrent refresh may have packed it again. Otherwise the key is gone.
         Ok(RECHECK_AFTER)

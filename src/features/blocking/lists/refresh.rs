@@ -99,7 +99,7 @@ impl ListJob {
         let lacks_approval = file.is_some() && !is_approved();
         let modified = file.filter(|_| !lacks_approval).and_then(|file| std::fs::metadata(file).ok()?.modified().ok());
         let disabling = Arc::clone(&self.disabling.lock().unwrap_or_else(PoisonError::into_inner));
-        let (may_pack, has_zone) = (may_pack(&self.cluster, list, zones), zones.get(&list.zone).is_some());
+        let (may_pack, has_zone) = (may_pack(list, zones), zones.get(&list.zone).is_some());
         ListInput { disabling, modified, lacks_approval, may_pack, has_zone }
     }
 }

@@ -1,6 +1,6 @@
 //! The rules for CNAME targets in a list with `$dnstype=~CNAME`, which limits a rule to the queried name.
 //!
-//! The zone has all rules as usual, so secondaries and earlier releases still block the queried names. Its part `rpz-cname`
+//! The zone has all rules as usual, so secondaries still block the queried names. Its part `rpz-cname`
 //! replaces them for CNAME targets, but only in the domains where that makes a difference:
 //!
 //! ```text

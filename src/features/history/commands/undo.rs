@@ -11,7 +11,7 @@ use crate::features::history::change_set::ChangedSet;
 use crate::features::history::undo::routes::{UNDO_CHANGE, UndoRequest, UndoneChange};
 use crate::features::history::undo::zone_edit::UNDO;
 use crate::features::settings::confirmed;
-use crate::features::status::{CHANGES, ZoneChange};
+use crate::features::status::ZoneChange;
 use crate::features::zones::{outcome, render_changes};
 use crate::zone::Name;
 
@@ -95,17 +95,7 @@ fn undo_change(
             answer => answer.map(Ok),
         }
     })?;
-    found.or_else(|message| {
-        let changes = ask(client.send(CHANGES))?;
-        Err(if changes.iter().any(|change| change.entry.by.is_some() && change.entry.id.is_none()) {
-            CommandFailure::say(
-                Exit::Refused,
-                "the node runs an earlier release; run its own `grapevine undo`, or use an upgraded node",
-            )
-        } else {
-            CommandFailure::say(if args.set.is_some() { Exit::Refused } else { Exit::No }, message)
-        })
-    })
+    found.map_err(|message| CommandFailure::say(if args.set.is_some() { Exit::Refused } else { Exit::No }, message))
 }
 
 fn undo_edit(

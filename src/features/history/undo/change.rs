@@ -10,8 +10,7 @@ use crate::admin::{ApiError, Caller};
 use crate::blocking::{list_of, policy_zone};
 use crate::cluster::{by, change_id, is_dnssec_command, set_of};
 use crate::features::history::state::HistoryFeature;
-use crate::inquiry::{ChangeName, ChangeOutline, OutlineChange, WHOLE_CHANGES};
-use crate::node::MemberStatus;
+use crate::inquiry::{ChangeName, ChangeOutline, OutlineChange};
 use crate::ports::PublishedZones;
 use crate::replica::{Authorship, Cause, EditOrigin, HistoryEntry};
 use crate::secondary::{CatalogZone, all_mirrored_zones};
@@ -270,16 +269,6 @@ impl HistoryFeature {
 
     async fn check_is_complete(&self, change: &RecordedChange) -> Result<Option<String>, ApiError> {
         let (author, node_status) = (&change.made.source.node, self.cluster.node_status().await);
-        let is_old = |member: &MemberStatus| {
-            !member.this_node && member.report.as_ref().is_some_and(|report| !report.has(WHOLE_CHANGES))
-        };
-        if node_status.members.iter().any(|member| member.name == *author && member.state.is_active() && is_old(member))
-        {
-            return Ok(Some(format!(
-                "{author} runs an earlier release, which records the steps of a command as separate changes; check \
-                 `grapevine change list` for others"
-            )));
-        }
         let is_single_edit =
             set_of(&change.made.source).is_none() && !matches!(change.entries[0].cause, Cause::Created(_));
         if is_single_edit || *author == node_status.name && !change.is_followed_by_gap {

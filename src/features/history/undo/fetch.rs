@@ -10,7 +10,7 @@ use super::change::{RecordedChange, Selector};
 use crate::cluster::{others, versions};
 use crate::codec;
 use crate::features::history::state::HistoryFeature;
-use crate::inquiry::{ChangeName, FetchChange, WHOLE_CHANGES};
+use crate::inquiry::{ChangeName, FetchChange};
 use crate::node::MemberStatus;
 use crate::replica::{Authorship, Cause, HistoryEntry};
 use crate::zone::{Name, Rdata, Record, RecordType, Zone, ZoneContent, catalog_name, served_serial};
@@ -102,9 +102,7 @@ impl HistoryFeature {
             sleep(FETCH_TIME / 60).await;
             node_status = self.cluster.node_status().await;
         }
-        let can_send =
-            |member: &&MemberStatus| member.in_sync && member.report.as_ref().is_some_and(|it| it.has(WHOLE_CHANGES));
-        let mut members: Vec<&MemberStatus> = others(&node_status).filter(can_send).collect();
+        let mut members: Vec<&MemberStatus> = others(&node_status).filter(|member| member.in_sync).collect();
         members.sort_by_key(|member| Some(member.name.as_str()) != author);
         for member in members.into_iter().take(MAX_ASKED) {
             if let Ok(Some(bytes)) =

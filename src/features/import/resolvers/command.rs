@@ -37,7 +37,6 @@ pub(crate) fn run(args: &ImportArgs) -> Result<Exit, CommandFailure> {
         .map_err(|error| CommandFailure::say(Exit::Usage, format_args!("{shown}: {error}")))?;
     let client = args.control.client()?;
     let prepared = ask(Prepared::new(&client, &mut imported, &shown.to_string(), args.dry_run))?;
-    prepared.warning.iter().for_each(|warning| eprintln!("warning: {warning}"));
     let mut changed = ChangedSet { dry_run: args.dry_run, ..ChangedSet::default() };
     if !prepared.request.changes.is_empty() {
         changed = args.control.ask(CHANGE_TOGETHER.with(&prepared.request).longer_by(PATIENCE))?;

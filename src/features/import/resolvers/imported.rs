@@ -19,7 +19,7 @@ use crate::net::reverse_zones;
 use crate::text::text_of;
 use crate::zone::{MAX_NAME as MAX_WIRE_NAME, Name, Zone};
 
-/// The policy zone for exact-match rules. It also gets the local names while a member runs an earlier release.
+/// The policy zone for exact-match rules.
 pub(super) const ZONE: &str = "imported.";
 /// The action for an exact-match block, without subdomains.
 pub(super) const BLOCKED: &str = "CNAME .";

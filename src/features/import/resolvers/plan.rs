@@ -31,8 +31,7 @@ pub(super) struct Existing {
     pub(super) blocking: BlockingReport,
     pub(super) devices: Vec<DeviceReport>,
     pub(super) rules: ExistingRules,
-    /// `None` while a member has no local names.
-    pub(super) local: Option<Vec<LocalRecord>>,
+    pub(super) local: Vec<LocalRecord>,
     /// The policy zone of earlier imports.
     pub(super) zone: Option<Zone>,
 }
@@ -55,8 +54,8 @@ impl Existing {
 impl Imported {
     /// Converts the import to changes, dependencies first.
     pub(super) fn take_pieces(&mut self, mut existing: Existing) -> Vec<Piece> {
-        let rules = self.take_rules(&existing.local.iter().flatten().map(|record| &record.name).collect());
-        let local = existing.local.as_ref().map(|records| self.take_local_names(records)).unwrap_or_default();
+        let rules = self.take_rules(&existing.local.iter().map(|record| &record.name).collect());
+        let local = self.take_local_names(&existing.local);
         self.settle();
         let has_rules = self.names.values().any(|answers| !answers.is_empty());
         self.add_to("resolver.policies", has_rules.then_some(ZONE));

@@ -6,7 +6,7 @@ use super::existing_rules::ExistingRules;
 use super::imported::{Imported, ZONE};
 use super::plan::Existing;
 use super::salvage;
-use crate::client::{ClientError, ControlClient, if_known};
+use crate::client::{ClientError, ControlClient};
 use crate::features::blocking::report::BLOCKING;
 use crate::features::devices::DEVICES;
 use crate::features::history::{CHANGE_TOGETHER, ChangeSet, OneChange, SHOW};
@@ -28,7 +28,6 @@ pub(super) struct Prepared {
     pub(super) request: ChangeSet,
     /// Whether the cluster refuses all of the import.
     pub(super) is_refused: bool,
-    pub(super) warning: Option<String>,
 }
 
 impl Prepared {
@@ -40,15 +39,12 @@ impl Prepared {
         dry_run: bool,
     ) -> Result<Prepared, ClientError> {
         let existing = existing(client, imported).await?;
-        let warning = (existing.local.is_none() && !imported.names.is_empty()).then(|| {
-            "local names go into the policy zone `imported`; repeat the import once all members are upgraded".to_owned()
-        });
         let pieces = imported.take_pieces(existing);
         let changes = salvage::accepted(&pieces, &mut imported.report, async |it| refusal(client, it).await).await?;
         let is_refused = changes.is_empty() && !pieces.is_empty();
         let (timeout, note) = (Some(format!("{}s", SPREAD_TIME.as_secs())), Some(format!("imported from {file}")));
         let request = ChangeSet { changes, wait: WaitFor::All, timeout, dry_run, note, ..ChangeSet::default() };
-        Ok(Prepared { request, is_refused, warning })
+        Ok(Prepared { request, is_refused })
     }
 
     /// Whether the upstreams are worth a test afterwards.
@@ -59,7 +55,7 @@ impl Prepared {
 
 /// The warnings for the upstreams that do not answer.
 pub(super) async fn silent_upstreams(client: &ControlClient) -> Result<Vec<String>, ClientError> {
-    let silent = if_known(client.send(SILENT_UPSTREAMS).await)?.unwrap_or_default();
+    let silent = client.send(SILENT_UPSTREAMS).await?;
     Ok(silent.iter().map(|it| format!("no answer from the upstream {it}")).collect())
 }
 
@@ -73,8 +69,7 @@ async fn refusal(client: &ControlClient, changes: &[OneChange]) -> Result<Option
 }
 
 async fn existing(client: &ControlClient, imported: &mut Imported) -> Result<Existing, ClientError> {
-    // A node of an earlier release does not have this route.
-    let local = if_known(client.send(LOCAL).await)?;
+    let local = client.send(LOCAL).await?.records;
     let blocking = client.send(BLOCKING).await?;
     let needs_devices = !imported.devices.is_empty() || !blocking.device_rules.is_empty();
     let devices = if needs_devices { client.send(DEVICES).await?.devices } else { Vec::new() };
@@ -83,7 +78,7 @@ async fn existing(client: &ControlClient, imported: &mut Imported) -> Result<Exi
         settings: client.send(SETTINGS).await?,
         blocking,
         devices,
-        local: local.filter(|report| report.old_member.is_none()).map(|report| report.records),
+        local,
         zone: policy_zone(client, imported).await?,
     })
 }

@@ -63,12 +63,11 @@ pub(crate) async fn import(State(shared): Ctx, caller: Caller, body: Bytes) -> R
         Ok::<_, ApiError>((prepared.map_err(unavailable)?, imported.report.into_lists()))
     };
     let (prepared, options) = blocking(prepare).await??;
-    let (tests_upstreams, Prepared { request, warning, .. }) = (prepared.changes_settings(), prepared);
+    let (tests_upstreams, Prepared { request, .. }) = (prepared.changes_settings(), prepared);
     let mut change = ChangedSet { dry_run: request.dry_run, ..ChangedSet::default() };
     if !request.changes.is_empty() {
         change = shared.history.change_together(&caller, request, &body).await?;
     }
-    change.warnings.extend(warning);
     if tests_upstreams {
         let untested = |error| vec![format!("the upstreams were not tested: {error}")];
         change.warnings.extend(silent_upstreams(&shared.own_client()?).await.unwrap_or_else(untested));

@@ -34,7 +34,6 @@ pub(crate) struct DrainArgs {
 
 pub(crate) fn run(args: &DrainArgs) -> Result<Exit, CommandFailure> {
     let (client, drain) = (args.control.client()?, Drain { persist: args.persist, force: args.force });
-    // Nodes of protocol 5 know no options.
     let has_options = drain != Drain::default();
     ask(client.send(if has_options { DRAIN_WITH.with(&drain) } else { DRAIN.with(&!args.end) }))?;
     if args.end {

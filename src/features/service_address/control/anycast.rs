@@ -102,7 +102,7 @@ impl Anycast {
         for effect in effects {
             match effect {
                 AnnouncerEffect::Ask(member, addresses, impairment) => {
-                    // Members of protocol 5 have no report, and announce no covering prefix.
+                    // Without its report, a member is not known to announce a covering prefix.
                     if members.live.iter().any(|it| it.gossip == member && it.offers.is_some()) {
                         self.ask((member, addresses.clone()), KeepAnnouncingFor(addresses, impairment));
                     } else if self.offers.contains_key(&addresses[0].into()) {

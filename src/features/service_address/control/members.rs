@@ -11,14 +11,14 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::part::ServicePart;
-use crate::address_holder::{HolderState, NO_PERMISSION};
+use crate::address_holder::HolderState;
 use crate::bgp::{Candidate, HOLD_DOWN};
 use crate::cluster::{ANSWER_TIME, CATCH_UP_TIME, MemberClient, others};
 use crate::inquiry::ServiceStates;
 use crate::membership::MemberState;
-use crate::node::{MemberStatus, NodeStatus, PROTOCOL};
+use crate::node::{MemberStatus, NodeStatus};
 use crate::ports::{RecentStatus, StatusHandle, StatusScope, publish};
-use crate::service_address::{Freshness, MemberLans, ServiceReport, ServiceState, SyncFacts};
+use crate::service_address::{Freshness, MemberLans, ServiceReport, SyncFacts};
 
 const LOOK_EVERY: Duration = Duration::from_millis(100);
 /// For this long after the first address, members are queried on every check. Nodes that start together spread the
@@ -41,7 +41,7 @@ pub(super) struct Members {
     pub(super) lans: Vec<MemberLans>,
     /// The live ones whose upstreams are not known to fail, each with whether it has those of this node.
     pub(super) resolvers: Vec<(SocketAddr, bool)>,
-    /// Whether a member that cannot be queried may be able to resolve: it is down, or uses protocol 5.
+    /// Whether a member that cannot be queried may be able to resolve: it is down, or its report is missing.
     pub(super) has_untested_resolver: bool,
     /// Whether the heartbeat addresses of all live ones are known.
     pub(super) has_all_peers: bool,
@@ -172,15 +172,7 @@ impl MemberWatch {
     }
 
     fn lans_of(&self, member: &MemberStatus) -> MemberLans {
-        let (known, in_lan) = match (&member.report, self.reply_of(member)) {
-            (Some(report), _) => (gossiped(member).map(known), report.in_lan.clone()),
-            // Among nodes of protocol 5, only those without BGP send heartbeats. One without permission claims every address.
-            (None, Some(reply)) if member.protocol <= PROTOCOL && !reply.heartbeats.is_empty() => {
-                let is_in_lan = |it: &&ServiceState| it.is_near && it.problem.as_deref() != Some(NO_PERMISSION);
-                (Some(known(reply)), reply.addresses.iter().filter(is_in_lan).map(|it| it.address).collect())
-            }
-            (None, _) => (None, Vec::new()),
-        };
+        let in_lan = member.report.as_ref().map(|report| report.in_lan.clone()).unwrap_or_default();
         let (is_live, is_forgotten) = (member.state.is_active(), member.is_forgotten());
         let announced = member.report.as_ref().map(|report| report.announced.clone()).unwrap_or_default();
         MemberLans {
@@ -188,7 +180,7 @@ impl MemberWatch {
             name: member.name.clone(),
             is_live,
             is_forgotten,
-            known: known.unwrap_or_default(),
+            known: gossiped(member).map(known).unwrap_or_default(),
             in_lan,
         }
     }

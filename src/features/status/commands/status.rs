@@ -125,10 +125,11 @@ fn attention(status: &Status, now_ms: u64, all: bool) -> String {
     }
     if !overview.upgrade_waits_for.is_empty() {
         let members = overview.upgrade_waits_for.join(", ");
-        text.push_str(&format!("\nthe upgrade of the configuration waits for {members};\n"));
+        let level = status.node_status.level;
+        text.push('\n');
         text.push_str(&wrap(
-            "until they are upgraded or forgotten, the limits and merge rules of the earlier release apply",
-            "  ",
+            &format!("the cluster stays at level {level} until these members are upgraded or removed: {members}"),
+            "",
         ));
     }
     let hidden = overview.notices.len().saturating_sub(shown) + files.len() - files_shown + overview.remarks.len()

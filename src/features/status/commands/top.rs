@@ -105,7 +105,6 @@ fn rates<'s>(status: &'s Status, before: &Status) -> BTreeMap<&'s str, u64> {
     let rate = |(name, report): (&'s String, &HealthReport)| {
         let earlier = before.overview.health.get(name)?;
         // A node that has restarted counts from 0.
-        // Nodes of protocol 5 ask all members for each status.
         let time = |report: &HealthReport, status: &Status| report.measured_ms.unwrap_or(status.node_status.at_ms);
         let elapsed_ms = time(report, status).checked_sub(time(earlier, before)).filter(|ms| *ms > 0)?;
         let queries = report.health.queries.checked_sub(earlier.health.queries)?;

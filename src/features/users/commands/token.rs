@@ -85,14 +85,14 @@ pub(crate) fn run(command: &TokenCommand) -> Result<Exit, CommandFailure> {
             } else {
                 let known = credentials::find(&args.control, CredentialKind::Token)?;
                 let rows = tokens.into_iter().map(|token| [token.name, token.scope.to_string()]).collect();
-                print(&credentials::table(["TOKEN", "SCOPE"], rows, known.as_ref()))?;
+                print(&credentials::table(["TOKEN", "SCOPE"], rows, &known))?;
             }
         }
         TokenCommand::Show(args) => {
             let token = args.select(args.control.ask(TOKENS)?, |token| Some(&token.name));
             let known = credentials::find(&args.control, CredentialKind::Token)?;
             return args.print("token", token, |token| {
-                credentials::table(["TOKEN", "SCOPE"], vec![[token.name, token.scope.to_string()]], known.as_ref())
+                credentials::table(["TOKEN", "SCOPE"], vec![[token.name, token.scope.to_string()]], &known)
             });
         }
         TokenCommand::Remove(args) => {

@@ -111,7 +111,7 @@ impl World {
             name,
             cluster,
             gossip,
-            id: 1,
+            id: crate::membership::process_id(1),
             seeds,
             joins,
             settings,

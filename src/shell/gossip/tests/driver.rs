@@ -35,7 +35,7 @@ fn node_status(name: &str, members: Vec<MemberStatus>) -> NodeStatus {
         problems: Vec::new(),
         warnings: Vec::new(),
         disk_fault: None,
-        without_observations: None,
+        level: crate::membership::LEVEL,
         health_score: 0,
         at_ms: 0,
         members,
@@ -379,7 +379,7 @@ impl Member {
         let endpoint = Endpoint::bind(any_port(), secrets("home", &[1]), Arc::default()).await.unwrap();
         let (addr, shutdown, clock) = (endpoint.local_addr(), CancellationToken::new(), SystemClock::start());
         let id = u64::from(addr.port());
-        let me = Identity::new(addr, clock.now().wall_ms, name, id).unwrap();
+        let me = Identity::new(addr, clock.now().wall_ms, name, crate::membership::process_id(id)).unwrap();
         let membership = Membership::new(me, Settings::default(), Vec::new(), Vec::new(), StdRng::seed_from_u64(id));
         let core = MemberCore { membership, timers: BTreeMap::new(), count: 0, started: false };
         let seeds = seed.map(|seed| format!("localhost:{}", seed.port())).into_iter().collect();

@@ -63,7 +63,7 @@ fn start<C: Core + 'static>(
             name,
             cluster: "home".to_owned(),
             gossip,
-            id: gossip.port().into(),
+            id: crate::membership::process_id(gossip.port().into()),
             joins: !seeds.is_empty(),
             seeds,
             settings: Default::default(),

@@ -47,7 +47,7 @@ impl Running {
             name: "ns1".to_owned(),
             cluster: "home".to_owned(),
             gossip: endpoint.local_addr(),
-            id: 1,
+            id: crate::membership::process_id(1),
             seeds: Vec::new(),
             joins: false,
             settings: Default::default(),

@@ -39,19 +39,14 @@ static LOOPBACK_ID: LazyLock<u64> = LazyLock::new(|| {
 });
 
 impl Resolver {
-    /// Answers another member, for which this one asks the upstreams. A failure is no answer: the other member may reach
-    /// more. It also gets none if it needs validated answers, and this one does not validate.
-    pub async fn answer_member(&self, question: OutsideQuestion) -> Option<SharedAnswer> {
-        self.answer_own(self.of_member(question).filter(|question| !self.is_routed(question))?).await
-    }
-
-    /// The same for a question of this node, which can also be about a name with a route of its own.
+    /// Answers a question of this node as its owner. A failure is no answer: another member may reach more. There is also none if the
+    /// question needs validation, and this node does not validate.
     pub(in crate::resolver) async fn answer_own(&self, question: OutsideQuestion) -> Option<SharedAnswer> {
         let question = self.of_member(question).filter(|question| !self.is_adapted(question))?;
         self.answer_as_owner(&question).await.share()
     }
 
-    /// The same if the member has these upstreams for the question. A relay also gets the answers that this node would adapt.
+    /// The same for another member, if it has these upstreams. A relay also gets the answers that this node would adapt.
     pub async fn answer_member_with(
         &self,
         question: OutsideQuestion,

@@ -56,7 +56,7 @@ async fn a_member_resolves_for_a_node_with_silent_upstreams_even_if_the_answer_c
     tokio::spawn(async move {
         while let Some(request) = requests.recv().await {
             if request.relay_attempt.is_some() {
-                let _ = request.reply.send(member.answer_member(request.question).await.unwrap());
+                let _ = request.reply.send(member.answer_own(request.question).await.unwrap());
             }
         }
     });

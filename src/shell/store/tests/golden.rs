@@ -88,6 +88,12 @@ fn the_golden_rows_of_a_store() {
         let (what, read): (_, &ReadRow) = match (table, &key[..]) {
             // It depends on the machine.
             (0, key) if key == rows::META_HOME.as_bytes() => continue,
+            // The golden rows are those of format 4, whose encodings format 5 keeps.
+            (0, key) if key == rows::META_FORMAT.as_bytes() => {
+                assert_eq!(*row, 5_u32.to_be_bytes(), "a new format needs its own golden values");
+                golden.bytes("a fact, table 0, key format", &4_u32.to_be_bytes());
+                continue;
+            }
             (0, key) if key == rows::META_HISTORY.as_bytes() => ("Totals", &whole),
             (0, _) => ("a fact", &whole),
             (1, _) => ("a batch", &whole),
@@ -119,7 +125,9 @@ fn the_golden_backup() {
         backup.restore(restored.path()).expect("it is restored");
         let (mut store, saved) = Store::open(restored.path()).expect("a store");
         let history = store.history(&HistoryQuery { zone: None, older_than: None, limit: 9 }).expect("a history");
-        format!("{:?}\n{:?}\n{saved:?}\n{history:?}", backup.head, backup.zones).into_bytes()
+        // The formats differ: the golden backup has format 4.
+        let BackupHead { taken_ms, node, cluster, .. } = &backup.head;
+        format!("{taken_ms} {node} {cluster}\n{:?}\n{saved:?}\n{history:?}", backup.zones).into_bytes()
     });
     golden.check();
 }

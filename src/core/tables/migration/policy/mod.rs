@@ -1,8 +1,7 @@
 //! The blocking configuration of release 135870b: TXT records in the zone `rpz`.
 //!
-//! Users can still write these records, so they are read together with the tables, and add to a row with the same key. After
-//! the switch, a command that changes a row moves it into its table, and deletes its records. Before the switch, commands
-//! write records.
+//! Users can still write these records, so they are read together with the tables, and add to a row with the same key. A
+//! command that changes a row moves it into its table, and deletes its records.
 
 mod late;
 mod read;

@@ -1,27 +1,16 @@
-//! Stores rows of the blocking configuration: in their tables after the switch, and as records before it.
-
-use std::collections::BTreeSet;
-use std::time::{Duration, UNIX_EPOCH};
+//! Stores rows of the blocking configuration in their tables, and deletes their records.
 
 use super::late::marker;
 use super::{PolicyRecord, PolicyRecords};
-use crate::blocking::{EXEMPT, Group, GroupMember, ListRefresh, Pause, Subscription, policy_zone};
+use crate::blocking::{Group, ListRefresh, Pause, Subscription, policy_zone};
 use crate::devices::Device;
-use crate::encryption::KeySealer;
 use crate::tables::{Kind, RowChange, RowId, TableDraft, TableError, Trouble};
-use crate::zone::rdata::txt;
-use crate::zone::{Change, Name, Rdata, Record, RecordKey, RecordType};
-
-/// The TTL of new records in seconds.
-const TTL: u32 = 300;
+use crate::zone::{Change, Name, Rdata, RecordKey, RecordType};
 
 /// A kind that release 135870b stores in the zone `rpz`.
 pub trait PolicyKind: Kind + PartialEq {
     /// The records of the row with a key.
     fn records(key: &str) -> Vec<PolicyRecord<'_>>;
-
-    /// The texts of one of them. Each is a record, so that concurrent changes merge element by element.
-    fn texts(&self, record: PolicyRecord<'_>, sealer: &KeySealer) -> Vec<String>;
 }
 
 /// See the module.
@@ -45,19 +34,11 @@ impl<'d> PolicyWriter<'d> {
         if !has_row && !is_late && before.is_some() && before == after {
             return Ok(());
         }
-        for (record, owner) in K::records(key).into_iter().filter_map(|it| Some((it, it.owner(&origin)?))) {
-            let [old, new] = [before, after].map(|row| row.map(|row| row.texts(record, &tables.sealer)));
-            if tables.is_switched() {
-                self.set_texts(&owner, &[]);
-            } else if has_row || is_late || old.is_none() || old != new {
-                self.set_texts(&owner, &new.unwrap_or_default());
-            }
+        for owner in K::records(key).into_iter().filter_map(|record| record.owner(&origin)) {
+            self.remove_texts(&owner);
         }
-        if is_late || has_row && !tables.is_switched() {
+        if is_late {
             self.rows.edit(&Vec::from_iter(tables.records(&id).cloned()), after.map(|_| marker(&id)).as_slice());
-        }
-        if !tables.is_switched() {
-            return Ok(());
         }
         // The change starts from a copy, so that its removals leave tombstones and win over the copy of another node.
         if let Some(before) = before.filter(|_| !has_row) {
@@ -74,14 +55,10 @@ impl<'d> PolicyWriter<'d> {
         self.changes
     }
 
-    fn set_texts(&mut self, owner: &Name, texts: &[String]) {
+    fn remove_texts(&mut self, owner: &Name) {
         let rrset = self.records.zone.as_ref().and_then(|zone| zone.get(owner.as_wire())?.get(RecordType::TXT));
-        let old: BTreeSet<Rdata> = rrset.into_iter().flat_map(|rrset| rrset.rdatas()).map(Rdata::new).collect();
-        let new: BTreeSet<Rdata> = texts.iter().map(|text| txt(&[text])).collect();
-        let key = |rdata: &Rdata| RecordKey { owner: owner.clone(), rtype: RecordType::TXT, rdata: rdata.clone() };
-        let add = |RecordKey { owner, rtype, rdata }| Change::Add(Record { owner, rtype, ttl: TTL, rdata });
-        self.changes.extend(old.difference(&new).map(key).map(Change::Remove));
-        self.changes.extend(new.difference(&old).map(key).map(add));
+        let key = |rdata| RecordKey { owner: owner.clone(), rtype: RecordType::TXT, rdata: Rdata::new(rdata) };
+        self.changes.extend(rrset.into_iter().flat_map(|rrset| rrset.rdatas()).map(key).map(Change::Remove));
     }
 }
 
@@ -89,24 +66,11 @@ impl PolicyKind for Subscription {
     fn records(key: &str) -> Vec<PolicyRecord<'_>> {
         vec![PolicyRecord::Source(key), PolicyRecord::Allows(key), PolicyRecord::Scope(key), PolicyRecord::Hours(key)]
     }
-
-    fn texts(&self, record: PolicyRecord<'_>, sealer: &KeySealer) -> Vec<String> {
-        match record {
-            PolicyRecord::Allows(_) => Vec::from_iter(self.is_allowlist.then(|| "yes".to_owned())),
-            PolicyRecord::Scope(_) => self.groups.clone(),
-            PolicyRecord::Hours(_) => Vec::from_iter(self.hours.map(|hours| hours.to_label())),
-            _ => vec![sealer.seal_url(&self.source).unwrap_or_else(|| self.source.clone())],
-        }
-    }
 }
 
 impl PolicyKind for ListRefresh {
     fn records(key: &str) -> Vec<PolicyRecord<'_>> {
         vec![PolicyRecord::Wanted(key)]
-    }
-
-    fn texts(&self, _: PolicyRecord<'_>, _: &KeySealer) -> Vec<String> {
-        vec![self.requested.clone()]
     }
 }
 
@@ -114,29 +78,16 @@ impl PolicyKind for Group {
     fn records(key: &str) -> Vec<PolicyRecord<'_>> {
         vec![PolicyRecord::Group(key)]
     }
-
-    fn texts(&self, _: PolicyRecord<'_>, _: &KeySealer) -> Vec<String> {
-        self.clients.iter().map(GroupMember::to_string).chain(self.is_exempt.then(|| EXEMPT.to_owned())).collect()
-    }
 }
 
 impl PolicyKind for Device {
     fn records(key: &str) -> Vec<PolicyRecord<'_>> {
         vec![PolicyRecord::Device(key)]
     }
-
-    fn texts(&self, _: PolicyRecord<'_>, _: &KeySealer) -> Vec<String> {
-        self.addresses.iter().map(GroupMember::short_text).collect()
-    }
 }
 
 impl PolicyKind for Pause {
     fn records(key: &str) -> Vec<PolicyRecord<'_>> {
         vec![PolicyRecord::Pause(Some(key).filter(|key| *key != Pause::ALL_CLIENTS))]
-    }
-
-    fn texts(&self, _: PolicyRecord<'_>, _: &KeySealer) -> Vec<String> {
-        let end = humantime::format_rfc3339_seconds(UNIX_EPOCH + Duration::from_secs(self.until_s));
-        Vec::from_iter((self.until_s > 0).then(|| end.to_string()))
     }
 }

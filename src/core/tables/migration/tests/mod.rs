@@ -1,8 +1,10 @@
 //! The old forms: their bytes, and changes by old nodes that arrive after the switch.
 
+mod old_release;
+
 use super::forms::{Form, stored_text};
 use super::{authors, plain};
-use crate::access::{Rule, TsigKey};
+use crate::access::TsigKey;
 use crate::codec::golden::Golden;
 use crate::settings::{Setting, list};
 use crate::tables::kind::to_fields;
@@ -77,36 +79,6 @@ fn a_change_from_before_the_switch_is_undone_after_it() {
 }
 
 #[test]
-fn an_old_node_that_joins_after_the_switch_gets_everything_with_its_authors() {
-    let [mut new, _] = upgraded(&[RowChange::put(&user("eve", "admin", "h0"))]);
-    new.change(&RowChange::put(&user("eve", "read", "h1")));
-    new.change(&RowChange::put(&token("ci", "x")));
-    new.set(LIST, networks([3, 4]));
-    let author = |node: &Replica| node.tables.get::<Token>("ci").and_then(|token| token.author.cloned());
-    let (before, mut other) = (author(&new), new.fork("ns3"));
-    assert!(!new.tables.suits_old_nodes() && before.is_some());
-    new.edit(TableDraft::switch_back).expect("within the old limits");
-    assert!(new.tables.suits_old_nodes());
-    assert_eq!((texts::<User>(&new), author(&new)), (vec!["eve read h1".to_owned()], before));
-    assert_eq!((texts::<Setting>(&new).len(), new.value(LIST)), (1, networks([3, 4])));
-    other.change(&RowChange::remove::<Token>("ci"));
-    new.merge(&other);
-    new.edit(TableDraft::switch_back).expect("within the old limits");
-    assert_eq!(texts::<Token>(&new), [""; 0], "a concurrent revocation wins");
-}
-
-#[test]
-fn a_removal_in_cells_survives_the_next_change_in_the_old_form() {
-    let [mut one, _] = upgraded(&[]);
-    let mut other = one.fork("ns3");
-    other.set(LIST, networks([1, 3]));
-    one.edit(TableDraft::switch_back).expect("an edit");
-    one.merge(&other);
-    one.set(LIST, networks([1, 3, 4]));
-    assert_eq!(one.value(LIST), networks([1, 3, 4]));
-}
-
-#[test]
 fn of_old_keys_with_one_name_the_last_stored_one_applies() {
     for secret in 2..8 {
         let (mut one, mut other) = (Replica::old(), Replica::old().fork("ns2"));
@@ -125,28 +97,13 @@ fn changes_are_undone_across_both_forms() {
     node.undo(&removal).expect("an undo");
     assert_eq!(node.logins("eve"), ["h0 edit"]);
     let additions = [RowChange::put(&token("ci", "x")), RowChange::put(&key("k.", 1))].map(|row| node.change(&row));
-    node.edit(TableDraft::switch_back).expect("an edit");
+    node.edit(|draft| {
+        draft.rewrite_as_old_forms();
+        Ok(())
+    })
+    .expect("an edit");
     additions.iter().for_each(|delta| drop(node.undo(delta).expect("an undo")));
     assert_eq!((texts::<Token>(&node).len(), texts::<TsigKey>(&node).len()), (0, 0));
-}
-
-#[test]
-fn the_old_limits_hold_until_the_switch() {
-    let rules = |draft: &mut TableDraft| {
-        (0..=1000).try_for_each(|number| {
-            draft.change(&RowChange::put(&Rule { text: format!("k{number}. update all") })).map(drop)
-        })
-    };
-    assert!(matches!(Replica::old().edit(rules), Err(TableError::OldLimit(_))));
-    let [mut new, _] = upgraded(&[RowChange::put(&user("eve", "admin", "h0"))]);
-    new.edit(rules).expect("no limit");
-    new.set(LIST, networks(0..2000));
-    new.change(&RowChange::put(&user("eve", "read", "h1")));
-    new.edit(TableDraft::switch_back).expect("the rest stays in cells");
-    assert_eq!((texts::<Rule>(&new).len(), texts::<User>(&new)), (1000, vec!["eve read h1".to_owned()]));
-    assert_eq!(Vec::from_iter(new.tables.hidden_from_old_nodes().map(|id| id.table)), ["rule", "setting"]);
-    new.set(LIST, networks(1..2000));
-    assert_eq!((new.tables.all::<Rule>().count(), new.value(LIST)), (1001, networks(1..2000)));
 }
 
 #[test]
@@ -163,16 +120,8 @@ fn concurrent_changes_in_the_old_log_are_merged_or_reported() {
 }
 
 #[test]
-fn a_full_old_log_drops_its_oldest_changes_but_no_setting() {
-    let [_, mut old] = upgraded(&[]);
-    (0..40).for_each(|number| drop(old.set("resolver.allow", networks(number..number + 60))));
-    assert!(texts::<Setting>(&old).iter().map(String::len).sum::<usize>() <= 24 << 10);
-    assert_eq!((old.value(LIST), old.value("resolver.allow")), (networks([1, 2, 3]), networks(39..99)));
-}
-
-#[test]
 fn the_golden_texts_of_tokens_and_users() {
-    let text = |table, fields| (Form::of(table).expect("an old form").write)(&fields).expect("a text");
+    let text = |table, fields| old_release::text_of(table, &fields);
     let mut golden = Golden::lasting("tokens");
     let records = ["records", "records:a.example.,b.example.", "records:a.example.:_acme-challenge.*:TXT,A"];
     for scope in ["read", "queries", "edit", "edit:a.example.,b.example.", "admin"].into_iter().chain(records) {

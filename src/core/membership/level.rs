@@ -1,0 +1,8 @@
+//! The cluster level, like Kafka's `metadata.version`: a number that only rises, and that every member must support.
+//!
+//! Membership refuses the nodes below it. The node stores and raises it, in `node::level`.
+
+/// The highest level that this release supports. Forms of data and messages that are new in 0.2.0 need it.
+pub const LEVEL: u8 = 8;
+/// The lowest level that this release supports, which is the highest of the previous one. A cluster starts with it.
+pub const LOWEST_LEVEL: u8 = 7;

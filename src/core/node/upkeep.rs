@@ -1,0 +1,107 @@
+//! The node's tables, and the upkeep that one member does for all.
+
+use std::time::Duration;
+
+use super::state::NodeState;
+use super::{Command, Part, Together};
+use crate::blocking::{BlockingChange, policy_zone};
+use crate::cluster_state::{EntryChange, EntryDraft};
+use crate::rendezvous::choose_member;
+use crate::replica::{AliasNote, ClientRequest, EditOrigin, EditSource, EditTerms, alias_conversions};
+use crate::tables::{Author, Tables, Trouble};
+use crate::zone::ZoneSet;
+
+/// How long tombstones are kept. After that, a removal no longer wins over a concurrent undo or addition of the same row.
+const TOMBSTONE_MS: u64 = 400 * 24 * 3600 * 1000;
+/// The pause after an attempt, which may have failed.
+const RETRY_TIME: Duration = Duration::from_secs(2);
+
+/// See the module.
+#[derive(Debug, Default)]
+pub(super) struct TableUpkeep {
+    next: Duration,
+    /// The versions of the catalog and of the zone `rpz` at the last merge of late changes.
+    merged: Option<([u8; 8], [u8; 8])>,
+}
+
+impl NodeState {
+    /// The tables in the newest version of the catalog.
+    pub(super) fn tables(&mut self) -> &Tables {
+        self.tables.advance(Some(self.replica.catalog_snapshot()));
+        &self.tables
+    }
+
+    /// A draft for a change of the tables.
+    pub(super) fn entry_draft<'z>(&mut self, zones: &'z ZoneSet, source: &EditSource) -> EntryDraft<'z> {
+        let author = Author::new(self.out.now().wall_ms, &self.config.name, &source.who);
+        EntryDraft::new(zones, self.tables().clone(), author)
+    }
+
+    /// The commands that convert some aliases from their legacy form into observations, each zone atomically with its notes.
+    pub(super) fn convert_aliases(&self, is_wanted: impl Fn(&AliasNote) -> bool) -> Vec<Command> {
+        let mut commands = Vec::new();
+        for (zone, (changes, notes)) in alias_conversions(self.replica.served(), is_wanted) {
+            let request = Some(ClientRequest::of_set("conversion", self.out.now().wall_ms));
+            let source = EditSource { request, ..EditSource::legacy_alias(&zone) };
+            let records = (!changes.is_empty()).then(|| Part::Records {
+                zone,
+                changes,
+                serial: None,
+                terms: EditTerms::default(),
+            });
+            let parts = records.into_iter().chain([Part::Decide(EntryChange::DropAliasNotes(notes).into())]).collect();
+            commands.push(Command::Together(Together { parts, dry_run: false, source }));
+        }
+        commands
+    }
+
+    /// Whether this node is the live member that does a task.
+    fn owns(&self, task: &impl std::hash::Hash) -> bool {
+        let names = self.membership.alive().map(|member| &member.name[..]).chain([&self.config.name[..]]);
+        choose_member(task, names) == Some(&self.config.name)
+    }
+}
+
+impl TableUpkeep {
+    /// The commands that are due, if this node is the one to make them.
+    pub(super) fn due(&mut self, state: &mut NodeState) -> Vec<Command> {
+        let now = state.out.now();
+        if now.mono < self.next || !state.bootstrap.is_done() || state.durability.failure().is_some() {
+            return Vec::new();
+        }
+        // A member of the previous release can still write the legacy form of the aliases whose job it has.
+        let mut commands = state.convert_aliases(|note| state.owns(&(&note.zone, &note.owner)));
+        let (tables, expiry_ms) = (state.tables().clone(), now.wall_ms.saturating_sub(TOMBSTONE_MS));
+        // The clock of a machine that has just started can be far off.
+        let has_expired = now.mono.as_secs() > 3600 && tables.with_tombstones_before(expiry_ms).next().is_some();
+        let has_late = tables.with_trouble(Trouble::Late).next().is_some();
+        if (has_expired || has_late || state.has_missed_edits()) && state.owns(&"tables") {
+            commands.extend(state.settle_missed_edits());
+            let expiry = EntryChange::ExpireTombstones(expiry_ms);
+            commands.extend(has_expired.then(|| Command::system(expiry, "old tombstones deleted".to_owned())));
+            commands.extend(has_late.then(|| self.merge_late_changes(state)).flatten());
+        }
+        if !commands.is_empty() {
+            self.next = now.mono + RETRY_TIME;
+        }
+        commands
+    }
+
+    /// The command that stores the rows with late changes again, unless nothing has changed since the last attempt.
+    fn merge_late_changes(&mut self, state: &NodeState) -> Option<Command> {
+        let policy = state.replica.serving(&policy_zone()).filter(|_| !state.replica.is_whole(&policy_zone()))?;
+        let versions = (state.replica.catalog_snapshot().version(), policy.snapshot().version());
+        let source = EditSource {
+            note: "changes from during a conversion merged".to_owned(),
+            request: Some(ClientRequest::of_set("conversion", state.out.now().wall_ms)),
+            ..EditSource::new(EditOrigin::System)
+        };
+        let parts =
+            vec![Part::Decide(EntryChange::Rows(Vec::new()).into()), Part::Decide(BlockingChange::Rewrite.into())];
+        (self.merged.replace(versions) != Some(versions)).then_some(Command::Together(Together {
+            parts,
+            dry_run: false,
+            source,
+        }))
+    }
+}
