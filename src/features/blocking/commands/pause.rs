@@ -47,7 +47,8 @@ pub(crate) fn run(args: &PauseArgs) -> Result<Exit, CommandFailure> {
             return Err(CommandFailure::say(Exit::No, message));
         }
         if args.json.json {
-            print_json(&report.active_pauses)?;
+            let too_old = || CommandFailure::say(Exit::Refused, "this node is too old for `pause --json`; upgrade it");
+            print_json(&report.active_pauses.ok_or_else(too_old)?)?;
         } else {
             print(&report.pauses)?;
         }

@@ -102,7 +102,7 @@ export function open(main, place) {
     update(state) {
       follow(state);
       // A pause that expires is not in the history.
-      if (page?.report.active_pauses.some(it => it.until_ms <= now())) load();
+      if (page?.report.active_pauses?.some(it => it.until_ms <= now())) load();
     },
     close() {
       turn = -Infinity;
