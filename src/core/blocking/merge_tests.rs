@@ -8,7 +8,7 @@ use super::tables::group::Group;
 use super::tables::subscription::Subscription;
 use super::tests::{Decisions, NOW_MS, device, group, list, members};
 use crate::tables::{Author, RowId, Schema, TableDraft, Trouble};
-use crate::zone::catalog_name;
+use crate::zone::{Change, catalog_name};
 
 pub(super) const RECORDS: &str = "kids.rpz-group TXT 192.0.2.1 192.0.2.2\nguests.rpz-group TXT 192.0.2.9\n\
                        ads.rpz-list TXT https://ads.example/\nads.rpz-scope TXT kids guests\n";
@@ -57,6 +57,17 @@ fn a_group_merges_by_field_and_by_client_even_if_both_sides_move_it() {
         assert!(decided.snapshot().state().blocking().group("kids").is_some_and(|kids| kids.is_exempt));
         assert_eq!(conflicts(&decided), 0);
     }
+}
+
+#[test]
+fn during_an_upgrade_the_deletion_of_a_record_applies_beside_a_concurrent_change() {
+    let mut start = Decisions::with("kids.rpz-group TXT 192.0.2.1/32\nkids.rpz-group TXT 192.0.2.2/32\n");
+    let texts = start.snapshot().get(&policy_zone()).expect("the zone").to_content();
+    let deletion = texts.records().find(|it| it.rdata.as_wire().ends_with(b".1/32")).expect("the record").key();
+    start.is_upgrading = true;
+    start.make(kids(&["192.0.2.3"], &[], None));
+    start.apply(policy_zone(), &[Change::Remove(deletion)]);
+    assert_eq!(members(&start, "kids"), ["192.0.2.2/32", "192.0.2.3/32"]);
 }
 
 #[test]

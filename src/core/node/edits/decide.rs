@@ -4,6 +4,7 @@
 use super::Edits;
 use super::queue::{QueuedEdit, QueuedMode};
 use crate::blocking::{Blocking, BlockingChange, BlockingDraft, POLICY_ZONE};
+use crate::membership::LEVEL;
 use crate::node::state::NodeState;
 use crate::node::wait::Wait;
 use crate::node::{CommandError, Edit, Ticket};
@@ -13,7 +14,10 @@ impl Edits {
     /// A draft that begins with the present blocking configuration.
     pub(super) fn blocking_draft(&mut self, state: &mut NodeState) -> BlockingDraft {
         self.blocking(state);
-        BlockingDraft::new(&self.decided, state.tables().clone(), state.served(), state.out.now().wall_ms)
+        let mut draft =
+            BlockingDraft::new(&self.decided, state.tables().clone(), state.served(), state.out.now().wall_ms);
+        draft.keeps_records = state.level() < LEVEL;
+        draft
     }
 
     /// Reads the present blocking configuration.
