@@ -19,8 +19,7 @@ const MAX_DIFFERENCE_MS: u64 = 5_000;
 const REMEDY: &str = "synchronise it, such as with chrony; TSIG keys and signatures depend on it";
 
 impl Cluster {
-    /// How far the clocks of the live members are ahead of this node's, in milliseconds, with this node at 0. Members
-    /// of older versions do not report theirs.
+    /// How far the clocks of the live members are ahead of this node's, in milliseconds, with this node at 0.
     pub(crate) async fn clocks(&self, node_status: &NodeStatus) -> BTreeMap<String, i64> {
         let (began_ms, replies) =
             (wall_ms() as i64, self.members.ask_each(node_status, |_| WallClock, ANSWER_TIME).await);

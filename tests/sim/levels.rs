@@ -11,10 +11,12 @@ use grapevine::zone::{Change, catalog_name};
 use rand::RngExt;
 use rand::seq::SliceRandom;
 
+use crate::network::Network;
 use crate::oracle::origin;
 use crate::poison::MALFORMED;
 use crate::script::{PEACE, Run};
 use crate::workload::a_record;
+use crate::world::World;
 
 const SECOND: Duration = Duration::from_secs(1);
 
@@ -126,5 +128,24 @@ impl Run {
         if has_edit || self.level(old) == LEVEL || upgraded.iter().any(lists_it) {
             self.world.oracle.violations.push(format!("node {old} is admitted below level {LEVEL}"));
         }
+    }
+}
+
+#[test]
+fn new_nodes_that_find_only_each_other_at_first_do_not_expel_the_old_members_of_their_seed() {
+    let mut world = World::new(1, 4, Network::good(), false);
+    world.machines[1].is_old = true;
+    world.start(0, &[]);
+    world.start(1, &[0]);
+    for (new, other) in [(2, 3), (3, 2)] {
+        world.network.cut(new, 0);
+        world.start(new, &[0, other]);
+    }
+    world.run_until(30 * SECOND);
+    world.network.heal();
+    world.run_until(200 * SECOND);
+    for machine in &world.machines {
+        let status = machine.node.as_ref().expect("it runs").node_status(machine.clock(world.now));
+        assert_eq!((status.level, status.names_alive().count()), (LOWEST_LEVEL, 4), "{}", machine.name);
     }
 }

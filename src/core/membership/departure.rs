@@ -58,6 +58,11 @@ impl Membership {
         self.follow_size(now, out);
     }
 
+    /// Looks for a member of which another node knows only the address.
+    pub fn save_peer(&mut self, addr: SocketAddr) {
+        self.saved_peers.push(addr);
+    }
+
     pub(super) fn drop_saved_peer(&mut self, addr: SocketAddr, out: &mut Vec<Output>) {
         self.saved_peers.retain(|&saved| saved != addr);
         out.push(Output::Removed(addr));

@@ -61,6 +61,7 @@ impl Membership {
             return false;
         }
         if src.level() < self.level {
+            self.refused.insert(src.addr, now.mono);
             out.push(Output::Refused(src.clone()));
             return false;
         }

@@ -29,6 +29,9 @@ const SEED_BY_STREAM: u32 = 3;
 /// The most members that are pinged in one round of rechecks, so that the answers fit the socket's buffer.
 const RECHECKS_AT_ONCE: usize = 32;
 
+/// How long a refused node gets no announcements. After each one, it would list this node as alive for a while.
+const REFUSAL_TIME: Duration = Duration::from_secs(60);
+
 impl Membership {
     /// Announces this node to some of the addresses where a member should be and is not, and sets the next timer.
     pub(super) fn announce(&mut self, now: Now, out: &mut Vec<Output>) {
@@ -42,6 +45,7 @@ impl Membership {
         }
         Roster::forget_long_gone(&mut self.roster, now);
         self.publish_verdicts(now);
+        self.refused.retain(|_, at| now.mono < *at + REFUSAL_TIME);
         let alone = self.alive_count() == 0;
         self.lonely_announcements = self.lonely_announcements.wrapping_add(alone.into());
         let missing =
@@ -58,6 +62,11 @@ impl Membership {
         self.arm_announce(now, period, out);
     }
 
+    /// Whether a seed has never answered.
+    pub fn has_silent_seed(&self) -> bool {
+        self.seeds.iter().any(|&seed| seed != self.me().addr && self.roster.get(seed).is_none())
+    }
+
     /// The members that are down.
     fn failed(&self) -> impl Iterator<Item = &Member> {
         let all = (self.roster.len() > self.alive_count()).then(|| self.roster.iter());
@@ -68,7 +77,7 @@ impl Membership {
     fn missing(&self) -> BTreeSet<SocketAddr> {
         let mut wanted: BTreeSet<SocketAddr> = self.failed().map(|member| member.identity.addr).collect();
         wanted.extend(self.seeds.iter().chain(&self.saved_peers));
-        wanted.retain(|&addr| addr != self.me().addr && !self.is_live(addr));
+        wanted.retain(|&addr| addr != self.me().addr && !self.is_live(addr) && !self.refused.contains_key(&addr));
         wanted
     }
 

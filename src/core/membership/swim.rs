@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use foca::{Foca, Header, Message, NoCustomBroadcast};
 use rand::rngs::StdRng;
@@ -57,6 +58,8 @@ pub struct Membership {
     pub(super) seeds: Vec<SocketAddr>,
     /// Addresses of members in an earlier run, until the roster has newer information.
     pub(super) saved_peers: Vec<SocketAddr>,
+    /// The time of the last packet of each node below the level.
+    pub(super) refused: BTreeMap<SocketAddr, Duration>,
     /// Members that are down here but may be alive, each with whether to ping it over a stream too.
     pub(super) rechecks: BTreeMap<SocketAddr, bool>,
     /// The number of the announce timer that counts.
@@ -98,6 +101,7 @@ impl Membership {
             events: EventLog::default(),
             seeds,
             saved_peers,
+            refused: BTreeMap::new(),
             rechecks: BTreeMap::new(),
             announce_epoch: 0,
             lonely_announcements: 0,

@@ -208,6 +208,7 @@ impl NodeState {
         let starts = self.bootstrap.waited >= GRACE && !alive.is_empty() && are_all_new && is_first;
         if starts {
             self.out.report(Severity::Info, "no member has zones yet: this node starts the cluster".to_owned());
+            self.levels.founded_at = Some(self.out.now().mono);
         }
         starts
     }

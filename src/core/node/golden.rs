@@ -81,6 +81,7 @@ fn the_golden_datagrams() {
         Census(census.clone()),
         Tunnel { from: here(), demand: Some(StreamDemand::Host), datagram: vec![1, 2, 3] },
         Vote { from: here(), level: 8 },
+        Unreached { from: here(), peers: vec![here()] },
     });
     golden.bytes("a datagram with an Extension", &extension_datagram(&Extension::Census(census)));
     golden.bytes("a refusal", &refusal_datagram());

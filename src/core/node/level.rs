@@ -2,7 +2,7 @@
 //!
 //! The level is a row in the catalog, so it replicates and survives restarts.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -23,8 +23,12 @@ pub(super) struct Levels {
     pub(super) stored: u8,
     /// Whether this node has had a peer. Until then it stores no level, so that it can join a cluster of a lower one.
     pub(super) has_had_peer: bool,
+    /// When this node started the cluster that it was told to join.
+    pub(super) founded_at: Option<Duration>,
     /// The time of each member's last vote.
     pub(super) votes: BTreeMap<SocketAddr, Duration>,
+    /// The addresses that were removed since the start. Other members can still report them as unreached.
+    pub(super) removed: BTreeSet<SocketAddr>,
     /// The earliest time for the next attempt to write the level.
     pub(super) retry_at: Duration,
     /// The nodes of incompatible releases, each with the time of its last message and the warning.
@@ -33,8 +37,8 @@ pub(super) struct Levels {
 
 impl Levels {
     pub(super) fn new(has_had_peer: bool) -> Levels {
-        let (votes, retry_at, incompatible) = Default::default();
-        Levels { stored: LOWEST_LEVEL, has_had_peer, votes, retry_at, incompatible }
+        let (votes, removed, retry_at, incompatible) = Default::default();
+        Levels { stored: LOWEST_LEVEL, has_had_peer, founded_at: None, votes, removed, retry_at, incompatible }
     }
 }
 
@@ -51,6 +55,7 @@ impl NodeState {
             && let Some(level) = ClusterLevel::of(self.tables()).filter(|level| *level > known)
         {
             self.levels.stored = level;
+            self.out.report(Severity::Info, format!("the cluster level is {level}; nodes below it are refused"));
             self.with_membership(|membership, now, out| membership.set_level(level, now, out));
         }
     }

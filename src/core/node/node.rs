@@ -337,6 +337,7 @@ impl Node {
             Ok(Datagram::Extension(Extension::Rumour(gossip, short))) => self.sync.on_gossip(state, gossip, short),
             Ok(Datagram::Extension(Extension::Census(census))) => self.sync.on_census(state, census),
             Ok(Datagram::Extension(Extension::Vote { from, level })) => self.on_vote(from, level),
+            Ok(Datagram::Extension(Extension::Unreached { from, peers })) => state.on_unreached(from, peers),
             Ok(Datagram::Confirmation(message)) => {
                 if let Some(from) = self.edits.on_confirmation(state, message) {
                     self.sync.ask(state, from);

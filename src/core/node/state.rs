@@ -126,6 +126,7 @@ impl NodeState {
                 && self.facts.peers.contains(&removed)
             {
                 self.facts.peers.retain(|addr| *addr != removed);
+                self.levels.removed.insert(removed);
                 self.persist_facts();
             }
             self.member_events.push_back(event);

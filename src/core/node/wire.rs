@@ -75,6 +75,13 @@ pub(super) enum Extension {
         /// The level.
         level: u8,
     },
+    /// Members that hold up the level, and of which the sender knows only the address.
+    Unreached {
+        /// The sender's gossip address.
+        from: SocketAddr,
+        /// Their gossip addresses.
+        peers: Vec<SocketAddr>,
+    },
 }
 
 /// A batch with the difference of its dependencies to a base.

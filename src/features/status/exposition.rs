@@ -58,6 +58,7 @@ pub(crate) fn render(
         version.",
         [(format!("{{version={version}}}"), 1)],
     );
+    gauge(&mut page, "cluster_level", "The cluster level.", [(String::new(), status.node_status.level)]);
     gauge(&mut page, "uptime_seconds", "The uptime of the process.", [(String::new(), status.uptime_ms / 1000)]);
     let initialised = u64::from(status.node_status.initialised);
     gauge(&mut page, "initialised", "1 once the node has a cluster's zones.", [(String::new(), initialised)]);

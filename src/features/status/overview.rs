@@ -238,9 +238,7 @@ fn versions(health: &BTreeMap<String, HealthReport>) -> Option<Notice> {
     }
     let (newest, _) = by_version.pop_last()?;
     let (old, nodes) = by_version.pop_first()?;
-    // An old version does not tell its number.
-    let old = if old.is_empty() { "another version" } else { old };
-    let text = format!("{newest} does not run everywhere yet: {} on {}", old, nodes.join(", "));
+    let text = format!("{newest} does not run everywhere yet: {old} on {}", nodes.join(", "));
     Some(
         Problem::MixedVersions { newest: newest.to_owned(), nodes: nodes.into_iter().map(str::to_owned).collect() }
             .says(text),

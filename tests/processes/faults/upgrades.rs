@@ -242,8 +242,6 @@ fn the_history_shows_only_the_changed_field_of_a_migrated_list() {
 
 /// Adds one row of each kind, and removes those with another tag.
 fn change_each_kind(node: &Node, tag: u8, removed: Option<u8>) {
-    // The change with tag 4 would move the shared group into the tables, where a node of 135870b cannot remove a client.
-    let group = |tag: u8| if tag == 4 { "g4" } else { "shared" };
     let mut lines = vec![
         format!("token add t{tag}"),
         format!("tsig add k{tag}"),
@@ -253,14 +251,14 @@ fn change_each_kind(node: &Node, tag: u8, removed: Option<u8>) {
         format!("settings set dns.rrl.slip {tag}"),
         format!("device name 00:00:5e:00:53:0{tag} d{tag}"),
         format!("group add g{tag} d{tag}"),
-        format!("group add {} 10.{tag}.1.0/24", group(tag)),
+        format!("group add shared 10.{tag}.1.0/24"),
         format!("blocklist add l{tag} http://127.0.0.1:9/{tag} --group g{tag}"),
         format!("pause 1h --group g{tag}"),
     ];
     lines.extend(removed.into_iter().flat_map(|tag| {
         [
             format!("blocklist remove l{tag}"),
-            format!("group remove {} 10.{tag}.1.0/24", group(tag)),
+            format!("group remove shared 10.{tag}.1.0/24"),
             format!("group remove g{tag}"),
             format!("device forget d{tag}"),
             format!("token remove t{tag}"),
@@ -457,4 +455,19 @@ fn a_zone_whose_name_reads_as_a_view_stops_the_upgrade_until_it_is_deleted() {
     own_command(node, &["zone", "delete", "lab.\\@home", "--yes"]);
     upgrade(node);
     assert_eq!(lookup(node.dns, "www.example.test.", RecordType::A), ["192.0.2.80"]);
+}
+
+#[test]
+#[ignore = "needs history: builds the previous release"]
+fn the_survivor_of_two_reports_that_health_checks_wait_for_a_failed_old_member() {
+    let mut cluster = Cluster::start_program(2, &release(PREVIOUS), &[]);
+    cluster.nodes[0].told(&["check", "add", "www.example.test", "tcp:9"]);
+    upgrade(&mut cluster.nodes[0]);
+    until("both members", || cluster.nodes[0].sees_alive(2));
+    cluster.nodes[1].kill();
+    let has_warning = || cluster.nodes[0].told(&["status", "--json"]).contains("previous release is down");
+    until("the warning", has_warning);
+    cluster.nodes[0].told(&["member", "remove", "node2"]);
+    until("the level to rise", || cluster.nodes[0].told(&["metrics"]).contains("\ngrapevine_cluster_level 8\n"));
+    assert!(!has_warning());
 }

@@ -56,6 +56,20 @@ fn a_member_that_only_one_node_knows_holds_the_level_until_it_is_removed() {
 }
 
 #[test]
+fn such_a_member_still_holds_the_level_while_that_node_is_away_and_can_be_removed_on_any_node() {
+    let mut world = survivor();
+    let joined = world.join_at(([127, 0, 0, 1], 6000).into(), Kept::default());
+    world.pass(3_000);
+    world.cut = true;
+    world.pass(60_000);
+    assert_eq!(stored_levels(&world), [LOWEST_LEVEL; 2]);
+    world.tell(joined, Event::Command { ticket: Ticket(1), command: Command::Forget { member: AWAY.to_owned() } });
+    world.cut = false;
+    world.pass(60_000);
+    assert_eq!(stored_levels(&world), [LEVEL; 2]);
+}
+
+#[test]
 fn the_removal_of_an_address_reaches_the_other_nodes_that_wait_for_it() {
     let mut world = survivor();
     world.settle();

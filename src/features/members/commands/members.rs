@@ -100,7 +100,7 @@ fn events(args: &EventsArgs) -> Result<Exit, CommandFailure> {
 fn remove(args: &RemoveArgs) -> Result<Exit, CommandFailure> {
     args.control.ask(FORGET_MEMBER.of(&args.name))?;
     print(&format!(
-        "{} is removed on all nodes that this one reaches; it rejoins if it is started again\n",
+        "{} is removed on all nodes that this one reaches; it rejoins if it is started again, unless its release is below the cluster level\n",
         args.name
     ))?;
     Ok(Exit::Ok)
@@ -150,9 +150,7 @@ pub(crate) fn render(members: &[MemberStatus], health: &BTreeMap<String, HealthR
     for member in members.iter().filter(|member| !member.is_forgotten()) {
         let report = health.get(&member.name);
         let distance = report.and_then(|report| report.latency_us);
-        // Old versions do not tell their number.
-        let version = report
-            .map_or("-", |report| Some(&*report.health.version).filter(|text| !text.is_empty()).unwrap_or("other"));
+        let version = report.map_or("-", |report| &report.health.version);
         table.row([
             member.name.clone(),
             word(member.state).to_owned(),
