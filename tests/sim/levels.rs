@@ -137,10 +137,10 @@ fn new_nodes_that_find_only_each_other_at_first_do_not_expel_the_old_members_of_
     world.machines[1].is_old = true;
     world.start(0, &[]);
     world.start(1, &[0]);
-    for (new, other) in [(2, 3), (3, 2)] {
-        world.network.cut(new, 0);
-        world.start(new, &[0, other]);
-    }
+    // The node with the lower address starts the new cluster, and only the other one knows the seed.
+    world.network.cut(3, 0);
+    world.start(2, &[3]);
+    world.start(3, &[0, 2]);
     world.run_until(30 * SECOND);
     world.network.heal();
     world.run_until(200 * SECOND);

@@ -204,11 +204,13 @@ impl NodeState {
         }
         let are_all_new =
             alive.iter().all(|addr| peers.get(*addr).is_some_and(|peer| peer.root.is_some() && !peer.initialised));
+        if are_all_new && !alive.is_empty() {
+            self.levels.founded_at = Some(self.out.now().mono);
+        }
         let is_first = alive.iter().all(|addr| *addr > self.config.gossip);
         let starts = self.bootstrap.waited >= GRACE && !alive.is_empty() && are_all_new && is_first;
         if starts {
             self.out.report(Severity::Info, "no member has zones yet: this node starts the cluster".to_owned());
-            self.levels.founded_at = Some(self.out.now().mono);
         }
         starts
     }
