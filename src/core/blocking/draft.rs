@@ -27,7 +27,7 @@ pub struct BlockingDraft {
     /// The configuration before the first change.
     pub(super) before: Arc<Blocking>,
     records: PolicyRecords,
-    /// Whether changes leave a row in the records of the zone `rpz` that define it.
+    /// Whether changes leave a group or a device in the records of the zone `rpz` that define it.
     pub keeps_records: bool,
     pub(super) tables: Tables,
     /// All zones of the cluster.

@@ -101,7 +101,7 @@ fn changes_mean_the_same_in_records_and_in_tables() {
         let (mut rng, mut moving) = (StdRng::seed_from_u64(seed), Decisions::with(super::merge_tests::RECORDS));
         let mut keeping = moving.clone();
         for step in 0..80 {
-            keeping.is_upgrading = step < 60;
+            keeping.is_skipping = step < 60;
             let change = random_change(&mut rng);
             let [one, other] = [&mut moving, &mut keeping].map(|it| it.check(&change).map(|edits| it.commit(&edits)));
             assert_eq!(one, other, "seed {seed}, step {step}");

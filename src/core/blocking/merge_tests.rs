@@ -8,7 +8,7 @@ use super::tables::group::Group;
 use super::tables::subscription::Subscription;
 use super::tests::{Decisions, NOW_MS, device, group, list, members};
 use crate::tables::{Author, RowId, Schema, TableDraft, Trouble};
-use crate::zone::{Change, catalog_name};
+use crate::zone::catalog_name;
 
 pub(super) const RECORDS: &str = "kids.rpz-group TXT 192.0.2.1 192.0.2.2\nguests.rpz-group TXT 192.0.2.9\n\
                        ads.rpz-list TXT https://ads.example/\nads.rpz-scope TXT kids guests\n";
@@ -60,14 +60,14 @@ fn a_group_merges_by_field_and_by_client_even_if_both_sides_move_it() {
 }
 
 #[test]
-fn during_an_upgrade_the_deletion_of_a_record_applies_beside_a_concurrent_change() {
-    let mut start = Decisions::with("kids.rpz-group TXT 192.0.2.1/32\nkids.rpz-group TXT 192.0.2.2/32\n");
-    let texts = start.snapshot().get(&policy_zone()).expect("the zone").to_content();
-    let deletion = texts.records().find(|it| it.rdata.as_wire().ends_with(b".1/32")).expect("the record").key();
-    start.is_upgrading = true;
-    start.make(kids(&["192.0.2.3"], &[], None));
-    start.apply(policy_zone(), &[Change::Remove(deletion)]);
-    assert_eq!(members(&start, "kids"), ["192.0.2.2/32", "192.0.2.3/32"]);
+fn the_removal_of_a_client_by_a_node_that_skips_a_release_applies_beside_a_concurrent_addition() {
+    let records = ["kids.rpz-group TXT 192.0.2.1 192.0.2.2", "kids.rpz-group TXT 192.0.2.2"];
+    let [mut upgraded, old] = records.map(Decisions::with);
+    let [before, after] = [&upgraded, &old].map(|side| side.snapshot().get(&policy_zone()).expect("the zone").clone());
+    upgraded.is_skipping = true;
+    upgraded.make(kids(&["192.0.2.3"], &[], None));
+    upgraded.apply(policy_zone(), &before.diff(&after));
+    assert_eq!(members(&upgraded, "kids"), ["192.0.2.2/32", "192.0.2.3/32"]);
 }
 
 #[test]

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use super::state::NodeState;
 use super::{Severity, wire};
-use crate::membership::{Identity, LEVEL, LOWEST_LEVEL, Member};
+use crate::membership::{Identity, LEVEL, LOWEST_LEVEL};
 use crate::tables::ClusterLevel;
 
 /// How long the status reports a node of an incompatible release after its last message.
@@ -23,7 +23,7 @@ pub(super) struct Levels {
     pub(super) stored: u8,
     /// Whether this node has had a peer. Until then it stores no level, so that it can join a cluster of a lower one.
     pub(super) has_had_peer: bool,
-    /// When this node started the cluster that it was told to join.
+    /// When this node last waited to join, and found only other new nodes.
     pub(super) founded_at: Option<Duration>,
     /// The time of each member's last vote.
     pub(super) votes: BTreeMap<SocketAddr, Duration>,
@@ -62,9 +62,16 @@ impl NodeState {
 
     /// Whether a request can be from a member. Those of the previous release look like those of all earlier ones.
     pub(super) fn admits_request(&self, payload: &[u8]) -> bool {
-        let is_previous = |member: &Member| member.identity.level() == LOWEST_LEVEL && !member.is_forgotten();
-        payload.first() != Some(&wire::PROTOCOL)
-            || self.levels.stored == LOWEST_LEVEL && self.membership.roster().iter().any(is_previous)
+        payload.first() != Some(&wire::PROTOCOL) || self.levels.stored == LOWEST_LEVEL && self.has_previous_member()
+    }
+
+    /// Whether the members that hold up the level can be older than the previous release.
+    pub(super) fn may_be_skipping_a_release(&self) -> bool {
+        self.level() < LEVEL && !self.has_previous_member()
+    }
+
+    fn has_previous_member(&self) -> bool {
+        self.membership.roster().iter().any(|member| member.identity.level() == LOWEST_LEVEL && !member.is_forgotten())
     }
 
     /// Tells a node below the level, and the operator, that it is refused.

@@ -471,3 +471,26 @@ fn the_survivor_of_two_reports_that_health_checks_wait_for_a_failed_old_member()
     until("the level to rise", || cluster.nodes[0].told(&["metrics"]).contains("\ngrapevine_cluster_level 8\n"));
     assert!(!has_warning());
 }
+
+#[test]
+#[ignore = "needs history: builds the previous release"]
+fn the_removal_of_a_client_wins_when_the_previous_release_moves_its_group_concurrently() {
+    let mut cluster = Cluster::start_program(2, &release(PREVIOUS), &[]);
+    // After its first row, that release moves groups into the tables also while it reaches no member.
+    cluster.nodes[0].told(&["token", "add", "ci"]);
+    cluster.await_equal();
+    cluster.nodes[0].told(&["zone", "add", "rpz"]);
+    cluster.nodes[0].told(&["record", "add", "rpz", "kids.rpz-group TXT 192.0.2.1 192.0.2.2", "--wait", "all"]);
+    upgrade(&mut cluster.nodes[0]);
+    until("both members", || cluster.nodes[0].sees_alive(2));
+    cluster.nodes[1].kill();
+    cluster.nodes[0].told(&["group", "remove", "kids", "192.0.2.1"]);
+    cluster.nodes[0].kill();
+    cluster.nodes[1].start();
+    cluster.nodes[1].told(&["group", "add", "kids", "192.0.2.3"]);
+    cluster.nodes[0].start();
+    for node in &cluster.nodes {
+        let has = |client| node.told(&["group", "list"]).contains(client);
+        until("both changes", || ["192.0.2.1", "192.0.2.2", "192.0.2.3"].map(has) == [false, true, true]);
+    }
+}

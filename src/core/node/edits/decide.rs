@@ -4,7 +4,6 @@
 use super::Edits;
 use super::queue::{QueuedEdit, QueuedMode};
 use crate::blocking::{Blocking, BlockingChange, BlockingDraft, POLICY_ZONE};
-use crate::membership::LEVEL;
 use crate::node::state::NodeState;
 use crate::node::wait::Wait;
 use crate::node::{CommandError, Edit, Ticket};
@@ -16,7 +15,7 @@ impl Edits {
         self.blocking(state);
         let mut draft =
             BlockingDraft::new(&self.decided, state.tables().clone(), state.served(), state.out.now().wall_ms);
-        draft.keeps_records = state.level() < LEVEL;
+        draft.keeps_records = state.may_be_skipping_a_release();
         draft
     }
 

@@ -1,7 +1,7 @@
 //! The blocking configuration of release 135870b: TXT records in the zone `rpz`.
 //!
 //! Users can still write these records, so they are read together with the tables, and add to a row with the same key. A
-//! command that changes a row moves it into its table, and deletes its records, once the cluster has the level of this release.
+//! command that changes a row moves it into its table, and deletes its records. [`PolicyWriter`] has the exception.
 
 mod late;
 mod read;

@@ -1,16 +1,14 @@
-//! Stores rows of the blocking configuration: in their tables, or during an upgrade in the records that define them.
+//! Stores rows of the blocking configuration in their tables, and deletes their records.
 
 use std::collections::BTreeSet;
-use std::time::{Duration, UNIX_EPOCH};
 
 use super::late::marker;
 use super::{PolicyRecord, PolicyRecords};
 use crate::blocking::{EXEMPT, Group, GroupMember, ListRefresh, Pause, Subscription, policy_zone};
 use crate::devices::Device;
-use crate::encryption::KeySealer;
 use crate::tables::{Kind, RowChange, RowId, TableDraft, TableError, Trouble};
 use crate::zone::rdata::txt;
-use crate::zone::{Change, Name, Rdata, Record, RecordKey, RecordType};
+use crate::zone::{Change, Name, Rdata, Record, RecordType};
 
 /// The TTL of new records in seconds.
 const TTL: u32 = 300;
@@ -20,12 +18,9 @@ pub trait PolicyKind: Kind + PartialEq {
     /// The records of the row with a key.
     fn records(key: &str) -> Vec<PolicyRecord<'_>>;
 
-    /// The texts of one of them. Each is a record, so that concurrent changes merge element by element.
-    fn texts(&self, record: PolicyRecord<'_>, sealer: &KeySealer) -> Vec<String>;
-
-    /// Whether records can hold this row.
-    fn fits_records(&self) -> bool {
-        true
+    /// The words of its records, if the row is a set of clients.
+    fn words(&self) -> Option<BTreeSet<String>> {
+        None
     }
 }
 
@@ -33,7 +28,7 @@ pub trait PolicyKind: Kind + PartialEq {
 pub struct PolicyWriter<'d> {
     rows: &'d mut TableDraft,
     records: &'d PolicyRecords,
-    /// Whether rows that only records define stay records. A node that skips a release can delete one of them
+    /// Whether groups and devices that only records define stay records. A node that skips a release can delete one of them
     /// concurrently, which would have no effect on a copy in the table.
     keeps_records: bool,
     changes: Vec<Change>,
@@ -53,15 +48,24 @@ impl<'d> PolicyWriter<'d> {
         if !has_row && !is_late && before.is_some() && before == after {
             return Ok(());
         }
-        let is_kept =
-            self.keeps_records && !has_row && !is_late && before.is_some() && after.is_some_and(K::fits_records);
-        for (record, owner) in K::records(key).into_iter().filter_map(|it| Some((it, it.owner(&origin)?))) {
-            let [old, new] = [before, after].map(|row| row.map(|row| row.texts(record, &tables.sealer)));
-            if !is_kept || old != new {
-                self.set_texts(&owner, &new.filter(|_| is_kept).unwrap_or_default());
-            }
+        let is_kept = self.keeps_records && !has_row && !is_late;
+        let words = before.and_then(K::words).zip(after.and_then(K::words)).filter(|_| is_kept);
+        for owner in K::records(key).into_iter().filter_map(|record| record.owner(&origin)) {
+            let present = self.texts(&owner);
+            let wanted = match &words {
+                // A record can have several words. An addition must not write them again.
+                Some((old, new)) if old.is_subset(new) => {
+                    &present | &new.difference(old).map(|it| txt(&[it])).collect()
+                }
+                Some((_, new)) => new.iter().map(|word| txt(&[word])).collect(),
+                None => BTreeSet::new(),
+            };
+            let record =
+                |rdata: &Rdata| Record { owner: owner.clone(), rtype: RecordType::TXT, ttl: TTL, rdata: rdata.clone() };
+            self.changes.extend(present.difference(&wanted).map(|rdata| Change::Remove(record(rdata).key())));
+            self.changes.extend(wanted.difference(&present).map(record).map(Change::Add));
         }
-        if is_kept {
+        if words.is_some() {
             return Ok(());
         }
         if is_late {
@@ -82,43 +86,21 @@ impl<'d> PolicyWriter<'d> {
         self.changes
     }
 
-    fn set_texts(&mut self, owner: &Name, texts: &[String]) {
+    fn texts(&self, owner: &Name) -> BTreeSet<Rdata> {
         let rrset = self.records.zone.as_ref().and_then(|zone| zone.get(owner.as_wire())?.get(RecordType::TXT));
-        let old: BTreeSet<Rdata> = rrset.into_iter().flat_map(|rrset| rrset.rdatas()).map(Rdata::new).collect();
-        let new: BTreeSet<Rdata> = texts.iter().map(|text| txt(&[text])).collect();
-        let key = |rdata: &Rdata| RecordKey { owner: owner.clone(), rtype: RecordType::TXT, rdata: rdata.clone() };
-        let add = |RecordKey { owner, rtype, rdata }| Change::Add(Record { owner, rtype, ttl: TTL, rdata });
-        self.changes.extend(old.difference(&new).map(key).map(Change::Remove));
-        self.changes.extend(new.difference(&old).map(key).map(add));
+        rrset.into_iter().flat_map(|rrset| rrset.rdatas()).map(Rdata::new).collect()
     }
 }
 
 impl PolicyKind for Subscription {
-    fn fits_records(&self) -> bool {
-        !self.is_off
-    }
-
     fn records(key: &str) -> Vec<PolicyRecord<'_>> {
         vec![PolicyRecord::Source(key), PolicyRecord::Allows(key), PolicyRecord::Scope(key), PolicyRecord::Hours(key)]
-    }
-
-    fn texts(&self, record: PolicyRecord<'_>, sealer: &KeySealer) -> Vec<String> {
-        match record {
-            PolicyRecord::Allows(_) => Vec::from_iter(self.is_allowlist.then(|| "yes".to_owned())),
-            PolicyRecord::Scope(_) => self.groups.clone(),
-            PolicyRecord::Hours(_) => Vec::from_iter(self.hours.map(|hours| hours.to_label())),
-            _ => vec![sealer.seal_url(&self.source).unwrap_or_else(|| self.source.clone())],
-        }
     }
 }
 
 impl PolicyKind for ListRefresh {
     fn records(key: &str) -> Vec<PolicyRecord<'_>> {
         vec![PolicyRecord::Wanted(key)]
-    }
-
-    fn texts(&self, _: PolicyRecord<'_>, _: &KeySealer) -> Vec<String> {
-        vec![self.requested.clone()]
     }
 }
 
@@ -127,8 +109,8 @@ impl PolicyKind for Group {
         vec![PolicyRecord::Group(key)]
     }
 
-    fn texts(&self, _: PolicyRecord<'_>, _: &KeySealer) -> Vec<String> {
-        self.clients.iter().map(GroupMember::to_string).chain(self.is_exempt.then(|| EXEMPT.to_owned())).collect()
+    fn words(&self) -> Option<BTreeSet<String>> {
+        Some(self.clients.iter().map(GroupMember::to_string).chain(self.is_exempt.then(|| EXEMPT.to_owned())).collect())
     }
 }
 
@@ -137,18 +119,13 @@ impl PolicyKind for Device {
         vec![PolicyRecord::Device(key)]
     }
 
-    fn texts(&self, _: PolicyRecord<'_>, _: &KeySealer) -> Vec<String> {
-        self.addresses.iter().map(GroupMember::short_text).collect()
+    fn words(&self) -> Option<BTreeSet<String>> {
+        Some(self.addresses.iter().map(GroupMember::short_text).collect())
     }
 }
 
 impl PolicyKind for Pause {
     fn records(key: &str) -> Vec<PolicyRecord<'_>> {
         vec![PolicyRecord::Pause(Some(key).filter(|key| *key != Pause::ALL_CLIENTS))]
-    }
-
-    fn texts(&self, _: PolicyRecord<'_>, _: &KeySealer) -> Vec<String> {
-        let end = humantime::format_rfc3339_seconds(UNIX_EPOCH + Duration::from_secs(self.until_s));
-        Vec::from_iter((self.until_s > 0).then(|| end.to_string()))
     }
 }
