@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use domain::base::iana::Rcode;
+use tokio::runtime::Handle;
 use tokio::time::{sleep_until, timeout};
 
 use super::addresses::Addresses;
@@ -42,6 +43,8 @@ pub(super) struct Upstream {
     validator: Option<Validator>,
     health: Mutex<UpstreamHealth>,
     trial: TrialQuestion,
+    /// Runs the trials. The runtime of a query can end before them.
+    runtime: Handle,
     /// The last question that this one has answered.
     answered: Mutex<Option<UpstreamQuery>>,
     latency: Mutex<Latency>,
@@ -64,7 +67,21 @@ impl Upstream {
         let (address, metrics) = (address.clone(), Arc::clone(&shared.metrics));
         let shown = without_secrets(&address.to_string()).into();
         let (health, answered, latency, asked, failed) = Default::default();
-        Upstream { address, shown, metrics, transport, validator, health, trial, answered, latency, asked, failed }
+        let runtime = Handle::current();
+        Upstream {
+            address,
+            shown,
+            metrics,
+            transport,
+            validator,
+            health,
+            trial,
+            runtime,
+            answered,
+            latency,
+            asked,
+            failed,
+        }
     }
 
     /// Sends a query and waits for the answer. `None` if there is none, or if it is malformed.
@@ -173,7 +190,7 @@ impl Upstream {
         }
         if begins_trials {
             // It ends when the upstream works or is not used any more.
-            tokio::spawn(try_until_back(Arc::downgrade(self)));
+            self.runtime.spawn(try_until_back(Arc::downgrade(self)));
         }
     }
 
@@ -260,18 +277,13 @@ impl Drop for FailureCount<'_> {
 
 /// Sends trial questions to an upstream until it works.
 async fn try_until_back(upstream: Weak<Upstream>) {
-    loop {
-        let next = upstream.upgrade().and_then(|upstream| lock(&upstream.health).next_trial());
-        let Some(next) = next else { return };
+    while let Some(next) = upstream.upgrade().and_then(|upstream| lock(&upstream.health).next_trial()) {
         sleep_until(next.into()).await;
         let Some(upstream) = upstream.upgrade() else { return };
-        match upstream.try_once().await {
-            None => {
-                upstream.hear(Heard::Answer);
-                return upstream.measure().await;
-            }
-            Some(fault) => upstream.hear(Heard::TrialFault(fault)),
-        }
+        upstream.hear(upstream.try_once().await.map_or(Heard::Answer, Heard::TrialFault));
+    }
+    if let Some(upstream) = upstream.upgrade() {
+        upstream.measure().await;
     }
 }
 

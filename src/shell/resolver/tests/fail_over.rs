@@ -9,6 +9,8 @@ use tokio::net::TcpSocket;
 use super::scripted_server::{Asked, ScriptedServer};
 use super::*;
 use crate::resolution::UpstreamReport;
+use crate::resolver::route::Upstreams;
+use crate::resolver::transport::SharedByUpstreams;
 
 fn normal(asked: &Asked<'_>) -> Option<Vec<u8>> {
     Some(response(asked.message.as_slice(), 300, true))
@@ -57,6 +59,31 @@ async fn in_the_given_order_others_are_only_asked_while_the_first_one_fails() {
         ask(&resolver, &format!("after{number}.example.net.")).await;
     }
     assert_eq!(second.asked(), asked);
+}
+
+#[tokio::test]
+async fn trials_begin_with_each_silence_and_outlast_the_thread_that_noticed_it() {
+    let server = ScriptedServer::start(normal).await;
+    let settings = settings(&[server.address]);
+    let upstreams =
+        Upstreams::new(&[0], &settings.upstreams, None, &mut SharedByUpstreams::new(&settings, Arc::default()));
+    let until = async |what: &str, is_so: &dyn Fn() -> bool| {
+        let end = Instant::now() + DEADLINE;
+        while !is_so() {
+            assert!(Instant::now() < end, "{what}");
+            sleep(Duration::from_millis(20)).await;
+        }
+    };
+    upstreams[0].note_silence();
+    until("a successful trial", &|| !upstreams[0].is_suspect(UpstreamOrder::Given)).await;
+    server.set_dead(true);
+    // The thread of a UDP socket has its own runtime, which ends when its service address is removed.
+    let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
+    let entered = runtime.enter();
+    upstreams[0].note_silence();
+    drop(entered);
+    runtime.shutdown_background();
+    until("a failed trial", &|| upstreams[0].is_failing()).await;
 }
 
 #[tokio::test]
