@@ -156,11 +156,15 @@ fn failed_self_check(world: &mut World, site: usize) -> Noticed {
 
 /// Cuts a site off its upstream while its clients resolve new names.
 fn cut_upstream(world: &World, site: usize, until_then: impl FnOnce()) -> Noticed {
+    let answers = || world.nodes[site].metric("resolved_by_upstream");
+    let before = answers();
     let client = Client::resolving(
         &world.sites.name(&format!("client{site}")),
         ADDRESS.parse().expect("an address"),
         world.resolving_pace,
     );
+    // The node tests a failed upstream with the last answered query. Without one it asks for the root, which this upstream refuses.
+    until("an answer of the upstream", || answers() > before);
     sleep(Duration::from_secs(1));
     world.sites.drop_incoming("far", &[&format!("ip saddr {}", world.nodes[site].dns.ip())]);
     until("the node to notice", || world.failing_upstreams(site) > 0);
