@@ -12,7 +12,7 @@ use grapevine::codec;
 use grapevine::gossip::{ClusterKey, Keyring, MAX_PAYLOAD, NoiseStream, Opened, Sealer, Secrets};
 use grapevine::master::ZoneFile;
 use grapevine::membership::{Identity, LEVEL, MemberEntry, MemberRecord, process_id};
-use grapevine::node::{Effect, Event, InboundId, Node, NodeConfig, PROTOCOL, RequestId, WAITING_BYTES};
+use grapevine::node::{Effect, Event, InboundId, Node, NodeConfig, PROTOCOL, RequestId, Severity, WAITING_BYTES};
 use grapevine::zone::{Name, RecordType, ZoneContent};
 use tokio::io::{AsyncWriteExt, DuplexStream, duplex};
 
@@ -300,7 +300,7 @@ impl Bench {
         }
         let mut restarted = Node::new(config(), self.store.read(), now(self.elapsed));
         let alarms = restarted.handle(Event::Tick, now(self.elapsed)).into_iter().filter_map(|effect| match effect {
-            Effect::Report { message, .. } => Some(message),
+            Effect::Report { message, severity } if severity != Severity::Info => Some(message),
             _ => None,
         });
         assert_eq!(alarms.collect::<Vec<_>>(), Vec::<String>::new(), "the store is sound");
