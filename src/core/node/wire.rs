@@ -20,7 +20,7 @@ pub(super) const MAX_RUMOUR: usize = membership::MAX_PAYLOAD - GOSSIP_HEAD;
 const GOSSIP_HEAD: usize = 60;
 
 /// The version of the encoding, at the start of each message. Requests between nodes that support [`LEVEL`] start with that instead,
-/// because a stream does not identify its sender: see [`super::level`].
+/// because a stream does not identify its sender: see the module `level`.
 pub const PROTOCOL: u8 = 5;
 /// The first byte of a datagram with an [`Extension`].
 const EXTENSION: u8 = 6 << KIND_BITS;
