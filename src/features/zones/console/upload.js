@@ -58,10 +58,14 @@ async function offer(file, content, known) {
   let saved = "";
   /** The zone and the version that the preview shows. @type {{ zone: string, isKnown: boolean, serial: number } | null} */
   let shown = null;
+  /** The zone whose preview is loading. @type {string | null} */
+  let loading = null;
   const zone = () => origin.value.trim();
   const look = async () => {
     const name = zone();
-    shown = null;
+    // Enter fires both `change` and `submit`. A second preview would replace the one that the user is reading.
+    if (loading === name) return;
+    [shown, loading] = [null, name];
     try {
       const isKnown = await get(`/v1/zones/${path(name)}`).then(() => true, () => false);
       const send = () => post(`/v1/zones/${path(name)}/declare`, { content, source: file, dry_run: true, only_create: !isKnown, prune: isKnown, may_shrink: true });
@@ -78,7 +82,9 @@ async function offer(file, content, known) {
         isCut ? make("p", { class: "soft small" }, `The file has ${count(MAX_PREVIEW)} records or more.`) : "",
         ...planned.warnings?.map((/** @type {string} */ warning) => make("div", { class: "note" }, make("span", {}, advice(warning)))) ?? []);
     } catch (error) {
-      preview.replaceChildren(make("div", { class: "note bad" }, make("pre", {}, /** @type {Error} */ (error).message)));
+      if (name === zone()) preview.replaceChildren(make("div", { class: "note bad" }, make("pre", {}, /** @type {Error} */ (error).message)));
+    } finally {
+      if (loading === name) loading = null;
     }
   };
   return new Promise(settle => {
