@@ -1,33 +1,28 @@
-# Three nodes on one machine, for a look or as a model. docs/guides/installation.md has the commands. Save zone files in ./zones.
-x-node: &node
-  image: grapevine
-  build: { context: ../target/package, dockerfile: ../../packaging/Dockerfile }
-  restart: unless-stopped
-  secrets: [cluster-key]
+# A cluster on one machine: `docker compose up --detach --scale ns=5` changes its size. docs/guides/containers.md has the commands.
+name: grapevine
 
 services:
-  ns1:
-    <<: *node
-    hostname: ns1
-    command: [serve, --data, /data, --zones, /zones, --dns, "0.0.0.0:53", --gossip, "10.53.0.11:7946", --http, "0.0.0.0:8053", --key-file, /run/secrets/cluster-key]
-    volumes: ["./zones:/zones", "ns1:/data"]
-    ports: ["5301:53/udp", "5301:53/tcp", "127.0.0.1:8053:8053"]
-    networks: { dns: { ipv4_address: 10.53.0.11 } }
-  ns2:
-    <<: *node
-    hostname: ns2
-    command: [serve, --data, /data, --zones, /data/zones, --dns, "0.0.0.0:53", --gossip, "10.53.0.12:7946", --join, ns1, --key-file, /run/secrets/cluster-key]
-    volumes: ["ns2:/data"]
-    ports: ["5302:53/udp", "5302:53/tcp"]
-    networks: { dns: { ipv4_address: 10.53.0.12 } }
-  ns3:
-    <<: *node
-    hostname: ns3
-    command: [serve, --data, /data, --zones, /data/zones, --dns, "0.0.0.0:53", --gossip, "10.53.0.13:7946", --join, ns1, --key-file, /run/secrets/cluster-key]
-    volumes: ["ns3:/data"]
-    ports: ["5303:53/udp", "5303:53/tcp"]
-    networks: { dns: { ipv4_address: 10.53.0.13 } }
+  ns:
+    image: grapevine
+    build: { context: ../target/package, dockerfile: ../../packaging/Dockerfile }
+    restart: unless-stopped
+    deploy: { replicas: 3 }
+    command:
+      - serve
+      - --dns=0.0.0.0:53
+      - --http=0.0.0.0:8053
+      - --data=/data
+      - --zones=/data/zones
+      - --declared=/zones
+      - --key-file=/run/secrets/cluster-key
+      # The name of the service has the address of each container.
+      - --join=ns
+      - --absence-timeout=5m
+    environment: { GRAPEVINE_CONTROL: /data }
+    secrets: [cluster-key]
+    volumes:
+      # Docker would create a missing directory for root alone.
+      - { type: bind, source: ./zones, target: /zones, read_only: true, bind: { create_host_path: false } }
+    ports: ["5301-5309:53/udp", "5301-5309:53/tcp", "127.0.0.1:8053-8061:8053"]
 
-volumes: { ns1: {}, ns2: {}, ns3: {} }
 secrets: { cluster-key: { file: ./cluster.key } }
-networks: { dns: { ipam: { config: [{ subnet: 10.53.0.0/24 }] } } }

@@ -5,8 +5,8 @@
 
 pub use grapevine_core::{
     access, alias, answer, bgp, blocking, checks, clock, cluster_state, codec, devices, dnssec, encryption, inquiry,
-    jobs, local, master, membership, named_conf, net, node, observation, querylog, rendezvous, replica, report,
-    resolution, secondary, service_address, settings, tables, text, update, users, view, working_copy, zone,
+    jobs, local, master, membership, named_conf, net, node, observation, querylog, readiness, rendezvous, replica,
+    report, resolution, secondary, service_address, settings, tables, text, update, users, view, working_copy, zone,
 };
 pub use grapevine_shell::{
     account, address_holder, admission, audit, certificate, files, gossip, late_address, metrics, named_file, netlink,

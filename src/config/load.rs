@@ -13,12 +13,12 @@ use super::resolver::{ResolverAccess, UpstreamLists, read_anchors, read_resolver
 use super::selectors::Domain;
 use super::settings::*;
 use super::value::{Age, DirectoryUrl, Label, LogFilter, LogFormat, Number, QueryAge, SettingValue, Size};
-use super::{ConfigErrors, GOSSIP_PORT, Overrides, Seed, rules, service};
+use super::{ConfigErrors, GossipConfig, Overrides, rules, service};
 use crate::answer::BlockedReply;
 use crate::bgp::BgpSettings;
 use crate::blocking::{FILTER_SOURCE, POLICY_ZONE, TimeZone};
 use crate::devices::USUAL_LEASE_FILES;
-
+use crate::gossip::LocatorSettings;
 use crate::node::{Wait, WaitFor};
 use crate::query_store::{KeptAddresses, QuerySettings};
 use crate::report::DEFAULT_SITE;
@@ -200,21 +200,6 @@ pub struct HttpConfig {
     pub anonymous: bool,
 }
 
-/// The settings for the communication between nodes.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct GossipConfig {
-    /// The address where the node listens, for UDP and TCP.
-    pub listen: SocketAddr,
-    /// The address where others reach it, if it is another one.
-    pub advertise: Option<SocketAddr>,
-    /// Members through which the node finds the cluster.
-    pub join: Vec<Seed>,
-    /// The file with the cluster's keys.
-    pub key_file: Option<PathBuf>,
-    /// Whether gossip without a key may leave the machine.
-    pub insecure: bool,
-}
-
 /// The limits of the history of zones.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct HistoryConfig {
@@ -256,6 +241,20 @@ impl Config {
     pub fn service_plan(&self) -> ServicePlan {
         let (addresses, limits) = (self.dns.service.clone(), self.dns.service_sites.clone());
         ServicePlan { addresses, limits, prefixes: self.prefixes.clone() }
+    }
+
+    /// What the node needs to find its own address and the other nodes.
+    pub fn locator(&self) -> LocatorSettings {
+        let GossipConfig { listen, advertise, join, discover, absence_timeout, .. } = self.gossip.clone();
+        let (seeds, shared) = (join.iter().map(ToString::to_string), self.dns.shared().into_iter().map(|it| it.ip()));
+        LocatorSettings {
+            listen,
+            advertise,
+            discover,
+            seeds: seeds.collect(),
+            shared: shared.collect(),
+            absence_timeout,
+        }
     }
 
     /// Reads the trust anchor's file again. After an error, the keys stay.
@@ -349,7 +348,7 @@ fn read(layers: &mut Layers<'_>) -> Config {
     let update_wait = (level != WaitFor::Local).then_some(Wait { level, timeout });
     let http = read_http(layers, &name, &dns);
     let counts_answers = layers.one(METRICS_ANSWERS, false);
-    let gossip = read_gossip(layers);
+    let gossip = GossipConfig::read(layers);
     let (history, log) = (read_history(layers), read_log(layers));
     Config {
         name,
@@ -500,17 +499,6 @@ fn read_http(layers: &mut Layers<'_>, name: &str, dns: &DnsConfig) -> HttpConfig
     HttpConfig { listen, tls, hosts, anonymous: layers.one(HTTP_ANONYMOUS, true) }
 }
 
-fn read_gossip(layers: &mut Layers<'_>) -> GossipConfig {
-    let loopback = SocketAddr::from(([127, 0, 0, 1], GOSSIP_PORT));
-    GossipConfig {
-        listen: layers.one(GOSSIP_LISTEN, loopback),
-        advertise: layers.maybe(GOSSIP_ADVERTISE),
-        join: layers.list(GOSSIP_JOIN, Vec::new()),
-        key_file: layers.maybe(GOSSIP_KEY_FILE),
-        insecure: layers.one(GOSSIP_INSECURE, false),
-    }
-}
-
 fn read_queries(layers: &mut Layers<'_>, data: &Path) -> QuerySettings {
     QuerySettings {
         keep: layers.one(QUERIES_KEEP, QueryAge(Duration::ZERO)).0,
@@ -527,7 +515,7 @@ fn read_queries(layers: &mut Layers<'_>, data: &Path) -> QuerySettings {
 fn read_history(layers: &mut Layers<'_>) -> HistoryConfig {
     // People rarely need more than a quarter of a year. The other two limits apply to many edits by scripts.
     HistoryConfig {
-        keep: layers.one(HISTORY_KEEP, Age(Duration::from_secs(90 * 86_400))).0,
+        keep: layers.one(HISTORY_KEEP, Age::<3600>(Duration::from_secs(90 * 86_400))).0,
         edits: layers.one(HISTORY_EDITS, Number::<1, 100_000_000>(10_000)).0,
         bytes: layers.one(HISTORY_BYTES, Size(256 << 20)).0,
     }

@@ -7,13 +7,13 @@ mod cluster;
 mod effective;
 mod error;
 mod file;
+mod gossip;
 mod layers;
 mod load;
 mod resolver;
 mod route;
 mod rules;
 mod secret_files;
-mod seed;
 mod selectors;
 mod service;
 mod settings;
@@ -26,11 +26,10 @@ mod tests;
 pub use cluster::{ClusterValues, RefusedValues, SettingError};
 pub use effective::SettingChange;
 pub use error::{ConfigError, ConfigErrors, SettingPlace};
+pub use gossip::{GOSSIP_PORT, GossipConfig, Seed};
 pub use layers::Overrides;
 pub use load::{
-    Config, DnsConfig, FIRST_PERSON, FIRST_SETTINGS, GossipConfig, HistoryConfig, HttpConfig, LogConfig,
-    TrustAnchorError,
+    Config, DnsConfig, FIRST_PERSON, FIRST_SETTINGS, HistoryConfig, HttpConfig, LogConfig, TrustAnchorError,
 };
-pub use seed::{GOSSIP_PORT, Seed};
 pub use settings::{Flag, SETTINGS, Setting};
 pub use value::{LogFormat, query_age};

@@ -18,7 +18,6 @@ use crate::named_file::read_soon;
 use crate::net::{Dns64, allowed_networks};
 use crate::netlink::links;
 use crate::resolver::{Anchors, ResolverSettings, RootZone, UPSTREAM_SOCKETS, UpstreamAddress, UpstreamOrder};
-use crate::serve::EncryptedConfig;
 use crate::text::text_of;
 
 /// The cache keeps no answer for longer than a day.
@@ -99,7 +98,7 @@ pub(super) fn read_resolver(
             // A file of the user's is kept up to date by the user.
             key_directory: trust_anchor.is_none().then(|| std::path::absolute(data.join("root-keys")).ok()).flatten(),
         },
-        encrypted: dns.tls.as_ref().and_then(EncryptedConfig::service),
+        encrypted: dns.tls.as_ref().and_then(|tls| tls.service(dns.shared().iter().map(SocketAddr::ip).collect())),
         upstream_sockets: UPSTREAM_SOCKETS,
     };
     // A node can start before the machine has a network, and then the system has no resolver yet.

@@ -7,9 +7,11 @@ use super::Config;
 use super::layers::Layers;
 use super::settings::{
     BGP_PREFIXES, CONTROL, DATA, DECLARED, DNS_ANYCAST, DNS_LISTEN, DNS_SERVICE, DNS_SERVICE_SITES, GOSSIP_ADVERTISE,
-    GOSSIP_KEY_FILE, GOSSIP_LISTEN, RESOLVER_FALLBACK, RESOLVER_ROUTES, RESOLVER_SINGLE_LABEL, RESOLVER_UPSTREAMS,
-    ZONES,
+    GOSSIP_DISCOVER, GOSSIP_KEY_FILE, GOSSIP_LISTEN, RESOLVER_FALLBACK, RESOLVER_ROUTES, RESOLVER_SINGLE_LABEL,
+    RESOLVER_UPSTREAMS, ZONES,
 };
+use super::value::SettingValue;
+use crate::gossip::OwnAddress;
 use crate::named_file::open_at_once;
 use crate::resolver::UpstreamAddress;
 
@@ -35,28 +37,25 @@ fn check_gossip(config: &Config, layers: &mut Layers<'_>) {
             format!("cannot read {path}: {error}; `grapevine key generate {path}` makes a key for a new cluster");
         layers.blame(GOSSIP_KEY_FILE, message);
     }
-    if gossip.key_file.is_none() && !gossip.insecure && !gossip.listen.ip().is_loopback() {
+    let is_loopback = matches!(gossip.listen.0, OwnAddress::Literal(ip) if ip.is_loopback());
+    if gossip.key_file.is_none() && !gossip.insecure && !is_loopback {
+        let (setting, place) = match layers.is_set(GOSSIP_LISTEN) {
+            true => (GOSSIP_LISTEN, gossip.listen.show()),
+            false => (GOSSIP_DISCOVER, "the LAN".to_owned()),
+        };
         let message = format!(
-            "gossip on {} without a key would let anyone who reaches it edit every zone: make a key with `grapevine \
+            "gossip on {place} without a key would let anyone who reaches it edit every zone: make a key with `grapevine \
              key generate FILE`, copy it to every node and give it with --key-file FILE; or listen on loopback; or allow it \
-             with --insecure",
-            gossip.listen
+             with --insecure"
         );
-        layers.blame(GOSSIP_LISTEN, message);
+        layers.blame(setting, message);
     }
-    if gossip.listen.ip().is_unspecified() && gossip.advertise.is_none() {
-        let message = format!(
-            "{} stands for all addresses of this machine, but other nodes need one: give it with --advertise ADDR:PORT",
-            gossip.listen
-        );
-        layers.blame(GOSSIP_LISTEN, message);
-    }
-    if let Some(advertise) = gossip.advertise
-        && (advertise.ip().is_unspecified() || advertise.ip().is_multicast() || advertise.port() == 0)
+    if let Some(advertise @ (address, port)) = &gossip.advertise
+        && (*port == 0 || matches!(address, OwnAddress::Literal(ip) if ip.is_unspecified() || ip.is_multicast()))
     {
         let message = format!(
-            "{advertise} is not an address that other nodes can reach; give one of this machine's \
-            own"
+            "{} is not an address that other nodes can reach; give one of this machine's own",
+            advertise.show()
         );
         layers.blame(GOSSIP_ADVERTISE, message);
     }

@@ -135,11 +135,13 @@ settings! {
     HTTP_HOSTS "http.hosts" ["it belongs to the addresses in http.listen"]: "Host names at which browsers may open the web console, in addition to IP addresses, localhost and the node's name.";
     HTTP_ANONYMOUS "http.anonymous" ["it belongs to the addresses in http.listen"]: "Allow clients without a token to read the zones, the status and the metrics. Changes always need a token.";
     METRICS_ANSWERS "metrics.answers" live []: "Count responses by type, response code and zone, and measure their latency. It reduces throughput by a few percent.";
-    GOSSIP_LISTEN "gossip.listen" ("--gossip" "ADDR:PORT") ["it is an address of this machine"]: "The address for gossip and replication between nodes, over UDP and TCP.";
-    GOSSIP_ADVERTISE "gossip.advertise" ("--advertise" "ADDR:PORT") ["it is an address of this machine"]: "The address at which other nodes reach this one, if it differs from gossip.listen.";
-    GOSSIP_JOIN "gossip.join" ("--join" "HOST:PORT" list) live ["a node finds its cluster by it"]: "Seed nodes through which the node finds its cluster. Without any it starts a new cluster, unless it has been in one.";
+    GOSSIP_JOIN "gossip.join" ("--join" "HOST:PORT" list) live ["a node finds its cluster by it"]: "Seed nodes through which the node finds its cluster: addresses, host names, or SRV names such as _grapevine._udp.example.net. A new node starts a cluster if it has none, or if they name only itself.";
+    GOSSIP_DISCOVER "gossip.discover" ("--discover") ["a node finds its cluster by it"]: "Find the nodes in the LAN that have the same cluster key, by multicast.";
     GOSSIP_KEY_FILE "gossip.key-file" ("--key-file" "FILE") live ["a node finds its cluster by it"]: "The file with the cluster key. `grapevine key generate` generates one.";
     GOSSIP_INSECURE "gossip.insecure" ("--insecure") ["a node finds its cluster by it"]: "Allow gossip beyond this machine without a key. Anyone who reaches the port can then edit every zone.";
+    GOSSIP_LISTEN "gossip.listen" ("--gossip" "ADDR:PORT") ["it is an address of this machine"]: "The address for gossip and replication between nodes, over UDP and TCP: an IP address, an interface, a network, a host name, or auto. The default is auto with a key and either discovery or a seed on another machine, and otherwise loopback.";
+    GOSSIP_ADVERTISE "gossip.advertise" ("--advertise" "ADDR:PORT") ["it is an address of this machine"]: "The address at which other nodes reach this one, if it differs from gossip.listen.";
+    GOSSIP_ABSENCE_TIMEOUT "gossip.absence-timeout" ("--absence-timeout" "TIME") live []: "The time after which a member that stays away no longer counts as a problem, such as 5m for containers that are replaced. It is still contacted for 30 days.";
     HISTORY_KEEP "history.keep" ["it depends on the machine's disk"]: "The retention time of the history.";
     HISTORY_EDITS "history.edits" ["it depends on the machine's disk"]: "The maximum number of history entries for each zone.";
     HISTORY_BYTES "history.bytes" ["it depends on the machine's disk"]: "The maximum disk space for the history of all zones.";

@@ -31,7 +31,7 @@ fn without_file_and_flags_a_node_runs_on_loopback() {
     let config = Config::load_among(&Overrides::default(), &[Path::new("/nonexistent.toml")]).expect("the defaults");
     assert_eq!(config.cluster, "grapevine");
     assert_eq!(config.dns.listen, ["127.0.0.1:5300".parse().expect("an address")]);
-    assert_eq!(config.gossip.listen.to_string(), "127.0.0.1:7946");
+    assert_eq!(config.gossip.listen, (crate::gossip::OwnAddress::Literal([127, 0, 0, 1].into()), 7946));
     assert_eq!(config.control, Path::new("data/grapevine.sock"));
     assert_eq!(config.dns.max_udp_payload, 1232);
     assert!(config.dns.workers > 0 && config.dns.tls.is_none() && config.file.is_none());
@@ -182,9 +182,7 @@ fn gossip_beyond_loopback_wants_a_key() {
 }
 
 #[test]
-fn an_unspecified_gossip_address_wants_one_to_advertise() {
-    let found = complaints("[gossip]\nlisten = '[::]:7946'\ninsecure = true\n");
-    assert!(found.len() == 1 && found[0].contains("--advertise"), "{found:?}");
+fn a_wildcard_cannot_be_advertised() {
     let found = complaints("[gossip]\nlisten = '[::]:7946'\ninsecure = true\nadvertise = '0.0.0.0:1'\n");
     assert!(found.len() == 1 && found[0].starts_with("4:13: "), "{found:?}");
 }

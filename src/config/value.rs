@@ -471,17 +471,16 @@ impl SettingValue for Duration {
 
 /// How long something is kept.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) struct Age(pub Duration);
+pub(super) struct Age<const LEAST_S: u64>(pub Duration);
 
-impl SettingValue for Age {
+impl<const LEAST_S: u64> SettingValue for Age<LEAST_S> {
     fn wanted() -> String {
-        "a time from 1h to 100years, such as 90d".to_owned()
+        format!("a time from {} to 100years, such as 90d", humantime::format_duration(Duration::from_secs(LEAST_S)))
     }
 
-    fn parse(text: &str) -> Option<Age> {
+    fn parse(text: &str) -> Option<Self> {
         let time = humantime::parse_duration(text).ok()?;
-        let hour = Duration::from_secs(3600);
-        (hour..=hour * 24 * 366 * 100).contains(&time).then_some(Age(time))
+        (Duration::from_secs(LEAST_S)..=Duration::from_hours(24 * 366 * 100)).contains(&time).then_some(Age(time))
     }
 
     fn show(&self) -> String {
@@ -499,16 +498,16 @@ pub(super) struct QueryAge(pub Duration);
 
 impl SettingValue for QueryAge {
     fn wanted() -> String {
-        format!("{}, or off", Age::wanted())
+        format!("{}, or off", Age::<3600>::wanted())
     }
 
     fn parse(text: &str) -> Option<QueryAge> {
         let is_off = matches!(text, "off" | "0" | "0s" | "none");
-        if is_off { Some(QueryAge(Duration::ZERO)) } else { Age::parse(text).map(|age| QueryAge(age.0)) }
+        if is_off { Some(QueryAge(Duration::ZERO)) } else { Age::<3600>::parse(text).map(|age| QueryAge(age.0)) }
     }
 
     fn show(&self) -> String {
-        if self.0.is_zero() { "off".to_owned() } else { Age(self.0).show() }
+        if self.0.is_zero() { "off".to_owned() } else { Age::<3600>(self.0).show() }
     }
 }
 

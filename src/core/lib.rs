@@ -31,6 +31,7 @@ pub mod observation;
 pub mod querylog;
 #[cfg(any(test, feature = "testing"))]
 pub mod random_tests;
+pub mod readiness;
 pub mod rendezvous;
 pub mod replica;
 pub mod report;

@@ -3,6 +3,7 @@
 use std::net::{IpAddr, SocketAddr};
 
 use crate::config::Config;
+use crate::gossip::OwnAddress;
 use crate::late_address;
 
 /// The addresses of the node's sockets. An interface can come up after the node.
@@ -15,9 +16,11 @@ pub(super) struct OwnAddresses {
 impl OwnAddresses {
     pub(super) fn new(config: &Config) -> OwnAddresses {
         let encrypted = config.dns.tls.iter().flat_map(|tls| [&tls.tls, &tls.https, &tls.quic]).flatten();
-        let sockets =
-            config.dns.listen.iter().chain(encrypted).chain(&config.http.listen).chain([&config.gossip.listen]);
+        let sockets = config.dns.listen.iter().chain(encrypted).chain(&config.http.listen);
         let mut all: Vec<IpAddr> = sockets.map(SocketAddr::ip).collect();
+        if let OwnAddress::Literal(ip) = config.gossip.listen.0 {
+            all.push(ip);
+        }
         all.sort_unstable();
         all.dedup();
         OwnAddresses { all, missing: Vec::new() }

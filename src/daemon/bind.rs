@@ -25,8 +25,8 @@ use crate::features::devices::KnownDevices;
 use crate::features::dnssec::signed_zones;
 use crate::features::encryption::{ClusterKeys, NodeKeys, load_keys};
 use crate::features::settings::SharedSettings;
-use crate::gossip::{Endpoint, Secrets, SystemClock};
-use crate::membership::process_id;
+use crate::gossip::{Endpoint, Locator, Secrets, SystemClock};
+use crate::membership::{Settings, process_id};
 use crate::metrics::Metrics;
 use crate::node::{Node, NodeConfig, WAITING_BYTES};
 use crate::ports::{HistoryRequest, Published};
@@ -58,6 +58,9 @@ pub(super) struct BoundNode {
     pub(super) node: Node,
     pub(super) clock: SystemClock,
     pub(super) endpoint: Endpoint,
+    pub(super) locator: Locator,
+    /// Whether the node is new, and looks for a cluster.
+    pub(super) is_joining: bool,
     pub(super) storage: Storage,
 }
 
@@ -74,15 +77,16 @@ impl Daemon {
         let (signals, clock, metrics) = (Signals::listen()?, SystemClock::start(), Arc::new(Metrics::default()));
         let secrets = Arc::new(Secrets::new(&config.cluster, &load_keys(&config)?));
         let (storage, saved) = store::open(&config)?;
-        let endpoint = Endpoint::bind(config.gossip.listen, secrets.clone(), metrics.clone()).await?;
+        let (locator, endpoint) = Locator::bind(config.locator(), secrets.clone(), metrics.clone()).await?;
         let (control, http) = (ControlSocket::bind(&config.control).await?, admin::bind_http(&config.http.listen)?);
         let sealer = Arc::new(KeySealer::new(secrets.setting_roots()));
-        let node = Node::new(node_config(&config, endpoint.local_addr(), sealer.clone()).await?, saved, clock.now());
+        let mut node = Node::new(node_config(&config, locator.advertised(), sealer.clone())?, saved, clock.now());
+        let is_joining = node.await_settings();
         // The zones are published before the sockets are open, so that a restarted node never refuses queries for its
         // own zones.
         let zones = Arc::new(Published::new(sealer.clone()));
         let signer = Arc::new(Signer::new(signed_zones::source(&sealer)));
-        let served = signed_zones::served(&zones, signer.clone());
+        let served = signed_zones::served(&zones, signer.clone(), storage.former.signed.clone());
         zones.publish(node.served());
         let cluster_values = ValuesToUse::all(zones.load().state().decisions().settings().values());
         let (config, refused) = config.with_cluster(overrides, &cluster_values.values)?;
@@ -96,7 +100,7 @@ impl Daemon {
         let queries =
             QueryStore::start(Some(server_parts.devices.clone()), metrics.clone()).context("the query log")?;
         // After the loss of its store, the node learns from its peers whether to keep its query log.
-        if config.queries.is_on() || !storage.is_returning {
+        if config.queries.is_on() || storage.former.peers.is_empty() {
             queries.configure(config.queries.clone());
         }
         let shares = descriptors::share_out(&config);
@@ -106,7 +110,8 @@ impl Daemon {
         let servers = Servers::bind(serve, served, dns::server(&config.name, &config), metrics)?;
         parts.provide(queries).provide(servers.client_answers()).provide(process(&config, &servers.addresses()));
 
-        let (node, api) = (BoundNode { node, clock, endpoint, storage }, ApiSockets { control, http, shares });
+        let (node, api) =
+            (BoundNode { node, clock, endpoint, locator, is_joining, storage }, ApiSockets { control, http, shares });
         Ok(Daemon { config, cluster_values, signals, node, api, servers, server_parts, parts })
     }
 }
@@ -166,20 +171,19 @@ fn cookie_roots(config: &Config, secrets: &Secrets) -> anyhow::Result<Arc<Cookie
     Ok(Arc::new(CookieRoots::new(roots).expect("a keyring is never empty")))
 }
 
-async fn node_config(config: &Config, bound: SocketAddr, sealer: Arc<KeySealer>) -> anyhow::Result<NodeConfig> {
-    let advertise = config.gossip.advertise.unwrap_or(bound);
+fn node_config(config: &Config, gossip: SocketAddr, sealer: Arc<KeySealer>) -> anyhow::Result<NodeConfig> {
     let mut random = [0; 16];
     SysRng.try_fill_bytes(&mut random).context("the system has no random numbers")?;
     let [id, seed] = [0, 8].map(|at| u64::from_le_bytes(*random[at..].first_chunk().expect("16 bytes hold two")));
     Ok(NodeConfig {
         name: config.name.clone(),
         cluster: config.cluster.clone(),
-        gossip: advertise,
+        gossip,
         id: process_id(id),
-        // The driver resolves them, and repeats that regularly.
+        // The locator resolves them, and repeats that regularly.
         seeds: Vec::new(),
         joins: !config.gossip.join.is_empty(),
-        settings: Default::default(),
+        settings: Settings { discover: config.gossip.discover, ..Settings::default() },
         seed,
         waiting_bytes: WAITING_BYTES,
         history_bytes: config.history.bytes,

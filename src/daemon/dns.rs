@@ -3,17 +3,16 @@
 use std::sync::Arc;
 
 use tokio::runtime::Handle;
-use tokio::sync::{mpsc, oneshot};
-use tokio::time::timeout;
+use tokio::sync::mpsc;
 
 use super::descriptors::DescriptorShares;
 use crate::answer::{Policies, Resolves, Server};
-use crate::cluster::{CATCH_UP_TIME, Cluster, Parts, has_zones};
+use crate::cluster::{Cluster, Parts};
 use crate::config::Config;
 use crate::features::devices::KnownDevices;
 use crate::features::secondary::NotifiedZones;
 use crate::local::LocalSettings;
-use crate::ports::{Published, StatusHandle};
+use crate::ports::StatusHandle;
 use crate::resolver::{ResolverSettings, ResolverSlot};
 use crate::serve::{
     CookieRoots, LaterListeners, Listener, LiveSettings, ServeConfig, ServedVersions, TcpLimits, Updates,
@@ -90,37 +89,18 @@ pub(super) fn server(name: &str, config: &Config) -> Arc<Server> {
         dns64: config.resolver.as_ref().and_then(|resolver| resolver.dns64.clone()),
         forwarders: config.forwarders.clone(),
         local: LocalSettings { allow: config.allow_resolve.as_slice().into(), routes, devices: None },
+        seeds: config.gossip.join.iter().filter_map(|seed| seed.host.parse().ok()).collect(),
     })
-}
-
-/// Waits until a node without zones in its store has some to serve, from its files or from its cluster. `offered`
-/// reports whether its files had zones, once those are served.
-pub(super) async fn first_zones(config: &Config, status_handle: &StatusHandle, offered: oneshot::Receiver<bool>) {
-    let has_files = offered.await.unwrap_or(false);
-    if !has_files && !config.gossip.join.is_empty() {
-        let _ = timeout(CATCH_UP_TIME, status_handle.wait_for(|node_status| node_status.initialised)).await;
-    }
-}
-
-/// Waits until this node can serve addresses that it shares with others: a new node after its first synchronisation, a
-/// restarted one after a check with the cluster.
-async fn ready_to_share(config: &Config, status_handle: &StatusHandle, zones: &Published) {
-    has_zones(status_handle, zones).await;
-    let alone = config.gossip.join.is_empty();
-    let caught_up =
-        status_handle.wait_for(|node_status| node_status.synced || (alone && node_status.members.len() == 1));
-    let _ = timeout(CATCH_UP_TIME, caught_up).await;
 }
 
 /// Opens the addresses in `dns.anycast` when the node can serve them.
 pub(super) async fn serve_anycast(
     config: Config,
     status_handle: StatusHandle,
-    zones: Arc<Published>,
     listeners: mpsc::Sender<LaterListeners>,
 ) {
     if !config.dns.anycast.is_empty() {
-        ready_to_share(&config, &status_handle, &zones).await;
+        status_handle.wait_for(|status| status.readiness.state.may_share_addresses()).await;
         let shared = config.dns.anycast.iter().map(|&address| Listener { address, shared: true }).collect();
         LaterListeners::open(&listeners, shared, true).await;
     }

@@ -16,6 +16,8 @@ use super::{descriptors, dns};
 use crate::config::{Config, Overrides, RefusedValues};
 use crate::features::all::Features;
 use crate::features::encryption::NodeKeys;
+use crate::gossip::LocatorSettings;
+use crate::ports::publish;
 use crate::route_announcer::read_password;
 use crate::secret_files::SecretFiles;
 use crate::serve::{LiveSettings, ServeConfig, Updates};
@@ -36,7 +38,7 @@ pub(super) struct Reload {
     /// The service addresses, at which the HTTP API listens too.
     pub(super) service: watch::Sender<Vec<IpAddr>>,
     pub(super) servers: LiveSettings,
-    pub(super) seeds: watch::Sender<Vec<String>>,
+    pub(super) locator: watch::Sender<LocatorSettings>,
     pub(super) log: LogLevel,
     /// The files that other programs replace, as they were when they were last looked at.
     pub(super) files: Vec<ReplacedFile>,
@@ -111,13 +113,6 @@ impl Reload {
         if let Err(error) = self.log.change(&config.log.level) {
             tracing::error!("the log level stays as it was: {error:#}");
         }
-        let seeds: Vec<String> = config.gossip.join.iter().map(ToString::to_string).collect();
-        self.seeds.send_if_modified(|old| {
-            *old != seeds && {
-                *old = seeds;
-                true
-            }
-        });
         let fixed = self.started.changes_to(&config).into_iter().filter(|change| !change.setting.is_live);
         let fixed: Vec<&str> = fixed.map(|change| change.setting.key).collect();
         self.files = replaced_files(&config);
@@ -168,6 +163,7 @@ impl Reload {
         }
         self.secret_files.add(config.secret_files());
         self.service.send_replace(config.dns.service.clone());
+        publish(&self.locator, config.locator());
         self.updates.set_wait(config.update_wait);
         self.features.reconfigure(&config);
         let live = self.last.changes_to(&config).into_iter().filter(|change| change.setting.is_live);

@@ -2,10 +2,12 @@
 
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures_util::FutureExt;
 use tokio::runtime::Handle;
 use tokio::sync::{mpsc, oneshot, watch};
+use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use super::addresses::{self, OwnAddresses};
@@ -20,21 +22,32 @@ use super::{dns, first_settings, service_manager};
 use crate::address_holder::AddressPermission;
 use crate::admin::{self, HttpOptions};
 use crate::audit::{self, AuditJournal};
-use crate::cluster::{Cluster, JobResults, MemberClient, OwnReport, Parts, Registry, Tasks, answer_members};
+use crate::cluster::{
+    Cluster, JobResults, MemberClient, OwnReport, Parts, Registry, Tasks, answer_members, spawn_blocking,
+};
 use crate::config::{Config, Overrides};
 use crate::features::blocking::lists::inherited_files::{InheritedFiles, inherited_files};
-use crate::features::service_address::Peering;
+use crate::features::devices::DevicesFeature;
+use crate::features::local::LocalFeature;
+use crate::features::service_address::GossipPort;
 use crate::features::{self, Features};
-use crate::gossip::{Driver, DriverOptions};
+use crate::gossip::{Driver, DriverOptions, LocatorSettings, Sealer};
+use crate::node::Event;
 use crate::ports::{BackupRequest, IncomingInquiry, Published};
+use crate::readiness::ReadinessState;
 use crate::serve::{LaterListeners, LiveSettings};
 use crate::store::Writer;
+
+/// How long a new node without zone files waits for its cluster before it answers queries.
+const JOIN_TIME: Duration = Duration::from_secs(3);
 
 /// The connections to a node that runs.
 struct RunningNode {
     tasks: Tasks,
     gossip: SocketAddr,
-    seeds: watch::Sender<Vec<String>>,
+    locator: watch::Sender<LocatorSettings>,
+    /// The way to the node, if it waits for the settings of a cluster.
+    joining: Option<mpsc::Sender<Event>>,
     inquiries: mpsc::Receiver<IncomingInquiry>,
     /// Reports whether the zone files had zones. Only a node without stored zones waits for that.
     offered: Option<oneshot::Receiver<bool>>,
@@ -49,7 +62,8 @@ impl Daemon {
         permission: AddressPermission,
     ) -> anyhow::Result<()> {
         let Daemon { config, cluster_values, signals, node, api, servers, server_parts, mut parts } = self;
-        let RunningNode { mut tasks, gossip, seeds, inquiries, offered } = start_node(node, &config, &mut parts)?;
+        let RunningNode { mut tasks, gossip, locator, joining, inquiries, offered } =
+            start_node(node, &config, &mut parts)?;
         let (live, streams) = (servers.settings(), server_parts.streams.clone());
         let updates = dns::accept_updates(&config, &live, &mut parts);
         tasks.spawn_named("the reverse names", servers.settings().follow_reverse_names(parts.get(), tasks.stop()));
@@ -64,6 +78,9 @@ impl Daemon {
             "answers to members",
             answer_members(features::responders(), registry.clone(), inquiries),
         );
+        if let Some(node) = joining {
+            tasks.spawn_until_stop("the first sync", finish_joining(registry.clone(), node));
+        }
         let service = serve_api(api, &config, &live, &registry, &streams, &mut tasks);
 
         if config.resolver.as_ref().is_some_and(|resolver| resolver.is_without_system) {
@@ -80,7 +97,7 @@ impl Daemon {
             server_parts,
             service,
             servers: live,
-            seeds,
+            locator,
             log,
             files: reload::replaced_files(&config),
             addresses: OwnAddresses::new(&config),
@@ -91,13 +108,13 @@ impl Daemon {
         let stop_serving = CancellationToken::new();
         let stop = stop_serving.clone();
         let server = async move {
-            stop.run_until_cancelled(await_first_state(&config, &registry, offered)).await;
+            stop.run_until_cancelled(await_first_zones(&registry, offered)).await;
             tracing::info!(name = %config.name, cluster = %config.cluster, dns = ?servers.addresses(), %gossip, "serving");
             let ready = first_settings::apply(config.clone(), || {
                 service_manager::tell(sd_notify::NotifyState::Ready);
             });
-            let Cluster { status_handle, zones, .. } = registry.get();
-            let begin = async { tokio::join!(ready, dns::serve_anycast(config, status_handle, zones, registry.get())) };
+            let Cluster { status_handle, .. } = registry.get();
+            let begin = async { tokio::join!(ready, dns::serve_anycast(config, status_handle, registry.get())) };
             let (served, _) =
                 tokio::join!(servers.run_adding(later_listeners, stop.clone()), stop.run_until_cancelled(begin));
             Ok(served.map(|()| "the DNS server")?)
@@ -108,9 +125,10 @@ impl Daemon {
 
 /// Starts gossip, the store and the zone files, and provides the access to them.
 fn start_node(bound: BoundNode, config: &Config, parts: &mut Parts) -> anyhow::Result<RunningNode> {
-    let BoundNode { node, clock, endpoint, storage } = bound;
-    let Storage { mut store, notes, is_offer_wanted, has_saved_peers, .. } = storage;
-    let (zones, gossip, stop) = (parts.get::<Arc<Published>>(), endpoint.local_addr(), CancellationToken::new());
+    let BoundNode { node, clock, endpoint, locator, is_joining, storage } = bound;
+    let Storage { mut store, notes, is_offer_wanted, .. } = storage;
+    let (zones, gossip, stop) = (parts.get::<Arc<Published>>(), locator.advertised(), CancellationToken::new());
+    parts.provide(GossipPort(endpoint.local_addr().port()));
     // Before the driver runs, these are the stored zones.
     parts.provide(InheritedFiles(inherited_files(&config.data, &mut store, &config.name, &zones.load())));
     let (files, files_handle, offered) = FilesTask::new(FilesStart {
@@ -122,8 +140,7 @@ fn start_node(bound: BoundNode, config: &Config, parts: &mut Parts) -> anyhow::R
         stored: zones.load().zones().clone(),
         is_offer_wanted,
     });
-    let (seeds_in, seeds) = watch::channel(config.gossip.join.iter().map(ToString::to_string).collect());
-    let options = DriverOptions { clock, seeds, zones: zones.clone(), history: parts.get(), shutdown: stop.clone() };
+    let options = DriverOptions { clock, zones: zones.clone(), history: parts.get(), shutdown: stop.clone() };
     let (driver, ports) = Driver::new(Box::new(node), endpoint, options);
     let cluster = Cluster {
         status_handle: ports.status_handle.clone(),
@@ -138,13 +155,14 @@ fn start_node(bound: BoundNode, config: &Config, parts: &mut Parts) -> anyhow::R
     let mut tasks = Tasks::new(cluster.clone(), jobs.clone(), stop.clone());
     parts.provide(cluster).provide(jobs).provide(stop).provide(audit.clone()).provide(backups);
     parts.provide(files_handle).provide(ports.published.clone());
-    parts.provide(Arc::new(OwnReport::new(config.site.clone(), ports.reports)));
-    parts.provide(Peering { gossip_port: gossip.port(), has_peers: has_saved_peers || !config.gossip.join.is_empty() });
+    parts.provide(Arc::new(OwnReport::new(config.site.clone(), ports.events.clone())));
 
+    let (settings, followed) = watch::channel(config.locator());
+    tasks.spawn_until_stop("the locator", locator.run(followed, Sealer::new(parts.get())?, ports.events.clone()));
     tasks.spawn_named("the audit journal", audit::keep(audit, config.data.clone(), tasks.stop()));
-    tasks.spawn_named(
+    tasks.spawn_until_stop(
         "the record of the peers",
-        store::record_peers(store::peer_record(config), store.facts(), tasks.stop()),
+        store::record_peers(store::peer_record(config), store.facts(), parts.get()),
     );
     let (writer, (snapshots_in, snapshots)) = (Writer::start(store, ports.writes, ports.written)?, mpsc::channel(1));
     tasks.spawn(store::keep(writer, parts.take(), snapshots));
@@ -159,7 +177,8 @@ fn start_node(bound: BoundNode, config: &Config, parts: &mut Parts) -> anyhow::R
     Ok(RunningNode {
         tasks,
         gossip,
-        seeds: seeds_in,
+        locator: settings,
+        joining: is_joining.then_some(ports.events),
         inquiries: ports.asked,
         offered: is_offer_wanted.then_some(offered),
     })
@@ -200,9 +219,24 @@ fn serve_api(
     service
 }
 
-/// Waits until a new node has its first zones and uses its cluster's settings.
-async fn await_first_state(config: &Config, registry: &Registry, offered: Option<oneshot::Receiver<bool>>) {
-    let (Some(offered), cluster) = (offered, registry.get::<Cluster>()) else { return };
-    dns::first_zones(config, &cluster.status_handle, offered).await;
+/// Waits until a new node serves its zone files. Without any, it gives its cluster a moment.
+async fn await_first_zones(registry: &Registry, offered: Option<oneshot::Receiver<bool>>) {
+    if let Some(offered) = offered
+        && !offered.await.unwrap_or(false)
+    {
+        let Cluster { status_handle, .. } = registry.get();
+        let _ = timeout(JOIN_TIME, status_handle.wait_for(|it| it.readiness.state != ReadinessState::Joining)).await;
+    }
+}
+
+/// Makes a node ready once it has its cluster's zones, uses its settings, and has the names of its devices.
+async fn finish_joining(registry: Registry, node: mpsc::Sender<Event>) {
+    let cluster: Cluster = registry.get();
+    cluster.status_handle.wait_for(|status| status.initialised).await;
     registry.get::<Arc<SettingsInUse>>().first(&cluster.decisions()).await;
+    registry.get::<Arc<DevicesFeature>>().catch_up().await;
+    let local: Arc<LocalFeature> = registry.get();
+    let _ = spawn_blocking(move || local.assign_names()).await;
+    let _ = node.send(Event::SettingsApplied).await;
+    std::future::pending().await
 }

@@ -1,6 +1,7 @@
 //! The tasks around the store: questions about the history, backups, and the record of the peers.
 
 use std::io::{self, BufWriter};
+use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use anyhow::Context;
@@ -9,15 +10,16 @@ use tokio_util::sync::CancellationToken;
 
 use crate::cluster::{Ended, spawn_blocking};
 use crate::config::Config;
+use crate::dnssec::Signer;
 use crate::ports::{BackupRequest, HistoryRequest};
 use crate::replica::{Facts, FileNote, StoredState};
-use crate::store::{BackupHead, PeerRecord, Retention, SnapshotReply, Store, Writer};
+use crate::store::{BackupHead, KnownCluster, PeerRecord, Retention, SnapshotReply, Store, Writer};
 
 /// The size of the pieces in which a backup is sent.
 const BACKUP_PIECE: usize = 256 << 10;
 
-/// How soon a record of the peers that could not be written is tried again.
-const RECORD_AGAIN: Duration = Duration::from_secs(10);
+/// How often the record of the peers is compared with the signed zones.
+const RECORD_AGAIN: Duration = Duration::from_secs(1);
 
 /// The open store, and the facts about it that the start needs.
 pub(super) struct Storage {
@@ -26,10 +28,8 @@ pub(super) struct Storage {
     pub(super) notes: Vec<FileNote>,
     /// Whether the node has no zones and needs those of its files.
     pub(super) is_offer_wanted: bool,
-    /// Whether the node has been in a cluster, and has lost its store.
-    pub(super) is_returning: bool,
-    /// Whether the node has been in a cluster with other members.
-    pub(super) has_saved_peers: bool,
+    /// The cluster that the node was in, if it has lost its store.
+    pub(super) former: KnownCluster,
 }
 
 /// Opens the store, and reads its content.
@@ -43,12 +43,9 @@ pub(super) fn open(config: &Config) -> anyhow::Result<(Storage, StoredState)> {
     let keep_ms = u64::try_from(history.keep.as_millis()).unwrap_or(u64::MAX / 2);
     store.retain(Retention { keep_ms, edits: history.edits.into(), bytes: history.bytes });
     let (is_offer_wanted, notes) = (!saved.facts.initialised, saved.file_notes.clone());
-    if is_offer_wanted {
-        saved.former_peers = peer_record(config).read();
-    }
-    let is_returning = !saved.former_peers.is_empty();
-    let has_saved_peers = is_returning || !saved.facts.peers.is_empty();
-    Ok((Storage { store, notes, is_offer_wanted, is_returning, has_saved_peers }, saved))
+    let former = if is_offer_wanted { peer_record(config).read() } else { KnownCluster::default() };
+    saved.former_peers.clone_from(&former.peers);
+    Ok((Storage { store, notes, is_offer_wanted, former }, saved))
 }
 
 /// The record of this node's peers outside the store.
@@ -56,33 +53,28 @@ pub(super) fn peer_record(config: &Config) -> PeerRecord {
     PeerRecord::new(&config.cluster, &config.name, &config.data, &config.zones)
 }
 
-/// Keeps the record equal to the peers in the store, once the node is in a cluster.
-pub(super) async fn record_peers(record: PeerRecord, mut facts: watch::Receiver<Facts>, stop: CancellationToken) {
-    let follow = async {
-        let (mut recorded, mut has_warned) = (None, false);
-        loop {
-            let is_new = |facts: &Facts| facts.initialised && recorded.as_ref() != Some(&facts.peers);
-            let Ok(peers) = facts.wait_for(is_new).await.map(|facts| facts.peers.clone()) else { return };
-            let record = record.clone();
-            let Ok(written) = spawn_blocking(move || record.write(&peers).map(|()| peers)).await else {
-                return;
-            };
-            match written {
-                Ok(peers) => (recorded, has_warned) = (Some(peers), false),
-                Err(error) => {
-                    if !std::mem::replace(&mut has_warned, true) {
-                        tracing::warn!(
-                            %error,
-                            "cannot record that this node is in a cluster; if it loses its data directory, start it with --join"
-                        );
-                    }
-                    tokio::time::sleep(RECORD_AGAIN).await;
-                }
-            }
+/// Keeps the record equal to the peers in the store and the signed zones, once the node is in a cluster.
+pub(super) async fn record_peers(record: PeerRecord, mut facts: watch::Receiver<Facts>, signer: Arc<Signer>) {
+    let (mut recorded, mut has_warned) = (None, false);
+    while let Ok(peers) = facts.wait_for(|facts| facts.initialised).await.map(|facts| facts.peers.clone()) {
+        let (record, signer, last) = (record.clone(), Arc::clone(&signer), recorded.take());
+        let write = move || {
+            let known = KnownCluster { peers, signed: signer.origins() };
+            if last.as_ref() == Some(&known) { Ok(known) } else { record.write(&known).map(|()| known) }
+        };
+        match spawn_blocking(write).await {
+            Ok(Ok(known)) => (recorded, has_warned) = (Some(known), false),
+            Ok(Err(error)) if !std::mem::replace(&mut has_warned, true) => tracing::warn!(
+                %error,
+                "cannot record that this node is in a cluster; if it loses its data directory, start it with --join"
+            ),
+            _ => {}
         }
-    };
-    stop.run_until_cancelled(follow).await;
-    stop.cancelled().await;
+        if let Ok(Err(_)) = tokio::time::timeout(RECORD_AGAIN, facts.changed()).await {
+            break;
+        }
+    }
+    std::future::pending().await
 }
 
 /// Passes questions to the store's thread, and waits until it ends.

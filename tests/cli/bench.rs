@@ -380,6 +380,7 @@ pub(crate) fn node_status(zones: Vec<ZoneStatus>) -> Arc<NodeStatus> {
         generation: 1,
         actor: None,
         initialised: true,
+        readiness: Default::default(),
         synced: true,
         rejoining: false,
         problems: Vec::new(),

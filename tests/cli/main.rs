@@ -294,7 +294,7 @@ fn config_prints_what_reads_back_as_the_same_and_lists_every_error() {
     let json = |run: &bench::Run| serde_json::from_str::<Value>(&run.stdout).expect("JSON");
     let second = json(&bench.run(&["config", "--json"]));
     assert_eq!((&second["name"], &second["dns"]["listen"][1]), (&Value::from("ns1"), &Value::from("[::1]:5353")));
-    fs::write(bench.path("grapevine.toml"), "name = 7\n\n[gossip]\nlisten = \"nowhere\"\n").expect("writable");
+    fs::write(bench.path("grapevine.toml"), "name = 7\n\n[gossip]\nlisten = \"no where\"\n").expect("writable");
     for command in ["config", "serve"] {
         let run = bench.run(&[command, "--workers", "many"]);
         assert_eq!((run.code, run.stdout.as_str()), (2, ""));

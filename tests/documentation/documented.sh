@@ -15,7 +15,7 @@ bin=$(realpath "${GRAPEVINE_BIN:-target/release/grapevine}") port=${DOCUMENTED_P
 (($#)) || set -- README.md docs/*/*.md
 
 # These commands need root, other programs or other machines. Their own tests and scripts run them.
-elsewhere='^(sudo|grapevine service|docker|cargo|scripts/|target/package/|lego|nsupdate|named-checkconf|cp zones/.* packaging/|dig .*(iana|5303))'
+elsewhere='^(sudo|grapevine service|docker|kubectl|cargo|scripts/|target/package/|lego|nsupdate|named-checkconf|mkdir packaging/|dig .*(iana|5303))'
 
 scratch=$(mktemp -d)
 nodes=()

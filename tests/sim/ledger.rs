@@ -21,9 +21,6 @@ pub(crate) enum Fate {
     Acknowledged,
     /// It was refused, or nobody was told, or the only disks with it are lost: it can appear or not.
     Unsure,
-    /// The disk of its author was restored to an earlier state, and another batch has the same dot. In the end one of
-    /// the two appears on all nodes. Until then, some nodes have this one and some the other.
-    Disputed,
 }
 
 struct Entry {
@@ -31,17 +28,6 @@ struct Entry {
     machine: usize,
     ticket: Option<u64>,
     fate: Fate,
-    /// Its author's disk was restored to a state before it.
-    forgotten: bool,
-}
-
-impl Entry {
-    /// The result of a dispute cannot be known, whatever else happens to a batch.
-    fn meets(&mut self, fate: Fate) {
-        if self.fate != Fate::Disputed {
-            self.fate = fate;
-        }
-    }
 }
 
 /// Whether a statement is true, as far as the ledger can tell.
@@ -80,8 +66,6 @@ pub(crate) struct Ledger {
     genesis: BTreeMap<IncarnationId, Genesis>,
     /// Deleted incarnations of zones.
     ended: BTreeSet<IncarnationId>,
-    /// Incarnations in which a dot stands for two batches.
-    disputed: BTreeSet<IncarnationId>,
 }
 
 impl Default for Ledger {
@@ -96,7 +80,6 @@ impl Default for Ledger {
             refreshes: BTreeMap::new(),
             genesis: BTreeMap::new(),
             ended: BTreeSet::new(),
-            disputed: BTreeSet::new(),
         };
         ledger.begin(catalog_genesis());
         ledger
@@ -148,9 +131,7 @@ impl Ledger {
         self.repeated.extend(of_zone.map(|earlier| [*earlier, index]));
         // Nobody waits for a repetition under this ticket.
         let ticket = request.filter(|_| earlier.iter().all(|earlier| *earlier >= first));
-        let same_dot = self.by_dot.entry((incarnation, batch.dot)).or_default();
-        let is_dispute = same_dot.iter().any(|other| self.entries[*other].forgotten);
-        same_dot.push(index);
+        self.by_dot.entry((incarnation, batch.dot)).or_default().push(index);
         if let Some(ticket) = ticket {
             self.by_ticket.entry(ticket).or_default().push(index);
         }
@@ -167,14 +148,7 @@ impl Ledger {
         if batch.soa.refresh.is_some() {
             self.refreshes.entry(incarnation).or_default().push(index);
         }
-        let dot = batch.dot;
-        self.entries.push(Entry { batch, machine, ticket, fate: Fate::Asked, forgotten: false });
-        if is_dispute {
-            self.disputed.insert(incarnation);
-            for index in &self.by_dot[&(incarnation, dot)] {
-                self.entries[*index].fate = Fate::Disputed;
-            }
-        }
+        self.entries.push(Entry { batch, machine, ticket, fate: Fate::Asked });
     }
 
     /// An edit without a client counts as acknowledged once it is on disk.
@@ -195,7 +169,7 @@ impl Ledger {
     pub(crate) fn settle(&mut self, ticket: u64, stored: bool) -> Option<Arc<Batch>> {
         let batches = self.by_ticket.get(&ticket)?;
         for index in batches {
-            self.entries[*index].meets(if stored { Fate::Acknowledged } else { Fate::Unsure });
+            self.entries[*index].fate = if stored { Fate::Acknowledged } else { Fate::Unsure };
         }
         Some(self.entries[*batches.last()?].batch.clone())
     }
@@ -205,19 +179,6 @@ impl Ledger {
         for entry in self.entries.iter_mut().filter(|entry| entry.machine == machine && entry.fate == Fate::Asked) {
             entry.fate = Fate::Unsure;
         }
-    }
-
-    /// A machine's disk was restored to an earlier state with only these versions.
-    pub(crate) fn put_back(&mut self, machine: usize, held: &[Summary]) {
-        for entry in self.entries.iter_mut().filter(|entry| entry.machine == machine) {
-            entry.forgotten |= !is_in(&entry.batch, held);
-        }
-    }
-
-    /// Whether a dot of an incarnation stands for two batches. Then its nodes can differ at one version until they have
-    /// agreed on one of the two.
-    pub(crate) fn is_disputed(&self, incarnation: IncarnationId) -> bool {
-        self.disputed.contains(&incarnation)
     }
 
     /// Disks are lost. Batches that no other disk has are not expected any more. Returns the number of acknowledged
@@ -249,8 +210,7 @@ impl Ledger {
         let (mut surely, mut perhaps) = (false, false);
         let mut consider = |dot: Dot, fate: Fate| {
             surely |= fate == Fate::Acknowledged && !removed_by(dot, false);
-            // An author that removed the record and knew the dot may have known the other batch.
-            perhaps |= fate == Fate::Disputed || !removed_by(dot, true);
+            perhaps |= !removed_by(dot, true);
         };
         if let Some(genesis) = self.genesis.get(&incarnation).filter(|genesis| genesis.records.contains(key)) {
             consider(genesis.dot, Fate::Acknowledged);
@@ -361,9 +321,7 @@ impl Ledger {
             |dot: Dot| within.iter().any(|entry| entry.fate == Fate::Acknowledged && entry.batch.deps.contains(dot));
         let genesis = self.genesis.get(&incarnation).map(|genesis| genesis.dot);
         (first_fits && !genesis.is_some_and(replaced))
-            || within
-                .iter()
-                .any(|entry| fits(&entry.batch) && (entry.fate == Fate::Disputed || !replaced(entry.batch.dot)))
+            || within.iter().any(|entry| fits(&entry.batch) && !replaced(entry.batch.dot))
     }
 }
 

@@ -34,6 +34,9 @@ pub(crate) struct Machine {
     pub(crate) standing: Standing,
     /// Whether it runs the previous release.
     pub(crate) is_old: bool,
+    /// Whether its present process looks for a cluster, and whether it had members before its start.
+    pub(crate) joins: bool,
+    pub(crate) had_peers: bool,
     pub(crate) name: String,
     pub(crate) addr: SocketAddr,
     pub(crate) served: Arc<ZoneSet>,
@@ -73,6 +76,8 @@ impl Machine {
             node: None,
             standing: Standing::Member,
             is_old: false,
+            joins: false,
+            had_peers: false,
             name: format!("node{index}"),
             addr: addr_of(index),
             served: Arc::default(),

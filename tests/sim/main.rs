@@ -7,6 +7,7 @@
 mod agreement;
 mod anycast;
 mod desk;
+mod discovery;
 mod disk;
 mod fleet;
 mod foca_alone;
@@ -23,6 +24,7 @@ mod people;
 mod plot;
 mod poison;
 mod reader;
+mod readiness;
 mod report;
 mod rest;
 mod room;

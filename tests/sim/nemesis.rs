@@ -275,7 +275,7 @@ impl Run {
                 if self.world.machines[index].is_up() {
                     self.crash(index);
                 }
-                self.world.put_back(index, disk);
+                self.world.replace_disk(index, disk);
             }
             EmptyDisk => {
                 let index = self.some_up()?;
@@ -438,11 +438,6 @@ impl Run {
 }
 
 impl Nemesis {
-    /// Whether it can cause two batches with one dot, which nodes report.
-    pub(crate) fn forks(self) -> bool {
-        self == PutBack
-    }
-
     /// Whether it can lose data that is on one disk only.
     pub(crate) fn loses_disks(self) -> bool {
         matches!(self, PutBack | EmptyDisk | RestoreElsewhere | Leave | DieForGood)

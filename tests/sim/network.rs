@@ -36,6 +36,8 @@ pub(crate) enum Filter {
     CutOff,
     /// Datagrams with more bytes than this are dropped. Streams work.
     Datagrams(usize),
+    /// Streams fail. Datagrams work.
+    Streams,
     /// This share of the packets is lost in each direction.
     Loss(f64),
 }
@@ -108,7 +110,11 @@ impl Network {
 
     /// The probability that a stream fails on a path although both directions reach. Streams retransmit.
     pub(crate) fn stream_loss(&self, from: usize, to: usize) -> f64 {
-        let loss = |filter: &Filter| if let Filter::Loss(loss) = *filter { loss } else { 0.0 };
+        let loss = |filter: &Filter| match *filter {
+            Filter::Streams => 1.0,
+            Filter::Loss(loss) => loss,
+            _ => 0.0,
+        };
         [from, to].iter().filter_map(|machine| self.filters.get(machine)).map(loss).fold(self.loss / 4.0, f64::max)
     }
 

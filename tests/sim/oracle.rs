@@ -13,7 +13,6 @@ use crate::secondary::Secondary;
 use crate::versions::Versions;
 use grapevine::replica::{
     Dot, HistoryPage, HistoryQuery, IncarnationId, Replica, Summary, VersionHash, VersionVector, Write, ZoneReplica,
-    catalog_genesis,
 };
 use grapevine::zone::catalog_name;
 
@@ -124,18 +123,6 @@ impl Oracle {
         self.serials.retain(|(other, _), _| *other != machine);
     }
 
-    /// A machine's disk was restored to an earlier state, and the machine does not know, so it can use dots again.
-    pub(crate) fn put_back(&mut self, machine: usize, held: &[Summary]) {
-        self.ledger.put_back(machine, held);
-    }
-
-    /// Whether two batches with one dot can cause differences between nodes in this incarnation, or in whether it is
-    /// listed.
-    pub(crate) fn is_disputed(&self, incarnation: Option<IncarnationId>) -> bool {
-        let catalog = catalog_genesis().incarnation();
-        self.ledger.is_disputed(catalog) || incarnation.is_some_and(|incarnation| self.ledger.is_disputed(incarnation))
-    }
-
     /// A machine's disk and its content are lost. Others know that these versions were served.
     pub(crate) fn disk_is_lost(&mut self, machine: usize, known: &BTreeSet<(IncarnationId, VersionHash)>) {
         self.secondary.disk_is_lost(machine, known);
@@ -189,18 +176,12 @@ impl Oracle {
 
     fn check_serial(&mut self, machine: usize, replica: &Replica, zone: &Zone) {
         let incarnation = replica_of(replica, zone).map(|held| held.state().incarnation());
-        // A snapshot is published after it is on disk, and the replica may have changed since.
-        let mut incarnations = replica.catalog().of(zone.origin()).map(|member| member.incarnation);
-        let disputed =
-            self.is_disputed(incarnation) || incarnations.any(|incarnation| self.ledger.is_disputed(incarnation));
         let (highest, shown) = self.serials.entry((machine, zone.origin().clone())).or_default();
         if zone.serial() < *highest {
             let (origin, serial) = (zone.origin(), zone.serial());
-            if !disputed {
-                self.violations.push(format!(
-                    "node {machine} served {origin} at serial {highest} ({shown:?}) and then at {serial} ({incarnation:?})"
-                ));
-            }
+            self.violations.push(format!(
+                "node {machine} served {origin} at serial {highest} ({shown:?}) and then at {serial} ({incarnation:?})"
+            ));
             *highest = 0;
         }
         (*highest, *shown) = (zone.serial().max(*highest), incarnation);
@@ -226,10 +207,6 @@ impl Oracle {
             self.violations.push(format!("node {machine}, zone {origin}: nobody ever added {key:?}"));
         }
         drop(known);
-        if self.ledger.is_disputed(incarnation) {
-            // If one number stands for two batches, it is unknown which write has replaced which.
-            return;
-        }
         for node in zone.snapshot().iter() {
             let owner = node.name();
             for set in node.rrsets().filter(|set| set.rtype != RecordType::SOA) {
@@ -248,7 +225,7 @@ impl Oracle {
     /// A record that a repeated request has brought back to a zone.
     pub(crate) fn returned(&self, zone: &ZoneReplica, knows: impl Fn([Dot; 2]) -> bool) -> Option<String> {
         let (incarnation, version) = (zone.state().incarnation(), zone.state().version());
-        if self.ledger.has_ended(incarnation) || self.ledger.is_disputed(incarnation) {
+        if self.ledger.has_ended(incarnation) {
             return None;
         }
         let returned = self.ledger.returned(incarnation, version, knows)?;
@@ -262,24 +239,22 @@ impl Oracle {
             let (origin, serial) = (zone.state().zone(), zone.state().serial());
             // A client was told the serial of the served incarnation. If a name has several, nothing can be checked.
             let only = replica.catalog().of(origin).count() == 1 && replica.catalog().stub(origin).is_none();
-            if serial < *told && only && !self.is_disputed(Some(*incarnation)) {
+            if serial < *told && only {
                 self.violations.push(format!("{origin} is at serial {serial}; a client was told {told}"));
             }
         }
     }
 
     /// Whether nodes have reported all serials that the secondary saw with two contents. Two incarnations of a name are
-    /// reported as a conflict instead. There is no report for a deleted incarnation, for content that was lost with the
-    /// only disk, or for a machine whose disk was restored and which then used the same numbers again.
+    /// reported as a conflict instead. There is no report for a deleted incarnation, or for content that was lost with
+    /// the only disk.
     pub(crate) fn check_untold(&mut self, replica: &Replica) {
         for seen in self.secondary.unrecorded() {
             let [(first, _), (second, _)] = &seen.contents;
             let is_conflict = first != second && replica.catalog().of(&seen.origin).count() > 1;
             let is_gone = |(incarnation, version): &(IncarnationId, VersionVector)| {
                 let held = replica.get(*incarnation).map(|zone| zone.state().version());
-                self.ledger.has_ended(*incarnation)
-                    || self.ledger.is_disputed(*incarnation)
-                    || held.is_none_or(|held| !held.includes(version))
+                self.ledger.has_ended(*incarnation) || held.is_none_or(|held| !held.includes(version))
             };
             if !is_conflict && !seen.contents.iter().any(is_gone) {
                 let (origin, serial) = (&seen.origin, seen.serial);
@@ -297,8 +272,7 @@ impl Oracle {
         zone: &Arc<Zone>,
         history: impl Fn(&HistoryQuery) -> HistoryPage,
     ) {
-        let held = replica_of(replica, zone).filter(|held| !self.is_disputed(Some(held.state().incarnation())));
-        if let Some(held) = held {
+        if let Some(held) = replica_of(replica, zone) {
             let version: &VersionVector = held.state().version();
             let incarnation = held.state().incarnation();
             self.violations.extend(self.secondary.update(machine, (incarnation, version), zone, history));

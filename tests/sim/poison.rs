@@ -27,14 +27,6 @@ pub(crate) const PROVOKED: &[&str] = &[
     "are ignored",
 ];
 
-/// The alarms that a restored disk causes.
-pub(crate) const FORKED: &[&str] = &[
-    "there are two different batches with this number",
-    "content differs from a member's at the same version",
-    "records here differed from what other nodes hold at the same version",
-    "it sent an older version of a zone that cannot be right",
-];
-
 /// First byte of a datagram about zones: the version and a kind.
 const REPLICATION: u8 = PROTOCOL << 2 | 1;
 /// The number of the response with pulled data.

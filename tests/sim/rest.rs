@@ -12,6 +12,7 @@ use rand::RngExt;
 
 use crate::desk::Page;
 use crate::machine::Machine;
+use crate::readiness;
 use crate::report::Report;
 use crate::script::Run;
 use crate::versions::Versions;
@@ -120,6 +121,7 @@ impl Run {
             let machine = &self.world.machines[index];
             let Some(node) = &machine.node else { continue };
             let replica = node.replica();
+            oracle.violations.extend(readiness::violation_at_rest(&node.node_status(machine.clock(self.world.now))));
             oracle.violations.extend(recomputed_differs(index, replica));
             oracle.violations.extend(restarted_differs(index, machine, replica));
             let difference = unlike(&self.world.machines[members[0]].served, &machine.served, has_another_content);

@@ -126,9 +126,6 @@ impl Run {
         if nemeses.iter().any(|(nemesis, ..)| nemesis.poisons()) {
             world.oracle.provoked = poison::PROVOKED.to_vec();
         }
-        if nemeses.iter().any(|(nemesis, ..)| nemesis.forks()) {
-            world.oracle.provoked.extend(poison::FORKED);
-        }
         Run {
             first_machines: world.machines.len(),
             world,

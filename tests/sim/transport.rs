@@ -67,6 +67,17 @@ impl World {
         }
     }
 
+    /// All machines are in one LAN.
+    pub(crate) fn multicast(&mut self, from: usize) {
+        self.traffic.count(DATAGRAM_OVERHEAD);
+        for target in 0..self.machines.len() {
+            if self.network.reaches(from, target, self.now) && !self.rng.random_bool(self.network.loss) {
+                let (at, address) = (self.arrival(from, target, 1), self.machines[from].addr);
+                self.schedule(at, target, Happening::Event(Event::Discovered(address)));
+            }
+        }
+    }
+
     /// An attacker sends recorded datagrams to machines of its choice, with any source address.
     pub(crate) fn replay(&mut self) {
         for mut packet in self.recorded.clone() {

@@ -18,11 +18,12 @@ use crate::network::{Network, addr_of};
 use crate::oracle::Oracle;
 use crate::poison;
 use crate::reader::Reader;
+use crate::readiness;
 use crate::report::Report;
 use crate::transport::{Packet, Traffic};
 use crate::verdicts::Verdicts;
 use grapevine::replica::{IncarnationId, VersionHash};
-use grapevine::report::WriteFailure;
+use grapevine::report::{NodeReport, WriteFailure};
 
 /// The most events of one kind on a machine with a few zones in one second. More happen only if messages multiply.
 const STORM: u64 = 8000;
@@ -158,6 +159,7 @@ impl World {
         };
         let saved = machine.disk.read();
         let (notes, is_new) = (saved.file_notes.clone(), !saved.facts.initialised);
+        (machine.joins, machine.had_peers) = (config.joins || config.settings.discover, !saved.facts.peers.is_empty());
         machine.node = Some(Node::new(config, saved, now));
         let files: Vec<Zone> = match &machine.desk {
             Some(desk) => desk.files.values().map(|page| Zone::clone(&page.text.zone)).collect(),
@@ -168,6 +170,13 @@ impl World {
         self.note(|| format!("start {index}"));
         self.handle(index, Event::FilesPreview(files.clone()));
         self.handle(index, Event::Files(files));
+        if self.settings.discover {
+            self.handle(index, Event::Seeds { addresses: Vec::new(), are_all: true });
+        }
+        if self.checks_status {
+            let report = NodeReport { site: "site".to_owned(), release: "0".to_owned(), ..NodeReport::default() };
+            self.handle(index, Event::Report(Box::new(report)));
+        }
     }
 
     /// A power cut.
@@ -205,12 +214,6 @@ impl World {
         self.lose(index);
         self.oracle.went_back(index);
         self.forget_what_no_disk_holds();
-    }
-
-    /// Restores the disk of a machine that is down to an earlier state.
-    pub(crate) fn put_back(&mut self, index: usize, disk: Disk) {
-        self.oracle.put_back(index, &disk.holds());
-        self.replace_disk(index, disk);
     }
 
     /// A machine that is down will not return, and its data is lost.
@@ -368,7 +371,9 @@ impl World {
             && self.checks_status
             && self.oracle.agreement.is_due(served.len())
         {
-            self.oracle.violations.extend(self.oracle.agreement.wrong(&node.node_status(now)));
+            let status = node.node_status(now);
+            self.oracle.violations.extend(self.oracle.agreement.wrong(&status));
+            self.oracle.violations.extend(readiness::violation(&self.machines[index], &status));
         }
         if let Some(at) = deadline
             && self.machines[index].tick_at.is_none_or(|armed| at < armed)
@@ -385,6 +390,7 @@ impl World {
         match effect {
             Effect::SendDatagram { to, payload } => self.send(index, to, payload),
             Effect::SendByStream { to, payload } => self.send_by_stream(index, to, payload),
+            Effect::Multicast => self.multicast(index),
             Effect::SendRequest { id, to, payload } => self.request(index, id, to, payload),
             Effect::Respond { inbound, payload } => self.respond(index, inbound, payload),
             Effect::Persist { id, writes, .. } => {
@@ -409,7 +415,6 @@ impl World {
                     return;
                 }
                 let wrong = self.reader.get(ticket, result);
-                let wrong = wrong.filter(|(incarnation, _)| !self.oracle.is_disputed(Some(*incarnation)));
                 self.oracle.violations.extend(wrong.map(|(_, wrong)| format!("node {index}: {wrong}")));
             }
             Effect::Publish(zones) => {

@@ -251,7 +251,7 @@ impl Bench {
         while let Some(event) = events.pop() {
             for effect in self.node.handle(event, now(self.elapsed)) {
                 match effect {
-                    Effect::SendByStream { .. } => {}
+                    Effect::SendByStream { .. } | Effect::Multicast => {}
                     Effect::SendDatagram { payload, .. } => {
                         assert!(payload.len() <= MAX_PAYLOAD, "a long datagram");
                     }

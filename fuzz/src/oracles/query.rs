@@ -116,6 +116,7 @@ fn server([first, second]: [u8; 2]) -> Server {
         // Clients can then send the options by which forwarders name theirs.
         forwarders: vec!["::/0", "0.0.0.0/0"].into_iter().map(|all| all.parse().expect("a network")).collect(),
         local: Default::default(),
+        seeds: Vec::new(),
     }
 }
 

@@ -132,8 +132,10 @@ impl<J: Job> Runner<J> {
         let reading = began.elapsed();
         let (name, candidates) = if self.needs_members {
             let status = self.status.get().await;
-            // A node refuses edits until it is in a cluster.
-            (status.name.clone(), status.names_alive().filter(|_| status.initialised).map(str::to_owned).collect())
+            (
+                status.name.clone(),
+                status.names_alive().filter(|_| status.readiness.state.runs_jobs()).map(str::to_owned).collect(),
+            )
         } else {
             Default::default()
         };

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use tokio::sync::{Mutex, mpsc};
 use tokio::time::Instant;
 
+use crate::node::Event;
 use crate::report::NodeReport;
 use crate::wall_clock::wall_ms;
 
@@ -12,7 +13,7 @@ use crate::wall_clock::wall_ms;
 #[derive(Debug)]
 pub struct OwnReport {
     pub(super) site: String,
-    pub(super) membership: mpsc::Sender<NodeReport>,
+    pub(super) membership: mpsc::Sender<Event>,
     pub(super) last: Mutex<LastReport>,
 }
 
@@ -25,7 +26,7 @@ pub(super) struct LastReport {
 
 impl OwnReport {
     /// `membership` receives each new report.
-    pub fn new(site: String, membership: mpsc::Sender<NodeReport>) -> OwnReport {
+    pub fn new(site: String, membership: mpsc::Sender<Event>) -> OwnReport {
         let last = LastReport { report: Arc::default(), clocks: (Instant::now(), wall_ms()) };
         OwnReport { site, membership, last: Mutex::new(last) }
     }

@@ -8,7 +8,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::own_report::LastReport;
 use super::state::Reports;
-use crate::node::{Inspection, InspectionResult};
+use crate::node::{Event, Inspection, InspectionResult};
 use crate::report::{CAPABILITIES, DiskFault, NodeDetails, NodeReport};
 use crate::wall_clock::wall_ms;
 
@@ -66,7 +66,9 @@ impl Reports {
         let has_jumped = wall_ms().abs_diff(expected_ms) > JUMP_MS;
         report.clock_jumps = last.report.clock_jumps.wrapping_add(has_jumped.into());
         report.details_version = last.report.details_version + u64::from(report.details != last.report.details);
-        if report != *last.report && self.own_report.membership.send(report.clone()).await.is_ok() {
+        if report != *last.report
+            && self.own_report.membership.send(Event::Report(Box::new(report.clone()))).await.is_ok()
+        {
             let clocks = if has_jumped { (Instant::now(), wall_ms()) } else { last.clocks };
             *last = LastReport { report: Arc::new(report), clocks };
         }

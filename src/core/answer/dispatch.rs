@@ -70,6 +70,7 @@ pub fn answer(zones: &ClusterSnapshot, query: &[u8], context: &Context<'_>, resp
             let asker = asker.unwrap_or_else(|| Asker::new(edns, context));
             Outcome::Deferred(Box::new(Deferred {
                 id: header.id,
+                destination: None,
                 client: asker.address,
                 device: asker.device,
                 view: zones.view().cloned(),
@@ -169,7 +170,13 @@ fn respond<'z: 'q, 'q>(
         is_synthetic: false,
         message,
     };
-    resolution.run(question)
+    match resolution.run(question) {
+        Remaining::Resolve { name, .. } if zones.state().is_joining() && !context.server.is_seed(&name) => {
+            message.set_error(Rcode::SERVFAIL, ExtendedError::NotReady);
+            Remaining::Nothing
+        }
+        remaining => remaining,
+    }
 }
 
 /// Sets an error if the query gets no answer, whatever its question is. Returns whether it did.

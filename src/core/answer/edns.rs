@@ -6,6 +6,7 @@ use super::client_option::{ClientSubnet, NamedClient, OPTION_CLIENT_SUBNET, OPTI
 use super::cookie::{CookieOption, ResponseCookie};
 use super::interface::{Context, Server, Transport};
 use super::rcode::Rcode;
+use crate::cluster_state::ClusterState;
 use crate::view::Views;
 use crate::zone::{Name, RecordType, Zone};
 
@@ -67,6 +68,15 @@ pub(super) enum ExtendedError {
     SignatureExpired = 7,
     /// The zone has expired (§4.25).
     InvalidData = 24,
+    /// The node lacks its cluster's zones, or the keys of a signed zone.
+    NotReady = 14,
+}
+
+impl ExtendedError {
+    /// The reason why queries about a zone [fail](ClusterState::is_unavailable).
+    pub(super) fn of_unavailable(state: &ClusterState, origin: &Name) -> ExtendedError {
+        if state.expired().contains(origin) { ExtendedError::InvalidData } else { ExtendedError::NotReady }
+    }
 }
 
 /// Takes the first option: its code, its data, and the options after it. `None` if it is cut short.

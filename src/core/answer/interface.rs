@@ -45,9 +45,16 @@ pub struct Server {
     pub forwarders: Vec<IpNet>,
     /// The node's own input for local names.
     pub local: LocalSettings,
+    /// The names of the node's seeds. They are resolved before the first sync too, because the machine may be the node's client.
+    pub seeds: Vec<Name>,
 }
 
 impl Server {
+    /// Whether a name in wire form is that of a seed.
+    pub(super) fn is_seed(&self, name: &[u8]) -> bool {
+        self.seeds.iter().any(|seed| seed.as_wire().eq_ignore_ascii_case(name))
+    }
+
     /// Whether a client may name those for whom it asks.
     pub(super) fn is_forwarder(&self, client: IpAddr) -> bool {
         self.forwarders.iter().any(|network| network.contains(&client))
@@ -82,6 +89,7 @@ impl Default for Server {
             dns64: None,
             forwarders: Vec::new(),
             local: LocalSettings::default(),
+            seeds: Vec::new(),
         }
     }
 }

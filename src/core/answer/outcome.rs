@@ -57,6 +57,8 @@ pub struct Deferred {
     pub wants_authentic: bool,
     /// The most bytes in the whole response.
     pub limit: usize,
+    /// The address of this node that the query was sent to, if the transport has filled it in.
+    pub destination: Option<IpAddr>,
     /// Whether to pad the response.
     pub is_padded: bool,
     /// Whether a policy zone allows the name. Then the aliases in the answer are not subject to policies either.
@@ -72,6 +74,7 @@ impl Deferred {
     pub fn local(name: &[u8], rtype: RecordType, limit: usize) -> Deferred {
         Deferred {
             id: 0,
+            destination: None,
             client: Ipv4Addr::LOCALHOST.into(),
             device: None,
             view: None,

@@ -148,8 +148,8 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
                     modification: None,
                 };
             }
-            Some(zone) if self.state.expired().contains(zone.origin()) => {
-                self.message.set_error(Rcode::SERVFAIL, ExtendedError::InvalidData);
+            Some(zone) if self.state.is_unavailable(zone.origin()) => {
+                self.message.set_error(Rcode::SERVFAIL, ExtendedError::of_unavailable(self.state, zone.origin()));
                 Ok(true)
             }
             // A client that validates can ask another server then.
@@ -416,6 +416,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
             }
             match if stays { Some(zone) } else { self.zone_of_question(name) } {
                 Some(next) if endless && std::ptr::eq(next, zone) => break,
+                Some(next) if self.state.is_unavailable(next.origin()) => break,
                 Some(next) => zone = next,
                 None => return Ok(Ending::Outside),
             }

@@ -67,6 +67,13 @@ impl ClusterSnapshot {
         ClusterSnapshot { zones, state: Arc::clone(&self.state), of_views: None }
     }
 
+    /// The same snapshot, in which queries fail for these zones: they are signed, and this node lacks their keys.
+    pub fn with_unsigned(&self, origins: Vec<Name>) -> ClusterSnapshot {
+        let state =
+            if origins.is_empty() { Arc::clone(&self.state) } else { Arc::new(self.state.with_unsigned(origins)) };
+        ClusterSnapshot { state, ..self.clone() }
+    }
+
     /// The snapshot for DNS clients, from the result of [`crate::view::ViewZones::of`].
     pub fn served(&self, (base, of_views): (Arc<ZoneSet>, Vec<ZoneSet>)) -> ClusterSnapshot {
         let of_views = Arc::from_iter(of_views.into_iter().map(|zones| self.with_zones(Arc::new(zones))));

@@ -25,6 +25,10 @@ pub struct ClusterState {
     /// The same as `decisions`, from that version. `decisions` is replaced only if its content changes.
     latest: Arc<Decisions>,
     expired: Vec<Name>,
+    /// Zones that are signed, but whose keys this node lacks.
+    unsigned: Vec<Name>,
+    /// See [`ZoneSet::is_incomplete`].
+    is_joining: bool,
     pub(crate) reader: BlockingReader,
     blocking: Arc<Blocking>,
     /// The rules in the policy zone and in those of all lists and groups.
@@ -58,6 +62,8 @@ impl ClusterState {
             decisions,
             looked_at: (None, 0),
             expired: Vec::new(),
+            unsigned: Vec::new(),
+            is_joining: false,
             reader: BlockingReader::default(),
             blocking: Arc::default(),
             zones: NameMap::default(),
@@ -100,7 +106,7 @@ impl ClusterState {
             rules.insert(zone.origin().clone(), of_zone);
         }
         has_new_rules |= rules.len() != self.zones.len();
-        if is_same && !has_new_rules && is_same_catalog {
+        if is_same && !has_new_rules && is_same_catalog && self.is_joining == zones.is_incomplete {
             return Arc::clone(self);
         }
         let expired = if is_same_catalog { self.expired.clone() } else { expired_zones(&decisions, zones) };
@@ -114,6 +120,8 @@ impl ClusterState {
             looked_at,
             latest,
             expired,
+            unsigned: Vec::new(),
+            is_joining: zones.is_incomplete,
             reader,
             blocking,
             zones: rules,
@@ -151,6 +159,21 @@ impl ClusterState {
     /// The zones of other servers that were not refreshed in time. Queries about them fail.
     pub fn expired(&self) -> &[Name] {
         &self.expired
+    }
+
+    /// Whether queries about a zone fail: it has expired, or this node cannot sign it.
+    pub fn is_unavailable(&self, origin: &Name) -> bool {
+        self.expired.contains(origin) || self.unsigned.contains(origin)
+    }
+
+    /// The same state for a node that cannot sign these zones.
+    pub(super) fn with_unsigned(&self, unsigned: Vec<Name>) -> ClusterState {
+        ClusterState { unsigned, ..self.clone() }
+    }
+
+    /// Whether the node lacks its cluster's zones or settings, and so resolves no other names.
+    pub fn is_joining(&self) -> bool {
+        self.is_joining
     }
 
     /// The lists, the groups and the pauses.

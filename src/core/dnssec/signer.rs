@@ -162,6 +162,13 @@ impl Signer {
         served.map_or_else(|| Arc::clone(zones), Arc::new)
     }
 
+    /// The origins of the signed zones, in order.
+    pub fn origins(&self) -> Vec<Name> {
+        let mut origins = Vec::from_iter(self.state().signed_zones.keys().cloned());
+        origins.sort_unstable();
+        origins
+    }
+
     /// The zones whose newest versions could not be signed, and so are not served.
     pub fn failed(&self) -> Vec<Name> {
         self.state().failed.keys().cloned().collect()

@@ -311,6 +311,7 @@ fn the_golden_answers_between_members() {
         routers: vec![router.clone()],
     };
     let report = NodeReport {
+        readiness: Default::default(),
         site: "berlin".to_owned(),
         release: "0.1.0".to_owned(),
         capabilities: vec!["signing".to_owned()],

@@ -94,12 +94,6 @@ impl Membership {
         }
     }
 
-    /// Forgets the former run of a member that is at another address now.
-    pub(super) fn retire(&mut self, former: &Identity, moved_to: SocketAddr, now: Now, out: &mut Vec<Output>) {
-        self.end_run(former, FORGOTTEN, now, out);
-        self.log(moved_to, MemberEventKind::Moved, format!("from {} to {moved_to}", former.addr), &[], now);
-    }
-
     /// Records that a run of a member has ended on purpose at this time, or is forgotten.
     pub(super) fn set_left(&mut self, identity: &Identity, since_ms: u64, now: Now, out: &mut Vec<Output>) {
         let was_known = self.roster.get(identity.addr).is_some();
@@ -116,7 +110,7 @@ impl Membership {
         }
     }
 
-    fn end_run(&mut self, identity: &Identity, since_ms: u64, now: Now, out: &mut Vec<Output>) {
+    pub(super) fn end_run(&mut self, identity: &Identity, since_ms: u64, now: Now, out: &mut Vec<Output>) {
         let addr = identity.addr;
         let known = self.roster.get(addr).cloned();
         let mut member = Member::new(identity.clone(), 0, MemberState::Left, now);

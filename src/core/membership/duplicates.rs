@@ -189,14 +189,6 @@ impl Membership {
             return;
         }
         let Some(generation) = last.generation.checked_add(1) else { return };
-        let renewed = Identity { generation, ..me };
-        let (changed, _) = self.with_foca(now, out, |foca, runtime| {
-            foca.change_identity(renewed, &mut *runtime)?;
-            // Lets foca connect again at once if members are alive.
-            foca.apply_many(std::iter::empty(), false, runtime)
-        });
-        if let Err(error) = changed {
-            tracing::warn!(%error, "new identity could not be announced");
-        }
+        self.change_identity(Identity { generation, ..me }, now, out);
     }
 }

@@ -24,6 +24,7 @@ mod identity;
 mod level;
 mod member_event;
 mod member_state;
+mod moves;
 mod notice;
 mod paths;
 mod probes;

@@ -1,4 +1,4 @@
-//! Finds other nodes: announces this node to seeds, saved peers and failed members, again and again.
+//! Finds other nodes: announces this node to seeds, saved peers, members that are away and the LAN, again and again.
 //!
 //! SWIM never sends anything to a member that is down. Without these announcements, the two sides of a healed partition
 //! would never find each other. A member that is down returns when it answers.
@@ -26,6 +26,12 @@ const ANNOUNCE_TO_ALONE: usize = 16;
 /// A node that is alone tries a seed over a stream with one in this many announcements, in case its UDP is filtered.
 const SEED_BY_STREAM: u32 = 3;
 
+/// The number of members that announce themselves to their LANs in each round, so that the traffic does not grow with the cluster.
+const MULTICAST_BY: usize = 3;
+
+/// The number of members that answer such an announcement.
+const ANSWERED_BY: usize = 32;
+
 /// The most members that are pinged in one round of rechecks, so that the answers fit the socket's buffer.
 const RECHECKS_AT_ONCE: usize = 32;
 
@@ -44,12 +50,19 @@ impl Membership {
             out.push(Output::DuplicateGone);
         }
         Roster::forget_long_gone(&mut self.roster, now);
+        self.retire_moved(now, out);
         self.publish_verdicts(now);
         self.refused.retain(|_, at| now.mono < *at + REFUSAL_TIME);
         let alone = self.alive_count() == 0;
         self.lonely_announcements = self.lonely_announcements.wrapping_add(alone.into());
-        let missing =
-            self.missing().into_iter().sample(&mut self.rng, if alone { ANNOUNCE_TO_ALONE } else { ANNOUNCE_TO });
+        if self.settings.discover && self.is_among(MULTICAST_BY) {
+            out.push(Output::Multicast);
+        }
+        let count = if alone { ANNOUNCE_TO_ALONE } else { ANNOUNCE_TO };
+        let mut missing = self.missing().into_iter().sample(&mut self.rng, count);
+        // They have their own share, so that many replaced containers do not delay the healing of a partition.
+        let stopped = self.roster.iter().filter(|member| member.state == MemberState::Left && !member.is_forgotten());
+        missing.extend(stopped.map(|member| member.identity.addr).sample(&mut self.rng, ANNOUNCE_TO));
         let announcement = |to| self.packet(&Identity::unknown_at(to), Message::Announce, &[]);
         out.extend(missing.iter().map(|&to| Output::Send { to, payload: announcement(to) }));
         let tries_seeds = alone && self.lonely_announcements.is_multiple_of(SEED_BY_STREAM);
@@ -62,18 +75,49 @@ impl Membership {
         self.arm_announce(now, period, out);
     }
 
+    /// Answers the announcement of a node in the LAN. It may be a replay, so nothing is remembered.
+    pub fn discovered(&mut self, addr: SocketAddr, out: &mut Vec<Output>) {
+        if self.is_among(ANSWERED_BY) {
+            self.contact(addr, out);
+        }
+    }
+
+    /// Replaces the seeds, such as when their names resolve to other addresses, and contacts the new ones.
+    pub fn set_seeds(&mut self, seeds: Vec<SocketAddr>, out: &mut Vec<Output>) {
+        let news = seeds.iter().filter(|seed| !self.seeds.contains(seed) && !self.is_live(**seed));
+        news.for_each(|seed| self.contact(*seed, out));
+        self.seeds = seeds;
+    }
+
+    fn contact(&self, to: SocketAddr, out: &mut Vec<Output>) {
+        if to != self.me().addr && !self.left && self.duplicate().is_none() && !self.refused.contains_key(&to) {
+            out.push(Output::Send { to, payload: self.packet(&Identity::unknown_at(to), Message::Announce, &[]) });
+        }
+    }
+
+    /// Draws lots, so that about this many of the live members get `true`.
+    fn is_among(&mut self, count: usize) -> bool {
+        let others = self.alive_count();
+        self.rng.random_range(0..=others) < count
+    }
+
+    /// The gossip addresses of the seeds.
+    pub fn seeds(&self) -> &[SocketAddr] {
+        &self.seeds
+    }
+
     /// Whether a seed has never answered.
     pub fn has_silent_seed(&self) -> bool {
         self.seeds.iter().any(|&seed| seed != self.me().addr && self.roster.get(seed).is_none())
     }
 
     /// The members that are down.
-    fn failed(&self) -> impl Iterator<Item = &Member> {
+    pub(super) fn failed(&self) -> impl Iterator<Item = &Member> {
         let all = (self.roster.len() > self.alive_count()).then(|| self.roster.iter());
         all.into_iter().flatten().filter(|member| member.state == MemberState::Down)
     }
 
-    /// Addresses where a member should be: seeds, saved peers and failed members. Members that left may stay away.
+    /// Addresses where a member should be: seeds, saved peers and failed members.
     fn missing(&self) -> BTreeSet<SocketAddr> {
         let mut wanted: BTreeSet<SocketAddr> = self.failed().map(|member| member.identity.addr).collect();
         wanted.extend(self.seeds.iter().chain(&self.saved_peers));

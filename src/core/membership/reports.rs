@@ -32,7 +32,7 @@ impl Membership {
         self.report.as_ref()?.content()
     }
 
-    fn publish_report(&mut self, body: Vec<u8>, above: u32, now: Now, out: &mut Vec<Output>) {
+    pub(super) fn publish_report(&mut self, body: Vec<u8>, above: u32, now: Now, out: &mut Vec<Output>) {
         if above == u32::MAX {
             self.renew(now, out);
         }

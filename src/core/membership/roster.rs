@@ -19,7 +19,7 @@ use crate::clock::Now;
 use crate::codec::encode;
 use crate::report::NodeReport;
 
-/// How long a member that left or failed is listed. A failed one is also tried again for that long.
+/// How long a member that left or failed is listed. It is also contacted for that long.
 pub(super) const SHOW_GONE: Duration = Duration::from_secs(30 * 24 * 60 * 60);
 
 /// The `since_ms` of a forgotten member. Of two times, the earlier one counts, so it spreads with the rosters.
@@ -38,7 +38,7 @@ pub struct Member {
     /// The time of the last change of its state, in milliseconds since 1970. 0 if it is forgotten.
     pub since_ms: u64,
     /// The same time by the monotonic clock.
-    pub(super) since: Duration,
+    pub(crate) since: Duration,
     /// Its age at that time, if the change happened before this node knew the member.
     pub(super) prior_age: Duration,
     /// The number of its refutations.
@@ -203,7 +203,7 @@ impl Roster {
         self.members.insert(addr, (member, index));
     }
 
-    fn remove(&mut self, addr: SocketAddr) {
+    pub(super) fn remove(&mut self, addr: SocketAddr) {
         let Some((member, index)) = self.members.remove(&addr) else { return };
         self.digest.toggle(&member);
         if self.address_of(&member.identity.name) == Some(addr) {

@@ -27,6 +27,8 @@ pub enum Output {
         /// As in a datagram.
         payload: Vec<u8>,
     },
+    /// Announce this node's gossip address to its LAN.
+    Multicast,
     /// Call [`super::Membership::timer`] with this timer after `delay`. No timer may be dropped; late is allowed.
     After {
         /// Counted from now.

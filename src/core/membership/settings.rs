@@ -41,6 +41,8 @@ pub struct Settings {
     pub max_transmissions: NonZeroU8,
     /// Whether local health, nacks and dynamic suspicion timeouts are used. Only measurements turn them off.
     pub lifeguard: bool,
+    /// Whether the node announces itself to its LAN.
+    pub discover: bool,
 }
 
 impl Default for Settings {
@@ -55,6 +57,7 @@ impl Default for Settings {
             indirect_probes: NonZeroUsize::new(3).expect("3 is not 0"),
             max_transmissions: NonZeroU8::new(10).expect("10 is not 0"),
             lifeguard: true,
+            discover: false,
         }
     }
 }

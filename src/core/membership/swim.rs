@@ -159,16 +159,6 @@ impl Membership {
         self.follow_size(now, out);
     }
 
-    /// Replaces the seeds, such as when their names resolve to other addresses. A node that is alone tries new ones at
-    /// once.
-    pub fn set_seeds(&mut self, seeds: Vec<SocketAddr>, now: Now, out: &mut Vec<Output>) {
-        let news = seeds.iter().any(|seed| !self.seeds.contains(seed));
-        self.seeds = seeds;
-        if news && self.alive_count() == 0 && !self.left {
-            self.announce(now, out);
-        }
-    }
-
     /// All known members except this node.
     pub fn roster(&self) -> &Arc<Roster> {
         &self.roster

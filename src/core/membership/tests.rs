@@ -335,7 +335,7 @@ fn two_nodes_cut_off_from_each_other_for_a_day_meet_again_without_seeds() {
     net.add(addr(1), "a", vec![]);
     net.add(addr(2), "b", vec![addr(1)]);
     net.run_until("both", 10 * SECOND, Net::agreed);
-    net.call(1, |membership, now, out| membership.set_seeds(Vec::new(), now, out));
+    net.call(1, |membership, _, out| membership.set_seeds(Vec::new(), out));
     net.group = vec![0, 1];
     net.run_for(26 * 3600 * SECOND);
     assert!(net.nodes[0].outputs.contains(&Output::Idle));
@@ -484,7 +484,7 @@ fn a_seed_is_reached_by_an_address_that_it_does_not_go_by() {
     // Like a second interface: datagrams to 10.0.0.99 arrive at the first node.
     net.nodes[first].socket = addr(99);
     net.nodes[first].addr = addr(1);
-    net.call(second, |membership, now, out| membership.set_seeds(vec![addr(99)], now, out));
+    net.call(second, |membership, _, out| membership.set_seeds(vec![addr(99)], out));
     net.run_until("announced", SECOND / 10, |net| {
         net.nodes[first].membership.as_ref().unwrap().alive().any(|identity| identity.name == "b")
     });

@@ -20,6 +20,10 @@ impl Membership {
         if addr == self.me().addr {
             return self.learn_about_me(update, source, now, out);
         }
+        if (identity.id, &identity.name) == (self.me().id, &self.me().name) {
+            // This node at a former address.
+            return;
+        }
         // A node below the level is listed only as down, so that it holds up the next level until it is removed.
         if identity.level() < self.level && (update.state() != State::Down || self.is_live(addr)) {
             return;
@@ -129,15 +133,19 @@ impl Membership {
             Source::Gossip(from) | Source::List(from) => format!("reported by {}", self.name_of(from)),
         };
         let same_name = known.as_ref().filter(|known| known.identity.name == identity.name && !known.is_forgotten());
+        let has_moved = |former: &Member| {
+            let has_restarted_elsewhere = !former.state.is_active() && same_name.is_none();
+            identity.is_later_than(&former.identity) && (has_restarted_elsewhere || former.identity.id == identity.id)
+        };
         let event = match (same_process.map(|known| known.state), namesake) {
+            (_, Some(former)) if has_moved(&former) => {
+                self.retire(&former.identity, addr, now, out);
+                None
+            }
             (Some(MemberState::Alive), _) => None,
             (Some(MemberState::Suspect), _) => Some((MemberEventKind::Refuted, reason)),
             (Some(_), _) => Some((MemberEventKind::Returned, reason)),
             (None, _) if same_name.is_some() => Some((MemberEventKind::Restarted, reason)),
-            (None, Some(former)) if !former.state.is_active() && identity.is_later_than(&former.identity) => {
-                self.retire(&former.identity, addr, now, out);
-                None
-            }
             (None, Some(other)) if other.state.is_active() => Some((
                 MemberEventKind::Joined,
                 format!("at {addr}, while its name is still in use at {}", other.identity.addr),

@@ -35,7 +35,9 @@ impl VersionedReport {
     pub(super) fn content(&self) -> Option<&Arc<NodeReport>> {
         let decode = || {
             let body = Some(&self.body).filter(|body| body.len() <= MAX_REPORT)?;
-            let (report, _) = decode_datagram_prefix::<NodeReport>(body).ok()?;
+            let (mut report, used) = decode_datagram_prefix::<NodeReport>(body).ok()?;
+            // Release e8373fd does not append it.
+            report.readiness = decode_datagram_prefix(&body[used..]).map(|(state, _)| state).unwrap_or_default();
             report.is_valid().then(|| Arc::new(report))
         };
         self.content.get_or_init(decode).as_ref()
@@ -62,7 +64,7 @@ impl Eq for VersionedReport {}
 /// Encodes a report within the limit. The details are left out first, and then addresses.
 pub(super) fn encode_within_limit(mut report: NodeReport) -> Vec<u8> {
     loop {
-        let body = encode(&report);
+        let body = encode(&(&report, report.readiness));
         if body.len() <= MAX_REPORT || !report.shorten() {
             return body;
         }

@@ -5,15 +5,39 @@
 //! members can tell: they hold more edits of this node's actor than it has made, or other edits under the same numbers,
 //! or they edit as this actor themselves. The node then continues as a new actor. It does so, too, after an edit that
 //! the disk refused, and when a deleted incarnation of a zone returns, because the numbers used in it are forgotten.
+//!
+//! A machine that was reverted to a snapshot looks like one that has restarted. So a restarted node keeps its actor only if it has
+//! the edits of all its members before it makes one. If a number is used twice anyway, as after a snapshot with the memory, the
+//! nodes whose content loses repeat their edits.
 
-use super::Severity;
 use super::state::NodeState;
-use crate::replica::{ActorId, Batch, IncarnationId, Staged, VersionVector};
+use super::{Command, Edit, Node, Severity};
+use crate::replica::{ActorId, Batch, EditOrigin, EditSource, IncarnationId, Staged, VersionVector};
+use crate::zone::{Change, Name};
+
+impl Node {
+    /// Keeps the actor of the last run once no member can have an edit of it that this node lacks.
+    pub(super) fn confirm_actor(&mut self) {
+        self.state.is_actor_in_doubt = self.state.is_actor_in_doubt && !self.has_edits_of_all();
+    }
+}
+
+/// The command that repeats the edits of a zone whose numbers other edits have taken.
+pub(super) fn repeat_edits((zone, changes): (Name, Vec<Change>)) -> Command {
+    let note = "edits that had the same numbers as others".to_owned();
+    Command::Edit(Edit {
+        zone,
+        changes,
+        serial: None,
+        source: EditSource { note, ..EditSource::new(EditOrigin::System) },
+    })
+}
 
 impl NodeState {
     /// The actor of this store, created when the first edit needs it.
     pub(super) fn actor(&mut self) -> ActorId {
-        if let Some(actor) = self.facts.actor {
+        let is_in_doubt = std::mem::take(&mut self.is_actor_in_doubt);
+        if let Some(actor) = self.facts.actor.filter(|_| !is_in_doubt) {
             return actor;
         }
         let mut id = [0; 16];

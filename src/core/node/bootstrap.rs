@@ -3,7 +3,8 @@
 //! A node answers from its zone files as soon as they are read; such zones are *provisional*. A node that joins nobody
 //! then starts a cluster and imports them. A node that joins waits until it has compared its zones with a member's: the
 //! cluster's zones win, and files of zones that the cluster never had are imported. If several joining nodes find only
-//! each other, the one with the lowest address starts the cluster.
+//! each other, the one with the lowest address starts the cluster. So does a node whose seeds name only itself, and one that discovers
+//! nobody in its LAN. Their zones yield to a cluster that appears later: see `replica::yielding`.
 //!
 //! A node that has been in a cluster and has lost its store is *returning*. Its files may be outdated, and a new cluster made from
 //! them would bring deleted zones back. So it waits for a member of its cluster, and starts a new one only on a command. It does
@@ -17,14 +18,17 @@ use std::time::Duration;
 use super::outbox::Timer;
 use super::state::NodeState;
 use super::sync::peers::Peers;
-use super::{CommandError, Severity};
-use crate::replica::{Catalog, check_content, check_receivable};
-use crate::zone::{Name, Zone, ZoneSet};
+use super::{Command, CommandError, Configure, NodeConfig, Severity};
+use crate::membership::Membership;
+use crate::replica::{Batch, Catalog, EditOrigin, EditSource, EntryEdit, NoteKind, check_content, check_receivable};
+use crate::zone::{Change, Name, Zone, ZoneSet};
 
 /// How often a joining node checks whether it has to start the cluster, and a failed import is tried again.
 pub(super) const CHECK_PERIOD: Duration = Duration::from_secs(1);
 /// The least time that a joining node waits for a running cluster.
 const GRACE: Duration = Duration::from_secs(3);
+/// The same if it has no other seeds and hears nobody. Members in the LAN answer within milliseconds.
+const LISTEN: Duration = Duration::from_millis(100);
 /// The time without any member after which a joining node warns. It warns again after twice that time, and so on.
 const WARN_ALONE: Duration = Duration::from_secs(5);
 
@@ -32,23 +36,41 @@ const WARN_ALONE: Duration = Duration::from_secs(5);
 const MAX_NAMED: usize = 3;
 
 /// A node's progress into a cluster.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Bootstrap {
+    /// Whether the node looks for a cluster, by seeds or in its LAN.
     joins: bool,
+    /// The value of `waited` since which all seeds are known.
+    has_seeds_since: Option<Duration>,
+    /// Whether the node waits for [`super::Event::SettingsApplied`].
+    awaits_settings: bool,
     /// The members of the cluster that the node was in before it lost its store.
     former_peers: Vec<SocketAddr>,
     is_done: bool,
     /// The zones in the files, from the first reading until they are imported or lose to the cluster's zones.
     files: Option<Vec<Zone>>,
+    /// Whether any of them has a marker.
+    has_markers: bool,
     provisional: Arc<ZoneSet>,
     waited: Duration,
     warn_at: Duration,
 }
 
 impl Bootstrap {
-    pub(super) fn new(joins: bool, former_peers: Vec<SocketAddr>, is_done: bool) -> Bootstrap {
-        let (provisional, waited) = (Arc::default(), Duration::ZERO);
-        Bootstrap { joins, former_peers, is_done, files: None, provisional, waited, warn_at: WARN_ALONE }
+    pub(super) fn new(config: &NodeConfig, former_peers: Vec<SocketAddr>, is_done: bool) -> Bootstrap {
+        let joins = config.joins || config.settings.discover;
+        Bootstrap { joins, former_peers, is_done, warn_at: WARN_ALONE, ..Bootstrap::default() }
+    }
+
+    /// See [`super::Node::await_settings`].
+    pub(super) fn await_settings(&mut self) -> bool {
+        self.awaits_settings = !self.is_done && (self.joins || self.is_returning());
+        self.awaits_settings
+    }
+
+    /// Notes whether all seeds are known.
+    pub(super) fn note_seeds(&mut self, are_all: bool) {
+        self.has_seeds_since = are_all.then_some(self.has_seeds_since.unwrap_or(self.waited));
     }
 
     /// Whether the replica's zones are right, not the files.
@@ -62,7 +84,7 @@ impl Bootstrap {
     }
 
     /// The status message of a returning node, with the remedies.
-    pub(super) fn problem(&self) -> Option<String> {
+    fn problem(&self) -> Option<String> {
         self.is_returning().then(|| {
             let named: Vec<String> = self.former_peers.iter().take(MAX_NAMED).map(ToString::to_string).collect();
             format!(
@@ -81,14 +103,13 @@ impl Bootstrap {
 
     /// The zones to serve: the replica's, and those of the files that the replica lacks.
     pub(super) fn served(&self, replicated: &Arc<ZoneSet>) -> Arc<ZoneSet> {
-        if !self.is_done {
-            return self.provisional.clone();
-        }
-        if self.provisional.is_empty() {
+        if self.is_done && self.provisional.is_empty() && !self.awaits_settings {
             return replicated.clone();
         }
-        let imported = |zone: &&Arc<Zone>| replicated.get(zone.origin()).is_none();
-        Arc::new(ZoneSet::new(replicated.iter().chain(self.provisional.iter().filter(imported)).cloned()))
+        let mut zones =
+            ZoneSet::new(self.provisional.iter().chain(replicated.iter().filter(|_| self.is_done)).cloned());
+        zones.is_incomplete = self.awaits_settings || !self.is_done && (self.joins || self.is_returning());
+        Arc::new(zones)
     }
 
     /// The zones that are served from files alone.
@@ -131,6 +152,7 @@ impl NodeState {
             return false;
         }
         self.serve_provisionally(&files);
+        self.bootstrap.has_markers = files.iter().any(|zone| zone.version() != [0; 8]);
         self.bootstrap.files = Some(files);
         if let Some(problem) = self.bootstrap.problem() {
             self.out.report(Severity::Warn, problem);
@@ -160,6 +182,30 @@ impl NodeState {
         Some(unknown)
     }
 
+    /// Lets the node answer about all names.
+    pub(super) fn end_wait_for_settings(&mut self) {
+        self.bootstrap.awaits_settings = false;
+        self.publish();
+    }
+
+    /// The notes by which imported zones yield to a cluster that this node does not know yet.
+    pub(super) fn import_notes(&self) -> Vec<Change> {
+        let kinds = [(NoteKind::Tentative, self.bootstrap.joins), (NoteKind::Copied, self.bootstrap.has_markers)];
+        let add = vec![format!("{} {}", self.config.name, self.out.now().wall_ms)];
+        let note = |(kind, _)| EntryEdit { kind, remove: Vec::new(), add: add.clone() }.changes();
+        kinds.into_iter().filter(|(_, applies)| *applies).flat_map(note).collect()
+    }
+
+    /// The command after which no zone is tentative, if these batches of this node are a user's edit.
+    pub(super) fn establish(&self, batches: &[Arc<Batch>]) -> Option<Command> {
+        let is_import =
+            |it: &Batch| it.source.origin == EditOrigin::File && it.incarnation == self.replica.catalog_id();
+        batches.iter().find(|batch| batch.source.origin != EditOrigin::System && !is_import(batch))?;
+        let remove = Some(self.replica.notes(NoteKind::Tentative)).filter(|notes| !notes.is_empty())?;
+        let edit = EntryEdit { kind: NoteKind::Tentative, remove, add: Vec::new() };
+        Some(Command::Configure(Configure { edit, source: EditSource::new(EditOrigin::System) }))
+    }
+
     fn may_import(&mut self, content: &Zone) -> bool {
         if let Err(error) = check_content(content).and_then(|()| check_receivable(content)) {
             self.out.report(Severity::Warn, format!("a zone file is not imported: {error}"));
@@ -179,36 +225,61 @@ impl NodeState {
         !exists && !is_deleted && refused.is_none()
     }
 
-    /// Decides, once a second, whether this node has to start the cluster that it was told to join: only nodes without
-    /// zones are there, and this is the first of them.
+    /// Why the node waits for its cluster, with the remedies.
+    pub(super) fn bootstrap_problem(&self) -> Option<String> {
+        let (bootstrap, me) = (&self.bootstrap, self.config.gossip);
+        let is_alone = self.membership.alive_count() == 0 && self.membership.duplicate().is_none();
+        if bootstrap.is_done || bootstrap.is_returning() || !bootstrap.joins || bootstrap.waited < GRACE || !is_alone {
+            return bootstrap.problem();
+        }
+        let seeds =
+            self.swim.read(|membership| Vec::from_iter(membership.seeds().iter().copied().filter(|it| *it != me)));
+        let cause = match seeds.iter().find(|seed| me.ip().is_loopback() && !seed.ip().is_loopback()) {
+            Some(seed) => format!(
+                "this node gossips on the loopback address {me}, from which it cannot reach {seed}. Give it a key with \
+                 --key-file, and leave --gossip out or set it to an address of the network"
+            ),
+            None if seeds.is_empty() => "this machine has no network yet, or a --join name does not resolve".to_owned(),
+            None => "no node to join has answered yet. Check that one runs at a --join address, that UDP and TCP reach it, and \
+                     that both have the same key and cluster name"
+                .to_owned(),
+        };
+        Some(format!("{cause}. If there is no cluster yet, `grapevine member new-cluster` starts one on this node"))
+    }
+
+    /// Sets the timer for [`NodeState::may_start_cluster`].
+    pub(super) fn arm_bootstrap(&mut self) {
+        self.out.arm(self.check_period(), Timer::Bootstrap);
+    }
+
+    fn check_period(&self) -> Duration {
+        if self.config.settings.discover && self.bootstrap.waited < GRACE { LISTEN / 10 } else { CHECK_PERIOD }
+    }
+
+    /// Decides whether this node has to start the cluster that it looks for: only nodes without zones are there, and this is the
+    /// first of them.
     pub(super) fn may_start_cluster(&mut self, peers: &Peers) -> bool {
-        self.bootstrap.waited += CHECK_PERIOD;
-        self.out.arm(CHECK_PERIOD, Timer::Bootstrap);
-        if let Some(problem) = self.bootstrap.problem() {
-            if self.bootstrap.waited >= self.bootstrap.warn_at {
-                self.bootstrap.warn_at *= 2;
-                self.out.report(Severity::Warn, problem);
-            }
+        self.bootstrap.waited += self.check_period();
+        self.arm_bootstrap();
+        if let Some(problem) = self.bootstrap_problem().filter(|_| self.bootstrap.waited >= self.bootstrap.warn_at) {
+            self.bootstrap.warn_at *= 2;
+            self.out.report(Severity::Warn, problem);
+        }
+        let (alive, me, waited) = (self.alive(), self.config.gossip, self.bootstrap.waited);
+        let is_new = |addr: &SocketAddr| peers.get(*addr).is_some_and(|peer| peer.root.is_some() && !peer.initialised);
+        if self.bootstrap.is_returning() || self.membership.duplicate().is_some() || !alive.iter().all(is_new) {
             return false;
         }
-        let alive = self.alive();
-        if alive.is_empty()
-            && self.membership.duplicate().is_none()
-            && self.bootstrap.joins
-            && self.bootstrap.waited >= self.bootstrap.warn_at
-        {
-            self.bootstrap.warn_at *= 2;
-            let message = "no node to join has answered yet. Check that one runs at a --join address, that UDP and \
-                           TCP reach it, and that both have the same key and cluster name";
-            self.out.report(Severity::Warn, message.to_owned());
-        }
-        let are_all_new =
-            alive.iter().all(|addr| peers.get(*addr).is_some_and(|peer| peer.root.is_some() && !peer.initialised));
-        if are_all_new && !alive.is_empty() {
+        if !alive.is_empty() {
             self.levels.founded_at = Some(self.out.now().mono);
         }
-        let is_first = alive.iter().all(|addr| *addr > self.config.gossip);
-        let starts = self.bootstrap.waited >= GRACE && !alive.is_empty() && are_all_new && is_first;
+        // A node that is not among its own seeds was told to join others.
+        let has_heard_all =
+            |it: &Membership| !it.has_silent_seed() && (it.seeds().is_empty() || it.seeds().contains(&me));
+        let has_listened =
+            self.bootstrap.has_seeds_since.is_some_and(|since| waited >= since + LISTEN || !alive.is_empty());
+        let has_waited = has_listened && self.swim.read(has_heard_all) || waited >= GRACE && !alive.is_empty();
+        let starts = has_waited && self.bootstrap.files.is_some() && alive.iter().all(|addr| *addr > me);
         if starts {
             self.out.report(Severity::Info, "no member has zones yet: this node starts the cluster".to_owned());
         }

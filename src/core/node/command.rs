@@ -181,7 +181,7 @@ pub enum Part {
 
 impl Command {
     /// A change of the tables that the node makes by itself.
-    pub(super) fn system(change: EntryChange, note: String) -> Command {
+    pub fn system(change: EntryChange, note: String) -> Command {
         let source = EditSource { note, ..EditSource::new(EditOrigin::System) };
         Command::Decide(Decide { change: change.into(), wait: None, source })
     }

@@ -119,6 +119,11 @@ impl Durability {
         self.published.is_replicated
     }
 
+    /// Whether clients still get the answers of a node that lacks the cluster's zones or settings.
+    pub(super) fn is_joining(&self) -> bool {
+        !self.serves_cluster() || self.published.zones.is_incomplete
+    }
+
     /// A zone as it is served. It may be older than the replica's.
     pub(super) fn published(&self, origin: &Name) -> Option<&Arc<Zone>> {
         self.published.zones.get(origin)

@@ -3,6 +3,7 @@
 
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use super::version_search::{SearchResult, VersionSearch};
 use super::{Applied, Command, CommandError, NoVersion};
@@ -123,10 +124,24 @@ pub enum Event {
     /// The same zones as in the [`Event::Files`] that follows. They are only served, so that the first answer does not wait for
     /// the checks and digests of their import.
     FilesPreview(Vec<Zone>),
-    /// The zone files were read for the first time. The node starts a cluster with them, or offers them to its cluster.
+    /// The zone files were read for the first time. The node starts a cluster with them, or offers them to its cluster. The
+    /// version of each is that in its file's marker, if it has one.
     Files(Vec<Zone>),
-    /// The names of the seeds were resolved again. These are their gossip addresses.
-    Seeds(Vec<SocketAddr>),
+    /// The names of the seeds were resolved again.
+    Seeds {
+        /// Their gossip addresses.
+        addresses: Vec<SocketAddr>,
+        /// Whether the machine has a network, and every name has resolved.
+        are_all: bool,
+    },
+    /// A node has announced this gossip address to the LAN.
+    Discovered(SocketAddr),
+    /// This node has another gossip address.
+    Moved(SocketAddr),
+    /// Members that stay away for this time are no longer missed.
+    AbsenceTimeout(Option<Duration>),
+    /// The shell uses the cluster's settings. See [`super::Node::await_settings`].
+    SettingsApplied,
     /// The present facts about this node, for its members.
     Report(Box<NodeReport>),
     /// The daemon is about to stop, so the node leaves the cluster.
@@ -150,6 +165,8 @@ pub enum Effect {
         /// The plain payload.
         payload: Vec<u8>,
     },
+    /// Announce this node's gossip address to its LAN. Other nodes get it as [`Event::Discovered`].
+    Multicast,
     /// Send a request over a stream and report back with [`Event::Response`], within [`super::REQUEST_TIMEOUT`].
     SendRequest {
         /// Identifies the result.

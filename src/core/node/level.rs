@@ -31,14 +31,16 @@ pub(super) struct Levels {
     pub(super) removed: BTreeSet<SocketAddr>,
     /// The earliest time for the next attempt to write the level.
     pub(super) retry_at: Duration,
+    /// When a cluster of a higher level last refused this node.
+    pub(super) refused_at: Option<Duration>,
     /// The nodes of incompatible releases, each with the time of its last message and the warning.
     incompatible: BTreeMap<SocketAddr, (Duration, String)>,
 }
 
 impl Levels {
     pub(super) fn new(has_had_peer: bool) -> Levels {
-        let (votes, removed, retry_at, incompatible) = Default::default();
-        Levels { stored: LOWEST_LEVEL, has_had_peer, founded_at: None, votes, removed, retry_at, incompatible }
+        let (founded_at, votes, removed, retry_at, refused_at, incompatible) = Default::default();
+        Levels { stored: LOWEST_LEVEL, has_had_peer, founded_at, votes, removed, retry_at, refused_at, incompatible }
     }
 }
 
@@ -83,6 +85,13 @@ impl NodeState {
             self.levels.stored
         );
         self.note_incompatible(*addr, Severity::Warn, warning);
+    }
+
+    /// The problem, if a cluster of a higher level refuses this node. One stray node of a later release is no such cluster.
+    pub(super) fn refusal(&self) -> Option<String> {
+        let is_refused = self.levels.refused_at.is_some_and(|at| self.out.now().mono < at + WARNING_TIME);
+        (is_refused && self.membership.alive_count() == 0)
+            .then(|| "the cluster refuses this node, because its level needs a later release: upgrade it".to_owned())
     }
 
     /// Logs a node of an incompatible release, and keeps it for the status.

@@ -15,6 +15,7 @@
 //! - Who sends edits to whom, and when: `sync::push` and `sync::pull`. The messages are in `wire`.
 //! - Which members count as serving a version: `sync::peers` and `sync::census`. The digest is built in `snapshot`.
 //! - When a node starts a cluster from its files: `bootstrap`.
+//! - The facts from which readiness follows: `readiness` and `sync::lag`.
 //! - When the cluster level rises: `level_votes`. Which nodes it refuses: `level`.
 //! - Edits that are concurrent with the deletion of their zone: `deletions`.
 //! - Membership during a long step: `shared_membership`.
@@ -39,6 +40,7 @@ mod node;
 mod node_config;
 mod outbox;
 mod policy_reach;
+mod readiness;
 mod recent_roots;
 mod shared_membership;
 mod show;

@@ -7,6 +7,7 @@ use std::time::Duration;
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
 
+use super::authorship::repeat_edits;
 use super::bootstrap::{Bootstrap, CHECK_PERIOD};
 use super::edits::Edits;
 use super::inquiries::Inquiries;
@@ -22,6 +23,7 @@ use super::{
 };
 use crate::clock::Now;
 use crate::membership::{Identity, LEVEL, MemberEventKind, Membership, Output, next_generation};
+use crate::readiness::{Readiness, ReadinessState};
 use crate::replica::{Changed, Facts, Replica, StoredState, VersionName, Write};
 use crate::report::WriteFailure;
 use crate::zone::{Zone, ZoneSet};
@@ -37,7 +39,8 @@ pub struct Node {
     pub(super) sync: Synchronisation,
     versions: Versions,
     inquiries: Inquiries,
-    pub(super) started_ms: u64,
+    pub(super) started: Now,
+    pub(super) readiness: Readiness,
     is_started: bool,
     /// What the last review of the level depended on.
     level_input: (bool, bool, u64, usize),
@@ -53,7 +56,7 @@ impl Node {
         let me =
             Identity { addr: config.gossip, generation: facts.generation, name: config.name.clone(), id: config.id };
         let (seeds, peers) = (config.seeds.clone(), [&facts.peers[..], &saved.former_peers].concat());
-        let bootstrap = Bootstrap::new(config.joins, saved.former_peers.clone(), facts.initialised);
+        let bootstrap = Bootstrap::new(&config, saved.former_peers.clone(), facts.initialised);
         let membership_rng = StdRng::seed_from_u64(rng.next_u64());
         let membership = Membership::new(me, config.settings.clone(), seeds, peers, membership_rng);
         let edits = Edits::new(&saved.file_notes);
@@ -68,11 +71,17 @@ impl Node {
             sync: Synchronisation::new(now.mono),
             versions: Versions::default(),
             inquiries: Inquiries::default(),
-            started_ms: now.wall_ms,
+            started: now,
+            readiness: Readiness { state: ReadinessState::Joining, reason: None, is_alone: true },
             is_started: false,
             level_input: Default::default(),
             unstored_catalog: None,
         }
+    }
+
+    /// Makes a node that has to join a cluster wait for [`Event::SettingsApplied`] before it is ready. Returns whether it has to.
+    pub fn await_settings(&mut self) -> bool {
+        self.state.bootstrap.await_settings()
     }
 
     /// Handles one event and returns the effects in order.
@@ -96,6 +105,7 @@ impl Node {
             self.on_timer(timer);
             self.pass_on();
         }
+        self.review_readiness();
         self.review_level_if_changed();
         self.sync.announce_soon(&mut self.state);
         self.report_unstored_catalog();
@@ -145,7 +155,7 @@ impl Node {
         self.make_wanted();
         self.sync.start(&mut self.state);
         if !self.state.bootstrap.is_done() {
-            self.state.out.arm(CHECK_PERIOD, Timer::Bootstrap);
+            self.state.arm_bootstrap();
         }
     }
 
@@ -188,7 +198,10 @@ impl Node {
             Event::Reply { inbound, reply } => self.inquiries.reply(state, inbound, reply),
             Event::Command { ticket, command: Command::Forget { member } } => state.forget(ticket, &member),
             Event::Command { ticket, command: Command::NewCluster } => self.start_new_cluster(ticket),
-            Event::Command { ticket, command } => self.edits.enqueue(state, Some(ticket), command),
+            Event::Command { ticket, command } => {
+                self.confirm_actor();
+                self.edits.enqueue(&mut self.state, Some(ticket), command);
+            }
             Event::Persisted { id, result } => self.on_persisted(id, result),
             Event::FindVersion { ticket, zone, serial, version } => {
                 self.versions.find(state, ticket, zone, VersionName { serial, hash: version });
@@ -196,12 +209,18 @@ impl Node {
             Event::VersionRead { id, result } => self.versions.on_read(state, id, result),
             Event::FilesPreview(files) => state.serve_provisionally(&files),
             Event::Files(files) => self.on_files(files),
-            Event::Seeds(seeds) => {
-                state.with_membership(|membership, now, out| membership.set_seeds(seeds, now, out));
+            Event::Seeds { addresses, are_all } => {
+                state.bootstrap.note_seeds(are_all);
+                state.with_membership(|membership, _, out| membership.set_seeds(addresses, out));
             }
-            Event::Report(report) => {
-                state.with_membership(|membership, now, out| membership.set_report(*report, now, out))
+            Event::Discovered(addr) => state.with_membership(|membership, _, out| membership.discovered(addr, out)),
+            Event::Moved(addr) => {
+                state.config.gossip = addr;
+                state.with_membership(|membership, now, out| membership.move_to(addr, now, out));
             }
+            Event::AbsenceTimeout(timeout) => state.absence_timeout = timeout,
+            Event::SettingsApplied => state.end_wait_for_settings(),
+            Event::Report(report) => self.set_report(*report),
             Event::Leave => {
                 self.edits.review_waits(state, true);
                 state.with_membership(|membership, now, out| membership.leave(now, out));
@@ -263,7 +282,11 @@ impl Node {
         if from.is_some() && !changed.news.is_empty() {
             state.out.push(Effect::Merged { batches: changed.news.len() as u64 });
         }
+        let established = if from.is_none() { state.establish(&changed.news) } else { None };
         self.sync.push(state, changed.news, from);
+        for command in established.into_iter().chain(changed.lost.into_iter().map(repeat_edits)) {
+            self.edits.enqueue(state, None, command);
+        }
         self.edits.reply_to_members(state);
         if changed.incomplete
             && let Some(from) = from
@@ -378,6 +401,7 @@ impl Node {
         let Some(result) = self.inquiries.take_response(state, id, result) else { return };
         let Some(result) = self.versions.take_response(state, id, result) else { return };
         self.sync.on_response(state, id, result);
+        self.confirm_actor();
     }
 
     fn on_member_event(&mut self, event: Output) {
@@ -417,7 +441,8 @@ impl Node {
                 state.out.report(Severity::Info, message.to_owned());
             }
             // `with_membership` has carried these out.
-            Output::Idle | Output::Removed(_) | Output::Send { .. } | Output::Stream { .. } | Output::After { .. } => {}
+            Output::Send { .. } | Output::Stream { .. } | Output::Multicast | Output::After { .. } => {}
+            Output::Idle | Output::Removed(_) => {}
         }
     }
 

@@ -19,8 +19,8 @@ pub struct NodeConfig {
     pub id: u64,
     /// Gossip addresses of nodes to join by. A node without any starts a cluster.
     pub seeds: Vec<SocketAddr>,
-    /// Whether seeds are configured, even if none of their names can be resolved yet. Such a node does not start a
-    /// cluster by itself.
+    /// Whether seeds are configured, even if none of their names can be resolved yet. Such a node starts a cluster
+    /// only if it is one of them.
     pub joins: bool,
     /// The settings of the membership protocol.
     pub settings: Settings,

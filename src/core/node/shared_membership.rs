@@ -198,6 +198,7 @@ impl Protocol {
                 Output::Stream { to, payload } => {
                     effects.push(by_stream(&self.membership, to, wire::membership_datagram(&payload)));
                 }
+                Output::Multicast => effects.push(Effect::Multicast),
                 Output::After { delay, timer } => {
                     self.timer_count += 1;
                     self.timers.insert((self.now.mono + delay, self.timer_count), timer);

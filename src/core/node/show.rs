@@ -4,6 +4,7 @@ use super::node::Node;
 use super::{MemberStatus, NodeStatus, ZoneStatus};
 use crate::clock::Now;
 use crate::membership::{Identity, Member, MemberState};
+use crate::readiness::ReadinessState;
 use crate::replica::{ZoneReplica, ZoneState};
 use crate::secondary::CatalogZone;
 use crate::zone::{Name, Zone};
@@ -22,7 +23,7 @@ impl Node {
         let (report, mut warnings, health) =
             self.state.swim.read(|swim| (swim.report().cloned(), swim.path_warnings(), swim.health()));
         warnings.extend(self.state.level_warnings());
-        let this_node = MemberStatus::new(me.name.clone(), me.addr, MemberState::Alive, self.started_ms);
+        let this_node = MemberStatus::new(me.name.clone(), me.addr, MemberState::Alive, self.started.wall_ms);
         members.push(MemberStatus {
             this_node: true,
             in_sync: true,
@@ -31,8 +32,12 @@ impl Node {
         });
         let unreached = self.state.unreached().filter(|_| !self.state.is_rejoining());
         members.extend(
-            unreached.map(|gossip| MemberStatus::new(gossip.to_string(), gossip, MemberState::Down, self.started_ms)),
+            unreached
+                .map(|gossip| MemberStatus::new(gossip.to_string(), gossip, MemberState::Down, self.started.wall_ms)),
         );
+        for member in members.iter_mut().filter(|member| !member.state.is_active() && !member.is_forgotten()) {
+            member.timed_out = self.state.has_timed_out(member.since_ms);
+        }
         members.sort_by(|a, b| (&a.name, a.gossip).cmp(&(&b.name, b.gossip)));
         NodeStatus {
             name: self.state.config.name.clone(),
@@ -41,6 +46,7 @@ impl Node {
             generation: me.generation,
             actor: self.state.facts.actor.map(|actor| actor.to_string()),
             initialised: self.state.durability.serves_cluster(),
+            readiness: self.readiness.clone(),
             synced: self.sync.is_synced(),
             rejoining: self.state.is_rejoining(),
             problems: self.problems(),
@@ -55,7 +61,12 @@ impl Node {
     }
 
     pub(super) fn problems(&self) -> Vec<String> {
-        let duplicate = self.state.membership.duplicate().map(str::to_owned);
+        let lock = self.readiness.reason.clone().filter(|_| self.readiness.state == ReadinessState::Locked);
+        let unfit = [self.state.rejection(), self.state.bootstrap_problem(), lock];
+        unfit.into_iter().flatten().chain(self.storage_problems()).chain(self.sync.lag(&self.state)).collect()
+    }
+
+    pub(super) fn storage_problems(&self) -> impl Iterator<Item = String> {
         let durability = &self.state.durability;
         let disk = durability.failure().map(|reason| {
             let what = match durability.outdated().as_deref() {
@@ -75,7 +86,7 @@ impl Node {
                  it: `grapevine zone remove {zone}`, and create it again"
             )
         });
-        duplicate.into_iter().chain(self.state.bootstrap.problem()).chain(disk).chain(unreadable).collect()
+        disk.into_iter().chain(unreadable)
     }
 
     fn member(&self, member: &Member) -> MemberStatus {

@@ -17,7 +17,8 @@ use super::snapshot::Snapshot;
 use super::wire::WireError;
 use super::{Applied, CommandError, Effect, NodeConfig, RequestId, Severity, Ticket};
 use crate::clock::Now;
-use crate::membership::{LEVEL, MemberEntry, Membership, Output};
+use crate::membership::{LEVEL, Member, MemberEntry, Membership, Output};
+use crate::readiness::ReadinessHistory;
 use crate::replica::{ActorId, Changed, EditSource, Facts, IncarnationId, Replica, Write};
 use crate::tables::Tables;
 use crate::zone::{Name, ZoneSet};
@@ -51,6 +52,12 @@ pub(super) struct NodeState {
     pub(super) changes: VecDeque<(Changed, Option<SocketAddr>)>,
     /// Former actors of this node whose edits on their way to disk must not count.
     pub(super) disowned: BTreeSet<ActorId>,
+    /// Whether a member may have edits of this node's actor that the store lacks. See [`super::authorship`].
+    pub(super) is_actor_in_doubt: bool,
+    pub(super) history: ReadinessHistory,
+    /// The time after which a member that stays away is no longer missed.
+    pub(super) absence_timeout: Option<Duration>,
+    started_ms: u64,
     last_request: u64,
     /// The time until which a node that has restarted does not take the members that it has found for all of them.
     rejoins_until: Duration,
@@ -77,6 +84,10 @@ impl NodeState {
             durability: Durability::new(config.waiting_bytes),
             recent_roots: RecentRoots::default(),
             tables: Tables::new(Arc::clone(&config.sealer)),
+            is_actor_in_doubt: facts.actor.is_some() && !facts.peers.is_empty(),
+            history: ReadinessHistory::default(),
+            absence_timeout: None,
+            started_ms: now.wall_ms,
             config,
             facts,
             membership,
@@ -150,12 +161,37 @@ impl NodeState {
         }
     }
 
-    /// The members of the node's last run that it has no news of. Only their addresses are known. Once it has reached any member, they
-    /// count only during an upgrade, because they may run the previous release.
+    /// The members of the node's last run that it has no news of. Only their addresses are known, and those may have changed. So
+    /// they count until the node has as many members as before, or has the roster of a current one. During an upgrade all count,
+    /// because they may run the previous release.
     pub(super) fn unreached(&self) -> impl Iterator<Item = SocketAddr> {
-        let roster = self.membership.roster();
-        let peers = if roster.is_empty() || self.levels.stored < LEVEL { &self.facts.peers[..] } else { &[] };
-        peers.iter().copied().filter(|addr| roster.get(*addr).is_none())
+        let (roster, peers) = (self.membership.roster(), &self.facts.peers);
+        let count = if roster.is_empty() || self.levels.stored < LEVEL {
+            peers.len()
+        } else if self.history.has_caught_up() {
+            0
+        } else {
+            peers.len().saturating_sub(roster.iter().filter(|member| !member.is_forgotten()).count())
+        };
+        peers.iter().copied().filter(|addr| roster.get(*addr).is_none()).take(count)
+    }
+
+    /// Whether an absence that began at this time has lasted for the absence timeout.
+    pub(super) fn has_timed_out(&self, since_ms: u64) -> bool {
+        let absence = Duration::from_millis(self.out.now().wall_ms.saturating_sub(since_ms));
+        self.absence_timeout.is_some_and(|timeout| absence >= timeout)
+    }
+
+    /// Whether a member of the last run is unreached, or such a member is away and still expected.
+    pub(super) fn misses(&self, is_meant: impl Fn(&Member) -> bool) -> bool {
+        let is_away = |it: &Member| !it.state.is_active() && !it.is_forgotten() && !self.has_timed_out(it.since_ms);
+        self.unreached().next().is_some() && !self.has_timed_out(self.started_ms)
+            || self.membership.roster().iter().any(|member| is_away(member) && is_meant(member))
+    }
+
+    /// Why the cluster refuses this node, with the remedy.
+    pub(super) fn rejection(&self) -> Option<String> {
+        self.membership.duplicate().map(str::to_owned).or_else(|| self.refusal())
     }
 
     /// The gossip addresses of the live members, without this node.
@@ -264,7 +300,8 @@ impl NodeState {
     /// Counts a message that this node does not understand, and reports it if an operator can do something about it.
     pub(super) fn not_understood(&mut self, from: SocketAddr, error: &WireError) {
         self.out.push(Effect::Malformed);
-        if matches!(error, WireError::Version(_)) {
+        if let WireError::Version(level) = *error {
+            self.levels.refused_at = Some(self.out.now().mono).filter(|_| level > LEVEL).or(self.levels.refused_at);
             self.note_incompatible(
                 from,
                 Severity::Error,

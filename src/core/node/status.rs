@@ -7,6 +7,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::membership::{LEVEL, LOWEST_LEVEL, MemberState};
+use crate::readiness::Readiness;
 use crate::report::{DEFAULT_SITE, DiskFault, NodeReport};
 use crate::zone::Name;
 
@@ -26,6 +27,9 @@ pub struct NodeStatus {
     pub actor: Option<String>,
     /// Whether it has joined its cluster's zones or started a cluster. Until then it answers from its own files.
     pub initialised: bool,
+    /// Whether it is fit to serve.
+    #[serde(default)]
+    pub readiness: Readiness,
     /// Whether it has compared its zones with a member's since it started.
     pub synced: bool,
     /// Whether it has just restarted, and does not know yet which members are down.
@@ -67,11 +71,14 @@ impl NodeStatus {
         alive.map(|member| member.name.as_str())
     }
 
-    /// The members that are away and should return: nobody told the cluster to forget them, and they are at no other
-    /// address.
+    /// The members that are away and should return: nobody told the cluster to forget them, their absence has not timed
+    /// out, and they are at no other address.
     pub fn missing(&self) -> impl Iterator<Item = &MemberStatus> {
         let is_here = |name: &str| self.members.iter().any(|member| member.state.is_active() && member.name == name);
-        let away = self.members.iter().filter(|member| !member.state.is_active() && !member.is_forgotten());
+        let away = self
+            .members
+            .iter()
+            .filter(|member| !member.state.is_active() && !member.is_forgotten() && !member.timed_out);
         // A name can have had several addresses.
         let mut names = BTreeSet::new();
         away.filter(move |member| !is_here(&member.name) && names.insert(&member.name))
@@ -90,6 +97,9 @@ pub struct MemberStatus {
     pub state: MemberState,
     /// The beginning of this state, in milliseconds since 1970. 0 if a person told the cluster to forget the member.
     pub since_ms: u64,
+    /// Whether it has been away for longer than `gossip.absence-timeout`, and so is no longer missed.
+    #[serde(default)]
+    pub timed_out: bool,
     /// Whether this is the node whose status it is.
     pub this_node: bool,
     /// Whether the member is known to serve the same version of every zone as this node.
@@ -121,6 +131,7 @@ impl MemberStatus {
             gossip,
             state,
             since_ms,
+            timed_out: false,
             this_node: false,
             in_sync: false,
             site: default_site(),

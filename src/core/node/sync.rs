@@ -6,6 +6,7 @@
 
 mod answers;
 mod census;
+mod lag;
 pub(super) mod peers;
 mod pull;
 mod push;
@@ -21,6 +22,7 @@ use std::time::Duration;
 
 use rand::RngExt;
 
+use self::lag::Lag;
 pub(super) use self::peers::Peers;
 use self::push::Point;
 use self::sessions::Sessions;
@@ -55,6 +57,9 @@ pub(super) struct Synchronisation {
     to_announce: Vec<SocketAddr>,
     /// Versions published since the last announcement.
     points: Vec<Point>,
+    /// The latest one, which the census repeats for members that differ.
+    last_point: Option<Point>,
+    lag: Option<Lag>,
     /// Whether [`Timer::Census`] is armed.
     is_census_due: bool,
     /// When a member was last heard.
@@ -104,7 +109,7 @@ impl Synchronisation {
     /// A member has joined or returned. All members of a small cluster compare zones with it, some of a large one, and
     /// every node that waits for a cluster.
     pub(super) fn on_up(&mut self, state: &mut NodeState, addr: SocketAddr) {
-        self.peers.forget(addr);
+        self.on_gone(addr);
         let alive = state.membership.alive_count();
         if alive <= SMALL_CLUSTER || !state.bootstrap.is_done() || state.rng.random_range(0..alive) < SMALL_CLUSTER {
             self.peers.entry(addr).is_roster_wanted = true;
@@ -115,6 +120,7 @@ impl Synchronisation {
     /// A member is down or has left.
     pub(super) fn on_gone(&mut self, addr: SocketAddr) {
         self.peers.forget(addr);
+        self.lag.take_if(|lag| lag.member == addr);
     }
 
     /// This node has left the cluster.
@@ -145,15 +151,21 @@ impl Synchronisation {
             if !refused.is_empty() {
                 self.postponed.insert(from);
             }
-            for (incarnation, serial, version) in gossip.points {
+            for point @ (incarnation, serial, version) in gossip.points {
                 state.note_point(incarnation, serial, version);
+                self.expect(state, from, point);
             }
         }
         let now = state.out.now().mono;
         // A member that is behind has nothing new. It asks for the missing edits itself.
         let is_behind = self.is_synced && state.recent_roots.find(gossip.root).is_some();
         let recently = self.peers.get(from).and_then(|peer| peer.asked).is_some_and(|at| now < at + ASK_AGAIN);
-        if (gossip.ask || !recently && !is_behind) && gossip.root != state.replica.root() {
+        let has_founded = gossip.initialised && !state.bootstrap.is_done();
+        // A new member imports its files just after the first comparison.
+        let is_new = state.membership.roster().get(from).is_some_and(|it| now < it.since + ANTI_ENTROPY);
+        let lacks_zone = || state.replica.catalog().members().any(|it| state.replica.get(it.incarnation).is_none());
+        let is_due = gossip.ask || !is_behind && (!recently || is_new && lacks_zone());
+        if has_founded || is_due && gossip.root != state.replica.root() {
             self.ask(state, from);
         }
     }

@@ -61,6 +61,10 @@ pub enum NoteKind {
     Parent,
     /// The addresses of the targets of ALIAS records.
     Alias,
+    /// The imports of zone files by joining nodes since the last edit by a user. See `yielding`.
+    Tentative,
+    /// The imports of zone files with markers.
+    Copied,
 }
 
 impl NoteKind {
@@ -71,6 +75,8 @@ impl NoteKind {
             NoteKind::Member => "member",
             NoteKind::Parent => "parent",
             NoteKind::Alias => "alias",
+            NoteKind::Tentative => "tentative",
+            NoteKind::Copied => "copied",
         };
         below("ext").child(label.as_bytes()).expect("constant names")
     }

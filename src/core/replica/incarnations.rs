@@ -20,6 +20,7 @@ impl Replica {
     pub fn serving(&self, origin: &Name) -> Option<&ZoneReplica> {
         self.catalog()
             .of(origin)
+            .filter(|member| !self.yields(member))
             .filter_map(|member| Some((member.generation, self.listed_zone(member.incarnation)?)))
             .max_by(|(a, one), (b, other)| a.cmp(b).then_with(|| precedence(one.state(), other.state())))
             .map(|(_, zone)| zone)
@@ -69,8 +70,10 @@ impl Replica {
         let Some(next) = self.serving(origin) else {
             // It is listed but has not arrived. Until then the old incarnation is served, unless it was deleted: the new
             // one may never arrive, and other nodes do not have the old one any more.
-            let old = self.highest_other(origin, None).filter(|zone| !self.is_deleted_at(origin, zone));
+            let is_expected = self.catalog().of(origin).any(|member| !self.yields(member));
+            let old = self.highest_other(origin, None).filter(|zone| is_expected && !self.is_deleted_at(origin, zone));
             let old = old.map(|zone| zone.snapshot().clone());
+            self.note_contested(origin);
             if old.is_none() {
                 self.in_service.remove(origin);
                 self.held_back.remove(origin);

@@ -1,8 +1,9 @@
-//! The edits of a deleted incarnation that its deletion had not seen.
+//! The edits that another version lacks: those that a deletion had not seen, and those whose dots other edits have taken.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
-use super::{EditOrigin, Replica, VersionVector, ZoneReplica};
+use super::{Batch, Dot, EditOrigin, Replica, VersionVector, ZoneReplica, ZoneState};
 use crate::tables::MissedChange;
 use crate::zone::{Name, Record, RecordKey, RecordType};
 
@@ -14,6 +15,30 @@ impl Replica {
 }
 
 impl ZoneReplica {
+    /// The edits that a state with the same version lacks, because it has other edits with their dots.
+    pub(super) fn forked_from(&self, other: &ZoneState) -> Vec<MissedChange> {
+        let stamps = other.live_blocks().flat_map(|block| Vec::from_iter(other.live_in(block).stamps()));
+        let taken = stamps.filter(|stamp| self.batch(stamp.dot).is_some_and(|batch| batch.hlc != stamp.hlc));
+        let has = |state: &ZoneState, key: &RecordKey, dots: &[Dot]| {
+            state.stamps(key).iter().any(|it| dots.contains(&it.dot))
+        };
+        let is_unapplied = |batch: &&Arc<Batch>| batch.removes.iter().any(|(key, dots)| has(other, key, dots));
+        let first =
+            taken.map(|stamp| stamp.dot).chain(self.newest_batches().filter(is_unapplied).map(|it| it.dot)).min();
+        // If the other edits only remove records, they leave no trace. An earlier addition that is missing may be one of those.
+        let is_missing = |batch: &&Arc<Batch>| {
+            batch.adds.iter().any(|key| has(self.state(), key, &[batch.dot]) && !has(other, key, &[batch.dot]))
+        };
+        let Some(first) = first.or_else(|| Some(self.newest_batches().find(is_missing)?.dot)) else {
+            return Vec::new();
+        };
+        let mut before = VersionVector::new();
+        for (actor, seq) in other.version().iter() {
+            before.advance(Dot { actor, seq: if actor == first.actor { first.seq - 1 } else { seq } });
+        }
+        self.changes_since(&before)
+    }
+
     /// The net effect of the edits that a version lacks. If they are too old for the log, it has only their additions.
     pub fn changes_since(&self, seen: &VersionVector) -> Vec<MissedChange> {
         let (state, served) = (self.state(), self.snapshot());

@@ -5,6 +5,7 @@
 //! Where to change what:
 //! - Conflicts between concurrent edits: `statements`; for zones that are signed elsewhere, `whole`; for large
 //!   blocklists, `list_versions`.
+//! - Zones from the files of a node that did not know its cluster: `yielding`.
 //! - The additions and removals of a deployment: `declare` and `marks`.
 //! - Configuration changes in the history: `decided`.
 //! - Aliases that earlier releases stored: `legacy_aliases`.
@@ -63,6 +64,7 @@ mod version_patch;
 mod version_vector;
 mod wanted;
 mod whole;
+mod yielding;
 mod zone_replica;
 
 pub use batch::{

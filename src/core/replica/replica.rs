@@ -18,7 +18,7 @@ use super::{
     Batch, Catalog, Digest, Dot, EditError, HistoryHead, Hlc, IncarnationId, StateChunks, StoredState, VersionHash,
     VersionVector, Write, catalog_genesis,
 };
-use crate::zone::{Name, RecordType, Zone, ZoneSet, catalog_name, receivable};
+use crate::zone::{Change, Name, RecordType, Zone, ZoneSet, catalog_name, receivable};
 
 /// All zones of one node.
 #[derive(Clone, Debug)]
@@ -99,6 +99,8 @@ pub struct Changed {
     pub ambiguous: Vec<(Name, u64)>,
     /// Whether a deleted incarnation has returned. The numbers of this node's edits in it are forgotten.
     pub revived: bool,
+    /// Edits that this node has to repeat, by zone, because others with the same dots have replaced them.
+    pub lost: Vec<(Name, Vec<Change>)>,
 }
 
 impl Changed {
@@ -123,6 +125,7 @@ impl Changed {
         self.points.extend(next.points);
         self.ambiguous.extend(next.ambiguous);
         self.revived |= next.revived;
+        self.lost.extend(next.lost);
     }
 }
 
@@ -401,12 +404,16 @@ impl Replica {
             return changed;
         };
         let origin = right.zone().clone();
+        let lost = Vec::from_iter(zone.forked_from(&right).into_iter().map(Change::from));
         let differing = zone.repair(right);
+        let is_repeated = !lost.is_empty() && origin != catalog_name();
+        changed.lost.extend(is_repeated.then(|| (origin.clone(), lost)));
+        let remedy = if is_repeated { "this node repeats its edits" } else { "check this machine's memory and disk" };
         changed.writes.push(zone.checkpoint(in_flight));
         changed.publish = true;
         changed.alarms.push(format!(
             "zone {origin}: {differing} records here differed from what other nodes hold at the same version and were \
-             replaced; check this machine's memory and disk"
+             replaced; {remedy}"
         ));
         self.after_change(incarnation, &mut changed);
         changed

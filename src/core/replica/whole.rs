@@ -173,8 +173,9 @@ impl Replica {
         actor: ActorId,
         wall_ms: u64,
     ) -> Result<Option<Staged>, StageError> {
-        let changes: Vec<Change> =
-            self.outdated(origin).iter().map(|member| Change::Remove(member.listing())).collect();
+        let outdated = self.outdated(origin);
+        let dropped = outdated.iter().chain(self.yielding(origin).filter(|member| !outdated.contains(member)));
+        let changes: Vec<Change> = dropped.map(|member| Change::Remove(member.listing())).collect();
         if changes.is_empty() {
             return Ok(None);
         }
@@ -247,7 +248,9 @@ impl Replica {
     /// Requests an edit if the catalog lists versions that lost, or if a repeated request has brought records back.
     pub(super) fn note_contested(&mut self, origin: &Name) {
         let zone = || origin.clone();
-        let is_outdated = !self.outdated(origin).is_empty() || self.is_contested_list(origin);
+        let is_outdated = !self.outdated(origin).is_empty()
+            || self.is_contested_list(origin)
+            || self.yielding(origin).next().is_some();
         let outdated = is_outdated.then(|| Wanted::DropOutdated { zone: zone() });
         let returned = (!self.withdrawal(origin).is_empty()).then(|| Wanted::Withdraw { zone: zone() });
         if outdated.is_some() || returned.is_some() {

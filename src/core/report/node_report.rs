@@ -5,6 +5,7 @@ use std::net::{IpAddr, SocketAddr};
 use serde::{Deserialize, Serialize};
 
 use crate::blocking::ListState;
+use crate::readiness::ReadinessState;
 use crate::resolution::UpstreamFacts;
 use crate::secondary::MirrorState;
 use crate::service_address::{OtherMachine, RouterState, ServiceReport};
@@ -63,6 +64,9 @@ pub struct NodeReport {
     pub details_version: u64,
     /// `None` if they do not fit a datagram. Members then request them.
     pub details: Option<NodeDetails>,
+    /// Whether it is fit to serve. Gossip appends it to the other fields.
+    #[serde(skip)]
+    pub readiness: ReadinessState,
 }
 
 /// The facts that `status` shows about a node.

@@ -1,4 +1,4 @@
-//! Service addresses: the role of a node for each ([`ServicePlan`], [`Lans`]), its fitness ([`NodeCondition`]), and virtual IP
+//! Service addresses: the role of a node for each ([`ServicePlan`], [`AddressKind`]), its fitness ([`NodeCondition`]), and virtual IP
 //! failover ([`Holder`]). This module decides, and does no I/O.
 //!
 //! The nodes of a network tell each other several times a second what they hold ([`Heartbeat`]). From that each one finds
@@ -9,19 +9,18 @@
 //! drain gives up an address that no other node takes. A drained node takes none.
 //!
 //! Where to change what:
-//! - Whether an address is a virtual IP or anycast on a node, and when a node is unfit: `plan`, `lans` and `condition`.
+//! - Whether an address is a virtual IP or anycast on a node, and when a node is unfit: `plan`, `kind` and `condition`.
 //! - Who holds a virtual IP: `holder`. The shell's `address_holder::setter` sets it.
 //! - What counts as another machine with the address: `others`.
 
 mod choice;
 mod condition;
-mod freshness;
 #[cfg(test)]
 mod golden;
 mod heartbeat;
 mod holder;
 mod introduction;
-mod lans;
+mod kind;
 mod others;
 mod plan;
 mod report;
@@ -31,11 +30,10 @@ mod summary;
 mod tests;
 
 pub use condition::{NodeCondition, SelfCheck};
-pub use freshness::{Freshness, SyncFacts};
 pub use heartbeat::{AddressPart, Claim, Fitness, Heartbeat, HeartbeatError};
 pub use holder::{Holder, HolderEffect, HolderEvent};
 pub use introduction::Introduction;
-pub use lans::{Lans, MemberLans, Place};
+pub use kind::{AddressKind, NodeLans};
 pub use others::{Hardware, Sighting};
 pub use plan::{Role, ServicePlan, SiteLimit};
 pub use report::{Drain, Impairment, OtherMachine, RouterSession, RouterState, ServiceReport, ServiceState};

@@ -6,7 +6,7 @@ use std::net::IpAddr;
 
 use ipnet::IpNet;
 
-use super::lans::Place;
+use super::AddressKind;
 
 /// The shortest covering prefixes, in bits. A shorter one is a typing error that would attract foreign traffic.
 const SHORTEST_V4: u8 = 8;
@@ -73,23 +73,30 @@ impl ServicePlan {
     }
 
     /// The role of a node at a site.
-    pub fn role(&self, address: IpAddr, site: &str, place: Place<'_>, has_routers: bool) -> Role {
+    pub fn role(
+        &self,
+        address: IpAddr,
+        site: &str,
+        kind: Option<&AddressKind>,
+        is_on_link: bool,
+        has_routers: bool,
+    ) -> Role {
         if !self.allows(address, site) {
             return Role::Excluded(format!("{address} is limited to {}", self.shown_sites(address)));
         }
-        match (self.prefix(address), place) {
+        match (self.prefix(address), kind.map(|kind| kind.lan_of.first())) {
             (Some(prefix), _) if has_routers => Role::Anycast(prefix),
             (Some(prefix), _) => Role::Excluded(format!("it has no BGP neighbour to announce {prefix} to")),
-            (None, Place::OwnLan) => Role::VirtualIp,
-            (None, Place::RoutedFirst) if !has_routers => Role::Excluded(format!(
-                "{address} was anycast before it joined that network; restart it to make the address a virtual IP"
+            (None, Some(Some(_))) if is_on_link => Role::VirtualIp,
+            (None, Some(None)) if is_on_link && !has_routers => Role::Excluded(format!(
+                "{address} is anycast, and it has no BGP neighbour; to make the address a virtual IP, remove it and add it again"
             )),
             _ if !has_routers => {
                 Role::Excluded(format!("it has no address in the network of {address}, and no BGP neighbour"))
             }
-            (None, Place::LanOf(node)) => Role::RemoteVirtualIp(node.to_owned()),
-            (None, Place::Undecided) => Role::Undecided,
-            (None, Place::Routed | Place::RoutedFirst) => Role::Anycast(address.into()),
+            (None, Some(Some(node))) => Role::RemoteVirtualIp(node.clone()),
+            (None, None) => Role::Undecided,
+            (None, Some(None)) => Role::Anycast(address.into()),
         }
     }
 
@@ -183,7 +190,8 @@ mod tests {
 
     #[test]
     fn a_covering_prefix_makes_a_lan_address_anycast() {
-        let role = |prefixes| plan(&[], prefixes).role([192, 0, 2, 53].into(), "a", Place::OwnLan, true);
+        let kind = AddressKind { address: [192, 0, 2, 53].into(), lan_of: vec!["ns1".to_owned()] };
+        let role = |prefixes| plan(&[], prefixes).role(kind.address, "a", Some(&kind), true, true);
         assert_eq!(role(&[]), Role::VirtualIp);
         assert_eq!(role(&["192.0.2.0/24"]), Role::Anycast("192.0.2.0/24".parse().expect("a prefix")));
     }

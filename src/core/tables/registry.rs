@@ -8,11 +8,13 @@ use crate::devices::Device;
 use crate::dnssec::SigningKeys;
 use crate::local::{Lease, LocalDomain, LocalRecord};
 use crate::secondary::{CatalogZone, MirroredZone};
+use crate::service_address::AddressKind;
 use crate::settings::{Setting, SettingChange};
 use crate::users::{Logout, Token, User};
 use crate::view::View;
 
 pub(super) static SCHEMAS: &[Schema] = &[
+    Schema::of::<AddressKind>(),
     Schema::of::<CatalogZone>(),
     Schema::of::<ClusterLevel>(),
     Schema::of::<DeletedZone>(),

@@ -26,6 +26,8 @@ pub struct ZoneSet {
     lengths: [u128; ENDINGS],
     /// In the set of a view: its name, and the base zones, which apply where it has none of its own.
     view: Option<(ViewName, Arc<ZoneSet>)>,
+    /// Whether the node lacks its cluster's zones or settings, so that any other name could be the cluster's.
+    pub is_incomplete: bool,
 }
 
 impl ZoneSet {
@@ -40,7 +42,7 @@ impl ZoneSet {
 
     /// The set of a view. Its cost does not depend on the number of base zones.
     pub fn of_view(view: ViewName, base: &Arc<ZoneSet>) -> ZoneSet {
-        ZoneSet { zones: HashTable::new(), lengths: base.lengths, view: Some((view, Arc::clone(base))) }
+        ZoneSet { lengths: base.lengths, view: Some((view, Arc::clone(base))), ..ZoneSet::default() }
     }
 
     /// The view whose clients get these zones.

@@ -38,8 +38,7 @@ impl Feature for AccessFeature {
         on.now(|access, LastUses| access.audit.uses());
         on.now(|access, ListRefusals| access.audit.refusals());
         on.later(|access, ApplyRevocations(revocations)| async move {
-            access.apply_revocations(&revocations).await;
-            Some(())
+            access.apply_revocations(&revocations).await.then_some(())
         });
         on.later(|access, StoreRemoval(removal, who)| async move {
             Some(access.store_removal(removal, who).await.map_err(|error| error.to_string()))

@@ -50,7 +50,7 @@ const DOWN: HeaderName = HeaderName::from_static("x-grapevine-down");
 pub struct Confirmation {
     /// The number of members that refuse the credential, including this one.
     pub confirmed: usize,
-    /// The live members that did not confirm in time.
+    /// The live members that did not confirm in time, or cannot store the revocation.
     pub pending: Vec<String>,
     /// The members that are down or stopped.
     pub down: Vec<String>,
@@ -160,8 +160,11 @@ impl AccessFeature {
         let asked =
             others(&node_status).map(|member| timeout(CONFIRM_TIME, self.confirmed_in_time(member, &revocations)));
         let replies = others(&node_status).zip(join_all(asked).await);
-        let pending: Vec<String> =
+        let mut pending: Vec<String> =
             replies.filter(|(_, reply)| reply.is_err()).map(|(member, _)| member.name.clone()).collect();
+        if !self.would_remember(&revocations).await {
+            pending.push(node_status.name.clone());
+        }
         let down = node_status.missing().map(|member| member.name.clone()).collect();
         let confirmation = Confirmation { confirmed: 1 + others(&node_status).count() - pending.len(), pending, down };
         if let Some(members) = confirmation.unconfirmed() {
@@ -270,12 +273,19 @@ pub(super) enum RemovalFailed {
 
 impl AccessFeature {
     /// Applies the revocations of another member.
-    pub(crate) async fn apply_revocations(&self, revocations: &Revocations) {
+    pub(crate) async fn apply_revocations(&self, revocations: &Revocations) -> bool {
         let end = Instant::now() + STORE_TIME;
         while Instant::now() < end && !revocations.pending(self.cluster.zones.load().state().tables()).is_empty() {
             sleep(AGAIN).await;
         }
         self.cluster.zones.revoke(revocations);
+        self.would_remember(revocations).await
+    }
+
+    /// False if the disk refuses the revocations, so that this node would accept the credentials again after a restart.
+    async fn would_remember(&self, revocations: &Revocations) -> bool {
+        let is_stored = revocations.pending(self.cluster.zones.load().state().tables()).is_empty();
+        is_stored || self.quick_status().await.disk_fault.is_none()
     }
 
     /// Stores a revocation for another member.

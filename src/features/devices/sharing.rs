@@ -7,12 +7,13 @@ use std::time::Duration;
 use rand::seq::IteratorRandom;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep_until};
+use tokio::time::{Instant, sleep_until, timeout};
 use tokio_util::sync::CancellationToken;
 
 use serde::{Deserialize, Serialize};
 
 use super::known_devices::{DeviceNews, KnownDevices};
+use super::state::DevicesFeature;
 use crate::cluster::{Cluster, Ended, MemberClient, others};
 use crate::cluster_state::ClusterSnapshot;
 use crate::devices::{AddressEnd, Sighting};
@@ -53,6 +54,18 @@ pub(crate) struct DeviceSharing {
     pub(crate) cluster: Cluster,
     pub(crate) news: mpsc::Receiver<DeviceNews>,
     pub(crate) devices: Arc<KnownDevices>,
+}
+
+impl DevicesFeature {
+    /// Learns the devices of the cluster that this node has just joined.
+    pub(crate) async fn catch_up(&self) {
+        let status = self.cluster.status_handle.members().await;
+        self.known.learn(&leases_of_others(&self.cluster.zones.load(), &status.name));
+        if let Some(member) = others(&status).max_by_key(|member| member.in_sync) {
+            let _ =
+                timeout(ASK_AGAIN, fetch_all(self.cluster.members.clone(), member.gossip, self.known.clone())).await;
+        }
+    }
 }
 
 impl DeviceSharing {

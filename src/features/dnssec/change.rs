@@ -15,7 +15,7 @@ use crate::features::zones::nesting::denied_zones;
 use crate::features::zones::take_over;
 use crate::node::{Command, Decide, DirectEdit, Edit, Wait, WaitFor};
 use crate::replica::{EditOrigin, EditSource, EditTerms, signing_plans};
-use crate::tables::{Kind, RowChange, Trouble};
+use crate::tables::{Kind, RowChange};
 use crate::zone::{Change, Name, catalog_name, serial_gt, served_serial};
 
 /// How long live members may take to receive a new plan before the zone changes.
@@ -45,18 +45,6 @@ impl DnssecFeature {
         };
         self.present_plan(&base.origin).ok().flatten().as_ref() != Some(base)
             || self.sealed_plans().iter().any(is_rival)
-    }
-
-    /// The signed zones whose keys this node cannot decrypt, such as after a backup was restored into another cluster.
-    pub(super) fn closed_zones(&self) -> Vec<Name> {
-        let zones = self.cluster.zones.load();
-        let tables = zones.state().tables();
-        let is_locked = tables.with_trouble(Trouble::Locked).any(|id| id.schema().is::<SigningKeys>());
-        if !is_locked && tables.all::<SigningKeys>().count() == self.sealed_plans().len() {
-            return Vec::new();
-        }
-        let closed = zones.iter().map(|zone| zone.origin()).filter(|zone| self.signing.plan(&zones, zone).is_err());
-        closed.cloned().collect()
     }
 
     /// The plans for the current versions of all signed zones.

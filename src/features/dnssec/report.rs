@@ -4,6 +4,7 @@ use data_encoding::HEXUPPER;
 use futures_util::{StreamExt, stream};
 use serde::{Deserialize, Serialize};
 
+use super::signed_zones;
 use super::state::{DnssecFeature, now_s};
 use super::step::SigningStep;
 use crate::cluster::{Notice, Problem};
@@ -152,10 +153,10 @@ impl DnssecFeature {
                 ))
             })
         });
-        let closed = self.closed_zones().into_iter().map(|zone| {
+        let closed = signed_zones::closed(&self.cluster.zones.load(), &self.signing).into_iter().map(|zone| {
             format!(
-                "the keys of {zone} were encrypted by a cluster with another key or another name, so it has no \
-                 signatures: start the nodes with that name, or add that key as a second line to the key file"
+                "the keys of {zone} were encrypted by a cluster with another key or another name, so queries for it \
+                 fail: start the nodes with that name, or add that key as a second line to the key file"
             )
         });
         let failed = self.signing.failed().into_iter().map(|zone| {

@@ -7,12 +7,15 @@ use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 use crate::cluster::spawn_blocking;
+use crate::cluster_state::ClusterSnapshot;
 use crate::dnssec::{PlanSource, Signer, SigningKeys};
 use crate::encryption::KeySealer;
 use crate::observation::DerivedZones;
 use crate::ports::Published;
-use crate::replica::signing_plans;
+use crate::replica::{is_deleted, signing_plans};
+use crate::tables::Trouble;
 use crate::view::ViewZones;
+use crate::zone::Name;
 
 /// How often to check for signatures to generate, and the pause between batches, which limits this to a quarter of a
 /// core.
@@ -25,8 +28,24 @@ pub(crate) fn source(sealer: &Arc<KeySealer>) -> PlanSource {
     PlanSource { in_zone: signing_plans, open: Box::new(move |sealed| sealer.open_text(sealed)) }
 }
 
-/// The zones as served to clients. They follow `zones` from now on.
-pub(crate) fn served(zones: &Published, signing: Arc<Signer>) -> Arc<Published> {
+/// The signed zones whose keys this node cannot decrypt, such as after a backup was restored into another cluster.
+pub(super) fn closed(zones: &ClusterSnapshot, signing: &Signer) -> Vec<Name> {
+    let tables = zones.state().tables();
+    if !tables.with_trouble(Trouble::Locked).any(|id| id.schema().is::<SigningKeys>()) {
+        return Vec::new();
+    }
+    // A restored zone has no plan of its own until its signatures are renewed. Only the encrypted rows show that it is signed.
+    let is_blind = tables.all::<SigningKeys>().next().is_none();
+    let is_closed = |origin: &&Name| {
+        signing.plan(zones, origin).is_err()
+            || is_blind && !origin.has_view() && is_deleted(zones, origin) == Some(true)
+    };
+    zones.ordinary_origins().into_iter().filter(is_closed).cloned().collect()
+}
+
+/// The zones as served to clients. They follow `zones` from now on. Queries fail for zones that would lack their signatures, such
+/// as those that `were_signed` before the node lost its store.
+pub(crate) fn served(zones: &Published, signing: Arc<Signer>, were_signed: Vec<Name>) -> Arc<Published> {
     let served = Arc::new(Published::default());
     let (signed_zones, state) =
         (Arc::clone(&served), Mutex::new((None, DerivedZones::default(), ViewZones::default())));
@@ -39,7 +58,11 @@ pub(crate) fn served(zones: &Published, signing: Arc<Signer>) -> Arc<Published> 
             *known = Some(Arc::clone(decisions));
         }
         let before = signing.failed();
-        signed_zones.publish_snapshot(snapshot.served(views.of(&derived.of(snapshot.zones()), snapshot.views(), &signing)));
+        let served = views.of(&derived.of(snapshot.zones()), snapshot.views(), &signing);
+        let mut unsigned = closed(snapshot, &signing);
+        unsigned.extend(were_signed.iter().take_while(|_| snapshot.state().is_joining()).cloned());
+        unsigned.retain(|origin| signing.signed(origin).is_none());
+        signed_zones.publish_snapshot(snapshot.with_unsigned(unsigned).served(served));
         for zone in signing.failed().iter().filter(|zone| !before.contains(zone)) {
             tracing::error!(%zone, "the program fails to sign this zone, which is a bug; all others are served as usual");
         }

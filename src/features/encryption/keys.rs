@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use super::cluster_keys::{ClusterKeys, ClusterKeysError};
 use crate::config::Config;
 use crate::encryption::{KeyChange, KeySealer, KeyStep, KeyText};
-use crate::gossip::{ClusterKey, HttpAccess, Keyring, Secrets};
+use crate::gossip::{ClusterKey, InheritedSettings, Keyring, Secrets};
 use crate::ports::{CredentialCheck, Published};
 use crate::serve::CookieRoots;
 
@@ -25,7 +25,7 @@ pub(crate) struct NodeKeys {
     cookies: Arc<CookieRoots>,
     state: Mutex<KeyState>,
     /// The settings that invited machines copy.
-    http: HttpAccess,
+    inherited: InheritedSettings,
 }
 
 struct KeyState {
@@ -45,8 +45,9 @@ impl NodeKeys {
     ) -> NodeKeys {
         let state = Mutex::new(KeyState { file: config.gossip.key_file.clone(), exchange: None });
         let is_reachable = config.http.listen.iter().any(|address| !address.ip().is_loopback());
-        let http = HttpAccess { is_reachable, is_anonymous: config.http.anonymous };
-        NodeKeys { secrets, sealer, zones, cookies, state, http }
+        let inherited =
+            InheritedSettings { is_reachable, is_anonymous: config.http.anonymous, discover: config.gossip.discover };
+        NodeKeys { secrets, sealer, zones, cookies, state, inherited }
     }
 
     fn state(&self) -> MutexGuard<'_, KeyState> {
@@ -99,7 +100,9 @@ impl ClusterKeys for NodeKeys {
         let file = state.file.as_ref().ok_or(ClusterKeysError::NoKey)?;
         // The key file may have been replaced since it was last read.
         let loaded = Keyring::load(file)?;
-        self.secrets.invite(&loaded.keyring, valid, names, service, self.http, inviter).map_err(ClusterKeysError::Key)
+        self.secrets
+            .invite(&loaded.keyring, valid, names, service, self.inherited, inviter)
+            .map_err(ClusterKeysError::Key)
     }
 
     fn generate(&self) -> Result<KeyText, ClusterKeysError> {

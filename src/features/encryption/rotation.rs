@@ -10,7 +10,7 @@ use axum::body::Bytes;
 use axum::extract::State;
 use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, sleep_until};
 
 use super::cluster_keys::ClusterKeysError;
 use super::state::{Ctx, EncryptionFeature};
@@ -31,6 +31,9 @@ const WRITE_TIME: Duration = Duration::from_secs(10);
 
 /// How long re-encrypting the TSIG keys with the new key may take.
 const SEAL_TIME: Duration = Duration::from_secs(45);
+
+/// How long gossip can take to report a node that has just joined another member.
+const JOIN_TIME: Duration = Duration::from_secs(2);
 
 /// How often the TSIG keys are checked in the meantime.
 const LOOK_AGAIN: Duration = Duration::from_millis(200);
@@ -89,6 +92,7 @@ pub(crate) async fn rotate(State(shared): Ctx, caller: Caller) -> Result<Json<Ke
     while shared.cluster.node_status().await.rejoining {
         sleep(LOOK_AGAIN).await;
     }
+    let began = Instant::now();
     let by = shared.cluster.node_status().await.name.clone();
     let key = shared.keys.generate().map_err(|error| refused(error.to_string()))?;
     let change = |step| KeyChange { by: by.clone(), key: key.clone(), step };
@@ -104,6 +108,7 @@ pub(crate) async fn rotate(State(shared): Ctx, caller: Caller) -> Result<Json<Ke
     shared.change_keys(&change(KeyStep::SealWith)).await.map_err(unfinished)?;
     shared.await_sealed().await.map_err(unfinished)?;
     // Once more, in case that a member has joined with the old key.
+    sleep_until(began + JOIN_TIME).await;
     shared.change_keys(&change(KeyStep::SealWith)).await.map_err(unfinished)?;
     let members = shared.change_keys(&change(KeyStep::AcceptOnly)).await.map_err(unfinished)?;
     shared.cluster.record_irreversible("cluster key rotated".to_owned(), &caller).await?;

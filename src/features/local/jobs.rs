@@ -100,7 +100,8 @@ impl LocalFeature {
         Some(lease_changes(&stored_leases(&zones), (&status.name, &current), is_member, wall_ms() / 1000))
     }
 
-    pub(super) fn assign_names(&self) {
+    /// Derives the names of devices, and serves them.
+    pub(crate) fn assign_names(&self) {
         let (zones, domain) = (Arc::clone(&self.served.0.load()), self.domain.borrow().clone());
         let assigned = domain.map(|domain| {
             let devices = (&zones.state().blocking().devices[..], &stored_leases(&zones)[..]);

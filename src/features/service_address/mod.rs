@@ -11,5 +11,5 @@ mod losses;
 mod state;
 
 pub(crate) use commands::service::{allow_service, has_service};
-pub(crate) use control::part::Peering;
+pub(crate) use control::part::GossipPort;
 pub(crate) use state::ServiceAddressFeature;

@@ -12,7 +12,8 @@ use super::exposition;
 use super::state::{Ctx, StatusFeature};
 use crate::admin::Caller;
 use crate::admin::api_request::{ApiRequest, get};
-use crate::cluster::{Overview, Refresh, Status};
+use crate::cluster::{Overview, Refresh, Status, others};
+use crate::readiness::ReadinessState;
 use crate::working_copy::{HeldFile, HeldOn};
 use crate::zone::ViewName;
 
@@ -61,10 +62,18 @@ pub(crate) async fn live() -> &'static str {
 
 /// The readiness probe: whether the node should receive queries.
 pub(crate) async fn ready(State(shared): Ctx) -> (StatusCode, String) {
-    let node_status = shared.cluster.node_status().await;
-    match node_status.initialised {
-        true => (StatusCode::OK, "ok\n".to_owned()),
-        false => (StatusCode::SERVICE_UNAVAILABLE, format!("{} has not reached its cluster yet\n", node_status.name)),
+    let status = shared.cluster.status_handle.members().await;
+    let members = Vec::from_iter(others(&status).filter_map(|member| Some(member.report.as_ref()?.readiness)));
+    match status.readiness.state {
+        state if state.takes_queries(&members) => (StatusCode::OK, "ok\n".to_owned()),
+        ReadinessState::Joining => {
+            (StatusCode::SERVICE_UNAVAILABLE, format!("{} has not reached its cluster yet\n", status.name))
+        }
+        // The reason can name zones and addresses, and this route needs no token.
+        _ => (
+            StatusCode::SERVICE_UNAVAILABLE,
+            format!("{} is not fit to serve; `grapevine status` says why\n", status.name),
+        ),
     }
 }
 

@@ -282,6 +282,7 @@ mod tests {
             generation: 1,
             actor: None,
             initialised: true,
+            readiness: Default::default(),
             synced: true,
             rejoining: false,
             problems: Vec::new(),

@@ -25,7 +25,7 @@ pub use anycast::{AnycastHandle, AnycastOrders, LoopbackAddresses};
 pub use holder_state::{DrainError, HolderState};
 pub use holder_thread::{HolderPorts, HolderThread};
 pub use orders::RouteProbe;
-pub use own_answer::{SelfCheckError, ask_itself};
+pub use own_answer::{SelfCheckError, ask_itself, is_answered};
 pub use setter::run;
 pub use setter_process::{AddressPermission, AddressSetter};
 pub use state_files::StateFiles;

@@ -1,4 +1,4 @@
-//! Asks this node's own DNS server, as clients do.
+//! Queries the DNS server at a service address, as clients do.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -59,6 +59,15 @@ pub async fn ask_itself(
     let results = join_all(checks).await;
     come_from(Vec::new());
     results.into_iter().collect()
+}
+
+/// Whether any server responds at an address within this time.
+pub async fn is_answered(server: SocketAddr, time: Duration) -> bool {
+    let socket = async {
+        let socket = UdpSocket::bind(if server.is_ipv6() { "[::]:0" } else { "0.0.0.0:0" }).await?;
+        socket.connect(server).await.map(|()| socket)
+    };
+    matches!(timeout(time, check(socket.await, None)).await, Ok(Ok(())))
 }
 
 /// A socket on the server's own address, so that no other machine with that address can answer.

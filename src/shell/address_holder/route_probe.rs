@@ -29,9 +29,9 @@ const LENGTH: usize = 64;
 /// Where a filter finds the number of the interface (`SKF_AD_OFF + SKF_AD_IFINDEX`).
 const INTERFACE: u32 = (-0x1000_i32 + 8) as u32;
 
-/// The sockets for the present source address and interface.
+/// The sockets for the present source address and interface of each address family.
 #[derive(Default)]
-pub(super) struct RouteProbes(Option<Sockets>);
+pub(super) struct RouteProbes([Option<Sockets>; 2]);
 
 struct Sockets {
     path: (IpAddr, u32),
@@ -44,14 +44,14 @@ struct Sockets {
 impl RouteProbes {
     /// Returns the results of earlier probes, and sends these. A probe that cannot be sent has no result.
     pub(super) fn exchange(&mut self, probes: &[RouteProbe]) -> Vec<(IpAddr, Reached)> {
-        let results = self.0.as_ref().map(Sockets::read).unwrap_or_default();
-        self.0.take_if(|sockets| sockets.used.elapsed() > KEEP);
+        let results = self.0.iter().flatten().flat_map(Sockets::read).collect();
+        self.0.iter_mut().for_each(|slot| drop(slot.take_if(|sockets| sockets.used.elapsed() > KEEP)));
         for probe in probes {
-            let path = (probe.source, probe.link);
-            if self.0.as_ref().is_none_or(|sockets| sockets.path != path) {
-                self.0 = Sockets::open(path).ok();
+            let (path, slot) = ((probe.source, probe.link), &mut self.0[usize::from(probe.source.is_ipv6())]);
+            if slot.as_ref().is_none_or(|sockets| sockets.path != path) {
+                *slot = Sockets::open(path).ok();
             }
-            if let Some(sockets) = &mut self.0 {
+            if let Some(sockets) = slot {
                 sockets.used = Instant::now();
                 let _ = sockets.sender.send_to(&[&sockets.id.to_be_bytes(), QUERY].concat(), &probe.to.into());
             }

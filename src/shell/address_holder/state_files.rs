@@ -1,8 +1,8 @@
-//! The files in the data directory through which a drain and the known LAN addresses outlast a restart.
+//! The files in the data directory about service addresses.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
-use std::io::{self, ErrorKind, Write};
+use std::io::{self, ErrorKind};
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 
@@ -10,7 +10,7 @@ use super::holder_state::DrainError;
 
 /// An empty file that exists during a persistent drain.
 const DRAINED: &str = "drained";
-/// A line for each virtual IP: the address, and the name of a node in its LAN.
+/// Release e8373fd has a line there for each virtual IP: the address, and the name of a node in its LAN.
 const LAN_ADDRESSES: &str = "lan-addresses";
 
 /// The files of one node. All methods block.
@@ -37,20 +37,17 @@ impl StateFiles {
         }
     }
 
-    /// The LAN addresses. The members' reports replace those that cannot be read.
+    /// The virtual IPs that release e8373fd knew, each with a node in its LAN.
     pub fn lan_addresses(&self) -> BTreeMap<IpAddr, String> {
         let text = fs::read_to_string(self.0.join(LAN_ADDRESSES)).unwrap_or_default();
         let entries = text.lines().filter_map(|line| line.split_once(' '));
         entries.filter_map(|(address, member)| Some((address.parse().ok()?, member.to_owned()))).collect()
     }
 
-    /// Replaces the LAN addresses.
-    pub fn set_lan_addresses(&self, addresses: &BTreeMap<IpAddr, String>) -> io::Result<()> {
-        let (path, new) = (self.0.join(LAN_ADDRESSES), self.0.join(format!("{LAN_ADDRESSES}.new")));
-        let mut file = File::create(&new)?;
-        addresses.iter().try_for_each(|(address, member)| writeln!(file, "{address} {member}"))?;
-        file.sync_all()?;
-        fs::rename(new, path).and_then(|()| self.sync())
+    /// Removes those, once the cluster has stored their kind.
+    pub fn remove_lan_addresses(&self) {
+        // If it stays, it is removed after the next start.
+        let _ = fs::remove_file(self.0.join(LAN_ADDRESSES));
     }
 
     fn sync(&self) -> io::Result<()> {

@@ -99,7 +99,7 @@ mod tests {
     fn addresses_of_gateways_and_members_are_never_held() {
         let ip = |last| IpAddr::from([192, 0, 2, last]);
         let networks = vec!["192.0.2.1/24".parse().expect("a network")];
-        let links = [Link { index: 2, name: "eth0".to_owned(), hardware: vec![0; 6], networks }];
+        let links = [Link { index: 2, name: "eth0".to_owned(), hardware: vec![0; 6], networks, ..Link::default() }];
         let members = [("ns2".to_owned(), ip(2))];
         let owner = |last| owner(ip(last), &links, &[ip(254)], &members);
         assert_eq!(owner(1), Some("an own address of this machine".to_owned()));

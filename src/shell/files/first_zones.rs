@@ -48,7 +48,9 @@ impl ZoneFiles {
                 let reading = self.entries.get(&origin).and_then(|entry| entry.reading.as_ref());
                 if let Some(Ok(file)) = reading.map(|reading| &reading.parsed) {
                     self.copy.offer(file.zone(), file.marker());
-                    offer.push(file.zone().clone());
+                    let mut zone = file.zone().clone();
+                    zone.set_version(file.marker().map_or([0; 8], |marker| marker.version));
+                    offer.push(zone);
                 }
                 finished = self.workers.try_next();
             }

@@ -5,8 +5,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use rustix::net::{RecvFlags, recvfrom};
 use socket2::SockRef;
-use tokio::net::UdpSocket;
 
+use super::endpoint::Binding;
 use super::known_hosts::KnownHosts;
 use super::seal::{MAX_DATAGRAM, MAX_PAYLOAD, OpenError, Opened, Sealer};
 use super::secrets::Secrets;
@@ -15,8 +15,7 @@ use crate::metrics::Metrics;
 /// The gossip socket. Clones share it.
 #[derive(Clone)]
 pub(super) struct Datagrams {
-    socket: Arc<UdpSocket>,
-    ipv6: bool,
+    pub(super) binding: Arc<Binding>,
     sealer: Arc<Mutex<Sealer>>,
     metrics: Arc<Metrics>,
     pub(super) known: Arc<KnownHosts>,
@@ -25,11 +24,13 @@ pub(super) struct Datagrams {
 }
 
 impl Datagrams {
-    pub(super) fn new(socket: UdpSocket, secrets: Arc<Secrets>, metrics: Arc<Metrics>) -> std::io::Result<Datagrams> {
-        let ipv6 = socket.local_addr()?.is_ipv6();
-        let (socket, sealer) = (Arc::new(socket), Arc::new(Mutex::new(Sealer::new(secrets)?)));
-        let known = Arc::default();
-        Ok(Datagrams { socket, ipv6, sealer, metrics, known, buffer: Box::new([0; MAX_DATAGRAM + 1]) })
+    pub(super) fn new(
+        binding: Arc<Binding>,
+        secrets: Arc<Secrets>,
+        metrics: Arc<Metrics>,
+    ) -> std::io::Result<Datagrams> {
+        let (sealer, known) = (Arc::new(Mutex::new(Sealer::new(secrets)?)), Arc::default());
+        Ok(Datagrams { binding, sealer, metrics, known, buffer: Box::new([0; MAX_DATAGRAM + 1]) })
     }
 
     /// Sends a payload, or drops it if the socket's buffer is full. Datagrams may get lost anyway.
@@ -45,8 +46,8 @@ impl Datagrams {
     fn send_sealed(&self, to: SocketAddr, datagram: &[u8]) {
         // tokio's `try_send_to` fails until the runtime has once seen the socket as writable, and would lose a node's
         // first announcements.
-        let socket = SockRef::from(&*self.socket);
-        if let Err(error) = socket.send_to(datagram, &reachable_from(self.ipv6, to).into()) {
+        let (socket, bound) = &*self.binding.udp();
+        if let Err(error) = SockRef::from(socket).send_to(datagram, &reachable_from(bound.is_ipv6(), to).into()) {
             tracing::debug!(%to, %error, "datagram not sent");
         }
     }
@@ -54,7 +55,7 @@ impl Datagrams {
     /// Waits for a datagram. Returns its payload and its source address, or `None` if it was dropped. So the caller can
     /// do other work between datagrams, however many of them are worthless. Dropping the future loses nothing.
     pub(super) async fn receive(&mut self) -> Option<(SocketAddr, Vec<u8>)> {
-        match self.socket.recv_from(&mut self.buffer[..]).await {
+        match self.binding.udp().0.recv_from(&mut self.buffer[..]).await {
             Ok((len, from)) => self.open(len, from),
             Err(error) => {
                 // Errors of earlier sends (ICMP) can appear here. The socket continues to work.
@@ -66,13 +67,13 @@ impl Datagrams {
 
     /// Like [`Datagrams::receive`] for a datagram that has arrived already. Fails if there is none.
     pub(super) fn try_receive(&mut self) -> std::io::Result<Option<(SocketAddr, Vec<u8>)>> {
-        let (len, from) = self.socket.try_recv_from(&mut self.buffer[..])?;
+        let (len, from) = self.binding.udp().0.try_recv_from(&mut self.buffer[..])?;
         Ok(self.open(len, from))
     }
 
     /// The same without the runtime, whose threads may all be busy.
     pub(super) fn receive_without_runtime(&mut self) -> std::io::Result<Option<(SocketAddr, Vec<u8>)>> {
-        let (len, _, from) = recvfrom(&*self.socket, &mut self.buffer[..], RecvFlags::DONTWAIT)?;
+        let (len, _, from) = recvfrom(&self.binding.udp().0, &mut self.buffer[..], RecvFlags::DONTWAIT)?;
         let from = from.and_then(|from| SocketAddr::try_from(from).ok());
         Ok(from.and_then(|from| self.open(len, from)))
     }

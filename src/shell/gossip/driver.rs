@@ -20,7 +20,6 @@ use super::inbound::{InboundRequest, serve};
 use super::inquiries::InquiryChannels;
 use super::membership_thread::{MAX_DATAGRAMS, MembershipThread, UrgentWork};
 use super::outbound::ConnectionPool;
-use super::seeds;
 use super::tunnel::{self, Tunnel};
 use crate::clock::Now;
 use crate::metrics::Metrics;
@@ -34,7 +33,7 @@ use crate::ports::{
     StatusRequest, StatusScope, VersionRequest,
 };
 use crate::replica::{FoundVersion, HistoryError, VersionName, WriteSet};
-use crate::report::{NodeReport, WriteFailure};
+use crate::report::WriteFailure;
 use crate::zone::{Zone, ZoneSet};
 
 /// The most commands that wait in the channel, and the most that the core works on. More have to wait outside.
@@ -140,8 +139,6 @@ impl SystemClock {
 pub struct DriverOptions {
     /// The clock that the core was created with.
     pub clock: SystemClock,
-    /// Seeds as `host:port`, names or addresses. They can change.
-    pub seeds: watch::Receiver<Vec<String>>,
     /// Receives the zones to serve.
     pub zones: Arc<Published>,
     /// The channel to the store for reading the history.
@@ -166,8 +163,8 @@ pub struct Ports {
     pub asked: mpsc::Receiver<IncomingInquiry>,
     /// Receives the zone files that were read at start, once.
     pub files: mpsc::Sender<Vec<Zone>>,
-    /// Receives this node's report for its members.
-    pub reports: mpsc::Sender<NodeReport>,
+    /// Receives the events that have no answer, such as this node's report and its seeds.
+    pub events: mpsc::Sender<Event>,
     /// For the store: sets of writes, in order.
     pub writes: mpsc::Receiver<WriteSet<PersistId>>,
     /// From the store: the result of each set. If this end is dropped, the driver ends with an error.
@@ -207,10 +204,9 @@ pub struct Driver {
     requests: JoinSet<(RequestId, Result<Vec<u8>, String>)>,
     /// Searches of the history that are running.
     searches: JoinSet<(SearchId, SearchResult)>,
-    /// The stream server, the tunnel and the resolver of seeds.
+    /// The stream server and the tunnel.
     services: JoinSet<&'static str>,
     inbound: mpsc::Receiver<InboundRequest>,
-    seeds: mpsc::Receiver<Vec<SocketAddr>>,
     commands: mpsc::Receiver<CommandRequest>,
     questions: mpsc::Receiver<InspectionRequest>,
     inquiries: InquiryChannels,
@@ -220,7 +216,7 @@ pub struct Driver {
     history: mpsc::Sender<HistoryRequest>,
     status_handle: mpsc::Receiver<StatusRequest>,
     files: mpsc::Receiver<Vec<Zone>>,
-    reports: mpsc::Receiver<NodeReport>,
+    events: mpsc::Receiver<Event>,
     writes: mpsc::Sender<WriteSet<PersistId>>,
     written: mpsc::Receiver<(PersistId, Result<(), WriteFailure>)>,
     zones: Arc<Published>,
@@ -276,7 +272,7 @@ impl Driver {
         let (versions_in, versions) = mpsc::channel(1);
         let (status_in, status_handle) = mpsc::channel(1);
         let (files_in, files) = mpsc::channel(1);
-        let (reports_in, reports) = mpsc::channel(1);
+        let (events_in, events) = mpsc::channel(1);
         let (writes, writes_out) = mpsc::channel(MAX_WAITING_WRITES);
         let (written_in, written) = mpsc::channel(MAX_WAITING_WRITES);
         let zones = options.zones;
@@ -285,21 +281,24 @@ impl Driver {
         let (published, published_out) = watch::channel(zones.load().zones().clone());
         let node_status = watch::Sender::new(Arc::new(core.node_status(options.clock.now())));
         let (requests_in, inbound) = mpsc::channel(MAX_WAITING_REQUESTS);
-        let (seeds_in, seeds) = mpsc::channel(1);
         let mut services = JoinSet::new();
-        let Endpoint { datagrams, listener, secrets, metrics, .. } = endpoint;
-        let peers = Arc::new(ConnectionPool::new(secrets.clone()));
+        let Endpoint { datagrams, mut listeners, secrets, metrics } = endpoint;
+        let [peers, of_tunnel] =
+            [(); 2].map(|()| Arc::new(ConnectionPool::new(secrets.clone(), datagrams.binding.source.clone())));
         let (stream_metrics, known) = (metrics.clone(), datagrams.known.clone());
         let (tunnel, to_send) = Tunnel::new();
-        services.spawn(tunnel::send_all(to_send, secrets.clone()).map(|()| "the gossip tunnel"));
+        services.spawn(tunnel::send_all(to_send, of_tunnel).map(|()| "the gossip tunnel"));
         let arrivals = tunnel.clone();
         services.spawn(async move {
-            serve(listener, secrets, stream_metrics, known, requests_in, arrivals).await;
+            let mut next = listeners.recv().await;
+            while let Some(listener) = next {
+                let (secrets, metrics, known) = (secrets.clone(), stream_metrics.clone(), known.clone());
+                next = tokio::select! {
+                    () = serve(listener, secrets, metrics, known, requests_in.clone(), arrivals.clone()) => None,
+                    next = listeners.recv() => next,
+                };
+            }
             "the gossip stream server"
-        });
-        services.spawn(async move {
-            seeds::resolve(options.seeds, seeds_in).await;
-            "the resolver of seeds"
         });
         let ports = Ports {
             commands: commands_in,
@@ -309,7 +308,7 @@ impl Driver {
             urgent_inquiries,
             asked,
             files: files_in,
-            reports: reports_in,
+            events: events_in,
             writes: writes_out,
             written: written_in,
             published: published_out,
@@ -328,7 +327,6 @@ impl Driver {
             searches: JoinSet::new(),
             services,
             inbound,
-            seeds,
             commands,
             questions,
             inquiries,
@@ -337,7 +335,7 @@ impl Driver {
             history: options.history,
             status_handle,
             files,
-            reports,
+            events,
             writes,
             written,
             zones,
@@ -503,8 +501,7 @@ impl Driver {
             Some(request) = self.versions.recv(), if self.lookups.len() < MAX_LOOKUPS => Wake::Version(request),
             Some(request) = self.status_handle.recv() => Wake::NodeStatus(request),
             Some(files) = self.files.recv() => Wake::Files(files),
-            Some(report) = self.reports.recv() => Wake::Event(Event::Report(Box::new(report))),
-            Some(seeds) = self.seeds.recv() => Wake::Event(Event::Seeds(seeds)),
+            Some(event) = self.events.recv() => Wake::Event(event),
             Some(ended) = self.services.join_next() => {
                 Wake::Ended(DriverError::TaskEnded(ended.unwrap_or("a gossip task")))
             }
@@ -551,6 +548,7 @@ impl Driver {
         match effect {
             Effect::SendDatagram { to, payload } => self.datagrams.send(to, &payload),
             Effect::SendByStream { to, payload } => self.tunnel.send(to, payload),
+            Effect::Multicast => self.datagrams.binding.multicast.notify_one(),
             Effect::SendRequest { id, to, payload } => {
                 let peers = self.peers.clone();
                 self.requests.spawn(async move {

@@ -1,9 +1,11 @@
 //! The network endpoint of a node: datagrams and streams on one address and port.
 
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
+use arc_swap::{ArcSwap, ArcSwapOption};
 use tokio::net::{TcpListener, UdpSocket};
+use tokio::sync::{Notify, mpsc};
 
 use super::datagram::Datagrams;
 use super::secrets::Secrets;
@@ -36,10 +38,20 @@ fn hint(error: &std::io::Error) -> &'static str {
 /// Bound sockets that have not sent or answered anything yet.
 pub struct Endpoint {
     pub(super) datagrams: Datagrams,
-    pub(super) listener: TcpListener,
+    /// The first listener, and one after each change of the address.
+    pub(super) listeners: mpsc::UnboundedReceiver<TcpListener>,
     pub(super) secrets: Arc<Secrets>,
     pub(super) metrics: Arc<Metrics>,
-    addr: SocketAddr,
+}
+
+/// The present sockets of gossip. They are replaced when the machine's address changes.
+pub(super) struct Binding {
+    udp: ArcSwap<(UdpSocket, SocketAddr)>,
+    listeners: mpsc::UnboundedSender<TcpListener>,
+    /// The address from which connections leave, unless the system chooses it.
+    pub(super) source: Arc<ArcSwapOption<IpAddr>>,
+    /// Notified when the node wants to announce itself to its LAN.
+    pub(super) multicast: Notify,
 }
 
 impl Endpoint {
@@ -49,25 +61,58 @@ impl Endpoint {
         secrets: Arc<Secrets>,
         metrics: Arc<Metrics>,
     ) -> Result<Endpoint, EndpointError> {
-        let mut attempt = 1;
-        let (listener, socket) = loop {
-            let tcp = |error| EndpointError { addr, protocol: "TCP", error };
-            let listener = late_address::listen_tcp(addr).and_then(TcpListener::from_std).map_err(tcp)?;
-            let both = listener.local_addr().map_err(tcp)?;
-            match late_address::open_udp(both).and_then(UdpSocket::from_std) {
-                Ok(socket) => break (listener, socket),
-                Err(_) if addr.port() == 0 && attempt < PORT_ATTEMPTS => attempt += 1,
-                Err(error) => return Err(EndpointError { addr: both, protocol: "UDP", error }),
-            }
+        let attempts = if addr.port() == 0 { PORT_ATTEMPTS } else { 1 };
+        let (listener, udp) = (1..attempts).fold(open(addr), |opened, _| opened.or_else(|_| open(addr)))?;
+        let (sender, listeners) = mpsc::unbounded_channel();
+        let _ = sender.send(listener);
+        let binding = Binding {
+            udp: ArcSwap::from_pointee(udp),
+            listeners: sender,
+            source: Arc::default(),
+            multicast: Notify::new(),
         };
-        let udp = |error| EndpointError { addr, protocol: "UDP", error };
-        let addr = socket.local_addr().map_err(udp)?;
-        let datagrams = Datagrams::new(socket, secrets.clone(), metrics.clone()).map_err(udp)?;
-        Ok(Endpoint { datagrams, listener, secrets, metrics, addr })
+        let datagrams = Datagrams::new(Arc::new(binding), secrets.clone(), metrics.clone());
+        let datagrams = datagrams.map_err(|error| EndpointError { addr, protocol: "UDP", error })?;
+        Ok(Endpoint { datagrams, listeners, secrets, metrics })
     }
 
     /// The address that was bound, with its port.
     pub fn local_addr(&self) -> SocketAddr {
-        self.addr
+        self.datagrams.binding.address()
     }
+}
+
+impl Binding {
+    /// The UDP socket with its address.
+    pub(super) fn udp(&self) -> Arc<(UdpSocket, SocketAddr)> {
+        self.udp.load_full()
+    }
+
+    pub(super) fn address(&self) -> SocketAddr {
+        self.udp.load().1
+    }
+
+    pub(super) fn set_source(&self, source: Option<IpAddr>) {
+        self.source.store(source.map(Arc::new));
+    }
+
+    /// Replaces the sockets by those at another address, unless they cover it.
+    pub(super) fn move_to(&self, ip: IpAddr) -> Result<(), EndpointError> {
+        let bound = self.address();
+        if bound.ip() != ip && !bound.ip().is_unspecified() {
+            let (listener, udp) = open(SocketAddr::new(ip, bound.port()))?;
+            self.udp.store(Arc::new(udp));
+            // Without a receiver, the node is stopping.
+            let _ = self.listeners.send(listener);
+        }
+        Ok(())
+    }
+}
+
+fn open(addr: SocketAddr) -> Result<(TcpListener, (UdpSocket, SocketAddr)), EndpointError> {
+    let tcp = |error| EndpointError { addr, protocol: "TCP", error };
+    let listener = late_address::listen_tcp(addr).and_then(TcpListener::from_std).map_err(tcp)?;
+    let addr = listener.local_addr().map_err(tcp)?;
+    let socket = late_address::open_udp(addr).and_then(UdpSocket::from_std);
+    Ok((listener, (socket.map_err(|error| EndpointError { addr, protocol: "UDP", error })?, addr)))
 }

@@ -30,25 +30,27 @@ pub(super) struct Invitation {
     pub(super) names: String,
     /// The service addresses, one on each line.
     pub(super) service: String,
-    pub(super) http: HttpAccess,
+    pub(super) settings: InheritedSettings,
 }
 
-/// The HTTP settings that a new machine copies from the inviting node.
+/// The settings that a new machine copies from the inviting node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct HttpAccess {
+pub struct InheritedSettings {
     /// Whether `http.listen` has a non-loopback address.
     pub is_reachable: bool,
     /// The value of `http.anonymous`. False if the inviting node runs an earlier release, which does not send it.
     pub is_anonymous: bool,
+    /// The value of `gossip.discover`.
+    pub discover: bool,
 }
 
 impl Invitation {
     /// The messages for the new machine. Earlier releases read four, and would open a listener to anonymous clients.
-    pub(super) fn messages(&self) -> [&str; 6] {
-        let HttpAccess { is_reachable, is_anonymous } = self.http;
+    pub(super) fn messages(&self) -> [&str; 7] {
+        let InheritedSettings { is_reachable, is_anonymous, discover } = self.settings;
         let flag = |is_set| if is_set { "yes" } else { "" };
         let [open, reachable, anonymous] = [is_reachable && is_anonymous, is_reachable, is_anonymous].map(flag);
-        [&self.keys, &self.names, &self.service, open, reachable, anonymous]
+        [&self.keys, &self.names, &self.service, open, reachable, anonymous, flag(discover)]
     }
 }
 
@@ -63,8 +65,8 @@ pub struct Invited {
     pub names: Vec<String>,
     /// Its service addresses at that time. Nodes of earlier releases do not tell them.
     pub service: Vec<String>,
-    /// The HTTP settings of the node that made the invitation.
-    pub http: HttpAccess,
+    /// The settings of the node that made the invitation.
+    pub settings: InheritedSettings,
 }
 
 /// Why an invitation was not accepted.
@@ -105,7 +107,7 @@ impl Secrets {
         valid: Duration,
         names: &[String],
         service: &[String],
-        http: HttpAccess,
+        settings: InheritedSettings,
         inviter: CredentialCheck,
     ) -> Result<String, KeyError> {
         if valid.is_zero() {
@@ -124,7 +126,7 @@ impl Secrets {
             keys: keyring.to_text(),
             names: names.join("\n"),
             service: service.join("\n"),
-            http,
+            settings,
         });
         Ok(format!("{}.{secret}", self.cluster()))
     }
@@ -148,8 +150,9 @@ pub async fn accept_invitation(host: &str, token: &str) -> Result<Invited, Invit
         };
         let (names, service) = (lines().await?, lines().await?);
         let [open, reachable, anonymous] = [lines().await?, lines().await?, lines().await?].map(|it| !it.is_empty());
-        let http = HttpAccess { is_reachable: open || reachable, is_anonymous: anonymous };
-        Ok(Invited { cluster: cluster.to_owned(), keys, names, service, http })
+        let discover = !lines().await?.is_empty();
+        let settings = InheritedSettings { is_reachable: open || reachable, is_anonymous: anonymous, discover };
+        Ok(Invited { cluster: cluster.to_owned(), keys, names, service, settings })
     };
     timeout(EXCHANGE_TIME, exchange).await.unwrap_or_else(|_| Err(InvitationError::Silent(host.to_owned())))
 }

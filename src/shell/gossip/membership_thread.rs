@@ -154,6 +154,7 @@ fn send(datagrams: &mut Datagrams, tunnel: &Tunnel, effect: Effect) {
     match effect {
         Effect::SendDatagram { to, payload } => datagrams.send(to, &payload),
         Effect::SendByStream { to, payload } => tunnel.send(to, payload),
+        Effect::Multicast => datagrams.binding.multicast.notify_one(),
         _ => datagrams.count_malformed(),
     }
 }

@@ -3,8 +3,11 @@
 //! A datagram carries one sealed message. A stream carries requests and responses of any size, encrypted with Noise.
 //! Both use the same keyring and include the cluster's name, so nothing from outside reaches the core. This module
 //! decides nothing: the core chooses what to send and how to handle what arrives.
+//!
+//! `locator` finds this node's address and the other nodes, with `own_address`, `seeds` and `discovery`.
 
 mod datagram;
+mod discovery;
 mod driver;
 mod endpoint;
 mod freshness;
@@ -13,10 +16,11 @@ mod inquiries;
 mod invitation;
 mod key;
 mod known_hosts;
+mod locator;
 mod membership_thread;
 mod noise;
 mod outbound;
-
+mod own_address;
 mod seal;
 mod secrets;
 mod seeds;
@@ -27,8 +31,10 @@ mod tunnel;
 pub use driver::{Core, Driver, DriverError, DriverOptions, Ports, SystemClock};
 pub use endpoint::{Endpoint, EndpointError};
 pub use freshness::{DatagramHead, Freshness, Verdict};
-pub use invitation::{HttpAccess, InvitationError, Invited, accept_invitation};
+pub use invitation::{InheritedSettings, InvitationError, Invited, accept_invitation};
 pub use key::{ClusterKey, KeyError, KeyId, KeyStepError, Keyring, LoadedKeyring};
+pub use locator::{Locator, LocatorSettings};
 pub use noise::{NoiseStream, StreamError};
+pub use own_address::{AddressChoice, OwnAddress};
 pub use seal::{MAX_PAYLOAD, OpenError, Opened, Sealer};
 pub use secrets::Secrets;

@@ -1,11 +1,12 @@
 //! The stream client: sends requests to peers over a small pool of connections.
 
 use std::collections::HashMap;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use tokio::net::TcpStream;
+use arc_swap::ArcSwapOption;
+use tokio::net::{TcpSocket, TcpStream};
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, timeout};
 
@@ -54,6 +55,9 @@ pub(super) enum RequestError {
 /// A stream with a peer.
 type PeerStream = NoiseStream<TcpStream>;
 
+/// The source address of a connection, if it is chosen, and its destination.
+type Path = (Option<IpAddr>, SocketAddr);
+
 /// The limits for the inquiries to one peer.
 struct PeerPermits {
     reserved: Semaphore,
@@ -63,19 +67,22 @@ struct PeerPermits {
 /// Connections to peers.
 pub(super) struct ConnectionPool {
     secrets: Arc<Secrets>,
+    /// This node's gossip address, which the firewalls of its peers admit.
+    source: Arc<ArcSwapOption<IpAddr>>,
     permits: Semaphore,
     inquiry_permits: Semaphore,
     /// The limit for each peer with open inquiries.
     peer_permits: Mutex<HashMap<SocketAddr, Arc<PeerPermits>>>,
     /// Idle connections, each with the time since which it has been idle. Locked for look-ups only, never across an
     /// await.
-    idle: Mutex<HashMap<SocketAddr, Vec<(PeerStream, Instant)>>>,
+    idle: Mutex<HashMap<Path, Vec<(PeerStream, Instant)>>>,
 }
 
 impl ConnectionPool {
-    pub(super) fn new(secrets: Arc<Secrets>) -> ConnectionPool {
+    pub(super) fn new(secrets: Arc<Secrets>, source: Arc<ArcSwapOption<IpAddr>>) -> ConnectionPool {
         ConnectionPool {
             secrets,
+            source,
             permits: Semaphore::new(MAX_REQUESTS),
             inquiry_permits: Semaphore::new(MAX_INQUIRIES),
             peer_permits: Mutex::default(),
@@ -116,6 +123,8 @@ impl ConnectionPool {
     ) -> Result<Vec<u8>, RequestError> {
         let attempt = async {
             let _permits = permits.await;
+            let can_reach = |ip: &IpAddr| ip.is_ipv4() == to.is_ipv4() && (!ip.is_loopback() || to.ip().is_loopback());
+            let to = (self.source.load().as_deref().copied().filter(can_reach), to);
             if let Some(stream) = self.take_idle(to)
                 && let Ok(response) = self.exchange(to, stream, payload).await
             {
@@ -128,28 +137,30 @@ impl ConnectionPool {
         timeout(REQUEST_TIMEOUT, attempt).await.map_err(|_| RequestError::TimedOut)?
     }
 
-    async fn connect(&self, to: SocketAddr) -> Result<PeerStream, StreamError> {
-        let stream = TcpStream::connect(to).await?;
+    async fn connect(&self, (source, to): Path) -> Result<PeerStream, StreamError> {
+        let socket = if to.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
+        source.map_or(Ok(()), |ip| socket.bind(SocketAddr::new(ip, 0)))?;
+        let stream = socket.connect(to).await?;
         // Requests are small and wait for their responses.
         stream.set_nodelay(true)?;
         NoiseStream::connect(stream, &self.secrets).await
     }
 
-    async fn exchange(&self, to: SocketAddr, mut stream: PeerStream, payload: &[u8]) -> Result<Vec<u8>, RequestError> {
+    async fn exchange(&self, to: Path, mut stream: PeerStream, payload: &[u8]) -> Result<Vec<u8>, RequestError> {
         stream.write_message(payload).await?;
         let response = stream.read_message().await?.ok_or(RequestError::Closed)?;
         self.keep_idle(to, stream);
         Ok(response)
     }
 
-    fn take_idle(&self, to: SocketAddr) -> Option<PeerStream> {
+    fn take_idle(&self, to: Path) -> Option<PeerStream> {
         let mut idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner);
         let streams = idle.get_mut(&to)?;
         streams.retain(|(stream, since)| since.elapsed() < IDLE && self.secrets.find(stream.key()).is_some());
         streams.pop().map(|(stream, _)| stream)
     }
 
-    fn keep_idle(&self, to: SocketAddr, stream: PeerStream) {
+    fn keep_idle(&self, to: Path, stream: PeerStream) {
         let mut idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner);
         idle.retain(|_, streams| {
             streams.retain(|(_, since)| since.elapsed() < IDLE);

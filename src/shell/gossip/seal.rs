@@ -33,6 +33,9 @@ pub(super) const MAX_DATAGRAM: usize = 1400;
 /// The most bytes of a payload, so that it fits one datagram.
 pub const MAX_PAYLOAD: usize = MAX_DATAGRAM - HEADER - INNER - TAG;
 
+/// The head of an announcement to the LAN. No other datagram has it, and a gossip socket drops it.
+const ANNOUNCEMENT: DatagramHead = DatagramHead { sender: 0, receiver: 0, counter: 0, introduces: u64::MAX };
+
 /// The reason why a datagram is dropped.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum OpenError {
@@ -84,6 +87,16 @@ impl Sealer {
     pub fn seal(&mut self, to: SocketAddr, payload: &[u8]) -> Vec<u8> {
         let head = self.freshness.head(to, payload);
         self.seal_with(head, payload)
+    }
+
+    /// Seals a payload for any node of the cluster. It is not protected against replay.
+    pub(super) fn seal_announcement(&mut self, payload: &[u8]) -> Vec<u8> {
+        self.seal_with(ANNOUNCEMENT, payload)
+    }
+
+    /// The payload of an authentic announcement.
+    pub(super) fn open_announcement(&self, datagram: &[u8]) -> Option<Vec<u8>> {
+        self.decrypt(datagram).ok().filter(|(head, _)| *head == ANNOUNCEMENT).map(|(_, payload)| payload)
     }
 
     fn seal_with(&mut self, head: DatagramHead, payload: &[u8]) -> Vec<u8> {

@@ -1,53 +1,58 @@
-//! Seeds with names. The names are resolved again and again, because their machines change.
+//! Resolves the names of seeds: host names, and SRV names (RFC 2782). They are resolved again and again, because their machines change.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::io;
 use std::net::SocketAddr;
-use std::time::Duration;
 
-use tokio::sync::{mpsc, watch};
-use tokio::time::timeout;
+use domain::base::{Name, Rtype};
+use domain::rdata::Srv;
+use domain::resolv::StubResolver;
+use futures_util::future::join_all;
+use tokio::net::lookup_host;
 
-/// How often names are resolved again.
-const PERIOD: Duration = Duration::from_secs(30);
+/// The most addresses of one name. One live member is enough.
+const MAX_ADDRESSES: usize = 64;
 
-/// The same while a name has never been resolved, such as when the network starts after the node.
-const PERIOD_UNRESOLVED: Duration = Duration::from_secs(3);
+/// The addresses of names in the form `host:port`, by name. A name that has never resolved has none.
+pub(super) type Resolved = BTreeMap<String, BTreeSet<SocketAddr>>;
 
-/// The most addresses of one name. A name stands for a few machines.
-const MAX_ADDRESSES: usize = 16;
-
-/// Resolves `host:port` names and reports all addresses whenever they change. If a name fails to resolve, its addresses
-/// stay as they were. Ends when nobody listens any more.
-pub(super) async fn resolve(mut names: watch::Receiver<Vec<String>>, found: mpsc::Sender<Vec<SocketAddr>>) {
-    let mut known: BTreeMap<String, BTreeSet<SocketAddr>> = BTreeMap::new();
-    let mut reported = BTreeSet::new();
-    loop {
-        let wanted = names.borrow_and_update().clone();
-        known.retain(|name, _| wanted.contains(name));
-        for name in &wanted {
-            match tokio::net::lookup_host(name.as_str()).await {
-                Ok(addresses) => {
-                    known.insert(name.clone(), addresses.take(MAX_ADDRESSES).collect());
-                }
-                Err(error) => tracing::warn!(seed = %name, %error, "seed not resolved"),
+/// Resolves the names at once. One that fails keeps its `known` addresses.
+pub(super) async fn resolve_all(names: Vec<String>, known: Resolved) -> Resolved {
+    let resolve = async |name: String| {
+        let found = resolve(&name).await.unwrap_or_else(|error| {
+            if !known.contains_key(&name) {
+                tracing::warn!(%name, %error, "the name does not resolve; the node keeps trying");
             }
+            known.get(&name).cloned().unwrap_or_default()
+        });
+        (name, found)
+    };
+    join_all(names.into_iter().map(resolve)).await.into_iter().collect()
+}
+
+async fn resolve(name: &str) -> io::Result<BTreeSet<SocketAddr>> {
+    let host = name.rsplit_once(':').map_or(name, |(host, _)| host);
+    let is_service = host.starts_with('_') && matches!(host.split('.').nth(1), Some("_udp" | "_tcp"));
+    let targets = if is_service { targets(host).await? } else { vec![name.to_owned()] };
+    let (mut found, mut failure) = (BTreeSet::new(), io::Error::other("it has no addresses"));
+    for result in join_all(targets.iter().map(lookup_host)).await {
+        match result {
+            Ok(addresses) => found.extend(addresses),
+            Err(error) => failure = error,
         }
-        let all: BTreeSet<SocketAddr> = known.values().flatten().copied().collect();
-        if reported != all {
-            if found.send(all.iter().copied().collect()).await.is_err() {
-                return;
-            }
-            reported = all;
-        }
-        let period = if known.len() < wanted.len() { PERIOD_UNRESOLVED } else { PERIOD };
-        let changed = async {
-            if names.changed().await.is_err() {
-                // The names never change.
-                std::future::pending().await
-            }
-        };
-        let _ = timeout(period, changed).await;
     }
+    if found.is_empty() { Err(failure) } else { Ok(found.into_iter().take(MAX_ADDRESSES).collect()) }
+}
+
+/// The targets of the SRV records with their ports, from the resolvers in `/etc/resolv.conf`.
+async fn targets(service: &str) -> io::Result<Vec<String>> {
+    let name: Name<Vec<u8>> = service.parse().map_err(io::Error::other)?;
+    let response = StubResolver::new().query((name, Rtype::SRV)).await?;
+    let records = response.answer().map_err(io::Error::other)?.limit_to::<Srv<_>>().flatten();
+    Ok(records
+        .take(MAX_ADDRESSES)
+        .map(|record| format!("{}.:{}", record.data().target(), record.data().port()))
+        .collect())
 }
 
 #[cfg(test)]
@@ -55,16 +60,12 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn names_and_addresses_are_resolved_and_unusable_names_do_not_hinder_them() {
-        let (found, mut seeds) = mpsc::channel(1);
-        let names = ["localhost:7946", "127.0.0.9:1", "no-such-port:99999"];
-        let (names_in, names) = watch::channel(names.map(str::to_owned).to_vec());
-        let resolving = tokio::spawn(resolve(names, found));
-        let first = seeds.recv().await.unwrap();
-        assert!(first.contains(&"127.0.0.9:1".parse().unwrap()));
-        assert!(first.iter().any(|addr| addr.ip().is_loopback() && addr.port() == 7946));
-        names_in.send_replace(vec!["127.0.0.8:2".to_owned()]);
-        assert_eq!(seeds.recv().await.unwrap(), ["127.0.0.8:2".parse().unwrap()]);
-        resolving.abort();
+    async fn names_and_addresses_are_resolved_and_one_that_fails_keeps_its_addresses() {
+        let names = ["localhost:7946", "127.0.0.9:1", "never:99999", "once:99999"].map(str::to_owned);
+        let address = |text: &str| BTreeSet::from([text.parse::<SocketAddr>().unwrap()]);
+        let found = resolve_all(names.to_vec(), Resolved::from([(names[3].clone(), address("127.0.0.8:2"))])).await;
+        assert!(found[&names[0]].iter().any(|addr| addr.ip().is_loopback() && addr.port() == 7946));
+        assert_eq!(found[&names[1]], address("127.0.0.9:1"));
+        assert_eq!((found[&names[2]].len(), &found[&names[3]]), (0, &address("127.0.0.8:2")));
     }
 }

@@ -15,7 +15,6 @@ use tokio_util::task::TaskTracker;
 use tokio_util::task::task_tracker::TaskTrackerToken;
 
 use super::outbound::ConnectionPool;
-use super::secrets::Secrets;
 use crate::codec;
 
 /// The first byte of a request with datagrams. The core's requests begin with the version of the protocol.
@@ -97,8 +96,7 @@ impl Tunnel {
 }
 
 /// Sends datagrams until the channel is closed. Each member has one request at a time, with all that has gathered for it.
-pub(super) async fn send_all(mut to_send: mpsc::Receiver<Outgoing>, secrets: Arc<Secrets>) {
-    let pool = Arc::new(ConnectionPool::new(secrets));
+pub(super) async fn send_all(mut to_send: mpsc::Receiver<Outgoing>, pool: Arc<ConnectionPool>) {
     let (mut waiting, mut sending) = (HashMap::<SocketAddr, Vec<Outgoing>>::new(), JoinSet::new());
     loop {
         let (to, datagrams) = tokio::select! {

@@ -5,7 +5,7 @@ use std::net::{IpAddr, UdpSocket};
 use std::time::{Duration, Instant};
 
 use ipnet::IpNet;
-use netlink_packet_route::address::{AddressAttribute, AddressMessage};
+use netlink_packet_route::address::{AddressAttribute, AddressHeaderFlags, AddressMessage};
 use netlink_packet_route::link::{LinkAttribute, LinkFlags, LinkMessage};
 use netlink_packet_route::neighbour::{NeighbourMessage, NeighbourState};
 use netlink_packet_route::route::{RouteAddress, RouteAttribute, RouteMessage};
@@ -20,11 +20,15 @@ const LOOK_EVERY: Duration = Duration::from_millis(50);
 /// The discard port (RFC 863). Only the question for the machine's hardware address matters.
 const DISCARD: u16 = 9;
 
+/// The names of the interfaces of containers and virtual machines begin like this.
+const OF_CONTAINERS: [&str; 11] =
+    ["cali", "cilium", "cni", "docker", "flannel", "incusbr", "kube-", "lx", "podman", "veth", "virbr"];
+
 /// The number of the loopback interface, which the kernel makes first.
 pub const LOOPBACK: u32 = 1;
 
 /// An interface in a network.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Link {
     /// Its number.
     pub index: u32,
@@ -34,12 +38,31 @@ pub struct Link {
     pub hardware: Vec<u8>,
     /// Its own addresses with their networks.
     pub networks: Vec<IpNet>,
+    /// Those of its IPv6 addresses that are temporary, deprecated or still tentative.
+    pub transient: Vec<IpAddr>,
 }
 
 impl Link {
     /// Whether the address belongs to a network of this interface.
     pub fn reaches(&self, address: IpAddr) -> bool {
         self.networks.iter().any(|network| network.contains(&address))
+    }
+
+    /// Its addresses that last and reach beyond the link. Those without a network come last, because virtual IPs are of that kind.
+    pub fn lasting(&self) -> impl Iterator<Item = IpAddr> {
+        let mut networks = self.networks.clone();
+        networks.sort_by_key(|network| network.prefix_len() == network.max_prefix_len());
+        let is_link_local = |ip: &IpAddr| match ip {
+            IpAddr::V4(ip) => ip.is_link_local(),
+            IpAddr::V6(ip) => ip.is_unicast_link_local(),
+        };
+        networks.into_iter().map(|it| it.addr()).filter(move |ip| !is_link_local(ip) && !self.transient.contains(ip))
+    }
+
+    /// Whether its name is that of an interface which leads only to containers or virtual machines on this machine.
+    pub fn is_of_containers(&self) -> bool {
+        let is_dockers = self.name.strip_prefix("br-").is_some_and(|id| id.bytes().all(|it| it.is_ascii_hexdigit()));
+        is_dockers || OF_CONTAINERS.iter().any(|prefix| self.name.starts_with(prefix))
     }
 }
 
@@ -61,8 +84,7 @@ pub fn interfaces() -> io::Result<Vec<Link>> {
         if !link.header.flags.contains(LinkFlags::Up) {
             continue;
         }
-        let mut found =
-            Link { index: link.header.index, name: String::new(), hardware: Vec::new(), networks: Vec::new() };
+        let mut found = Link { index: link.header.index, ..Link::default() };
         for attribute in link.attributes {
             match attribute {
                 LinkAttribute::IfName(name) => found.name = name,
@@ -86,6 +108,9 @@ pub fn interfaces() -> io::Result<Vec<Link>> {
         // On a point-to-point link, only the first one is this machine's.
         let network = local.or(other).and_then(|ip| IpNet::new(ip, address.header.prefix_len).ok());
         link.networks.extend(network);
+        // For IPv6, the flag of secondary addresses means temporary.
+        let transient = AddressHeaderFlags::Secondary | AddressHeaderFlags::Deprecated | AddressHeaderFlags::Tentative;
+        link.transient.extend(other.filter(|ip| ip.is_ipv6() && address.header.flags.intersects(transient)));
     }
     Ok(links)
 }

@@ -135,6 +135,7 @@ mod tests {
             generation: 0,
             actor,
             initialised: true,
+            readiness: Default::default(),
             synced: true,
             rejoining: false,
             problems: Vec::new(),

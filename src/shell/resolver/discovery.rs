@@ -19,9 +19,15 @@ const MAX_ADDRESSES: usize = 6;
 /// How long clients remember the answer. A node that stops to offer a protocol is noticed after this time.
 const TTL: Ttl = Ttl::from_secs(300);
 
-/// The answer about the encrypted service. `None` for all other questions. The name is in lower case.
-pub(super) fn answer(service: &EncryptedService, name: &[u8], rtype: u16) -> Option<Message<Vec<u8>>> {
-    if name != NAME || rtype != Rtype::SVCB.to_int() {
+/// The answer about the encrypted service. `None` for all other questions. At a service address, it
+/// names only that address, so that clients follow a failover.
+pub(super) fn answer(
+    service: &EncryptedService,
+    name: &[u8],
+    rtype: u16,
+    at: Option<IpAddr>,
+) -> Option<Message<Vec<u8>>> {
+    if rtype != Rtype::SVCB.to_int() || !name.eq_ignore_ascii_case(NAME) {
         return None;
     }
     let owner = Name::from_octets(NAME.to_vec()).ok()?;
@@ -34,7 +40,7 @@ pub(super) fn answer(service: &EncryptedService, name: &[u8], rtype: u16) -> Opt
         [(&service.https, "h2", Some(path.as_str())), (&service.quic, "doq", None), (&service.tls, "dot", None)];
     for (priority, (addresses, protocol, path)) in (1..).zip(protocols) {
         for port in ports(addresses) {
-            let (v4, v6) = reachable(addresses.iter().filter(|address| address.port() == port));
+            let (v4, v6) = reachable(addresses.iter().filter(|address| address.port() == port), at);
             let params: SvcParams<Vec<u8>> = SvcParams::from_values(|params| {
                 // No value is too long, which is the other possible error.
                 let _ = params.alpn(&[protocol.as_bytes()]);
@@ -56,14 +62,23 @@ pub(super) fn answer(service: &EncryptedService, name: &[u8], rtype: u16) -> Opt
         }
     }
     // They save the client a query, and the target may have no public records (RFC 9462 §4).
-    let ((v4, v6), mut additional) = (reachable(protocols.iter().flat_map(|protocol| protocol.0)), answer.additional());
+    let ((v4, v6), mut additional) =
+        (reachable(protocols.iter().flat_map(|protocol| protocol.0), at), answer.additional());
     v4.into_iter().try_for_each(|ip| additional.push((&target, TTL, A::new(ip)))).ok()?;
     v6.into_iter().try_for_each(|ip| additional.push((&target, TTL, Aaaa::new(ip)))).ok()?;
     Message::from_octets(additional.finish()).ok()
 }
 
 /// The addresses of listeners. A wildcard stands for those of the interfaces. Loopback counts only without others.
-fn reachable<'a>(listeners: impl Iterator<Item = &'a SocketAddr>) -> (Vec<Ipv4Addr>, Vec<Ipv6Addr>) {
+fn reachable<'a>(
+    listeners: impl Iterator<Item = &'a SocketAddr>,
+    at: Option<IpAddr>,
+) -> (Vec<Ipv4Addr>, Vec<Ipv6Addr>) {
+    match at {
+        Some(IpAddr::V4(ip)) => return (vec![ip], Vec::new()),
+        Some(IpAddr::V6(ip)) => return (Vec::new(), vec![ip]),
+        None => {}
+    }
     let networks = Vec::from_iter(links().unwrap_or_default().into_iter().flat_map(|link| link.networks));
     let mut all = BTreeSet::new();
     for ip in listeners.map(SocketAddr::ip) {
@@ -112,8 +127,9 @@ mod tests {
             https_path: "/dns-query",
             tls: vec!["192.0.2.1:853".parse().expect("an address")],
             quic: Vec::new(),
+            shared: Vec::new(),
         };
-        let message = answer(&service, NAME, Rtype::SVCB.to_int()).expect("an answer");
+        let message = answer(&service, NAME, Rtype::SVCB.to_int(), None).expect("an answer");
         let records = message.answer().expect("a section").limit_to::<Svcb<_, _>>();
         let shown: Vec<String> = records.map(|record| record.expect("a record").data().to_string()).collect();
         assert_eq!(
@@ -123,6 +139,6 @@ mod tests {
                 "3 dns.example.net. alpn=dot port=853 ipv4hint=192.0.2.1"
             ]
         );
-        assert!(answer(&service, NAME, Rtype::A.to_int()).is_none());
+        assert!(answer(&service, NAME, Rtype::A.to_int(), None).is_none());
     }
 }

@@ -90,6 +90,12 @@ impl Resolver {
 
     /// The answer to a question, if it is in the cache.
     pub fn find_cached(self: &Arc<Self>, question: &Deferred) -> Option<Arc<Answer>> {
+        if let Some(service) = &self.settings.encrypted
+            && let at @ Some(_) = question.destination.filter(|ip| service.shared.contains(ip))
+            && let Some(message) = discovery::answer(service, &question.name, question.rtype.0, at)
+        {
+            return Some(Arc::new(Answer::local(message)?.modified_by(Modification::Discovery)));
+        }
         let answer = self.cache.find(question, self.settings.anchors.is_some())?;
         let now = Instant::now();
         if !answer.is_fresh(now) {
@@ -253,7 +259,7 @@ impl Resolver {
             return Some(answer.modified_by(Modification::Dns64));
         }
         let service = self.settings.encrypted.as_ref();
-        if let Some(message) = service.and_then(|service| discovery::answer(service, &key.name, key.rtype)) {
+        if let Some(message) = service.and_then(|service| discovery::answer(service, &key.name, key.rtype, None)) {
             return Some(Answer::local(message)?.modified_by(Modification::Discovery));
         }
         let message = if self.is_local(key) { local::answer(&key.name, key.rtype) } else { None };

@@ -110,6 +110,8 @@ pub struct EncryptedService {
     pub tls: Vec<SocketAddr>,
     /// The addresses for DNS over QUIC.
     pub quic: Vec<SocketAddr>,
+    /// The service addresses, at which the node has the same ports.
+    pub shared: Vec<IpAddr>,
 }
 
 /// The upstream resolvers for some domains and all names below them.

@@ -58,7 +58,7 @@ mod tests {
 
     fn link(index: u32, networks: &[&str]) -> Link {
         let networks = networks.iter().map(|network| network.parse().expect("a network")).collect();
-        Link { index, name: format!("eth{index}"), hardware: vec![0; 6], networks }
+        Link { index, name: format!("eth{index}"), hardware: vec![0; 6], networks, ..Link::default() }
     }
 
     #[test]

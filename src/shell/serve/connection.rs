@@ -7,7 +7,7 @@
 
 use std::collections::VecDeque;
 use std::io;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -42,6 +42,8 @@ const MESSAGE_COST: usize = 32;
 pub(super) struct Connection<S> {
     stream: S,
     client: SocketAddr,
+    /// The address that the client has connected to.
+    destination: Option<IpAddr>,
     responder: Arc<Responder>,
     clients: Arc<Clients>,
     limits: Arc<TcpLimits>,
@@ -105,7 +107,7 @@ impl From<MessageTooLong> for End {
 impl<S: ClientStream> Connection<S> {
     pub(super) fn new(
         stream: S,
-        client: SocketAddr,
+        (client, destination): (SocketAddr, Option<IpAddr>),
         responder: Arc<Responder>,
         clients: Arc<Clients>,
     ) -> Connection<S> {
@@ -113,6 +115,7 @@ impl<S: ClientStream> Connection<S> {
         Connection {
             stream,
             client,
+            destination,
             responder,
             input: Frames::new(limits.max_query_bytes),
             limits,
@@ -268,7 +271,8 @@ impl<S: ClientStream> Connection<S> {
                     self.responder.note_answer(S::TRANSPORT, self.client, &self.response, origin);
                     frames::push(&mut self.output, &self.response);
                 }
-                Outcome::Deferred(question) => {
+                Outcome::Deferred(mut question) => {
+                    question.destination = self.destination;
                     unanswered = Some(Unanswered::Deferred(question));
                     break;
                 }

@@ -83,10 +83,10 @@ impl TcpServer {
         let Some(admitted) = admitted else { return };
         let (responder, clients) = (Arc::clone(&self.responder), Arc::clone(&self.clients));
         let (tls, task) = (self.tls.clone(), admitted.task());
-        let in_turn = task.clone();
+        let (in_turn, ends) = (task.clone(), (client, stream.local_addr().ok().map(|own| own.ip().to_canonical())));
         task.run(connections.track_future(async move {
             let ended = match tls {
-                None => Connection::new(stream, client, responder, clients).serve(&admitted).await,
+                None => Connection::new(stream, ends, responder, clients).serve(&admitted).await,
                 Some((tls, protocol)) => {
                     let greeted = greet(&tls, stream, &responder, &clients, admitted.stop()).await;
                     let Some(stream) = greeted else { return };
@@ -94,7 +94,7 @@ impl TcpServer {
                     if protocol == TlsProtocol::Http {
                         return https::serve(stream, client, responder, clients.limits(), admitted, in_turn).await;
                     }
-                    Connection::new(stream, client, responder, clients).serve(&admitted).await
+                    Connection::new(stream, ends, responder, clients).serve(&admitted).await
                 }
             };
             if let Err(end) = ended {

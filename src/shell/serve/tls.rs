@@ -2,7 +2,7 @@
 //!
 //! Only the handshake is special. [`super::connection`] handles the stream as over TCP, with the same limits.
 
-use std::net::{SocketAddr, TcpListener};
+use std::net::{IpAddr, SocketAddr, TcpListener};
 use std::path::Path;
 use std::sync::Arc;
 
@@ -152,13 +152,14 @@ fn load(certificate: &Path, key: &Path) -> Result<CertifiedKey, ListenError> {
 
 impl EncryptedConfig {
     /// The service for clients that look for it. `None` if the certificate cannot be read or has no name.
-    pub fn service(&self) -> Option<EncryptedService> {
+    pub fn service(&self, shared: Vec<IpAddr>) -> Option<EncryptedService> {
         Some(EncryptedService {
             name: name_of(&self.certificate)?,
             https: self.https.clone(),
             https_path: https::PATH,
             tls: self.tls.clone(),
             quic: self.quic.clone(),
+            shared,
         })
     }
 }

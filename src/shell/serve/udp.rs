@@ -236,10 +236,11 @@ impl Worker {
             let client = Client { rights, limited, may_wait: true, ..Client::new(Transport::Udp, address) };
             let mut outcome = self.responder.respond(&now, datagram.bytes, client, response);
             let mut source = AnswerSource::Own;
-            if let Outcome::Deferred(question) = &outcome
-                && let Some(cached) = self.responder.complete_from_cache(&now, question, response)
-            {
-                (outcome, source) = (Outcome::Respond, cached);
+            if let Outcome::Deferred(question) = &mut outcome {
+                question.destination = Some(datagram.destination.unwrap_or(self.address.ip()).to_canonical());
+                if let Some(cached) = self.responder.complete_from_cache(&now, question, response) {
+                    (outcome, source) = (Outcome::Respond, cached);
+                }
             }
             if response.len() > LARGE
                 && let (Outcome::Respond | Outcome::Modified(_), None, Some((limiter, now_us))) =

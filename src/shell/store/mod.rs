@@ -24,5 +24,5 @@ pub use backup::{Backup, BackupError, BackupHead, BackupZone, StoreSnapshot};
 pub use database::{FORMAT, Store};
 pub use error::StoreError;
 pub use history::Retention;
-pub use peer_record::PeerRecord;
+pub use peer_record::{KnownCluster, PeerRecord};
 pub use writer::{SnapshotReply, StoreGone, WriteResult, Writer};

@@ -11,14 +11,28 @@ use std::path::{Path, PathBuf};
 
 use rustix::fs::{XattrFlags, getxattr, removexattr, setxattr};
 
+use crate::zone::Name;
+
 const IN_DATA: &str = "peers";
 const ATTRIBUTE: &str = "user.grapevine.peers";
 const IN_ZONES: &str = ".grapevine-peers";
 /// The most addresses. One live member is enough, and ext4 has 4 KiB for all attributes of a directory.
 const MAX_PEERS: usize = 32;
 const MAX_BYTES: usize = 4096;
+/// The line of a signed zone begins with this.
+const SIGNED: &str = "signed ";
 
-/// The record of one node: a line with the names of the cluster and the node, then a line for each peer's gossip address.
+/// What a node knows of its cluster without its store.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct KnownCluster {
+    /// The gossip addresses of the other members.
+    pub peers: Vec<SocketAddr>,
+    /// The zones that the cluster signs.
+    pub signed: Vec<Name>,
+}
+
+/// The record of one node: a line with the names of the cluster and the node, then a line for each peer's gossip address and
+/// for each signed zone.
 #[derive(Clone, Debug)]
 pub struct PeerRecord {
     data: PathBuf,
@@ -33,8 +47,8 @@ impl PeerRecord {
         PeerRecord { data: data.to_owned(), zones: zones.to_owned(), owner: format!("{cluster} {node}") }
     }
 
-    /// The recorded peers. Empty if the node had none.
-    pub fn read(&self) -> Vec<SocketAddr> {
+    /// The record. Empty if the node had no peers.
+    pub fn read(&self) -> KnownCluster {
         let copies =
             [fs::read(self.data.join(IN_DATA)).ok(), self.attribute(), fs::read(self.zones.join(IN_ZONES)).ok()];
         copies.iter().flatten().find_map(|bytes| self.parse(bytes)).unwrap_or_default()
@@ -46,29 +60,31 @@ impl PeerRecord {
         Some(bytes[..length].to_vec())
     }
 
-    fn parse(&self, bytes: &[u8]) -> Option<Vec<SocketAddr>> {
+    fn parse(&self, bytes: &[u8]) -> Option<KnownCluster> {
         let mut lines = std::str::from_utf8(bytes).ok()?.lines();
         lines.next().filter(|owner| *owner == self.owner)?;
-        let peers: Vec<SocketAddr> = lines.filter_map(|line| line.parse().ok()).take(MAX_PEERS).collect();
-        (!peers.is_empty()).then_some(peers)
+        let peers: Vec<SocketAddr> = lines.clone().filter_map(|line| line.parse().ok()).take(MAX_PEERS).collect();
+        let signed = lines.filter_map(|line| line.strip_prefix(SIGNED)?.parse().ok()).collect();
+        (!peers.is_empty()).then_some(KnownCluster { peers, signed })
     }
 
     /// Records the peers, or removes the record if there are none. If one copy fails, the other is still written.
-    pub fn write(&self, peers: &[SocketAddr]) -> io::Result<()> {
+    pub fn write(&self, KnownCluster { peers, signed }: &KnownCluster) -> io::Result<()> {
         if peers.is_empty() {
             // Most nodes without peers never had a record.
             let _ = (fs::remove_file(self.data.join(IN_DATA)), fs::remove_file(self.zones.join(IN_ZONES)));
             let _ = removexattr(&self.zones, ATTRIBUTE);
             return Ok(());
         }
-        let lines: Vec<String> = peers.iter().take(MAX_PEERS).map(ToString::to_string).collect();
+        let signed = signed.iter().map(|origin| format!("{SIGNED}{origin}"));
+        let lines: Vec<String> = peers.iter().take(MAX_PEERS).map(ToString::to_string).chain(signed).collect();
         let text = format!("{}\n{}\n", self.owner, lines.join("\n"));
         let in_data = replace(&self.data, IN_DATA, &text);
-        let in_zones = match setxattr(&self.zones, ATTRIBUTE, text.as_bytes(), XattrFlags::empty()) {
-            Ok(()) => Ok(()),
-            Err(_) => replace(&self.zones, IN_ZONES, &text),
-        };
-        in_data.and(in_zones)
+        if text.len() <= MAX_BYTES && setxattr(&self.zones, ATTRIBUTE, text.as_bytes(), XattrFlags::empty()).is_ok() {
+            return in_data;
+        }
+        let _ = removexattr(&self.zones, ATTRIBUTE);
+        in_data.and(replace(&self.zones, IN_ZONES, &text))
     }
 }
 
@@ -95,15 +111,16 @@ mod tests {
 
     #[test]
     fn the_record_survives_the_loss_of_either_directory_and_counts_only_for_its_node() {
-        let peers: Vec<SocketAddr> = vec![([192, 0, 2, 2], 7946).into()];
-        for lost in 0..2 {
+        for (lost, zones) in [(0, 1), (1, 1), (0, 1000)] {
+            let signed = (0..zones).map(|number| format!("z{number}.example.").parse().expect("a name")).collect();
+            let peers = KnownCluster { peers: vec![([192, 0, 2, 2], 7946).into()], signed };
             let directories = [0, 1].map(|_| tempfile::tempdir().expect("a directory"));
             let record = |node| PeerRecord::new("home", node, directories[0].path(), directories[1].path());
             record("ns1").write(&peers).expect("it can be written");
             fs::remove_dir_all(directories[lost].path()).expect("it is ours");
-            assert_eq!((record("ns1").read(), record("ns9").read()), (peers.clone(), Vec::new()));
-            record("ns1").write(&[]).expect("it can be removed");
-            assert_eq!(record("ns1").read(), []);
+            assert_eq!((record("ns1").read(), record("ns9").read()), (peers, KnownCluster::default()));
+            record("ns1").write(&KnownCluster::default()).expect("it can be removed");
+            assert_eq!(record("ns1").read(), KnownCluster::default());
         }
     }
 }

@@ -66,7 +66,8 @@ fn an_upload_saves_only_what_its_preview_has_shown() {
     browser.await_text("dialog[open]", "new.test is new");
     browser.fill("dialog input", &format!("example.test{ENTER}"));
     browser.await_text("dialog .diff", "www.example.test");
-    let previews = "return performance.getEntriesByType('resource').filter(it => /example.*test$/.test(it.name)).length";
+    let previews =
+        "return performance.getEntriesByType('resource').filter(it => /example.*test$/.test(it.name)).length";
     assert_eq!(browser.script(previews), 1, "Enter loads one preview");
     command(node, "record add example.test late A 192.0.2.7");
     browser.click("dialog button.main");

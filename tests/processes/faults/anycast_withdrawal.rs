@@ -8,8 +8,9 @@ use std::time::Duration;
 use super::anycast::{ADDRESS, start_nodes};
 use crate::operation::refusals::SmallDisk;
 use crate::support::harness::*;
+use crate::support::lab::Lab;
 use crate::support::loads::{LARGE_ZONE, large_zone};
-use crate::support::sites::{BACKBONE, FILTERED, Router, SITES, Sites, configure};
+use crate::support::sites::{BACKBONE, FILTERED, NODES_AS, Router, SITES, Sites, configure, plug};
 use crate::support::steady_client::{Client, Noticed, PACE};
 
 const ROUTERS: [Router; SITES] = [Router::Bird, Router::Frr, Router::GoBgp];
@@ -343,6 +344,55 @@ fn a_node_that_cannot_answer_or_resolve_leaves_its_clients_to_others() {
 #[ignore = "needs root: makes network namespaces"]
 fn stale_nodes_backups_and_virtual_ips_attract_no_clients() {
     run_situations("f", [7, 6, 4]);
+}
+
+#[test]
+#[ignore = "needs root: makes network namespaces"]
+fn an_ipv6_route_is_probed_beside_ipv4_gossip_and_stays_anycast_beside_a_new_network() {
+    const SERVICE: &str = "2001:db8:53::53";
+    let scene = Scene::new();
+    let mut lab = Lab::new(&scene, "g");
+    let lan = lab.hub("lan");
+    for (machine, last) in [("node1", 1), ("node2", 2), ("node3", 3), ("router", 9)] {
+        plug(&lab.machine(machine), "eth", &lan, machine, &format!("10.90.0.{last}/24"));
+        let role = if last == 9 {
+            "sysctl -qw net.ipv6.conf.all.forwarding=1"
+        } else {
+            "ip route add default via 2001:db8::9"
+        };
+        lab.shell(machine, &format!("ip addr add 2001:db8::{last}/64 dev eth nodad; {role}"));
+    }
+    let sessions = [(1, "all"), (2, "none"), (3, "none")].map(|(last, import)| {
+        format!(
+            "protocol bgp {{ local 10.90.0.9 as 65000; neighbor 10.90.0.{last} as {NODES_AS}; passive; \
+             ipv6 {{ import {import}; export none; }}; }}\n"
+        )
+    });
+    let common = "router id 10.90.0.9;\nprotocol device { }\nprotocol kernel { ipv6 { export all; }; }\n";
+    lab.start_bird("router", &[common, &sessions.concat()].concat());
+    let mut nodes = start_nodes((1..=SITES).map(|last| {
+        let mut node = scene.node(&format!("ns{last}"));
+        configure(&node, "", &["10.90.0.9 as 65000".to_owned()]);
+        [node.dns, node.gossip] = [53, 7946].map(|port| format!("10.90.0.{last}:{port}").parse().expect("an address"));
+        node.wrapper = ["ip", "netns", "exec", &lab.name(&format!("node{last}")), PROGRAM].map(str::to_owned).to_vec();
+        let config = node.home.join("node.toml");
+        node.flag("--config", text(&config))
+    }));
+    nodes[0].told(&["service", "add", SERVICE]);
+    let service = |node: &Node| node.status()["overview"]["service"][0].clone();
+    let is_announced = |node: &Node| service(node)["holders"].as_array().is_some_and(|all| all.len() == SITES);
+    until("the routes", || is_announced(&nodes[0]));
+    let refused = nodes[0].ctl(&["drain"]);
+    assert!(!refused.status.success() && said(&refused).contains("check the routers' filters"), "{refused:?}");
+    nodes[0].told(&["drain", "--end"]);
+
+    nodes[1].terminate();
+    lab.shell("node2", "ip link add vpn up type bridge; ip addr add 2001:db8:53::1/64 dev vpn nodad");
+    nodes[1].start();
+    wait_within(2 * DEADLINE, "the routes", || {
+        is_announced(&nodes[1]).then_some(()).ok_or_else(|| service(&nodes[1]).to_string())
+    });
+    assert!(nodes.iter().all(|node| service(node)["is_virtual_ip"] == false));
 }
 
 #[test]

@@ -12,6 +12,7 @@ pub(crate) mod clocks;
 pub(crate) mod crashes;
 pub(crate) mod lost_stores;
 pub(crate) mod read_only;
+pub(crate) mod readiness;
 pub(crate) mod releases;
 pub(crate) mod small_disks;
 pub(crate) mod strangers;

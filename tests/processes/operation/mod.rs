@@ -1,5 +1,6 @@
 //! Running nodes: installing, settings, rights, addresses, and what people and tools see of them.
 
+pub(crate) mod discovery;
 pub(crate) mod forms;
 pub(crate) mod glance;
 pub(crate) mod http;

@@ -188,6 +188,7 @@ fn urls_are_sealed_at_once_also_while_a_member_is_down() {
     let stored = |node: &Node| node.told(&["zone", "show", "rpz"]);
     assert!(!stored(&first).contains(PASSWORD));
     second.start();
+    until("the zone", || second.ctl(&["zone", "show", "rpz"]).status.success());
     until("the URL to be sealed", || {
         [&first, &second].iter().all(|node| stored(node).contains("sealed:") && !stored(node).contains(PASSWORD))
     });

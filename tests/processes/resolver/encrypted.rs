@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::process::{Command, Stdio};
 
 use crate::support::harness::*;
+use crate::support::network::{Net, address};
 
 /// The name in the certificate of all nodes.
 pub(crate) const SERVER: &str = "dns.example.net";
@@ -44,6 +45,30 @@ pub(super) fn encrypted(scene: &Scene, node: Node) -> (Node, SocketAddr, SocketA
 fn dig(server: SocketAddr, arguments: &[&str]) -> String {
     let (at, port) = (format!("@{}", server.ip()), server.port().to_string());
     said(&run("dig", &[&[&at, "-p", &port], arguments].concat()))
+}
+
+#[test]
+#[ignore = "needs root: makes network namespaces"]
+fn discovery_at_a_virtual_ip_names_only_that_address() {
+    let (net, scene) = (Net::new(2), Scene::new());
+    net.enter(1);
+    certify(&scene);
+    let [config, certificate, key] = ["node.toml", "server.pem", "server.key"].map(|file| scene.path(file));
+    let settings =
+        format!("[dns.tls]\nlisten = [\"{}\"]\ncertificate = {certificate:?}\nkey = {key:?}\n", address(0, 853));
+    std::fs::write(&config, settings).expect("it is ours");
+    let mut node = scene.node("n1").flag("--config", text(&config)).flag("--allow-resolve", "10.0.0.0/8");
+    node = node.flag("--upstream", address(1, 53));
+    net.place(&mut node, 0, 53);
+    node.start();
+    node.told(&["service", "add", "10.98.0.53"]);
+    for server in ["10.98.0.53:53".parse().expect("an address"), node.dns] {
+        let found = || dig(server, &["+short", "+time=1", "_dns.resolver.arpa", "SVCB"]);
+        until("the answer", || found().contains("ipv4hint"));
+        assert!(found().trim().ends_with(&format!("ipv4hint={}", server.ip())), "{}", found());
+    }
+    let over_tls = dig("10.98.0.53:853".parse().expect("an address"), &["+tls", "+short", "id.server", "CH", "TXT"]);
+    assert!(over_tls.contains("n1"), "{over_tls}");
 }
 
 #[test]

@@ -38,7 +38,7 @@ fn exchange(at: SocketAddr, name: &str, rtype: RecordType, wants_recursion: bool
     let mut query = Message::new(id, MessageType::Query, OpCode::Query);
     query.metadata.recursion_desired = wants_recursion;
     query.add_query(Query::query(Name::from_ascii(name).expect("a name"), rtype));
-    let socket = UdpSocket::bind("127.0.0.1:0").expect("a free port");
+    let socket = UdpSocket::bind(if at.ip().is_loopback() { "127.0.0.1:0" } else { "0.0.0.0:0" }).expect("a free port");
     socket.set_read_timeout(Some(PATIENCE)).expect("a time");
     socket.connect(at).expect("an address");
     socket.send(&query.to_vec().expect("a message")).ok()?;

@@ -144,6 +144,7 @@ impl Scene {
             home,
             dns: free_address(),
             gossip: free_address(),
+            finds_address: false,
             flags: Vec::new(),
             wrapper: vec![PROGRAM.to_owned()],
             process: None,
@@ -168,6 +169,8 @@ pub(crate) struct Node {
     pub(crate) data: PathBuf,
     pub(crate) dns: SocketAddr,
     pub(crate) gossip: SocketAddr,
+    /// Whether it starts without `--gossip`.
+    pub(crate) finds_address: bool,
     pub(crate) key: Option<PathBuf>,
     /// Additional flags of `serve`.
     pub(crate) flags: Vec<String>,
@@ -193,7 +196,8 @@ impl Node {
         let log = OpenOptions::new().create(true).append(true).open(self.log_path()).expect("the log can be written");
         let mut command = self.command(&["serve", "--name", &self.name]);
         command
-            .args(["--dns", &self.dns.to_string(), "--gossip", &self.gossip.to_string()])
+            .args(["--dns", &self.dns.to_string()])
+            .args((!self.finds_address).then(|| ["--gossip".to_owned(), self.gossip.to_string()]).into_iter().flatten())
             .args(["--zones", text(&self.zones), "--data", text(&self.data)])
             .args(self.key.iter().flat_map(|path| ["--key-file", text(path)]))
             .args(&self.flags)

@@ -66,6 +66,13 @@ impl Net {
         node.wrapper = ["ip", "netns", "exec", &self.spaces[index], PROGRAM].map(str::to_owned).to_vec();
     }
 
+    /// Runs `ip` on a machine, once for each command between semicolons.
+    pub(crate) fn ip(&self, index: usize, commands: &str) {
+        for command in commands.split(';') {
+            ip(&Vec::from_iter(["-n", &self.spaces[index]].into_iter().chain(command.split_whitespace())));
+        }
+    }
+
     /// The machine that has this address, if exactly one does.
     pub(crate) fn holder(&self, address: &str) -> Option<usize> {
         let has = |index: &usize| {

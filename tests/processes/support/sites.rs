@@ -233,7 +233,7 @@ fn others(site: usize) -> impl Iterator<Item = (String, u32)> {
     others.flat_map(|other| [BIRD, FRR].map(|last| (far(other, last, ""), asn_of(other))))
 }
 
-fn plug(space: &str, device: &str, hub: &str, port: &str, address: &str) {
+pub(crate) fn plug(space: &str, device: &str, hub: &str, port: &str, address: &str) {
     ip(&["-n", space, "link", "add", device, "type", "veth", "peer", "name", port, "netns", hub]);
     ip(&["-n", hub, "link", "set", port, "master", "hub", "up"]);
     ip(&["-n", space, "addr", "add", address, "dev", device]);

@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use grapevine::bgp::{Announcer, RouteOffer, Standing};
-use grapevine::service_address::{Drain, Freshness, Lans, NodeCondition};
+use grapevine::readiness::ReadinessHistory;
+use grapevine::service_address::{AddressKind, Drain, NodeCondition};
 use ipnet::IpNet;
 
 /// The state of a site that outlasts its node's process.
@@ -36,16 +37,16 @@ pub(super) struct Site {
     pub(super) has_caught_up: bool,
     pub(super) announcer: Announcer,
     pub(super) condition: NodeCondition,
-    pub(super) freshness: Freshness,
-    pub(super) lans: Lans,
+    pub(super) readiness: ReadinessHistory,
+    /// The kinds of the addresses in its store.
+    pub(super) kinds: BTreeMap<IpAddr, AddressKind>,
     pub(super) offers: BTreeMap<IpNet, RouteOffer>,
 }
 
 impl Site {
     pub(super) fn new(name: String, faults: Faults) -> Site {
-        let (announcer, condition, lans, offers) = Default::default();
-        let freshness = Freshness::new(true);
-        Site { name, faults, started_ms: 0, has_caught_up: false, announcer, condition, freshness, lans, offers }
+        let (announcer, condition, readiness, kinds, offers) = Default::default();
+        Site { name, faults, started_ms: 0, has_caught_up: false, announcer, condition, readiness, kinds, offers }
     }
 
     /// A new process begins at this time. It has only what the last one has stored.
@@ -53,8 +54,7 @@ impl Site {
         let drain = self.condition.drain.filter(|drain| drain.persist).map(|drain| Drain { force: false, ..drain });
         self.condition =
             NodeCondition { drain, drain_file: self.condition.drain_file.take(), ..NodeCondition::default() };
-        (self.announcer, self.offers, self.has_caught_up) = Default::default();
-        (self.freshness, self.lans) = (Freshness::new(true), Lans::new(self.name.clone(), self.lans.to_save()));
+        (self.announcer, self.offers, self.has_caught_up, self.readiness) = Default::default();
         (self.started_ms, self.faults.lost_until_ms) = (at_ms, at_ms);
     }
 

@@ -2,10 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::time::Duration;
 
 use grapevine::bgp::{AnnouncerEffect, Candidate, HOLD_DOWN, Reached, Situation};
+use grapevine::readiness::ReadinessFacts;
 use grapevine::service_address::{
-    Drain, Impairment, MemberLans, Role, ServicePlan, SiteLimit, SyncFacts, UpstreamTest, unresolved,
+    AddressKind, Drain, Impairment, NodeLans, Role, ServicePlan, SiteLimit, UpstreamTest, unresolved,
 };
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
@@ -246,17 +248,12 @@ impl World {
         let uptime_ms = self.now_ms - site.started_ms;
         // A write fails only once an edit has arrived.
         let has_compared = has_members && uptime_ms >= 1000;
-        let problem = (is_disk_full && has_compared).then_some("the disk is full");
-        let facts = SyncFacts {
-            problem,
-            has_members,
-            misses_members: true,
-            has_compared,
-            has_equal: has_compared && !is_disk_full,
-        };
-        site.has_caught_up |= facts.has_equal;
-        (site.condition.outdated, site.condition.unresolved) =
-            (site.freshness.outdated(facts, uptime_ms), unresolved(&tests));
+        let fault = (is_disk_full && has_compared).then(|| "the disk is full".to_owned());
+        let is_current = has_compared && !is_disk_full;
+        let facts = ReadinessFacts { fault, has_members, is_isolated: !has_members, is_current, ..Default::default() };
+        site.has_caught_up |= is_current;
+        site.condition.outdated = site.readiness.decide(facts, Duration::from_millis(uptime_ms)).reason;
+        site.condition.unresolved = unresolved(&tests);
         for address in self.plan.addresses.iter().filter(|_| self.now_ms.is_multiple_of(500)) {
             let result = if site.faults.broken.contains(address) { Err("no answer".to_owned()) } else { Ok(()) };
             site.condition.checks.entry(*address).or_default().note(result);
@@ -265,15 +262,20 @@ impl World {
 
     fn roles(&mut self, index: usize, contacts: &[usize]) -> BTreeMap<IpAddr, Role> {
         let in_lan = |index| Vec::from_iter((index == 0).then_some(VIRTUAL_IP));
-        let report = |&other: &usize| {
-            let (name, known) = (self.sites[other].name.clone(), self.plan.addresses.clone());
-            MemberLans { name, is_live: true, is_forgotten: false, known, in_lan: in_lan(other), announced: Vec::new() }
+        let report = |&other: &usize| NodeLans {
+            name: self.sites[other].name.clone(),
+            known: Some(self.plan.addresses.clone()),
+            in_lan: in_lan(other),
+            announced: Vec::new(),
         };
-        let members: Vec<MemberLans> = contacts.iter().map(report).collect();
+        let nodes: Vec<NodeLans> = contacts.iter().chain([&index]).map(report).collect();
         let (site, plan) = (&mut self.sites[index], &self.plan);
-        let own = MemberLans { in_lan: in_lan(index), ..MemberLans::default() };
-        site.lans.update(&plan.addresses, &own, &members, self.now_ms - site.started_ms);
-        plan.addresses.iter().map(|&it| (it, plan.role(it, &site.name, site.lans.place(it), true))).collect()
+        let role = |&address: &IpAddr| {
+            let inferred = AddressKind::infer(address, &nodes, false).expect("all have reported");
+            let kind = site.kinds.entry(address).or_insert(inferred);
+            (address, plan.role(address, &site.name, Some(kind), in_lan(index).contains(&address), true))
+        };
+        plan.addresses.iter().map(role).collect()
     }
 
     /// Where the router of a site sends a probe. `None` if it has no route, or nobody answers.

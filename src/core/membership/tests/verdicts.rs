@@ -170,7 +170,7 @@ fn a_node_below_the_level_is_dropped_and_returns_neither_by_itself_nor_by_gossip
     net.kill(old);
     net.boot(old, "old", net.clock().wall_ms, vec![addr(1), addr(2)], Vec::new());
     net.run_for(SECOND);
-    net.call(0, |membership, now, out| membership.set_seeds(vec![addr(3)], now, out));
+    net.call(0, |membership, _, out| membership.set_seeds(vec![addr(3)], out));
     for _ in 0..50 {
         net.run_for(SECOND);
         net.pull(0, 1);

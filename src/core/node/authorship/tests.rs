@@ -1,5 +1,7 @@
 //! Stores that are restored or copied, and the numbers of their edits.
 
+use std::time::Duration;
+
 use crate::node::tests::kept::Kept;
 use crate::node::tests::world::{World, ZONE, a, direct, name};
 use crate::node::{Command, CommandError, Event, Ticket};
@@ -44,6 +46,8 @@ fn a_store_put_back_is_noticed_and_its_numbers_are_not_used_again() {
 fn an_edit_on_its_way_to_disk_when_it_is_noticed_does_not_count() {
     let (mut world, earlier) = rolled_back();
     world.restart(1, earlier);
+    // As after a snapshot with the memory.
+    world.nodes[1].state.is_actor_in_doubt = false;
     world.events.push_back((1, Event::Tick));
     world.cut = true;
     world.settle();
@@ -97,4 +101,33 @@ fn a_restart_is_no_reason_for_a_new_actor() {
     world.edit(1, &[add("fourth", 1)]).expect("an edit");
     assert_eq!(world.nodes[1].state.facts.actor, before);
     assert!(!noticed(&world, 0) && !noticed(&world, 1));
+}
+
+/// Reverts the second node, which then makes these edits before it reaches the first. Returns the records after they have met.
+fn edit_after_revert(has_memory: bool, changes: &[Change]) -> Vec<String> {
+    let (mut world, earlier) = rolled_back();
+    world.clock += Duration::from_secs(1);
+    world.restart(1, earlier);
+    world.cut = true;
+    world.nodes[1].state.is_actor_in_doubt = !has_memory;
+    for change in changes {
+        world.edit(1, std::slice::from_ref(change)).expect("an edit");
+    }
+    world.cut = false;
+    (0..5).for_each(|_| world.exchange());
+    assert!(world.is_equal());
+    world.records(0).iter().map(|record| record.split('.').next().expect("an owner").to_owned()).collect()
+}
+
+#[test]
+fn a_reverted_machine_that_edits_before_it_reaches_a_member_loses_no_edit() {
+    let removal = Change::Remove(a("first.corp.example.", 1));
+    for has_memory in [false, true] {
+        for count in 1..=3 {
+            let added = &["x", "y", "z"][..count];
+            let changes = Vec::from_iter(added.iter().map(|owner| add(owner, 1)));
+            assert_eq!(edit_after_revert(has_memory, &changes), [&["first", "second", "third"], added].concat());
+        }
+        assert_eq!(edit_after_revert(has_memory, std::slice::from_ref(&removal)), ["second", "third"]);
+    }
 }

@@ -1,5 +1,7 @@
 //! Stages edits, new zones and changes of the catalog: the replica makes their batches, which then go to disk.
 
+use std::collections::BTreeSet;
+
 use std::collections::BTreeMap;
 
 use super::queue::{Creation, QueuedEdit};
@@ -77,7 +79,10 @@ impl Edits {
         let staged = match command {
             Command::Import(contents) => {
                 let source = state.signed(&EditSource::new(EditOrigin::File));
-                state.replica.stage_create(contents, &source, actor, now)
+                let mut catalog = CatalogDraft::default();
+                catalog.extend(state.import_notes());
+                let drafted = state.replica.draft_creation(&mut catalog, contents, &BTreeSet::new());
+                drafted.and_then(|()| state.replica.stage_draft(catalog, &source, actor, now))
             }
             Command::Delete { zone, source } => {
                 let (mut source, zones, deletion) = (state.signed(source), state.served(), state.deletion(zone));

@@ -12,7 +12,7 @@ use super::Synchronisation;
 use super::tally::Tally;
 use crate::node::outbox::Timer;
 use crate::node::state::{NodeState, SMALL_CLUSTER};
-use crate::node::wire::{self, Census, Extension, Serving};
+use crate::node::wire::{self, Census, Extension, Gossip, Serving};
 
 /// The number of members that receive a census each second at rest, in turn.
 const AT_REST: usize = 2;
@@ -52,7 +52,9 @@ impl Synchronisation {
             Some(tally) => Serving::These(tally.bits.clone()),
             None => Serving::Unknown,
         };
-        let census = Census { gossip: state.gossip_head(), roster: state.swim.roster_hash(), live, serving, is_reply };
+        let points = Vec::from_iter(self.last_point.filter(|_| !matches!(serving, Serving::All)));
+        let gossip = Gossip { points, ..state.gossip_head() };
+        let census = Census { gossip, roster: state.swim.roster_hash(), live, serving, is_reply };
         let payload = wire::extension_datagram(&Extension::Census(census));
         for to in targets {
             state.out.send(to, payload.clone());

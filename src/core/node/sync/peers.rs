@@ -17,6 +17,8 @@ pub(in crate::node) struct Peer {
     pub(in crate::node) actor: Option<ActorId>,
     /// Whether it has compared its zones with the cluster's, or has started the cluster.
     pub(in crate::node) initialised: bool,
+    /// Whether it has reported a digest that this node has had, so that this node had all its edits then.
+    pub(in crate::node) has_been_equal: bool,
     /// Its version of each zone at the last session.
     zones: BTreeMap<IncarnationId, PeerZone>,
     /// The member has reported the digest that this node had after this change. `None` if `zones` is newer.
@@ -66,6 +68,7 @@ impl Peers {
         let peer = self.entry(addr);
         let same_after = own.find(root);
         peer.same_after = same_after.or(peer.same_after);
+        peer.has_been_equal |= same_after.is_some();
         peer.differed_from = own.newest().filter(|_| same_after.is_none());
         peer.root = Some(root);
         peer.initialised = initialised;

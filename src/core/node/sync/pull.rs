@@ -86,7 +86,8 @@ impl Synchronisation {
                 self.step(state, peer, session, response);
             }
             Ok(Err(error)) => state.not_understood(peer, &error),
-            Err(_) => {
+            Err(error) => {
+                self.note_failure(&session.step, &error);
                 self.peers.entry(peer).asked = None;
                 if let SessionStep::Chunks { incarnation, partial, repair: false } = session.step {
                     self.partials.put(incarnation, partial);

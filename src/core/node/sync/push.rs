@@ -66,6 +66,7 @@ impl Synchronisation {
     pub(in crate::node) fn note_published(&mut self, points: impl Iterator<Item = Point>) {
         let room = MAX_POINTS.saturating_sub(self.points.len());
         self.points.extend(points.take(room));
+        self.last_point = self.points.last().copied().or(self.last_point);
     }
 
     /// Announces what was published since the last announcement, after a moment.

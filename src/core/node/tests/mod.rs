@@ -232,6 +232,7 @@ fn a_command_waits_for_a_node_that_has_just_started_but_not_for_long() {
 #[test]
 fn a_node_that_finds_nobody_to_join_says_so() {
     let mut node = started(true);
+    handle(&mut node, Event::Seeds { addresses: vec![([127, 0, 0, 9], 7946).into()], are_all: true });
     let mut warnings = 0;
     for second in 1..=30 {
         let effects = node.handle(Event::Tick, at(second * 1000));

@@ -1,7 +1,7 @@
 //! `grapevine init`, `invite` and `join`: how a machine becomes a node.
 
 use std::io::{BufRead, IsTerminal, Write};
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, ToSocketAddrs, UdpSocket};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, ToSocketAddrs};
 use std::os::unix::fs::{OpenOptionsExt, chown};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -20,7 +20,7 @@ use crate::features::encryption::INVITE;
 use crate::features::service_address::{allow_service, has_service};
 use crate::features::users::{ask_new, hashed, page_url};
 use crate::features::zones::parse_timeout;
-use crate::gossip::{ClusterKey, HttpAccess, Keyring, accept_invitation};
+use crate::gossip::{AddressChoice, ClusterKey, InheritedSettings, Keyring, OwnAddress, accept_invitation};
 
 /// The user of the package's service.
 const SERVICE_USER: &str = "grapevine";
@@ -31,9 +31,6 @@ const SYSTEM_STATE: &str = "/var/lib/grapevine/";
 
 /// The port of the page for browsers.
 const PAGE_PORT: u16 = 8053;
-
-/// Any addresses outside: those for documentation (RFC 5737, RFC 3849).
-const OUTSIDE: &[&str] = &["192.0.2.1:53", "[2001:db8::1]:53"];
 
 /// Sets up this machine as the first node of a new cluster: writes the configuration and the cluster key
 ///
@@ -48,6 +45,9 @@ pub(crate) struct InitArgs {
     /// A virtual IP (VIP) for clients to query; one node at a time holds it
     #[arg(long, value_name = "ADDRESS")]
     service: Option<String>,
+    /// Let the nodes find each other in the LAN by multicast, also after their addresses have changed
+    #[arg(long)]
+    discover: bool,
 }
 
 /// Joins this machine to an existing cluster, with an invitation from one of its nodes
@@ -95,7 +95,7 @@ struct NewNode {
     cluster: String,
     join: Option<String>,
     file: PathBuf,
-    http: HttpAccess,
+    settings: InheritedSettings,
 }
 
 /// What a person wants for the first node of a cluster.
@@ -111,6 +111,7 @@ struct FirstNode {
     networks: Vec<IpNet>,
     /// How long the nodes keep who has asked what, if they do.
     queries: Option<String>,
+    discover: bool,
     has_page: bool,
     /// The name of the first person who logs in there.
     person: Option<String>,
@@ -120,7 +121,7 @@ pub(crate) fn init(args: &InitArgs) -> Result<Exit, CommandFailure> {
     let file = args.machine.file();
     let is_asked = std::io::stdin().is_terminal();
     let first = if is_asked { FirstNode::suggested(args, &file)? } else { FirstNode::of_flags(args)? };
-    let FirstNode { name, address, cluster, service, upstreams, networks, queries, has_page, person } = first;
+    let FirstNode { name, address, cluster, service, upstreams, networks, queries, discover, has_page, person } = first;
     let person = person.filter(|_| has_page);
     let node = NewNode {
         name,
@@ -128,7 +129,7 @@ pub(crate) fn init(args: &InitArgs) -> Result<Exit, CommandFailure> {
         cluster,
         join: None,
         file,
-        http: HttpAccess { is_reachable: has_page, is_anonymous: true },
+        settings: InheritedSettings { is_reachable: has_page, is_anonymous: true, discover },
     };
     node.refuse_existing()?;
     let password = match &person {
@@ -190,24 +191,30 @@ fn this_machine(address: IpAddr) -> impl Iterator<Item = IpNet> {
 impl FirstNode {
     /// What the flags say. The rest stays as it is without any setting.
     fn of_flags(args: &InitArgs) -> Result<FirstNode, CommandFailure> {
-        let (name, address, _) = args.machine.complete(OUTSIDE)?;
+        let (name, address, _) = args.machine.complete(None)?;
         let cluster = answer(args.cluster.clone(), "--cluster", "Name of the cluster", "grapevine")?;
         let service = address_of(args.service.as_deref().unwrap_or_default());
         let service = service.map_err(|problem| CommandFailure::say(Exit::Usage, problem))?;
         let (upstreams, networks, queries) = Default::default();
-        Ok(FirstNode { name, address, cluster, service, upstreams, networks, queries, has_page: false, person: None })
+        Ok(FirstNode {
+            name,
+            address,
+            cluster,
+            service,
+            upstreams,
+            networks,
+            queries,
+            discover: args.discover,
+            has_page: false,
+            person: None,
+        })
     }
 
     /// What a person accepts, beginning with what suits this machine and its network.
     fn suggested(args: &InitArgs, file: &Path) -> Result<FirstNode, CommandFailure> {
         let machine = &args.machine;
         let networks = private_networks();
-        // Without a way out, the machine still has an address in its own network.
-        let inside = || {
-            let hosts = networks.iter().filter_map(|network| network.hosts().next());
-            own_address(&hosts.map(|host| format!("{host}:53")).collect::<Vec<_>>())
-        };
-        let own = machine.address.or_else(|| own_address(OUTSIDE)).or_else(inside);
+        let own = machine.address.or_else(|| own_address(None));
         // Only the package's service may set addresses.
         let free = || {
             let network =
@@ -221,6 +228,7 @@ impl FirstNode {
             line("address", own.map(|own| own.to_string()), "by which other machines reach it"),
             line("cluster", args.cluster.clone().or_else(|| Some("grapevine".to_owned())), "the name of the cluster"),
             line("clients", args.service.clone().or_else(free), "virtual IP: a free address for failover"),
+            line("discover", Some("yes".to_owned()), "nodes find each other in the LAN by multicast"),
             line("upstreams", Some("root".to_owned()), "upstream resolvers; root for full recursion"),
             line("networks", Some(networks.join(" ")), "may use recursion"),
             line("queries", Some("7d".to_owned()), "retention time of the query log; off disables it"),
@@ -255,6 +263,7 @@ impl FirstNode {
                 time if query_age(time).is_some() => Some(time.to_owned()),
                 time => bail!("{time:?} is not a time of at least 1h, such as 7d"),
             },
+            discover: !matches!(value("discover"), "" | "no"),
             has_page: !matches!(value("page"), "" | "no"),
             person: match value("person") {
                 "" | "no" => None,
@@ -287,10 +296,16 @@ pub(crate) fn join(args: &JoinArgs) -> Result<Exit, CommandFailure> {
         _ if args.host.contains(':') => format!("[{}]:{GOSSIP_PORT}", args.host.trim_matches(['[', ']'])),
         _ => format!("{}:{GOSSIP_PORT}", args.host),
     };
-    let (name, address, file) = args.machine.complete(&[&host])?;
+    let (name, address, file) = args.machine.complete(Some(&host))?;
     let token = answer(args.token.clone(), "--token", "Invitation (`grapevine invite` prints it)", "")?;
-    let mut node =
-        NewNode { name, address, cluster: String::new(), join: Some(host.clone()), file, http: HttpAccess::default() };
+    let mut node = NewNode {
+        name,
+        address,
+        cluster: String::new(),
+        join: Some(host.clone()),
+        file,
+        settings: InheritedSettings::default(),
+    };
     node.refuse_existing()?;
     let invited = ask(async { accept_invitation(&host, &token).await.or_exit(Exit::Refused) })?;
     if invited.names.contains(&node.name) {
@@ -301,7 +316,7 @@ pub(crate) fn join(args: &JoinArgs) -> Result<Exit, CommandFailure> {
         );
         return Err(CommandFailure::say(Exit::Refused, message));
     }
-    (node.cluster, node.http) = (invited.cluster, invited.http);
+    (node.cluster, node.settings) = (invited.cluster, invited.settings);
     node.make_directory()?;
     let mut options = std::fs::OpenOptions::new();
     let mut key_file = options.write(true).create_new(true).mode(0o600).open(node.key_file()).or_exit(Exit::No)?;
@@ -312,8 +327,8 @@ pub(crate) fn join(args: &JoinArgs) -> Result<Exit, CommandFailure> {
     node.write()?;
     let (start, NewNode { name, address, cluster, file, .. }) = (node.start(), &node);
     let file = file.display();
-    let page = if node.http.is_reachable {
-        let login = if node.http.is_anonymous { "" } else { ", and needs a login (http.anonymous = false)" };
+    let page = if node.settings.is_reachable {
+        let login = if node.settings.is_anonymous { "" } else { ", and needs a login (http.anonymous = false)" };
         format!("its web console will be at {}{login}\n", page_url(node.at(PAGE_PORT)))
     } else {
         String::new()
@@ -325,11 +340,11 @@ pub(crate) fn join(args: &JoinArgs) -> Result<Exit, CommandFailure> {
 }
 
 impl MachineArgs {
-    /// Name, address and configuration file. The default address is the one from which the machine reaches `others`.
-    fn complete(&self, others: &[&str]) -> Result<(String, IpAddr, PathBuf), CommandFailure> {
+    /// Name, address and configuration file. The default address is the one from which the machine reaches its seed.
+    fn complete(&self, seed: Option<&str>) -> Result<(String, IpAddr, PathBuf), CommandFailure> {
         let name = answer(self.name.clone(), "--name", "Name of this node", &usual_name())?;
         let address = self.address.map(|address| address.to_string());
-        let usual = own_address(others).map(|address| address.to_string()).unwrap_or_default();
+        let usual = own_address(seed).map(|address| address.to_string()).unwrap_or_default();
         let address = answer(address, "--address", "Address by which other machines reach it", &usual)?;
         let address = address
             .trim()
@@ -451,8 +466,11 @@ impl NewNode {
             None => "# Members through which this node finds the cluster after a long absence.\n# join = [\"ns2.example.net\"]".to_owned(),
         };
         let (dns, gossip, http) = (self.at(53), self.at(GOSSIP_PORT), self.at(PAGE_PORT));
-        let off = if self.http.is_reachable { "" } else { "# " };
-        let closed = if self.http.is_anonymous { String::new() } else { format!("{off}anonymous = false\n") };
+        let is_automatic = self.settings.discover && own_address(self.join.as_deref()) == Some(self.address);
+        let gossip = if is_automatic { "auto".to_owned() } else { gossip.to_string() };
+        let discover = if self.settings.discover { "" } else { "# " };
+        let off = if self.settings.is_reachable { "" } else { "# " };
+        let closed = if self.settings.is_anonymous { String::new() } else { format!("{off}anonymous = false\n") };
         format!(
             "\
 # This node of a Grapevine cluster. `grapevine local-config show` shows all settings, and SIGHUP applies most changes.
@@ -478,6 +496,8 @@ listen = [\"{dns}\"]
 [gossip]
 listen = \"{gossip}\"
 key-file = \"{state}cluster.key\"
+# Find the other nodes in the LAN by multicast.
+{discover}discover = true
 {join}
 "
         )
@@ -505,12 +525,9 @@ fn answer(given: Option<String>, flag: &str, question: &str, usual: &str) -> Res
     })
 }
 
-/// The address from which this machine reaches one of the others. Nothing is sent to them.
-fn own_address(others: &[impl AsRef<str>]) -> Option<IpAddr> {
-    let others = others.iter().filter_map(|host| host.as_ref().to_socket_addrs().ok()).flatten();
-    others.into_iter().find_map(|to| {
-        let socket = UdpSocket::bind(if to.is_ipv6() { "[::]:0" } else { "0.0.0.0:0" }).ok()?;
-        socket.connect(to).ok()?;
-        socket.local_addr().ok().map(|address| address.ip())
-    })
+/// The address that a node with this seed, or without any, would choose.
+fn own_address(seed: Option<&str>) -> Option<IpAddr> {
+    let seeds = seed.and_then(|seed| seed.to_socket_addrs().ok()).into_iter().flatten();
+    let seeds = Vec::from_iter(seeds.map(|seed| seed.ip()));
+    Some(AddressChoice { seeds: &seeds, ..AddressChoice::default() }.choose(&OwnAddress::Automatic)?.0)
 }

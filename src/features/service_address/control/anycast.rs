@@ -16,7 +16,7 @@ use crate::address_holder::{AnycastHandle, AnycastOrders, HolderState, RouteProb
 use crate::bgp::{AnnouncerEffect, COVER_MS, Candidate, RouteOffer, Situation};
 use crate::cluster::MemberClient;
 use crate::inquiry::{KeepAnnouncing, KeepAnnouncingFor, MemberRequest};
-use crate::netlink::route_to;
+use crate::netlink::{self, route_to};
 use crate::ports::publish;
 use crate::route_announcer::{AnnouncerPorts, Offers, RouteAnnouncer, RouteState, RouterLinks};
 use crate::service_address::Role;
@@ -65,7 +65,7 @@ impl Anycast {
             machine,
             to_sessions,
             links,
-            inquiries: part.members.clone(),
+            inquiries: part.cluster.members.clone(),
             static_anycast: part.static_anycast.clone(),
             dns_port: part.dns_port,
             offers: BTreeMap::new(),
@@ -160,15 +160,18 @@ impl Anycast {
         });
     }
 
-    /// A missing answer proves something only on a path that is known to work: the gossip path.
+    /// A missing answer proves something only on a path that is known to work: the gossip path. In the other address family, the
+    /// source is an address of the same interface.
     fn probe(&self, address: IpAddr, members: &Members, links: &RouterLinks) {
-        let Some(source) = members.own_address.filter(|own| own.is_ipv4() == address.is_ipv4()) else { return };
         let announces = |it: &&Candidate| it.offers.as_ref().is_none_or(|offers| offers.contains(&address));
         let member = members.live.iter().find(announces).or(members.live.first());
         let egress = member.and_then(|member| route_to(member.gossip.ip()));
-        if let Some(egress) = egress.filter(|egress| links.probed.contains(&egress.link)) {
+        let Some(link) = egress.map(|egress| egress.link).filter(|link| links.probed.contains(link)) else { return };
+        let is_of_family = |source: &IpAddr| source.is_ipv4() == address.is_ipv4();
+        let on_link = || netlink::links().ok()?.iter().find(|it| it.index == link)?.lasting().find(is_of_family);
+        if let Some(source) = members.own_address.filter(is_of_family).or_else(on_link) {
             let to = SocketAddr::new(address, self.dns_port);
-            let _ = self.machine.probes.try_send(RouteProbe { to, source, link: egress.link });
+            let _ = self.machine.probes.try_send(RouteProbe { to, source, link });
         }
     }
 

@@ -8,17 +8,18 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep};
 
 use super::part::ServicePart;
 use crate::address_holder::HolderState;
 use crate::bgp::{Candidate, HOLD_DOWN};
-use crate::cluster::{ANSWER_TIME, CATCH_UP_TIME, MemberClient, others};
+use crate::cluster::{ANSWER_TIME, Cluster, MemberClient, others};
 use crate::inquiry::ServiceStates;
 use crate::membership::MemberState;
 use crate::node::{MemberStatus, NodeStatus};
 use crate::ports::{RecentStatus, StatusHandle, StatusScope, publish};
-use crate::service_address::{Freshness, MemberLans, ServiceReport, SyncFacts};
+use crate::readiness::Readiness;
+use crate::service_address::{NodeLans, ServiceReport};
 
 const LOOK_EVERY: Duration = Duration::from_millis(100);
 /// For this long after the first address, members are queried on every check. Nodes that start together spread the
@@ -34,11 +35,15 @@ type Peers = BTreeMap<String, Vec<SocketAddr>>;
 /// The state of the other members.
 #[derive(Debug, Default)]
 pub(super) struct Members {
+    /// This node's readiness.
+    pub(super) readiness: Readiness,
+    /// The cluster level.
+    pub(super) level: u8,
     /// The address at which they reach this node.
     pub(super) own_address: Option<IpAddr>,
     /// The live ones, with the routes that they announce.
     pub(super) live: Vec<Candidate>,
-    pub(super) lans: Vec<MemberLans>,
+    pub(super) lans: Vec<NodeLans>,
     /// The live ones whose upstreams are not known to fail, each with whether it has those of this node.
     pub(super) resolvers: Vec<(SocketAddr, bool)>,
     /// Whether a member that cannot be queried may be able to resolve: it is down, or its report is missing.
@@ -51,29 +56,21 @@ pub(super) struct MemberWatch {
     status_handle: StatusHandle,
     inquiries: MemberClient,
     handle: HolderState,
-    freshness: Freshness,
-    started: Instant,
     peers: watch::Sender<Arc<Peers>>,
     /// The members that were queried, with the time and their last reply.
     replies: BTreeMap<String, (Instant, ServiceReport)>,
 }
 
 impl MemberWatch {
-    pub(super) fn new(
-        part: &ServicePart,
-        freshness: Freshness,
-        started: Instant,
-        peers: watch::Sender<Arc<Peers>>,
-    ) -> MemberWatch {
-        let (status_handle, inquiries, handle) =
-            (part.status_handle.clone(), part.members.clone(), part.handle.clone());
-        MemberWatch { status_handle, inquiries, handle, freshness, started, peers, replies: BTreeMap::new() }
+    pub(super) fn new(part: &ServicePart, peers: watch::Sender<Arc<Peers>>) -> MemberWatch {
+        let (Cluster { status_handle, members: inquiries, .. }, handle) = (part.cluster.clone(), part.handle.clone());
+        MemberWatch { status_handle, inquiries, handle, peers, replies: BTreeMap::new() }
     }
 
     /// Gives the node some seconds to catch up with the cluster. Then watches the members in the background.
     pub(super) async fn start(mut self, tasks: &mut JoinSet<()>) -> watch::Receiver<Arc<Members>> {
         let status_handle = self.status_handle.clone();
-        let _ = timeout(CATCH_UP_TIME, status_handle.wait_for(|node_status| !self.is_outdated(node_status))).await;
+        status_handle.wait_for(|status| status.readiness.state.may_share_addresses()).await;
         let mut recent = RecentStatus::new(status_handle, StatusScope::Members);
         let (sender, members) = watch::channel(Arc::new(self.read(&*recent.get().await)));
         tasks.spawn(async move {
@@ -91,21 +88,6 @@ impl MemberWatch {
             }
         });
         members
-    }
-
-    /// Whether the zones may be stale. The node's condition gets the reason.
-    fn is_outdated(&mut self, node_status: &NodeStatus) -> bool {
-        let facts = SyncFacts {
-            problem: node_status.problems.first().map(String::as_str),
-            has_members: others(node_status).next().is_some(),
-            misses_members: node_status.missing().any(|member| member.state == MemberState::Down),
-            has_compared: node_status.synced,
-            has_equal: others(node_status).any(|member| member.in_sync),
-        };
-        let reason = self.freshness.outdated(facts, self.started.elapsed().as_millis() as u64);
-        let is_outdated = reason.is_some();
-        self.handle.condition.send_if_modified(|it| std::mem::replace(&mut it.outdated, reason) != it.outdated);
-        is_outdated
     }
 
     /// Queries the members whose reports lack their state. Returns whether any was queried.
@@ -137,7 +119,8 @@ impl MemberWatch {
     }
 
     fn read(&mut self, node_status: &NodeStatus) -> Members {
-        self.is_outdated(node_status);
+        let reason = node_status.readiness.reason.clone();
+        self.handle.condition.send_if_modified(|it| std::mem::replace(&mut it.outdated, reason) != it.outdated);
         let all = || node_status.members.iter().filter(|member| !member.this_node);
         // Members that are down or restart may return at any moment.
         let mut peers = Peers::clone(&self.peers.borrow());
@@ -155,9 +138,11 @@ impl MemberWatch {
             Some((member.gossip, own?.shares_upstreams_with(report)))
         };
         Members {
+            readiness: node_status.readiness.clone(),
+            level: node_status.level,
             own_address: Some(node_status.gossip.ip()),
             live: others(node_status).map(candidate).collect(),
-            lans: all().map(|member| self.lans_of(member)).collect(),
+            lans: all().filter(|member| !member.is_forgotten()).map(lans_of).collect(),
             resolvers: others(node_status).filter_map(resolver).collect(),
             has_untested_resolver: all().any(|member| match member.report {
                 Some(_) => member.state == MemberState::Down && resolver(member).is_some(),
@@ -170,19 +155,15 @@ impl MemberWatch {
     fn reply_of(&self, member: &MemberStatus) -> Option<&ServiceReport> {
         self.replies.get(&member.name).map(|(_, reply)| reply)
     }
+}
 
-    fn lans_of(&self, member: &MemberStatus) -> MemberLans {
-        let in_lan = member.report.as_ref().map(|report| report.in_lan.clone()).unwrap_or_default();
-        let (is_live, is_forgotten) = (member.state.is_active(), member.is_forgotten());
-        let announced = member.report.as_ref().map(|report| report.announced.clone()).unwrap_or_default();
-        MemberLans {
-            announced,
-            name: member.name.clone(),
-            is_live,
-            is_forgotten,
-            known: gossiped(member).map(known).unwrap_or_default(),
-            in_lan,
-        }
+fn lans_of(member: &MemberStatus) -> NodeLans {
+    let (report, is_live) = (member.report.as_deref(), member.state.is_active());
+    NodeLans {
+        name: member.name.clone(),
+        known: is_live.then(|| gossiped(member).map(known).unwrap_or_default()),
+        in_lan: report.map(|report| report.in_lan.clone()).unwrap_or_default(),
+        announced: report.filter(|_| is_live).map(|report| report.announced.clone()).unwrap_or_default(),
     }
 }
 

@@ -1,13 +1,14 @@
 //! The service addresses on this node. The core decides; this module gathers its inputs and applies the result.
 //!
 //! ```text
-//! members, self_check, upstreams, drain_file ── the node's condition ── roles ─┬─ virtual IPs: the holder's thread
+//! members, self_check, upstreams, drain_file ── condition ── roles, occupancy ─┬─ virtual IPs: the holder's thread
 //!                                                                              └─ anycast: the announcer's thread
 //! ```
 
 mod anycast;
 mod drain_file;
 mod members;
+mod occupancy;
 pub(crate) mod part;
 mod roles;
 mod self_check;
@@ -29,8 +30,9 @@ use self::roles::Roles;
 use self::self_check::SelfChecks;
 use crate::address_holder::{AddressPermission, HolderPorts, HolderState, HolderThread};
 use crate::ports::publish;
+use crate::readiness::ReadinessState;
 use crate::serve::{LaterListeners, Listener};
-use crate::service_address::{Freshness, Role, ServiceReport, ServiceState};
+use crate::service_address::{Role, ServiceReport, ServiceState};
 pub(super) use part::ServicePart;
 
 /// How often the decisions are made.
@@ -50,13 +52,10 @@ pub(crate) async fn leave(handle: HolderState) {
 impl ServicePart {
     /// Serves the addresses as soon as there is one and the node has its zones.
     pub(crate) async fn run(self, permission: AddressPermission, stop: CancellationToken) {
-        let started = Instant::now();
-        // A node that learns of its first address from the cluster is catching up at that moment.
-        let freshness = Freshness::new(self.has_peers && !self.handle.plan.borrow().addresses.is_empty());
         let serve = async {
             let _ = self.handle.plan.subscribe().wait_for(|plan| !plan.addresses.is_empty()).await;
-            crate::cluster::has_zones(&self.status_handle, &self.zones).await;
-            if let Err(error) = self.serve(permission, freshness, started).await {
+            self.cluster.status_handle.wait_for(|status| status.readiness.state != ReadinessState::Joining).await;
+            if let Err(error) = self.serve(permission).await {
                 tracing::error!(%error, "this node cannot serve the service addresses");
             }
             std::future::pending::<()>().await;
@@ -65,7 +64,7 @@ impl ServicePart {
     }
 
     /// Returns only if a thread cannot be started. The threads end when this future is dropped.
-    async fn serve(&self, permission: AddressPermission, freshness: Freshness, started: Instant) -> io::Result<()> {
+    async fn serve(&self, permission: AddressPermission) -> io::Result<()> {
         let handle = &self.handle;
         let ((virtual_ips, addresses), (peers_in, peers)) =
             (watch::channel(Vec::new()), watch::channel(Arc::default()));
@@ -78,21 +77,29 @@ impl ServicePart {
         std::thread::Builder::new().name("addresses".to_owned()).spawn(move || holder.run())?;
 
         let mut tasks = JoinSet::new();
-        let watch = MemberWatch::new(self, freshness, started, peers_in);
-        let members = watch.start(&mut tasks).await;
+        let (found, occupied) = watch::channel(Some(Default::default()));
+        tasks.spawn(occupancy::watch(self.cluster.status_handle.clone(), handle.clone(), self.dns_port, found));
+        let members = MemberWatch::new(self, peers_in).start(&mut tasks).await;
         let (checks, on_trial) = SelfChecks::new(self, &machine, held.clone());
         tasks.spawn(checks.run());
-        tasks.spawn(upstreams::watch(self.resolver.clone(), handle.clone(), members.clone(), self.members.clone()));
+        tasks.spawn(upstreams::watch(
+            self.resolver.clone(),
+            handle.clone(),
+            members.clone(),
+            self.cluster.members.clone(),
+        ));
         drain_file::start(handle.clone(), &mut tasks).await;
         let mut anycast = Anycast::start(self, machine)?;
-        let (mut roles, began, mut listening) = (Roles::start(self, &mut tasks), Instant::now(), Vec::<IpAddr>::new());
+        let (mut roles, began, mut listening) = (Roles::new(self), Instant::now(), Vec::<IpAddr>::new());
         loop {
             let (plan, members) = (handle.plan.borrow().clone(), members.borrow().clone());
             if listening != plan.addresses {
                 listening.clone_from(&plan.addresses);
                 self.open_listeners(&listening).await;
             }
-            let now = roles.update(&plan, &members);
+            let mut now = roles.update(&plan, &members);
+            now.iter_mut()
+                .for_each(|(address, role)| *role = occupancy::role(&occupied.borrow(), *address, role.clone()));
             let in_lan: Vec<IpAddr> = plan.addresses.iter().copied().filter(|it| now[it] == Role::VirtualIp).collect();
             if members.has_all_peers || began.elapsed() >= PEERS_TIME || !virtual_ips.borrow().is_empty() {
                 publish(&virtual_ips, in_lan.clone());

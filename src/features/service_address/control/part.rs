@@ -6,12 +6,11 @@ use std::sync::Arc;
 use tokio::sync::mpsc;
 
 use crate::address_holder::{HolderState, StateFiles};
-use crate::cluster::{Cluster, MemberClient, Parts, Process};
+use crate::cluster::{Cluster, Parts, Process};
 use crate::config::Config;
 use crate::features::service_address::state::ServiceAddressFeature;
 use crate::gossip::Secrets;
 use crate::metrics::Metrics;
-use crate::ports::{Published, StatusHandle};
 use crate::resolver::ResolverSlot;
 use crate::route_announcer::RouteState;
 use crate::serve::LaterListeners;
@@ -21,16 +20,12 @@ pub(crate) struct ServicePart {
     pub(crate) name: String,
     pub(crate) site: String,
     pub(crate) gossip_port: u16,
-    /// Whether the node joins a cluster or has been in one.
-    pub(crate) has_peers: bool,
     pub(crate) secrets: Arc<Secrets>,
     pub(crate) files: StateFiles,
     pub(crate) handle: HolderState,
     pub(crate) routes: RouteState,
-    pub(crate) status_handle: StatusHandle,
-    pub(crate) zones: Arc<Published>,
+    pub(crate) cluster: Cluster,
     pub(crate) resolver: Arc<ResolverSlot>,
-    pub(crate) members: MemberClient,
     /// The addresses where the node answers DNS, and the port of the service addresses.
     pub(crate) dns: Vec<SocketAddr>,
     pub(crate) dns_port: u16,
@@ -41,31 +36,22 @@ pub(crate) struct ServicePart {
     pub(crate) metrics: Arc<Metrics>,
 }
 
-/// The node's start in the gossip protocol.
+/// The port of the gossip sockets.
 #[derive(Clone, Copy)]
-pub(crate) struct Peering {
-    pub(crate) gossip_port: u16,
-    /// Whether the node joins a cluster or has been in one.
-    pub(crate) has_peers: bool,
-}
+pub(crate) struct GossipPort(pub(crate) u16);
 
 impl ServicePart {
     pub(crate) fn new(feature: &ServiceAddressFeature, config: &Config, parts: &Parts) -> ServicePart {
-        let Peering { gossip_port, has_peers } = parts.get();
-        let Cluster { status_handle, zones, members, .. } = feature.cluster.clone();
         ServicePart {
             name: config.name.clone(),
             site: config.site.clone(),
-            gossip_port,
-            has_peers,
+            gossip_port: parts.get::<GossipPort>().0,
             secrets: parts.get(),
             files: StateFiles::new(&config.data),
             handle: feature.service.clone(),
             routes: feature.routes.clone(),
-            status_handle,
-            zones,
+            cluster: feature.cluster.clone(),
             resolver: parts.get(),
-            members,
             dns: parts.get::<Process>().dns,
             dns_port: config.dns.service_port(),
             static_anycast: config.dns.anycast.iter().map(SocketAddr::ip).collect(),

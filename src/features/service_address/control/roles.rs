@@ -1,50 +1,42 @@
-//! Finds this node's role for each service address, and keeps the known LAN addresses on disk.
+//! Finds this node's role for each service address, and stores the kinds of the addresses for the cluster.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::Duration;
 
-use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
 use super::members::Members;
 use super::part::ServicePart;
-use crate::address_holder::StateFiles;
-use crate::cluster::spawn_blocking;
+use crate::cluster_state::EntryChange;
+use crate::membership::LEVEL;
 use crate::netlink::{Link, links};
-use crate::ports::publish;
-use crate::route_announcer::RouteState;
-use crate::service_address::{Lans, MemberLans, Role, ServicePlan};
+use crate::node::Command;
+use crate::readiness::ReadinessState;
+use crate::service_address::{AddressKind, NodeLans, Role, ServicePlan};
+use crate::tables::RowChange;
 
-/// How often the machine's interfaces are read.
+/// How often the machine's interfaces are read, and kinds are stored.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
-/// The pause after a failure to write the file.
-const RETRY: Duration = Duration::from_secs(60);
+/// How long a node waits for the members' reports about a new address.
+const REPORT_TIME: Duration = Duration::from_secs(3);
 
-pub(super) struct Roles {
-    site: String,
-    routes: RouteState,
-    lans: Lans,
-    to_save: watch::Sender<BTreeMap<IpAddr, String>>,
+pub(super) struct Roles<'p> {
+    part: &'p ServicePart,
+    /// The addresses that have been in the plan, each with the time of its addition.
+    added: BTreeMap<IpAddr, Instant>,
+    /// The virtual IPs that the previous release knew, until their kinds are stored.
+    legacy: BTreeMap<IpAddr, String>,
+    storing: JoinSet<()>,
     links: Vec<Link>,
     next_look: Instant,
 }
 
-impl Roles {
-    pub(super) fn start(part: &ServicePart, tasks: &mut JoinSet<()>) -> Roles {
-        let saved = part.files.lan_addresses();
-        let (to_save, changes) = watch::channel(saved.clone());
-        tasks.spawn(save(part.files.clone(), changes));
-        let (site, routes) = (part.site.clone(), part.routes.clone());
-        Roles {
-            site,
-            routes,
-            lans: Lans::new(part.name.clone(), saved),
-            to_save,
-            links: Vec::new(),
-            next_look: Instant::now(),
-        }
+impl Roles<'_> {
+    pub(super) fn new(part: &ServicePart) -> Roles<'_> {
+        let (added, storing, links) = Default::default();
+        Roles { part, added, legacy: part.files.lan_addresses(), storing, links, next_look: Instant::now() }
     }
 
     /// The role for each address of the plan.
@@ -52,25 +44,52 @@ impl Roles {
         if Instant::now() >= self.next_look {
             (self.links, self.next_look) = (links().unwrap_or_default(), Instant::now() + LOOK_EVERY);
         }
+        let ServicePart { name, site, routes, cluster, files, .. } = self.part;
         let is_on_link = |address: &IpAddr| self.links.iter().any(|link| link.reaches(*address));
-        let in_lan = plan.addresses.iter().copied().filter(is_on_link).collect();
-        let announced = self.routes.announced();
-        let own = MemberLans { is_live: true, in_lan, announced, ..MemberLans::default() };
-        self.lans.update(&plan.addresses, &own, &members.lans, self.routes.now_ms());
-        publish(&self.to_save, self.lans.to_save());
-        let has_routers = self.routes.has_routers();
-        let role = |&address| (address, plan.role(address, &self.site, self.lans.place(address), has_routers));
-        plan.addresses.iter().map(role).collect()
+        let in_lan = plan.addresses.iter().copied().filter(|it| is_on_link(it) && plan.allows(*it, site)).collect();
+        let own = NodeLans { name: name.clone(), known: None, in_lan, announced: routes.announced() };
+        let nodes = [&[own], &members.lans[..]].concat();
+        let (zones, mut roles, mut changes) = (cluster.zones.load(), BTreeMap::new(), Vec::new());
+        let stored =
+            |address: &IpAddr| Some(zones.state().tables().get::<AddressKind>(&address.to_string())?.value.clone());
+        for &address in &plan.addresses {
+            let has_waited = self.added.entry(address).or_insert_with(Instant::now).elapsed() >= REPORT_TIME;
+            let legacy = self.legacy.get(&address).map(|node| AddressKind { address, lan_of: vec![node.clone()] });
+            let kind = stored(&address).or(legacy.clone()).or_else(|| AddressKind::infer(address, &nodes, has_waited));
+            let is_witness = |kind: &&AddressKind| {
+                kind.lan_of.contains(name) || nodes[0].announced.contains(&address) || legacy.is_some()
+            };
+            changes.extend(kind.as_ref().filter(is_witness).filter(|_| stored(&address).is_none()).map(RowChange::put));
+            let role = match (members.readiness.state, &members.readiness.reason) {
+                (ReadinessState::Rejected, Some(reason)) => Role::Excluded(reason.clone()),
+                _ => plan.role(address, site, kind.as_ref(), is_on_link(&address), routes.has_routers()),
+            };
+            roles.insert(address, role);
+        }
+        let has_legacy = !self.legacy.is_empty();
+        self.legacy.retain(|address, _| plan.addresses.contains(address) && stored(address).is_none());
+        if has_legacy && self.legacy.is_empty() {
+            files.remove_lan_addresses();
+        }
+        self.storing.try_join_next();
+        if self.storing.is_empty() {
+            let removed = self.added.extract_if(.., |address, _| !plan.addresses.contains(address));
+            changes.extend(removed.map(|(address, _)| RowChange::discard::<AddressKind>(&address.to_string())));
+            self.store(changes, members);
+        }
+        roles
     }
-}
 
-async fn save(files: StateFiles, mut changes: watch::Receiver<BTreeMap<IpAddr, String>>) {
-    while changes.changed().await.is_ok() {
-        let (files, addresses) = (files.clone(), changes.borrow_and_update().clone());
-        if let Ok(Err(error)) = spawn_blocking(move || files.set_lan_addresses(&addresses)).await {
-            tracing::warn!(%error, "cannot store which addresses are virtual IPs; after a restart they may be announced by BGP");
-            sleep(RETRY).await;
-            changes.mark_changed();
+    /// After a failure, the kinds are inferred again.
+    fn store(&mut self, changes: Vec<RowChange>, members: &Members) {
+        if !changes.is_empty() && members.level >= LEVEL && members.readiness.state.runs_jobs() {
+            let command = Command::system(EntryChange::Rows(changes), "kinds of service addresses".to_owned());
+            let cluster = self.part.cluster.clone();
+            self.storing.spawn(async move {
+                if cluster.execute(command).await.is_err() {
+                    sleep(LOOK_EVERY).await;
+                }
+            });
         }
     }
 }

@@ -52,7 +52,7 @@ impl SelfChecks {
             port: part.dns_port,
             virtual_ips,
             loopback: machine.loopback.clone(),
-            zones: part.zones.clone(),
+            zones: part.cluster.zones.clone(),
             handle: part.handle.clone(),
             metrics: part.metrics.clone(),
         };

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use rand::SeedableRng;
 use rand::rngs::StdRng;
-use tokio::sync::{mpsc, oneshot, watch};
+use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
@@ -30,6 +30,7 @@ fn node_status(name: &str, members: Vec<MemberStatus>) -> NodeStatus {
         generation: 0,
         actor: None,
         initialised: true,
+        readiness: Default::default(),
         synced: true,
         rejoining: false,
         problems: Vec::new(),
@@ -97,7 +98,6 @@ impl Running {
         let zones = Arc::new(Published::default());
         let options = DriverOptions {
             clock: SystemClock::start(),
-            seeds: watch::channel(Vec::new()).1,
             zones: zones.clone(),
             history: mpsc::channel(1).0,
             shutdown: shutdown.clone(),
@@ -347,7 +347,7 @@ impl Core for MemberCore {
                 }
             }
             Event::Datagram { from, payload } => self.membership.receive(from, &payload, now, &mut out).unwrap(),
-            Event::Seeds(seeds) => self.membership.set_seeds(seeds, now, &mut out),
+            Event::Seeds { addresses, .. } => self.membership.set_seeds(addresses, &mut out),
             Event::Leave => self.membership.leave(now, &mut out),
             _ => {}
         }
@@ -382,18 +382,12 @@ impl Member {
         let me = Identity::new(addr, clock.now().wall_ms, name, crate::membership::process_id(id)).unwrap();
         let membership = Membership::new(me, Settings::default(), Vec::new(), Vec::new(), StdRng::seed_from_u64(id));
         let core = MemberCore { membership, timers: BTreeMap::new(), count: 0, started: false };
-        let seeds = seed.map(|seed| format!("localhost:{}", seed.port())).into_iter().collect();
         let (driver, ports) = Driver::new(
             Box::new(core),
             endpoint,
-            DriverOptions {
-                clock,
-                seeds: watch::channel(seeds).1,
-                zones: Arc::default(),
-                history: mpsc::channel(1).0,
-                shutdown: shutdown.clone(),
-            },
+            DriverOptions { clock, zones: Arc::default(), history: mpsc::channel(1).0, shutdown: shutdown.clone() },
         );
+        ports.events.send(Event::Seeds { addresses: Vec::from_iter(seed), are_all: true }).await.unwrap();
         Member { addr, ports, shutdown, task: tokio::spawn(driver.run()) }
     }
 
@@ -408,7 +402,7 @@ impl Member {
 }
 
 #[tokio::test]
-async fn real_nodes_find_each_other_by_a_seeds_name_and_learn_who_left() {
+async fn real_nodes_find_each_other_by_a_seed_and_learn_who_left() {
     use crate::membership::MemberState::{Alive, Left};
     let first = Member::start("a", None).await;
     let others = [Member::start("b", Some(first.addr)).await, Member::start("c", Some(first.addr)).await];

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::sync::{Arc, mpsc as std_mpsc};
 use std::time::Duration;
 
-use tokio::sync::{mpsc, oneshot, watch};
+use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
@@ -58,7 +58,6 @@ fn start<C: Core + 'static>(
     let run = async move {
         let endpoint = Endpoint::bind(any_port(), secrets("home", &[1]), Arc::default()).await.expect("a free port");
         let (gossip, clock) = (endpoint.local_addr(), SystemClock::start());
-        let names = watch::channel(seeds.iter().map(ToString::to_string).collect());
         let config = NodeConfig {
             name,
             cluster: "home".to_owned(),
@@ -73,8 +72,7 @@ fn start<C: Core + 'static>(
             sealer: Arc::new(KeySealer::new(Vec::new())),
         };
         let node = Node::new(config, StoredState::default(), clock.now());
-        let options =
-            DriverOptions { clock, seeds: names.1, zones: Arc::default(), history: mpsc::channel(1).0, shutdown };
+        let options = DriverOptions { clock, zones: Arc::default(), history: mpsc::channel(1).0, shutdown };
         let (driver, ports) = Driver::new(Box::new(core(node)), endpoint, options);
         started.send((gossip, ports)).expect("the test waits");
         // It ends with an error when the test drops its ports.

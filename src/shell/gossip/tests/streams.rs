@@ -83,7 +83,7 @@ impl Server {
 #[tokio::test]
 async fn requests_of_any_size_are_answered_over_one_connection() {
     let server = Server::start(secrets("home", &[1])).await;
-    let peers = ConnectionPool::new(secrets("home", &[1]));
+    let peers = ConnectionPool::new(secrets("home", &[1]), Arc::default());
     // Lengths around the limits of a Noise message, and far beyond.
     for len in [0, 1, 1000, 65_514, 65_515, 65_516, 65_519, 131_034, 131_035, 5 << 20] {
         let request: Vec<u8> = (0..len).map(|index: usize| (index % 251) as u8).collect();
@@ -98,7 +98,7 @@ async fn requests_of_any_size_are_answered_over_one_connection() {
 #[tokio::test]
 async fn many_requests_at_once_are_answered() {
     let server = Server::start(secrets("home", &[1])).await;
-    let peers = Arc::new(ConnectionPool::new(secrets("home", &[1])));
+    let peers = Arc::new(ConnectionPool::new(secrets("home", &[1]), Arc::default()));
     let requests: Vec<_> = (0..200u8)
         .map(|index| {
             let (peers, addr) = (peers.clone(), server.addr);
@@ -114,7 +114,8 @@ async fn many_requests_at_once_are_answered() {
 async fn another_key_or_cluster_is_refused_with_the_reason_and_counted() {
     let server = Server::start(secrets("home", &[1])).await;
     for (wrong, count) in [(secrets("home", &[2]), 1), (secrets("away", &[1]), 2)] {
-        let error = ConnectionPool::new(wrong).request(server.addr, b"x").await.unwrap_err().to_string();
+        let error =
+            ConnectionPool::new(wrong, Arc::default()).request(server.addr, b"x").await.unwrap_err().to_string();
         assert!(error.contains("key files differ"), "{error}");
         eventually("counted", || server.unauthentic() == count).await;
     }
@@ -142,7 +143,10 @@ async fn garbage_and_cut_off_streams_are_counted_and_the_server_goes_on() {
         server.poke(bytes).await;
         eventually("counted", || server.unauthentic() == count as u64 + 1).await;
     }
-    assert_eq!(ConnectionPool::new(secrets("home", &[1])).request(server.addr, b"ab").await.unwrap(), b"ba");
+    assert_eq!(
+        ConnectionPool::new(secrets("home", &[1]), Arc::default()).request(server.addr, b"ab").await.unwrap(),
+        b"ba"
+    );
 }
 
 #[tokio::test]
@@ -169,7 +173,8 @@ async fn versions_that_differ_are_named_on_both_sides() {
         stream.write_all(b"GV\x63").await.unwrap();
         let _ = stream.read_to_end(&mut Vec::new()).await;
     });
-    let error = ConnectionPool::new(secrets("home", &[1])).request(addr, b"x").await.unwrap_err().to_string();
+    let error =
+        ConnectionPool::new(secrets("home", &[1]), Arc::default()).request(addr, b"x").await.unwrap_err().to_string();
     assert!(error.contains("version 99") && error.contains("same release"), "{error}");
     future_node.await.unwrap();
 }
@@ -177,7 +182,7 @@ async fn versions_that_differ_are_named_on_both_sides() {
 #[tokio::test]
 async fn a_cut_connection_is_a_failed_request() {
     let server = Server::start(secrets("home", &[1])).await;
-    let peers = ConnectionPool::new(secrets("home", &[1]));
+    let peers = ConnectionPool::new(secrets("home", &[1]), Arc::default());
     let error = peers.request(server.addr, b"drop me").await.unwrap_err().to_string();
     assert!(error.contains("without answering"), "{error}");
     assert_eq!(peers.request(server.addr, b"ab").await.unwrap(), b"ba");
@@ -189,7 +194,7 @@ async fn a_cut_connection_is_a_failed_request() {
 #[tokio::test]
 async fn a_pooled_connection_to_a_peer_that_restarted_is_replaced() {
     let server = Server::start(secrets("home", &[1])).await;
-    let (addr, peers) = (server.addr, ConnectionPool::new(secrets("home", &[1])));
+    let (addr, peers) = (server.addr, ConnectionPool::new(secrets("home", &[1]), Arc::default()));
     assert_eq!(peers.request(addr, b"ab").await.unwrap(), b"ba");
     server.stop().await;
     let server = Server::start_at(addr, secrets("home", &[1])).await;
@@ -201,7 +206,7 @@ async fn a_pooled_connection_to_a_peer_that_restarted_is_replaced() {
 async fn keys_rotate_without_a_gap_and_old_ones_lose_their_streams() {
     let server = Server::start(secrets("home", &[1])).await;
     let mine = secrets("home", &[1]);
-    let peers = ConnectionPool::new(mine.clone());
+    let peers = ConnectionPool::new(mine.clone(), Arc::default());
     let works = async || assert_eq!(peers.request(server.addr, b"ab").await.unwrap(), b"ba");
     works().await;
     for step in [&[1, 2][..], &[2, 1], &[2]] {
@@ -210,7 +215,7 @@ async fn keys_rotate_without_a_gap_and_old_ones_lose_their_streams() {
         mine.rotate(&keyring(step));
         works().await;
     }
-    let old = ConnectionPool::new(secrets("home", &[1]));
+    let old = ConnectionPool::new(secrets("home", &[1]), Arc::default());
     assert!(old.request(server.addr, b"ab").await.is_err());
 
     // An open stream is not served any more when its key is removed.
@@ -222,14 +227,14 @@ async fn keys_rotate_without_a_gap_and_old_ones_lose_their_streams() {
 async fn an_invitation_is_valid_until_its_time_whatever_others_are_made() {
     let server = Server::start(secrets("home", &[1])).await;
     let host = server.addr.to_string();
-    let http = crate::gossip::HttpAccess { is_reachable: true, is_anonymous: false };
+    let http = crate::gossip::InheritedSettings { is_reachable: true, is_anonymous: false, discover: true };
     let invite = |valid: u64| {
         server.secrets.invite(&keyring(&[1]), Duration::from_secs(valid), &[], &[], http, Default::default())
     };
     let tokens = [invite(60).unwrap(), invite(60).unwrap()];
     for token in &tokens {
         let invited = accept_invitation(&host, token).await.unwrap();
-        assert_eq!((invited.keys, invited.http), (keyring(&[1]).to_text(), http));
+        assert_eq!((invited.keys, invited.settings), (keyring(&[1]).to_text(), http));
     }
     for _ in tokens.len()..MAX_INVITATIONS {
         invite(60).unwrap();
@@ -245,7 +250,7 @@ async fn an_invitation_is_valid_until_its_time_whatever_others_are_made() {
 #[tokio::test]
 async fn inquiries_to_hanging_members_delay_neither_replication_nor_other_members() {
     let server = Server::start(secrets("home", &[1])).await;
-    let peers = Arc::new(ConnectionPool::new(secrets("home", &[1])));
+    let peers = Arc::new(ConnectionPool::new(secrets("home", &[1]), Arc::default()));
     let (mut inquiries, mut open) = (tokio::task::JoinSet::new(), Vec::new());
     let mut hang = async || {
         let hanging = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();

@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use tokio::sync::{mpsc, oneshot, watch};
+use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
@@ -58,13 +58,7 @@ impl Running {
         };
         let node = Node::new(config, saved, clock.now());
         let (history, questions) = mpsc::channel(1);
-        let options = DriverOptions {
-            clock,
-            seeds: watch::channel(Vec::new()).1,
-            zones: zones.clone(),
-            history,
-            shutdown: shutdown.clone(),
-        };
+        let options = DriverOptions { clock, zones: zones.clone(), history, shutdown: shutdown.clone() };
         let (driver, ports) = Driver::new(Box::new(node), endpoint, options);
         let Ports { commands, versions, writes, written, files: offer, .. } = ports;
         let writer = Writer::start(store, writes, written).unwrap();

@@ -1,0 +1,50 @@
+//! Zones that a node imported from its files before it knew its cluster. As long as nobody edits one, it yields to that cluster.
+//!
+//! The batch that lists such zones also adds a note to the catalog. A zone that a joining node imported is *tentative* until a user
+//! edits anything: it yields to another incarnation, and to a deletion. A zone that was *copied* from a file with a marker yields to a
+//! deletion that is newer than the file. All nodes stop serving a zone that yields, and one removes it from the catalog.
+
+use super::catalog::change_catalog_notes;
+use super::{ListedZone, NoteKind, Replica, ZoneReplica};
+use crate::zone::{Change, Name, RecordType, rdata};
+
+impl Replica {
+    /// Whether an incarnation yields.
+    pub(super) fn yields(&self, member: &ListedZone) -> bool {
+        let (stub, mut listed) = (self.catalog().stub(&member.origin), self.catalog().of(&member.origin));
+        let is_unedited = |zone: &&ZoneReplica| zone.state().version().total() == 1;
+        let Some(zone) = self.listed_zone(member.incarnation).filter(is_unedited) else { return false };
+        let is_tentative = |member: &ListedZone| {
+            self.listed_zone(member.incarnation).as_ref().is_none_or(is_unedited)
+                && self.is_listed_with(member, NoteKind::Tentative)
+        };
+        (stub.is_some() || listed.any(|other| other != member && !is_tentative(other))) && is_tentative(member)
+            || stub.is_some_and(|stub| stub.serial >= zone.state().serial())
+                && self.is_listed_with(member, NoteKind::Copied)
+    }
+
+    /// The incarnations of a name that yield.
+    pub(super) fn yielding(&self, origin: &Name) -> impl Iterator<Item = &ListedZone> {
+        self.catalog().of(origin).filter(|member| self.yields(member))
+    }
+
+    /// Whether every batch that lists an incarnation has added a note of this kind. Several nodes can import the same file.
+    fn is_listed_with(&self, member: &ListedZone, kind: NoteKind) -> bool {
+        let Some(notes) = self.catalog_state().rrset(&kind.owner(), RecordType::TXT) else { return false };
+        let listed = self.catalog_state().stamps(&member.listing());
+        listed.iter().all(|stamp| notes.records.iter().any(|note| note.stamps.contains(stamp)))
+    }
+
+    /// The changes after which no known zone yields.
+    pub(super) fn end_yielding(&self) -> impl Iterator<Item = Change> {
+        [NoteKind::Tentative, NoteKind::Copied]
+            .into_iter()
+            .flat_map(|kind| change_catalog_notes(kind, &self.notes(kind), &[]))
+    }
+
+    /// The notes of one kind.
+    pub fn notes(&self, kind: NoteKind) -> Vec<String> {
+        let notes = self.catalog_state().rrset(&kind.owner(), RecordType::TXT).into_iter().flat_map(|it| it.records);
+        notes.filter_map(|note| rdata::joined_strings(note.rdata.as_wire())).collect()
+    }
+}

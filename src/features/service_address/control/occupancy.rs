@@ -1,0 +1,59 @@
+//! Keeps a node that has reached no member away from the virtual IPs at which another machine answers DNS queries.
+//!
+//! Such a node cannot know whether its cluster is down, or has gone on without it.
+
+use std::collections::BTreeMap;
+use std::net::{IpAddr, SocketAddr};
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep_until};
+
+use crate::address_holder::{HolderState, is_answered};
+use crate::late_address::is_here;
+use crate::netlink::links;
+use crate::ports::{RecentStatus, StatusHandle, StatusScope, publish};
+use crate::readiness::ReadinessState;
+use crate::service_address::Role;
+
+/// The time of a round of queries. Machines in a LAN answer much sooner.
+const ROUND: Duration = Duration::from_millis(400);
+
+/// Whether another machine has each address in the node's LANs. `None` once the node has reached a member.
+pub(super) type Occupancy = Option<BTreeMap<IpAddr, bool>>;
+
+/// Queries the addresses until the node reaches a member.
+pub(super) async fn watch(status: StatusHandle, handle: HolderState, port: u16, occupancy: watch::Sender<Occupancy>) {
+    let mut status = RecentStatus::new(status, StatusScope::Members);
+    loop {
+        let (readiness, end) = (status.get().await.readiness.clone(), Instant::now() + ROUND);
+        if !readiness.is_alone {
+            return drop(occupancy.send_replace(None));
+        }
+        // A node that misses its members also gives way to one that has taken the address later.
+        let has_rival = |address| {
+            let mut others = handle.others.borrow().clone().into_iter();
+            readiness.state != ReadinessState::Ready && others.any(|it| it.address == address && it.node.is_some())
+        };
+        let is_occupied = async |address: IpAddr| match is_here(address) {
+            true => (address, has_rival(address)),
+            false => (address, is_answered(SocketAddr::new(address, port), ROUND).await),
+        };
+        let (mut addresses, links) = (handle.plan.borrow().addresses.clone(), links().unwrap_or_default());
+        addresses.retain(|address| links.iter().any(|link| link.reaches(*address)));
+        publish(&occupancy, Some(join_all(addresses.into_iter().map(is_occupied)).await.into_iter().collect()));
+        sleep_until(end).await;
+    }
+}
+
+/// The role of this node for an address, given the role that it would have as a member.
+pub(super) fn role(occupancy: &Occupancy, address: IpAddr, role: Role) -> Role {
+    match (&role, occupancy.as_ref().map(|known| known.get(&address))) {
+        (Role::VirtualIp, Some(None)) => Role::Undecided,
+        (Role::VirtualIp, Some(Some(true))) => Role::Excluded(format!(
+            "it has reached no member since its start, and another machine answers DNS queries at {address}"
+        )),
+        _ => role,
+    }
+}

@@ -1,0 +1,256 @@
+//! Tells the node where it is and where the others are: follows its own address, resolves its seeds, and listens to its LAN.
+
+use std::future::pending;
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
+use tokio::sync::{mpsc, watch};
+use tokio::time::{Instant, interval, timeout};
+
+use super::discovery::{Discovery, link_with};
+use super::endpoint::{Binding, Endpoint, EndpointError};
+use super::own_address::{AddressChoice, OwnAddress};
+use super::seal::Sealer;
+use super::secrets::Secrets;
+use super::seeds::{Resolved, resolve_all};
+use crate::late_address::{is_here, is_own};
+use crate::metrics::Metrics;
+use crate::node::Event;
+
+/// How often the machine's addresses are read.
+const LOOK_EVERY: Duration = Duration::from_secs(1);
+/// How long the start waits for names, so that the first address is the right one.
+const FIRST_TIME: Duration = Duration::from_millis(500);
+/// The pause between two resolutions doubles up to this while nothing changes, and up to the second while a name has no address.
+const LONGEST_PAUSE: Duration = Duration::from_secs(30);
+const UNRESOLVED_PAUSE: Duration = Duration::from_secs(3);
+
+/// The settings of gossip. Changes of the first three are ignored.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct LocatorSettings {
+    /// The address and the port of the sockets.
+    pub listen: (OwnAddress, u16),
+    /// Those at which other nodes reach them, if they differ.
+    pub advertise: Option<(OwnAddress, u16)>,
+    /// Whether the node looks for others in its LAN.
+    pub discover: bool,
+    /// The seeds as `host:port`.
+    pub seeds: Vec<String>,
+    /// The service and anycast addresses.
+    pub shared: Vec<IpAddr>,
+    /// See [`Event::AbsenceTimeout`].
+    pub absence_timeout: Option<Duration>,
+}
+
+/// See the module.
+pub struct Locator {
+    settings: LocatorSettings,
+    resolved: Resolved,
+    /// The machine's address for gossip. Without one, the sockets are on loopback.
+    own: Option<IpAddr>,
+    advertised: SocketAddr,
+    binding: Arc<Binding>,
+    /// The group that the node has joined, with the address and the interface.
+    discovery: Option<(Discovery, (IpAddr, u32))>,
+    /// The last warning, which is not repeated.
+    warning: String,
+}
+
+impl LocatorSettings {
+    /// The host name in a setting, in the form of a seed.
+    fn name_in((address, _): &(OwnAddress, u16)) -> Option<String> {
+        let OwnAddress::Name(name) = address else { return None };
+        let is_interface = crate::netlink::interfaces().is_ok_and(|links| links.iter().any(|link| link.name == *name));
+        (!is_interface).then(|| format!("{name}:0"))
+    }
+
+    fn names(&self) -> Vec<String> {
+        let own = [&self.listen].into_iter().chain(&self.advertise).filter_map(LocatorSettings::name_in);
+        self.seeds.iter().cloned().chain(own).collect()
+    }
+
+    fn choose(
+        &self,
+        setting: &(OwnAddress, u16),
+        resolved: &Resolved,
+        current: Option<IpAddr>,
+    ) -> Option<(IpAddr, String)> {
+        let named = LocatorSettings::name_in(setting).and_then(|name| resolved.get(&name));
+        let named = Vec::from_iter(named.into_iter().flatten().map(SocketAddr::ip));
+        // Debian resolves a machine's own name to a loopback address.
+        let is_hint = |seed: &&SocketAddr| !seed.ip().is_loopback() || seed.port() != self.listen.1 && !self.discover;
+        let seeds = Vec::from_iter(self.addresses_of_seeds(resolved).filter(is_hint).map(SocketAddr::ip));
+        let chosen = AddressChoice { seeds: &seeds, named: &named, shared: &self.shared, current }.choose(&setting.0);
+        // Behind NAT, no interface has the advertised address.
+        let behind_nat = named.first().filter(|_| self.advertise.as_ref() == Some(setting));
+        chosen.or_else(|| Some((*behind_nat?, "of the host name".to_owned())))
+    }
+
+    fn addresses_of_seeds<'r>(&self, resolved: &'r Resolved) -> impl Iterator<Item = &'r SocketAddr> {
+        self.seeds.iter().filter_map(|name| resolved.get(name)).flatten()
+    }
+}
+
+impl Locator {
+    /// Chooses the first address, and opens the sockets there.
+    pub async fn bind(
+        settings: LocatorSettings,
+        secrets: Arc<Secrets>,
+        metrics: Arc<Metrics>,
+    ) -> Result<(Locator, Endpoint), EndpointError> {
+        let (setting, port) = &settings.listen;
+        let literal = if let OwnAddress::Literal(ip) = setting { Some(*ip) } else { None };
+        let names = if literal.is_some_and(|ip| !ip.is_unspecified()) { Vec::new() } else { settings.names() };
+        let resolved = timeout(FIRST_TIME, resolve_all(names, Resolved::new())).await.unwrap_or_default();
+        let first = literal.or_else(|| Some(settings.choose(&settings.listen, &resolved, None)?.0));
+        let endpoint =
+            Endpoint::bind((first.unwrap_or(Ipv4Addr::LOCALHOST.into()), *port).into(), secrets, metrics).await?;
+        let binding = Arc::clone(&endpoint.datagrams.binding);
+        let advertised = (Ipv4Addr::LOCALHOST, binding.address().port()).into();
+        let mut locator =
+            Locator { settings, resolved, own: None, advertised, binding, discovery: None, warning: String::new() };
+        locator.follow_address();
+        Ok((locator, endpoint))
+    }
+
+    /// The address at which other nodes reach this one.
+    pub fn advertised(&self) -> SocketAddr {
+        self.advertised
+    }
+
+    /// Runs until the driver ends.
+    pub async fn run(
+        mut self,
+        mut settings: watch::Receiver<LocatorSettings>,
+        mut sealer: Sealer,
+        node: mpsc::Sender<Event>,
+    ) {
+        let (mut looks, mut pause, mut resolve_at) = (interval(LOOK_EVERY), LOOK_EVERY, Instant::now());
+        let (mut resolving, mut reported) = (None::<BoxFuture<'_, Resolved>>, None);
+        settings.mark_changed();
+        while !node.is_closed() {
+            let mut events = Vec::new();
+            tokio::select! {
+                Ok(()) = settings.changed() => {
+                    let LocatorSettings { seeds, shared, absence_timeout, .. } = settings.borrow_and_update().clone();
+                    (self.settings.seeds, self.settings.shared, resolve_at, resolving) = (seeds, shared, Instant::now(), None);
+                    events.push(Event::AbsenceTimeout(absence_timeout));
+                }
+                resolved = or_never(resolving.as_mut()) => {
+                    let longest = if resolved.values().any(|it| it.is_empty()) { UNRESOLVED_PAUSE } else { LONGEST_PAUSE };
+                    pause = if resolved == self.resolved { longest.min(pause * 2) } else { LOOK_EVERY };
+                    (self.resolved, resolving, resolve_at) = (resolved, None, Instant::now() + pause);
+                }
+                found = or_never(self.discovery.as_mut().map(|(it, _)| it.receive(&sealer))) => {
+                    if let Some(address) = found {
+                        let _ = node.send(Event::Discovered(address)).await;
+                    }
+                    continue;
+                }
+                () = self.binding.multicast.notified(), if self.discovery.is_some() => self.announce(&mut sealer).await,
+                _ = looks.tick() => {}
+            }
+            if self.follow_address() {
+                (pause, resolve_at) = (LOOK_EVERY / 2, Instant::now());
+                events.push(Event::Moved(self.advertised));
+            }
+            self.join_group();
+            if resolving.is_none() && Instant::now() >= resolve_at {
+                resolving = Some(resolve_all(self.settings.names(), self.resolved.clone()).boxed());
+            }
+            let seeds = self.seeds();
+            if reported.replace(seeds.clone()).as_ref() != Some(&seeds) {
+                events.push(Event::Seeds { addresses: seeds.0, are_all: seeds.1 });
+            }
+            for event in events {
+                let _ = node.send(event).await;
+            }
+        }
+    }
+
+    /// Moves the sockets if the machine has a better address. Returns whether the advertised one has changed.
+    fn follow_address(&mut self) -> bool {
+        let (settings, bound) = (&self.settings, self.binding.address());
+        let outside = settings.advertise.as_ref().map(|setting| {
+            Some(SocketAddr::new(settings.choose(setting, &self.resolved, Some(self.advertised.ip()))?.0, setting.1))
+        });
+        match settings.choose(&settings.listen, &self.resolved, self.own) {
+            Some((ip, reason)) if self.own != Some(ip) => {
+                let is_fixed = settings.listen.0 == OwnAddress::Literal(ip);
+                match self.binding.move_to(ip) {
+                    Ok(()) if is_fixed || outside.is_some() => self.own = Some(ip),
+                    Ok(()) => {
+                        tracing::info!("the gossip address is {}: {reason}", SocketAddr::new(ip, bound.port()));
+                        self.own = Some(ip);
+                    }
+                    Err(error) => self.warn(error.to_string()),
+                }
+            }
+            None if self.own.is_none() && outside.is_none() => self.warn(
+                "the machine has no address that suits gossip.listen; gossip stays on loopback until it has one"
+                    .to_owned(),
+            ),
+            _ => {}
+        }
+        let advertised = outside.unwrap_or_else(|| Some(SocketAddr::new(self.own?, bound.port())));
+        let before = self.advertised;
+        self.advertised = advertised.unwrap_or(before);
+        // With a wildcard socket, the firewalls of other nodes expect the advertised address.
+        let source = Some(self.binding.address().ip()).filter(|ip| !ip.is_unspecified());
+        self.binding.set_source(source.or_else(|| Some(self.advertised.ip()).filter(|ip| is_here(*ip))));
+        self.advertised != before
+    }
+
+    fn join_group(&mut self) {
+        let place = self.own.filter(|_| self.settings.discover).and_then(|own| Some((own, link_with(own)?)));
+        if let Some(place @ (own, link)) =
+            place.filter(|place| self.discovery.as_ref().is_none_or(|(_, it)| it != place))
+        {
+            match Discovery::open(own, link) {
+                Ok(discovery) => self.discovery = Some((discovery, place)),
+                Err(error) => {
+                    self.warn(format!("LAN discovery does not work at {own}: {error}; name a seed with --join"))
+                }
+            }
+        }
+    }
+
+    async fn announce(&mut self, sealer: &mut Sealer) {
+        let Some((discovery, (own, _))) = &self.discovery else { return };
+        if let Err(error) = discovery.announce(sealer, self.advertised).await {
+            self.warn(format!("LAN discovery does not work at {own}: {error}; name a seed with --join"));
+        }
+    }
+
+    /// The addresses of the seeds, with the advertised one for each that is this node, and whether they are all.
+    fn seeds(&self) -> (Vec<SocketAddr>, bool) {
+        let (bound, is_chosen) = (self.binding.address(), !matches!(self.settings.listen.0, OwnAddress::Literal(_)));
+        let is_this_node = |seed: SocketAddr| {
+            let is_unbound = is_chosen || seed.is_ipv4() != bound.is_ipv4();
+            is_own(seed, &[bound]) || seed.port() == bound.port() && is_unbound && is_here(seed.ip())
+        };
+        let seeds = self.settings.addresses_of_seeds(&self.resolved);
+        let mut seeds = Vec::from_iter(seeds.map(|seed| if is_this_node(*seed) { self.advertised } else { *seed }));
+        seeds.sort_unstable();
+        seeds.dedup();
+        let has_resolved = |name: &String| self.resolved.get(name).is_some_and(|addresses| !addresses.is_empty());
+        (seeds, self.own.is_some_and(is_here) && self.settings.seeds.iter().all(has_resolved))
+    }
+
+    fn warn(&mut self, warning: String) {
+        if self.warning != warning {
+            tracing::warn!("{warning}");
+            self.warning = warning;
+        }
+    }
+}
+
+async fn or_never<F: Future>(future: Option<F>) -> F::Output {
+    match future {
+        Some(future) => future.await,
+        None => pending().await,
+    }
+}
