@@ -24,6 +24,8 @@ metadata: { name: grapevine }
 spec:
   serviceName: grapevine-peers
   replicas: 3
+  # A pod that has lost its store waits for the others, so they must not wait for it.
+  podManagementPolicy: Parallel
   selector: { matchLabels: { app: grapevine } }
   template:
     metadata: { labels: { app: grapevine } }

@@ -252,6 +252,7 @@ impl Config {
             advertise,
             discover,
             seeds: seeds.collect(),
+            members: Vec::new(),
             shared: shared.collect(),
             absence_timeout,
         }

@@ -25,7 +25,7 @@ use crate::features::devices::KnownDevices;
 use crate::features::dnssec::signed_zones;
 use crate::features::encryption::{ClusterKeys, NodeKeys, load_keys};
 use crate::features::settings::SharedSettings;
-use crate::gossip::{Endpoint, Locator, Secrets, SystemClock};
+use crate::gossip::{Endpoint, Locator, LocatorSettings, Secrets, SystemClock};
 use crate::membership::{Settings, process_id};
 use crate::metrics::Metrics;
 use crate::node::{Node, NodeConfig, WAITING_BYTES};
@@ -77,7 +77,9 @@ impl Daemon {
         let (signals, clock, metrics) = (Signals::listen()?, SystemClock::start(), Arc::new(Metrics::default()));
         let secrets = Arc::new(Secrets::new(&config.cluster, &load_keys(&config)?));
         let (storage, saved) = store::open(&config)?;
-        let (locator, endpoint) = Locator::bind(config.locator(), secrets.clone(), metrics.clone()).await?;
+        let members = saved.facts.peers.iter().map(|peer| peer.ip()).collect();
+        let (locator, endpoint) =
+            Locator::bind(LocatorSettings { members, ..config.locator() }, secrets.clone(), metrics.clone()).await?;
         let (control, http) = (ControlSocket::bind(&config.control).await?, admin::bind_http(&config.http.listen)?);
         let sealer = Arc::new(KeySealer::new(secrets.setting_roots()));
         let mut node = Node::new(node_config(&config, locator.advertised(), sealer.clone())?, saved, clock.now());

@@ -87,3 +87,48 @@ fn a_member_whose_absence_has_timed_out_is_not_missed_but_still_contacted() {
     fleet.world.network.heal();
     fleet.until("it is found", 10 * SECOND, Fleet::is_whole);
 }
+
+#[test]
+fn an_edit_survives_if_its_zone_yields_on_a_node_that_has_not_seen_it() {
+    for seed in 0..5 {
+        let mut fleet = discovering(seed, 3);
+        fleet.world.start(0, &[]);
+        fleet.pass(SECOND);
+        let (first, _) = fleet.edit(0, None);
+        fleet.world.machines[1].files.push(content(ZONE, 5000));
+        let isolate = |fleet: &mut Fleet, alone: usize| {
+            fleet.world.network.heal();
+            for other in (0..3).filter(|other| *other != alone) {
+                fleet.world.network.cut(alone, other);
+                fleet.world.network.cut(other, alone);
+            }
+        };
+        isolate(&mut fleet, 0);
+        [1, 2].into_iter().for_each(|index| fleet.world.start(index, &[]));
+        fleet.pass(5 * SECOND);
+        isolate(&mut fleet, 2);
+        let (second, _) = fleet.edit(2, None);
+        fleet.until("the zone yields", 60 * SECOND, |fleet| fleet.serving(&first) == 2);
+        fleet.pass(60 * SECOND);
+        fleet.world.network.heal();
+        fleet.until("both edits", 60 * SECOND, |fleet| [&first, &second].iter().all(|it| fleet.serving(it) == 3));
+    }
+}
+
+#[test]
+fn a_zone_that_a_node_has_brought_into_an_established_cluster_does_not_yield() {
+    let mut fleet = Fleet::new(1, 3, Network::good());
+    fleet.world.machines[0].files.clear();
+    fleet.world.machines[1].files.push(content(ZONE, 2026));
+    fleet.world.machines[2].files.push(content(ZONE, 5));
+    fleet.world.start(0, &[]);
+    fleet.world.start(1, &[0]);
+    fleet.world.start(2, &[]);
+    fleet.pass(5 * SECOND);
+    let addresses = vec![fleet.world.machines[2].addr];
+    fleet.world.handle(0, Event::Seeds { addresses, are_all: true });
+    fleet.until("they meet", 20 * SECOND, Fleet::is_whole);
+    fleet.pass(5 * SECOND);
+    let serial = |at: usize| fleet.world.machines[at].served.get(&origin(ZONE)).map(|zone| zone.serial());
+    assert!(fleet.running().all(|at| serial(at) == Some(2026)));
+}

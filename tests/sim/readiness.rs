@@ -79,6 +79,10 @@ fn only_the_node_that_cannot_fetch_edits_lags_and_it_names_the_cause() {
         fleet.pass(40 * SECOND);
         assert_eq!(fleet.states(), [Ready, Lagging, Ready][..count]);
         assert!(fleet.node_status(1).problems.concat().contains("filters TCP"), "{:?}", fleet.node_status(1).problems);
+        fleet.world.crash(0);
+        fleet.start(0);
+        fleet.pass(40 * SECOND);
+        assert_eq!(fleet.states(), [Ready, Lagging, Ready][..count], "after a restart of the current node");
         fleet.world.network.heal();
         fleet.await_states(5 * SECOND, &[Ready; 3][..count]);
     }

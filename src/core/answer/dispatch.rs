@@ -171,7 +171,9 @@ fn respond<'z: 'q, 'q>(
         message,
     };
     match resolution.run(question) {
-        Remaining::Resolve { name, .. } if zones.state().is_joining() && !context.server.is_seed(&name) => {
+        Remaining::Resolve { name, .. }
+            if zones.state().is_joining() && !context.server.is_seed(&name, context.client) =>
+        {
             message.set_error(Rcode::SERVFAIL, ExtendedError::NotReady);
             Remaining::Nothing
         }

@@ -50,9 +50,16 @@ pub struct Server {
 }
 
 impl Server {
-    /// Whether a name in wire form is that of a seed.
-    pub(super) fn is_seed(&self, name: &[u8]) -> bool {
-        self.seeds.iter().any(|seed| seed.as_wire().eq_ignore_ascii_case(name))
+    /// Whether a name in wire form is that of a seed. The machine's resolver also appends its search domains, and looks up the
+    /// targets of SRV records, which are usually in their domain.
+    pub(super) fn is_seed(&self, name: &[u8], client: IpAddr) -> bool {
+        let name = name.to_ascii_lowercase();
+        self.seeds.iter().map(|seed| seed.as_wire().to_ascii_lowercase()).any(|seed| {
+            let below_service = seed.get(usize::from(seed[0]) + 1..).unwrap_or_default();
+            let domain = below_service.strip_prefix(b"\x04_udp").or(below_service.strip_prefix(b"\x04_tcp"));
+            seed.len() > 1 && name.starts_with(&seed[..seed.len() - 1])
+                || client.is_loopback() && domain.is_some_and(|domain| name.ends_with(domain))
+        })
     }
 
     /// Whether a client may name those for whom it asks.

@@ -22,9 +22,9 @@ impl Node {
     }
 }
 
-/// The command that repeats the edits of a zone whose numbers other edits have taken.
+/// The command that repeats edits which the cluster's version of a zone has replaced.
 pub(super) fn repeat_edits((zone, changes): (Name, Vec<Change>)) -> Command {
-    let note = "edits that had the same numbers as others".to_owned();
+    let note = "edits that the cluster's version of the zone had replaced".to_owned();
     Command::Edit(Edit {
         zone,
         changes,

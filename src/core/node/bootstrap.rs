@@ -51,6 +51,8 @@ pub(super) struct Bootstrap {
     files: Option<Vec<Zone>>,
     /// Whether any of them has a marker.
     has_markers: bool,
+    /// Whether this node has started its cluster.
+    is_founder: bool,
     provisional: Arc<ZoneSet>,
     waited: Duration,
     warn_at: Duration,
@@ -171,9 +173,9 @@ impl NodeState {
 
     /// Ends the bootstrap, once the files are read: from now on the replica's zones are right. Returns the zones to
     /// import.
-    pub(super) fn end_bootstrap(&mut self) -> Option<Vec<Zone>> {
+    pub(super) fn end_bootstrap(&mut self, is_founder: bool) -> Option<Vec<Zone>> {
         let files = self.bootstrap.files.take().filter(|_| !self.bootstrap.is_done)?;
-        self.bootstrap.is_done = true;
+        (self.bootstrap.is_done, self.bootstrap.is_founder) = (true, is_founder);
         self.facts.initialised = true;
         self.persist_facts();
         let unknown: Vec<Zone> = files.into_iter().filter(|content| self.may_import(content)).collect();
@@ -190,7 +192,12 @@ impl NodeState {
 
     /// The notes by which imported zones yield to a cluster that this node does not know yet.
     pub(super) fn import_notes(&self) -> Vec<Change> {
-        let kinds = [(NoteKind::Tentative, self.bootstrap.joins), (NoteKind::Copied, self.bootstrap.has_markers)];
+        let Bootstrap { joins, is_founder, has_markers, .. } = self.bootstrap;
+        // Among nodes that discover each other, the founder need not be the one with the files.
+        let is_young = self.replica.catalog().members().next().is_none() && self.config.settings.discover
+            || !self.replica.notes(NoteKind::Tentative).is_empty();
+        let kinds =
+            [(NoteKind::Tentative, joins && (is_founder || is_young)), (NoteKind::Copied, is_founder && has_markers)];
         let add = vec![format!("{} {}", self.config.name, self.out.now().wall_ms)];
         let note = |(kind, _)| EntryEdit { kind, remove: Vec::new(), add: add.clone() }.changes();
         kinds.into_iter().filter(|(_, applies)| *applies).flat_map(note).collect()

@@ -3,11 +3,14 @@
 //! A deletion records the version that it saw. A node that has more edits adds their changes to that row. One member applies
 //! them once the zone is restored, or drops them if another zone takes the name.
 
+use super::authorship::repeat_edits;
 use super::state::NodeState;
 use super::{Command, Edit, Severity};
 use crate::blocking::policy_zone;
 use crate::cluster_state::EntryChange;
-use crate::replica::{ActorId, Dot, EditMode, EditOrigin, EditRequest, EditSource, VersionVector, ZoneReplica};
+use crate::replica::{
+    ActorId, Dot, EditMode, EditOrigin, EditRequest, EditSource, ListedZone, VersionVector, ZoneReplica,
+};
 use crate::tables::{DeletedZone, Kind, MissedChange, RowChange};
 use crate::zone::{Change, Name};
 
@@ -53,13 +56,19 @@ impl NodeState {
 
     /// The commands that save the edits which the latest deletions had not seen.
     pub(super) fn save_missed_edits(&mut self) -> Vec<Command> {
-        self.replica.take_delisted().iter().filter_map(|zone| self.save_missed(zone)).collect()
+        let saved = Vec::from_iter(self.replica.take_delisted().iter().filter_map(|zone| self.save_missed(zone)));
+        // The cluster's incarnation can arrive later than its listing.
+        let moved = self.moving_edits.extract_if(.., |(origin, _)| self.replica.serving(origin).is_some());
+        saved.into_iter().chain(moved.map(repeat_edits)).collect()
     }
 
     fn save_missed(&mut self, zone: &ZoneReplica) -> Option<Command> {
         let (origin, incarnation) = (zone.state().zone(), zone.state().incarnation().to_string());
         let deletions = self.tables().with_prefix::<DeletedZone>(&format!("{origin} "));
-        let deleted = deletions.into_iter().rfind(|deleted| deleted.incarnation == incarnation)?;
+        let Some(deleted) = deletions.into_iter().rfind(|deleted| deleted.incarnation == incarnation) else {
+            self.move_edits(zone);
+            return None;
+        };
         let (key, mut seen) = (deleted.key(), VersionVector::new());
         deleted.seen.iter().for_each(|&(actor, seq)| seen.advance(Dot { actor: ActorId(actor), seq }));
         let version = Some(zone.state().version()).filter(|version| !seen.includes(version))?;
@@ -79,6 +88,20 @@ impl NodeState {
         self.out.report(Severity::Warn, message);
         let change = EntryChange::KeepMissed { key, seen: dots(version), missed };
         Some(Command::system(change, format!("edits of the deleted zone {origin} kept")))
+    }
+
+    /// Keeps the edits of an imported zone for the cluster's, if it has yielded on a node that had not seen them. Deletions and
+    /// replacements leave a stub or a later generation instead.
+    fn move_edits(&mut self, zone: &ZoneReplica) {
+        let (origin, catalog) = (zone.state().zone(), self.replica.catalog());
+        let is_first = |it: &ListedZone| it.generation == 1 && !catalog.is_mirrored(it.incarnation);
+        if catalog.stub(origin).is_some() || !catalog.of(origin).all(is_first) || zone.snapshot().is_signed() {
+            return;
+        }
+        let mut imported = VersionVector::new();
+        imported.advance(Dot { actor: zone.state().incarnation().genesis_actor(), seq: 1 });
+        let changes = Vec::from_iter(zone.changes_since(&imported).into_iter().map(Change::from));
+        self.moving_edits.extend((!changes.is_empty()).then(|| (origin.clone(), changes)));
     }
 
     /// Whether a deleted zone with missed edits exists again.

@@ -138,6 +138,8 @@ pub enum Event {
     Discovered(SocketAddr),
     /// This node has another gossip address.
     Moved(SocketAddr),
+    /// Why this node lacks the gossip address that its settings describe, if it does.
+    AddressProblem(Option<String>),
     /// Members that stay away for this time are no longer missed.
     AbsenceTimeout(Option<Duration>),
     /// The shell uses the cluster's settings. See [`super::Node::await_settings`].

@@ -219,6 +219,7 @@ impl Node {
                 state.with_membership(|membership, now, out| membership.move_to(addr, now, out));
             }
             Event::AbsenceTimeout(timeout) => state.absence_timeout = timeout,
+            Event::AddressProblem(problem) => state.address_problem = problem,
             Event::SettingsApplied => state.end_wait_for_settings(),
             Event::Report(report) => self.set_report(*report),
             Event::Leave => {
@@ -464,7 +465,7 @@ impl Node {
 
     /// Ends the bootstrap if the zone files are read, and imports the zones that the cluster lacks.
     fn end_bootstrap(&mut self) -> bool {
-        let Some(unknown) = self.state.end_bootstrap() else { return false };
+        let Some(unknown) = self.state.end_bootstrap(!self.sync.is_synced()) else { return false };
         if !unknown.is_empty() {
             self.edits.enqueue(&mut self.state, None, Command::Import(unknown));
         }

@@ -43,15 +43,19 @@ impl Node {
     /// Nodes that have all restarted cannot vouch for each other while a member is away, because it may have later edits.
     /// Under constant edits, some may always be on their way to disk, so a node that `has_waited` ignores that.
     fn is_current(&self, has_waited: bool) -> bool {
-        let (state, mut members) = (&self.state, self.state.membership.roster().active());
-        let is_ready = |member: &Member| member.report().is_some_and(|it| it.readiness == ReadinessState::Ready);
+        let (state, members) = (&self.state, || self.state.membership.roster().active());
+        let reports = |member: &Member, state| member.report().is_some_and(|it| it.readiness == state);
+        // A member that lags behind this node may never be equal to it.
+        let is_known = |member: &Member| self.has_edits_of(member) || reports(member, ReadinessState::Lagging);
         (has_waited || state.durability.published_root() == state.replica.root())
-            && (members.any(|member| self.has_edits_of(member) && is_ready(member)) || self.has_edits_of_all())
+            && (members().any(|member| self.has_edits_of(member) && reports(member, ReadinessState::Ready))
+                || members().all(is_known) && !state.misses(|_| true))
     }
 
-    /// Whether no member is away, and none has an edit that this node lacks.
+    /// Whether no member is away, for however long, and none has an edit that this node lacks.
     pub(super) fn has_edits_of_all(&self) -> bool {
-        self.state.membership.roster().active().all(|member| self.has_edits_of(member)) && !self.state.misses(|_| true)
+        let mut members = self.state.membership.roster().iter().filter(|member| !member.is_forgotten());
+        members.all(|member| self.has_edits_of(member)) && self.state.unreached().next().is_none()
     }
 
     fn has_edits_of(&self, member: &Member) -> bool {

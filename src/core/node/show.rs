@@ -62,7 +62,7 @@ impl Node {
 
     pub(super) fn problems(&self) -> Vec<String> {
         let lock = self.readiness.reason.clone().filter(|_| self.readiness.state == ReadinessState::Locked);
-        let unfit = [self.state.rejection(), self.state.bootstrap_problem(), lock];
+        let unfit = [self.state.rejection(), self.state.address_problem.clone(), self.state.bootstrap_problem(), lock];
         unfit.into_iter().flatten().chain(self.storage_problems()).chain(self.sync.lag(&self.state)).collect()
     }
 

@@ -21,7 +21,7 @@ use crate::membership::{LEVEL, Member, MemberEntry, Membership, Output};
 use crate::readiness::ReadinessHistory;
 use crate::replica::{ActorId, Changed, EditSource, Facts, IncarnationId, Replica, Write};
 use crate::tables::Tables;
-use crate::zone::{Name, ZoneSet};
+use crate::zone::{Change, Name, ZoneSet};
 
 /// Up to this many live members a cluster is small: every member compares its zones with each new one at once. In a
 /// larger cluster this many do, chosen at random, and the others hear of the new member by gossip.
@@ -54,9 +54,12 @@ pub(super) struct NodeState {
     pub(super) disowned: BTreeSet<ActorId>,
     /// Whether a member may have edits of this node's actor that the store lacks. See [`super::authorship`].
     pub(super) is_actor_in_doubt: bool,
+    /// The edits of zones that have yielded, until the cluster's incarnations are here.
+    pub(super) moving_edits: Vec<(Name, Vec<Change>)>,
     pub(super) history: ReadinessHistory,
     /// The time after which a member that stays away is no longer missed.
     pub(super) absence_timeout: Option<Duration>,
+    pub(super) address_problem: Option<String>,
     started_ms: u64,
     last_request: u64,
     /// The time until which a node that has restarted does not take the members that it has found for all of them.
@@ -85,8 +88,10 @@ impl NodeState {
             recent_roots: RecentRoots::default(),
             tables: Tables::new(Arc::clone(&config.sealer)),
             is_actor_in_doubt: facts.actor.is_some() && !facts.peers.is_empty(),
+            moving_edits: Vec::new(),
             history: ReadinessHistory::default(),
             absence_timeout: None,
+            address_problem: None,
             started_ms: now.wall_ms,
             config,
             facts,
@@ -301,7 +306,9 @@ impl NodeState {
     pub(super) fn not_understood(&mut self, from: SocketAddr, error: &WireError) {
         self.out.push(Effect::Malformed);
         if let WireError::Version(level) = *error {
-            self.levels.refused_at = Some(self.out.now().mono).filter(|_| level > LEVEL).or(self.levels.refused_at);
+            if level > LEVEL && self.facts.peers.contains(&from) {
+                self.levels.refused_at = Some(self.out.now().mono);
+            }
             self.note_incompatible(
                 from,
                 Severity::Error,

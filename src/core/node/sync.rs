@@ -120,7 +120,6 @@ impl Synchronisation {
     /// A member is down or has left.
     pub(super) fn on_gone(&mut self, addr: SocketAddr) {
         self.peers.forget(addr);
-        self.lag.take_if(|lag| lag.member == addr);
     }
 
     /// This node has left the cluster.

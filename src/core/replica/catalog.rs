@@ -61,7 +61,7 @@ pub enum NoteKind {
     Parent,
     /// The addresses of the targets of ALIAS records.
     Alias,
-    /// The imports of zone files by joining nodes since the last edit by a user. See `yielding`.
+    /// The imports of zone files into a cluster that no user has edited yet. See `yielding`.
     Tentative,
     /// The imports of zone files with markers.
     Copied,

@@ -1,7 +1,7 @@
 //! Zones that a node imported from its files before it knew its cluster. As long as nobody edits one, it yields to that cluster.
 //!
-//! The batch that lists such zones also adds a note to the catalog. A zone that a joining node imported is *tentative* until a user
-//! edits anything: it yields to another incarnation, and to a deletion. A zone that was *copied* from a file with a marker yields to a
+//! The batch that lists such zones also adds a note to the catalog. The zones of a cluster that was started because no other could be
+//! found are *tentative* until a user edits anything. Such a zone yields to another incarnation, and to a deletion. A zone that was *copied* from a file with a marker yields to a
 //! deletion that is newer than the file. All nodes stop serving a zone that yields, and one removes it from the catalog.
 
 use super::catalog::change_catalog_notes;

@@ -82,7 +82,7 @@ impl Job for DeviceNamesJob {
 impl LocalFeature {
     /// `None` until the node knows its members and has read its lease files.
     fn due_leases(&self, status: &NodeStatus) -> Option<Vec<RowChange>> {
-        if !status.initialised || status.rejoining {
+        if !status.readiness.state.runs_jobs() || status.rejoining {
             return None;
         }
         let current =

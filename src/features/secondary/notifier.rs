@@ -86,7 +86,10 @@ impl Notifier {
     /// Runs until `stop`. All zones count as changed when the node has joined its cluster: if it was responsible for a
     /// secondary before a short stop, no other node has notified it of the last changes.
     pub async fn run(self, stop: CancellationToken) {
-        if stop.run_until_cancelled(self.status_handle.wait_for(|node_status| node_status.initialised)).await.is_none()
+        if stop
+            .run_until_cancelled(self.status_handle.wait_for(|status| status.readiness.state.runs_jobs()))
+            .await
+            .is_none()
         {
             return;
         }

@@ -246,15 +246,16 @@ impl HolderThread {
         let it = &self.holders[&link];
         // A node that has just started is heard before the cluster counts it as a member again.
         let names: BTreeSet<&str> = peers.keys().map(String::as_str).chain(it.holder.heard()).collect();
-        let reached = names.into_iter().filter_map(|name| {
-            let source = self.sources.get(&(link, name.to_owned()));
-            let known = source.into_iter().chain(peers.get(name).into_iter().flatten());
+        let reached = names.into_iter().flat_map(|name| {
             // Every link has the network of link-local addresses.
             let is_link_local =
                 |address: &SocketAddr| matches!(address.ip(), IpAddr::V6(ip) if ip.is_unicast_link_local());
-            known.copied().find(|address| it.link.reaches(address.ip()) && !is_link_local(address))
+            let is_on_link = |address: &&SocketAddr| it.link.reaches(address.ip()) && !is_link_local(address);
+            // Either can be outdated after a change of addresses.
+            let source = self.sources.get(&(link, name.to_owned())).filter(is_on_link);
+            source.into_iter().chain(peers.get(name).into_iter().flatten().find(is_on_link)).copied()
         });
-        for to in reached.collect::<Vec<_>>() {
+        for to in reached.collect::<BTreeSet<_>>() {
             let datagram = self.sealer.seal(to, &payload);
             self.send(to, &datagram);
         }

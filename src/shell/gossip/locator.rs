@@ -28,7 +28,7 @@ const FIRST_TIME: Duration = Duration::from_millis(500);
 const LONGEST_PAUSE: Duration = Duration::from_secs(30);
 const UNRESOLVED_PAUSE: Duration = Duration::from_secs(3);
 
-/// The settings of gossip. Changes of the first three are ignored.
+/// The settings of gossip. Changes of the first three and of the members are ignored.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct LocatorSettings {
     /// The address and the port of the sockets.
@@ -39,6 +39,8 @@ pub struct LocatorSettings {
     pub discover: bool,
     /// The seeds as `host:port`.
     pub seeds: Vec<String>,
+    /// The addresses of some members. The locator replaces them by the one that it has discovered last.
+    pub members: Vec<IpAddr>,
     /// The service and anycast addresses.
     pub shared: Vec<IpAddr>,
     /// See [`Event::AbsenceTimeout`].
@@ -55,6 +57,8 @@ pub struct Locator {
     binding: Arc<Binding>,
     /// The group that the node has joined, with the address and the interface.
     discovery: Option<(Discovery, (IpAddr, u32))>,
+    /// Why there is no address to advertise.
+    problem: Option<String>,
     /// The last warning, which is not repeated.
     warning: String,
 }
@@ -83,7 +87,9 @@ impl LocatorSettings {
         // Debian resolves a machine's own name to a loopback address.
         let is_hint = |seed: &&SocketAddr| !seed.ip().is_loopback() || seed.port() != self.listen.1 && !self.discover;
         let seeds = Vec::from_iter(self.addresses_of_seeds(resolved).filter(is_hint).map(SocketAddr::ip));
-        let chosen = AddressChoice { seeds: &seeds, named: &named, shared: &self.shared, current }.choose(&setting.0);
+        let chosen =
+            AddressChoice { seeds: &seeds, members: &self.members, named: &named, shared: &self.shared, current }
+                .choose(&setting.0);
         // Behind NAT, no interface has the advertised address.
         let behind_nat = named.first().filter(|_| self.advertise.as_ref() == Some(setting));
         chosen.or_else(|| Some((*behind_nat?, "of the host name".to_owned())))
@@ -110,8 +116,16 @@ impl Locator {
             Endpoint::bind((first.unwrap_or(Ipv4Addr::LOCALHOST.into()), *port).into(), secrets, metrics).await?;
         let binding = Arc::clone(&endpoint.datagrams.binding);
         let advertised = (Ipv4Addr::LOCALHOST, binding.address().port()).into();
-        let mut locator =
-            Locator { settings, resolved, own: None, advertised, binding, discovery: None, warning: String::new() };
+        let mut locator = Locator {
+            settings,
+            resolved,
+            own: None,
+            advertised,
+            binding,
+            discovery: None,
+            problem: None,
+            warning: String::new(),
+        };
         locator.follow_address();
         Ok((locator, endpoint))
     }
@@ -129,7 +143,7 @@ impl Locator {
         node: mpsc::Sender<Event>,
     ) {
         let (mut looks, mut pause, mut resolve_at) = (interval(LOOK_EVERY), LOOK_EVERY, Instant::now());
-        let (mut resolving, mut reported) = (None::<BoxFuture<'_, Resolved>>, None);
+        let (mut resolving, mut reported, mut problem) = (None::<BoxFuture<'_, Resolved>>, None, None);
         settings.mark_changed();
         while !node.is_closed() {
             let mut events = Vec::new();
@@ -146,6 +160,9 @@ impl Locator {
                 }
                 found = or_never(self.discovery.as_mut().map(|(it, _)| it.receive(&sealer))) => {
                     if let Some(address) = found {
+                        if address != self.advertised {
+                            self.settings.members = vec![address.ip()];
+                        }
                         let _ = node.send(Event::Discovered(address)).await;
                     }
                     continue;
@@ -156,6 +173,9 @@ impl Locator {
             if self.follow_address() {
                 (pause, resolve_at) = (LOOK_EVERY / 2, Instant::now());
                 events.push(Event::Moved(self.advertised));
+            }
+            if std::mem::replace(&mut problem, self.problem.clone()) != self.problem {
+                events.push(Event::AddressProblem(self.problem.clone()));
             }
             self.join_group();
             if resolving.is_none() && Instant::now() >= resolve_at {
@@ -189,13 +209,13 @@ impl Locator {
                     Err(error) => self.warn(error.to_string()),
                 }
             }
-            None if self.own.is_none() && outside.is_none() => self.warn(
-                "the machine has no address that suits gossip.listen; gossip stays on loopback until it has one"
-                    .to_owned(),
-            ),
             _ => {}
         }
         let advertised = outside.unwrap_or_else(|| Some(SocketAddr::new(self.own?, bound.port())));
+        let setting = if outside.is_some() { "gossip.advertise" } else { "gossip.listen" };
+        self.problem =
+            advertised.is_none().then(|| format!("no address matches {setting}; other nodes cannot reach this one"));
+        self.problem.clone().into_iter().for_each(|problem| self.warn(problem));
         let before = self.advertised;
         self.advertised = advertised.unwrap_or(before);
         // With a wildcard socket, the firewalls of other nodes expect the advertised address.

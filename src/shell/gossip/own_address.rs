@@ -13,7 +13,7 @@ const OUTSIDE: [IpAddr; 2] =
 /// How a setting describes an address of this node.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum OwnAddress {
-    /// The address on the route to the seeds, or else on the default route.
+    /// The address on the route to the seeds, in the network of members, or else on the default route.
     Automatic,
     /// This address. For a wildcard, other nodes get an automatic one.
     Literal(IpAddr),
@@ -28,6 +28,8 @@ pub enum OwnAddress {
 pub struct AddressChoice<'a> {
     /// The addresses of the seeds.
     pub seeds: &'a [IpAddr],
+    /// The addresses of some members.
+    pub members: &'a [IpAddr],
     /// The addresses of the host name in the setting.
     pub named: &'a [IpAddr],
     /// The addresses that other nodes can have too.
@@ -78,13 +80,19 @@ impl AddressChoice<'_> {
             }))
         };
         let others = links.iter().filter(|link| link.index != LOOPBACK && !link.is_of_containers());
-        let (physical, tunnels): (Vec<&Link>, Vec<&Link>) = others.partition(|link| !link.hardware.is_empty());
+        let (physical, tunnels): (Vec<&Link>, Vec<&Link>) = others.clone().partition(|link| !link.hardware.is_empty());
         let own_seeds = links.iter().flat_map(|link| self.usable(link)).filter(|ip| self.seeds.contains(ip));
+        let near_members = others.clone().filter(|link| self.members.iter().any(|member| link.reaches(*member)));
+        let is_of_members = |ip: &IpAddr| self.members.iter().any(|it| it.is_ipv4() == ip.is_ipv4());
         let is_local = !self.seeds.is_empty() && self.seeds.iter().all(IpAddr::is_loopback);
         vec![
             (own_seeds.filter(|ip| !ip.is_loopback()).collect(), "which is among the seeds"),
             (towards(self.seeds, |_| true), "from the route to the seeds"),
             (self.seeds.iter().copied().filter(|_| is_local).collect(), "because all seeds are on this machine"),
+            (
+                near_members.flat_map(|link| self.usable(link)).filter(is_of_members).collect(),
+                "in the network of members",
+            ),
             // A VPN can take the default route at any time.
             (towards(&OUTSIDE, |link| !link.hardware.is_empty() && !link.is_of_containers()), "from the default route"),
             (physical.into_iter().flat_map(|link| self.usable(link)).collect(), "without a default route"),

@@ -103,6 +103,8 @@ fn the_same_command_forms_one_cluster_that_survives_new_addresses() {
     await_cluster(&nodes);
     assert!(nodes[0].log().contains("the gossip address is 10.98.0.1:7946"), "{}", nodes[0].log());
     assert_replicates(&nodes, "first", [1, 2, 3]);
+    nodes[0].told(&["service", "add", "10.98.0.53"]);
+    until("one holder", || lan.net.holder("10.98.0.53").is_some());
 
     for (name, hosts) in [("moved", [11, 12, 13]), ("swapped", [12, 11, 13])] {
         (0..2).chain((name == "moved").then_some(2)).for_each(|index| lan.renumber(index, hosts[index].into()));
@@ -111,7 +113,13 @@ fn the_same_command_forms_one_cluster_that_survives_new_addresses() {
         });
         await_cluster(&nodes);
         assert_replicates(&nodes, name, hosts);
+        until("one holder", || lan.net.holder("10.98.0.53").is_some());
     }
+
+    lan.net.ip(0, "addr add 10.77.0.1/24 dev up0; route add default via 10.77.0.254");
+    nodes[0].kill();
+    nodes[0].start();
+    assert_eq!(gossip(&nodes[0]), "10.98.0.12:7946", "a new default route is no reason to leave the members");
 
     nodes.iter_mut().for_each(Node::kill);
     (0..CLIENT).for_each(|index| lan.renumber(index, 21 + index));
@@ -127,7 +135,7 @@ fn discovery_waits_for_a_network_works_over_ipv6_and_ignores_strangers() {
     (0..CLIENT).for_each(|index| lan.net.ip(index, "addr flush dev eth scope global"));
     let mut nodes = lan.nodes(&["--discover"]);
     nodes.iter_mut().for_each(Node::start);
-    until("the reason", || said(&nodes[0].ctl(&["status"])).contains("has no network yet"));
+    until("the reason", || said(&nodes[0].ctl(&["status"])).contains("no address matches gossip.listen"));
 
     let mut strangers = [
         lan.node(CLIENT, "foreign", &["--discover", "--gossip", "[::]:7950"]),

@@ -174,13 +174,17 @@ fn a_node_with_a_full_disk_refuses_revoked_credentials_at_once() {
         two.status()["problems"].to_string().contains("does not serve later edits")
     });
 
-    assert_eq!(one.told(&["token", "remove", "told"]), "token told removed on all nodes\n");
+    // The node would accept the token again after a restart, so it does not count.
+    assert!(
+        one.told(&["token", "remove", "told"]).starts_with("token told removed on 1 of 2 nodes\nnot confirmed by two")
+    );
     one.told(&["tsig", "remove", "copy"]);
     curl(&second, "/v1/session/end", &["-X", "POST", "-H", &session]);
     assert!(!is_accepted(&second, &told) && !transfers(&two) && !is_accepted(&second, &session));
     assert!(!is_accepted(&first, &session) && is_accepted(&second, &other_session) && is_accepted(&second, &kept));
 
-    assert_eq!(two.told(&["token", "remove", "own"]), "token own removed on all nodes\n", "the other node stores it");
+    let removed = two.told(&["token", "remove", "own"]);
+    assert!(removed.starts_with("token own removed on 1 of 2 nodes\nnot confirmed by two"), "{removed}");
     let tokens: Value = serde_json::from_str(&one.told(&["token", "list", "--json"])).expect("JSON");
     assert!(!is_accepted(&first, &own) && !is_accepted(&second, &own) && !tokens.to_string().contains("\"own\""));
 

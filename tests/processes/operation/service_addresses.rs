@@ -138,7 +138,8 @@ fn another_machine_with_a_service_address_is_named_on_all_nodes() {
         if are_told(std::slice::from_ref(&hardware)) { Err("it is still named") } else { Ok(()) }
     });
 
-    // A node of another cluster takes one of them.
+    // A node of another cluster takes one of them while it gets no answers there.
+    (0..NODES).for_each(|index| net.cut(index, NODES));
     let config = scene.path("far.toml");
     std::fs::write(&config, format!("cluster = \"lab\"\n[dns]\nservice = [\"{V4}\"]\n"))
         .expect("the directory is ours");
@@ -147,6 +148,8 @@ fn another_machine_with_a_service_address_is_named_on_all_nodes() {
     net.place(&mut far, NODES, 53);
     far.save(ORIGIN, ZONE);
     far.start();
+    until("the takeover", || far.log().contains("holds the service address"));
+    (0..NODES).for_each(|index| net.heal(index, NODES));
     until("all nodes to name the other cluster", || are_told(&[format!("far of cluster lab ({hardware})")]));
     until("the other cluster to name a node", || plain(far.told(&["status"])).contains("of cluster grapevine ("));
 }

@@ -1,8 +1,6 @@
 //! Stages edits, new zones and changes of the catalog: the replica makes their batches, which then go to disk.
 
-use std::collections::BTreeSet;
-
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::queue::{Creation, QueuedEdit};
 use super::{Edits, Waiter, refusal};

@@ -31,7 +31,7 @@ impl Lag {
 impl Synchronisation {
     /// Notes a version that a member has announced.
     pub(super) fn expect(&mut self, state: &NodeState, member: SocketAddr, (incarnation, serial, _): Point) {
-        if !self.lag.as_ref().is_some_and(|lag| lag.lasts(state)) {
+        if !self.lag.as_ref().is_some_and(|lag| lag.lasts(state) && state.is_member(lag.member)) {
             let lag = Lag { member, incarnation, serial, since: state.out.now().mono, cause: None };
             self.lag = Some(lag).filter(|lag| lag.lasts(state));
         }
@@ -52,7 +52,7 @@ impl Synchronisation {
     pub(in crate::node) fn lag(&self, state: &NodeState) -> Option<String> {
         let lag =
             self.lag.as_ref().filter(|lag| state.out.now().mono >= lag.since + STALE_AFTER && lag.lasts(state))?;
-        let member = &state.membership.roster().get(lag.member)?.identity.name;
+        let member = &state.membership.roster().get(lag.member).filter(|it| it.state.is_active())?.identity.name;
         let cause = lag.cause.as_deref().unwrap_or("it has not finished fetching them");
         Some(format!("it lacks edits that {member} has: {cause}"))
     }

@@ -310,6 +310,8 @@ impl Synchronisation {
         if let Some(incarnation) = session.repairs.pop_front() {
             return self.go_on(state, peer, session, SessionStep::Repair(incarnation), Request::State { incarnation });
         }
+        // The member may have lost the edit with its store.
+        self.lag.take_if(|lag| lag.member == peer);
         if session.initialised && !std::mem::replace(&mut self.is_synced, true) {
             // A new node has lined up all members, in case only one of them has the cluster's zones.
             for skipped in self.sessions.shorten_queue(SMALL_CLUSTER) {

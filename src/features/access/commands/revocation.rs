@@ -23,7 +23,7 @@ pub(crate) fn revoke<A: DeserializeOwned>(
 
 /// Lists the nodes that may still accept the credential. The revocation is stored, so the command has succeeded.
 pub(crate) fn report_unconfirmed(Confirmation { pending, down, .. }: &Confirmation) -> Result<(), CommandFailure> {
-    let pending_names = pending.iter().map(|node| format!("{node} (no answer)"));
+    let pending_names = pending.iter().map(|node| format!("{node} (no answer or a full disk)"));
     let names: Vec<String> = pending_names.chain(down.iter().map(|node| format!("{node} (down)"))).collect();
     if !names.is_empty() {
         print(&format!(

@@ -45,7 +45,7 @@ pub(crate) struct InitArgs {
     /// A virtual IP (VIP) for clients to query; one node at a time holds it
     #[arg(long, value_name = "ADDRESS")]
     service: Option<String>,
-    /// Let the nodes find each other in the LAN by multicast, also after their addresses have changed
+    /// Let the nodes find each other in the LAN by multicast
     #[arg(long)]
     discover: bool,
 }

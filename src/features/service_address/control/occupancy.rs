@@ -1,4 +1,4 @@
-//! Keeps a node that has reached no member away from the virtual IPs at which another machine answers DNS queries.
+//! Keeps a node that has reached no current member away from the virtual IPs at which another machine answers DNS queries.
 //!
 //! Such a node cannot know whether its cluster is down, or has gone on without it.
 
@@ -11,6 +11,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
 
 use crate::address_holder::{HolderState, is_answered};
+use crate::cluster::others;
 use crate::late_address::is_here;
 use crate::netlink::links;
 use crate::ports::{RecentStatus, StatusHandle, StatusScope, publish};
@@ -20,23 +21,26 @@ use crate::service_address::Role;
 /// The time of a round of queries. Machines in a LAN answer much sooner.
 const ROUND: Duration = Duration::from_millis(400);
 
-/// Whether another machine has each address in the node's LANs. `None` once the node has reached a member.
+/// Whether another machine has each address in the node's LANs. `None` once the node has caught up with a member.
 pub(super) type Occupancy = Option<BTreeMap<IpAddr, bool>>;
 
-/// Queries the addresses until the node reaches a member.
+/// Queries the addresses until then.
 pub(super) async fn watch(status: StatusHandle, handle: HolderState, port: u16, occupancy: watch::Sender<Occupancy>) {
     let mut status = RecentStatus::new(status, StatusScope::Members);
     loop {
-        let (readiness, end) = (status.get().await.readiness.clone(), Instant::now() + ROUND);
-        if !readiness.is_alone {
+        let (status, end) = (status.get().await.clone(), Instant::now() + ROUND);
+        let readiness = &status.readiness;
+        if !readiness.is_alone && !matches!(readiness.state, ReadinessState::Starting | ReadinessState::Stale) {
             return drop(occupancy.send_replace(None));
         }
         // A node that misses its members also gives way to one that has taken the address later.
         let has_rival = |address| {
-            let mut others = handle.others.borrow().clone().into_iter();
-            readiness.state != ReadinessState::Ready && others.any(|it| it.address == address && it.node.is_some())
+            let mut machines = handle.others.borrow().clone().into_iter();
+            readiness.state != ReadinessState::Ready && machines.any(|it| it.address == address && it.node.is_some())
         };
+        let is_members = |address| others(&status).flat_map(|it| &it.report).any(|it| it.held.contains(&address));
         let is_occupied = async |address: IpAddr| match is_here(address) {
+            false if is_members(address) => (address, false),
             true => (address, has_rival(address)),
             false => (address, is_answered(SocketAddr::new(address, port), ROUND).await),
         };
@@ -52,7 +56,7 @@ pub(super) fn role(occupancy: &Occupancy, address: IpAddr, role: Role) -> Role {
     match (&role, occupancy.as_ref().map(|known| known.get(&address))) {
         (Role::VirtualIp, Some(None)) => Role::Undecided,
         (Role::VirtualIp, Some(Some(true))) => Role::Excluded(format!(
-            "it has reached no member since its start, and another machine answers DNS queries at {address}"
+            "it has reached no current member since its start, and another machine answers DNS queries at {address}"
         )),
         _ => role,
     }
