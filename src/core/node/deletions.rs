@@ -8,9 +8,7 @@ use super::state::NodeState;
 use super::{Command, Edit, Severity};
 use crate::blocking::policy_zone;
 use crate::cluster_state::EntryChange;
-use crate::replica::{
-    ActorId, Dot, EditMode, EditOrigin, EditRequest, EditSource, ListedZone, VersionVector, ZoneReplica,
-};
+use crate::replica::{ActorId, Dot, EditMode, EditOrigin, EditRequest, EditSource, VersionVector, ZoneReplica};
 use crate::tables::{DeletedZone, Kind, MissedChange, RowChange};
 use crate::zone::{Change, Name};
 
@@ -90,12 +88,10 @@ impl NodeState {
         Some(Command::system(change, format!("edits of the deleted zone {origin} kept")))
     }
 
-    /// Keeps the edits of an imported zone for the cluster's, if it has yielded on a node that had not seen them. Deletions and
-    /// replacements leave a stub or a later generation instead.
+    /// Keeps the edits of an imported zone for the cluster's, if it has yielded on a node that had not seen them.
     fn move_edits(&mut self, zone: &ZoneReplica) {
-        let (origin, catalog) = (zone.state().zone(), self.replica.catalog());
-        let is_first = |it: &ListedZone| it.generation == 1 && !catalog.is_mirrored(it.incarnation);
-        if catalog.stub(origin).is_some() || !catalog.of(origin).all(is_first) || zone.snapshot().is_signed() {
+        let origin = zone.state().zone();
+        if zone.snapshot().is_signed() || !self.replica.has_yielded(origin) {
             return;
         }
         let mut imported = VersionVector::new();

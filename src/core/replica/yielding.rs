@@ -5,8 +5,8 @@
 //! deletion that is newer than the file. All nodes stop serving a zone that yields, and one removes it from the catalog.
 
 use super::catalog::change_catalog_notes;
-use super::{ListedZone, NoteKind, Replica, ZoneReplica};
-use crate::zone::{Change, Name, RecordType, rdata};
+use super::{EditOrigin, ListedZone, NoteKind, Replica, ZoneReplica};
+use crate::zone::{Change, Name, RecordKey, RecordType, rdata};
 
 impl Replica {
     /// Whether an incarnation yields.
@@ -26,6 +26,16 @@ impl Replica {
     /// The incarnations of a name that yield.
     pub(super) fn yielding(&self, origin: &Name) -> impl Iterator<Item = &ListedZone> {
         self.catalog().of(origin).filter(|member| self.yields(member))
+    }
+
+    /// Whether the incarnation that was last removed from the catalog has yielded to another. A replacement adds a listing with
+    /// the same batch, and a user's removal is not the system's.
+    pub fn has_yielded(&self, origin: &Name) -> bool {
+        let is_listing = |key: &RecordKey| key.rtype == RecordType::PTR && key.rdata.as_wire() == origin.as_wire();
+        let mut batches = self.get(self.catalog_id()).into_iter().flat_map(ZoneReplica::newest_batches);
+        let removal = batches.find(|batch| batch.removes.iter().any(|(key, _)| is_listing(key)));
+        removal.is_some_and(|batch| batch.adds.is_empty() && batch.source.origin == EditOrigin::System)
+            && self.catalog().of(origin).next().is_some()
     }
 
     /// Whether every batch that lists an incarnation has added a note of this kind. Several nodes can import the same file.
