@@ -42,41 +42,55 @@ impl GossipConfig {
             |seed: &Seed| seed.host == "localhost" || seed.host.parse().is_ok_and(|ip: IpAddr| ip.is_loopback());
         let is_automatic = discover || (key_file.is_some() || insecure) && !join.iter().all(is_local);
         let usual = if is_automatic { OwnAddress::Automatic } else { OwnAddress::Literal(Ipv4Addr::LOCALHOST.into()) };
-        let (listen, advertise) = (layers.one(GOSSIP_LISTEN, (usual, GOSSIP_PORT)), layers.maybe(GOSSIP_ADVERTISE));
+        let (address, port) = layers.one(GOSSIP_LISTEN, (usual, Some(GOSSIP_PORT)));
+        let listen = (address, port.unwrap_or(GOSSIP_PORT));
+        let advertise = layers.maybe::<OwnSocket>(GOSSIP_ADVERTISE).map(|(it, port)| (it, port.unwrap_or(listen.1)));
         let absence_timeout = layers.maybe(GOSSIP_ABSENCE_TIMEOUT).map(|Age::<1>(time)| time);
         GossipConfig { listen, advertise, join, discover, key_file, insecure, absence_timeout }
     }
 }
 
-impl SettingValue for (OwnAddress, u16) {
+/// An address of this node as it is written, with the port if it has one.
+type OwnSocket = (OwnAddress, Option<u16>);
+
+impl SettingValue for OwnSocket {
     fn wanted() -> String {
-        "an address, an interface, a network or a host name, with a port if that is not 7946, such as 192.0.2.1:7946, eth0 or \
-         192.0.2.0/24"
+        "an address, an interface, a network or a host name, with an optional port, such as 192.0.2.1:7946, eth0 or 192.0.2.0/24"
             .to_owned()
     }
 
-    fn parse(text: &str) -> Option<(OwnAddress, u16)> {
+    fn parse(text: &str) -> Option<OwnSocket> {
         if let Ok(address) = text.parse::<SocketAddr>() {
-            return Some((OwnAddress::Literal(address.ip()), address.port()));
+            return Some((OwnAddress::Literal(address.ip()), Some(address.port())));
         }
-        if let Some((address, rest)) = text.split_once('/') {
-            let (length, port) = rest.split_once(':').map_or((rest, Ok(GOSSIP_PORT)), |(it, port)| (it, port.parse()));
-            return Some((OwnAddress::Network(format!("{address}/{length}").parse().ok()?), port.ok()?));
+        if let Ok(ip) = text.trim_matches(['[', ']']).parse() {
+            return Some((OwnAddress::Literal(ip), None));
         }
-        // The name of a VLAN, such as eth0.10, ends like an address.
-        let is_name = text.starts_with(char::is_alphabetic) && text.parse::<IpAddr>().is_err();
-        let Seed { host, port } = if is_name { Seed::named(text)? } else { text.parse().ok()? };
-        let named = if host == "auto" { OwnAddress::Automatic } else { OwnAddress::Name(host.clone()) };
-        Some((host.parse().map_or(named, OwnAddress::Literal), port))
+        let (host, port) = match text.rsplit_once(':').filter(|(_, port)| !port.contains('/')) {
+            Some((host, port)) => (host, Some(port.parse().ok()?)),
+            None => (text, None),
+        };
+        let address = match host {
+            "auto" => OwnAddress::Automatic,
+            _ if host.contains('/') => OwnAddress::Network(host.parse().ok()?),
+            // The name of a VLAN, such as eth0.10, ends like an address.
+            _ if is_name(host) && (host.starts_with(char::is_alphabetic) || !looks_like_an_address(host)) => {
+                OwnAddress::Name(host.to_owned())
+            }
+            _ => return None,
+        };
+        Some((address, port))
     }
 
     fn show(&self) -> String {
-        match self {
-            (OwnAddress::Automatic, port) => format!("auto:{port}"),
-            (OwnAddress::Literal(ip), port) => SocketAddr::new(*ip, *port).to_string(),
-            (OwnAddress::Network(network), port) => format!("{network}:{port}"),
-            (OwnAddress::Name(name), port) => format!("{name}:{port}"),
-        }
+        let address = match &self.0 {
+            OwnAddress::Automatic => "auto".to_owned(),
+            OwnAddress::Literal(IpAddr::V6(ip)) => format!("[{ip}]"),
+            OwnAddress::Literal(ip) => ip.to_string(),
+            OwnAddress::Network(network) => network.to_string(),
+            OwnAddress::Name(name) => name.clone(),
+        };
+        self.1.map_or_else(|| address.clone(), |port| format!("{address}:{port}"))
     }
 }
 
@@ -100,22 +114,17 @@ impl FromStr for Seed {
         if bare.parse::<Ipv6Addr>().is_ok() {
             return Ok(Seed { host: bare.to_owned(), port: GOSSIP_PORT });
         }
-        Seed::named(text).filter(|seed| !looks_like_an_address(&seed.host)).ok_or(())
+        let (host, port) = match text.split_once(':') {
+            Some((host, port)) => (host, port.parse().map_err(|_| ())?),
+            None => (text, GOSSIP_PORT),
+        };
+        let is_valid = is_name(host) && !looks_like_an_address(host) && port != 0;
+        is_valid.then(|| Seed { host: host.to_owned(), port }).ok_or(())
     }
 }
 
-impl Seed {
-    /// Reads a name or an IPv4 address with an optional port.
-    fn named(text: &str) -> Option<Seed> {
-        let (host, port) = match text.split_once(':') {
-            Some((host, port)) => (host, port.parse().ok()?),
-            None => (text, GOSSIP_PORT),
-        };
-        let valid = !host.is_empty()
-            && host.len() <= 253
-            && host.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-._".contains(&byte));
-        (valid && port != 0).then(|| Seed { host: host.to_owned(), port })
-    }
+fn is_name(host: &str) -> bool {
+    (1..=253).contains(&host.len()) && host.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-._".contains(&byte))
 }
 
 /// `10.0.0.256` is a mistyped address and not a name: no top-level domain consists of digits.

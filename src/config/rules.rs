@@ -40,7 +40,7 @@ fn check_gossip(config: &Config, layers: &mut Layers<'_>) {
     let is_loopback = matches!(gossip.listen.0, OwnAddress::Literal(ip) if ip.is_loopback());
     if gossip.key_file.is_none() && !gossip.insecure && !is_loopback {
         let (setting, place) = match layers.is_set(GOSSIP_LISTEN) {
-            true => (GOSSIP_LISTEN, gossip.listen.show()),
+            true => (GOSSIP_LISTEN, (gossip.listen.0.clone(), Some(gossip.listen.1)).show()),
             false => (GOSSIP_DISCOVER, "the LAN".to_owned()),
         };
         let message = format!(
@@ -50,12 +50,12 @@ fn check_gossip(config: &Config, layers: &mut Layers<'_>) {
         );
         layers.blame(setting, message);
     }
-    if let Some(advertise @ (address, port)) = &gossip.advertise
+    if let Some((address, port)) = &gossip.advertise
         && (*port == 0 || matches!(address, OwnAddress::Literal(ip) if ip.is_unspecified() || ip.is_multicast()))
     {
         let message = format!(
             "{} is not an address that other nodes can reach; give one of this machine's own",
-            advertise.show()
+            (address.clone(), Some(*port)).show()
         );
         layers.blame(GOSSIP_ADVERTISE, message);
     }

@@ -182,6 +182,22 @@ fn gossip_beyond_loopback_wants_a_key() {
 }
 
 #[test]
+fn the_advertised_port_is_the_listening_one_unless_it_is_given() {
+    let ports = |listen: &str, advertise: &str| {
+        let text = format!("[gossip]\ninsecure = true\nlisten = '{listen}'\nadvertise = '{advertise}'\n");
+        let gossip = load(&text, &Overrides::default()).ok()?.gossip;
+        Some((gossip.listen.1, gossip.advertise?.1))
+    };
+    for address in ["192.0.2.1", "[2001:db8::1]", "eth0.10", "2001:db8::/64", "ns1.example.net", "auto"] {
+        assert_eq!(ports("0.0.0.0:7000", address), Some((7000, 7000)), "{address}");
+        assert_eq!(ports(address, &format!("{address}:7001")), Some((7946, 7001)), "{address}");
+    }
+    for wrong in ["", "10.0.0.256", "eth0:", "eth0:65536", "192.0.2.0/33", "a b", "a:b:1"] {
+        assert_eq!(ports("0.0.0.0", wrong), None, "{wrong}");
+    }
+}
+
+#[test]
 fn a_wildcard_cannot_be_advertised() {
     let found = complaints("[gossip]\nlisten = '[::]:7946'\ninsecure = true\nadvertise = '0.0.0.0:1'\n");
     assert!(found.len() == 1 && found[0].starts_with("4:13: "), "{found:?}");
