@@ -32,6 +32,7 @@ use crate::ports::{
     CommandRequest, HistoryRequest, IncomingInquiry, InspectionRequest, OutgoingInquiry, Published, StatusHandle,
     StatusRequest, StatusScope, VersionRequest,
 };
+use crate::readiness::ReadinessState;
 use crate::replica::{FoundVersion, HistoryError, VersionName, WriteSet};
 use crate::report::WriteFailure;
 use crate::zone::{Zone, ZoneSet};
@@ -638,8 +639,11 @@ impl Driver {
 
     fn publish_status(&mut self) {
         let began = Instant::now();
-        self.node_status.send_replace(Arc::new(self.core.node_status(self.clock.now())));
-        self.next_status = Instant::now() + pause_after(began.elapsed(), VIEW_PERIOD);
+        let status = self.core.node_status(self.clock.now());
+        // The start of a new node waits for several changes in a row.
+        let period = if status.readiness.state == ReadinessState::Joining { Duration::ZERO } else { VIEW_PERIOD };
+        self.node_status.send_replace(Arc::new(status));
+        self.next_status = Instant::now() + pause_after(began.elapsed(), period);
         self.next_whole_status = Instant::now() + began.elapsed() * WHOLE_STATUS_PAUSE;
         self.is_status_stale = false;
     }
