@@ -147,6 +147,12 @@ fn a_clone_and_a_node_with_an_old_key_leave_the_virtual_ip_alone_but_a_lone_surv
     second.clear_log();
     second.start();
     declines(second, "another machine answers DNS queries");
+    (clone.name, clone.key) = ("removed".to_owned(), second.key.clone());
+    clone.flags.extend(["--join".to_owned(), second.gossip.to_string()]);
+    clone.start();
+    until("the other removed node", || said(&second.ctl(&["member", "list"])).contains("removed"));
+    [&*clone, &*second].into_iter().for_each(|node| declines(node, "another machine answers DNS queries"));
+    clone.kill();
 
     first.kill();
     until("the survivor", || net.holder(VIRTUAL_IP) == Some(1));

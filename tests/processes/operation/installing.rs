@@ -124,6 +124,24 @@ fn a_joined_machine_is_as_closed_to_anonymous_clients_as_the_inviting_node() {
 }
 
 #[test]
+fn a_joined_machine_uses_discovery_if_the_inviting_node_does() {
+    for flags in [&["--discover"][..], &[]] {
+        let scene = Scene::new();
+        let config = |number| {
+            let file = scene.path(&format!("machine{number}/grapevine.toml"));
+            Config::load(&Overrides::of_file(Some(file))).expect("a valid file")
+        };
+        assert!(set_up(&scene, 1, &[&["init", "--cluster", "office"], flags].concat()).status.success());
+        let mut node = scene.node("one");
+        node.flags.extend(flags.iter().map(|flag| (*flag).to_owned()));
+        node.start();
+        let joined = set_up(&scene, 2, &["join", &node.gossip.to_string(), "--token", node.told(&["invite"]).trim()]);
+        assert!(joined.status.success(), "{}", said(&joined));
+        assert_eq!([1, 2].map(|number| config(number).gossip.discover), [!flags.is_empty(); 2]);
+    }
+}
+
+#[test]
 fn a_service_manager_that_hangs_holds_up_no_node() {
     let scene = Scene::new();
     let socket = scene.path("notify");

@@ -112,3 +112,13 @@ fn others_are_refused_and_are_not_offered_recursion() {
         assert_eq!(u16::from_be_bytes([reply.bytes[2], reply.bytes[3]]) & RA, offered);
     }
 }
+
+#[test]
+fn a_joining_node_resolves_only_the_names_that_lead_to_its_seeds() {
+    let seeds = ["ns.internal", "_grapevine._udp.example.net"].map(|name| name.parse().expect("a name"));
+    let server = Server { seeds: seeds.into(), ..server() };
+    let is_seed = |name, client: [u8; 4]| server.is_seed(&wire(name), client.into());
+    assert!(is_seed("NS.internal.", [192, 0, 2, 1]) && is_seed("ns.internal.search.example.", [192, 0, 2, 1]));
+    assert!(is_seed("_grapevine._udp.example.net.", [192, 0, 2, 1]) && is_seed("ns1.example.net.", [127, 0, 0, 1]));
+    assert!(!is_seed("ns1.example.net.", [192, 0, 2, 1]) && !is_seed("www.internal.", [127, 0, 0, 1]));
+}
