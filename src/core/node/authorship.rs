@@ -11,8 +11,8 @@
 //! nodes whose content loses repeat their edits.
 
 use super::state::NodeState;
-use super::{Command, Edit, Node, Severity};
-use crate::replica::{ActorId, Batch, EditOrigin, EditSource, IncarnationId, Staged, VersionVector};
+use super::{Command, Configure, Edit, Node, Severity};
+use crate::replica::{ActorId, Batch, CatalogDraft, EditOrigin, EditSource, IncarnationId, Staged, VersionVector};
 use crate::zone::{Change, Name};
 
 impl Node {
@@ -24,13 +24,19 @@ impl Node {
 
 /// The command that repeats edits which the cluster's version of a zone has replaced.
 pub(super) fn repeat_edits((zone, changes): (Name, Vec<Change>)) -> Command {
-    let note = "edits that the cluster's version of the zone had replaced".to_owned();
-    Command::Edit(Edit {
-        zone,
-        changes,
-        serial: None,
-        source: EditSource { note, ..EditSource::new(EditOrigin::System) },
-    })
+    Command::Edit(Edit { zone, changes, serial: None, source: repetition() })
+}
+
+/// The same for the catalog.
+pub(super) fn repeat_in_catalog(edit: CatalogDraft) -> Command {
+    Command::Configure(Configure { edit, source: repetition() })
+}
+
+fn repetition() -> EditSource {
+    EditSource {
+        note: "edits that the cluster's version had replaced".to_owned(),
+        ..EditSource::new(EditOrigin::System)
+    }
 }
 
 impl NodeState {

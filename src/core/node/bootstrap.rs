@@ -209,7 +209,7 @@ impl NodeState {
             |it: &Batch| it.source.origin == EditOrigin::File && it.incarnation == self.replica.catalog_id();
         batches.iter().find(|batch| batch.source.origin != EditOrigin::System && !is_import(batch))?;
         let remove = Some(self.replica.notes(NoteKind::Tentative)).filter(|notes| !notes.is_empty())?;
-        let edit = EntryEdit { kind: NoteKind::Tentative, remove, add: Vec::new() };
+        let edit = EntryEdit { kind: NoteKind::Tentative, remove, add: Vec::new() }.into();
         Some(Command::Configure(Configure { edit, source: EditSource::new(EditOrigin::System) }))
     }
 

@@ -6,7 +6,7 @@ use super::wait::{Spread, Wait};
 use crate::blocking::ChangeOutcome;
 use crate::cluster_state::{ClusterChange, EntryChange};
 use crate::replica::{
-    DropRefused, EditOrigin, EditSource, EditTerms, EntryEdit, FileNote, IncarnationId, Rival, VersionHash,
+    CatalogDraft, DropRefused, EditOrigin, EditSource, EditTerms, FileNote, IncarnationId, Rival, VersionHash,
     WholeSource, ZoneNote,
 };
 use crate::tables::ChangeRefused;
@@ -132,12 +132,12 @@ pub struct Annotate {
     pub source: EditSource,
 }
 
-/// A change of entries of the catalog that nodes make for themselves: notes, and the sealed plans of signed zones. What people decide
+/// A change of entries of the catalog that nodes make for themselves: notes, and edits that they have to repeat. What people decide
 /// changes with [`Decide`].
 #[derive(Clone, Debug)]
 pub struct Configure {
-    /// The entries that go and come.
-    pub edit: EntryEdit,
+    /// The changes.
+    pub edit: CatalogDraft,
     /// Where the request comes from.
     pub source: EditSource,
 }

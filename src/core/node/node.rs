@@ -7,7 +7,7 @@ use std::time::Duration;
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
 
-use super::authorship::repeat_edits;
+use super::authorship::{repeat_edits, repeat_in_catalog};
 use super::bootstrap::{Bootstrap, CHECK_PERIOD};
 use super::edits::Edits;
 use super::inquiries::Inquiries;
@@ -39,7 +39,6 @@ pub struct Node {
     pub(super) sync: Synchronisation,
     versions: Versions,
     inquiries: Inquiries,
-    pub(super) started: Now,
     pub(super) readiness: Readiness,
     is_started: bool,
     /// What the last review of the level depended on.
@@ -71,7 +70,6 @@ impl Node {
             sync: Synchronisation::new(now.mono),
             versions: Versions::default(),
             inquiries: Inquiries::default(),
-            started: now,
             readiness: Readiness { state: ReadinessState::Joining, reason: None, is_alone: true },
             is_started: false,
             level_input: Default::default(),
@@ -285,7 +283,10 @@ impl Node {
         }
         let established = if from.is_none() { state.establish(&changed.news) } else { None };
         self.sync.push(state, changed.news, from);
-        for command in established.into_iter().chain(changed.lost.into_iter().map(repeat_edits)) {
+        let lost = changed.lost.into_iter().map(repeat_edits);
+        for command in
+            established.into_iter().chain(lost).chain(changed.lost_in_catalog.into_iter().map(repeat_in_catalog))
+        {
             self.edits.enqueue(state, None, command);
         }
         self.edits.reply_to_members(state);

@@ -14,7 +14,7 @@ impl Node {
     pub(super) fn review_readiness(&mut self) {
         let (state, before) = (&mut self.state, self.readiness.state);
         let is_locked = state.tables().with_trouble(Trouble::Locked).next().is_some();
-        let (state, uptime) = (&self.state, self.state.out.now().mono.saturating_sub(self.started.mono));
+        let (state, uptime) = (&self.state, self.state.out.now().mono.saturating_sub(self.state.started.mono));
         let has_members = state.membership.alive_count() > 0;
         let facts = ReadinessFacts {
             rejection: state.rejection(),

@@ -23,7 +23,7 @@ impl Node {
         let (report, mut warnings, health) =
             self.state.swim.read(|swim| (swim.report().cloned(), swim.path_warnings(), swim.health()));
         warnings.extend(self.state.level_warnings());
-        let this_node = MemberStatus::new(me.name.clone(), me.addr, MemberState::Alive, self.started.wall_ms);
+        let this_node = MemberStatus::new(me.name.clone(), me.addr, MemberState::Alive, self.state.started.wall_ms);
         members.push(MemberStatus {
             this_node: true,
             in_sync: true,
@@ -31,10 +31,9 @@ impl Node {
             ..this_node.with_report(report)
         });
         let unreached = self.state.unreached().filter(|_| !self.state.is_rejoining());
-        members.extend(
-            unreached
-                .map(|gossip| MemberStatus::new(gossip.to_string(), gossip, MemberState::Down, self.started.wall_ms)),
-        );
+        members.extend(unreached.map(|gossip| {
+            MemberStatus::new(gossip.to_string(), gossip, MemberState::Down, self.state.started.wall_ms)
+        }));
         for member in members.iter_mut().filter(|member| !member.state.is_active() && !member.is_forgotten()) {
             member.timed_out = self.state.has_timed_out(member.since_ms);
         }

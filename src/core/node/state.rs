@@ -60,7 +60,7 @@ pub(super) struct NodeState {
     /// The time after which a member that stays away is no longer missed.
     pub(super) absence_timeout: Option<Duration>,
     pub(super) address_problem: Option<String>,
-    started_ms: u64,
+    pub(super) started: Now,
     last_request: u64,
     /// The time until which a node that has restarted does not take the members that it has found for all of them.
     rejoins_until: Duration,
@@ -92,7 +92,7 @@ impl NodeState {
             history: ReadinessHistory::default(),
             absence_timeout: None,
             address_problem: None,
-            started_ms: now.wall_ms,
+            started: now,
             config,
             facts,
             membership,
@@ -190,7 +190,7 @@ impl NodeState {
     /// Whether a member of the last run is unreached, or such a member is away and still expected.
     pub(super) fn misses(&self, is_meant: impl Fn(&Member) -> bool) -> bool {
         let is_away = |it: &Member| !it.state.is_active() && !it.is_forgotten() && !self.has_timed_out(it.since_ms);
-        self.unreached().next().is_some() && !self.has_timed_out(self.started_ms)
+        self.unreached().next().is_some() && !self.has_timed_out(self.started.wall_ms)
             || self.membership.roster().iter().any(|member| is_away(member) && is_meant(member))
     }
 

@@ -31,12 +31,18 @@ impl EntryEdit {
 }
 
 /// Changes that become one edit of the catalog.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct CatalogDraft {
     changes: Vec<Change>,
     created: Vec<ZoneReplica>,
     /// A note about each change, for the history.
     notes: Vec<String>,
+}
+
+impl From<EntryEdit> for CatalogDraft {
+    fn from(edit: EntryEdit) -> CatalogDraft {
+        CatalogDraft { changes: edit.changes(), ..CatalogDraft::default() }
+    }
 }
 
 impl CatalogDraft {
@@ -103,6 +109,15 @@ impl Replica {
         Ok(())
     }
 
+    /// The edit that makes these changes of the catalog again. It keeps the zones that they list.
+    pub(super) fn draft_repetition(&self, changes: Vec<Change>) -> CatalogDraft {
+        let listed = changes.iter().filter_map(|change| match change {
+            Change::Add(record) => self.get(Catalog::member(&record.owner, record.rtype, &record.rdata)?.incarnation),
+            _ => None,
+        });
+        CatalogDraft { created: listed.cloned().collect(), changes, notes: Vec::new() }
+    }
+
     /// Stages the edit.
     pub fn stage_draft(
         &mut self,
@@ -112,6 +127,7 @@ impl Replica {
         wall_ms: u64,
     ) -> Result<Staged, StageError> {
         let CatalogDraft { changes, mut created, notes } = draft;
+        created.retain(|zone| self.get(zone.state().incarnation()).is_none());
         let source = EditSource {
             note: if notes.is_empty() { source.note.clone() } else { notes.join(", ") },
             ..source.clone()
@@ -123,19 +139,8 @@ impl Replica {
         Ok(staged)
     }
 
-    /// Stages new zones, all or none.
+    /// Stages new zones, all or none. Those in `deployed` are created by deployments.
     pub fn stage_create(
-        &mut self,
-        contents: &[Zone],
-        source: &EditSource,
-        actor: ActorId,
-        wall_ms: u64,
-    ) -> Result<Staged, StageError> {
-        self.stage_create_deployed(contents, &BTreeSet::new(), source, actor, wall_ms)
-    }
-
-    /// Like [`Replica::stage_create`]. The zones in `deployed` are created by deployments.
-    pub fn stage_create_deployed(
         &mut self,
         contents: &[Zone],
         deployed: &BTreeSet<Name>,

@@ -90,7 +90,7 @@ fn replica() -> Replica {
     let mut replica = Replica::load(StoredState::default()).0;
     let origin = name("corp.example.");
     let deployed = [origin.clone()].into();
-    let staged = replica.stage_create_deployed(&[content()], &deployed, &source(), ACTOR, 1_700_000_000_000);
+    let staged = replica.stage_create(&[content()], &deployed, &source(), ACTOR, 1_700_000_000_000);
     replica.commit(staged.expect("it is new"));
     let alias = Record { rtype: RecordType::CNAME, rdata: soa().mname, ..address("www.corp.example.") };
     let changes = [

@@ -209,7 +209,7 @@ mod tests {
     /// The batches of another node that created the same zone alone and deleted it.
     fn made_and_deleted_elsewhere() -> Vec<Arc<Batch>> {
         let (mut other, actor) = (Replica::load(StoredState::default()).0, ActorId([2; 16]));
-        let made = other.stage_create(&[content()], &source(), actor, 1).expect("it is new");
+        let made = other.stage_create(&[content()], &Default::default(), &source(), actor, 1).expect("it is new");
         let mut news = other.commit(made).news;
         let deleted = other.stage_delete(&zone(), &source(), actor, 2).expect("it is there");
         news.extend(other.commit(deleted).news);
@@ -234,7 +234,8 @@ mod tests {
     #[test]
     fn what_was_served_is_served_on_after_a_restart() {
         let mut replica = Replica::load(StoredState::default()).0;
-        let made = replica.stage_create(&[content()], &source(), ActorId([1; 16]), 1).expect("it is new");
+        let made =
+            replica.stage_create(&[content()], &Default::default(), &source(), ActorId([1; 16]), 1).expect("it is new");
         replica.commit(made);
         for batch in made_and_deleted_elsewhere() {
             replica.ingest(batch);
@@ -250,7 +251,8 @@ mod tests {
     #[test]
     fn an_incarnation_that_was_removed_while_its_listing_was_on_its_way_to_disk_is_stored_again() {
         let mut replica = Replica::load(StoredState::default()).0;
-        let made = replica.stage_create(&[content()], &source(), ActorId([1; 16]), 1).expect("it is new");
+        let made =
+            replica.stage_create(&[content()], &Default::default(), &source(), ActorId([1; 16]), 1).expect("it is new");
         let mut elsewhere = made_and_deleted_elsewhere().into_iter();
         replica.ingest(elsewhere.next().expect("the listing"));
         let state = super::super::state::ZoneState::genesis(&content(), 1, 7);

@@ -15,8 +15,8 @@ use super::state::ZoneState;
 use super::wanted::Wanted;
 use super::zone_replica::{Ingested, ZoneReplica};
 use super::{
-    Batch, Catalog, Digest, Dot, EditError, HistoryHead, Hlc, IncarnationId, StateChunks, StoredState, VersionHash,
-    VersionVector, Write, catalog_genesis,
+    Batch, Catalog, CatalogDraft, Digest, Dot, EditError, HistoryHead, Hlc, IncarnationId, StateChunks, StoredState,
+    VersionHash, VersionVector, Write, catalog_genesis,
 };
 use crate::zone::{Change, Name, RecordType, Zone, ZoneSet, catalog_name, receivable};
 
@@ -101,6 +101,8 @@ pub struct Changed {
     pub revived: bool,
     /// Edits that this node has to repeat, by zone, because others with the same dots have replaced them.
     pub lost: Vec<(Name, Vec<Change>)>,
+    /// The same for the catalog.
+    pub lost_in_catalog: Vec<CatalogDraft>,
 }
 
 impl Changed {
@@ -126,6 +128,7 @@ impl Changed {
         self.ambiguous.extend(next.ambiguous);
         self.revived |= next.revived;
         self.lost.extend(next.lost);
+        self.lost_in_catalog.extend(next.lost_in_catalog);
     }
 }
 
@@ -406,10 +409,14 @@ impl Replica {
         let origin = right.zone().clone();
         let lost = Vec::from_iter(zone.forked_from(&right).into_iter().map(Change::from));
         let differing = zone.repair(right);
-        let is_repeated = !lost.is_empty() && origin != catalog_name();
-        changed.lost.extend(is_repeated.then(|| (origin.clone(), lost)));
-        let remedy = if is_repeated { "this node repeats its edits" } else { "check this machine's memory and disk" };
         changed.writes.push(zone.checkpoint(in_flight));
+        let remedy =
+            if lost.is_empty() { "check this machine's memory and disk" } else { "this node repeats its edits" };
+        match lost {
+            lost if lost.is_empty() => {}
+            lost if origin == catalog_name() => changed.lost_in_catalog.push(self.draft_repetition(lost)),
+            lost => changed.lost.push((origin.clone(), lost)),
+        }
         changed.publish = true;
         changed.alarms.push(format!(
             "zone {origin}: {differing} records here differed from what other nodes hold at the same version and were \

@@ -296,7 +296,8 @@ mod tests {
         content.add(Record { owner, rtype: RecordType::NS, ttl: 60, rdata });
         let (mut giver, mut taker) = (Replica::load(StoredState::default()).0, Replica::load(StoredState::default()).0);
         let source = EditSource::new(EditOrigin::File);
-        let made = giver.stage_create(&[Zone::from_content(&content)], &source, ActorId([1; 16]), 1);
+        let made =
+            giver.stage_create(&[Zone::from_content(&content)], &Default::default(), &source, ActorId([1; 16]), 1);
         giver.commit(made.expect("it is new"));
         taker.merge(giver.get(giver.catalog_id()).expect("the catalog").state().chunks());
         let state = giver.serving(&content.origin).expect("the zone").state();

@@ -99,7 +99,7 @@ impl DnssecFeature {
         let add = notes.into_values().flatten().map(|note| note.to_string()).collect();
         let source = EditSource::new(EditOrigin::System);
         let configure =
-            Command::Configure(Configure { edit: EntryEdit { kind: NoteKind::Parent, remove, add }, source });
+            Command::Configure(Configure { edit: EntryEdit { kind: NoteKind::Parent, remove, add }.into(), source });
         if let Err(error) = self.cluster.carry_out(configure, Duration::ZERO).await {
             tracing::warn!(error = error.message(), "the DS records of parent zones are not noted");
         }

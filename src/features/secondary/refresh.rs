@@ -124,7 +124,7 @@ impl Refresher {
         if !(update.taken.is_empty() && update.outdated.is_empty()) {
             let source = EditSource::new(EditOrigin::System);
             let configure = Configure {
-                edit: EntryEdit { kind: NoteKind::Member, remove: update.outdated, add: update.taken },
+                edit: EntryEdit { kind: NoteKind::Member, remove: update.outdated, add: update.taken }.into(),
                 source,
             };
             if let Err(error) = self.cluster.execute(Command::Configure(configure)).await {

@@ -146,7 +146,7 @@ impl RefreshJob {
 
     fn configure(&self, kind: NoteKind, remove: Vec<String>, add: Vec<String>) {
         let source = EditSource::new(EditOrigin::System);
-        let command = Command::Configure(Configure { edit: EntryEdit { kind, remove, add }, source });
+        let command = Command::Configure(Configure { edit: EntryEdit { kind, remove, add }.into(), source });
         // If the node is busy, the next look at the primary repeats it.
         let _ = self.refresher.cluster.commands.try_send((command, oneshot::channel().0));
     }

@@ -2,9 +2,12 @@
 
 use std::time::Duration;
 
+use crate::cluster_state::EntryChange;
 use crate::node::tests::kept::Kept;
-use crate::node::tests::world::{World, ZONE, a, direct, name};
-use crate::node::{Command, CommandError, Event, Ticket};
+use crate::node::tests::world::{World, ZONE, a, content, direct, name};
+use crate::node::{Command, CommandError, Decide, Event, Ticket};
+use crate::replica::{EditOrigin, EditSource};
+use crate::settings::{ClusterSetting, ListEdit, SettingLog};
 use crate::zone::Change;
 
 fn add(owner: &str, last: u8) -> Change {
@@ -103,6 +106,19 @@ fn a_restart_is_no_reason_for_a_new_actor() {
     assert!(!noticed(&world, 0) && !noticed(&world, 1));
 }
 
+#[test]
+fn a_member_whose_absence_has_timed_out_may_still_have_edits_of_the_actor() {
+    let (mut world, _) = rolled_back();
+    let before = world.nodes[1].state.facts.actor;
+    world.pass(2_000);
+    world.cut = true;
+    world.restart(1, world.disks[1].clone());
+    world.tell(1, Event::AbsenceTimeout(Some(Duration::from_secs(1))));
+    world.pass(60_000);
+    world.edit(1, &[add("late", 1)]).expect("an edit");
+    assert_ne!(world.nodes[1].state.facts.actor, before);
+}
+
 /// Reverts the second node, which then makes these edits before it reaches the first. Returns the records after they have met.
 fn edit_after_revert(has_memory: bool, changes: &[Change]) -> Vec<String> {
     let (mut world, earlier) = rolled_back();
@@ -130,4 +146,40 @@ fn a_reverted_machine_that_edits_before_it_reaches_a_member_loses_no_edit() {
         }
         assert_eq!(edit_after_revert(has_memory, std::slice::from_ref(&removal)), ["second", "third"]);
     }
+}
+
+#[test]
+fn a_machine_that_is_reverted_with_its_memory_loses_no_zone_and_no_setting() {
+    let ask = |world: &mut World, command| {
+        world.tell(1, Event::Command { ticket: Ticket(1), command });
+        world.done.remove(&Ticket(1)).expect("an answer").expect("it is accepted");
+    };
+    let source = EditSource::new(EditOrigin::Api);
+    let create = |origin| Command::Create { content: Box::new(content(origin).into()), source: source.clone() };
+    let set = |key: &str| {
+        let (key, value, [who, node]) = (key.to_owned(), Some("true".to_owned()), Default::default());
+        let edit = ListEdit::between(None, value.as_deref());
+        let change = ClusterSetting { key, value, before: None, changed_ms: 1, who, node, unites: false };
+        let change = EntryChange::Set { change, edit, default: None }.into();
+        Command::Decide(Decide { change, wait: None, source: source.clone() })
+    };
+    let mut world = World::new(2);
+    ask(&mut world, set("metrics.answers"));
+    let earlier = world.disks[1].clone();
+    ask(&mut world, create("before.example."));
+    ask(&mut world, set("log.queries"));
+    world.clock += Duration::from_secs(1);
+    world.restart(1, earlier);
+    (world.cut, world.nodes[1].state.is_actor_in_doubt) = (true, false);
+    ask(&mut world, create("after.example."));
+    ask(&mut world, set("resolver.prefetch"));
+    world.cut = false;
+    (0..5).for_each(|_| world.exchange());
+    for at in 0..2 {
+        world.restart(at, world.disks[at].clone());
+        let state = &mut world.nodes[at].state;
+        assert!(["before.example.", "after.example."].iter().all(|it| state.replica.serving(&name(it)).is_some()));
+        assert_eq!(SettingLog::new(state.tables()).values().len(), 3);
+    }
+    assert!(world.is_equal());
 }

@@ -62,7 +62,7 @@ impl Edits {
         let is_declared = |waiter: &&Waiter| waiter.ticket.is_some_and(|ticket| self.is_declaration(ticket));
         let declared = waiters.iter().filter(is_declared).map(|waiter| waiter.zone.clone()).collect();
         let now = state.out.now().wall_ms;
-        match state.replica.stage_create_deployed(&contents, &declared, &source, actor, now) {
+        match state.replica.stage_create(&contents, &declared, &source, actor, now) {
             Ok(staged) => self.persist(state, waiters, staged),
             Err(error) => {
                 for Waiter { ticket, zone, .. } in waiters {
@@ -120,7 +120,7 @@ impl Edits {
             },
             Command::Configure(configure) => {
                 let source = state.signed(&configure.source);
-                state.replica.stage_entries(configure.edit.changes(), &source, actor, now)
+                state.replica.stage_draft(configure.edit.clone(), &source, actor, now)
             }
             Command::Decide(Decide { change: ClusterChange::Entry(change), source, wait }) => {
                 if wait.is_some() {

@@ -112,7 +112,10 @@ impl Bench {
     fn with_zone(actor: u8) -> Bench {
         let mut bench = Bench::new(actor);
         let source = EditSource::new(EditOrigin::File);
-        let staged = bench.replica.stage_create(&[content().into()], &source, bench.actor, 1_000).expect("a new zone");
+        let staged = bench
+            .replica
+            .stage_create(&[content().into()], &Default::default(), &source, bench.actor, 1_000)
+            .expect("a new zone");
         bench.finish(staged);
         bench
     }
@@ -274,8 +277,10 @@ fn the_log_of_a_name_spans_its_incarnations_and_a_deleted_zone_can_be_shown() {
     assert_eq!(bench.causes(), ["created", "edit", "deleted"]);
     assert_eq!(bench.check(), 2, "both versions, from nothing");
     bench.crash();
-    let staged =
-        bench.replica.stage_create(&[content().into()], &source, bench.actor, 4_000).expect("a new incarnation");
+    let staged = bench
+        .replica
+        .stage_create(&[content().into()], &Default::default(), &source, bench.actor, 4_000)
+        .expect("a new incarnation");
     bench.finish(staged);
     bench.edit(&[add("www", 4, 60)]);
     assert_eq!(bench.causes(), ["created", "edit", "deleted", "created", "edit"]);

@@ -51,7 +51,10 @@ impl Node {
         replica.set_history_bytes(retention.bytes);
         let mut node = Node { directory, store, replica, retention, writes: Vec::new(), versions: Vec::new() };
         let source = EditSource::new(EditOrigin::File);
-        let staged = node.replica.stage_create(&[content.into()], &source, ActorId([1; 16]), 1).expect("a new zone");
+        let staged = node
+            .replica
+            .stage_create(&[content.into()], &Default::default(), &source, ActorId([1; 16]), 1)
+            .expect("a new zone");
         node.take(staged);
         node.flush();
         node

@@ -36,7 +36,10 @@ impl Bench {
 
     fn create(&mut self) {
         let source = EditSource::new(EditOrigin::Api);
-        let staged = self.replica.stage_create(&[content().into()], &source, self.actor, 4_000).expect("a new zone");
+        let staged = self
+            .replica
+            .stage_create(&[content().into()], &Default::default(), &source, self.actor, 4_000)
+            .expect("a new zone");
         self.finish(staged);
     }
 }
