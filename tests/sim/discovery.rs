@@ -9,7 +9,7 @@ use grapevine::replica::{EditOrigin, EditSource};
 use crate::fleet::{Fleet, SECOND, ZONE};
 use crate::network::{Filter, Network};
 use crate::oracle::origin;
-use crate::workload::content;
+use crate::workload::{a_record, content};
 
 fn discovering(seed: u64, count: usize) -> Fleet {
     let mut fleet = Fleet::new(seed, count, Network::good());
@@ -131,4 +131,26 @@ fn a_zone_that_a_node_has_brought_into_an_established_cluster_does_not_yield() {
     fleet.pass(5 * SECOND);
     let serial = |at: usize| fleet.world.machines[at].served.get(&origin(ZONE)).map(|zone| zone.serial());
     assert!(fleet.running().all(|at| serial(at) == Some(2026)));
+}
+
+#[test]
+fn of_two_clusters_without_edits_the_younger_yields() {
+    for (seed, serial) in (0..6).zip([1, 5000].into_iter().cycle()) {
+        let mut fleet = discovering(seed, 2);
+        let mut other = content(ZONE, serial);
+        other.add(a_record(&origin(ZONE), "newcomer", 1));
+        fleet.world.machines[1].files.push(other);
+        fleet.world.network.filters.insert(1, Filter::CutOff);
+        for index in 0..2 {
+            fleet.world.machines[index].clock_skew_ms = 0;
+            fleet.world.start(index, &[]);
+            fleet.pass(10 * SECOND);
+        }
+        let name = origin(&format!("newcomer.{ZONE}"));
+        assert_eq!(fleet.serving(&name), 1);
+        fleet.world.network.heal();
+        fleet.until("they meet", 20 * SECOND, Fleet::is_whole);
+        fleet.pass(5 * SECOND);
+        assert_eq!([serving(&fleet), fleet.serving(&name)], [2, 0]);
+    }
 }

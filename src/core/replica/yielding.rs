@@ -1,8 +1,9 @@
 //! Zones that a node imported from its files before it knew its cluster. As long as nobody edits one, it yields to that cluster.
 //!
 //! The batch that lists such zones also adds a note to the catalog. The zones of a cluster that was started because no other could be
-//! found are *tentative* until a user edits anything. Such a zone yields to another incarnation, and to a deletion. A zone that was *copied* from a file with a marker yields to a
-//! deletion that is newer than the file. All nodes stop serving a zone that yields, and one removes it from the catalog.
+//! found are *tentative* until a user edits anything. Such a zone yields to a deletion, and to another incarnation unless that is
+//! tentative and younger. A zone that was *copied* from a file with a marker yields to a deletion that is newer than the file.
+//! All nodes stop serving a zone that yields, and one removes it from the catalog.
 
 use super::catalog::change_catalog_notes;
 use super::{EditOrigin, ListedZone, NoteKind, Replica, ZoneReplica};
@@ -18,7 +19,9 @@ impl Replica {
             self.listed_zone(member.incarnation).as_ref().is_none_or(is_unedited)
                 && self.is_listed_with(member, NoteKind::Tentative)
         };
-        (stub.is_some() || listed.any(|other| other != member && !is_tentative(other))) && is_tentative(member)
+        let since = |member: &ListedZone| self.catalog_state().stamps(&member.listing()).iter().min().copied();
+        (stub.is_some() || listed.any(|other| !is_tentative(other) || since(other) < since(member)))
+            && is_tentative(member)
             || stub.is_some_and(|stub| stub.serial >= zone.state().serial())
                 && self.is_listed_with(member, NoteKind::Copied)
     }
