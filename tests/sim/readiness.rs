@@ -83,6 +83,9 @@ fn only_the_node_that_cannot_fetch_edits_lags_and_it_names_the_cause() {
         fleet.start(0);
         fleet.pass(40 * SECOND);
         assert_eq!(fleet.states(), [Ready, Lagging, Ready][..count], "after a restart of the current node");
+        (0..count).for_each(|index| fleet.world.crash(index));
+        (0..count).for_each(|index| fleet.start(index));
+        fleet.await_states(60 * SECOND, &[Ready, Lagging, Ready][..count]);
         fleet.world.network.heal();
         fleet.await_states(5 * SECOND, &[Ready; 3][..count]);
     }

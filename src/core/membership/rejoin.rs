@@ -15,6 +15,7 @@ use super::member_state::MemberState;
 use super::runtime::{TimerKind, after};
 use super::{Identity, Member, Membership, Output, Roster};
 use crate::clock::Now;
+use crate::readiness::ReadinessState;
 
 /// The number of missing addresses that are tried at a time while members are alive. It is enough to notice a healed
 /// partition soon.
@@ -52,6 +53,10 @@ impl Membership {
         Roster::forget_long_gone(&mut self.roster, now);
         self.retire_moved(now, out);
         self.publish_verdicts(now);
+        // A member that has missed this report cannot fetch it if TCP is the cause.
+        if self.report().is_some_and(|report| report.readiness == ReadinessState::Lagging) {
+            self.spread_report(now, out);
+        }
         self.refused.retain(|_, at| now.mono < *at + REFUSAL_TIME);
         let alone = self.alive_count() == 0;
         self.lonely_announcements = self.lonely_announcements.wrapping_add(alone.into());

@@ -12,7 +12,6 @@ use super::member_state::MemberState;
 use super::source::{Grounds, Source};
 use super::{Identity, Member, Membership, Output};
 use crate::clock::Now;
-use crate::readiness::ReadinessState;
 
 impl Membership {
     /// Applies an update if it is news.
@@ -160,10 +159,6 @@ impl Membership {
             self.saved_peers.retain(|&saved| saved != addr);
             self.compare_name(identity, now, out);
             out.push(Output::Up(identity.clone()));
-            // The member cannot fetch this report if TCP is the cause.
-            if self.report().is_some_and(|report| report.readiness == ReadinessState::Lagging) {
-                self.spread_report(now, out);
-            }
         }
     }
 

@@ -57,7 +57,7 @@ pub(super) struct Synchronisation {
     to_announce: Vec<SocketAddr>,
     /// Versions published since the last announcement.
     points: Vec<Point>,
-    /// The latest one, which the census repeats for members that differ.
+    /// The latest one, which the census often repeats for members that differ.
     last_point: Option<Point>,
     lag: Option<Lag>,
     /// Whether [`Timer::Census`] is armed.

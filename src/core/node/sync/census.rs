@@ -6,9 +6,11 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use rand::seq::IndexedRandom;
+use rand::RngExt;
+use rand::seq::{IndexedRandom, IteratorRandom};
 
 use super::Synchronisation;
+use super::push::Point;
 use super::tally::Tally;
 use crate::node::outbox::Timer;
 use crate::node::state::{NodeState, SMALL_CLUSTER};
@@ -52,13 +54,23 @@ impl Synchronisation {
             Some(tally) => Serving::These(tally.bits.clone()),
             None => Serving::Unknown,
         };
-        let points = Vec::from_iter(self.last_point.filter(|_| !matches!(serving, Serving::All)));
+        let points = Vec::from_iter((!matches!(serving, Serving::All)).then(|| self.sample_point(state)).flatten());
         let gossip = Gossip { points, ..state.gossip_head() };
         let census = Census { gossip, roster: state.swim.roster_hash(), live, serving, is_reply };
         let payload = wire::extension_datagram(&Extension::Census(census));
         for to in targets {
             state.out.send(to, payload.clone());
         }
+    }
+
+    /// A version by which a member can notice that it lags: the latest one, or that of any zone.
+    fn sample_point(&self, state: &mut NodeState) -> Option<Point> {
+        self.last_point.filter(|_| state.rng.random()).or_else(|| {
+            let listed = state.replica.catalog().members().map(|member| member.incarnation);
+            let incarnation = listed.chain([state.replica.catalog_id()]).choose(&mut state.rng)?;
+            let zone = state.replica.get(incarnation)?.state();
+            Some((incarnation, zone.serial(), zone.version().hash()))
+        })
     }
 
     /// Merges the census of a member, and replies if it lacks anything.
