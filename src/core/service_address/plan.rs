@@ -45,6 +45,8 @@ pub enum Role {
     RemoteVirtualIp(String),
     /// It does not serve the address, for this reason.
     Excluded(String),
+    /// It leaves the virtual IP to a machine outside its cluster.
+    Occupied,
 }
 
 impl Role {

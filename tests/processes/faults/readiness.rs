@@ -152,6 +152,7 @@ fn a_clone_and_a_node_with_an_old_key_leave_the_virtual_ip_alone_but_a_lone_surv
     clone.start();
     until("the other removed node", || said(&second.ctl(&["member", "list"])).contains("removed"));
     [&*clone, &*second].into_iter().for_each(|node| declines(node, "another machine answers DNS queries"));
+    assert!(said(&second.ctl(&["status"])).contains("another machine answers DNS queries"));
     clone.kill();
 
     first.kill();

@@ -140,6 +140,10 @@ fn state_of(address: IpAddr, role: &Role, virtual_ips: &[ServiceState], anycast:
             ..waiting
         },
         Role::Undecided => waiting,
+        Role::Occupied => {
+            let reason = "it has reached no current member since its start, and another machine answers DNS queries";
+            ServiceState { problem: Some(format!("{reason} at {address}")), ..waiting }
+        }
         Role::RemoteVirtualIp(node) => excluded(format!(
             "{address} is a virtual IP in the LAN of {node}; to announce it by BGP, add it to bgp.prefixes"
         )),

@@ -2,7 +2,7 @@
 //!
 //! Such a node cannot know whether its cluster is down, or has gone on without it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
@@ -27,6 +27,8 @@ pub(super) type Occupancy = Option<BTreeMap<IpAddr, bool>>;
 /// Queries the addresses until then.
 pub(super) async fn watch(status: StatusHandle, handle: HolderState, port: u16, occupancy: watch::Sender<Occupancy>) {
     let mut status = RecentStatus::new(status, StatusScope::Members);
+    // The addresses that this node has given up. It does not take them back from a member that gives way in its turn.
+    let mut given_up = BTreeSet::new();
     loop {
         let (status, end) = (status.get().await.clone(), Instant::now() + ROUND);
         let readiness = &status.readiness;
@@ -40,13 +42,16 @@ pub(super) async fn watch(status: StatusHandle, handle: HolderState, port: u16, 
         };
         let is_members = |address| others(&status).flat_map(|it| &it.report).any(|it| it.held.contains(&address));
         let is_occupied = async |address: IpAddr| match is_here(address) {
-            false if is_members(address) => (address, false),
+            false if is_members(address) && !given_up.contains(&address) => (address, false),
             true => (address, has_rival(address)),
             false => (address, is_answered(SocketAddr::new(address, port), ROUND).await),
         };
         let (mut addresses, links) = (handle.plan.borrow().addresses.clone(), links().unwrap_or_default());
         addresses.retain(|address| links.iter().any(|link| link.reaches(*address)));
-        publish(&occupancy, Some(join_all(addresses.into_iter().map(is_occupied)).await.into_iter().collect()));
+        let found = BTreeMap::from_iter(join_all(addresses.into_iter().map(is_occupied)).await);
+        given_up.extend(found.keys().copied().filter(|address| is_here(*address)));
+        given_up.retain(|address| found.get(address) == Some(&true));
+        publish(&occupancy, Some(found));
         sleep_until(end).await;
     }
 }
@@ -55,9 +60,7 @@ pub(super) async fn watch(status: StatusHandle, handle: HolderState, port: u16, 
 pub(super) fn role(occupancy: &Occupancy, address: IpAddr, role: Role) -> Role {
     match (&role, occupancy.as_ref().map(|known| known.get(&address))) {
         (Role::VirtualIp, Some(None)) => Role::Undecided,
-        (Role::VirtualIp, Some(Some(true))) => Role::Excluded(format!(
-            "it has reached no current member since its start, and another machine answers DNS queries at {address}"
-        )),
+        (Role::VirtualIp, Some(Some(true))) => Role::Occupied,
         _ => role,
     }
 }
