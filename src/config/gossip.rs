@@ -130,7 +130,7 @@ fn is_name(host: &str) -> bool {
 /// `10.0.0.256` is a mistyped address and not a name: no top-level domain consists of digits.
 fn looks_like_an_address(host: &str) -> bool {
     host.parse::<IpAddr>().is_err()
-        && host.rsplit('.').next().is_some_and(|label| label.bytes().all(|byte| byte.is_ascii_digit()))
+        && host.rsplit_terminator('.').next().is_some_and(|label| label.bytes().all(|byte| byte.is_ascii_digit()))
 }
 
 impl fmt::Display for Seed {

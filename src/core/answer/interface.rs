@@ -50,15 +50,13 @@ pub struct Server {
 }
 
 impl Server {
-    /// Whether a name in wire form is that of a seed. The machine's resolver also appends its search domains, and looks up the
-    /// targets of SRV records, which are usually in their domain.
+    /// Whether a name in wire form is that of a seed, perhaps with a search domain. The node also looks up the targets of SRV
+    /// records, and spells them in capitals so that it can tell its own queries from those of other programs.
     pub(super) fn is_seed(&self, name: &[u8], client: IpAddr) -> bool {
-        let name = name.to_ascii_lowercase();
-        self.seeds.iter().map(|seed| seed.as_wire().to_ascii_lowercase()).any(|seed| {
-            let below_service = seed.get(usize::from(seed[0]) + 1..).unwrap_or_default();
-            let domain = below_service.strip_prefix(b"\x04_udp").or(below_service.strip_prefix(b"\x04_tcp"));
-            seed.len() > 1 && name.starts_with(&seed[..seed.len() - 1])
-                || client.is_loopback() && domain.is_some_and(|domain| name.ends_with(domain))
+        let may_be_target = client.is_loopback() && !name.iter().any(u8::is_ascii_lowercase);
+        self.seeds.iter().filter_map(|seed| seed.as_wire().split_last()).any(|(_, labels)| {
+            labels.len() > 1 && name.get(..labels.len()).is_some_and(|start| start.eq_ignore_ascii_case(labels))
+                || may_be_target && labels.get(1) == Some(&b'_')
         })
     }
 

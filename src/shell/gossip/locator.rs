@@ -216,11 +216,17 @@ impl Locator {
         self.problem =
             advertised.is_none().then(|| format!("no address matches {setting}; other nodes cannot reach this one"));
         self.problem.clone().into_iter().for_each(|problem| self.warn(problem));
-        let before = self.advertised;
+        let (before, bound) = (self.advertised, self.binding.address());
         self.advertised = advertised.unwrap_or(before);
+        let ip = self.advertised.ip();
+        if !ip.is_loopback() && (bound.ip().is_loopback() || bound.is_ipv4() && ip.is_ipv6() && is_here(ip)) {
+            self.warn(format!(
+                "the node advertises {ip}, but listens on {bound}; unless a proxy connects them, set --gossip"
+            ));
+        }
         // With a wildcard socket, the firewalls of other nodes expect the advertised address.
-        let source = Some(self.binding.address().ip()).filter(|ip| !ip.is_unspecified());
-        self.binding.set_source(source.or_else(|| Some(self.advertised.ip()).filter(|ip| is_here(*ip))));
+        let source = Some(bound.ip()).filter(|ip| !ip.is_unspecified());
+        self.binding.set_source(source.or_else(|| Some(ip).filter(|ip| is_here(*ip))));
         self.advertised != before
     }
 

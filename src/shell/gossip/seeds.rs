@@ -44,15 +44,23 @@ async fn resolve(name: &str) -> io::Result<BTreeSet<SocketAddr>> {
     if found.is_empty() { Err(failure) } else { Ok(found.into_iter().take(MAX_ADDRESSES).collect()) }
 }
 
-/// The targets of the SRV records with their ports, from the resolvers in `/etc/resolv.conf`.
+/// The targets of the SRV records with their ports, by the resolvers and the search domains in `/etc/resolv.conf`.
 async fn targets(service: &str) -> io::Result<Vec<String>> {
-    let name: Name<Vec<u8>> = service.parse().map_err(io::Error::other)?;
-    let response = StubResolver::new().query((name, Rtype::SRV)).await?;
-    let records = response.answer().map_err(io::Error::other)?.limit_to::<Srv<_>>().flatten();
-    Ok(records
-        .take(MAX_ADDRESSES)
-        .map(|record| format!("{}.:{}", record.data().target(), record.data().port()))
-        .collect())
+    let resolver = StubResolver::new();
+    let domains = resolver.options().search.as_slice().iter().filter(|it| !it.is_root() && !service.ends_with('.'));
+    let names = Vec::from_iter(domains.map(|domain| format!("{service}.{domain}")));
+    for name in [service].into_iter().chain(names.iter().map(String::as_str)) {
+        let name: Name<Vec<u8>> = name.parse().map_err(io::Error::other)?;
+        let Ok(response) = resolver.query((name, Rtype::SRV)).await else { continue };
+        let records = response.answer().map_err(io::Error::other)?.limit_to::<Srv<_>>().flatten();
+        // By the capitals, a joining node that is its machine's resolver knows that it has to forward these names.
+        let target = |srv: Srv<_>| format!("{}.:{}", srv.target(), srv.port()).to_ascii_uppercase();
+        let targets = Vec::from_iter(records.take(MAX_ADDRESSES).map(|record| target(record.into_data())));
+        if !targets.is_empty() {
+            return Ok(targets);
+        }
+    }
+    Err(io::Error::other("it has no SRV records"))
 }
 
 #[cfg(test)]

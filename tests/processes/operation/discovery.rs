@@ -201,6 +201,10 @@ fn a_node_takes_the_address_that_its_flags_describe() {
         until(&format!("{wanted} for {flags:?}"), || gossip(&node) == wanted);
     }
 
+    let mut deaf = lan.node(2, "deaf", &["--advertise", "eth"]);
+    deaf.start();
+    assert!(deaf.log().contains("advertises 10.98.0.3, but listens on 127.0.0.1:7946"), "{}", deaf.log());
+
     let mut keyless = lan.node(0, "keyless", &["--join", "10.98.0.9"]);
     keyless.key = None;
     keyless.start();
@@ -227,8 +231,9 @@ fn a_node_never_moves_to_its_virtual_ip() {
 #[ignore = "needs root: makes network namespaces"]
 fn srv_seeds_are_awaited_until_they_resolve() {
     let lan = Lan::new();
-    let (resolver, mut nodes) =
-        (lan.resolver(), lan.nodes(&["--join", "_grapevine._udp.internal", "--gossip", "auto:7000"]));
+    let seeds = ["_grapevine._udp.internal", "_grapevine._udp.internal.", "_grapevine._udp"];
+    let (resolver, mut nodes) = (lan.resolver(), lan.nodes(&["--gossip", "auto:7000"]));
+    nodes.iter_mut().zip(seeds).for_each(|(node, seed)| node.flags.extend(["--join", seed].map(str::to_owned)));
     nodes.iter_mut().for_each(Node::start);
     until("the remedy", || said(&nodes[0].ctl(&["status"])).contains("member new-cluster"));
     assert!(nodes.iter().all(|node| node.status()["initialised"] == false));

@@ -119,6 +119,6 @@ fn a_joining_node_resolves_only_the_names_that_lead_to_its_seeds() {
     let server = Server { seeds: seeds.into(), ..server() };
     let is_seed = |name, client: [u8; 4]| server.is_seed(&wire(name), client.into());
     assert!(is_seed("NS.internal.", [192, 0, 2, 1]) && is_seed("ns.internal.search.example.", [192, 0, 2, 1]));
-    assert!(is_seed("_grapevine._udp.example.net.", [192, 0, 2, 1]) && is_seed("ns1.example.net.", [127, 0, 0, 1]));
-    assert!(!is_seed("ns1.example.net.", [192, 0, 2, 1]) && !is_seed("www.internal.", [127, 0, 0, 1]));
+    assert!(is_seed("_grapevine._udp.example.net.", [192, 0, 2, 1]) && is_seed("NS1.EXAMPLE.ORG.", [127, 0, 0, 1]));
+    assert!(!is_seed("NS1.EXAMPLE.NET.", [192, 0, 2, 1]) && !is_seed("www.example.net.", [127, 0, 0, 1]));
 }
