@@ -59,6 +59,8 @@ impl Lan {
     /// Replaces the IPv4 address of a machine by the one with this last byte.
     fn renumber(&self, index: usize, last: usize) {
         self.net.ip(index, &format!("-4 addr flush dev eth; addr add 10.98.0.{last}/24 dev eth"));
+        // After a swap, the client's ARP cache would lead to the former machine for up to a minute.
+        self.net.ip(CLIENT, "neigh flush dev eth");
     }
 }
 
