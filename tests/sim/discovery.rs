@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use grapevine::membership::MemberState;
-use grapevine::node::{Command, Event, Ticket};
+use grapevine::node::{Command, Edit, Event, Ticket};
 use grapevine::replica::{EditOrigin, EditSource};
+use grapevine::zone::Change;
 
 use crate::fleet::{Fleet, SECOND, ZONE};
 use crate::network::{Filter, Network};
@@ -152,5 +153,37 @@ fn of_two_clusters_without_edits_the_younger_yields() {
         fleet.until("they meet", 20 * SECOND, Fleet::is_whole);
         fleet.pass(5 * SECOND);
         assert_eq!([serving(&fleet), fleet.serving(&name)], [2, 0]);
+    }
+}
+
+#[test]
+fn a_rebuilt_node_keeps_its_edits_but_brings_back_no_record_that_was_removed_since_its_file() {
+    for (seed, edits) in (0..9).zip([0, 1, 6].into_iter().cycle()) {
+        let mut fleet = Fleet::new(seed, 3, Network::good());
+        fleet.world.start(0, &[]);
+        fleet.pass(SECOND);
+        let (old, _) = fleet.edit(0, None);
+        fleet.pass(SECOND);
+        let file = fleet.world.machines[0].served.get(&origin(ZONE)).expect("it is served").to_content();
+        let removal = Change::Remove(file.records().find(|record| record.owner == old).expect("it was added").key());
+        let source = EditSource::new(EditOrigin::Api);
+        let edit = Edit { zone: origin(ZONE), changes: vec![removal], serial: None, source };
+        fleet.world.command(0, Ticket(100), Command::Edit(edit));
+        let mut names = vec![fleet.edit(0, None).0];
+
+        (fleet.world.machines[1].files, fleet.world.machines[1].has_markers) = (vec![file], true);
+        fleet.world.start(1, &[]);
+        for _ in 0..edits {
+            fleet.pass(SECOND);
+            names.push(fleet.edit(1, None).0);
+        }
+        fleet.pass(SECOND);
+        assert_eq!(fleet.serving(&old), 1);
+        let addresses = vec![fleet.world.machines[0].addr];
+        fleet.world.handle(1, Event::Seeds { addresses, are_all: true });
+        fleet.world.start(2, &[1]);
+        fleet.until("they meet", 20 * SECOND, Fleet::is_whole);
+        fleet.until("all edits", 60 * SECOND, |fleet| names.iter().all(|name| fleet.serving(name) == 3));
+        assert_eq!(fleet.serving(&old), 0, "after {edits} edits");
     }
 }

@@ -42,6 +42,8 @@ pub(crate) struct Machine {
     pub(crate) served: Arc<ZoneSet>,
     /// The zone files at its start.
     pub(crate) files: Vec<ZoneContent>,
+    /// Whether a node has written them.
+    pub(crate) has_markers: bool,
     /// Its zone files and their users, in runs with people.
     pub(crate) desk: Option<Desk>,
     /// The number of starts. Events for an earlier run of the process are dropped.
@@ -82,6 +84,7 @@ impl Machine {
             addr: addr_of(index),
             served: Arc::default(),
             files: Vec::new(),
+            has_markers: false,
             desk: None,
             run: 0,
             freshness: Freshness::new(1),

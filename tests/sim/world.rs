@@ -161,10 +161,11 @@ impl World {
         let (notes, is_new) = (saved.file_notes.clone(), !saved.facts.initialised);
         (machine.joins, machine.had_peers) = (config.joins || config.settings.discover, !saved.facts.peers.is_empty());
         machine.node = Some(Node::new(config, saved, now));
-        let files: Vec<Zone> = match &machine.desk {
+        let mut files: Vec<Zone> = match &machine.desk {
             Some(desk) => desk.files.values().map(|page| Zone::clone(&page.text.zone)).collect(),
             None => machine.files.iter().cloned().map(Zone::from).collect(),
         };
+        files.iter_mut().filter(|_| machine.has_markers).for_each(|file| file.set_version([1; 8]));
         let stored = self.machines[index].node.as_ref().map(Node::served).unwrap_or_default();
         self.start_desk(index, &notes, &stored, is_new);
         self.note(|| format!("start {index}"));

@@ -54,7 +54,7 @@ impl NodeState {
 
     /// The commands that save the edits which the latest deletions had not seen.
     pub(super) fn save_missed_edits(&mut self) -> Vec<Command> {
-        let saved = Vec::from_iter(self.replica.take_delisted().iter().filter_map(|zone| self.save_missed(zone)));
+        let saved = Vec::from_iter(self.replica.take_displaced().iter().filter_map(|zone| self.save_missed(zone)));
         // The cluster's incarnation can arrive later than its listing.
         let moved = self.moving_edits.extract_if(.., |(origin, _)| self.replica.serving(origin).is_some());
         saved.into_iter().chain(moved.map(repeat_edits)).collect()
@@ -88,10 +88,13 @@ impl NodeState {
         Some(Command::system(change, format!("edits of the deleted zone {origin} kept")))
     }
 
-    /// Keeps the edits of an imported zone for the cluster's, if it has yielded on a node that had not seen them.
+    /// Keeps the edits of an imported zone for the cluster's, if it has yielded on a node that had not seen them, or is an outdated
+    /// copy. A copy stays listed, so only its editors repeat them: a node that joins later would revive old edits.
     fn move_edits(&mut self, zone: &ZoneReplica) {
         let origin = zone.state().zone();
-        if zone.snapshot().is_signed() || !self.replica.has_yielded(origin) {
+        let is_editor = self.facts.actor.is_some_and(|actor| zone.state().version().get(actor) > 0);
+        let has_lost = if self.replica.is_outdated_copy(zone) { is_editor } else { self.replica.has_yielded(origin) };
+        if zone.snapshot().is_signed() || !has_lost {
             return;
         }
         let mut imported = VersionVector::new();

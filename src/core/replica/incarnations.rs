@@ -15,14 +15,15 @@ use super::{IncarnationId, Replica, Stub, Write, ZoneReplica};
 use crate::zone::{Name, Zone, ZoneSet, serial_gt, served_serial};
 
 impl Replica {
-    /// The incarnation that all nodes choose for a name: the latest generation, then the highest serial, then the
-    /// latest signature, then the highest id.
+    /// The incarnation that all nodes choose for a name: the latest generation, then one that is no outdated copy, then the
+    /// highest serial, then the latest signature, then the highest id.
     pub fn serving(&self, origin: &Name) -> Option<&ZoneReplica> {
+        let rank = |(generation, zone): &(u64, &ZoneReplica)| (*generation, !self.is_outdated_copy(zone));
         self.catalog()
             .of(origin)
             .filter(|member| !self.yields(member))
             .filter_map(|member| Some((member.generation, self.listed_zone(member.incarnation)?)))
-            .max_by(|(a, one), (b, other)| a.cmp(b).then_with(|| precedence(one.state(), other.state())))
+            .max_by(|one, other| rank(one).cmp(&rank(other)).then_with(|| precedence(one.1.state(), other.1.state())))
             .map(|(_, zone)| zone)
     }
 
@@ -92,8 +93,11 @@ impl Replica {
         }
         self.waiting.remove(origin);
         let was_held_back = self.held_back.remove(origin);
-        if self.in_service.insert(origin.clone(), id) != Some(id) || was_held_back {
+        let before = self.in_service.insert(origin.clone(), id);
+        if before != Some(id) || was_held_back {
             self.root.note_served(id);
+            let copy = before.and_then(|before| self.listed_zone(before)).filter(|zone| self.is_outdated_copy(zone));
+            self.displaced.extend(copy.filter(|_| before != Some(id)).cloned());
         }
         self.note_contested(origin);
         Some(snapshot)

@@ -88,7 +88,7 @@ impl Replica {
             }
             let edited =
                 self.zones.get(&incarnation).map(Box::as_ref).filter(|zone| zone.state().version().total() > 1);
-            self.delisted.extend(edited.cloned());
+            self.displaced.extend(edited.cloned());
             self.retired.extend(self.zones.remove(&incarnation).map(|zone| (incarnation, *zone)));
             self.reprint(incarnation);
         }

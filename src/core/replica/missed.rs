@@ -8,9 +8,9 @@ use crate::tables::MissedChange;
 use crate::zone::{Name, Record, RecordKey, RecordType};
 
 impl Replica {
-    /// Takes the incarnations that the catalog has stopped listing since the last call.
-    pub fn take_delisted(&mut self) -> Vec<ZoneReplica> {
-        std::mem::take(&mut self.delisted)
+    /// Takes the incarnations that the catalog has stopped listing, and the copies that have lost to their originals, since the last call.
+    pub fn take_displaced(&mut self) -> Vec<ZoneReplica> {
+        std::mem::take(&mut self.displaced)
     }
 }
 

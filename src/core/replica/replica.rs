@@ -34,8 +34,8 @@ pub struct Replica {
     pub(super) adopted: BTreeSet<IncarnationId>,
     /// Incarnations that are not listed any more. They are kept until their serials are safe.
     pub(super) retired: BTreeMap<IncarnationId, ZoneReplica>,
-    /// Edited incarnations that were retired since [`Replica::take_delisted`].
-    pub(super) delisted: Vec<ZoneReplica>,
+    /// Incarnations that may have edits to save; see [`Replica::take_displaced`].
+    pub(super) displaced: Vec<ZoneReplica>,
     pub(super) served: Arc<ZoneSet>,
     /// The incarnation served under each name.
     pub(super) in_service: BTreeMap<Name, IncarnationId>,
@@ -101,7 +101,7 @@ pub struct Changed {
     pub revived: bool,
     /// Edits that this node has to repeat, by zone, because others with the same dots have replaced them.
     pub lost: Vec<(Name, Vec<Change>)>,
-    /// The same for the catalog.
+    /// The same for the catalog, with the zones that they list, which the repair removes.
     pub lost_in_catalog: Vec<CatalogDraft>,
 }
 
@@ -193,7 +193,7 @@ impl Replica {
             zones,
             adopted: BTreeSet::new(),
             retired: BTreeMap::new(),
-            delisted: Vec::new(),
+            displaced: Vec::new(),
             served: Arc::default(),
             in_service,
             held_back: BTreeSet::new(),
@@ -410,10 +410,9 @@ impl Replica {
         let lost = Vec::from_iter(zone.forked_from(&right).into_iter().map(Change::from));
         let differing = zone.repair(right);
         changed.writes.push(zone.checkpoint(in_flight));
-        let remedy =
-            if lost.is_empty() { "check this machine's memory and disk" } else { "this node repeats its edits" };
+        let mut remedy = "this node repeats its edits";
         match lost {
-            lost if lost.is_empty() => {}
+            lost if lost.is_empty() => remedy = "check this machine's memory and disk",
             lost if origin == catalog_name() => changed.lost_in_catalog.push(self.draft_repetition(lost)),
             lost => changed.lost.push((origin.clone(), lost)),
         }

@@ -109,6 +109,32 @@ fn a_rebuilt_node_without_seeds_serves_its_files_until_it_learns_of_a_deletion()
 }
 
 #[test]
+fn a_rebuilt_node_that_was_edited_alone_keeps_its_edits_and_learns_of_removed_records() {
+    let mut cluster = Cluster::start(2);
+    cluster.nodes[0].told(&["record", "add", ORIGIN, "old", "A", "192.0.2.9", "--wait", "all"]);
+    cluster.await_files(ORIGIN);
+    let [first, second] = &mut cluster.nodes[..] else { unreachable!() };
+    let copy = first.read_file(ORIGIN);
+    first.terminate();
+    second.told(&["record", "remove", ORIGIN, "old"]);
+    second.terminate();
+    for directory in [&first.data, &first.zones] {
+        fs::remove_dir_all(directory).and_then(|()| fs::create_dir(directory)).expect("the directory is ours");
+    }
+    first.save(ORIGIN, &copy);
+    first.start();
+    for name in ["a", "b", "c"] {
+        first.told(&["record", "add", ORIGIN, name, "A", "192.0.2.7"]);
+    }
+    first.terminate();
+    second.start();
+    first.start();
+    let has = |node: &Node, name| !lookup(node.dns, &format!("{name}.{ORIGIN}."), RecordType::A).is_empty();
+    until("the edits of both", || [&*first, &*second].iter().all(|node| has(node, "a") && !has(node, "old")));
+    assert!(second.told(&["conflict", "list"]).contains(ORIGIN), "the file may have had changes of its own");
+}
+
+#[test]
 #[ignore = "needs root: makes network namespaces"]
 fn a_clone_and_a_node_with_an_old_key_leave_the_virtual_ip_alone_but_a_lone_survivor_takes_it() {
     let (net, scene) = (Net::new(4), Scene::new());
