@@ -253,6 +253,7 @@ impl Config {
             discover,
             seeds: seeds.collect(),
             members: Vec::new(),
+            lan: None,
             shared: shared.collect(),
             absence_timeout,
         }

@@ -1,5 +1,6 @@
 //! Tells the node where it is and where the others are: follows its own address, resolves its seeds, and listens to its LAN.
 
+use std::collections::BTreeSet;
 use std::future::pending;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::Arc;
@@ -41,6 +42,8 @@ pub struct LocatorSettings {
     pub seeds: Vec<String>,
     /// The addresses of some members. The locator replaces them by the one that it has discovered last.
     pub members: Vec<IpAddr>,
+    /// The interface on which it has discovered that one.
+    pub lan: Option<u32>,
     /// The service and anycast addresses.
     pub shared: Vec<IpAddr>,
     /// See [`Event::AbsenceTimeout`].
@@ -59,8 +62,8 @@ pub struct Locator {
     discovery: Option<(Discovery, (IpAddr, u32))>,
     /// Why there is no address to advertise.
     problem: Option<String>,
-    /// The last warning, which is not repeated.
-    warning: String,
+    /// The warnings since the address last changed, which are not repeated.
+    warnings: BTreeSet<String>,
 }
 
 impl LocatorSettings {
@@ -87,9 +90,15 @@ impl LocatorSettings {
         // Debian resolves a machine's own name to a loopback address.
         let is_hint = |seed: &&SocketAddr| !seed.ip().is_loopback() || seed.port() != self.listen.1 && !self.discover;
         let seeds = Vec::from_iter(self.addresses_of_seeds(resolved).filter(is_hint).map(SocketAddr::ip));
-        let chosen =
-            AddressChoice { seeds: &seeds, members: &self.members, named: &named, shared: &self.shared, current }
-                .choose(&setting.0);
+        let chosen = AddressChoice {
+            seeds: &seeds,
+            members: &self.members,
+            lan: self.lan,
+            named: &named,
+            shared: &self.shared,
+            current,
+        }
+        .choose(&setting.0);
         // Behind NAT, no interface has the advertised address.
         let behind_nat = named.first().filter(|_| self.advertise.as_ref() == Some(setting));
         chosen.or_else(|| Some((*behind_nat?, "of the host name".to_owned())))
@@ -124,7 +133,7 @@ impl Locator {
             binding,
             discovery: None,
             problem: None,
-            warning: String::new(),
+            warnings: BTreeSet::new(),
         };
         locator.follow_address();
         Ok((locator, endpoint))
@@ -162,6 +171,7 @@ impl Locator {
                     if let Some(address) = found {
                         if address != self.advertised {
                             self.settings.members = vec![address.ip()];
+                            self.settings.lan = self.discovery.as_ref().map(|(_, (_, link))| *link);
                         }
                         let _ = node.send(Event::Discovered(address)).await;
                     }
@@ -173,6 +183,7 @@ impl Locator {
             if self.follow_address() {
                 (pause, resolve_at) = (LOOK_EVERY / 2, Instant::now());
                 events.push(Event::Moved(self.advertised));
+                self.warnings.clear();
             }
             if std::mem::replace(&mut problem, self.problem.clone()) != self.problem {
                 events.push(Event::AddressProblem(self.problem.clone()));
@@ -267,9 +278,8 @@ impl Locator {
     }
 
     fn warn(&mut self, warning: String) {
-        if self.warning != warning {
+        if self.warnings.insert(warning.clone()) {
             tracing::warn!("{warning}");
-            self.warning = warning;
         }
     }
 }

@@ -49,9 +49,10 @@ async fn targets(service: &str) -> io::Result<Vec<String>> {
     let resolver = StubResolver::new();
     let domains = resolver.options().search.as_slice().iter().filter(|it| !it.is_root() && !service.ends_with('.'));
     let names = Vec::from_iter(domains.map(|domain| format!("{service}.{domain}")));
+    let mut failure = io::Error::other("it has no SRV records");
     for name in [service].into_iter().chain(names.iter().map(String::as_str)) {
         let name: Name<Vec<u8>> = name.parse().map_err(io::Error::other)?;
-        let Ok(response) = resolver.query((name, Rtype::SRV)).await else { continue };
+        let Ok(response) = resolver.query((name, Rtype::SRV)).await.map_err(|error| failure = error) else { continue };
         let records = response.answer().map_err(io::Error::other)?.limit_to::<Srv<_>>().flatten();
         // By the capitals, a joining node that is its machine's resolver knows that it has to forward these names.
         let target = |srv: Srv<_>| format!("{}.:{}", srv.target(), srv.port()).to_ascii_uppercase();
@@ -60,7 +61,7 @@ async fn targets(service: &str) -> io::Result<Vec<String>> {
             return Ok(targets);
         }
     }
-    Err(io::Error::other("it has no SRV records"))
+    Err(failure)
 }
 
 #[cfg(test)]

@@ -132,6 +132,24 @@ fn the_same_command_forms_one_cluster_that_survives_new_addresses() {
 
 #[test]
 #[ignore = "needs root: makes network namespaces"]
+fn nodes_follow_their_lan_into_a_new_subnet_although_the_default_route_is_elsewhere() {
+    let lan = Lan::new();
+    let mut nodes = lan.nodes(&["--discover"]);
+    nodes.iter_mut().for_each(Node::start);
+    await_cluster(&nodes);
+    for index in 0..CLIENT {
+        lan.net.ip(index, &format!("addr add 10.77.{index}.1/24 dev up0; route add default via 10.77.{index}.254"));
+        lan.net.ip(index, &format!("addr add 10.97.0.{}/24 dev eth", index + 1));
+    }
+    (0..CLIENT).for_each(|index| lan.net.ip(index, &format!("addr del {}/24 dev eth", address(index, 0).ip())));
+    until("the new addresses", || {
+        (0..CLIENT).all(|index| gossip(&nodes[index]) == format!("10.97.0.{}:7946", index + 1))
+    });
+    await_cluster(&nodes);
+}
+
+#[test]
+#[ignore = "needs root: makes network namespaces"]
 fn discovery_waits_for_a_network_works_over_ipv6_and_ignores_strangers() {
     let lan = Lan::new();
     (0..CLIENT).for_each(|index| lan.net.ip(index, "addr flush dev eth scope global"));
