@@ -41,11 +41,16 @@ pub struct CatalogDraft {
 
 impl From<EntryEdit> for CatalogDraft {
     fn from(edit: EntryEdit) -> CatalogDraft {
-        CatalogDraft { changes: edit.changes(), ..CatalogDraft::default() }
+        CatalogDraft::of_entries(edit.changes())
     }
 }
 
 impl CatalogDraft {
+    /// Changes of rows or observations.
+    pub fn of_entries(changes: Vec<Change>) -> CatalogDraft {
+        CatalogDraft { changes, ..CatalogDraft::default() }
+    }
+
     /// Whether there is nothing to change.
     pub fn is_empty(&self) -> bool {
         self.changes.is_empty()
@@ -127,6 +132,7 @@ impl Replica {
         wall_ms: u64,
     ) -> Result<Staged, StageError> {
         let CatalogDraft { changes, mut created, notes } = draft;
+        // A repetition can list zones that are still stored.
         created.retain(|zone| self.get(zone.state().incarnation()).is_none());
         let source = EditSource {
             note: if notes.is_empty() { source.note.clone() } else { notes.join(", ") },
@@ -167,16 +173,5 @@ impl Replica {
         let mut draft = CatalogDraft::default();
         self.draft_deletion(&mut draft, origin)?;
         self.stage_draft(draft, source, actor, wall_ms)
-    }
-
-    /// Stages changes of rows or observations.
-    pub fn stage_entries(
-        &mut self,
-        changes: Vec<Change>,
-        source: &EditSource,
-        actor: ActorId,
-        wall_ms: u64,
-    ) -> Result<Staged, StageError> {
-        self.stage_draft(CatalogDraft { changes, ..CatalogDraft::default() }, source, actor, wall_ms)
     }
 }

@@ -136,7 +136,7 @@ impl Edits {
                     return self.finish_unchanged(state, vec![Waiter { ticket, zone, changed: false }]);
                 }
                 let source = state.signed(source).or_noted(note);
-                state.replica.stage_entries(edits, &source, actor, now)
+                state.replica.stage_draft(CatalogDraft::of_entries(edits), &source, actor, now)
             }
             Command::Annotate(Annotate { zone, remove, add, wait, source }) => {
                 let source = state.signed(source);

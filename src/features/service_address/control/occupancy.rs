@@ -27,7 +27,7 @@ pub(super) type Occupancy = Option<BTreeMap<IpAddr, bool>>;
 /// Queries the addresses until then.
 pub(super) async fn watch(status: StatusHandle, handle: HolderState, port: u16, occupancy: watch::Sender<Occupancy>) {
     let mut status = RecentStatus::new(status, StatusScope::Members);
-    // The addresses that this node has given up. It does not take them back from a member that gives way in its turn.
+    // The virtual IPs that this node has released to another machine. It stays out of their failover while they are answered.
     let mut given_up = BTreeSet::new();
     loop {
         let (status, end) = (status.get().await.clone(), Instant::now() + ROUND);
