@@ -104,7 +104,7 @@ fn undo(browser: &Browser, what: &str, is_changed: impl Fn() -> bool) {
 #[track_caller]
 fn keep(browser: &Browser, what: &str, is_changed: impl Fn() -> bool) {
     until(what, is_changed);
-    browser.await_text("#tray", "Undo");
+    browser.await_text("#tray button", "Undo");
     browser.click("#tray [aria-label=Close]");
 }
 

@@ -27,8 +27,8 @@ export function say(said, takeBack = null) {
   undoLast = takeBack;
   clearTimeout(hiding);
   renew(byId("tray"), make("div", { class: "tray", role: "status" }, make("span", {}, said),
-    takeBack && make("button", { type: "button", onclick: takeBack }, words.undo, " ", make("kbd", {}, "u")),
-    make("button", { type: "button", onclick: hide, "aria-label": words.close }, "×")));
+    takeBack && make("button", { type: "button", "data-key": "undo", onclick: takeBack }, words.undo, " ", make("kbd", {}, "u")),
+    make("button", { type: "button", "data-key": "close", onclick: hide, "aria-label": words.close }, "×")));
   if (!takeBack) hiding = setTimeout(hide, 8000);
 }
 
