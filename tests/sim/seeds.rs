@@ -110,7 +110,7 @@ fn a_node_announces_an_address_only_while_it_can_serve_it() {
 
 #[test]
 fn answers_follow_from_the_written_records_and_the_outside_world() {
-    run_small(observations::run, &[310], &["observations", "restarts", "incremental transfers"]);
+    run_small(observations::run, &[244, 310], &["observations", "restarts", "incremental transfers"]);
 }
 
 /// Runs the seeds of a simulation that has a world of its own, and the seeds that once found errors in it. All of

@@ -61,7 +61,7 @@ impl AnsweredAddresses {
         let found = match (look, target) {
             (TargetLook::Addresses(found, _), _) => found,
             (TargetLook::Own(found), _) => {
-                self.0 = found.iter().map(|address| (*address, Duration::ZERO)).collect();
+                self.0.clear();
                 let of_family = |is_v4| found.iter().filter(move |it| it.is_ipv4() == is_v4).take(MOST);
                 return of_family(true).chain(of_family(false)).copied().collect();
             }
@@ -81,15 +81,15 @@ impl AnsweredAddresses {
             };
             // If none of them is answered, the target has moved.
             let is_in_turns = served().any(|address| found.contains(&address));
-            let is_recent = |address: &IpAddr| now < *self.0.entry(*address).or_insert(now + KEPT);
+            // An address that this member has not seen in a lookup may be from the own zones, where a user has removed it.
+            let is_recent = |address: &IpAddr| self.0.get(address).is_some_and(|until| now < *until);
             let kept: Vec<IpAddr> = served().filter(|_| is_in_turns).filter(is_recent).collect();
             let of_type: BTreeSet<IpAddr> = found.iter().copied().take(MOST).collect();
             let room = MOST - of_type.len();
             wanted.extend(kept.into_iter().filter(|address| !of_type.contains(address)).take(room));
             wanted.extend(of_type);
         }
-        // The change may have to wait, and an address that is forgotten until then would be kept again.
-        self.0.retain(|address, _| wanted.contains(address) || served.contains(address));
+        self.0.retain(|address, _| wanted.contains(address));
         wanted
     }
 }
@@ -138,7 +138,9 @@ mod tests {
         let mut wanted = |served, look| answered.wanted(&served, &look, AliasTarget::Answers, (KEPT, 0));
         let own = wanted(set(&[]), TargetLook::Own(set(&[1, 2])));
         assert_eq!(wanted(own.clone(), look(&[2])), set(&[2]));
-        assert_eq!(wanted(own, look(&[2])), set(&[2]), "also if the first result was not stored");
+        assert_eq!(wanted(own.clone(), look(&[2])), set(&[2]), "also if the first result was not stored");
+        let successor = AnsweredAddresses::default().wanted(&own, &look(&[2]), AliasTarget::Answers, (KEPT, 0));
+        assert_eq!(successor, set(&[2]), "also if another member follows the alias from now on");
     }
 
     #[test]
