@@ -6,6 +6,7 @@ use std::time::Duration;
 use grapevine::answer::{Context, Outcome, Server, Transport, answer};
 use grapevine::cluster_state::ClusterSnapshot;
 use grapevine::node::MemberStatus;
+use grapevine::readiness::ReadinessState;
 use grapevine::working_copy::Arrival;
 use grapevine::zone::{Name, RecordType, Zone, ZoneSet};
 use rand::RngExt;
@@ -44,7 +45,7 @@ impl Run {
         while let Some(difference) = {
             self.pass(wait);
             self.tidy_up_files();
-            self.difference()
+            self.difference().or_else(|| self.starting_node())
         } {
             let mut wrong = std::mem::take(&mut self.world.oracle.violations);
             if self.world.now > calm + patience || !wrong.is_empty() {
@@ -60,6 +61,16 @@ impl Run {
         self.judge();
         let wrong = std::mem::take(&mut self.world.oracle.violations);
         if wrong.is_empty() { Ok(self.sum_up()) } else { Err(wrong.join("\n  ")) }
+    }
+
+    /// A node that has just been restarted needs a member's digest before it knows that it is current. If that takes longer than
+    /// its start, it is stale, which is a violation.
+    fn starting_node(&self) -> Option<String> {
+        let is_starting = |machine: &&Machine| {
+            let status = machine.node.as_ref().map(|node| node.node_status(machine.clock(self.world.now)));
+            status.is_some_and(|status| status.readiness.state == ReadinessState::Starting)
+        };
+        self.world.machines.iter().find(is_starting).map(|machine| format!("{} is starting", machine.name))
     }
 
     /// A person saves a file, and then the text from before. Both saves are applied, or the second one is held.
