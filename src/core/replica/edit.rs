@@ -6,7 +6,7 @@ use super::edit_error::{EditError, refuse_reserved};
 use super::owner_cache::OwnerCache;
 use super::owner_state::{OwnerState, RrsetState};
 use super::state::ZoneState;
-use super::{Batch, Dot, EditSource, Hlc, SoaChange, TtlWrite};
+use super::{Batch, Dot, EditOrigin, EditSource, Hlc, SoaChange, TtlWrite};
 use crate::zone::{Change, Name, Prerequisite, RecordKey, RecordType, receivable, serial_gt, served_serial};
 
 /// What a client says about its edit, besides the changes.
@@ -84,7 +84,10 @@ impl ZoneState {
         } else {
             self.keep_apex_ns(&requested)?
         }
-        self.note_statements(whole, &requested, &mut batch);
+        match (edit.mode, edit.source.origin) {
+            (EditMode::Together, EditOrigin::File) => self.note_replacements(edit.changes, &requested, &mut batch),
+            _ => self.note_statements(whole, &none, &requested, &mut batch),
+        }
         self.prepare_ttls(&mut batch, requested.rrsets);
         self.finish_batch(batch, edit.serial)
     }
@@ -292,6 +295,11 @@ impl RequestedRrsets {
 
     pub(super) fn has(&self, rrset: &(Name, RecordType)) -> bool {
         self.rrsets.contains_key(rrset)
+    }
+
+    /// Whether the edit adds a record to an RRset.
+    pub(super) fn gains(&self, rrset: &(Name, RecordType)) -> bool {
+        self.rrsets.get(rrset).is_some_and(|request| request.gained > 0)
     }
 
     /// The new TTL of an RRset, if it has one.

@@ -6,6 +6,9 @@
 //! therefore come from concurrent statements that differ; equal ones leave equal marks. They stay until an edit that has seen
 //! them states the RRset anew, removes a record of it, or sets its TTL. An edit that only adds records decides nothing.
 //!
+//! A saved file states the RRsets in which it replaces records. If such a record is gone because another statement has replaced
+//! it, the author has not seen that statement, and its mark stays.
+//!
 //! The marks about the apex are at a name below it, because those at the apex itself say how the zone is signed.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -170,10 +173,11 @@ impl ZoneState {
     }
 
     /// Adds the marks of an edit that states these RRsets as a whole, and removes those of all other RRsets about which the
-    /// edit decides.
+    /// edit decides. Its author has not seen the statements about the `outdated` ones, nor the records that those have added.
     pub(super) fn note_statements(
         &self,
         whole: &BTreeSet<(Name, RecordType)>,
+        outdated: &BTreeSet<(Name, RecordType)>,
         requested: &RequestedRrsets,
         batch: &mut Batch,
     ) {
@@ -204,11 +208,35 @@ impl ZoneState {
                 rdatas.insert(key.rdata.clone());
             });
         }
-        for ((owner, rtype), rdatas) in stated {
-            let present = || self.rrset(&owner, rtype).and_then(|rrset| rrset.ttl());
-            let ttl = requested.ttl(&owner, rtype).or_else(present);
-            self.state_rrset(&StatedRrset::new(&owner, rtype, ttl, rdatas.iter().map(Rdata::as_wire)), batch);
+        for (rrset, mut rdatas) in stated {
+            let (is_outdated, (owner, rtype)) = (outdated.contains(&rrset), rrset);
+            let present = self.rrset(&owner, rtype).unwrap_or_default();
+            let (unseen, seen): (Vec<_>, Vec<_>) =
+                self.marks_about(&owner, rtype).into_iter().partition(|_| is_outdated);
+            let is_unseen =
+                |record: &&LiveRecord| unseen.iter().any(|(_, dots)| record.dots().iter().all(|it| dots.contains(it)));
+            for record in present.records.iter().filter(is_unseen) {
+                rdatas.remove(&record.rdata);
+            }
+            let ttl = requested.ttl(&owner, rtype).or_else(|| present.ttl());
+            batch.removes.extend(seen);
+            batch.adds.extend(StatedRrset::new(&owner, rtype, ttl, rdatas.iter().map(Rdata::as_wire)).mark(&self.zone));
         }
+    }
+
+    /// Adds the marks of a saved file: those of the RRsets in which it replaces records. It decides about other RRsets as any edit.
+    pub(super) fn note_replacements(&self, changes: &[Change], requested: &RequestedRrsets, batch: &mut Batch) {
+        let (mut whole, mut outdated) = (BTreeSet::new(), BTreeSet::new());
+        for change in changes {
+            let Change::Remove(key) = change else { continue };
+            let rrset = (key.owner.clone(), key.rtype);
+            if whole.len() < MAX_STATEMENTS && requested.gains(&rrset) {
+                let is_replaced = || self.stamps(key).is_empty() && !self.marks_about(&key.owner, key.rtype).is_empty();
+                outdated.extend(is_replaced().then(|| rrset.clone()));
+                whole.insert(rrset);
+            }
+        }
+        self.note_statements(&whole, &outdated, requested, batch);
     }
 
     /// What an edit is about to state about these RRsets, also if they have that content already.

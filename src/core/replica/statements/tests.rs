@@ -75,6 +75,17 @@ impl Site {
         self.edit(&[Change::Remove(key)], BTreeSet::new())
     }
 
+    /// Saves a file in which these addresses of `www.z.` are removed and added.
+    fn save(&mut self, removed: &[u8], added: &[u8]) -> bool {
+        let record = |last: &u8| Record { owner: name("www.z."), rtype: A, ttl: 60, rdata: address(*last) };
+        let removals = removed.iter().map(|last| Change::Remove(record(last).key()));
+        let changes = Vec::from_iter(removals.chain(added.iter().map(record).map(Change::Add)));
+        let (dot, source) = (self.dot(), EditSource::new(EditOrigin::File));
+        let request = EditRequest { changes: &changes, mode: EditMode::Together, serial: None, source: &source };
+        let batch = self.state.prepare(&request, dot, Hlc::default().next(self.clock)).expect("a legal edit");
+        self.apply(batch)
+    }
+
     fn deploy(&mut self, records: &[(&str, u8)]) -> bool {
         let (dot, source, content) = (self.dot(), EditSource::new(EditOrigin::Api), content(records).into());
         let declaration = Declaration { content: &content, prune: false, expect: None, source: &source };
@@ -163,6 +174,33 @@ fn a_mark_leads_back_to_its_statement() {
         assert_eq!(StatedRrset::read(&zone, &mark.owner, mark.rdata.as_wire()), Some(statement));
         for cut in 0..mark.rdata.as_wire().len() {
             let _ = StatedRrset::read(&zone, &mark.owner, &mark.rdata.as_wire()[..cut]);
+        }
+    }
+}
+
+#[test]
+fn a_save_contests_another_replacement_of_the_same_record_that_its_author_has_not_seen() {
+    type Edit = fn(&mut Site) -> bool;
+    let cases: [(&str, Edit, Edit, usize); 6] = [
+        ("two saves", |a| a.save(&[1], &[2]), |b| b.save(&[1], &[3]), 1),
+        ("a command and a save", |a| a.replace("www.z.", 60, &[2]), |b| b.save(&[1], &[3]), 1),
+        ("equal saves", |a| a.save(&[1], &[2]), |b| b.save(&[1], &[2]), 0),
+        ("an addition by a save", |a| a.save(&[1], &[2]), |b| b.save(&[], &[3]), 0),
+        ("an addition by a command", |a| a.add("www.z.", 2), |b| b.save(&[1], &[3]), 0),
+        ("a removal", |a| a.remove("www.z.", 1), |b| b.save(&[1], &[3]), 0),
+    ];
+    for (what, first, second, contested) in cases {
+        // The second node has the first edit or not. The author's text never has it.
+        for has_arrived in [false, true] {
+            let mut sites = Site::pair(&[("www.z.", 1)]);
+            first(&mut sites[0]);
+            if has_arrived {
+                merge(&mut sites);
+            }
+            second(&mut sites[1]);
+            assert_eq!(merge(&mut sites), contested, "{what}, {has_arrived}");
+            sites[0].save(&[2, 3], &[4]);
+            assert!(contested == 0 || merge(&mut sites) == 0, "{what}: a save that has seen both decides");
         }
     }
 }
