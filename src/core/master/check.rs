@@ -234,12 +234,27 @@ impl Checks<'_> {
                     let message = format!("HIDE at {} has no effect outside a view", node.name());
                     self.find(node.name(), rrset.rtype, None, Level::Warning, message);
                 }
+                RecordType::ZONEMD if complete => {
+                    self.receivable(node, rrset);
+                    self.zone_digest(node, rrset);
+                }
                 RecordType::LUA if complete => {
                     self.find(node.name(), rrset.rtype, None, Level::Warning, lua_warning(&node.name()))
                 }
                 _ if complete => self.receivable(node, rrset),
                 _ => {}
             }
+        }
+    }
+
+    /// A digest is valid only for the serial in it (RFC 8976 §4), and no edit computes a new one.
+    fn zone_digest(&mut self, node: NameEntry<'_>, rrset: Rrset<'_>) {
+        let serial = self.zone.soa().serial;
+        if node.name() == *self.zone.origin() && !rrset.rdatas().any(|rdata| rdata.starts_with(&serial.to_be_bytes())) {
+            let message = format!(
+                "the ZONEMD record is not for serial {serial}, so servers that verify it refuse the zone; compute it again, or remove it"
+            );
+            self.find(node.name(), rrset.rtype, None, Level::Warning, message);
         }
     }
 

@@ -147,3 +147,10 @@ fn a_file_without_soa_or_without_ns_is_refused() {
     assert!(parse("@ 60 NS ns.else.\n").is_err());
     assert!(parse("@ 60 SOA a b 1 2 3 4 5\n").is_err_and(|found| found[0].message.contains("no NS")));
 }
+
+#[test]
+fn a_zone_digest_for_another_serial_is_a_warning() {
+    let digest = "ab".repeat(48);
+    assert_eq!(levels(&format!("@ ZONEMD 1 1 1 {digest}\n")), []);
+    assert_eq!(levels(&format!("@ ZONEMD 0 1 1 {digest}\n")), [(Level::Warning, 5)]);
+}
