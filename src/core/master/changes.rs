@@ -99,7 +99,7 @@ impl<'i> VersionReader<'i> {
                 EntryKind::Record(record) if record.rtype == RecordType::SOA => {}
                 EntryKind::Record(record) => records.push(record),
                 EntryKind::Origin(_) | EntryKind::Ttl(_) => {}
-                EntryKind::Generate(_) | EntryKind::OutOfZone { .. } => return None,
+                EntryKind::Generate(_) | EntryKind::Excluded(_) | EntryKind::OutOfZone { .. } => return None,
                 EntryKind::Include { .. } | EntryKind::IncludeEnd => return None,
             }
         }

@@ -48,6 +48,8 @@ impl Entry {
 pub(super) enum EntryKind {
     /// One record.
     Record(RecordEntry),
+    /// A record of an included text that the main file excludes.
+    Excluded(RecordEntry),
     /// `$GENERATE` with its records.
     Generate(Box<GenerateEntry>),
     /// A record outside the zone, which is ignored. Its TTL still applies to the following records.

@@ -75,6 +75,9 @@ impl Parser<'_> {
                 let message = format!("for {value}, {:?}: {}", String::from_utf8_lossy(&text), error.message);
                 TextError::new(message).or_at(first.at)
             })?;
+            if self.excludes(place, extent, &name, header.rtype, &data) {
+                continue;
+            }
             let repeated = self.add(place, (extent.start, extent.line), owner.at, &name, (header.rtype, ttl), &data);
             // The entry is only needed to change the line. It takes far more memory than the records in the zone.
             if self.entries.is_some() {

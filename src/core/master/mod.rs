@@ -11,6 +11,7 @@ mod diagnostic;
 mod directive;
 mod edit_lines;
 mod entry;
+mod exclusion;
 mod foreign;
 mod generate;
 mod lexer;

@@ -6,6 +6,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use super::entry::{Entry, EntryKind, RecordEntry, SourceText};
+use super::exclusion::{EXCLUDES, Exclusions, excluded_text, exclusions};
 use super::foreign::foreign_form;
 use super::lexer::{BOM, Extent, Lexer, Token};
 use super::rdata::{self, TextError};
@@ -13,7 +14,7 @@ use super::ttl::{MAX_TTL, TtlState, parse_ttl};
 use super::view_comment::misplaced_overlay;
 use super::zone_file::TextForm;
 use super::{Diagnostic, Level, Marker, ZoneFile, check};
-use crate::zone::{Name, Rdata, RecordType, Soa, ViewName, Zone, ZoneBuilder, is_wire_at_or_below};
+use crate::zone::{Name, Rdata, RecordType, Soa, ViewName, Zone, ZoneBuilder, is_wire_at_or_below, serial_gt};
 
 /// The number of errors after which reading stops, and the most warnings that are kept. It is enough to repair a file,
 /// and limits the work for binary data.
@@ -55,6 +56,10 @@ pub(super) struct Parser<'i> {
     pub(super) soa: Option<Soa>,
     /// The owner of an SOA that is outside the zone, so the text is probably that of another one.
     pub(super) other_apex: Option<Name>,
+    /// The records of included texts that are left out, once one of those texts is read.
+    exclusions: Option<Exclusions>,
+    /// Whether the SOA is in an included text.
+    is_soa_included: bool,
     /// Whether the SOA appears more than once.
     soa_repeats: bool,
     /// Whether to read only up to the SOA.
@@ -113,6 +118,8 @@ impl<'i> Parser<'i> {
             records: ZoneBuilder::default(),
             soa: None,
             other_apex: None,
+            exclusions: None,
+            is_soa_included: false,
             soa_repeats: false,
             only_to_soa: false,
             rdata: Vec::new(),
@@ -137,7 +144,15 @@ impl<'i> Parser<'i> {
             return Some(Err(vec![refusal]));
         }
         let soa = self.soa.clone().unwrap_or_else(Soa::inherited);
-        let zone = std::mem::take(&mut self.records).finish(self.origin.clone(), soa);
+        let mut zone = std::mem::take(&mut self.records).finish(self.origin.clone(), soa);
+        // The serial in an included text is never written, so the marker has the zone's.
+        if self.is_soa_included
+            && !zone.is_signed()
+            && let Some((Marker { serial, .. }, _)) = Marker::find(&self.sources[0].text)
+            && serial_gt(serial, zone.soa().serial)
+        {
+            zone.set_soa(Soa { serial, ..zone.soa().clone() }, serial.into());
+        }
         check::check(&mut self, &zone);
         let diagnostics = self.sorted();
         if self.soa.is_none() && self.view.is_none() || self.errors > 0 {
@@ -325,9 +340,11 @@ impl<'i> Parser<'i> {
         let soa = (rtype == RecordType::SOA).then(|| Soa::from_rdata(0, rdata)).flatten();
         let at = rest[header.used - 1].at;
         let ttl = self.ttl_of(&header, soa.as_ref(), place, extent, at);
+        let is_excluded = self.excludes(place, extent, owner, rtype, rdata);
         let repeats = match soa {
+            _ if is_excluded => None,
             Some(soa) => {
-                self.plain_from = extent.end;
+                (self.plain_from, self.is_soa_included) = (extent.end, place.source > 0);
                 let again = self.add_soa(owner, Soa { ttl, ..soa }).map_err(|error| error.or_at(at))?;
                 again.then(|| Rdata::new(&rdata[..]))
             }
@@ -336,9 +353,33 @@ impl<'i> Parser<'i> {
         let (owner_stated, ttl_stated) = (!extent.indented, header.ttl.is_some());
         self.push(place, extent, || {
             let (owner, rdata) = (Name::from_valid_wire(owner), Rdata::new(&rdata[..]));
-            EntryKind::Record(RecordEntry { owner, rtype, ttl, rdata, owner_stated, ttl_stated, repeats })
+            let record = RecordEntry { owner, rtype, ttl, rdata, owner_stated, ttl_stated, repeats };
+            if is_excluded { EntryKind::Excluded(record) } else { EntryKind::Record(record) }
         });
         Ok(())
+    }
+
+    /// Whether the main file excludes this record of an included text. That is a warning.
+    pub(super) fn excludes(
+        &mut self,
+        place: &ReadState,
+        extent: Extent,
+        owner: &[u8],
+        rtype: RecordType,
+        rdata: &[u8],
+    ) -> bool {
+        if place.source == 0 {
+            return false;
+        }
+        let excluded = self.exclusions.get_or_insert_with(|| exclusions(&self.sources[0].text));
+        let text = (!excluded.is_empty()).then(|| excluded_text(&Name::from_valid_wire(owner), rtype, rdata));
+        let Some(text) = text.filter(|text| excluded.contains_key(text)) else { return false };
+        let message = format!(
+            "the zone differs from this shared file; to use this record again, delete the line `{EXCLUDES}{text}` from {}",
+            self.sources[0].path
+        );
+        self.report(place, (extent.start, extent.line), extent.start, Level::Warning, message);
+        true
     }
 
     /// The stated or implied TTL of a record. `at` is the position for diagnostics.

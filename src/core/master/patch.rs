@@ -3,19 +3,23 @@
 //! First a [`Plan`] decides about each entry whose RRset differs. Then a walk over all entries tracks the origin, the
 //! owner and the TTL that apply in the *new* text, and states an owner or a TTL wherever an entry would otherwise
 //! inherit a wrong one.
+//!
+//! New records go into the main file. A shared text stays as it is: the main file excludes those of its records that differ.
 
 mod plan;
+mod shared;
 
 use std::collections::{BTreeSet, HashSet};
 
 use plan::{Action, NewRecord, Plan};
 
 use super::entry::{Entry, EntryKind, GenerateEntry, RecordEntry};
+use super::exclusion::{EXCLUDES, Exclusions, exclusions};
 use super::name_text::name_text;
 use super::splice::{RecordLine, TextEdits, line_end};
 use super::ttl::{MAX_TTL, TtlState};
-use super::{Marker, ZoneFile, lexer, rdata, record_to_text};
-use crate::zone::{Name, Rdata, Record, RecordType, Soa, Zone};
+use super::{Marker, ZoneFile, lexer, rdata};
+use crate::zone::{Name, Rdata, RecordType, Soa, Zone};
 
 pub(super) fn patch(
     file: &ZoneFile,
@@ -28,15 +32,15 @@ pub(super) fn patch(
     let plan = Plan::new(file, target, shared);
     let same_but_serial = file.zone.soa().is_same_but_serial(target.soa());
     // In most cases only the serial differs. Then no entry after the SOA changes.
-    let only_soa = plan.changes.is_empty() && same_but_serial && !file.form.soa_repeats && shared.is_empty();
+    let only_soa = plan.changes.is_empty() && same_but_serial && !file.form.soa_repeats;
     let to_soa = only_soa.then(|| file.entries_to_soa());
     let entries = to_soa.as_deref().unwrap_or_else(|| file.entries());
     let mut inlined = HashSet::new();
     // Each failed walk names one more `$INCLUDE` to replace, so the loop ends.
     let mut edits = loop {
-        match PatchWalk::new(file, entries, target, &plan, &inlined, shared).run() {
+        match PatchWalk::new(file, entries, target, &plan, shared).run(&inlined) {
             Ok(edits) => break edits,
-            Err(NotInPlace { include }) => inlined.insert(include),
+            Err(include) => inlined.insert(include),
         };
     };
     set_marker(file, marker, &mut edits[0]);
@@ -62,18 +66,11 @@ fn set_marker(file: &ZoneFile, marker: Option<Marker>, edits: &mut TextEdits) {
     }
 }
 
-/// An included text stands for several sets of records, so one of them cannot be changed in it. The `$INCLUDE` entry
-/// with this index must be replaced by the records themselves.
-struct NotInPlace {
-    include: usize,
-}
-
 struct PatchWalk<'a> {
     file: &'a ZoneFile,
     entries: &'a [Entry],
     target: &'a Zone,
     plan: &'a Plan,
-    inlined: &'a HashSet<usize>,
     /// The texts that other zones include too.
     shared_texts: &'a BTreeSet<String>,
     /// The edits of each text.
@@ -83,8 +80,13 @@ struct PatchWalk<'a> {
     ttl: TtlState,
     /// The origin and the owner to restore after each open `$INCLUDE`.
     outer: Vec<(Name, Option<Name>)>,
-    /// The outermost open `$INCLUDE` of a text that is shared, and its end.
-    shared: Option<(usize, usize)>,
+    /// Whether an entry of a shared text would inherit another owner or TTL than before.
+    is_misread: bool,
+    /// The records of included texts that the main file excludes so far, and those that it has to exclude too.
+    exclusions: Exclusions,
+    excluded: BTreeSet<String>,
+    /// The excluded records that the zone has in another form.
+    moved: Vec<NewRecord>,
     /// The changed RRsets that already have an entry in the new text, which decides their TTL.
     begun: HashSet<(Name, RecordType)>,
 }
@@ -95,82 +97,84 @@ impl<'a> PatchWalk<'a> {
         entries: &'a [Entry],
         target: &'a Zone,
         plan: &'a Plan,
-        inlined: &'a HashSet<usize>,
         shared_texts: &'a BTreeSet<String>,
     ) -> PatchWalk<'a> {
-        let edits = file.sources.iter().map(|_| TextEdits::default()).collect();
-        let origin = file.zone.origin().clone();
-        let (owner, ttl, outer, shared, begun) = (None, TtlState::default(), Vec::new(), None, HashSet::new());
         PatchWalk {
             file,
             entries,
             target,
             plan,
-            inlined,
             shared_texts,
-            edits,
-            origin,
-            owner,
-            ttl,
-            outer,
-            shared,
-            begun,
+            edits: file.sources.iter().map(|_| TextEdits::default()).collect(),
+            origin: file.zone.origin().clone(),
+            owner: None,
+            ttl: TtlState::default(),
+            outer: Vec::new(),
+            is_misread: false,
+            exclusions: if file.sources.len() > 1 { exclusions(&file.sources[0].text) } else { Exclusions::new() },
+            excluded: BTreeSet::new(),
+            moved: Vec::new(),
+            begun: HashSet::new(),
         }
     }
 
-    fn run(mut self) -> Result<Vec<TextEdits>, NotInPlace> {
-        let entries = self.entries;
-        let mut index = 0;
-        while let Some(entry) = entries.get(index) {
+    /// Replaces the `$INCLUDE` entries in `inlined` by their records. Fails with the index of another one that has to be replaced.
+    fn run(mut self, inlined: &HashSet<usize>) -> Result<Vec<TextEdits>, usize> {
+        // The entries of the outermost shared text, from its `$INCLUDE` to its end.
+        let mut shared = 0..0;
+        for (index, entry) in self.entries.iter().enumerate() {
+            let is_shared = shared.contains(&index);
             match &entry.kind {
+                _ if is_shared && inlined.contains(&shared.start) => {}
+                EntryKind::Include { end, .. } if inlined.contains(&index) => {
+                    shared = index..*end as usize + 1;
+                    self.inline(shared.clone());
+                }
                 EntryKind::OutOfZone { stated_ttl } => stated_ttl.iter().for_each(|&ttl| self.ttl.stated(ttl)),
                 EntryKind::Origin(origin) => self.origin = origin.clone(),
                 EntryKind::Ttl(ttl) => self.ttl.set_default(*ttl),
-                EntryKind::Include { end, .. } if self.inlined.contains(&index) => {
-                    let end = *end as usize;
-                    self.write_out(entry, &entries[index + 1..end], index + 1);
-                    index = end;
-                }
                 EntryKind::Include { origin, included, end } => {
                     self.outer.push((self.origin.clone(), self.owner.clone()));
                     self.origin = origin.clone();
-                    let included = &self.file.sources[*included as usize];
-                    if self.shared.is_none() && included.is_shared(self.shared_texts) {
-                        self.shared = Some((index, *end as usize));
+                    if !is_shared && self.file.sources[*included as usize].is_shared(self.shared_texts) {
+                        shared = index..*end as usize + 1;
                     }
                 }
                 EntryKind::IncludeEnd => {
-                    let (origin, owner) = self.outer.pop().expect("every include that ends has begun");
-                    (self.origin, self.owner) = (origin, owner);
-                    self.shared = self.shared.filter(|shared| shared.1 != index);
+                    (self.origin, self.owner) = self.outer.pop().expect("every include that ends has begun");
                 }
-                EntryKind::Record(record) => self.record(index, entry, record)?,
-                EntryKind::Generate(generate) => self.generate(entry, generate)?,
+                EntryKind::Excluded(record) if self.plan.actions.contains_key(&index) => self.restore(record),
+                EntryKind::Excluded(record) => self.pass(record),
+                EntryKind::Record(record) if is_shared => self.shared_record(record, self.action(index, entry, record)),
+                EntryKind::Record(record) => self.record(entry, record, &self.action(index, entry, record)),
+                EntryKind::Generate(generate) if is_shared => self.shared_generate(generate),
+                EntryKind::Generate(generate) => self.generate(entry, generate),
+            }
+            if std::mem::take(&mut self.is_misread) && is_shared {
+                return Err(shared.start);
             }
             if let Some(records) = self.plan.after.get(&index) {
                 self.insert_after(entry, records);
             }
-            index += 1;
         }
         self.append();
         Ok(self.edits)
     }
 
-    /// Fails if the current entry cannot be changed in place.
-    fn in_place(&self) -> Result<(), NotInPlace> {
-        self.shared.map_or(Ok(()), |(include, _)| Err(NotInPlace { include }))
+    /// The action for a record. A new serial is no reason to change an included text: another zone can include it at any time.
+    fn action(&self, index: usize, entry: &Entry, record: &RecordEntry) -> Action {
+        match record.rtype {
+            RecordType::SOA if entry.source > 0 && self.file.zone.soa().is_same_but_serial(self.target.soa()) => {
+                Action::Keep
+            }
+            RecordType::SOA => self.plan.soa_action(self.target, record),
+            _ => self.plan.actions.get(&index).cloned().unwrap_or(Action::Keep),
+        }
     }
 
-    fn record(&mut self, index: usize, entry: &Entry, record: &RecordEntry) -> Result<(), NotInPlace> {
-        let action = if record.rtype == RecordType::SOA {
-            self.plan.soa_action(self.target, record)
-        } else {
-            self.plan.actions.get(&index).cloned().unwrap_or(Action::Keep)
-        };
+    fn record(&mut self, entry: &Entry, record: &RecordEntry, action: &Action) {
         if matches!(action, Action::Remove) {
-            self.in_place()?;
-            self.edits[entry.source as usize].replace(entry.range(), "");
-            return Ok(());
+            return self.edits[entry.source as usize].replace(entry.range(), "");
         }
         let ttl = self.wanted_ttl(record);
         let state_owner = !record.owner_stated && self.owner.as_ref() != Some(&record.owner);
@@ -182,10 +186,8 @@ impl<'a> PatchWalk<'a> {
         }
         self.owner = Some(record.owner.clone());
         if state_owner || state_ttl || !matches!(action, Action::Keep) {
-            self.in_place()?;
-            self.edit(entry, record, &action, state_owner, state_ttl.then_some(ttl));
+            self.edit(entry, record, action, state_owner, state_ttl.then_some(ttl));
         }
-        Ok(())
     }
 
     /// The TTL that an entry should have. In a changed RRset the first entry decides, and the others follow if the TTL
@@ -242,7 +244,7 @@ impl<'a> PatchWalk<'a> {
     }
 
     /// Keeps a `$GENERATE` line, or replaces it by the records that remain.
-    fn generate(&mut self, entry: &Entry, generate: &GenerateEntry) -> Result<(), NotInPlace> {
+    fn generate(&mut self, entry: &Entry, generate: &GenerateEntry) {
         let stays = |record: &&(Name, Rdata)| self.plan.keeps(&record.0, generate.rtype, &record.1);
         let kept: Vec<&(Name, Rdata)> = generate.records.iter().filter(stays).collect();
         let wanted: Vec<u32> =
@@ -254,9 +256,8 @@ impl<'a> PatchWalk<'a> {
             if generate.ttl_stated {
                 self.ttl.stated(generate.ttl);
             }
-            return Ok(());
+            return;
         }
-        self.in_place()?;
         self.ttl = before;
         let text = &self.file.sources[entry.source as usize].text;
         let end = line_end(text);
@@ -267,53 +268,6 @@ impl<'a> PatchWalk<'a> {
             lines.push_str(end);
         }
         self.edits[entry.source as usize].replace(entry.range(), lines);
-        Ok(())
-    }
-
-    /// Replaces an `$INCLUDE` by the records of its text.
-    fn write_out(&mut self, include: &Entry, entries: &[Entry], first: usize) {
-        let text = &self.file.sources[include.source as usize].text;
-        let end = line_end(text);
-        let mut lines = String::new();
-        if let EntryKind::Include { included, .. } = &include.kind
-            && self.shared_texts.contains(&self.file.sources[*included as usize].path)
-        {
-            let directive = String::from_utf8_lossy(&text[include.range()]);
-            let name = directive.split_whitespace().nth(1).unwrap_or_default();
-            lines.push_str(&format!("; from {name}, which other zones include too:{end}"));
-        }
-        for (index, entry) in entries.iter().enumerate() {
-            let mut write = |walk: &mut PatchWalk<'_>, owner: &Name, rtype: RecordType, ttl: u32, rdata: Rdata| {
-                let record = Record { owner: owner.clone(), rtype, ttl, rdata };
-                lines.push_str(&record_to_text(&record));
-                lines.push_str(end);
-                walk.owner = Some(record.owner);
-                walk.ttl.stated(ttl);
-            };
-            match &entry.kind {
-                EntryKind::Record(record) if record.repeats.is_some() => {}
-                EntryKind::Record(record) if record.rtype == RecordType::SOA => {
-                    let soa = self.target.soa().clone();
-                    write(self, &record.owner, record.rtype, soa.ttl.min(MAX_TTL), soa.to_rdata());
-                }
-                EntryKind::Record(record)
-                    if !matches!(self.plan.actions.get(&(first + index)), Some(Action::Remove)) =>
-                {
-                    let ttl = self.wanted_ttl(record);
-                    write(self, &record.owner, record.rtype, ttl, record.rdata.clone());
-                }
-                EntryKind::Generate(generate) => {
-                    for (owner, rdata) in &generate.records {
-                        if self.plan.keeps(owner, generate.rtype, rdata) {
-                            let ttl = self.wanted_ttl_of(owner, generate.rtype, generate.ttl);
-                            write(self, owner, generate.rtype, ttl, rdata.clone());
-                        }
-                    }
-                }
-                _ => {}
-            }
-        }
-        self.edits[include.source as usize].replace(include.range(), lines);
     }
 
     fn insert_after(&mut self, entry: &Entry, records: &[NewRecord]) {
@@ -333,9 +287,9 @@ impl<'a> PatchWalk<'a> {
         self.edits[entry.source as usize].insert(entry.end as usize, lines);
     }
 
-    /// Appends records without a related entry to the end of the main file.
+    /// Appends the exclusions, and the records without a related entry, to the end of the main file.
     fn append(&mut self) {
-        if self.plan.at_end.is_empty() {
+        if self.plan.at_end.is_empty() && self.excluded.is_empty() {
             return;
         }
         let source = &self.file.sources[0];
@@ -349,7 +303,8 @@ impl<'a> PatchWalk<'a> {
         });
         let end = line_end(&source.text);
         let mut lines = if self.edits[0].end_with_line(&source.text) { String::new() } else { end.to_owned() };
-        for record in &self.plan.at_end {
+        lines.extend(self.excluded.iter().flat_map(|record| [EXCLUDES, record.as_str(), end]));
+        for record in std::mem::take(&mut self.moved).iter().chain(&self.plan.at_end) {
             lines.push_str(&self.line(model.as_ref(), record));
             lines.push_str(end);
         }

@@ -54,13 +54,13 @@ impl ZoneFile {
     }
 
     /// The texts that must change so that the file has `target` under `marker`. Without a marker, an existing one is
-    /// removed. All other lines stay byte for byte.
+    /// removed. All other lines stay byte for byte, and so does the serial in an included text.
     pub fn patch(&self, target: &Zone, marker: Option<Marker>) -> Vec<(String, Vec<u8>)> {
         self.patch_beside(target, marker, &BTreeSet::new())
     }
 
-    /// Like [`ZoneFile::patch`], but the texts in `shared` stay as they are, because other zones include them too. Where such
-    /// a text does not fit any more, its records replace the `$INCLUDE` line.
+    /// Like [`ZoneFile::patch`], but the texts in `shared` stay as they are, because other zones include them too. The main
+    /// file excludes their records that differ.
     pub fn patch_beside(
         &self,
         target: &Zone,

@@ -172,7 +172,7 @@ impl Hold {
         let others = match others {
             [only] => format!("{only} shares"),
             [first, more @ ..] => format!("{first} and {} more share", more.len()),
-            [] => "others share".to_owned(),
+            [] => "a hard link shares".to_owned(),
         };
         let reason = format!(
             "the zone differs from its file, which is not written, because {others} it: for a file of its own, replace the link by \

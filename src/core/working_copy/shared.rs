@@ -12,7 +12,7 @@ use crate::zone::{Name, Zone};
 /// The other zones that have the file.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct SharedFile {
-    /// At least one zone.
+    /// The zones. There is none if only a file outside the directory is linked to this one.
     pub with: Vec<Name>,
     /// Whether the zone's own file is a link, so that it can be removed without taking the text from the others.
     pub is_link: bool,

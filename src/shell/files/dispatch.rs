@@ -8,6 +8,7 @@ use std::time::Instant;
 use super::batch::{MAX_BATCH, MIN_BATCH};
 use super::directory::ZoneFiles;
 use super::entry::TrackedFile;
+use super::link::LinkTarget;
 use super::survey::TextsOfZones;
 use super::to_node::Requests;
 use super::watcher::WatchedDirectories;
@@ -128,7 +129,9 @@ impl ZoneFiles {
         let (around, mut copy, entry) = (Arc::clone(&self.around), self.copy.lend(&origin), self.entries.lend(&origin));
         let mut outcome = FollowUps::default();
         if around.kind == DirectoryKind::Edited {
-            let shared = (!with.is_empty()).then(|| SharedFile { with, is_link: link.is_some() });
+            // A write would break a hard link, also one to a file of no zone.
+            let is_shared = !with.is_empty() || matches!(link, Some(LinkTarget::Inode(..)));
+            let shared = is_shared.then(|| SharedFile { with, is_link: link.is_some() });
             outcome.is_shown = copy.share(&origin, shared);
         }
         let effort = lane.effort();

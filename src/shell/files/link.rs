@@ -20,11 +20,19 @@ impl LinkTarget {
         let own = fs::symlink_metadata(path).ok()?;
         let target = if own.is_symlink() { fs::metadata(path).ok()? } else { own.clone() };
         match target.nlink() {
-            2.. if target.is_file() => Some(LinkTarget::Inode(target.dev(), target.ino())),
+            // A save that a write-back has caught has a second name for a moment.
+            names @ 2.. if target.is_file() && names > 1 + caught(path, target.ino()) => {
+                Some(LinkTarget::Inode(target.dev(), target.ino()))
+            }
             _ if own.is_symlink() => path.canonicalize().ok().map(LinkTarget::Path),
             _ => None,
         }
     }
+}
+
+/// The number of this node's own names for the file with this inode.
+fn caught(path: &Path, inode: u64) -> u64 {
+    super::write::caught(path).iter().filter(|kept| fs::metadata(kept).is_ok_and(|it| it.ino() == inode)).count() as u64
 }
 
 /// The target of a symbolic link, or else the path itself. Unlike [`fs::canonicalize`], it takes one system call for other

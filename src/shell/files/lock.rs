@@ -20,9 +20,9 @@ const MACHINE: std::ops::Range<usize> = 68..108;
 /// The greatest age of a lock from another machine. This machine cannot see whether that editor is still running.
 const OLD: Duration = Duration::from_secs(24 * 3600);
 
-/// The lock file of an editor that has this file open and is still running.
-pub(super) fn held_on(path: &Path) -> Option<PathBuf> {
-    locks(&followed(path)).into_iter().find(|lock| is_alive(lock))
+/// Whether an editor has this file open and is still running.
+pub(super) fn is_locked(path: &Path) -> bool {
+    locks(&followed(path)).iter().any(|lock| is_alive(lock))
 }
 
 /// The file to which a lock file belongs, if this is the path of one.
@@ -88,15 +88,15 @@ mod tests {
         let directory = tempfile::tempdir().expect("a directory");
         let path = directory.path().join("example.zone");
         fs::write(&path, "text").expect("a file");
-        assert_eq!(held_on(&path), None);
+        assert!(!is_locked(&path));
         let machine = uname().nodename().to_string_lossy().into_owned();
         let mut process = Command::new("cat").stdin(Stdio::piped()).spawn().expect("cat");
         let lock = directory.path().join(".#example.zone");
         symlink(format!("person@{machine}.{}:1700000000", process.id()), &lock).expect("a link");
-        assert_eq!(held_on(&path), Some(lock));
+        assert!(is_locked(&path));
         process.kill().expect("a child can be killed");
         process.wait().expect("a child can be waited for");
-        assert_eq!(held_on(&path), None, "it was left behind");
+        assert!(!is_locked(&path), "it was left behind");
     }
 
     #[test]

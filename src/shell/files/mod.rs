@@ -31,6 +31,7 @@ mod lock;
 mod look;
 mod naming;
 mod old_texts;
+mod open_writer;
 mod origin;
 mod perform;
 mod read;

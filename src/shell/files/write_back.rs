@@ -9,6 +9,8 @@ use std::time::{Duration, Instant};
 
 use super::directory::{QUIET, ZoneFiles};
 use super::effort::{Effort, TooLong};
+use super::link::LinkTarget;
+use super::open_writer::has_writer;
 use super::read::{Earlier, Includable, Reading, Unread, assemble};
 use super::rewrite::{Composed, Texts, rewrites};
 use super::work::FileWork;
@@ -101,9 +103,9 @@ impl FileWork {
             self.remark(file);
             return Ok(Some(FileEvent::Written { hash: reading.hash, zone: zone.clone() }));
         }
-        if let Some(lock) = lock::held_on(&path) {
-            tracing::debug!(zone = %self.origin, lock = %lock.display(), "an editor has the zone file open; it is \
-                written later");
+        let mut own = reading.sources.iter().filter(|source| !self.shared.contains(&source.name));
+        if let Some(open) = own.find(|source| lock::is_locked(&source.path) || has_writer(&source.path)) {
+            tracing::debug!(zone = %self.origin, file = open.name, "a program has the file open; the zone is written later");
             self.outcome.rests_until = Some(Instant::now() + LATER);
             self.outcome.is_outdated = true;
             return Ok(None);
@@ -111,10 +113,6 @@ impl FileWork {
         let written = compose(&path, file, zone, marker, earlier.as_ref(), &self.shared).and_then(|composed| {
             if composed.anew {
                 write::copy_aside(&path, &reading.text, "orig")?;
-            } else if composed.reading.sources.len() < reading.sources.len() {
-                let file = path.display();
-                tracing::info!(zone = %self.origin, %file, "records of a file that other zones include too are written into \
-                    the zone's own file, because they differ now");
             }
             self.store_or_stage(&path, zone, composed)
         });
@@ -220,7 +218,8 @@ fn write_texts(reading: &Reading, before: &Texts, texts: &Texts) -> io::Result<b
 }
 
 /// The texts that make a file contain `target`. They are patched, or written anew if patching does not produce the
-/// target. `earlier` is a version of the file with few differences. The texts in `shared` stay as they are.
+/// target. `earlier` is a version of the file with few differences. The texts in `shared` stay as they are, and so do
+/// included files with hard links.
 pub(super) fn compose(
     path: &Path,
     file: &ZoneFile,
@@ -229,8 +228,11 @@ pub(super) fn compose(
     earlier: Option<&Earlier>,
     shared: &BTreeSet<String>,
 ) -> io::Result<Composed> {
+    let has_hard_link = |name: &&str| matches!(LinkTarget::of(Path::new(name)), Some(LinkTarget::Inode(..)));
+    let linked = file.sources().skip(1).map(|(name, _)| name).filter(has_hard_link).map(str::to_owned);
+    let shared = linked.chain(shared.iter().cloned()).collect();
     let texts: Texts =
-        file.patch_beside(target, marker, shared).into_iter().map(|(name, text)| (name, text.into())).collect();
+        file.patch_beside(target, marker, &shared).into_iter().map(|(name, text)| (name, text.into())).collect();
     let before: Texts = file.texts().map(|(name, text)| (name.to_owned(), text)).collect();
     let mut whole = before.clone();
     whole.extend(texts.clone());
@@ -276,5 +278,7 @@ fn proved(
 ) -> Option<Reading> {
     let reading = assemble(path, target.origin(), &texts, &Includable::default(), earlier, &Effort::default()).ok()?;
     let file = reading.parsed.as_ref().ok()?;
-    (file.zone() == target && file.marker() == marker).then_some(reading)
+    // The serial in an included file is not written.
+    let is_same = file.zone() == target || reading.sources.len() > 1 && file.zone().has_same_content(target);
+    (is_same && file.marker() == marker).then_some(reading)
 }

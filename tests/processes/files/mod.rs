@@ -4,5 +4,6 @@ pub(crate) mod declared;
 pub(crate) mod editors;
 pub(crate) mod everywhere;
 pub(crate) mod saves;
-pub(crate) mod slow_files;
+pub(crate) mod shared;
+mod slow_files;
 pub(crate) mod spread;

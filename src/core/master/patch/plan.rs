@@ -89,7 +89,7 @@ impl Plan {
     }
 
     /// Decides about every entry of a changed RRset, and where new records go: in the place of a removed one, otherwise
-    /// after the last entry of their RRset or of their owner, or at the end.
+    /// after the last entry of their RRset or of their owner in the main file, or at its end. An excluded record that returns is kept.
     fn place(&mut self, file: &ZoneFile, shared_texts: &BTreeSet<String>) {
         let mut last_of_rrset: HashMap<(Name, RecordType), usize> = HashMap::new();
         let mut last_of_owner: HashMap<Name, Option<usize>> =
@@ -105,16 +105,22 @@ impl Plan {
                 }
                 EntryKind::Record(record) => {
                     let Some(last) = last_of_owner.get_mut(&record.owner) else { continue };
-                    if !shared {
+                    if entry.source == 0 {
                         *last = Some(index);
                     }
                     let key = (record.owner.clone(), record.rtype);
                     let Some(change) = self.changes.get_mut(&key) else { continue };
                     let action = change.decide(record, shared);
-                    if !shared {
+                    if entry.source == 0 {
                         last_of_rrset.insert(key, index);
                     }
                     self.actions.insert(index, action);
+                }
+                EntryKind::Excluded(record) => {
+                    let change = self.changes.get_mut(&(record.owner.clone(), record.rtype));
+                    if change.is_some_and(|change| change.added.remove(&record.rdata)) {
+                        self.actions.insert(index, Action::Keep);
+                    }
                 }
                 _ => {}
             }

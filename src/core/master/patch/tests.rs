@@ -6,6 +6,7 @@ use proptest::prelude::*;
 
 use super::*;
 use crate::master::{parse_rdata, render};
+use crate::zone::Record;
 use crate::zone::ZoneContent;
 
 const MAIN: &str = "zones/example.zone";
@@ -189,17 +190,17 @@ fn a_record_of_an_included_file_is_changed_there() {
         remove(content, "b.sub 0 A 192.0.2.2");
         content.add(record("b.sub 60 TXT x"));
     });
-    assert_eq!(main_of(&new), main);
+    assert_eq!(main_of(&new), format!("{main}b.sub TXT \"x\"\n"), "a new record goes into the main file");
     assert_eq!(new["zones/hosts"], "$INCLUDE /abs/more\n");
-    assert_eq!(new["/abs/more"], "b AAAA ::1\n  TXT  \"x\"\n");
+    assert_eq!(new["/abs/more"], "b AAAA ::1");
 }
 
 #[test]
-fn a_file_included_twice_is_written_out_where_one_use_differs() {
+fn a_record_of_a_file_that_is_included_twice_is_excluded_from_one_use() {
     let main = "$TTL 60\n@ SOA ns hm 1 2 3 4 5\n@ NS ns.else.\n$INCLUDE hosts a\n$INCLUDE hosts b\n  TXT last\n";
     let all = files(&[(MAIN, main), ("zones/hosts", "x A 192.0.2.1\ny A 192.0.2.2\n")]);
     let new = patched(&all, |content| remove(content, "x.b 0 A 192.0.2.1"));
-    assert_eq!(main_of(&new), main.replace("$INCLUDE hosts b\n ", "y.b.example. 60 IN A 192.0.2.2\n@"));
+    assert_eq!(main_of(&new), format!("{main}; grapevine excludes: x.b.example. A 192.0.2.1\n"));
     assert_eq!(new["zones/hosts"], all["zones/hosts"]);
 }
 
@@ -216,9 +217,45 @@ fn a_file_that_other_zones_include_too_stays_as_it_is() {
     let added = with(&|content| assert!(content.add(record("a 60 A 192.0.2.3"))));
     assert_eq!(added, [(MAIN.to_owned(), format!("{main}a    A 192.0.2.3\n").into_bytes())]);
     let removed = with(&|content| remove(content, "a 0 A 192.0.2.1"));
-    let own = "; from hosts, which other zones include too:\nb.example. 60 IN A 192.0.2.2\n";
-    assert_eq!(removed, [(MAIN.to_owned(), main.replace("$INCLUDE hosts\n", own).into_bytes())]);
+    let excludes = "; grapevine excludes: a.example. A 192.0.2.1\n";
+    assert_eq!(removed, [(MAIN.to_owned(), format!("{main}{excludes}").into_bytes())]);
     assert!(file.patch_beside(file.zone(), None, &shared).is_empty());
+}
+
+#[test]
+fn a_zone_keeps_its_changes_of_a_shared_file_and_follows_the_rest() {
+    let head = "$TTL 60\n@ SOA ns hm 1 2 3 4 5\n@ NS ns.else.\n@ MX 10 old.else.\n  TXT common\n$GENERATE 1-2 h$ A 192.0.2.$\n";
+    let (main, shared) = ("$INCLUDE head\nwww A 192.0.2.9\n", BTreeSet::from(["zones/head".to_owned()]));
+    let read = |main: &str, head: &str| read_all(&files(&[(MAIN, main), ("zones/head", head)]));
+    let write = |main: &str, target: &ZoneContent| {
+        let marker = Some(Marker { serial: target.soa.serial, version: [target.soa.serial as u8; 8] });
+        let [(path, text)] = &read(main, head).patch_beside(&Zone::from_content(target), marker, &shared)[..] else {
+            panic!("only the main file is written")
+        };
+        let text = String::from_utf8_lossy(text).into_owned();
+        assert!(path == MAIN && text.contains("$INCLUDE head\n") && read(&text, head).content() == target, "{text}");
+        text
+    };
+    let changes: [fn(&mut ZoneContent); 6] = [
+        |_| {},
+        |content| remove(content, "@ 0 MX 10 old.else."),
+        |content| remove(content, "h2 0 A 192.0.2.2"),
+        |content| content.rrsets.values_mut().for_each(|rrset| rrset.ttl = 5),
+        |content| content.soa.refresh = 77,
+        |content| assert!(content.add(record("@ 60 MX 20 own.else."))),
+    ];
+    for (number, change) in changes.into_iter().enumerate() {
+        let mut original = read(main, head).content().clone();
+        let mut target = original.clone();
+        (target.soa.serial, original.soa.serial) = (7, 8);
+        change(&mut target);
+        let changed = write(main, &target);
+        let follows = read(&changed, &format!("{head}new A 192.0.2.7\n"));
+        assert!(target.add(record("new 60 A 192.0.2.7")) && *follows.content() == target, "{changed}");
+        assert_eq!(follows.warnings().is_empty(), !changed.contains("excludes"), "{changed}");
+        let undone = write(&changed, &original);
+        assert!(matches!(number, 2..=4) || undone.ends_with(main), "{undone}");
+    }
 }
 
 #[test]

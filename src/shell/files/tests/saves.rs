@@ -236,7 +236,9 @@ async fn an_edit_of_one_zone_leaves_others_alone_that_include_the_same_file() {
     bench.barrier().await;
     assert!(bench.edits("other.").is_empty());
     bench.sed("common", "192.0.2.72", "192.0.2.74");
-    bench.until("the other zone follows its file", |bench| bench.edits("other.").len() == 1).await;
+    bench
+        .until("both zones follow", |bench| [bench.edits("other.").len(), bench.edits("example.").len()] == [1, 1])
+        .await;
 }
 
 #[tokio::test]

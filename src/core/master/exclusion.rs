@@ -1,0 +1,36 @@
+//! The comments by which a main file excludes records of its included files: `; grapevine excludes: OWNER TYPE RDATA`.
+//!
+//! A shared file is never written. If a zone loses one of its records, the zone's main file gets such a comment, so the zone still
+//! follows the rest of the shared file.
+
+use std::collections::HashMap;
+use std::ops::Range;
+
+use super::rdata_to_text;
+use crate::zone::{Name, RecordType};
+
+/// The beginning of the comment.
+pub(super) const EXCLUDES: &str = "; grapevine excludes: ";
+
+/// The excluded records of a main file, each with the position of its line.
+pub(super) type Exclusions = HashMap<String, Range<usize>>;
+
+/// A record as the comment names it. A zone has one SOA record, whatever its rdata.
+pub(super) fn excluded_text(owner: &Name, rtype: RecordType, rdata: &[u8]) -> String {
+    match rtype {
+        RecordType::SOA => format!("{owner} SOA"),
+        _ => format!("{owner} {rtype} {}", rdata_to_text(rtype, rdata)).trim_end().to_owned(),
+    }
+}
+
+/// Finds the comments in a text.
+pub(super) fn exclusions(text: &[u8]) -> Exclusions {
+    let (mut found, mut start) = (Exclusions::new(), 0);
+    for line in text.split_inclusive(|&byte| byte == b'\n') {
+        if let Some(record) = line.strip_prefix(EXCLUDES.as_bytes()) {
+            found.insert(String::from_utf8_lossy(record.trim_ascii()).into_owned(), start..start + line.len());
+        }
+        start += line.len();
+    }
+    found
+}
