@@ -101,7 +101,7 @@ for name in "${names[@]}"; do
     case $(head -n 1 "tests/mutants/$name") in
         */service_address/holder.rs) simulated=service_addresses ;;
         */checks/* | */observation/*) simulated=answers_follow ;;
-        */service_address/* | */bgp/*) simulated=a_node_announces ;;
+        */service_address/* | */bgp/* | */core/readiness.rs) simulated=a_node_announces ;;
         *) simulated=clusters ;;
     esac
     if MUTANT=$name cargo test --quiet --manifest-path "$copy/Cargo.toml" --test sim -- "$simulated" --nocapture >"$log" 2>&1; then
