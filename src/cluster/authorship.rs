@@ -24,6 +24,7 @@ pub(crate) const TAKEN_OVER: &str = "taken over";
 
 pub(crate) fn by(made: &Authorship) -> By {
     let EditSource { origin, who, node, note, request } = made.source.clone();
+    let request = request.filter(|_| made.source.copy_id().is_none());
     let request = set_of(&made.source).map(str::to_owned).or(request.map(|request| request.id));
     // Earlier releases quoted a blocklist in the note of its refresh.
     let note = if origin == EditOrigin::System { without_quote(&note).to_owned() } else { note };

@@ -19,7 +19,9 @@ use crate::cluster::Ended;
 use crate::config::Config;
 use crate::files::{DirectoryOptions, FilesError, OldTexts, ZoneFiles};
 use crate::metrics::Metrics;
-use crate::ports::{CommandRequest, DecisionRequest, FilesHandle, FirstText, Published, SettleRequest, VersionRequest};
+use crate::ports::{
+    CommandRequest, DecisionRequest, FilesHandle, FirstText, Published, SettleRequest, SharingPort, VersionRequest,
+};
 use crate::replica::{FileNote, StoredState, Write, without_alias_addresses};
 use crate::secret_files::SecretFiles;
 use crate::store::Store;
@@ -49,6 +51,7 @@ pub(super) struct FilesTask {
     decisions: mpsc::Receiver<DecisionRequest>,
     settle: mpsc::Receiver<SettleRequest>,
     texts: mpsc::Receiver<FirstText>,
+    sharing: SharingPort,
     /// Receives whether the files contained zones, once these are served.
     offered: oneshot::Sender<bool>,
 }
@@ -125,8 +128,16 @@ impl FilesTask {
         let (settle_in, settle) = mpsc::channel(1);
         let (texts_in, texts) = mpsc::channel(1);
         let (offered, offered_out) = oneshot::channel();
-        let handle = FilesHandle { held: held_out, remarks: remarks_out, requests, settle: settle_in, texts: texts_in };
-        (FilesTask { start, held, remarks, decisions, settle, texts, offered }, handle, offered_out)
+        let handle = FilesHandle {
+            held: held_out,
+            remarks: remarks_out,
+            requests,
+            settle: settle_in,
+            texts: texts_in,
+            sharing: Arc::default(),
+        };
+        let sharing = Arc::clone(&handle.sharing);
+        (FilesTask { start, held, remarks, decisions, settle, texts, sharing, offered }, handle, offered_out)
     }
 
     pub(super) async fn run(mut self, node: ToNode, stop: CancellationToken) -> Ended {
@@ -150,7 +161,8 @@ impl FilesTask {
         loop {
             for (number, files) in opened.drain(..) {
                 let (commands, versions, published) = (node.commands.clone(), node.versions.clone(), written.clone());
-                let (handle, task) = files.start(commands, versions, published, stop.clone());
+                let sharing = if number == FIRST { Arc::clone(&self.sharing) } else { Arc::default() };
+                let (handle, task) = files.start(commands, versions, published, sharing, stop.clone());
                 let (mut held, mut remarks, changes) =
                     (handle.held.clone(), handle.remarks.clone(), changes_in.clone());
                 tasks.spawn(task);
@@ -199,7 +211,7 @@ impl FilesTask {
     fn open(&self, listed: &Arc<AtomicUsize>) -> Opening {
         let mut opening = JoinSet::new();
         for (number, (zones, kind, cache)) in (FIRST..).zip(self.directories()) {
-            let secrets = self.start.secrets.clone();
+            let (node, secrets) = (self.start.config.name.clone(), self.start.secrets.clone());
             let (include, notes, stored) =
                 (self.start.config.include.clone(), self.start.notes.clone(), self.start.stored.clone());
             let (metrics, is_new) = (self.start.metrics.clone(), self.start.is_offer_wanted);
@@ -207,6 +219,7 @@ impl FilesTask {
             opening.spawn_blocking(move || {
                 let (zones, include, cache, notes, stored) = (&*zones, &include[..], &*cache, &notes[..], &*stored);
                 let options = DirectoryOptions {
+                    node: &node,
                     zones,
                     kind,
                     include,

@@ -303,7 +303,14 @@ pub(crate) fn admin(zones: Vec<ZoneStatus>, stop: CancellationToken) -> (Registr
         .provide::<mpsc::Sender<BackupRequest>>(backups)
         .provide(Arc::<Signer>::default())
         .provide(JobResults::default())
-        .provide(FilesHandle { held: held_out, remarks, requests, settle: settle_in, texts: mpsc::channel(64).0 })
+        .provide(FilesHandle {
+            held: held_out,
+            remarks,
+            requests,
+            settle: settle_in,
+            texts: mpsc::channel(64).0,
+            sharing: Default::default(),
+        })
         .provide(Arc::new(OwnReport::new("default".to_owned(), mpsc::channel(1).0)))
         .provide(resolver)
         .provide(Arc::new(Logins::new(sealer.clone())))

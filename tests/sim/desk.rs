@@ -4,10 +4,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use grapevine::master::Marker;
+use grapevine::master::{Marker, ZoneFile};
 use grapevine::node::{Command, CommandError, Event as NodeEvent, NoVersion, Ticket};
 use grapevine::working_copy::{
-    Arrival, DirectoryKind, FileEffect, FileEvent, SavedText, Text, TextHash, WorkingCopy, marker_of,
+    Arrival, DirectoryKind, FileEffect, FileEvent, IncludeBases, SavedText, Text, TextHash, WorkingCopy, marker_of,
 };
 use grapevine::zone::{Name, RecordType, Zone, ZoneSet};
 use rand::RngExt;
@@ -20,11 +20,17 @@ use grapevine::working_copy::Decision;
 /// The first ticket of working copies, above those of people.
 const FIRST_TICKET: u64 = 1 << 32;
 
+/// The name of a zone's main file among its texts, and that of the included file that all zones share.
+pub(crate) const MAIN: &str = "main";
+pub(crate) const COMMON: &str = "common.inc";
+
 /// A file: its text and its author.
 #[derive(Clone, Debug)]
 pub(crate) struct Page {
     pub(crate) text: Text,
     pub(crate) who: String,
+    /// Its lines and those of its included files. Most simulations need only the records.
+    pub(crate) file: Option<ZoneFile>,
 }
 
 impl Page {
@@ -42,7 +48,24 @@ impl Page {
             }
         }
         let hash: TextHash = *hasher.finalize().as_bytes();
-        Page { text: Text { hash, marker, zone: Box::new(zone) }, who: who.to_owned() }
+        Page { text: Text { hash, marker, zone: Box::new(zone) }, who: who.to_owned(), file: None }
+    }
+
+    /// A zone file with these texts, by their names.
+    pub(crate) fn parse(origin: &Name, texts: &BTreeMap<String, Vec<u8>>, who: &str) -> Page {
+        let file =
+            ZoneFile::parse(MAIN, &texts[MAIN], origin, &mut |name| Ok(texts[name].clone())).expect("it is valid");
+        let hash = blake3::hash(&Vec::from_iter(texts.values().cloned()).join(&0)).into();
+        let text = Text { hash, marker: file.marker(), zone: Box::new(file.zone().clone()) };
+        Page { text, who: who.to_owned(), file: Some(file) }
+    }
+
+    /// Its texts, by their names.
+    pub(crate) fn texts(&self) -> BTreeMap<String, Vec<u8>> {
+        match &self.file {
+            Some(file) => file.sources().map(|(name, text)| (name.to_owned(), text.to_vec())).collect(),
+            None => [(MAIN.to_owned(), grapevine::master::render(&self.text.zone, self.text.marker))].into(),
+        }
     }
 }
 
@@ -66,6 +89,7 @@ pub(crate) struct Desk {
     pub(crate) locked: BTreeSet<Name>,
     /// Notes about files outside the store. A crash can lose any of them.
     agreed: BTreeMap<Name, (TextHash, Option<Marker>)>,
+    bases: BTreeMap<Name, IncludeBases>,
     pub(crate) copy: Option<WorkingCopy>,
     arrivals: BTreeMap<Name, Arrival>,
     /// For each file that a tool replaced while the new node started: the zone in it before, and the new text.
@@ -88,7 +112,7 @@ impl World {
     pub(crate) fn start_desk(&mut self, index: usize, notes: &[FileNote], stored: &ZoneSet, is_new: bool) {
         let machine = &mut self.machines[index];
         let Some(desk) = &mut machine.desk else { return };
-        let mut copy = WorkingCopy::new(DirectoryKind::Edited, notes, stored);
+        let mut copy = WorkingCopy::new(&machine.name, DirectoryKind::Edited, notes, stored);
         for (origin, (hash, marker)) in &desk.agreed {
             if self.rng.random_bool(0.9) {
                 copy.remember(origin, *hash, *marker);
@@ -226,7 +250,7 @@ impl World {
             }
             Chore::Find(marker) => {
                 let Some(ticket) = self.desk_ticket(index, &origin, Some(marker)) else { return };
-                let Marker { serial, version } = marker;
+                let Marker { serial, version, .. } = marker;
                 self.handle(index, NodeEvent::FindVersion { ticket, zone: origin, serial, version });
             }
         }
@@ -244,11 +268,13 @@ impl World {
         let Some(desk) = &mut self.machines[index].desk else { return };
         let event = match desk.files.get(origin) {
             None => FileEvent::Missing,
-            Some(Page { text, who }) => FileEvent::Read(Box::new(SavedText {
+            Some(Page { text, who, file }) => FileEvent::Read(Box::new(SavedText {
                 text: text.clone(),
                 arrival: desk.arrivals.insert(origin.clone(), Arrival::Written).unwrap_or(Arrival::Written),
                 file: "file".to_owned(),
                 who: who.clone(),
+                offset: desk.bases.get(origin).zip(file.as_ref()).map_or(Ok(Vec::new()), |(it, file)| it.offset(file)),
+                found: None,
             })),
         };
         self.tell_desk(index, origin, event);
@@ -308,15 +334,23 @@ impl World {
     }
 
     fn put_in_file(&mut self, index: usize, zone: &std::sync::Arc<Zone>) {
-        let (origin, marker) = (zone.origin().clone(), marker_of(zone));
+        let (origin, marker) = (zone.origin().clone(), marker_of(zone).written_by(&self.machines[index].name));
         // If a disk is lost and the file is not, the file can create the zone again.
         self.oracle.saves.zones.insert(origin.clone());
-        let page = Page::new(Zone::clone(zone), Some(marker), "");
+        let Some(desk) = &mut self.machines[index].desk else { return };
+        let page = match desk.files.get(&origin) {
+            Some(old @ Page { file: Some(file), .. }) => {
+                let (bases, mut texts) = (desk.bases.entry(origin.clone()).or_default(), old.texts());
+                texts.extend(bases.patch(file, zone, marker, &[COMMON.to_owned()].into(), |_| true));
+                let page = Page::parse(&origin, &texts, "");
+                bases.record(Some(file), page.file.as_ref().expect("it was parsed"), |name| name != COMMON);
+                page
+            }
+            _ => Page::new(Zone::clone(zone), Some(marker), ""),
+        };
         let hash = page.text.hash;
-        if let Some(desk) = &mut self.machines[index].desk {
-            desk.files.insert(origin.clone(), page);
-            desk.agreed.insert(origin.clone(), (hash, Some(marker)));
-        }
+        desk.files.insert(origin.clone(), page);
+        desk.agreed.insert(origin.clone(), (hash, Some(marker)));
         // The process may end before it records the write.
         self.tell_desk(index, &origin, FileEvent::Written { hash, zone: zone.clone() });
     }

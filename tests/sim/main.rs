@@ -9,6 +9,7 @@ mod anycast;
 mod desk;
 mod discovery;
 mod disk;
+mod file_sets;
 mod fleet;
 mod foca_alone;
 mod kept;

@@ -102,6 +102,7 @@ for name in "${names[@]}"; do
         */service_address/holder.rs) simulated=service_addresses ;;
         */checks/* | */observation/*) simulated=answers_follow ;;
         */service_address/* | */bgp/* | */core/readiness.rs) simulated=a_node_announces ;;
+        */working_copy/merge.rs | */working_copy/includes.rs | */replica/statements.rs) simulated=saves_of_any_file ;;
         *) simulated=clusters ;;
     esac
     if MUTANT=$name cargo test --quiet --manifest-path "$copy/Cargo.toml" --test sim -- "$simulated" --nocapture >"$log" 2>&1; then

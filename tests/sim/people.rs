@@ -47,9 +47,9 @@ pub(crate) struct Saves {
     declared: BTreeSet<Name>,
     /// The zones that have files on some machine.
     pub(crate) zones: BTreeSet<Name>,
-    /// The records that people had seen who saved a machine's file with some marker. The next save is compared with
+    /// The records that people had seen who saved a copy with some marker, on any machine. The next save is compared with
     /// theirs.
-    under_marker: BTreeMap<(usize, Name, VersionHash), BTreeSet<RecordKey>>,
+    under_marker: BTreeMap<(Name, VersionHash), BTreeSet<RecordKey>>,
     /// All authors of a text, by its hash.
     authors: BTreeMap<[u8; 32], BTreeSet<String>>,
 }
@@ -93,10 +93,10 @@ impl Saves {
     }
 
     /// Records a save: its author, and the records that the author has seen or that the file contained.
-    fn saved_by(&mut self, who: &str, index: usize, text: &Text, seen: impl IntoIterator<Item = RecordKey>) {
+    fn saved_by(&mut self, who: &str, text: &Text, seen: impl IntoIterator<Item = RecordKey>) {
         let knowledge = match text.marker {
             Some(marker) => {
-                let place = (index, text.zone.origin().clone(), marker.version);
+                let place = (text.zone.origin().clone(), marker.copy_id());
                 let known = self.under_marker.entry(place).or_default();
                 known.extend(seen);
                 let known = known.iter().cloned();
@@ -205,7 +205,7 @@ impl Run {
         author.page = Page::new(content.into(), author.page.text.marker, &who);
         author.seen.extend(records(&author.page.text.zone));
         let (index, page) = (author.index, author.page.clone());
-        self.world.oracle.saves.saved_by(&who, index, &page.text, author.seen.iter().cloned());
+        self.world.oracle.saves.saved_by(&who, &page.text, author.seen.iter().cloned());
         self.world.report.count("saves from editors");
         self.world.save(index, page, Arrival::Written);
     }
@@ -266,7 +266,7 @@ impl Run {
         let saves = &mut self.world.oracle.saves;
         match switched {
             true => drop(saves.known.insert(who.clone(), Knowledge::Everything)),
-            false => saves.saved_by(&who, index, &backup.text, records(&backup.text.zone)),
+            false => saves.saved_by(&who, &backup.text, records(&backup.text.zone)),
         }
         self.world.report.count("files put back to a backup");
         let arrival = if switched { Arrival::Switched } else { Arrival::Written };

@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Instant;
 
 use crate::report::Report;
-use crate::{anycast, nemesis, number, observations, poison, script, service_addresses};
+use crate::{anycast, file_sets, nemesis, number, observations, poison, script, service_addresses};
 
 /// The number of seeds in a normal `cargo test`.
 const SEEDS: u64 = 80;
@@ -111,6 +111,11 @@ fn a_node_announces_an_address_only_while_it_can_serve_it() {
 #[test]
 fn answers_follow_from_the_written_records_and_the_outside_world() {
     run_small(observations::run, &[244, 310], &["observations", "restarts", "incremental transfers"]);
+}
+
+#[test]
+fn saves_of_any_file_on_any_node_lose_nothing_and_list_their_conflicts() {
+    run_small(file_sets::run, &[], &["conflicts", "carried copies", "main", "hosts.inc", "leases.inc", "common.inc"]);
 }
 
 /// Runs the seeds of a simulation that has a world of its own, and the seeds that once found errors in it. All of

@@ -42,7 +42,7 @@ pub fn check(data: &[u8]) {
     };
     let thinned = thinned(file.content()).filter(is_legal);
     let targets = stated.map(|file| file.content().clone()).into_iter().chain(thinned);
-    for (target, marker) in targets.zip([None, Some(Marker { serial: 7, version: *b"grapevin" })].into_iter().cycle()) {
+    for (target, marker) in targets.zip([None, Some(Marker::new(7, *b"grapevin"))].into_iter().cycle()) {
         patch_and_read(&files, &file, &target, marker);
     }
 }

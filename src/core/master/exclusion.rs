@@ -3,17 +3,17 @@
 //! A shared file is never written. If a zone loses one of its records, the zone's main file gets such a comment, so the zone still
 //! follows the rest of the shared file.
 
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 use std::ops::Range;
 
-use super::rdata_to_text;
-use crate::zone::{Name, RecordType};
+use super::{parse_rdata, rdata_to_text};
+use crate::zone::{Name, RecordKey, RecordType};
 
 /// The beginning of the comment.
 pub(super) const EXCLUDES: &str = "; grapevine excludes: ";
 
 /// The excluded records of a main file, each with the position of its line.
-pub(super) type Exclusions = HashMap<String, Range<usize>>;
+pub(super) type Exclusions = BTreeMap<String, Range<usize>>;
 
 /// A record as the comment names it. A zone has one SOA record, whatever its rdata.
 pub(super) fn excluded_text(owner: &Name, rtype: RecordType, rdata: &[u8]) -> String {
@@ -21,6 +21,15 @@ pub(super) fn excluded_text(owner: &Name, rtype: RecordType, rdata: &[u8]) -> St
         RecordType::SOA => format!("{owner} SOA"),
         _ => format!("{owner} {rtype} {}", rdata_to_text(rtype, rdata)).trim_end().to_owned(),
     }
+}
+
+/// The record that a comment in a file of this zone names.
+pub(super) fn excluded_record(text: &str, origin: &Name) -> Option<RecordKey> {
+    let mut words = text.splitn(3, ' ');
+    let (owner, rtype) = (words.next()?.parse::<Name>().ok()?, words.next()?.parse().ok()?);
+    let rdata = parse_rdata(rtype, words.next()?, &Name::root()).ok()?;
+    let owner = owner.in_view(origin.view().as_ref()).ok()?;
+    (owner.is_at_or_below(origin) && rtype != RecordType::SOA).then_some(RecordKey { owner, rtype, rdata })
 }
 
 /// Finds the comments in a text.

@@ -1,29 +1,33 @@
-//! The comment that names the version of a zone in a file: `; grapevine: <24 letters>`.
+//! The comment that names the version of a zone in a file: `; grapevine: <24 letters> <8 letters>`.
 //!
-//! The letters stand for the serial and the hash of the version. Scripts rewrite numbers and dates, and sometimes words, in a
-//! whole file, so the comment has none: no digits, no vowels, and none of the letters of common record types. Earlier
-//! releases wrote `; grapevine: <serial> <16 hexadecimal digits>`, which stays valid. There the digits name the version, and
-//! the serial counts for nothing, because raising the serial of a zone with `sed` changes it too.
+//! The first word stands for the serial and the hash of the version, and the second for the node that wrote the file. Scripts
+//! rewrite numbers and dates, and sometimes words, in a whole file, so the comment has none: no digits, no vowels, and none of
+//! the letters of common record types.
+//!
+//! Earlier releases wrote only the first word, or `; grapevine: <serial> <16 hexadecimal digits>`. Both stay valid. In the
+//! latter the serial counts for nothing, because raising the serial of a zone with `sed` changes it too.
 
 use std::fmt;
 use std::ops::Range;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
+
+use super::lexer::BOM;
+use super::splice::line_end;
 
 /// What stands for the hexadecimal digits, from 0 to f.
 const LETTERS: &[u8; 16] = b"BCDFGHJKLMPQRVYZ";
 
-/// How many letters name a version: two for each byte of the serial and of the hash.
-const LETTERS_OF_A_MARKER: usize = 2 * (4 + 8);
-
 /// The version of the zone that a file was written from. With it an edit of an older text can be merged, and does not
 /// revert newer edits. Markers are equal if they name the same version.
-#[derive(Clone, Copy, Eq, Debug, Serialize)]
+#[derive(Clone, Copy, Eq, Debug, Serialize, Deserialize)]
 pub struct Marker {
     /// The SOA serial of that version. Somebody may have changed it in a marker of an earlier release.
     pub serial: u32,
     /// The short hash of its version vector.
     pub version: [u8; 8],
+    /// The short hash of the name of the node that wrote the file.
+    pub writer: Option<[u8; 4]>,
 }
 
 impl PartialEq for Marker {
@@ -34,16 +38,39 @@ impl PartialEq for Marker {
 
 impl fmt::Display for Marker {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("; grapevine: ")?;
-        for byte in self.serial.to_be_bytes().into_iter().chain(self.version) {
-            let letter = |digit: u8| char::from(LETTERS[usize::from(digit)]);
-            write!(f, "{}{}", letter(byte >> 4), letter(byte & 15))?;
-        }
-        Ok(())
+        write!(f, "; grapevine: {}{}", encode(&self.serial.to_be_bytes()), encode(&self.version))?;
+        self.writer.map_or(Ok(()), |writer| write!(f, " {}", encode(&writer)))
     }
 }
 
 impl Marker {
+    /// The marker of a version, without a writer.
+    pub fn new(serial: u32, version: [u8; 8]) -> Marker {
+        Marker { serial, version, writer: None }
+    }
+
+    /// The same marker as this node writes it.
+    pub fn written_by(self, node: &str) -> Marker {
+        Marker { writer: blake3::hash(node.as_bytes()).as_bytes().first_chunk().copied(), ..self }
+    }
+
+    /// Identifies the file that a text was copied from: one version on one node. It is stored.
+    pub fn copy_id(&self) -> [u8; 8] {
+        (u64::from_be_bytes(self.version) ^ u64::from(self.writer.map_or(0, u32::from_be_bytes))).to_be_bytes()
+    }
+
+    /// A text with this marker, in place of its own or else as its first line.
+    pub fn put_into(self, text: &[u8]) -> Vec<u8> {
+        let (range, line) = self.placed(text, Marker::find(text).map(|(_, range)| range));
+        [&text[..range.start], line.as_bytes(), &text[range.end..]].concat()
+    }
+
+    /// The part of a text to replace, and its replacement. `old` is the position of the text's marker.
+    pub(super) fn placed(self, text: &[u8], old: Option<Range<usize>>) -> (Range<usize>, String) {
+        let start = if text.starts_with(BOM) { BOM.len() } else { 0 };
+        old.map_or_else(|| (start..start, format!("{self}{}", line_end(text))), |range| (range, self.to_string()))
+    }
+
     /// Reads one line without its end; `None` if it is no marker.
     pub fn parse(line: &[u8]) -> Option<Marker> {
         Marker::read(line).map(|(marker, _)| marker)
@@ -53,26 +80,23 @@ impl Marker {
     fn read(line: &[u8]) -> Option<(Marker, &str)> {
         // Programs that tidy comments double the semicolon, and people write their own remarks behind the marker.
         let text = std::str::from_utf8(line).ok()?.trim_start_matches([' ', '\t']).strip_prefix(';')?;
-        let text = text.trim_start_matches([';', ' ', '\t']).strip_prefix("grapevine:")?.trim_start();
-        let (first, rest) = text.split_at(text.find(char::is_whitespace).unwrap_or(text.len()));
-        if first.len() == LETTERS_OF_A_MARKER {
-            let digit = |letter: &u8| LETTERS.iter().position(|known| known.eq_ignore_ascii_case(letter));
-            let digits: Vec<u8> =
-                first.as_bytes().iter().map(|letter| Some(digit(letter)? as u8)).collect::<Option<_>>()?;
-            let bytes: Vec<u8> = digits.chunks_exact(2).map(|pair| pair[0] << 4 | pair[1]).collect();
-            let (serial, version) = bytes.split_first_chunk()?;
-            let marker = Marker { serial: u32::from_be_bytes(*serial), version: version.try_into().ok()? };
-            return Some((marker, rest));
+        let text = text.trim_start_matches([';', ' ', '\t']).strip_prefix("grapevine:")?;
+        let (first, after_first) = split_word(text);
+        let (second, after_second) = split_word(after_first);
+        if let Some([a, b, c, d, version @ ..]) = decode::<12>(first) {
+            let (serial, writer) = (u32::from_be_bytes([a, b, c, d]), decode(second));
+            return Some((
+                Marker { serial, version, writer },
+                if writer.is_some() { after_second } else { after_first },
+            ));
         }
-        let version = rest.split_whitespace().next()?;
-        let rest = &rest[rest.find(version)? + version.len()..];
-        let version = data_encoding::HEXLOWER_PERMISSIVE.decode(version.as_bytes()).ok()?;
-        Some((Marker { serial: first.parse::<u64>().ok()? as u32, version: version.try_into().ok()? }, rest))
+        let version = data_encoding::HEXLOWER_PERMISSIVE.decode(second.as_bytes()).ok()?;
+        Some((Marker::new(first.parse::<u64>().ok()? as u32, version.try_into().ok()?), after_second))
     }
 
     /// The first marker of a text and its position, without the remark that somebody wrote behind it.
-    pub(super) fn find(text: &[u8]) -> Option<(Marker, Range<usize>)> {
-        let mut start = if text.starts_with(super::lexer::BOM) { super::lexer::BOM.len() } else { 0 };
+    pub(crate) fn find(text: &[u8]) -> Option<(Marker, Range<usize>)> {
+        let mut start = if text.starts_with(BOM) { BOM.len() } else { 0 };
         while start < text.len() {
             let length = text[start..].iter().position(|&byte| byte == b'\n').unwrap_or(text.len() - start);
             let line = &text[start..start + length];
@@ -88,13 +112,29 @@ impl Marker {
     }
 }
 
+/// The first word of a text, and the rest.
+fn split_word(text: &str) -> (&str, &str) {
+    let text = text.trim_start();
+    text.split_at(text.find(char::is_whitespace).unwrap_or(text.len()))
+}
+
+fn encode(bytes: &[u8]) -> String {
+    bytes.iter().flat_map(|byte| [byte >> 4, byte & 15]).map(|digit| char::from(LETTERS[usize::from(digit)])).collect()
+}
+
+fn decode<const N: usize>(word: &str) -> Option<[u8; N]> {
+    let digit = |letter: &u8| LETTERS.iter().position(|known| known.eq_ignore_ascii_case(letter));
+    let bytes = word.as_bytes().chunks(2).map(|pair| Some((digit(&pair[0])? << 4 | digit(pair.get(1)?)?) as u8));
+    bytes.collect::<Option<Vec<u8>>>()?.try_into().ok()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
     fn a_marker_is_read_back_and_near_misses_are_not() {
-        let marker = Marker { serial: 7, version: [0xab; 8] };
+        let marker = Marker::new(7, [0xab; 8]);
         let text = format!("$TTL 60\r\n{marker}\r\n");
         let (found, range) = Marker::find(text.as_bytes()).expect("there is one");
         assert_eq!((found.serial, found.version, range), (7, marker.version, 9..46));
@@ -120,7 +160,7 @@ mod tests {
 
     #[test]
     fn no_script_that_raises_a_serial_changes_the_version() {
-        let new = Marker { serial: 2_026_010_100, version: [0x12; 8] };
+        let new = Marker::new(2_026_010_100, [0x12; 8]);
         assert!(!new.to_string().bytes().any(|byte| byte.is_ascii_digit()));
         let old = "; grapevine: 2026010100 1212121212121212";
         for line in [old, "; grapevine: 2026010101 1212121212121212", "; grapevine: 202601010101 1212121212121212"] {
@@ -130,7 +170,7 @@ mod tests {
 
     #[test]
     fn the_golden_marker() {
-        let marker = Marker { serial: 2_026_010_100, version: [0xab; 8] };
+        let marker = Marker::new(2_026_010_100, [0xab; 8]);
         let mut golden = crate::codec::golden::Golden::lasting("markers");
         // Files that earlier releases wrote have this form.
         let old = "; grapevine: 2026010100 abababababababab";
@@ -140,6 +180,12 @@ mod tests {
         );
         golden.text("Marker", old);
         golden.text("Marker in letters", &marker.to_string());
+        let written = marker.written_by("ns1");
+        golden.text("Marker with its writer", &written.to_string());
+        golden.bytes("Its copy id", &written.copy_id());
+        let read = |line: String| Marker::parse(line.as_bytes()).map(|read| read.copy_id());
+        assert_eq!(read(format!("{written} remark")), Some(written.copy_id()));
+        assert_eq!(read(format!("{marker} remarked")), Some(marker.version));
         golden.check();
     }
 }

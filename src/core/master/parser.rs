@@ -1,6 +1,6 @@
 //! Reads the entries of a master file and of the files it includes (RFC 1035 §5.1).
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::net::IpAddr;
 use std::ops::Range;
 use std::sync::Arc;
@@ -58,6 +58,8 @@ pub(super) struct Parser<'i> {
     pub(super) other_apex: Option<Name>,
     /// The records of included texts that are left out, once one of those texts is read.
     exclusions: Option<Exclusions>,
+    /// Those of them that an included text has.
+    excluded: HashSet<String>,
     /// Whether the SOA is in an included text.
     is_soa_included: bool,
     /// Whether the SOA appears more than once.
@@ -119,6 +121,7 @@ impl<'i> Parser<'i> {
             soa: None,
             other_apex: None,
             exclusions: None,
+            excluded: HashSet::new(),
             is_soa_included: false,
             soa_repeats: false,
             only_to_soa: false,
@@ -176,7 +179,10 @@ impl<'i> Parser<'i> {
         // A comment inside an entry belongs to the entry and cannot be the marker.
         let inside = |at: usize| self.long_entries.iter().any(|range| range.contains(&at));
         let marker = Marker::find(&self.sources[0].text).filter(|(_, range)| !inside(range.start));
-        ZoneFile::new(marker, self.sources, zone, TextForm { soa_repeats: self.soa_repeats, plain_from }, warnings)
+        let mut unused_exclusions = self.exclusions.unwrap_or_default();
+        unused_exclusions.retain(|record, _| !self.excluded.contains(record));
+        let form = TextForm { soa_repeats: self.soa_repeats, plain_from, unused_exclusions };
+        ZoneFile::new(marker, self.sources, zone, form, warnings)
     }
 
     /// Whether every line after [`Parser::plain_from`] is one record, and its meaning depends on no other line except
@@ -201,15 +207,20 @@ impl<'i> Parser<'i> {
 
     /// The entries of texts that were read before. `only_to_soa` omits those after the SOA.
     pub(super) fn entries_of(sources: &[SourceText], origin: &Name, only_to_soa: bool) -> Vec<Entry> {
-        let mut include = |path: &str| -> Result<Vec<u8>, String> {
-            let known = sources.iter().find(|source| source.path == path);
-            known.map(|source| source.text.to_vec()).ok_or_else(|| "it could not be read before".to_owned())
-        };
+        let mut include = |path: &str| known_text(sources, path);
         let mut parser = Parser::new(origin.clone(), &mut include);
         parser.entries = Some(Vec::new());
         parser.only_to_soa = only_to_soa;
         parser.read(&sources[0].path, Arc::clone(&sources[0].text));
         parser.entries.unwrap_or_default()
+    }
+
+    /// The records of texts that were read before, with others in the place of some included ones. Errors are ignored.
+    pub(super) fn zone_of(sources: &[SourceText], origin: &Name, others: &BTreeMap<&str, Vec<u8>>) -> Zone {
+        let mut include = |path: &str| others.get(path).cloned().map_or_else(|| known_text(sources, path), Ok);
+        let mut parser = Parser::new(origin.clone(), &mut include);
+        parser.read(&sources[0].path, Arc::clone(&sources[0].text));
+        parser.records.finish(parser.origin, parser.soa.unwrap_or_else(Soa::inherited))
     }
 
     pub(super) fn read_source(&mut self, source: u32, origin: Name, owner: StatedOwner) {
@@ -379,6 +390,7 @@ impl<'i> Parser<'i> {
             self.sources[0].path
         );
         self.report(place, (extent.start, extent.line), extent.start, Level::Warning, message);
+        self.excluded.insert(text);
         true
     }
 
@@ -513,6 +525,11 @@ impl<'i> Parser<'i> {
         sorted.sort_by_key(|found| (order.get(found.path.as_str()).copied(), found.line, found.column));
         sorted
     }
+}
+
+fn known_text(sources: &[SourceText], path: &str) -> Result<Vec<u8>, String> {
+    let known = sources.iter().find(|source| source.path == path);
+    known.map(|source| source.text.to_vec()).ok_or_else(|| "it could not be read before".to_owned())
 }
 
 /// Writes an owner in lower-cased wire form into `wire`, completed by the origin.

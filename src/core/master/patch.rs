@@ -18,7 +18,7 @@ use super::exclusion::{EXCLUDES, Exclusions, exclusions};
 use super::name_text::name_text;
 use super::splice::{RecordLine, TextEdits, line_end};
 use super::ttl::{MAX_TTL, TtlState};
-use super::{Marker, ZoneFile, lexer, rdata};
+use super::{Marker, ZoneFile, rdata};
 use crate::zone::{Name, Rdata, RecordType, Soa, Zone};
 
 pub(super) fn patch(
@@ -26,13 +26,15 @@ pub(super) fn patch(
     target: &Zone,
     marker: Option<Marker>,
     shared: &BTreeSet<String>,
+    saved: &BTreeSet<String>,
 ) -> Vec<(String, Vec<u8>)> {
     let unqualified = target.is_overlay().then(|| target.without_view());
     let target = unqualified.as_ref().unwrap_or(target);
-    let plan = Plan::new(file, target, shared);
+    let mut plan = Plan::new(file, target, shared);
+    plan.drop_duplicates(file, target, saved);
     let same_but_serial = file.zone.soa().is_same_but_serial(target.soa());
     // In most cases only the serial differs. Then no entry after the SOA changes.
-    let only_soa = plan.changes.is_empty() && same_but_serial && !file.form.soa_repeats;
+    let only_soa = plan.changes.is_empty() && plan.actions.is_empty() && same_but_serial && !file.form.soa_repeats;
     let to_soa = only_soa.then(|| file.entries_to_soa());
     let entries = to_soa.as_deref().unwrap_or_else(|| file.entries());
     let mut inlined = HashSet::new();
@@ -43,6 +45,7 @@ pub(super) fn patch(
             Err(include) => inlined.insert(include),
         };
     };
+    file.form.unused_exclusions.values().for_each(|line| edits[0].replace(line.clone(), ""));
     set_marker(file, marker, &mut edits[0]);
     let changed = file.sources.iter().zip(edits);
     changed.filter_map(|(source, edits)| Some((source.path.clone(), edits.apply(&source.text)?))).collect()
@@ -52,15 +55,14 @@ fn set_marker(file: &ZoneFile, marker: Option<Marker>, edits: &mut TextEdits) {
     let text = &file.sources[0].text;
     match (file.marker.clone(), marker) {
         (Some((old, _)), Some(new)) if old == new => {}
-        (Some((_, range)), Some(new)) => edits.replace(range, new.to_string()),
         (Some((_, range)), None) => {
             let line_end =
                 text[range.end..].iter().position(|&byte| byte == b'\n').map_or(text.len(), |n| range.end + n + 1);
             edits.replace(range.start..line_end, "");
         }
-        (None, Some(new)) => {
-            let start = if text.starts_with(lexer::BOM) { lexer::BOM.len() } else { 0 };
-            edits.insert(start, format!("{new}{}", line_end(text)));
+        (old, Some(new)) => {
+            let (range, line) = new.placed(text, old.map(|(_, range)| range));
+            edits.replace(range, line);
         }
         (None, None) => {}
     }
@@ -167,7 +169,7 @@ impl<'a> PatchWalk<'a> {
             RecordType::SOA if entry.source > 0 && self.file.zone.soa().is_same_but_serial(self.target.soa()) => {
                 Action::Keep
             }
-            RecordType::SOA => self.plan.soa_action(self.target, record),
+            RecordType::SOA if !self.plan.actions.contains_key(&index) => self.plan.soa_action(self.target, record),
             _ => self.plan.actions.get(&index).cloned().unwrap_or(Action::Keep),
         }
     }

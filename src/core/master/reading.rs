@@ -1,12 +1,13 @@
 //! The ways to read a master file and to change it: what [`ZoneFile`] offers to others.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::entry::Entry;
+use super::entry::{Entry, EntryKind};
+use super::exclusion::excluded_record;
 use super::parser::Parser;
 use super::{Diagnostic, Hunk, Marker, ZoneFile, changes, patch};
-use crate::zone::{Name, Zone};
+use crate::zone::{Change, Name, Rdata, RecordKey, RecordType, Zone};
 
 impl ZoneFile {
     /// Reads the master file of the zone `origin`. `path` names the file in diagnostics. `include` returns the text of
@@ -56,17 +57,57 @@ impl ZoneFile {
     /// The texts that must change so that the file has `target` under `marker`. Without a marker, an existing one is
     /// removed. All other lines stay byte for byte, and so does the serial in an included text.
     pub fn patch(&self, target: &Zone, marker: Option<Marker>) -> Vec<(String, Vec<u8>)> {
-        self.patch_beside(target, marker, &BTreeSet::new())
+        self.patch_beside(target, marker, &BTreeSet::new(), &BTreeSet::new())
     }
 
     /// Like [`ZoneFile::patch`], but the texts in `shared` stay as they are, because other zones include them too. The main
-    /// file excludes their records that differ.
+    /// file excludes their records that differ. It drops its own lines with records that the `saved` texts have too.
     pub fn patch_beside(
         &self,
         target: &Zone,
         marker: Option<Marker>,
         shared: &BTreeSet<String>,
+        saved: &BTreeSet<String>,
     ) -> Vec<(String, Vec<u8>)> {
-        patch::patch(self, target, marker, shared)
+        patch::patch(self, target, marker, shared, saved)
+    }
+
+    /// Whether an included text is one of `shared`, or is included more than once.
+    pub fn is_shared(&self, path: &str, shared: &BTreeSet<String>) -> bool {
+        self.sources.iter().any(|source| source.path == path && source.is_shared(shared))
+    }
+
+    /// The first shared text with a record that these changes remove or alter.
+    pub fn shared_text_of(&self, changes: &[Change], shared: &BTreeSet<String>) -> Option<&str> {
+        let altered = BTreeSet::from_iter(changes.iter().filter_map(|change| match change {
+            Change::Remove(key) => Some((key.owner.without_view(), key.rtype, Some(&key.rdata))),
+            Change::Ttl { owner, rtype, .. } => Some((owner.without_view(), *rtype, None)),
+            Change::Soa(_) => Some((self.zone.origin().clone(), RecordType::SOA, None)),
+            _ => None,
+        }));
+        let is_altered = |owner: &Name, rtype, rdata: &Rdata| {
+            [Some(rdata), None].into_iter().any(|rdata| altered.contains(&(owner.clone(), rtype, rdata)))
+        };
+        let entries = self.entries().iter().filter(|entry| match &entry.kind {
+            EntryKind::Record(it) | EntryKind::Excluded(it) => is_altered(&it.owner, it.rtype, &it.rdata),
+            EntryKind::Generate(it) => it.records.iter().any(|(owner, rdata)| is_altered(owner, it.rtype, rdata)),
+            _ => false,
+        });
+        let mut sources = entries.map(|entry| &self.sources[entry.source as usize]);
+        sources.find(|source| source.is_shared(shared)).map(|source| source.path.as_str())
+    }
+
+    /// The records that the main file excludes, and that no included text has any more.
+    pub fn unused_exclusions(&self) -> Vec<RecordKey> {
+        self.form.unused_exclusions.keys().filter_map(|text| excluded_record(text, self.zone().origin())).collect()
+    }
+
+    /// The records that the file would have with these texts in the place of included ones. They need not form a valid zone.
+    pub fn zone_with(&self, texts: &BTreeMap<&str, Vec<u8>>) -> Option<Zone> {
+        let zone = Parser::zone_of(&self.sources, self.zone().origin(), texts);
+        match self.zone().origin().view() {
+            Some(view) => zone.in_view(&view).ok(),
+            None => Some(zone),
+        }
     }
 }

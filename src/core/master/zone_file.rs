@@ -4,6 +4,7 @@ use std::ops::Range;
 use std::sync::{Arc, OnceLock};
 
 use super::entry::{Entry, SourceText};
+use super::exclusion::Exclusions;
 use super::{Diagnostic, Marker};
 use crate::zone::{Zone, ZoneContent};
 
@@ -25,12 +26,14 @@ pub struct ZoneFile {
 }
 
 /// Properties of a file's text besides its content.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct TextForm {
     /// Whether the SOA appears more than once.
     pub(super) soa_repeats: bool,
     /// See [`ZoneFile::plain_from`].
     pub(super) plain_from: Option<usize>,
+    /// The exclusions of records that no included text has.
+    pub(super) unused_exclusions: Exclusions,
 }
 
 /// Lines that differ from an earlier version of a text.

@@ -176,6 +176,12 @@ impl EditSource {
         self.is_observation() || self.is_legacy_alias()
     }
 
+    /// The [copy id](crate::master::Marker::copy_id) of the saved file that made the edit. Peers know no field for it, so it
+    /// travels as the hash of a request.
+    pub fn copy_id(&self) -> Option<[u8; 8]> {
+        self.request.as_ref().filter(|_| self.origin == EditOrigin::File).map(|request| request.hash)
+    }
+
     /// The same with this note, if the person has given none.
     pub fn or_noted(self, note: String) -> EditSource {
         if self.note.is_empty() { EditSource { note, ..self } } else { self }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Cause, HistoryEntry, HistoryError, HistoryPage, HistoryWalk, Unreachable, VersionHash,
+    Cause, EditSource, HistoryEntry, HistoryError, HistoryPage, HistoryWalk, Unreachable, VersionHash,
     remove_former_alias_addresses,
 };
 use crate::zone::{Rdata, RecordKey, RecordType, Zone, ZoneDelta, served_serial};
@@ -38,6 +38,15 @@ pub struct FoundVersion {
     /// Every record that was added after that version, with the 64-bit serial of its last addition. A new TTL is not an
     /// addition. Some of them may have been removed again.
     pub added_since: BTreeMap<RecordKey, u64>,
+    /// The edits that saved files have made since, the newest first.
+    pub saves: Vec<(EditSource, ZoneDelta)>,
+}
+
+impl From<Zone> for FoundVersion {
+    /// A version that nothing has followed.
+    fn from(zone: Zone) -> FoundVersion {
+        FoundVersion { zone, added_since: BTreeMap::new(), saves: Vec::new() }
+    }
 }
 
 /// The version is not in this node's history.
@@ -68,9 +77,15 @@ pub(super) fn find_latest(
     mut history: impl FnMut(Option<u64>) -> Result<HistoryPage, HistoryError>,
 ) -> Result<FoundVersion, MissingVersion> {
     if let Some(zone) = served.filter(|zone| matches(VersionName::of(zone))) {
-        return Ok(FoundVersion { zone: zone.clone(), added_since: BTreeMap::new() });
+        return Ok(zone.clone().into());
     }
-    let mut search = Search { matches, walk: HistoryWalk::new(served), added: BTreeMap::new(), recent: Vec::new() };
+    let mut search = Search {
+        matches,
+        walk: HistoryWalk::new(served),
+        added: BTreeMap::new(),
+        saves: Vec::new(),
+        recent: Vec::new(),
+    };
     let mut older_than = None;
     let end = loop {
         let page = match history(older_than) {
@@ -79,7 +94,7 @@ pub(super) fn find_latest(
         };
         for (_, entry) in &page.entries {
             match search.step(entry) {
-                Ok(Some(zone)) => return Ok(FoundVersion { zone, added_since: search.added }),
+                Ok(Some(zone)) => return Ok(FoundVersion { zone, added_since: search.added, saves: search.saves }),
                 Ok(None) => {}
                 Err(end) => return Err(MissingVersion { end: Some(end), recent: search.recent }),
             }
@@ -96,6 +111,7 @@ struct Search<F> {
     matches: F,
     walk: HistoryWalk,
     added: BTreeMap<RecordKey, u64>,
+    saves: Vec<(EditSource, ZoneDelta)>,
     recent: Vec<VersionHash>,
 }
 
@@ -114,7 +130,9 @@ impl<F: Fn(VersionName) -> bool> Search<F> {
             }
             match (&entry.cause, &entry.delta) {
                 (Cause::Created(_), _) => records_of(zone).for_each(|key| note(&mut self.added, key, serial)),
-                (_, Some(delta)) if !entry.is_derived() => {
+                (cause, Some(delta)) if !entry.is_derived() => {
+                    let save = cause.made().filter(|made| made.source.copy_id().is_some());
+                    self.saves.extend(save.map(|made| (made.source.clone(), delta.clone())));
                     added_by(delta).for_each(|key| note(&mut self.added, key, serial))
                 }
                 _ => {}

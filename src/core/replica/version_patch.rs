@@ -101,7 +101,7 @@ impl VersionPatch {
 
     /// Creates the older version from the anchor.
     pub fn apply(self, anchor: FoundVersion, wanted: VersionName) -> Result<FoundVersion, MalformedPatch> {
-        let FoundVersion { mut zone, added_since } = anchor;
+        let FoundVersion { mut zone, added_since, saves } = anchor;
         self.delta.undo(&mut zone, self.serial).map_err(|error| MalformedPatch(error.to_string()))?;
         zone.set_version(wanted.hash);
         if VersionName::of(&zone) != wanted {
@@ -110,6 +110,6 @@ impl VersionPatch {
         // Additions after the anchor are newer than those before it.
         let mut all: BTreeMap<RecordKey, u64> = self.added_since.into_iter().collect();
         all.extend(added_since);
-        Ok(FoundVersion { zone, added_since: all })
+        Ok(FoundVersion { zone, added_since: all, saves })
     }
 }

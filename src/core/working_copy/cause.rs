@@ -167,18 +167,21 @@ impl Hold {
         Hold::new(HoldReason::Drift, Some(hash), reason)
     }
 
-    /// `others` are the zones that have the same file.
-    pub(super) fn shared(origin: &Name, hash: TextHash, others: &[Name]) -> Hold {
+    /// `others` are the zones that have the same file. Without a hash, it does not exist.
+    pub(super) fn shared(origin: &Name, hash: Option<TextHash>, others: &[Name]) -> Hold {
         let others = match others {
             [only] => format!("{only} shares"),
             [first, more @ ..] => format!("{first} and {} more share", more.len()),
             [] => "a hard link shares".to_owned(),
         };
-        let reason = format!(
-            "the zone differs from its file, which is not written, because {others} it: for a file of its own, replace the link by \
-             a copy; to make the zone equal to the file: `grapevine zone approve {origin}`"
-        );
-        Hold::new(HoldReason::Drift, Some(hash), reason)
+        let reason = match hash {
+            Some(_) => format!(
+                "the zone differs from its file, which is not written, because {others} it: for a file of its own, replace the \
+                 link or the $INCLUDE by a copy; to make the zone equal to the file: `grapevine zone approve {origin}`"
+            ),
+            None => format!("the zone gets no file, because {others} its directory; replace the link by a directory"),
+        };
+        Hold::new(HoldReason::Drift, hash, reason)
     }
 
     pub(super) fn refused(hash: Option<TextHash>, reason: String) -> Hold {

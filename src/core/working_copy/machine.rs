@@ -6,12 +6,11 @@ use std::time::Duration;
 
 use super::file::{Accepted, File, FileState};
 use super::held::Decision;
-use super::merge::{Difference, difference};
 use super::note::Note;
 use super::{Arrival, Hold, HoldReason, SavedText, TextHash, is_replicated, marker_of, soa_signature, unlikely};
 use crate::master::{Diagnostic, Marker};
 use crate::node::{Applied, Command, CommandError, Declare, Edit, NoVersion};
-use crate::replica::{EditOrigin, EditSource, FileNote, FoundVersion, WholeSource, is_added_since, is_deleted};
+use crate::replica::{EditOrigin, EditSource, FileNote, FoundVersion, WholeSource, is_deleted};
 use crate::zone::{Change, Name, RecordKey, Zone, ZoneSet, serial_gt};
 
 /// How soon the command is repeated if the node accepts no edits at the moment.
@@ -111,6 +110,8 @@ pub enum FileEffect {
 #[derive(Debug)]
 pub struct WorkingCopy {
     pub(super) kind: DirectoryKind,
+    /// The name of this node.
+    pub(super) node: Arc<str>,
     pub(super) files: BTreeMap<Name, Box<File>>,
     pub(super) zones: Arc<ZoneSet>,
     /// The versions that the node had when it started.
@@ -121,7 +122,7 @@ pub struct WorkingCopy {
 
 impl WorkingCopy {
     /// A working copy with the notes and the zones that were in the node's store at the start.
-    pub fn new(kind: DirectoryKind, notes: &[FileNote], stored: &ZoneSet) -> WorkingCopy {
+    pub fn new(node: &str, kind: DirectoryKind, notes: &[FileNote], stored: &ZoneSet) -> WorkingCopy {
         let (mut files, mut unread) = (BTreeMap::new(), Vec::new());
         for note in notes.iter().filter(|_| kind == DirectoryKind::Edited) {
             let Some(read) = Note::read(note) else { continue };
@@ -133,7 +134,12 @@ impl WorkingCopy {
         }
         let stored = stored.iter().filter(|zone| is_replicated(zone));
         let stored = stored.map(|zone| (zone.origin().clone(), marker_of(zone))).collect();
-        WorkingCopy { kind, files, stored, unread, zones: Arc::default() }
+        WorkingCopy { kind, node: node.into(), files, stored, unread, zones: Arc::default() }
+    }
+
+    /// The marker that this node writes into the files of a zone.
+    pub fn marker(&self, zone: &Zone) -> Marker {
+        marker_of(zone).written_by(&self.node)
     }
 
     /// The zones whose notes could not be read at the start.
@@ -357,16 +363,13 @@ impl WorkingCopy {
             }
             (None, ..) => return self.declare(saved, may_shrink),
         };
-        let version = match marker == marker_of(&served) {
-            true => Some(served),
-            false => self.file(&origin).shown(marker).cloned(),
-        };
-        match version {
-            Some(version) => {
-                let served = self.served(&origin);
-                let is_news = |key: &RecordKey| served.iter().any(|served| is_added_since(&version, served, key));
-                self.merge(saved, &version, is_news, may_shrink)
-            }
+        if let Some(found) = saved.found.take().filter(|_| may_shrink) {
+            return self.merge_found(saved, found, true);
+        }
+        // Only the history shows whether this copy was saved on another node too.
+        let may_be_carried = marker.writer.is_some() && marker.copy_id() != self.marker(&served).copy_id();
+        match self.recent_version(&origin, marker).filter(|_| may_shrink || !may_be_carried) {
+            Some(version) => self.merge_recent(saved, &version, may_shrink),
             None => {
                 self.file(&origin).state = FileState::Seeking { saved, marker };
                 vec![FileEffect::Find(marker)]
@@ -458,56 +461,16 @@ impl WorkingCopy {
         }
     }
 
-    /// Merges the changes of an author. `version` is the version that the text's marker names, and `added_since` says
-    /// whether a record was added after it.
-    fn merge(
-        &mut self,
-        saved: SavedText,
-        version: &Zone,
-        added_since: impl Fn(&RecordKey) -> bool,
-        may_shrink: bool,
-    ) -> Vec<FileEffect> {
-        let origin = saved.origin().clone();
-        let file = self.file(&origin);
-        if let Some(marker) = saved.text.marker.filter(|marker| file.is_put_back_to(*marker))
-            && version.has_same_content(&saved.text.zone)
-        {
-            return match saved.arrival {
-                Arrival::Switched => self.revert(saved),
-                _ => self.hold(&origin, Hold::restored(&origin, saved.text.hash, marker.serial), Some(saved)),
-            };
-        }
-        let last_save = saved.text.marker.and_then(|marker| file.note.last_save(marker, version));
-        let is_first_save = last_save.is_none();
-        let base = last_save.as_ref().unwrap_or(version);
-        // The author knows the records that their own last save added.
-        let is_unseen = |key: &RecordKey| added_since(key) && (is_first_save || version.has(key));
-        match difference(&saved.text, base, is_unseen, may_shrink) {
-            Difference::None => self.accept(&saved, None, Some(version)),
-            Difference::Shrinks { lost, records } => {
-                self.hold(&origin, Hold::shrunk(&origin, saved.text.hash, lost, records), Some(saved))
-            }
-            Difference::Edit { changes, serial } => {
-                let note = file.note.after(&saved.text, Some(version));
-                self.edit(saved, changes, serial, note)
-            }
-        }
-    }
-
     /// Changes the zone to exactly the content of the text.
     pub(super) fn revert(&mut self, saved: SavedText) -> Vec<FileEffect> {
         let origin = saved.origin().clone();
         let Some(served) = self.served(&origin) else { return self.decide(saved, true) };
         let note = self.file(&origin).note.after(&saved.text, None);
-        self.edit(saved.clone(), served.diff(&saved.text.zone), None, note)
+        let edit = Edit { zone: origin, changes: served.diff(&saved.text.zone), serial: None, source: source(&saved) };
+        self.ask(saved, Command::Edit(edit), note)
     }
 
-    fn edit(&mut self, saved: SavedText, changes: Vec<Change>, serial: Option<u32>, note: Note) -> Vec<FileEffect> {
-        let (zone, source) = (saved.origin().clone(), source(&saved));
-        self.ask(saved, Command::Edit(Edit { zone, changes, serial, source }), note)
-    }
-
-    fn ask(&mut self, saved: SavedText, command: Command, note: Note) -> Vec<FileEffect> {
+    pub(super) fn ask(&mut self, saved: SavedText, command: Command, note: Note) -> Vec<FileEffect> {
         let origin = saved.origin().clone();
         let command = match self.kind {
             DirectoryKind::Edited => Command::FromFile { command: Box::new(command), note: note.to_file_note(&origin) },
@@ -620,8 +583,11 @@ impl WorkingCopy {
         };
         match result {
             Ok(found) if saved.text.marker.is_none() => self.declare_late(saved, &found),
-            Ok(found) => self.merge(saved, &found.zone, |key| found.added_since.contains_key(key), false),
+            Ok(found) => self.merge_found(saved, found, false),
             Err(why) => {
+                if let Some(version) = saved.text.marker.and_then(|marker| self.recent_version(origin, marker)) {
+                    return self.merge_recent(saved, &version, false);
+                }
                 let hold = Hold::unknown_version(origin, saved.text.hash, &why.to_string());
                 let mut effects = self.hold(origin, hold, Some(saved));
                 effects.push(self.seek_later());
@@ -653,6 +619,6 @@ impl WorkingCopy {
 }
 
 /// The source of an edit, for the zone's history.
-fn source(saved: &SavedText) -> EditSource {
+pub(super) fn source(saved: &SavedText) -> EditSource {
     EditSource { note: saved.file.clone(), who: saved.who.clone(), ..EditSource::new(EditOrigin::File) }
 }

@@ -1,42 +1,107 @@
 //! Finds an author's changes by comparing a text with the one that the author started from.
+//!
+//! That base is the version in the marker, or the last save of the same copy on any node. Records that the author has not seen
+//! are never removed.
 
-use super::Text;
+use std::sync::Arc;
+
+use data_encoding::HEXLOWER;
+
+use super::machine::source;
+use super::{Arrival, FileEffect, Hold, SavedText, Text, WorkingCopy};
 use crate::master::Marker;
-use crate::zone::{Change, RecordKey, RecordType, Zone, is_cut_short, records_lost, serial_gt, served_serial};
+use crate::node::{Command, Edit};
+use crate::replica::{ClientRequest, EditSource, FoundVersion, is_added_since};
+use crate::zone::{Change, Name, RecordKey, RecordType, Zone, is_cut_short, records_lost, serial_gt, served_serial};
 
-/// The changes in a text.
-#[derive(Debug)]
-pub(super) enum Difference {
-    /// Nothing.
-    None,
-    /// An edit.
-    Edit { changes: Vec<Change>, serial: Option<u32> },
-    /// An edit that removes a large part of the zone.
-    Shrinks { lost: usize, records: usize },
-}
-
-/// Compares a text with the version that its author started from. Records that the author has not seen are never
-/// removed.
-pub(super) fn difference(
-    text: &Text,
-    base: &Zone,
-    is_unseen: impl Fn(&RecordKey) -> bool,
-    may_shrink: bool,
-) -> Difference {
-    let base = &base.without_name_set();
-    let mut changes = base.diff(&text.zone);
-    changes.retain(|change| !matches!(change, Change::Remove(key) if is_unseen(key)));
-    let serial = wanted_serial(text.zone.soa().serial, base.soa().serial);
-    let (lost, records) = (records_lost(&changes), base.record_count());
-    if !may_shrink && is_cut_short(lost, records) {
-        return Difference::Shrinks { lost, records };
+impl WorkingCopy {
+    /// The version that a marker names, if it is served or the file has contained it lately.
+    pub(super) fn recent_version(&self, origin: &Name, marker: Marker) -> Option<Arc<Zone>> {
+        let served = self.served(origin).filter(|served| marker_of(served) == marker);
+        served.or_else(|| self.files.get(origin)?.shown(marker).cloned())
     }
-    if changes.is_empty() && serial.is_none() { Difference::None } else { Difference::Edit { changes, serial } }
-}
 
-/// The serial that the author wrote, if it is newer than the one in the version that the author started from.
-fn wanted_serial(wanted: u32, before: u32) -> Option<u32> {
-    serial_gt(wanted, before).then_some(wanted)
+    /// Merges a text that was made from a [recent version](Self::recent_version).
+    pub(super) fn merge_recent(&mut self, saved: SavedText, version: &Zone, may_shrink: bool) -> Vec<FileEffect> {
+        let later = self.served(saved.origin()).filter(|served| served.version() != version.version());
+        self.merge(saved, version, |key| later.iter().any(|later| is_added_since(version, later, key)), may_shrink)
+    }
+
+    /// Merges a text that was made from a version in the history.
+    pub(super) fn merge_found(
+        &mut self,
+        saved: SavedText,
+        found: Arc<FoundVersion>,
+        may_shrink: bool,
+    ) -> Vec<FileEffect> {
+        let saved = SavedText { found: Some(Arc::clone(&found)), ..saved };
+        self.merge(saved, &found.zone, |key| found.added_since.contains_key(key), may_shrink)
+    }
+
+    /// Merges the changes of an author. `version` is the version that the text's marker names, and `added_since` says
+    /// whether a record was added after it.
+    pub(super) fn merge(
+        &mut self,
+        saved: SavedText,
+        version: &Zone,
+        added_since: impl Fn(&RecordKey) -> bool,
+        may_shrink: bool,
+    ) -> Vec<FileEffect> {
+        let (origin, text) = (saved.origin().clone(), &saved.text);
+        if let Some(marker) = text.marker.filter(|marker| self.file(&origin).is_put_back_to(*marker))
+            && version.has_same_content(&text.zone)
+        {
+            return match saved.arrival {
+                Arrival::Switched => self.revert(saved),
+                _ => self.hold(&origin, Hold::restored(&origin, text.hash, marker.serial), Some(saved)),
+            };
+        }
+        let offset = match &saved.offset {
+            Ok(offset) => offset,
+            Err(unknown) => {
+                return self.hold(
+                    &origin,
+                    Hold::unknown_version(&origin, text.hash, &unknown.to_string()),
+                    Some(saved),
+                );
+            }
+        };
+        let base = self.last_save(&saved, version).as_ref().unwrap_or(version).without_name_set();
+        let mut changes = base.preview(offset).diff(&text.zone);
+        // The note must fit the main file's marker, so it has what the included files have missed.
+        let merged = (!offset.is_empty()).then(|| Text { zone: Box::new(base.preview(&changes)), ..*text });
+        // The author knows the records that only the base has.
+        changes.retain(|change| !matches!(change, Change::Remove(key) if added_since(key) && version.has(key)));
+        let (lost, records) = (records_lost(&changes), base.record_count());
+        if !may_shrink && is_cut_short(lost, records) {
+            return self.hold(&origin, Hold::shrunk(&origin, text.hash, lost, records), Some(saved));
+        }
+        let serial = Some(text.zone.soa().serial).filter(|wanted| serial_gt(*wanted, base.soa().serial));
+        if changes.is_empty() && serial.is_none() {
+            return self.accept(&saved, None, Some(version));
+        }
+        let note = self.file(&origin).note.after(merged.as_ref().unwrap_or(text), Some(version));
+        let source = EditSource { request: self.request_of(text), ..source(&saved) };
+        self.ask(saved, Command::Edit(Edit { zone: origin, changes, serial, source }), note)
+    }
+
+    /// The zone in the last save of the same copy: the last one on this node, and what later ones on other nodes have changed.
+    fn last_save(&self, saved: &SavedText, version: &Zone) -> Option<Zone> {
+        let marker = saved.text.marker?;
+        let here = self.files.get(saved.origin()).and_then(|file| file.note.last_save(marker, version));
+        let saves = saved.found.iter().flat_map(|found| &found.saves);
+        let of_copy = saves.filter(|(source, _)| source.copy_id() == Some(marker.copy_id()));
+        let later: Vec<_> = of_copy.take_while(|(source, _)| here.is_none() || source.node != *self.node).collect();
+        let changes: Vec<Change> = later.iter().rev().flat_map(|(_, delta)| delta.changes()).collect();
+        Some(here.as_ref().unwrap_or(version).preview(&changes))
+    }
+
+    /// Tells other nodes which copy an edit comes from. The id is unique, so that no save counts as the retry of another.
+    fn request_of(&self, text: &Text) -> Option<ClientRequest> {
+        let hash = text.marker.filter(|marker| marker.writer.is_some())?.copy_id();
+        let here = self.marker(&*self.served(text.zone.origin())?).copy_id();
+        Some(ClientRequest { id: format!("save-{}{}", HEXLOWER.encode(&here), HEXLOWER.encode(&text.hash[..4])), hash })
+    }
 }
 
 /// Whether a zone is replicated and has a file on every node. Provisional zones and the catalog are not.
@@ -52,5 +117,5 @@ pub(super) fn soa_signature(zone: &Zone) -> Option<&[u8]> {
 
 /// The marker in the file of a zone.
 pub fn marker_of(zone: &Zone) -> Marker {
-    Marker { serial: served_serial(zone.edited_serial()), version: zone.edited_version() }
+    Marker::new(served_serial(zone.edited_serial()), zone.edited_version())
 }

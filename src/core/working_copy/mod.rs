@@ -19,6 +19,7 @@ mod cause;
 mod declared;
 mod file;
 mod held;
+mod includes;
 mod kept;
 mod machine;
 mod merge;
@@ -32,6 +33,7 @@ mod text;
 
 pub use cause::{Hold, HoldReason};
 pub use held::{Decision, FileRemarks, HeldDiagnostic, HeldFile, HeldOn};
+pub use includes::{IncludeBases, UnknownBase};
 pub use machine::{DirectoryKind, FileEffect, FileEvent, WorkingCopy};
 use merge::soa_signature;
 pub use merge::{is_replicated, marker_of};

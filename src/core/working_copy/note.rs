@@ -33,6 +33,7 @@ pub(super) struct Note {
 /// An author's last save with a marker.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 struct Save {
+    /// The marker's serial and its copy id.
     marker: (u32, [u8; 8]),
     /// The difference from the text to the version that the marker names. Undoing it produces the text.
     way: ZoneDelta,
@@ -53,7 +54,8 @@ impl Note {
     pub(super) fn after(&self, text: &super::Text, version: Option<&Zone>) -> Note {
         let marker = text.marker.map(parts);
         let mut saves = self.saves.clone();
-        if let (Some(marker), Some(version)) = (marker, version) {
+        if let (Some(marker), Some(version)) = (text.marker, version) {
+            let marker = (marker.serial, marker.copy_id());
             saves.retain(|save| save.marker.1 != marker.1);
             let mut recorder = DeltaRecorder::new(MAX_SAVE_BYTES);
             recorder.zones(Some(&text.zone), Some(version));
@@ -71,7 +73,7 @@ impl Note {
 
     /// The last text that was saved with a marker, given the version that the marker names.
     pub(super) fn last_save(&self, marker: Marker, version: &Zone) -> Option<Zone> {
-        let save = self.saves.iter().find(|save| save.marker.1 == marker.version)?;
+        let save = self.saves.iter().find(|save| save.marker.1 == marker.copy_id())?;
         let mut zone = version.clone();
         save.way.undo(&mut zone, version.serial()).ok()?;
         Some(zone)
@@ -79,7 +81,7 @@ impl Note {
 
     /// The marker of the text that was accepted last.
     pub(super) fn marker(&self) -> Option<Marker> {
-        self.marker.map(|(serial, version)| Marker { serial, version })
+        self.marker.map(|(serial, version)| Marker::new(serial, version))
     }
 
     /// Whether the last accepted text had no marker and was applied to a zone that existed.
@@ -89,7 +91,7 @@ impl Note {
 
     /// A version that the node certainly had when the last text was accepted.
     pub(super) fn base(&self) -> Option<Marker> {
-        self.marker.or(self.base).map(|(serial, version)| Marker { serial, version })
+        self.marker.or(self.base).map(|(serial, version)| Marker::new(serial, version))
     }
 }
 

@@ -69,6 +69,7 @@ impl WorkingCopy {
         let stored = self.stored.get(origin).map(|marker| (origin.clone(), *marker));
         WorkingCopy {
             kind: self.kind,
+            node: Arc::clone(&self.node),
             files: self.files.remove_entry(origin).into_iter().collect(),
             zones: Arc::clone(&self.zones),
             stored: stored.into_iter().collect(),

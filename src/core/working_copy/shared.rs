@@ -16,6 +16,8 @@ pub struct SharedFile {
     pub with: Vec<Name>,
     /// Whether the zone's own file is a link, so that it can be removed without taking the text from the others.
     pub is_link: bool,
+    /// Whether the file exists.
+    pub exists: bool,
 }
 
 impl File {
@@ -75,19 +77,19 @@ impl WorkingCopy {
         let Some(file) = self.files.get_mut(origin).filter(|file| served.serial() >= file.applied) else {
             return Vec::new();
         };
-        let (Some(shared), Some(text)) = (&file.shared, file.declared.clone().or_else(|| file.written_text())) else {
-            return Vec::new();
-        };
+        let text = file.declared.clone().or_else(|| file.written_text());
+        // In a directory that several views have, the zone gets no file.
+        let Some(shared) = file.shared.as_ref().filter(|it| text.is_some() || !it.exists) else { return Vec::new() };
         let is_free =
             file.hold().map_or(matches!(file.state, FileState::Settled), |hold| hold.cause == HoldReason::Drift);
         if !is_free {
             return Vec::new();
         }
-        if served.has_same_content(&text.zone) {
+        if text.as_ref().is_some_and(|text| served.has_same_content(&text.zone)) {
             file.state = FileState::Settled;
         } else {
-            let hold = Hold::shared(origin, text.hash, &shared.with);
-            drop(self.hold(origin, hold, Some(SavedText::again(text))));
+            let hold = Hold::shared(origin, text.as_ref().map(|text| text.hash), &shared.with);
+            drop(self.hold(origin, hold, text.map(SavedText::again)));
         }
         vec![FileEffect::Shown]
     }

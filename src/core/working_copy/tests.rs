@@ -36,10 +36,10 @@ fn zone(serial: u32, hosts: &[&str]) -> Zone {
 
 /// A text that equals `zone` and was made from version `marker`.
 fn text(zone: &Zone, marker: Option<u32>) -> SavedText {
-    let marker = marker.map(|serial| crate::master::Marker { serial, version: [serial as u8; 8] });
+    let marker = marker.map(|serial| crate::master::Marker::new(serial, [serial as u8; 8]));
     let hash = *blake3::hash(format!("{marker:?} {:?}", zone.to_content()).as_bytes()).as_bytes();
     let (arrival, file, who) = (Arrival::Written, "example.zone".to_owned(), "ann".to_owned());
-    SavedText { text: Text { hash, marker, zone: Box::new(zone.clone()) }, arrival, file, who }
+    SavedText { file, who, ..SavedText::new(Text { hash, marker, zone: Box::new(zone.clone()) }, arrival) }
 }
 
 fn read(saved: SavedText) -> FileEvent {
@@ -63,7 +63,7 @@ struct Scene {
 
 impl Scene {
     fn new(kind: DirectoryKind, served: &Zone) -> Scene {
-        let mut scene = Scene { copy: WorkingCopy::new(kind, &[], &ZoneSet::default()) };
+        let mut scene = Scene { copy: WorkingCopy::new("ns1", kind, &[], &ZoneSet::default()) };
         scene.publish(served);
         if kind == DirectoryKind::Edited {
             scene.written(served);
@@ -179,7 +179,7 @@ fn a_version_that_nobody_knows_holds_the_file_until_somebody_does() {
     scene.tell(FileEvent::Found(marker, Err(nowhere)));
     assert_eq!(scene.cause(), Some(&HoldReason::UnknownVersion));
     assert!(matches!(scene.tell(FileEvent::Retry)[..], [FileEffect::Find(_)]));
-    let found = FoundVersion { zone: zone(4, &["www"]), added_since: Default::default() };
+    let found = FoundVersion::from(zone(4, &["www"]));
     assert_eq!(changes(&scene.tell(FileEvent::Found(marker, Ok(Arc::new(found))))), ["+mine.example."]);
 }
 
@@ -191,9 +191,7 @@ fn a_version_that_was_sought_for_an_earlier_save_is_not_taken_for_that_of_the_ne
         ref other => panic!("{other:?}"),
     };
     let (earlier, later) = (save(7), save(4));
-    let found = |serial, names: &[&str]| {
-        Ok(Arc::new(FoundVersion { zone: zone(serial, names), added_since: Default::default() }))
-    };
+    let found = |serial, names: &[&str]| Ok(Arc::new(FoundVersion::from(zone(serial, names))));
     assert!(scene.tell(FileEvent::Found(earlier, found(7, &["www", "old"]))).is_empty());
     assert_eq!(changes(&scene.tell(FileEvent::Found(later, found(4, &["www"])))), ["+mine.example."]);
 }
@@ -207,7 +205,7 @@ fn a_save_that_was_stored_before_a_crash_is_not_made_again() {
     let Command::FromFile { note, .. } = &**command else { panic!("{command:?}") };
     // The process ends after the edit and the note are on disk, and somebody removes the record again.
     let mut scene =
-        Scene { copy: WorkingCopy::new(DirectoryKind::Edited, std::slice::from_ref(note), &ZoneSet::default()) };
+        Scene { copy: WorkingCopy::new("ns1", DirectoryKind::Edited, std::slice::from_ref(note), &ZoneSet::default()) };
     scene.publish(&zone(3, &["www"]));
     let effects = scene.tell(read(SavedText { arrival: Arrival::Found, ..saved }));
     assert!(matches!(effects[..], [FileEffect::Outdated]), "{effects:?}");
@@ -217,7 +215,7 @@ fn a_save_that_was_stored_before_a_crash_is_not_made_again() {
 #[test]
 fn a_save_is_merged_though_the_node_has_no_notes_about_the_file() {
     let stored = zone(2, &["www", "theirs"]);
-    let copy = WorkingCopy::new(DirectoryKind::Edited, &[], &ZoneSet::new([Arc::new(stored.clone())]));
+    let copy = WorkingCopy::new("ns1", DirectoryKind::Edited, &[], &ZoneSet::new([Arc::new(stored.clone())]));
     let mut scene = Scene { copy };
     scene.publish(&stored);
     let saved = SavedText { arrival: Arrival::Found, ..text(&zone(1, &["www", "mine"]), Some(1)) };
@@ -228,7 +226,7 @@ fn a_save_is_merged_though_the_node_has_no_notes_about_the_file() {
 #[test]
 fn a_file_whose_note_is_damaged_does_not_bring_a_deleted_zone_back() {
     let note = crate::replica::FileNote { zone: origin(), note: Some(b"\xff".as_slice().into()) };
-    let copy = WorkingCopy::new(DirectoryKind::Edited, &[note], &ZoneSet::default());
+    let copy = WorkingCopy::new("ns1", DirectoryKind::Edited, &[note], &ZoneSet::default());
     assert_eq!(copy.unread(), [origin()]);
     let mut scene = Scene { copy };
     scene.publish_without_zone();
@@ -239,7 +237,7 @@ fn a_file_whose_note_is_damaged_does_not_bring_a_deleted_zone_back() {
 #[test]
 fn a_zone_that_is_deleted_before_its_first_file_was_read_stays_deleted() {
     let saved = text(&zone(1, &["www"]), None);
-    let mut scene = Scene { copy: WorkingCopy::new(DirectoryKind::Edited, &[], &ZoneSet::default()) };
+    let mut scene = Scene { copy: WorkingCopy::new("ns1", DirectoryKind::Edited, &[], &ZoneSet::default()) };
     scene.copy.offer(&saved.text.zone, saved.text.marker);
     scene.publish_without_zone();
     let effects = scene.tell(read(SavedText { arrival: Arrival::Found, ..saved }));
@@ -248,7 +246,7 @@ fn a_zone_that_is_deleted_before_its_first_file_was_read_stays_deleted() {
 
 #[test]
 fn a_file_that_is_removed_and_written_anew_while_a_new_node_starts_is_deployed() {
-    let mut scene = Scene { copy: WorkingCopy::new(DirectoryKind::Edited, &[], &ZoneSet::default()) };
+    let mut scene = Scene { copy: WorkingCopy::new("ns1", DirectoryKind::Edited, &[], &ZoneSet::default()) };
     scene.copy.offer(&zone(1, &["www"]), None);
     scene.tell(FileEvent::Missing);
     scene.publish(&zone(1, &["www"]));
@@ -285,7 +283,7 @@ fn what_the_node_cannot_take_now_is_asked_again() {
 
 #[test]
 fn a_zone_whose_file_was_never_written_stays_held_until_it_is() {
-    let mut scene = Scene { copy: WorkingCopy::new(DirectoryKind::Edited, &[], &ZoneSet::default()) };
+    let mut scene = Scene { copy: WorkingCopy::new("ns1", DirectoryKind::Edited, &[], &ZoneSet::default()) };
     scene.publish(&zone(1, &["www"]));
     scene.tell(FileEvent::Unwritable("no space".to_owned()));
     // The directory is read again and again.
@@ -317,7 +315,7 @@ fn a_file_from_a_downtime_is_compared_with_the_same_version_after_every_restart(
     let newest = zone(3, &["www", "mine", "theirs"]);
     for stored in [zone(2, &["www", "mine"]), newest.clone()] {
         let stored = ZoneSet::new([Arc::new(stored)]);
-        scene.copy = WorkingCopy::new(DirectoryKind::Edited, std::slice::from_ref(note), &stored);
+        scene.copy = WorkingCopy::new("ns1", DirectoryKind::Edited, std::slice::from_ref(note), &stored);
         scene.publish(&newest);
         let found = SavedText { arrival: Arrival::Found, ..text(&zone(1, &["www"]), None) };
         let effects = scene.tell(read(found));
@@ -373,7 +371,7 @@ fn what_a_save_without_its_marker_could_not_remove_is_told_until_it_is_gone() {
 #[test]
 fn a_file_that_replaces_a_link_is_deployed_whatever_marker_its_text_has() {
     let mut scene = Scene::new(DirectoryKind::Edited, &zone(1, &["www"]));
-    scene.copy.share(&origin(), Some(SharedFile { with: vec![name("main.")], is_link: true }));
+    scene.copy.share(&origin(), Some(SharedFile { with: vec![name("main.")], is_link: true, exists: true }));
     // The marker names a version of the other zone.
     scene.tell(read(text(&zone(1, &["www", "mine"]), Some(7))));
     scene.copy.share(&origin(), None);

@@ -1,7 +1,11 @@
 //! A text that was saved to a zone file.
 
+use std::sync::Arc;
+
+use super::UnknownBase;
 use crate::master::Marker;
-use crate::zone::Zone;
+use crate::replica::FoundVersion;
+use crate::zone::{Change, Zone};
 
 /// A hash of all bytes of a zone file, including the files that it includes.
 pub type TextHash = [u8; 32];
@@ -39,11 +43,20 @@ pub struct SavedText {
     pub file: String,
     /// The owner of the file.
     pub who: String,
+    /// How the bases of its included files differ from that of the main file, see [`super::IncludeBases::offset`].
+    pub offset: Result<Vec<Change>, UnknownBase>,
+    /// The version that its marker names, once a search has found it.
+    pub found: Option<Arc<FoundVersion>>,
 }
 
 impl SavedText {
+    /// A text without an author or included files.
+    pub fn new(text: Text, arrival: Arrival) -> SavedText {
+        SavedText { text, arrival, file: String::new(), who: String::new(), offset: Ok(Vec::new()), found: None }
+    }
+
     /// A known text that must be checked again.
     pub(super) fn again(text: Text) -> SavedText {
-        SavedText { text, arrival: Arrival::Found, file: String::new(), who: String::new() }
+        SavedText::new(text, Arrival::Found)
     }
 }

@@ -8,7 +8,7 @@ use super::{
 };
 
 impl Zone {
-    /// A copy with the additions and removals of a dry run, for checks of its records.
+    /// A copy with these changes of single records, of TTLs and of the SOA. Nothing is checked, and the serial stays.
     pub fn preview(&self, changes: &[Change]) -> Zone {
         let mut changed = BTreeMap::<&Name, BTreeMap<RecordType, RrsetContent>>::new();
         let present = |owner: &Name| {
@@ -17,7 +17,11 @@ impl Zone {
                 .map(|it| (it.rtype, RrsetContent { ttl: it.ttl, rdatas: it.rdatas().map(Rdata::new).collect() }))
                 .collect()
         };
+        let mut zone = self.fork();
         for change in changes {
+            if let Change::Soa(soa) = change {
+                zone.set_soa(soa.clone(), self.serial());
+            }
             let (Some(owner), Some(rtype)) = (change.owner(), change.rtype()) else { continue };
             let rrset = changed.entry(owner).or_insert_with(|| present(owner)).entry(rtype).or_default();
             match change {
@@ -28,10 +32,13 @@ impl Zone {
                 Change::Remove(record) => {
                     rrset.rdatas.remove(&record.rdata);
                 }
+                Change::AddDefault(record) => {
+                    rrset.rdatas.insert(record.rdata.clone());
+                }
+                Change::Ttl { ttl, .. } => rrset.ttl = *ttl,
                 _ => {}
             }
         }
-        let mut zone = self.fork();
         for (owner, rrsets) in changed {
             let rrsets = rrsets.iter().filter(|(_, rrset)| !rrset.rdatas.is_empty());
             zone.set(owner, rrsets.map(|(rtype, rrset)| RrsetBuf::new(*rtype, rrset.ttl, &rrset.rdatas)).collect());
@@ -95,7 +102,7 @@ impl ZoneDelta {
     }
 
     /// The difference as changes to RRsets: a new TTL is one change, not one for each record.
-    fn changes(&self) -> Vec<Change> {
+    pub fn changes(&self) -> Vec<Change> {
         let mut changes = Vec::new();
         if self.changes_soa() {
             changes.push(Change::Soa(self.after.clone()));

@@ -189,8 +189,10 @@ pub(super) async fn submit(shared: &ZonesFeature, caller: &Caller, mut direct: D
     })?;
     let aliases = shared.alias.await_aliases(&origin, &applied, dry_run).await;
     let inherited = shared.views.still_inherited(&origin, &removals).filter(|_| !applied.changed);
-    let warnings =
-        shared.doubts(&origin, &applied, dry_run).into_iter().chain(readable).chain(inherited).chain(aliases).collect();
+    let changes = applied.detail.as_ref().map_or(&[][..], |detail| &detail.changes);
+    let unwritten = shared.files.sharing_warning(&origin, changes).await;
+    let mut warnings = shared.doubts(&origin, &applied, dry_run);
+    warnings.extend(readable.into_iter().chain(inherited).chain(aliases).chain(unwritten));
     let mut edited = Edited { warnings, ..report(&origin, &applied, dry_run) };
     saves.report(shared, std::slice::from_mut(&mut edited)).await?;
     if edited.changed && !edited.dry_run {
@@ -231,6 +233,12 @@ impl ZonesFeature {
         if !zone.is_overlay() {
             let preview = dry_run.then(|| zone.preview(&detail.changes));
             found.extend(doubts(preview.as_ref().unwrap_or(zone), &added.iter().collect::<Vec<_>>()));
+        }
+        let mut types = detail.changes.iter().map(Change::rtype);
+        if zone.apex().get(RecordType::ZONEMD).is_some() && types.any(|rtype| rtype != Some(RecordType::ZONEMD)) {
+            found.push(format!(
+                "the ZONEMD record of {origin} does not match after this edit; compute it again, or remove it"
+            ));
         }
         found.extend(self.checks.unprobed(zone, &added));
         found.extend(super::nesting::of_edit(&self.served.0.load(), zone, &detail.changes));

@@ -5,11 +5,11 @@
 //! others can be taken from it.
 
 use std::collections::VecDeque;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use super::work::{FileWork, Progress, Surroundings};
-use super::write;
+use super::staged_write::commit;
+use super::work::{FileWork, Progress};
 
 /// The most files in a batch.
 pub(super) const MAX_BATCH: usize = 128;
@@ -21,7 +21,6 @@ const MAX_TIME: Duration = Duration::from_millis(200);
 /// The files of a batch that no thread has at the moment.
 #[derive(Debug)]
 pub(super) struct Batch {
-    around: Arc<Surroundings>,
     began: Instant,
     queues: Mutex<Queues>,
 }
@@ -37,10 +36,10 @@ struct Queues {
 }
 
 impl Batch {
-    pub(super) fn new(around: Arc<Surroundings>, waiting: VecDeque<FileWork>) -> Batch {
+    pub(super) fn new(waiting: VecDeque<FileWork>) -> Batch {
         let began = Instant::now();
         let queues = Queues { waiting, staged: Vec::new(), done: Vec::new(), advanced: began };
-        Batch { around, began, queues: Mutex::new(queues) }
+        Batch { began, queues: Mutex::new(queues) }
     }
 
     /// When the last file was begun.
@@ -51,7 +50,7 @@ impl Batch {
     /// Works on the files, and returns all that were not taken meanwhile.
     pub(super) fn run(&self) -> Vec<FileWork> {
         while let Some(work) = self.next() {
-            let work = FileWork { may_stage: true, ..work }.run();
+            let work = FileWork { is_in_batch: true, ..work }.run();
             let queues = &mut *self.queues();
             if matches!(work.progress, Progress::Staged(_)) { &mut queues.staged } else { &mut queues.done }.push(work);
         }
@@ -71,16 +70,11 @@ impl Batch {
         !self.queues().staged.is_empty()
     }
 
-    /// Syncs the records of the staged writes, replaces the files, and syncs their directory.
+    /// Commits the staged writes, and returns their files.
     pub(super) fn commit(&self) -> Vec<FileWork> {
         let mut staged = std::mem::take(&mut self.queues().staged);
-        if staged.is_empty() {
-            return staged;
-        }
-        let synced = self.around.cache.sync();
-        staged.iter_mut().for_each(|work| work.place_staged(&synced));
-        let synced = write::sync_directory(&self.around.directory);
-        staged.into_iter().map(|work| work.end_staged(&synced)).collect()
+        commit(&mut staged);
+        staged.into_iter().map(FileWork::resume).collect()
     }
 
     fn next(&self) -> Option<FileWork> {

@@ -2,8 +2,8 @@
 //! changed since the last run is not read, and a rejected text can be replaced by the one before it, with its comments.
 //!
 //! The cache is in the data directory. Its small parts are in one [`CacheLog`]. Only a large text, the record of a write of
-//! several texts, and the state of a blocklist are files in a directory of their zone. If any part is lost, no edit is lost. A
-//! part that cannot be read is reported and removed.
+//! several texts, and the state of a blocklist are files in a directory of their zone. A part that cannot be read is reported
+//! and removed. That loses no edit, except that older copies of included files are then no longer recognised.
 
 use std::collections::{BTreeSet, HashSet};
 use std::path::{Path, PathBuf};
@@ -22,6 +22,7 @@ use super::short_name::is_short;
 use super::{origin, write};
 use crate::codec::{self, DecodeError};
 use crate::master::{Marker, ZoneFile};
+use crate::working_copy::IncludeBases;
 use crate::zone::Name;
 
 /// The file of the log. No zone's directory has this name.
@@ -106,13 +107,13 @@ impl Cache {
     }
 
     /// Keeps the text of a zone's file that was accepted or written last. With it a rejected save can be undone with
-    /// all comments in place, and only the changes of a large file must be parsed. A file with several texts is not
-    /// kept: only its records can be restored.
+    /// all comments in place, and only the changes of a large file must be parsed.
     pub(super) fn put_text(&self, origin: &Name, reading: &Reading) {
         let result = match &reading.parsed {
-            Ok(file) if reading.sources.len() == 1 && reading.text.len() <= MAX_TEXT => {
+            Ok(file) if reading.text.len() <= MAX_TEXT => {
                 let earlier = (reading.text.len() > MAX_VALUE).then(|| self.text(origin)).flatten();
-                let text = KeptText::new(&reading.text, reading.hash, file.plain_from(), earlier.as_ref());
+                let hash = if reading.sources.len() == 1 { reading.hash } else { blake3::hash(&reading.text).into() };
+                let text = KeptText::new(&reading.text, hash, file.plain_from(), earlier.as_ref());
                 self.put(origin, Part::Text, &text.to_bytes())
             }
             _ => self.remove(origin, Part::Text),
@@ -160,6 +161,17 @@ impl Cache {
     pub(super) fn warnings(&self, origin: &Name) -> Vec<String> {
         let loss = "the status does not show its warnings until it is saved again";
         self.read_value(origin, Part::Warnings, loss).unwrap_or_default()
+    }
+
+    /// Keeps the bases of a zone's included files. They are on disk after [`Cache::sync`].
+    pub(super) fn put_bases(&self, origin: &Name, bases: &IncludeBases) -> io::Result<()> {
+        self.put(origin, Part::Bases, &with_checksum(codec::encode(bases)))
+    }
+
+    /// The bases of a zone's included files.
+    pub(super) fn bases(&self, origin: &Name) -> IncludeBases {
+        let loss = "an older copy of an included file is taken for an edit of the present one";
+        self.read_value(origin, Part::Bases, loss).unwrap_or_default()
     }
 
     /// Records the texts of a write-back. It may begin after [`Cache::sync`].
@@ -264,7 +276,8 @@ impl Cache {
             self.contents().log.put(origin, part, value)?;
             return self.remove_file(origin, part);
         }
-        write::replace_soon(&self.new_file(origin, part)?, value)?;
+        let replace = if part == Part::Bases { write::replace } else { write::replace_soon };
+        replace(&self.new_file(origin, part)?, value)?;
         self.contents().log.remove(origin, part)
     }
 
@@ -320,6 +333,7 @@ const fn file_name(part: Part) -> &'static str {
         Part::Agreed => "agreed",
         Part::Warnings => "warnings",
         Part::Rewrites => "rewrites",
+        Part::Bases => "bases",
     }
 }
 
@@ -349,7 +363,7 @@ impl Agreed {
 
     /// The marker of the file.
     pub(super) fn marker(&self) -> Option<Marker> {
-        self.marker.map(|(serial, version)| Marker { serial, version })
+        self.marker.map(|(serial, version)| Marker::new(serial, version))
     }
 
     /// The texts, not read yet.
@@ -382,12 +396,13 @@ mod tests {
         });
         golden.bytes("bytes with a checksum", &with_checksum(b"bytes".to_vec()));
         golden.value("Warnings", &vec!["corp.example.zone:7:1: warning: the text".to_owned()]);
-        for part in Part::ALL {
+        for part in [Part::Text, Part::Agreed, Part::Warnings, Part::Rewrites] {
             let path = Cache { root: "files".into(), ..cache.clone() }.path(&origin, part);
             golden.text(&format!("the path of {}", file_name(part)), &path.display().to_string());
             cache.put(&origin, part, b"value").expect("room");
         }
         golden.bytes(&format!("the file {LOG}"), &fs::read(directory.path().join(LOG)).expect("a file"));
+        golden.text("the part of the bases", &format!("{} {}", Part::Bases as u8, file_name(Part::Bases)));
         golden.check();
     }
 

@@ -38,10 +38,12 @@ pub(super) enum Part {
     Warnings = 2,
     /// The texts of a running write-back.
     Rewrites = 3,
+    /// The earlier texts of its included files.
+    Bases = 4,
 }
 
 impl Part {
-    pub(super) const ALL: [Part; 4] = [Part::Text, Part::Agreed, Part::Warnings, Part::Rewrites];
+    pub(super) const ALL: [Part; 5] = [Part::Text, Part::Agreed, Part::Warnings, Part::Rewrites, Part::Bases];
 }
 
 /// The position of a record in the file. Its length is 0 if there is none.

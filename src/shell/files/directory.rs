@@ -10,16 +10,16 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::oneshot;
 
+use super::access::Includable;
 use super::cache::Cache;
 use super::entries::Entries;
 use super::held::HeldFiles;
 use super::link::LinkTarget;
 use super::origin::FileNameKind;
-use super::read::Includable;
 use super::remarks::Remarks;
 use super::scan::view_of_directory;
 use super::schedule::Schedule;
-use super::survey::{FoundIn, Survey, Surveys, ZonesFound, ZonesWanted};
+use super::survey::{FoundIn, LinkedViews, Survey, Surveys, ZonesFound, ZonesWanted};
 use super::watcher::FileChange as Touch;
 use super::work::{Errands, Surroundings};
 use super::workers::Workers;
@@ -52,6 +52,8 @@ pub(super) const MOVING: Duration = Duration::from_millis(400);
 /// The arguments of [`ZoneFiles::open`].
 #[derive(Debug)]
 pub struct DirectoryOptions<'a> {
+    /// The name of the node.
+    pub node: &'a str,
     /// The directory.
     pub zones: &'a Path,
     /// The kind of directory.
@@ -83,6 +85,9 @@ pub struct ZoneFiles {
     cluster: Arc<Published>,
     /// The views whose directories the last scan has listed.
     pub(super) views: BTreeSet<ViewName>,
+    pub(super) linked_views: LinkedViews,
+    /// Whether any zone has had a shared file or an included one.
+    pub(super) may_share: bool,
     pub(super) around: Arc<Surroundings>,
     /// Decides what to do about each file. A worker borrows the part of its zone.
     pub(super) copy: WorkingCopy,
@@ -121,8 +126,20 @@ impl ZoneFiles {
     /// Opens a directory of zone files and lists it. On a node that has had zones, a missing directory is reported, and no
     /// zone is deleted. This can take long.
     pub fn open(options: DirectoryOptions<'_>) -> Result<ZoneFiles, FilesError> {
-        let DirectoryOptions { zones, kind, include, secrets, cache, notes, stored, is_new, cluster, metrics, listed } =
-            options;
+        let DirectoryOptions {
+            node,
+            zones,
+            kind,
+            include,
+            secrets,
+            cache,
+            notes,
+            stored,
+            is_new,
+            cluster,
+            metrics,
+            listed,
+        } = options;
         let unusable = |source| FilesError::Directory { path: zones.to_owned(), source };
         let cache = Cache::open(cache.to_owned()).map_err(|source| FilesError::Cache { path: cache.into(), source })?;
         let named = std::path::absolute(zones).map_err(unusable)?;
@@ -131,13 +148,15 @@ impl ZoneFiles {
             fs::read_dir(&named).map_err(unusable)?;
         }
         let directory = named.canonicalize().unwrap_or_else(|_| named.clone());
-        let (includable, started) = (Includable::new(include, secrets), Instant::now());
+        let (includable, started) = (Includable { directories: include.into(), secrets }, Instant::now());
         let mut files = ZoneFiles {
             named,
             cluster,
             views: BTreeSet::new(),
+            linked_views: Vec::new(),
+            may_share: false,
             around: Arc::new(Surroundings { directory, kind, includable, cache, metrics, started }),
-            copy: WorkingCopy::new(kind, notes, stored),
+            copy: WorkingCopy::new(node, kind, notes, stored),
             entries: Entries::default(),
             held: HeldFiles::new(),
             remarks: Remarks::new(),
@@ -237,7 +256,7 @@ impl ZoneFiles {
         for origin in &survey.changed {
             self.due.set_if_none(origin, at);
         }
-        let Some(ZonesFound { path, listing, links, views }) = survey.zones else { return };
+        let Some(ZonesFound { path, listing, links, views, linked_views }) = survey.zones else { return };
         self.follow_link(path, at);
         let is_first = self.scanned_at.replace(survey.began).is_none();
         self.scan_took = survey.began.elapsed();
@@ -253,6 +272,9 @@ impl ZoneFiles {
                 used");
         }
         let listed_before = std::mem::replace(&mut self.views, views);
+        if std::mem::replace(&mut self.linked_views, linked_views) != self.linked_views {
+            self.copy.known().filter(|zone| zone.has_view()).for_each(|zone| self.outdated.set_if_none(zone, at));
+        }
         let cause = |origin: &Name| self.copy.held(origin).map(|hold| &hold.cause);
         for origin in self.entries.origins().filter(|origin| !listing.files.contains_key(*origin)) {
             if cause(origin) != Some(&HoldReason::Missing) {

@@ -8,14 +8,13 @@ use std::time::Instant;
 use super::batch::{MAX_BATCH, MIN_BATCH};
 use super::directory::ZoneFiles;
 use super::entry::TrackedFile;
-use super::link::LinkTarget;
 use super::survey::TextsOfZones;
 use super::to_node::Requests;
 use super::watcher::WatchedDirectories;
 use super::work::{Errands, FileWork, FollowUps, Progress};
 use super::workers::Lane;
 use crate::replica::FileNote;
-use crate::working_copy::{DirectoryKind, FileEvent, SharedFile, WorkingCopy};
+use crate::working_copy::{FileEvent, WorkingCopy};
 use crate::zone::Name;
 
 impl ZoneFiles {
@@ -84,9 +83,14 @@ impl ZoneFiles {
         // The file that was saved last comes first. The others may have waited since the start.
         let asking = may_ask.then(|| self.due.due(now).rev().chain(self.retries.due(now)));
         let writes = (!self.held.directory_is_lost()).then(|| self.outdated.due(now));
-        let writes = writes.into_iter().flatten().filter(|origin| self.due.get(origin).is_none());
+        let writes = writes.into_iter().flatten().filter(|origin| self.may_write(origin));
         let all = asking.into_iter().flatten().chain(self.errands.keys()).chain(writes);
         all.filter(|origin| !self.workers.have(origin) && !self.urgent.contains(*origin))
+    }
+
+    /// A save has precedence over any write, and reading it leads back to the write. A new view's directory may be a link.
+    fn may_write(&self, origin: &Name) -> bool {
+        self.due.get(origin).is_none() && origin.view().is_none_or(|view| self.views.contains(&view))
     }
 
     /// Everything that can be done for a file now.
@@ -102,8 +106,7 @@ impl ZoneFiles {
             self.due.remove(origin);
             errands.look = true;
         }
-        // A save has precedence over any write. Reading it leads back to the write.
-        if is_due(self.outdated.get(origin)) && self.due.get(origin).is_none() && !self.held.directory_is_lost() {
+        if is_due(self.outdated.get(origin)) && self.may_write(origin) && !self.held.directory_is_lost() {
             self.outdated.remove(origin);
             errands.write = true;
             errands.first_text = self.first_texts.remove(origin);
@@ -118,33 +121,27 @@ impl ZoneFiles {
 
     pub(super) fn lend_batch(&mut self, files: Vec<(Errands, Name)>) {
         let files = files.into_iter().map(|(errands, origin)| self.take_out(origin, Lane::Small, errands)).collect();
-        self.workers.start_batch(Arc::clone(&self.around), files);
+        self.workers.start_batch(files);
     }
 
     /// Separates the state of a file for a worker.
     fn take_out(&mut self, origin: Name, lane: Lane, errands: Errands) -> FileWork {
         let text_before_write = self.known_text(&origin).filter(|_| errands.are_only_writes());
-        let shared = self.entries.shared(&origin);
-        let (link, with) = (self.entries.link(&origin).cloned(), self.entries.sharing(&origin));
+        let (includes, shared) = (self.entries.included(&origin), self.shared_file(&origin));
+        let link = self.entries.link(&origin).cloned();
         let (around, mut copy, entry) = (Arc::clone(&self.around), self.copy.lend(&origin), self.entries.lend(&origin));
-        let mut outcome = FollowUps::default();
-        if around.kind == DirectoryKind::Edited {
-            // A write would break a hard link, also one to a file of no zone.
-            let is_shared = !with.is_empty() || matches!(link, Some(LinkTarget::Inode(..)));
-            let shared = is_shared.then(|| SharedFile { with, is_link: link.is_some() });
-            outcome.is_shown = copy.share(&origin, shared);
-        }
+        let outcome = FollowUps { is_shown: copy.share(&origin, shared), ..FollowUps::default() };
         let effort = lane.effort();
         FileWork {
             origin,
             around,
             copy,
             entry,
-            shared,
+            includes,
             link,
             text_before_write,
             effort,
-            may_stage: false,
+            is_in_batch: false,
             progress: Progress::Untouched,
             errands,
             outcome,
@@ -168,6 +165,10 @@ impl ZoneFiles {
         }
         self.put_back(&origin, copy, entry);
         self.link(&origin, link);
+        if outcome.is_read {
+            self.entries.unread.remove(&origin);
+        }
+        self.may_share |= self.entries.has_includes(&origin) || self.copy.is_shared(&origin);
         let now = Instant::now();
         if matches!(progress, Progress::Untouched) {
             self.put_off(&origin, errands, now);

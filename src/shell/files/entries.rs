@@ -9,7 +9,7 @@ use std::sync::Arc;
 use smallvec::SmallVec;
 
 use super::entry::TrackedFile;
-use super::link::LinkTarget;
+use super::link::{IncludedFiles, LinkTarget};
 use super::read::SourceFile;
 use crate::working_copy::Arrival;
 use crate::zone::Name;
@@ -21,6 +21,8 @@ pub(super) struct Entries {
     places: Places,
     /// The zones whose files are links, by the files that these lead to.
     links: HashMap<LinkTarget, BTreeSet<Name>>,
+    /// The zones whose files were not read yet. They may include any file.
+    pub unread: BTreeSet<Name>,
 }
 
 /// The place of one file.
@@ -34,6 +36,8 @@ struct Slot {
     moved: Option<(PathBuf, Arrival)>,
     /// The file that it leads to, if it is a link.
     link: Option<LinkTarget>,
+    /// Its texts when it was last read.
+    sources: Arc<[SourceFile]>,
 }
 
 /// The zones with texts at each path, sorted: those of [`TrackedFile::places`] of each entry.
@@ -80,7 +84,10 @@ impl Entries {
     /// Makes an entry for a zone that has none.
     pub(super) fn add(&mut self, origin: &Name, path: &Path, arrival: Arrival) {
         match self.entries.get_mut(origin) {
-            None => self.put(origin, TrackedFile::new(path.to_owned(), arrival)),
+            None => {
+                self.unread.insert(origin.clone());
+                self.put(origin, TrackedFile::new(path.to_owned(), arrival));
+            }
             // A worker has found no file until now.
             Some(slot) if slot.file.is_none() && slot.places.is_empty() => {
                 slot.moved.get_or_insert_with(|| (path.to_owned(), arrival));
@@ -91,6 +98,7 @@ impl Entries {
 
     /// Makes an entry for a file of the first scan.
     pub(super) fn add_found(&mut self, origin: &Name, path: &Path, has_notes: bool) {
+        self.unread.insert(origin.clone());
         self.put(origin, TrackedFile { has_notes, ..TrackedFile::new(path.to_owned(), Arrival::Found) });
     }
 
@@ -128,6 +136,7 @@ impl Entries {
             Some(file) => self.put(origin, file),
             None => {
                 self.set_link(origin, None);
+                self.unread.remove(origin);
                 let places = self.entries.remove(origin).unwrap_or_default().places;
                 places.iter().for_each(|path| self.places.remove(origin, path));
             }
@@ -141,6 +150,7 @@ impl Entries {
             slot.places = file.places().map(Path::to_owned).collect();
             slot.places.iter().for_each(|path| self.places.add(origin, path));
         }
+        slot.sources = Arc::clone(&file.sources);
         slot.file = Some(file);
     }
 
@@ -149,12 +159,23 @@ impl Entries {
         self.places.origins.get(path).into_iter().flatten()
     }
 
-    /// The names of the texts that this zone includes and others too.
-    pub(super) fn shared(&self, origin: &Name) -> BTreeSet<String> {
-        let sources = self.get(origin).map_or(&[][..], |file| &file.sources);
-        let is_shared =
-            |source: &&SourceFile| source.places.iter().any(|path| self.at(path).any(|zone| zone != origin));
-        sources.iter().skip(1).filter(is_shared).map(|source| source.name.clone()).collect()
+    pub(super) fn has_includes(&self, origin: &Name) -> bool {
+        self.entries.get(origin).is_some_and(|slot| slot.sources.len() > 1)
+    }
+
+    /// The files that a zone included when it was last read.
+    pub(super) fn included(&self, origin: &Name) -> IncludedFiles {
+        let mut included = IncludedFiles::default();
+        for SourceFile { name, places, .. } in
+            self.entries.get(origin).iter().flat_map(|slot| slot.sources.iter().skip(1))
+        {
+            if places.iter().any(|path| self.at(path).any(|zone| zone != origin)) {
+                included.shared.insert(name.clone());
+            } else if self.unread.is_empty() {
+                included.exclusive.insert(name.clone());
+            }
+        }
+        included
     }
 
     /// Records the file that a zone's file leads to, if it is a link. Returns the zones that may have gained or lost a common
@@ -186,19 +207,17 @@ impl Entries {
         self.entries.get(origin)?.link.as_ref()
     }
 
-    /// The other zones that have the same file.
+    /// The other zones that have the same main file, or that include it.
     pub(super) fn sharing(&self, origin: &Name) -> Vec<Name> {
-        if self.links.is_empty() {
-            return Vec::new();
-        }
         let own = || self.path(origin).map(|path| LinkTarget::Path(path.to_owned()));
         let Some(target) = self.link(origin).cloned().or_else(own) else { return Vec::new() };
         let linked = self.links.get(&target).into_iter().flatten();
-        let direct = match &target {
-            LinkTarget::Path(path) => self.at(path).find(|zone| self.path(zone) == Some(path)),
-            LinkTarget::Inode(..) => None,
-        };
-        linked.chain(direct).filter(|zone| *zone != origin).cloned().collect()
+        let path = if let LinkTarget::Path(path) = &target { Some(path) } else { None };
+        // The paths of a zone can still be those of a link that has been replaced.
+        let reads = |zone: &&Name| self.path(zone) == path.map(PathBuf::as_path) || self.has_includes(zone);
+        let readers = path.into_iter().flat_map(|path| self.at(path)).filter(reads);
+        let others = linked.chain(readers.filter(|zone| self.link(zone) != Some(&target)));
+        others.filter(|zone| *zone != origin).cloned().collect()
     }
 
     /// Whether a directory contains texts or may contain them.
@@ -293,7 +312,7 @@ mod tests {
             read(&mut entries, origin, &["/zones/a.zone", "/shared/mail"]);
         }
         assert_eq!(at(&entries, "/shared/mail"), ["a.", "b."]);
-        assert_eq!(entries.shared(&a), BTreeSet::from(["/shared/mail".to_owned()]), "and its own file stays its own");
+        assert_eq!(entries.included(&a).shared, BTreeSet::from(["/shared/mail".to_owned()]), "and its own file stays its own");
         assert_eq!(at(&entries, "/zones/a.zone"), ["a.", "b."]);
         assert_eq!(at(&entries, "/zones/b.zone"), ["b."]);
         assert_eq!(directories(&entries), [Path::new("/shared"), Path::new("/zones")]);

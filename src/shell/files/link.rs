@@ -1,9 +1,33 @@
-//! Zone files that are links, so that several zones can have one text.
+//! Links and includes, by which several zones can have one text.
 
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
+
+use crate::master::ZoneFile;
+
+/// The files that a zone includes, by the names of their texts.
+#[derive(Debug, Default)]
+pub(super) struct IncludedFiles {
+    /// Those that other zones read too.
+    pub shared: BTreeSet<String>,
+    /// Those that certainly no other zone reads.
+    pub exclusive: BTreeSet<String>,
+}
+
+impl IncludedFiles {
+    /// Whether an included file must stay as it is: other zones read it, or a write would break a hard link.
+    pub(super) fn is_shared(&self, name: &str) -> bool {
+        self.shared.contains(name) || matches!(LinkTarget::of(Path::new(name)), Some(LinkTarget::Inode(..)))
+    }
+
+    /// All such files of a zone.
+    pub(super) fn shared_in(&self, file: &ZoneFile) -> BTreeSet<String> {
+        file.sources().skip(1).filter(|(name, _)| self.is_shared(name)).map(|(name, _)| name.to_owned()).collect()
+    }
+}
 
 /// The file that a link leads to.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]

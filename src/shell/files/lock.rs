@@ -1,14 +1,16 @@
 //! Detects whether a file is open in an editor. Nothing is written into it then, because the editor would report that
 //! the file has changed.
 
-use std::fs::{self, File};
+use std::fs;
 use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
+use rustix::fs::OFlags;
 use rustix::process::{Pid, test_kill_process};
 use rustix::system::uname;
 
+use super::access::open_regular;
 use super::link::followed;
 
 /// The position of the process number in the lock files of vim and nano, four bytes in little-endian order.
@@ -69,7 +71,7 @@ fn holder(lock: &Path) -> Option<(String, i32)> {
         return Some((machine.to_owned(), process.parse().ok()?));
     }
     let mut head = Vec::new();
-    File::open(lock).ok()?.take(MACHINE.end as u64).read_to_end(&mut head).ok()?;
+    open_regular(lock, OFlags::NOFOLLOW).ok()?.take(MACHINE.end as u64).read_to_end(&mut head).ok()?;
     let process = i32::from_le_bytes(head.get(PROCESS)?.try_into().ok()?);
     let machine = head.get(MACHINE).unwrap_or_default();
     let machine = machine.split(|byte| *byte == 0).next().unwrap_or_default();

@@ -118,7 +118,7 @@ impl FileWork {
     }
 
     pub(super) fn event_of(&mut self, path: &Path, reading: Reading) -> FileEvent {
-        let origin = self.origin.clone();
+        let (origin, bases) = (self.origin.clone(), self.around.cache.bases(&self.origin));
         let entry = self.entry_at(path, Arrival::Found);
         entry.sources.clone_from(&reading.sources);
         let arrival = std::mem::replace(&mut entry.arrival, Arrival::Written);
@@ -129,6 +129,8 @@ impl FileWork {
                 arrival,
                 file: path.file_name().unwrap_or_default().to_string_lossy().into_owned(),
                 who: fs::metadata(path).map_or_else(|_| String::new(), |metadata| account::name_of(metadata.uid())),
+                offset: bases.offset(file),
+                found: None,
             })),
         };
         if let Ok(file) = &reading.parsed

@@ -10,11 +10,13 @@
 //! - Which files are zone files: `origin` and `scan`.
 //! - How they are written: `write_back`.
 
+mod access;
 mod batch;
 mod cache;
 mod cache_log;
 mod caught;
 mod checksum;
+mod compose;
 mod copies;
 mod directory;
 mod dispatch;
@@ -42,6 +44,7 @@ mod run;
 mod scan;
 mod schedule;
 mod settle;
+mod sharing;
 mod short_name;
 mod staged_write;
 mod survey;

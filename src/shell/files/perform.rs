@@ -1,10 +1,11 @@
 //! Carries out the actions of the working copy. This is the only place where they are matched.
 
 use std::collections::VecDeque;
-use std::io;
 use std::path::Path;
 use std::time::Instant;
+use std::{fs, io};
 
+use super::read::read_opened;
 use super::work::{Errands, FileWork};
 use super::write;
 use crate::node::{Applied, CommandError};
@@ -102,8 +103,10 @@ impl FileWork {
     /// Moves the file of a deleted zone away, so that the zone does not come back.
     fn move_aside(&mut self) {
         let (origin, path) = (&self.origin, self.path());
-        let moved = match self.around.includable.check_replace(&path, &path) {
-            Ok(()) => write::move_aside(&path, "deleted"),
+        let moved = match self.access(&path).open_to_replace(&path).and_then(|opened| read_opened(&opened.file)) {
+            Ok((text, _)) => {
+                write::copy_aside(&path, &text, "deleted").and_then(|aside| fs::remove_file(&path).map(|()| aside))
+            }
             // Only the link is renamed, and its target is not copied.
             Err(_) => write::rename_aside(&path, "deleted-link"),
         };

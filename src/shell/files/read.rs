@@ -8,11 +8,13 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
+use rustix::fs::OFlags;
+
+use super::access::{Access, Includable, Opened, open_regular};
 use super::checksum::Hash;
 use super::effort::{Effort, LARGE};
 use super::kept_text::KeptText;
 use crate::master::{Diagnostic, ZoneFile};
-use crate::secret_files::SecretFiles;
 use crate::zone::{Name, Zone};
 
 /// The largest zone file: ten times the largest known one that is edited by hand or script. Without this limit, a
@@ -184,69 +186,6 @@ pub(super) struct Earlier {
     pub zone: Zone,
 }
 
-/// The files that a zone file may include: those below its own directory and below the configured directories. Other
-/// files on the machine may be private.
-#[derive(Clone, Debug, Default)]
-pub(super) struct Includable {
-    directories: Arc<[PathBuf]>,
-    secrets: SecretFiles,
-}
-
-impl Includable {
-    pub(super) fn new(directories: &[PathBuf], secrets: SecretFiles) -> Includable {
-        Includable { directories: directories.into(), secrets }
-    }
-
-    /// Refuses a file with secrets of the node. Errors in it would be quoted.
-    fn check_read(&self, path: &Path, stamp: Option<FileStamp>) -> io::Result<()> {
-        stamp.map_or(Ok(()), |stamp| self.secrets.check(path, (stamp.device, stamp.inode)))
-    }
-
-    fn check(&self, main: &Path, included: &Path) -> io::Result<()> {
-        let directory = included.parent().unwrap_or(Path::new("")).canonicalize()?;
-        let own = main.parent().map(Path::to_owned);
-        let is_below = |allowed: &PathBuf| allowed.canonicalize().is_ok_and(|allowed| directory.starts_with(allowed));
-        if own.iter().chain(self.directories.iter()).any(is_below) {
-            return self.check_link_to_read(main, included);
-        }
-        let reason = "it is outside the directory of the zone files: move it there, or allow its directory (--include)";
-        Err(io::Error::new(io::ErrorKind::PermissionDenied, reason))
-    }
-
-    /// Refuses to copy or to overwrite a file that was not accepted as a zone file, if it may belong to another user.
-    pub(super) fn check_replace(&self, main: &Path, path: &Path) -> io::Result<()> {
-        self.check_read(path, FileStamp::now(path)).and_then(|()| self.check_link(main, path))
-    }
-
-    /// Like [`Includable::check_link`], but any link may lead to a file that all users can read.
-    fn check_link_to_read(&self, main: &Path, path: &Path) -> io::Result<()> {
-        self.check_link(main, path).or_else(|refusal| {
-            let (target, permits) =
-                (path.canonicalize()?, |path: &Path, bit| path.metadata().is_ok_and(|it| it.mode() & bit != 0));
-            let is_public = permits(&target, 0o004) && target.ancestors().skip(1).all(|above| permits(above, 0o001));
-            if is_public { Ok(()) } else { Err(refusal) }
-        })
-    }
-
-    /// Refuses a symbolic link that leads out of these directories, unless its owner could change the target anyway: root, the
-    /// node's user, or the target's owner.
-    fn check_link(&self, main: &Path, path: &Path) -> io::Result<()> {
-        let Some(link) = path.symlink_metadata().ok().filter(fs::Metadata::is_symlink) else { return Ok(()) };
-        let Ok(target) = path.metadata() else { return Ok(()) };
-        if [0, rustix::process::geteuid().as_raw(), target.uid()].contains(&link.uid()) {
-            return Ok(());
-        }
-        let target = path.canonicalize()?;
-        let mut allowed = main.parent().into_iter().chain(self.directories.iter().map(PathBuf::as_path));
-        if allowed.any(|allowed| allowed.canonicalize().is_ok_and(|allowed| target.starts_with(allowed))) {
-            return Ok(());
-        }
-        let reason = "it is a link to another user's file outside the directory of the zone files: copy the file, or allow its \
-                      directory (--include)";
-        Err(io::Error::new(io::ErrorKind::PermissionDenied, reason))
-    }
-}
-
 /// Reads the file of a zone.
 pub(super) fn read(
     path: &Path,
@@ -272,20 +211,22 @@ pub(super) fn assemble(
     earlier: Option<&Earlier>,
     effort: &Effort,
 ) -> Result<Reading, Unread> {
+    let access = Access { includable, origin, main: path };
     // There is one copy of each text, which the parser shares.
     let load = |name: &str, path: &Path| match texts.get(name) {
-        Some(text) => Ok((text.clone(), None)),
-        None => read_source(path).map(|(text, signature)| (text, Some(signature))),
+        Some(text) => Ok((text.clone(), None, None)),
+        None => {
+            let opened = access.open(path)?;
+            read_opened(&opened.file).map(|(text, signature)| (text, Some(signature), Some(opened)))
+        }
     };
+    let refuse_secret = |opened: Option<Opened>| opened.map_or(Ok(()), |opened| access.refuse_secret(&opened));
     let name = path.to_string_lossy().into_owned();
-    let (text, signature) = load(&name, path).map_err(|error| match error.kind() {
+    let (text, signature, opened) = load(&name, path).map_err(|error| match error.kind() {
         io::ErrorKind::NotFound => Unread::Missing,
         io::ErrorKind::Interrupted => Unread::Moving,
         _ => Unread::Failed(error),
     })?;
-    if signature.is_some() {
-        includable.check_link_to_read(path, path).map_err(Unread::Failed)?;
-    }
     let mut sources = vec![SourceFile::new(name.clone(), path.to_owned(), signature)];
     let mut hasher = blake3::Hasher::new();
     hasher.update(&text);
@@ -300,16 +241,13 @@ pub(super) fn assemble(
         return Err(Unread::TooLong);
     }
     let mut include = |included: &str| {
-        let main = path;
         let path = PathBuf::from(included);
         length += FileStamp::now(&path).map_or(0, FileStamp::length);
         if !effort.allows_bytes(length) {
             return Err("it is read by another worker".to_owned());
         }
-        let is_known = texts.contains_key(included);
-        let allowed = if is_known { Ok(()) } else { includable.check(main, &path) };
-        let result = allowed.and_then(|()| load(included, &path));
-        let result = result.and_then(|read| includable.check_read(&path, read.1).map(|()| read));
+        let result =
+            load(included, &path).and_then(|(text, stamp, opened)| refuse_secret(opened).map(|()| (text, stamp)));
         let signature = result.as_ref().ok().and_then(|(_, signature)| *signature);
         sources.push(SourceFile::new(included.to_owned(), path, signature));
         hash_included(&mut hasher, included);
@@ -331,7 +269,7 @@ pub(super) fn assemble(
     }
     let Some(parsed) = parsed.filter(|_| effort.allows_bytes(length)) else { return Err(Unread::TooLong) };
     if parsed.is_err() {
-        includable.check_read(path, signature).map_err(Unread::Failed)?;
+        refuse_secret(opened).map_err(Unread::Failed)?;
     }
     Ok(Reading { sources: sources.into(), hash: *hasher.finalize().as_bytes(), text, parsed })
 }
@@ -375,13 +313,12 @@ pub fn read_text(path: &Path) -> io::Result<Vec<u8>> {
     read_source(path).map(|(text, _)| text.to_vec())
 }
 
-/// Reads a whole file. `Interrupted` if somebody wrote to it in the meantime.
 fn read_source(path: &Path) -> io::Result<(Arc<[u8]>, FileStamp)> {
-    // Opening a pipe would wait for a writer.
-    if !fs::metadata(path)?.is_file() {
-        return Err(io::Error::new(io::ErrorKind::InvalidInput, "it is not a file"));
-    }
-    let mut file = File::open(path)?;
+    read_opened(&open_regular(path, OFlags::empty())?)
+}
+
+/// Reads a whole file. `Interrupted` if somebody wrote to it in the meantime.
+pub(super) fn read_opened(mut file: &File) -> io::Result<(Arc<[u8]>, FileStamp)> {
     let before = file.metadata()?;
     if before.size() > MAX_FILE_BYTES {
         return Err(io::Error::new(io::ErrorKind::FileTooLarge, format!("it is longer than {MAX_FILE_BYTES} bytes")));

@@ -1,17 +1,17 @@
 //! Writes the served zone back into a file whose text was rejected.
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
+use super::compose::fresh;
 use super::effort::{Effort, TooLong};
 use super::rewrite::{Composed, Texts};
 use super::work::FileWork;
-use super::write_back::{compose, fresh};
 use super::{read, write};
-use crate::working_copy::{FileEvent, marker_of};
+use crate::master::Level;
+use crate::working_copy::FileEvent;
 use crate::zone::Zone;
 
 impl FileWork {
@@ -32,21 +32,27 @@ impl FileWork {
         let mut kept = Vec::new();
         composed.before = BTreeMap::new();
         for name in composed.texts.keys() {
-            self.around.includable.check_replace(path, Path::new(name)).map_err(|refusal| {
-                io::Error::other(format!("{name} is not replaced; remove it, and reject again. The reason: {refusal}"))
-            })?;
-            match fs::read(name) {
-                Ok(text) => {
-                    kept.push(write::copy_aside(Path::new(name), &text, "rejected")?.display().to_string());
-                    composed.before.insert(name.clone(), text.into());
-                }
+            match self.access(path).open_to_replace(Path::new(name)) {
+                Ok(opened) => drop(composed.before.insert(name.clone(), read::read_opened(&opened.file)?.0)),
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-                Err(error) => return Err(error),
+                Err(refusal) => {
+                    let message = format!("{name} is not replaced; remove it, and reject again. The reason: {refusal}");
+                    return Err(io::Error::other(message));
+                }
             }
         }
+        composed.texts.retain(|name, text| composed.before.get(name) != Some(text));
+        for (name, text) in composed.before.iter().filter(|(name, _)| composed.texts.contains_key(*name)) {
+            kept.push(write::copy_aside(Path::new(name), text, "rejected")?.display().to_string());
+        }
+        self.record_bases(None, &composed)?;
+        // The person waits for the result.
+        self.is_in_batch = false;
         let is_anew = composed.anew;
-        let Some(event) = self.store(path, zone, composed)? else {
-            return Err(io::Error::other("the file was saved again at this moment; look at `grapevine status` again"));
+        let Some(event) = self.write(zone, composed)? else {
+            return Err(io::Error::other(
+                "the file is open for writing, or was saved again at this moment; look at `grapevine status` again",
+            ));
         };
         let restored = if is_anew && !kept.is_empty() {
             "the file is written anew without its comments, because its last accepted text is not known"
@@ -62,23 +68,33 @@ impl FileWork {
 
     /// The zone as a text, based on the last accepted text with its comments, or else new.
     fn compose_restored(&self, path: &Path, zone: &Zone) -> Result<io::Result<Composed>, TooLong> {
-        let (origin, includable, marker) = (&self.origin, &self.around.includable, Some(marker_of(zone)));
-        if let Some(text) = self.around.cache.text(origin).and_then(|kept| kept.text()).map(Arc::<[u8]>::from) {
-            let name = path.to_string_lossy().into_owned();
-            let texts = Texts::from([(name.clone(), text.clone())]);
-            if let Ok(reading) = read::assemble(path, origin, &texts, includable, None, &Effort::default())
-                && let Ok(file) = &reading.parsed
-            {
-                return Ok(compose(path, file, zone, marker, None, &self.shared).map(|mut composed| {
-                    composed.texts.entry(name).or_insert(text);
-                    composed
-                }));
+        let (origin, includable, cache) = (&self.origin, &self.around.includable, &self.around.cache);
+        if let Some(main) = cache.text(origin).and_then(|kept| kept.text()) {
+            let bases = cache.bases(origin);
+            let included = bases.current().map(|(name, text)| (path.with_file_name(name), text));
+            let all = included.chain([(path.to_owned(), main)]);
+            let named = all.map(|(path, text)| (path.to_string_lossy().into_owned(), text.into()));
+            let texts: Texts =
+                named.filter(|(name, _)| Path::new(name) == path || !self.includes.is_shared(name)).collect();
+            match read::assemble(path, origin, &texts, includable, None, &Effort::default()).map(|it| it.parsed) {
+                Ok(Ok(file)) => {
+                    let with_all = |it: Composed| Composed { texts: texts.into_iter().chain(it.texts).collect(), ..it };
+                    return Ok(self.compose(&file, zone, None).map(with_all));
+                }
+                Ok(Err(found))
+                    if found.iter().any(|it| it.level == Level::Error && self.includes.is_shared(&it.path)) =>
+                {
+                    return Ok(Err(io::Error::other(
+                        "the error is in a shared file, which Grapevine does not write: correct it there",
+                    )));
+                }
+                _ => {}
             }
         }
         match read::read(path, origin, includable, None, &self.effort) {
             Err(read::Unread::TooLong) => Err(TooLong),
-            Ok(read::Reading { parsed: Ok(file), .. }) => Ok(compose(path, &file, zone, marker, None, &self.shared)),
-            _ => Ok(fresh(path, zone, marker)),
+            Ok(read::Reading { parsed: Ok(file), .. }) => Ok(self.compose(&file, zone, None)),
+            _ => Ok(fresh(path, zone, self.copy.marker(zone))),
         }
     }
 }

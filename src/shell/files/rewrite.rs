@@ -14,6 +14,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::checksum::Hash;
+use super::link::followed;
 use super::read::{Reading, SourceFile};
 use super::write;
 
@@ -67,7 +68,7 @@ pub(super) fn undo(rewrites: &[Rewrite]) -> io::Result<()> {
     for rewrite in rewrites {
         let Some(aside) = write::swapped_out(&rewrite.path) else { continue };
         let is_save = !rewrite.is_own(&aside);
-        if is_save && !write::catch(&rewrite.path) {
+        if is_save && !write::catch(&followed(&rewrite.path)) {
             write::copy_aside(&rewrite.path, &aside, "orig")?;
         }
         // If somebody has saved again since, that save stays in its place.

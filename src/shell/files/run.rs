@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use tokio::sync::{mpsc, watch};
+use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
 use super::directory::{QUIET, UNSEEN, ZoneFiles};
@@ -16,7 +17,9 @@ use super::to_node::{NodeGone, Requests};
 use super::watcher::{Hint, Watcher};
 use super::work::Errands;
 use crate::pace::pause_after;
-use crate::ports::{CommandRequest, DecisionRequest, FilesHandle, FirstText, SettleRequest, VersionRequest};
+use crate::ports::{
+    CommandRequest, DecisionRequest, FilesHandle, FirstText, SettleRequest, SharingPort, SharingRequest, VersionRequest,
+};
 use crate::working_copy::FileEvent;
 use crate::zone::ZoneSet;
 
@@ -42,6 +45,9 @@ struct TaskInputs {
     settle: mpsc::Receiver<SettleRequest>,
     texts: mpsc::Receiver<FirstText>,
     settlings: Settlings,
+    sharing: (mpsc::Sender<SharingRequest>, mpsc::Receiver<SharingRequest>),
+    sharing_port: SharingPort,
+    sharing_readers: JoinSet<()>,
     watcher: Watcher,
     next_rescan: Instant,
     /// When to look at newly published zones, if there are any.
@@ -57,6 +63,7 @@ impl ZoneFiles {
         commands: mpsc::Sender<CommandRequest>,
         versions: mpsc::Sender<VersionRequest>,
         zones: watch::Receiver<Arc<ZoneSet>>,
+        sharing_port: SharingPort,
         stop: CancellationToken,
     ) -> (FilesHandle, impl Future<Output = ()> + Send) {
         let (sender, decisions) = mpsc::channel(DECISIONS);
@@ -68,6 +75,7 @@ impl ZoneFiles {
             requests: sender,
             settle: settle_in,
             texts: texts_in,
+            sharing: Arc::clone(&sharing_port),
         };
         let task = async move {
             let now = Instant::now();
@@ -78,6 +86,9 @@ impl ZoneFiles {
                 settle,
                 texts,
                 settlings: Settlings::default(),
+                sharing: mpsc::channel(DECISIONS),
+                sharing_port,
+                sharing_readers: JoinSet::new(),
                 watcher: Watcher::start(),
                 next_rescan: now,
                 next_published: None,
@@ -132,6 +143,7 @@ impl ZoneFiles {
                 self.add_errands(&origin, errands, true);
             }
             Some(request) = inputs.settle.recv() => self.settle(request, &mut inputs.settlings),
+            Some(request) = inputs.sharing.1.recv() => self.warn_of_sharing(request, &mut inputs.sharing_readers),
             comparison = inputs.settlings.next() => self.compared(comparison, &mut inputs.settlings),
             Some((origin, text, done)) = inputs.texts.recv() => {
                 self.begin_with(origin, text);
@@ -190,6 +202,9 @@ impl ZoneFiles {
                 .keep(|path| path == directory || self.entries.use_directory(path) || self.view_at(path).is_some());
             let period = RESCAN.max(RESCAN_PER_ZONE * self.entries.origins().count() as u32);
             inputs.next_rescan = now + pause_after(self.scan_took, period);
+        }
+        if self.may_share || !self.linked_views.is_empty() {
+            inputs.sharing_port.get_or_init(|| inputs.sharing.0.clone());
         }
         self.hurry_settling(now, &inputs.settlings);
         self.dispatch(now, inputs.requests.has_room());

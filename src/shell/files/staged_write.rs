@@ -1,64 +1,125 @@
-//! A write-back in three steps, so that the files of a [`super::batch`] can share the syncs between them.
+//! Replaces the files of a zone in three steps: stage, commit, finish. The zones of a [`super::batch`] share the syncs of one commit.
 
-use std::io;
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
+use std::{fs, io};
 
+use super::directory::QUIET;
+use super::read::{SourceFile, read_opened};
 use super::rewrite::{Composed, rewrites};
 use super::work::{FileWork, Progress, StagedWrite};
 use super::write;
+use crate::working_copy::FileEvent;
 use crate::zone::Zone;
 
 impl FileWork {
-    /// Whether the write can be staged: it has one text, which is in the directory.
-    pub(super) fn can_stage(&self, path: &Path, composed: &Composed) -> bool {
-        let is_single = composed.reading.sources.len() == 1 && composed.texts.len() == 1;
-        self.may_stage && is_single && path.parent() == Some(&self.around.directory) && !path.is_symlink()
-    }
-
     pub(super) fn is_staged(&self) -> bool {
         matches!(self.progress, Progress::Staged(_))
     }
 
-    /// Records the write, and puts the new text beside the file. The record is not synced.
-    pub(super) fn stage(&mut self, path: &Path, zone: &Arc<Zone>, composed: Composed) -> io::Result<()> {
-        let Composed { texts, before, reading, .. } = &composed;
-        self.around.cache.put_rewrites(&self.origin, &rewrites(&reading.sources, before, texts))?;
-        write::prepare(path, &reading.text).inspect_err(|_| self.find_caught([path].into_iter()))?;
-        let (path, zone) = (path.to_owned(), Arc::clone(zone));
-        self.progress = Progress::Staged(Box::new(StagedWrite { path, zone, composed, is_placed: Ok(false) }));
-        Ok(())
-    }
-
-    /// Replaces the file, if the record is on disk and nobody has touched the file since it was read.
-    pub(super) fn place_staged(&mut self, synced: &io::Result<()>) {
-        let Progress::Staged(staged) = &mut self.progress else { return };
-        let StagedWrite { path, composed, is_placed, .. } = &mut **staged;
-        if synced.is_err() || self.effort.is_outdated() {
-            write::discard(path);
-            *is_placed = copied(synced).map(|()| false);
-        } else {
-            let old = composed.before.values().next().map(|text| &text[..]);
-            *is_placed = write::place(path, old, &composed.reading.text);
+    /// Writes the texts of a zone. `None` if somebody has saved one of them meanwhile, or if the write waits for its batch.
+    pub(super) fn write(&mut self, zone: &Arc<Zone>, composed: Composed) -> io::Result<Option<FileEvent>> {
+        let mut staged = StagedWrite { zone: Arc::clone(zone), composed, targets: Vec::new(), status: Ok(true) };
+        staged.status = self.stage(&mut staged);
+        self.progress = Progress::Staged(Box::new(staged));
+        if self.is_in_batch {
+            return Ok(None);
         }
+        commit(std::slice::from_mut(self));
+        self.finish()
     }
 
-    /// Ends the write after the directory was synced.
-    pub(super) fn end_staged(mut self, synced: &io::Result<()>) -> FileWork {
-        let Progress::Staged(staged) = std::mem::replace(&mut self.progress, Progress::Begun) else { return self };
-        let StagedWrite { path, zone, composed, is_placed } = *staged;
-        let written = is_placed.and_then(|is_placed| copied(synced).map(|()| is_placed));
-        let result = self.stored(&path, &zone, &composed.reading, written);
+    /// Records the write, and puts the new texts beside their files. False if a file has changed.
+    fn stage(&self, staged: &mut StagedWrite) -> io::Result<bool> {
+        let (main, Composed { texts, before, reading, .. }) = (self.path(), &staged.composed);
+        if let Some(directory) = main.parent().filter(|_| self.origin.has_view())
+            && let Err(error) = fs::create_dir(directory)
+            && !directory.is_dir()
+        {
+            return Err(error);
+        }
+        self.around.cache.put_rewrites(&self.origin, &rewrites(&reading.sources, before, texts))?;
+        for SourceFile { name, path, .. } in reading.sources.iter().rev().filter(|it| texts.contains_key(&it.name)) {
+            let target = match before.get(name).map(|old| (old, self.access(&main).open(path))) {
+                None => self.access(&main).locate(path)?,
+                Some((_, Err(error))) if error.kind() == io::ErrorKind::NotFound => return Ok(false),
+                // A link may lead to another file by now.
+                Some((old, Ok(it))) if it.location.real != *path && read_opened(&it.file)?.0 != *old => {
+                    return Ok(false);
+                }
+                Some((_, opened)) => opened?.location,
+            };
+            write::prepare(&target.pinned, &texts[name])?;
+            staged.targets.push((name.clone(), target));
+        }
+        Ok(true)
+    }
+
+    /// Records the result of a committed write.
+    fn finish(&mut self) -> io::Result<Option<FileEvent>> {
+        let Progress::Staged(staged) = std::mem::replace(&mut self.progress, Progress::Begun) else { return Ok(None) };
+        let StagedWrite { zone, composed: Composed { reading, .. }, targets, status } = *staged;
+        let is_written = matches!(status, Ok(true));
+        targets.iter().filter(|_| !is_written).for_each(|(_, target)| write::discard(&target.pinned));
+        // A write that succeeds has caught no save.
+        let is_clean = is_written && self.entry.as_ref().is_none_or(|entry| entry.caught.is_empty());
+        self.find_caught(reading.sources.iter().filter(|_| !is_clean).map(|source| &*source.path));
+        if !status? {
+            return Ok(None);
+        }
+        self.around.cache.put_text(&self.origin, &reading);
+        self.around.metrics.files_written.inc();
+        tracing::debug!(zone = %self.origin, serial = zone.soa().serial, "a zone file was updated");
+        // Reads the attributes of the new files, which also shows whether somebody saved in the meantime.
+        self.look_again(QUIET);
+        Ok(self.agree(&zone, &reading))
+    }
+
+    /// Continues after the commit of its batch.
+    pub(super) fn resume(mut self) -> FileWork {
+        let result = self.finish();
         let event = self.event_of_write(result);
         self.rest_after(event.as_ref(), Duration::ZERO);
         self.errands.events.extend(event);
-        self.may_stage = false;
+        self.is_in_batch = false;
         self.run()
     }
 }
 
-/// The same result for each file of a batch.
+/// Syncs the records of the staged writes, replaces the files, and syncs their directories.
+pub(super) fn commit(works: &mut [FileWork]) {
+    let Some(recorded) = works.first().map(|work| work.around.cache.sync()) else { return };
+    let (mut placed, mut directories) = (Vec::new(), BTreeSet::new());
+    for work in works {
+        let Progress::Staged(staged) = &mut work.progress else { continue };
+        if matches!(staged.status, Ok(true)) {
+            staged.status = copied(&recorded).and_then(|()| Ok(!work.effort.is_outdated() && place(staged)?));
+        }
+        if matches!(staged.status, Ok(true)) {
+            directories.extend(staged.targets.last().and_then(|(_, last)| last.real.parent()).map(Path::to_owned));
+            placed.push(staged);
+        }
+    }
+    let synced = directories.iter().try_for_each(|directory| write::sync_directory(directory));
+    placed.into_iter().for_each(|staged| staged.status = copied(&synced).map(|()| true));
+}
+
+/// Replaces the files, each after those before it are on disk. False if one of them has changed.
+fn place(StagedWrite { composed, targets, .. }: &StagedWrite) -> io::Result<bool> {
+    for (index, (name, target)) in targets.iter().enumerate() {
+        if !write::place(&target.pinned, composed.before.get(name).map(|old| &old[..]), &composed.texts[name])? {
+            return Ok(false);
+        }
+        if index + 1 < targets.len() {
+            write::sync_directory_of(&target.pinned)?;
+        }
+    }
+    Ok(true)
+}
+
+/// The same result for each zone of a commit.
 fn copied(result: &io::Result<()>) -> io::Result<()> {
     result.as_ref().copied().map_err(|error| io::Error::new(error.kind(), error.to_string()))
 }

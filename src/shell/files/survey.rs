@@ -23,6 +23,9 @@ use crate::zone::{Name, ViewName};
 /// The texts of some zones.
 pub(super) type TextsOfZones = Vec<(Name, Arc<[SourceFile]>)>;
 
+/// The groups of views that have one directory. `None` stands for the zones outside all views.
+pub(super) type LinkedViews = Vec<Vec<Option<ViewName>>>;
+
 /// The result of a look.
 pub(super) enum FoundIn {
     Directory(Survey),
@@ -56,6 +59,7 @@ pub(super) struct ZonesFound {
     pub links: Vec<(Name, LinkTarget)>,
     /// The views whose directories were listed.
     pub views: BTreeSet<ViewName>,
+    pub linked_views: LinkedViews,
 }
 
 /// How to look at the directory of zone files.
@@ -119,12 +123,23 @@ impl Survey {
                 .inspect(|_| wanted.count())
                 .filter_map(|(zone, file)| Some((zone.clone(), LinkTarget::of(file)?)))
                 .collect();
-            ZonesFound { path, listing, links, views: wanted.views }
+            ZonesFound { linked_views: linked_views(&path, &wanted.views), path, listing, links, views: wanted.views }
         });
         let has_changed = |text: &SourceFile| text.directory() == directory && text.may_have_changed();
         let changed = texts.into_iter().filter(|(_, texts)| texts.iter().any(has_changed)).map(|(origin, _)| origin);
         Survey { began, delay, changed: changed.collect(), zones, directory }
     }
+}
+
+fn linked_views(directory: &Path, views: &BTreeSet<ViewName>) -> LinkedViews {
+    let mut by_directory = BTreeMap::from([(directory.to_owned(), vec![None])]);
+    for view in views {
+        let path = directory.join(view.as_str());
+        // The target of a link may be the directory that another view gets with its first file.
+        let real = path.canonicalize().or_else(|_| path.read_link().map(|target| directory.join(target)));
+        by_directory.entry(real.unwrap_or(path)).or_default().push(Some(view.clone()));
+    }
+    by_directory.into_values().filter(|views| views.len() > 1).collect()
 }
 
 /// Directories and files that are being looked at, or will be.

@@ -5,17 +5,17 @@
 //! Everything that touches files or compares zones belongs here. The task in [`super::run`] only decides who works on
 //! what.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use super::access::{Access, Includable, Location};
 use super::cache::Cache;
 use super::effort::{Effort, TooLong};
 use super::entry::{KnownText, TrackedFile};
-use super::link::LinkTarget;
-use super::read::Includable;
+use super::link::{IncludedFiles, LinkTarget};
 use super::rewrite::Composed;
 use super::{origin, rewrite};
 use crate::master::Marker;
@@ -81,18 +81,21 @@ pub(super) struct FollowUps {
     pub replies: Vec<Result<String, String>>,
     /// Why the directory cannot be read.
     pub directory_error: Option<io::Error>,
+    /// Whether the file was read, or is missing or unreadable.
+    pub is_read: bool,
     /// Whether the zone was deleted, and its file moved away.
     pub is_gone: bool,
 }
 
-/// A new text that is beside its file.
+/// New texts that are beside their files.
 #[derive(Debug)]
 pub(super) struct StagedWrite {
-    pub path: PathBuf,
     pub zone: Arc<Zone>,
     pub composed: Composed,
-    /// Whether the text has replaced the file.
-    pub is_placed: io::Result<bool>,
+    /// The files by the names of their texts, the main file last.
+    pub targets: Vec<(String, Location)>,
+    /// The result of the steps so far. False if somebody has saved one of the files.
+    pub status: io::Result<bool>,
 }
 
 /// How far a worker has come with a file.
@@ -115,15 +118,14 @@ pub(super) struct FileWork {
     pub copy: WorkingCopy,
     /// `None` if there is no file yet.
     pub entry: Option<TrackedFile>,
-    /// The texts that other zones include too, by their names. They must stay as they are.
-    pub shared: BTreeSet<String>,
+    pub includes: IncludedFiles,
     /// The file that the zone's file leads to, if it is a link.
     pub link: Option<LinkTarget>,
     /// The accepted text, if the errands read no other.
     pub text_before_write: Option<KnownText>,
     pub effort: Effort,
-    /// Whether the worker syncs staged writes.
-    pub may_stage: bool,
+    /// Whether a staged write waits for the commit of a batch.
+    pub is_in_batch: bool,
     pub progress: Progress,
     /// What remains to be done. If it is not empty in the end, it takes too long for this worker.
     pub errands: Errands,
@@ -169,7 +171,7 @@ impl FileWork {
         // In a batch, an accepted text gets its marker at once. Thousands of parsed files would otherwise wait for that.
         let FollowUps { is_awaited, is_outdated, look_at, .. } = self.outcome;
         let is_quiet = look_at.is_none() && self.errands.is_empty() && !self.effort.is_outdated();
-        if self.may_stage && !self.is_staged() && is_awaited && is_outdated && is_quiet {
+        if self.is_in_batch && !self.is_staged() && is_awaited && is_outdated && is_quiet {
             self.errands.write = true;
             self.do_errands();
         }
@@ -200,6 +202,7 @@ impl FileWork {
         } else if self.errands.look {
             self.look().map(|event| {
                 self.errands.look = false;
+                self.outcome.is_read |= event.is_some();
                 self.errands.events.extend(event);
             })
         } else if let Some(decision) = self.errands.decision.take() {
@@ -255,6 +258,11 @@ impl FileWork {
     pub(super) fn path(&self) -> PathBuf {
         let path = self.entry.as_ref().map(|entry| entry.path.clone());
         path.unwrap_or_else(|| self.around.directory.join(origin::file_name(&self.origin)))
+    }
+
+    /// The access of the zone with this main file.
+    pub(super) fn access<'a>(&'a self, main: &'a Path) -> Access<'a> {
+        Access { includable: &self.around.includable, origin: &self.origin, main }
     }
 
     /// The entry of the file, made if there is none.

@@ -11,7 +11,7 @@ use super::batch::Batch;
 use super::effort::Effort;
 use super::entry::KnownText;
 use super::tasks::{next_result, result_of};
-use super::work::{FileWork, Surroundings};
+use super::work::FileWork;
 use crate::zone::Name;
 
 /// For which files a worker is.
@@ -132,9 +132,9 @@ impl Workers {
     }
 
     /// Starts a worker for many small files.
-    pub(super) fn start_batch(&mut self, around: Arc<Surroundings>, files: VecDeque<FileWork>) {
+    pub(super) fn start_batch(&mut self, files: VecDeque<FileWork>) {
         files.iter().for_each(|work| self.note_busy(work));
-        let batch = Arc::new(Batch::new(around, files));
+        let batch = Arc::new(Batch::new(files));
         self.batches.push(Arc::clone(&batch));
         self.running.spawn_blocking(move || batch.run());
     }

@@ -1,15 +1,17 @@
 //! Writes files so that a reader always sees a complete text, the old or the new one. This also holds after a power
 //! cut.
 
-use std::fs::{self, File, OpenOptions};
+use std::fs::{self, File};
 use std::io::{self, Read, Write};
-use std::os::unix::fs::{MetadataExt, OpenOptionsExt, chown};
+use std::os::unix::fs::{MetadataExt, fchown};
 use std::path::{Path, PathBuf};
 
 use rustix::fs::{CWD, OFlags, RenameFlags};
 use rustix::io::Errno;
 
+use super::access::open_regular;
 use super::link::followed;
+use super::open_writer::has_writer;
 use super::short_name::beside;
 
 /// The longest addition to the name of a file that is written, besides the dot at its beginning.
@@ -120,13 +122,12 @@ pub(super) fn end_exchange(path: &Path, back: bool) -> io::Result<()> {
 
 /// Keeps the save that was swapped out of this path under a name of its own as well. False if that is impossible.
 pub(super) fn catch(path: &Path) -> bool {
-    let Ok(path) = fs::canonicalize(path) else { return false };
-    let free = (1..=MAX_CAUGHT).map(|number| kept(&path, number)).find(|kept| !kept.exists());
+    let free = (1..=MAX_CAUGHT).map(|number| kept(path, number)).find(|kept| !kept.exists());
     // A link needs no room on a full disk. The system may refuse one to a file of somebody else.
     let link_or_copy = |kept: PathBuf| {
-        fs::hard_link(swapping(&path), &kept).or_else(|_| {
-            let text = read_own(&swapping(&path))?;
-            fill(&temporary(&kept), &path, &text, false)?;
+        fs::hard_link(swapping(path), &kept).or_else(|_| {
+            let text = read_own(&swapping(path))?;
+            fill(&temporary(&kept), path, &text, false)?;
             fs::rename(temporary(&kept), &kept)
         })
     };
@@ -143,6 +144,7 @@ pub(super) fn caught(path: &Path) -> Vec<PathBuf> {
 /// Exchanges the two files until the one that was swapped out is the older one.
 fn swap(temporary: &Path, path: &Path, old: &[u8], new: &[u8]) -> io::Result<bool> {
     let (mut outgoing, mut incoming) = (old.to_owned(), new.to_owned());
+    let mut is_untouched = true;
     loop {
         #[cfg(test)]
         tests::save_in_between(path);
@@ -150,12 +152,17 @@ fn swap(temporary: &Path, path: &Path, old: &[u8], new: &[u8]) -> io::Result<boo
         if !rename(temporary, path, RenameFlags::EXCHANGE)? {
             return Ok(false);
         }
-        let swapped_out = fs::read(temporary)?;
-        if swapped_out == outgoing {
-            return Ok(incoming == new && outgoing == old);
+        let is_first = std::mem::take(&mut is_untouched);
+        // A program may have opened the file since it was checked.
+        let is_open = is_first && has_writer(temporary);
+        // A link or a pipe that has replaced the file is moved back like a save.
+        let swapped_out = read_own(temporary).unwrap_or_default();
+        if swapped_out != outgoing {
+            // A save came in between and is moved back. Whoever has read the new text in the meantime saves a text without it.
+            catch(path);
+        } else if !is_open {
+            return Ok(is_first);
         }
-        // A save came in between and is moved back. Whoever has read the new text in the meantime saves a text without it.
-        catch(path);
         (outgoing, incoming) = (incoming, swapped_out);
     }
 }
@@ -179,7 +186,7 @@ fn is_unsupported(error: &io::Error) -> bool {
 /// Like [`swap`] for file systems that only support a plain rename, such as NFS. The check comes just before the
 /// rename.
 fn swap_plainly(temporary: &Path, path: &Path, old: Option<&[u8]>) -> io::Result<bool> {
-    let there = match fs::read(path) {
+    let there = match read_own(path) {
         Ok(text) => Some(text),
         Err(error) if error.kind() == io::ErrorKind::NotFound => None,
         Err(error) => return Err(error),
@@ -207,13 +214,17 @@ fn kept(path: &Path, number: usize) -> PathBuf {
 }
 
 fn fill(temporary: &Path, path: &Path, bytes: &[u8], sync: bool) -> io::Result<()> {
-    let mut file = no_link().write(true).create(true).truncate(true).open(temporary)?;
-    if let Ok(old) = fs::metadata(path) {
+    // Whatever is there may be a link to another file.
+    let mut file = File::create_new(temporary).or_else(|error| match error.kind() {
+        io::ErrorKind::AlreadyExists => fs::remove_file(temporary).and_then(|()| File::create_new(temporary)),
+        _ => Err(error),
+    })?;
+    if let Some(old) = path.symlink_metadata().ok().filter(fs::Metadata::is_file) {
         file.set_permissions(old.permissions())?;
         let new = file.metadata()?;
         if (new.uid(), new.gid()) != (old.uid(), old.gid()) {
             // Only root may change the owner. A file with another owner is better than one that is out of date.
-            let _ = chown(temporary, Some(old.uid()), Some(old.gid()));
+            let _ = fchown(&file, Some(old.uid()), Some(old.gid()));
         }
     }
     file.write_all(bytes)?;
@@ -232,14 +243,6 @@ pub(super) fn copy_aside(path: &Path, text: &[u8], suffix: &str) -> io::Result<P
     Ok(aside)
 }
 
-/// Moves a file to `<file>.<suffix>`, or to `<file>.<suffix>.2` and so on if that exists, and returns the path.
-pub(super) fn move_aside(path: &Path, suffix: &str) -> io::Result<PathBuf> {
-    let text = fs::read(path)?;
-    let aside = copy_aside(path, &text, suffix)?;
-    fs::remove_file(path)?;
-    Ok(aside)
-}
-
 /// Renames a file or a link to `<file>.<suffix>` without reading it, and returns the path.
 pub(super) fn rename_aside(path: &Path, suffix: &str) -> io::Result<PathBuf> {
     let aside = beside(path, "", &format!(".{suffix}"));
@@ -249,19 +252,9 @@ pub(super) fn rename_aside(path: &Path, suffix: &str) -> io::Result<PathBuf> {
 /// Reads a file that this node has put beside a zone file. Users who can write to the directory could replace it with a
 /// link or a pipe.
 pub(super) fn read_own(path: &Path) -> io::Result<Vec<u8>> {
-    // Opening a pipe would wait for a writer.
-    if !fs::metadata(path)?.is_file() {
-        return Err(io::Error::new(io::ErrorKind::InvalidInput, "it is not a file"));
-    }
     let mut text = Vec::new();
-    no_link().read(true).open(path)?.read_to_end(&mut text)?;
+    open_regular(path, OFlags::NOFOLLOW)?.read_to_end(&mut text)?;
     Ok(text)
-}
-
-fn no_link() -> OpenOptions {
-    let mut options = OpenOptions::new();
-    options.custom_flags(OFlags::NOFOLLOW.bits().cast_signed());
-    options
 }
 
 /// The first name that is free or already has the same text.
@@ -269,8 +262,9 @@ fn free_name(path: &Path, suffix: &str, text: &[u8]) -> io::Result<PathBuf> {
     for number in 1..=MAX_ASIDE {
         let number = if number == 1 { String::new() } else { format!(".{number}") };
         let aside = beside(path, "", &format!(".{suffix}{number}"));
-        match fs::read(&aside) {
+        match read_own(&aside) {
             Ok(there) if there != text => {}
+            Err(_) if aside.symlink_metadata().is_ok() => {}
             _ => return Ok(aside),
         }
     }
@@ -391,6 +385,17 @@ pub(super) mod tests {
         let [kept] = &caught(&path)[..] else { panic!("it is kept until the zone has it") };
         assert_eq!(fs::read(kept).expect("the save"), b"saved");
         assert_eq!(fs::read_dir(directory.path()).expect("the directory").count(), 2);
+    }
+
+    #[test]
+    fn a_file_that_was_opened_for_writing_just_before_an_exchange_is_put_back() {
+        let directory = tempfile::tempdir().expect("a directory");
+        let path = directory.path().join("a.zone");
+        fs::write(&path, "old").expect("a file");
+        let mut writer = File::options().append(true).open(&path).expect("the file");
+        assert!(!exchange(&path, Some(b"old"), b"new").expect("an exchange"));
+        writer.write_all(b" and more").expect("room");
+        assert_eq!(fs::read(&path).expect("the file"), b"old and more");
     }
 
     #[test]

@@ -1,23 +1,21 @@
 //! Writes zones into their files. Only the lines that differ are changed, and a text that a person has just saved is
 //! never overwritten.
 
-use std::collections::BTreeSet;
 use std::io;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use super::compose::{adopted, fresh};
 use super::directory::{QUIET, ZoneFiles};
-use super::effort::{Effort, TooLong};
-use super::link::LinkTarget;
+use super::effort::TooLong;
 use super::open_writer::has_writer;
-use super::read::{Earlier, Includable, Reading, Unread, assemble};
-use super::rewrite::{Composed, Texts, rewrites};
+use super::read::{Reading, Unread};
+use super::rewrite::Composed;
 use super::work::FileWork;
 use super::{lock, write};
-use crate::master::{Marker, ZoneFile, render};
 use crate::pace::pause_after;
-use crate::working_copy::{Arrival, FileEvent, marker_of};
+use crate::working_copy::{Arrival, FileEvent};
 use crate::zone::{Name, Zone};
 
 /// How soon to repeat the write of a file that could not be written or is open in an editor.
@@ -25,9 +23,6 @@ const LATER: Duration = Duration::from_secs(1);
 
 /// The longest pause after a write. Whoever looks into a large file on a slow disk expects the zone of now.
 const MAX_REST: Duration = Duration::from_secs(10);
-
-/// The directive that stands for many records.
-const GENERATE: &[u8] = b"$GENERATE";
 
 /// The most bytes of texts that wait for the files of their zones.
 const MAX_FIRST_BYTES: usize = 256 << 20;
@@ -94,29 +89,49 @@ impl FileWork {
             Err(Unread::Failed(error)) => return Ok(Some(FileEvent::Unwritable(error.to_string()))),
         };
         let Ok(file) = &reading.parsed else { return Ok(self.look_first()) };
-        let marker = Some(marker_of(zone));
-        if *file.zone() == **zone && file.marker() == marker {
-            let entry = self.entry_at(&path, Arrival::Written);
-            entry.sources.clone_from(&reading.sources);
-            entry.keep_said(&reading, file, zone);
-            self.around.cache.put_agreed(&self.origin, &reading, file);
-            self.remark(file);
-            return Ok(Some(FileEvent::Written { hash: reading.hash, zone: zone.clone() }));
+        let is_same = *file.zone() == **zone && file.marker() == Some(self.copy.marker(zone));
+        if is_same && reading.sources.len() == 1 {
+            return Ok(self.agree(zone, &reading));
         }
-        let mut own = reading.sources.iter().filter(|source| !self.shared.contains(&source.name));
+        let mut own = reading.sources.iter().filter(|source| !self.includes.shared.contains(&source.name));
         if let Some(open) = own.find(|source| lock::is_locked(&source.path) || has_writer(&source.path)) {
             tracing::debug!(zone = %self.origin, file = open.name, "a program has the file open; the zone is written later");
-            self.outcome.rests_until = Some(Instant::now() + LATER);
-            self.outcome.is_outdated = true;
-            return Ok(None);
+            return Ok(self.postpone());
         }
-        let written = compose(&path, file, zone, marker, earlier.as_ref(), &self.shared).and_then(|composed| {
-            if composed.anew {
-                write::copy_aside(&path, &reading.text, "orig")?;
-            }
-            self.store_or_stage(&path, zone, composed)
-        });
+        let written = match self.compose(file, zone, earlier.as_ref()) {
+            Ok(composed) if self.may_be_shared(&composed) => return Ok(self.postpone()),
+            composed => composed.and_then(|composed| {
+                if composed.anew {
+                    write::copy_aside(&path, &reading.text, "orig")?;
+                }
+                self.record_bases(Some(file), &composed)?;
+                if composed.texts.is_empty() { Ok(self.agree(zone, &reading)) } else { self.write(zone, composed) }
+            }),
+        };
         Ok(self.event_of_write(written))
+    }
+
+    /// Whether an included file would be written that a zone may include whose file is not read yet.
+    fn may_be_shared(&self, composed: &Composed) -> bool {
+        let mut written = composed.reading.sources[1..].iter().filter(|it| composed.texts.contains_key(&it.name));
+        written.any(|source| !self.includes.exclusive.contains(&source.name))
+    }
+
+    fn postpone(&mut self) -> Option<FileEvent> {
+        self.outcome.rests_until = Some(Instant::now() + LATER);
+        self.outcome.is_outdated = true;
+        None
+    }
+
+    /// Records that the files contain this version of the zone.
+    pub(super) fn agree(&mut self, zone: &Arc<Zone>, reading: &Reading) -> Option<FileEvent> {
+        let file = reading.parsed.as_ref().ok()?;
+        let entry = self.entry_at(&self.path(), Arrival::Written);
+        entry.sources.clone_from(&reading.sources);
+        entry.keep_said(reading, file, zone);
+        self.around.cache.put_agreed(&self.origin, reading, file);
+        self.remark(file);
+        Some(FileEvent::Written { hash: reading.hash, zone: zone.clone() })
     }
 
     /// The event after a write. There is none yet if it is staged.
@@ -129,6 +144,7 @@ impl FileWork {
             Err(error) if matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded) => {
                 Some(FileEvent::DiskFull(error.to_string()))
             }
+            Err(error) if error.kind() == io::ErrorKind::Interrupted => self.look_first(),
             // The next look reports the directory.
             Err(_) if !self.around.directory.exists() => self.look_first(),
             Err(error) => Some(FileEvent::Unwritable(error.to_string())),
@@ -145,140 +161,10 @@ impl FileWork {
 
     /// Creates the file of a zone that came from another node.
     fn write_new(&mut self, path: &Path, zone: &Arc<Zone>) -> Option<FileEvent> {
-        let (marker, first_text) = (Some(marker_of(zone)), self.errands.first_text.take());
+        let (marker, first_text) = (self.copy.marker(zone), self.errands.first_text.take());
         let from_text = first_text.and_then(|text| adopted(path, zone, marker, &text));
         let composed = from_text.map_or_else(|| fresh(path, zone, marker), Ok);
-        let written = composed.and_then(|composed| self.store_or_stage(path, zone, composed));
+        let written = composed.and_then(|composed| self.write(zone, composed));
         self.event_of_write(written)
     }
-
-    fn store_or_stage(&mut self, path: &Path, zone: &Arc<Zone>, composed: Composed) -> io::Result<Option<FileEvent>> {
-        match self.can_stage(path, &composed) {
-            true => self.stage(path, zone, composed).map(|()| None),
-            false => self.store(path, zone, composed),
-        }
-    }
-
-    /// Writes the texts of a zone, with the main file and its marker last. `None` if the file was saved by somebody
-    /// else at this moment.
-    pub(super) fn store(&mut self, path: &Path, zone: &Arc<Zone>, composed: Composed) -> io::Result<Option<FileEvent>> {
-        let Composed { texts, before, reading, .. } = composed;
-        if let Some(directory) = path.parent().filter(|_| self.origin.has_view())
-            && let Err(error) = std::fs::create_dir(directory)
-            && !directory.is_dir()
-        {
-            return Err(error);
-        }
-        let rewrites = rewrites(&reading.sources, &before, &texts);
-        self.around.cache.put_rewrites(&self.origin, &rewrites)?;
-        if !rewrites.is_empty() {
-            self.around.cache.sync()?;
-        }
-        let written = write_texts(&reading, &before, &texts);
-        self.stored(path, zone, &reading, written)
-    }
-
-    /// Records the result of a write. `written` is false if the file was saved meanwhile.
-    pub(super) fn stored(
-        &mut self,
-        path: &Path,
-        zone: &Arc<Zone>,
-        reading: &Reading,
-        written: io::Result<bool>,
-    ) -> io::Result<Option<FileEvent>> {
-        let around = Arc::clone(&self.around);
-        // A write that succeeds has caught no save.
-        let is_clean = matches!(written, Ok(true)) && self.entry.as_ref().is_none_or(|entry| entry.caught.is_empty());
-        self.find_caught(reading.sources.iter().filter(|_| !is_clean).map(|source| &*source.path));
-        let (true, Ok(file)) = (written?, &reading.parsed) else { return Ok(None) };
-        let entry = self.entry_at(path, Arrival::Written);
-        entry.sources.clone_from(&reading.sources);
-        entry.keep_said(reading, file, zone);
-        around.cache.put_text(&self.origin, reading);
-        around.cache.put_agreed(&self.origin, reading, file);
-        self.remark(file);
-        around.metrics.files_written.inc();
-        tracing::debug!(zone = %self.origin, serial = file.zone().soa().serial, "a zone file was updated");
-        // Reads the attributes of the new files, which also shows whether somebody saved in the meantime.
-        self.look_again(QUIET);
-        Ok(Some(FileEvent::Written { hash: reading.hash, zone: zone.clone() }))
-    }
-}
-
-/// Writes the texts, with the main file and its marker last. False if one of the files has changed.
-fn write_texts(reading: &Reading, before: &Texts, texts: &Texts) -> io::Result<bool> {
-    for source in reading.sources.iter().rev() {
-        let Some(text) = texts.get(&source.name) else { continue };
-        let old = before.get(&source.name).map(|text| &text[..]);
-        if !write::exchange(&source.path, old, text)? {
-            return Ok(false);
-        }
-    }
-    Ok(true)
-}
-
-/// The texts that make a file contain `target`. They are patched, or written anew if patching does not produce the
-/// target. `earlier` is a version of the file with few differences. The texts in `shared` stay as they are, and so do
-/// included files with hard links.
-pub(super) fn compose(
-    path: &Path,
-    file: &ZoneFile,
-    target: &Zone,
-    marker: Option<Marker>,
-    earlier: Option<&Earlier>,
-    shared: &BTreeSet<String>,
-) -> io::Result<Composed> {
-    let has_hard_link = |name: &&str| matches!(LinkTarget::of(Path::new(name)), Some(LinkTarget::Inode(..)));
-    let linked = file.sources().skip(1).map(|(name, _)| name).filter(has_hard_link).map(str::to_owned);
-    let shared = linked.chain(shared.iter().cloned()).collect();
-    let texts: Texts =
-        file.patch_beside(target, marker, &shared).into_iter().map(|(name, text)| (name, text.into())).collect();
-    let before: Texts = file.texts().map(|(name, text)| (name.to_owned(), text)).collect();
-    let mut whole = before.clone();
-    whole.extend(texts.clone());
-    match proved(path, target, marker, whole, earlier) {
-        Some(reading) => Ok(Composed { texts, before, reading, anew: false }),
-        None => {
-            tracing::error!(file = %path.display(), "a zone file could not be patched and is written as a whole");
-            Ok(Composed { before, ..fresh(path, target, marker)? })
-        }
-    }
-}
-
-/// The text of a new file.
-pub(super) fn fresh(path: &Path, target: &Zone, marker: Option<Marker>) -> io::Result<Composed> {
-    let texts = Texts::from([(path.to_string_lossy().into_owned(), render(target, marker).into())]);
-    match proved(path, target, marker, texts.clone(), None) {
-        Some(reading) => Ok(Composed { texts, before: Texts::new(), reading, anew: true }),
-        None => Err(io::Error::other("the zone cannot be written as a master file; please report it")),
-    }
-}
-
-/// The text of a new file, from a text that the zone was made from. `None` if it cannot be used, or if it says no more than
-/// the records.
-fn adopted(path: &Path, target: &Zone, marker: Option<Marker>, text: &[u8]) -> Option<Composed> {
-    let generates = || text.windows(GENERATE.len()).any(|part| part.eq_ignore_ascii_case(GENERATE));
-    if !text.contains(&b';') && !generates() {
-        return None;
-    }
-    let name = path.to_string_lossy();
-    let file = ZoneFile::parse(&name, text, target.origin(), &mut |_| Err("it has one text".to_owned())).ok()?;
-    let composed = compose(path, &file, target, marker, None, &BTreeSet::new()).ok()?;
-    composed.texts.contains_key(&*name).then_some(Composed { before: Texts::new(), ..composed })
-}
-
-/// Parses the new texts and checks the result. `None` if they do not contain the right zone: such a file would be taken
-/// for a person's edit.
-fn proved(
-    path: &Path,
-    target: &Zone,
-    marker: Option<Marker>,
-    texts: Texts,
-    earlier: Option<&Earlier>,
-) -> Option<Reading> {
-    let reading = assemble(path, target.origin(), &texts, &Includable::default(), earlier, &Effort::default()).ok()?;
-    let file = reading.parsed.as_ref().ok()?;
-    // The serial in an included file is not written.
-    let is_same = file.zone() == target || reading.sources.len() > 1 && file.zone().has_same_content(target);
-    (is_same && file.marker() == marker).then_some(reading)
 }

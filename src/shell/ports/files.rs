@@ -1,12 +1,16 @@
 //! Requests to the task that manages the zone files.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 
 use tokio::sync::{mpsc, oneshot, watch};
 
 use crate::inquiry::DecisionOutcome;
 use crate::working_copy::{Decision, FileRemarks, HeldFile};
-use crate::zone::Name;
+use crate::zone::{Change, Name};
+
+/// How long an edit waits for its warning about a shared file, whose file system may not respond.
+const SHARING_TIME: Duration = Duration::from_secs(1);
 
 /// The channels to the task that manages the zone files.
 #[derive(Clone, Debug)]
@@ -21,6 +25,22 @@ pub struct FilesHandle {
     pub settle: mpsc::Sender<SettleRequest>,
     /// Receives the texts from which new zones are made.
     pub texts: mpsc::Sender<FirstText>,
+    /// Receives edits that may concern shared files.
+    pub sharing: SharingPort,
+}
+
+/// It is set once a zone has a shared or an included file, so that edits on other nodes do not wait for the task.
+pub type SharingPort = Arc<OnceLock<mpsc::Sender<SharingRequest>>>;
+
+/// A request for the warning that an edit is not written into a shared file.
+#[derive(Debug)]
+pub struct SharingRequest {
+    /// The zone.
+    pub zone: Name,
+    /// The edit.
+    pub changes: Vec<Change>,
+    /// Receives the warning, or is dropped.
+    pub reply: oneshot::Sender<String>,
 }
 
 /// The text from which a zone is about to be made. The zone's new file keeps its comments and directives. `None` if the zone
@@ -63,6 +83,16 @@ impl FilesHandle {
         let (reply, held) = oneshot::channel();
         self.settle.send(SettleRequest { zone: zone.clone(), reply }).await.map_err(|_| Stopped)?;
         held.await.map_err(|_| Stopped)
+    }
+
+    /// The warning about an edit that makes a zone differ from a shared file of this node.
+    pub async fn sharing_warning(&self, zone: &Name, changes: &[Change]) -> Option<String> {
+        let (task, (reply, warning)) = (self.sharing.get().filter(|_| !changes.is_empty())?, oneshot::channel());
+        let asked = async {
+            task.send(SharingRequest { zone: zone.clone(), changes: changes.to_vec(), reply }).await.ok()?;
+            warning.await.ok()
+        };
+        tokio::time::timeout(SHARING_TIME, asked).await.ok()?
     }
 
     /// Carries out a decision about a held file.

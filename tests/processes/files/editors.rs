@@ -227,7 +227,10 @@ fn a_tree_of_included_files_is_edited_and_written_back_where_the_records_are() {
     there.told(&["record", "replace", ORIGIN, "host9", "A", "10.4.0.99"]);
     let read = |path: &str| fs::read_to_string(part(path)).unwrap_or_default();
     until("it to be written back there", || read("parts/rack/nine") == "; rack nine\nhost9 A 10.4.0.99\n");
-    until("and here", || read("parts/hosts") == "; hosts\nhost1 A 10.4.0.100 ; one\n$INCLUDE rack/nine\n");
+    until("and here", || {
+        let (hosts, expected) = (read("parts/hosts"), "; hosts\nhost1 A 10.4.0.100 ; one\n$INCLUDE rack/nine\n");
+        hosts.split_once('\n').is_some_and(|(marker, rest)| marker.starts_with("; grapevine: ") && rest == expected)
+    });
     cluster.await_files(ORIGIN);
     // An error in it is reported with its own place, and a missing part removes nothing.
     fs::write(part("parts/rack/nine"), "; rack nine\nhost9 A 10.4.0.999\n").expect("ours");

@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::io::Write;
+use std::os::unix::fs::symlink;
 
 use hickory_server::proto::rr::RecordType;
 
@@ -22,6 +23,9 @@ fn zones_keep_following_a_common_file_after_edits_and_a_restart() {
         cluster.await_answer(&format!("www.{zone}."), RecordType::A, &["10.4.0.3"]);
     }
     cluster.nodes[1].told(&["record", "add", "a.test", "_acme-challenge", "TXT", "token"]);
+    let warns =
+        |name| said(&here.ctl(&["record", "remove", "a.test", name, "--dry-run"])).contains("head.inc is shared");
+    assert!(warns("ftp") && !warns("www"));
     cluster.nodes[1].told(&["record", "set", "a.test", "ftp", "A", "10.4.0.20"]);
     until("the write-back", || here.read_file("a.test").contains("10.4.0.20"));
     until("the report", || here.status().to_string().contains("the zone differs from this shared file"));
@@ -87,4 +91,70 @@ fn a_hard_link_to_a_file_outside_the_directory_stays() {
     until("the report", || node.status().to_string().contains("a hard link shares it"));
     fs::write(&outside, ZONE.replace("192.0.2.80", "192.0.2.81")).expect("the directory is ours");
     until("the edit", || lookup(node.dns, WWW, RecordType::A) == ["192.0.2.81"]);
+}
+
+#[test]
+fn a_copy_that_is_saved_on_one_node_after_another_is_merged_as_on_one_node() {
+    let cluster = Cluster::start(2);
+    cluster.await_files(ORIGIN);
+    let copy = cluster.nodes[0].read_file(ORIGIN);
+    cluster.nodes[1].told(&["record", "add", ORIGIN, "other", "A", "10.4.0.9", "--wait", "all"]);
+    for (node, address, more) in [(0, "10.4.0.1", "trial A 10.4.0.7\n"), (1, "10.4.0.2", ""), (0, "10.4.0.3", "")] {
+        cluster.nodes[node].save(ORIGIN, &(copy.replace("192.0.2.80", address) + more));
+        cluster.await_answer(WWW, RecordType::A, &[address]);
+        assert_eq!(lookup(cluster.nodes[0].dns, "trial.example.test.", RecordType::A).is_empty(), more.is_empty());
+    }
+    cluster.await_answer("other.example.test.", RecordType::A, &["10.4.0.9"]);
+}
+
+#[test]
+fn a_regenerated_or_rejected_included_file_keeps_the_edits_of_others() {
+    let mut cluster = Cluster::start(1);
+    let (path, hosts) = (cluster.nodes[0].zones.join("hosts.inc"), "h1 A 10.4.0.1 ; first\nh2 A 10.4.0.2\n");
+    let is_written = || fs::read_to_string(&path).is_ok_and(|text| text.contains("h1 A 10.4.0.11 ; first"));
+    fs::write(&path, hosts).expect("the directory is ours");
+    cluster.nodes[0].sed(ORIGIN, "$ a $INCLUDE hosts.inc");
+    cluster.await_answer("h1.example.test.", RecordType::A, &["10.4.0.1"]);
+    cluster.nodes[0].told(&["record", "set", ORIGIN, "h1", "A", "10.4.0.11"]);
+    cluster.await_files(ORIGIN);
+    cluster.nodes[0].kill();
+    fs::write(&path, hosts.replace("h2", "h3")).expect("the directory is ours");
+    cluster.nodes[0].start();
+    for (host, addresses) in [("h3", &["10.4.0.2"][..]), ("h2", &[]), ("h1", &["10.4.0.11"])] {
+        cluster.await_answer(&format!("{host}.example.test."), RecordType::A, addresses);
+    }
+    until("the write-back", is_written);
+
+    fs::write(&path, "h1 A wrong\n").expect("the directory is ours");
+    until("the rejection", || cluster.nodes[0].ctl(&["zone", "reject", ORIGIN]).status.success());
+    assert!(is_written() && cluster.nodes[0].read_file(ORIGIN).contains("$INCLUDE hosts.inc"));
+}
+
+#[test]
+fn an_edit_does_not_reach_a_zone_that_includes_the_main_file() {
+    let cluster = Cluster::start(1);
+    let node = &cluster.nodes[0];
+    node.save("a.test", "$TTL 60\n@ SOA ns.example. hm 1 7200 900 604800 60\n@ NS ns.example.\nwww A 10.4.0.1\n");
+    node.save("b.test", "$INCLUDE a.test.zone\n");
+    ["www.a.test.", "www.b.test."].iter().for_each(|name| cluster.await_answer(name, RecordType::A, &["10.4.0.1"]));
+    assert!(said(&node.ctl(&["record", "add", "a.test", "only", "A", "10.4.0.2"])).contains("a.test.zone is shared"));
+    until("the report", || node.status().to_string().contains("b.test. shares it"));
+    node.sed("a.test", "s/10.4.0.1/10.4.0.3/");
+    ["www.a.test.", "www.b.test."].iter().for_each(|name| cluster.await_answer(name, RecordType::A, &["10.4.0.3"]));
+    assert_eq!(["only.a.test.", "only.b.test."].map(|name| lookup(node.dns, name, RecordType::A).len()), [1, 0]);
+}
+
+#[test]
+fn a_record_of_a_view_stays_out_of_a_view_with_the_same_directory() {
+    let cluster = Cluster::start(1);
+    let (node, directory) = (&cluster.nodes[0], cluster.nodes[0].zones.join("office"));
+    fs::create_dir(&directory).and_then(|()| symlink("office", node.zones.join("guests"))).expect("it is ours");
+    node.told(&["view", "add", "office", "10.4.0.0/16"]);
+    node.told(&["view", "add", "guests", "127.0.0.0/8"]);
+    node.told(&["record", "add", ORIGIN, "secret", "A", "10.4.0.1", "--view", "office"]);
+    until("the report", || node.status().to_string().contains("shares its directory"));
+    fs::write(directory.join("example.test.zone"), "www 60 A 10.4.0.2\n").expect("the directory is ours");
+    cluster.await_answer(WWW, RecordType::A, &["10.4.0.2"]);
+    until("the report", || node.status().to_string().contains("the zone differs from its file"));
+    assert_eq!(lookup(node.dns, "secret.example.test.", RecordType::A), [""; 0]);
 }

@@ -398,7 +398,7 @@ impl Drop for Node {
 pub(crate) fn is_marked(file: &str, zone: &Value) -> bool {
     let former = format!("; grapevine: {} {}", zone["serial"], word(&zone["version"]));
     let version = Marker::parse(former.as_bytes()).expect("the form of earlier releases");
-    file.lines().any(|line| line == version.to_string() || line == former)
+    file.lines().any(|line| line.starts_with(&version.to_string()) || line == former)
 }
 
 /// Another program, which ends with the test.

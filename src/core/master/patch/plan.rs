@@ -143,6 +143,33 @@ impl Plan {
         }
     }
 
+    /// Removes the records of the main file that one of the `saved` included texts has too, and ends their exclusions. If a common
+    /// file is distributed to all nodes, most of them get its changes by replication first, and write them into the main file.
+    pub(super) fn drop_duplicates(&mut self, file: &ZoneFile, target: &Zone, saved: &BTreeSet<String>) {
+        if saved.is_empty() {
+            return;
+        }
+        let key = |record: &RecordEntry| {
+            let (rrset, is_soa) = ((record.owner.clone(), record.rtype), record.rtype == RecordType::SOA);
+            let stays = match is_soa {
+                true => Soa::from_rdata(record.ttl, record.rdata.as_wire())?.is_same_but_serial(target.soa()),
+                false => !self.changes.contains_key(&rrset),
+            };
+            stays.then(|| (rrset, record.ttl, (!is_soa).then(|| record.rdata.clone())))
+        };
+        let records = file.entries().iter().enumerate().filter_map(|(index, entry)| match &entry.kind {
+            EntryKind::Record(record) | EntryKind::Excluded(record) => Some((index, entry.source as usize, record)),
+            _ => None,
+        });
+        let main = records.clone().filter(|(_, source, _)| *source == 0);
+        let mut main: HashMap<_, usize> = main.filter_map(|(index, _, record)| Some((key(record)?, index))).collect();
+        for (index, _, record) in records.filter(|(_, source, _)| saved.contains(&file.sources[*source].path)) {
+            if let Some(duplicate) = key(record).and_then(|key| main.remove(&key)) {
+                self.actions.extend([(duplicate, Action::Remove), (index, Action::Keep)]);
+            }
+        }
+    }
+
     /// Whether the new content has this record of the file.
     pub(super) fn keeps(&self, owner: &Name, rtype: RecordType, rdata: &Rdata) -> bool {
         // Usually the plan is empty, because only the serial changes.

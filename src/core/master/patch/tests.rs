@@ -212,14 +212,14 @@ fn a_file_that_other_zones_include_too_stays_as_it_is() {
     let (file, with) = (read_all(&all), |change: &dyn Fn(&mut ZoneContent)| {
         let mut target = read_all(&all).content().clone();
         change(&mut target);
-        read_all(&all).patch_beside(&Zone::from_content(&target), None, &shared)
+        read_all(&all).patch_beside(&Zone::from_content(&target), None, &shared, &BTreeSet::new())
     });
     let added = with(&|content| assert!(content.add(record("a 60 A 192.0.2.3"))));
     assert_eq!(added, [(MAIN.to_owned(), format!("{main}a    A 192.0.2.3\n").into_bytes())]);
     let removed = with(&|content| remove(content, "a 0 A 192.0.2.1"));
     let excludes = "; grapevine excludes: a.example. A 192.0.2.1\n";
     assert_eq!(removed, [(MAIN.to_owned(), format!("{main}{excludes}").into_bytes())]);
-    assert!(file.patch_beside(file.zone(), None, &shared).is_empty());
+    assert!(file.patch_beside(file.zone(), None, &shared, &BTreeSet::new()).is_empty());
 }
 
 #[test]
@@ -228,8 +228,10 @@ fn a_zone_keeps_its_changes_of_a_shared_file_and_follows_the_rest() {
     let (main, shared) = ("$INCLUDE head\nwww A 192.0.2.9\n", BTreeSet::from(["zones/head".to_owned()]));
     let read = |main: &str, head: &str| read_all(&files(&[(MAIN, main), ("zones/head", head)]));
     let write = |main: &str, target: &ZoneContent| {
-        let marker = Some(Marker { serial: target.soa.serial, version: [target.soa.serial as u8; 8] });
-        let [(path, text)] = &read(main, head).patch_beside(&Zone::from_content(target), marker, &shared)[..] else {
+        let marker = Some(Marker::new(target.soa.serial, [target.soa.serial as u8; 8]));
+        let [(path, text)] =
+            &read(main, head).patch_beside(&Zone::from_content(target), marker, &shared, &BTreeSet::new())[..]
+        else {
             panic!("only the main file is written")
         };
         let text = String::from_utf8_lossy(text).into_owned();
@@ -284,7 +286,7 @@ fn records_outside_the_zone_are_left_out_and_left_alone() {
 
 #[test]
 fn the_marker_is_put_first_replaced_and_taken_out() {
-    let marker = |serial| Some(Marker { serial, version: [serial as u8; 8] });
+    let marker = |serial| Some(Marker::new(serial, [serial as u8; 8]));
     let file = read_all(&one(ZONE));
     let text = |patched: Vec<(String, Vec<u8>)>| String::from_utf8(patched[0].1.clone()).expect("UTF-8");
     let first = text(file.patch(file.zone(), marker(7)));
@@ -315,7 +317,7 @@ fn a_marker_inside_an_entry_is_none() {
     assert_eq!(file.marker(), None);
     let mut target = file.content().clone();
     remove(&mut target, "a 0 TXT x");
-    let marker = Marker { serial: 2, version: [0; 8] };
+    let marker = Marker::new(2, [0; 8]);
     let text = String::from_utf8(file.patch(&Zone::from_content(&target), Some(marker)).remove(0).1).expect("UTF-8");
     assert_eq!(text, format!("{marker}\n$TTL 60\n@ SOA ns hm 1 2 3 4 5\n@ NS ns.else.\n"));
 }
@@ -446,7 +448,7 @@ proptest! {
         prop_assume!(parsed.is_ok());
         let mut content = parsed.expect("assumed").content().clone();
         apply(&mut content, &edits);
-        let marker = Some(Marker { serial: content.soa.serial, version: *b"abcdefgh" });
+        let marker = Some(Marker::new(content.soa.serial, *b"abcdefgh"));
         let text = render(&Zone::from_content(&content), marker);
         let again = read_all(&one(&String::from_utf8(text).expect("UTF-8")));
         prop_assert_eq!(again.content(), &content);

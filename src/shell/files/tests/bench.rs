@@ -75,6 +75,7 @@ pub(super) async fn open(
     let (kind, metrics) = (DirectoryKind::Edited, Arc::<Metrics>::default());
     let include = &[];
     let mut files = ZoneFiles::open(DirectoryOptions {
+        node: "ns1",
         cluster: Arc::default(),
         secrets: Default::default(),
         zones,
@@ -280,7 +281,7 @@ impl Bench {
         let zones = world.lock().expect("no panic").published.subscribe();
         let stop = CancellationToken::new();
         let (versions, mut wanted) = mpsc::channel::<VersionRequest>(8);
-        let (handle, task) = files.start(commands, versions, zones, stop.clone());
+        let (handle, task) = files.start(commands, versions, zones, Arc::default(), stop.clone());
         let node = tokio::spawn({
             let world = world.clone();
             async move {

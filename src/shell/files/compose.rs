@@ -1,0 +1,96 @@
+//! Composes the texts that make the files of a zone contain another version, and checks them by parsing.
+
+use std::io;
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
+
+use super::access::Includable;
+use super::effort::Effort;
+use super::read::{Earlier, Reading, assemble};
+use super::rewrite::{Composed, Texts};
+use super::work::FileWork;
+use crate::master::{Marker, ZoneFile, render};
+use crate::zone::Zone;
+
+/// The directive that stands for many records.
+const GENERATE: &[u8] = b"$GENERATE";
+
+impl FileWork {
+    /// The texts that make a file contain `target`. `earlier` is a version of the file with few differences.
+    pub(super) fn compose(&self, file: &ZoneFile, target: &Zone, earlier: Option<&Earlier>) -> io::Result<Composed> {
+        let (bases, marker) = (self.around.cache.bases(&self.origin), self.copy.marker(target));
+        let texts = bases.patch(file, target, marker, &self.includes.shared_in(file), |name| self.may_mark(name));
+        patched(&self.path(), file, texts, target, marker, earlier)
+    }
+
+    /// Keeps the included texts from before and after a write, as the bases of later saves.
+    pub(super) fn record_bases(&self, accepted: Option<&ZoneFile>, composed: &Composed) -> io::Result<()> {
+        let Ok(written) = &composed.reading.parsed else { return Ok(()) };
+        let before = self.around.cache.bases(&self.origin);
+        let mut bases = before.clone();
+        bases.record(accepted, written, |name| !self.includes.shared.contains(name));
+        if bases == before { Ok(()) } else { self.around.cache.put_bases(&self.origin, &bases) }
+    }
+
+    /// Whether an included file may be written only for its marker: it is in the zone directory, and keeps its owner.
+    fn may_mark(&self, name: &str) -> bool {
+        let (Ok(real), user) = (Path::new(name).canonicalize(), rustix::process::geteuid()) else { return false };
+        real.starts_with(&self.around.directory)
+            && (user.is_root() || real.metadata().is_ok_and(|file| file.uid() == user.as_raw()))
+            && real.ancestors().take(2).all(|path| rustix::fs::access(path, rustix::fs::Access::WRITE_OK).is_ok())
+    }
+}
+
+/// The file with patched texts, or a new one if they do not produce the target.
+fn patched(
+    path: &Path,
+    file: &ZoneFile,
+    texts: impl IntoIterator<Item = (String, Vec<u8>)>,
+    target: &Zone,
+    marker: Marker,
+    earlier: Option<&Earlier>,
+) -> io::Result<Composed> {
+    let texts: Texts = texts.into_iter().map(|(name, text)| (name, text.into())).collect();
+    let before: Texts = file.texts().map(|(name, text)| (name.to_owned(), text)).collect();
+    let mut whole = before.clone();
+    whole.extend(texts.clone());
+    match proved(path, target, marker, whole, earlier) {
+        Some(reading) => Ok(Composed { texts, before, reading, anew: false }),
+        None => {
+            tracing::error!(file = %path.display(), "a zone file could not be patched and is written as a whole");
+            Ok(Composed { before, ..fresh(path, target, marker)? })
+        }
+    }
+}
+
+/// The text of a new file.
+pub(super) fn fresh(path: &Path, target: &Zone, marker: Marker) -> io::Result<Composed> {
+    let texts = Texts::from([(path.to_string_lossy().into_owned(), render(target, Some(marker)).into())]);
+    match proved(path, target, marker, texts.clone(), None) {
+        Some(reading) => Ok(Composed { texts, before: Texts::new(), reading, anew: true }),
+        None => Err(io::Error::other("the zone cannot be written as a master file; please report it")),
+    }
+}
+
+/// The text of a new file, from a text that the zone was made from. `None` if it cannot be used, or if it says no more than
+/// the records.
+pub(super) fn adopted(path: &Path, target: &Zone, marker: Marker, text: &[u8]) -> Option<Composed> {
+    let generates = || text.windows(GENERATE.len()).any(|part| part.eq_ignore_ascii_case(GENERATE));
+    if !text.contains(&b';') && !generates() {
+        return None;
+    }
+    let name = path.to_string_lossy();
+    let file = ZoneFile::parse(&name, text, target.origin(), &mut |_| Err("it has one text".to_owned())).ok()?;
+    let composed = patched(path, &file, file.patch(target, Some(marker)), target, marker, None).ok()?;
+    composed.texts.contains_key(&*name).then_some(Composed { before: Texts::new(), ..composed })
+}
+
+/// Parses the new texts and checks the result. `None` if they do not contain the right zone: such a file would be taken
+/// for a person's edit.
+fn proved(path: &Path, target: &Zone, marker: Marker, texts: Texts, earlier: Option<&Earlier>) -> Option<Reading> {
+    let reading = assemble(path, target.origin(), &texts, &Includable::default(), earlier, &Effort::default()).ok()?;
+    let file = reading.parsed.as_ref().ok()?;
+    // The serial in an included file is not written.
+    let is_same = file.zone() == target || reading.sources.len() > 1 && file.zone().has_same_content(target);
+    (is_same && file.marker() == Some(marker)).then_some(reading)
+}

@@ -1,0 +1,59 @@
+//! Which files a zone shares with other zones and views, and the warning about an edit that is not written into them.
+
+use std::sync::Arc;
+
+use tokio::task::JoinSet;
+
+use super::directory::ZoneFiles;
+use super::effort::Effort;
+use super::link::LinkTarget;
+use super::read::read;
+use crate::ports::SharingRequest;
+use crate::working_copy::{DirectoryKind, SharedFile};
+use crate::zone::Name;
+
+/// The most files that are read for warnings at once. Each takes a thread, which a file system may block.
+const MAX_READERS: usize = 16;
+
+impl ZoneFiles {
+    /// Who shares the main file of a zone, if anybody does.
+    pub(super) fn shared_file(&self, origin: &Name) -> Option<SharedFile> {
+        let (link, exists) = (self.entries.link(origin), self.entries.path(origin).is_some());
+        let twins = self.linked_views.iter().filter(|views| views.contains(&origin.view())).flatten();
+        let twins = twins.filter_map(|view| origin.without_view().in_view(view.as_ref()).ok());
+        let twins: Vec<Name> = twins.filter(|twin| twin != origin).collect();
+        let is_link = link.is_some() && twins.is_empty();
+        let with = if twins.is_empty() { self.entries.sharing(origin) } else { twins };
+        // A write would break a hard link, also one to a file of no zone.
+        let is_shared = !with.is_empty() || matches!(link, Some(LinkTarget::Inode(..)));
+        (is_shared && self.around.kind == DirectoryKind::Edited).then_some(SharedFile { with, is_link, exists })
+    }
+
+    /// Replies with a warning if an edit makes its zone differ from a shared file. Large files are not searched.
+    pub(super) fn warn_of_sharing(
+        &self,
+        SharingRequest { zone, changes, reply }: SharingRequest,
+        readers: &mut JoinSet<()>,
+    ) {
+        let warn = |file: &str| {
+            // The client may have stopped waiting.
+            let _ = reply.send(format!(
+                "{file} is shared, so it is not written: the zone keeps this change, and follows the rest of the file"
+            ));
+        };
+        let (path, included) = (self.path_of(&zone), self.entries.included(&zone));
+        while readers.try_join_next().is_some() {}
+        if self.shared_file(&zone).is_some() {
+            warn(&path.file_name().unwrap_or_default().to_string_lossy());
+        } else if self.entries.has_includes(&zone) && readers.len() < MAX_READERS {
+            let around = Arc::clone(&self.around);
+            readers.spawn_blocking(move || {
+                if let Ok(Ok(file)) = read(&path, &zone, &around.includable, None, &Effort::small()).map(|it| it.parsed)
+                    && let Some(shared) = file.shared_text_of(&changes, &included.shared_in(&file))
+                {
+                    warn(shared.rsplit('/').next().unwrap_or(shared));
+                }
+            });
+        }
+    }
+}
