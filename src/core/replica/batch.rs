@@ -303,16 +303,6 @@ impl Batch {
         self.adds.iter().map(of).chain(removes).chain(ttls).sum()
     }
 
-    /// All owners whose records or TTLs the batch changes, without repetitions.
-    pub fn owners(&self) -> Vec<Name> {
-        let mut owners: Vec<Name> =
-            self.keys().map(|(owner, _)| owner).chain(self.ttls.iter().map(|write| &write.owner)).cloned().collect();
-        // They consist of a few sorted runs, which the stable sort only merges.
-        owners.sort();
-        owners.dedup();
-        owners
-    }
-
     /// Checks that names are in the zone, rdata fits its type and TTLs are in range. Returns the reason if not.
     pub fn check(&self) -> Result<(), BatchError> {
         let ttl_owners = self.ttls.iter().map(|write| (&write.owner, write.rtype));

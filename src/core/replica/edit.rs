@@ -1,6 +1,9 @@
 //! Turns a requested edit into a batch, based on the present state.
 
-use std::collections::{BTreeMap, BTreeSet, HashSet};
+use std::collections::BTreeSet;
+
+use hashbrown::{DefaultHashBuilder, HashSet};
+use indexmap::IndexMap;
 
 use super::edit_error::{EditError, refuse_reserved};
 use super::owner_cache::OwnerCache;
@@ -85,7 +88,9 @@ impl ZoneState {
             self.keep_apex_ns(&requested)?
         }
         match (edit.mode, edit.source.origin) {
-            (EditMode::Together, EditOrigin::File) => self.note_replacements(edit.changes, &requested, &mut batch),
+            (EditMode::Together, EditOrigin::File) => {
+                self.note_replacements(edit.changes, &owners, &requested, &mut batch)
+            }
             _ => self.note_statements(whole, &none, &requested, &mut batch),
         }
         self.prepare_ttls(&mut batch, requested.rrsets);
@@ -156,8 +161,9 @@ impl ZoneState {
         batch.check().map_err(|error| EditError::Invalid(error.to_string()))?;
         // What is in the zone already stays.
         let owners = OwnerCache::new(self);
-        let mut new = batch.adds.iter().filter(|key| owners.stamps(key).is_empty());
-        match new.find_map(|key| Some((key, receivable::refusal(key.rtype, key.rdata.as_wire())?))) {
+        let mut refused =
+            batch.adds.iter().filter_map(|key| Some((key, receivable::refusal(key.rtype, key.rdata.as_wire())?)));
+        match refused.find(|(key, _)| owners.stamps(key).is_empty()) {
             Some((key, why)) => Err(unreceivable(&key.owner, key.rtype, &why)),
             None => Ok(Some(batch)),
         }
@@ -212,7 +218,7 @@ impl ZoneState {
     }
 
     /// Adds the writes for the requested TTLs. The TTL of an RRset is removed with its last record.
-    fn prepare_ttls(&self, batch: &mut Batch, requested: BTreeMap<(Name, RecordType), RequestedRrset>) {
+    fn prepare_ttls(&self, batch: &mut Batch, requested: ByRrset<RequestedRrset>) {
         for ((owner, rtype), request) in requested {
             let set = self.rrset(&owner, rtype);
             if request.ttl.is_none() && !request.empties(set.as_ref()) {
@@ -266,12 +272,15 @@ pub(super) fn unreceivable(owner: &Name, rtype: RecordType, why: &str) -> EditEr
     EditError::Invalid(format!("{rtype} at {owner}: {why}; some secondaries refuse a zone with it"))
 }
 
+/// Values by RRset, in the order of an edit. Sorting a million names would take most of its time.
+pub(super) type ByRrset<T> = IndexMap<(Name, RecordType), T, DefaultHashBuilder>;
+
 /// The RRsets that an edit changes.
 #[derive(Default)]
 pub(super) struct RequestedRrsets {
     added: HashSet<RecordKey>,
     removed: HashSet<RecordKey>,
-    rrsets: BTreeMap<(Name, RecordType), RequestedRrset>,
+    rrsets: ByRrset<RequestedRrset>,
 }
 
 /// The requested changes of one RRset.

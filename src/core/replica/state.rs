@@ -11,7 +11,8 @@
 //!
 //! Invariant: two states with equal version vectors are equal, whatever the order of their batches.
 
-use std::collections::BTreeMap;
+use hashbrown::DefaultHashBuilder;
+use indexmap::IndexMap;
 
 use super::digest::{Accumulator, Digest};
 use super::drift::Drift;
@@ -274,7 +275,7 @@ impl ZoneState {
         self.live_blocks().map(|block| Name::from_valid_wire(block.owner()))
     }
 
-    /// Applies a batch and returns the changed owners.
+    /// Applies a batch and returns the apex and the changed owners, in canonical order.
     pub fn apply(&mut self, batch: &Batch) -> Result<Vec<Name>, ApplyError> {
         if self.version.contains(batch.dot) {
             return Err(ApplyError::Known);
@@ -292,7 +293,7 @@ impl ZoneState {
         #[cfg(test)]
         assert_ne!(batch.source.note, "fail the test", "a test wants to see what a bug would do");
         let stamp = batch.stamp();
-        let mut touched: BTreeMap<&Name, OwnerState> = BTreeMap::new();
+        let mut touched: IndexMap<&Name, OwnerState, DefaultHashBuilder> = IndexMap::default();
         let zone = self.zone.clone();
         let apex = self.take(&zone);
         touched.insert(&zone, apex);
@@ -320,7 +321,9 @@ impl ZoneState {
         for (owner, live) in &touched {
             if **owner == zone { self.put_apex(live) } else { self.put(owner, live) }
         }
-        Ok(batch.owners())
+        let mut owners: Vec<Name> = touched.into_keys().cloned().collect();
+        owners.sort();
+        Ok(owners)
     }
 
     /// Merges another state of the same incarnation, as if all its batches had been applied.

@@ -13,8 +13,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::edit::RequestedRrsets;
+use super::edit::{ByRrset, RequestedRrsets};
 use super::history::Authorship;
+use super::owner_cache::OwnerCache;
 use super::owner_state::{LiveRecord, OwnerState};
 use super::state::ZoneState;
 use super::{Batch, Dot, Stamp, Stated, ZoneReplica};
@@ -184,11 +185,11 @@ impl ZoneState {
         if self.served().is_hidden() {
             return;
         }
-        for (owner, rtype) in requested.decided().filter(|rrset| !whole.contains(rrset)) {
-            batch.removes.extend(self.marks_about(owner, *rtype));
+        for rrset in requested.decided() {
+            batch.removes.extend(self.marks_about(&rrset.0, rrset.1).into_iter().filter(|_| !whole.contains(rrset)));
         }
         let is_new = |rrset: &&(Name, RecordType)| requested.has(rrset) || self.is_contested(&rrset.0, rrset.1);
-        let mut stated: BTreeMap<(Name, RecordType), BTreeSet<Rdata>> = whole
+        let mut stated: ByRrset<BTreeSet<Rdata>> = whole
             .iter()
             .filter(is_new)
             .take(MAX_STATEMENTS)
@@ -225,13 +226,20 @@ impl ZoneState {
     }
 
     /// Adds the marks of a saved file: those of the RRsets in which it replaces records. It decides about other RRsets as any edit.
-    pub(super) fn note_replacements(&self, changes: &[Change], requested: &RequestedRrsets, batch: &mut Batch) {
+    pub(super) fn note_replacements(
+        &self,
+        changes: &[Change],
+        owners: &OwnerCache<'_>,
+        requested: &RequestedRrsets,
+        batch: &mut Batch,
+    ) {
         let (mut whole, mut outdated) = (BTreeSet::new(), BTreeSet::new());
         for change in changes {
             let Change::Remove(key) = change else { continue };
             let rrset = (key.owner.clone(), key.rtype);
             if whole.len() < MAX_STATEMENTS && requested.gains(&rrset) {
-                let is_replaced = || self.stamps(key).is_empty() && !self.marks_about(&key.owner, key.rtype).is_empty();
+                let is_replaced =
+                    || owners.stamps(key).is_empty() && !self.marks_about(&key.owner, key.rtype).is_empty();
                 outdated.extend(is_replaced().then(|| rrset.clone()));
                 whole.insert(rrset);
             }

@@ -411,7 +411,7 @@ impl ZoneReplica {
 
     /// Records the effect of a batch on the served zone: at the owners that it changed, and at the apex, where a
     /// missing NS is made from the SOA.
-    fn note(&mut self, before: &Zone, mut touched: Vec<Name>, batch: &Batch) {
+    fn note(&mut self, before: &Zone, touched: Vec<Name>, batch: &Batch) {
         if self.hidden {
             return;
         }
@@ -419,9 +419,6 @@ impl ZoneReplica {
         // An observation that is concurrent with the last edit counts as an edit: its serial was served without that edit.
         let last_edit = self.last_edit.unwrap_or((before.serial(), before.version()));
         self.last_edit = (batch.source.is_derived() && batch.serial > last_edit.0).then_some(last_edit);
-        if touched.binary_search(self.state.zone()).is_err() {
-            touched.push(self.state.zone().clone());
-        }
         let mut recorder = self.recorder(before, after);
         touched.iter().for_each(|owner| recorder.node(before.get(owner.as_wire()), after.get(owner.as_wire())));
         touched.iter().for_each(|owner| recorder.observations(owner, before, after));

@@ -67,7 +67,7 @@ impl WorkingCopy {
             }
         };
         let base = self.last_save(&saved, version).as_ref().unwrap_or(version).without_name_set();
-        let mut changes = base.preview(offset).diff(&text.zone);
+        let mut changes = base.preview(offset).unordered_diff(&text.zone);
         // The note must fit the main file's marker, so it has what the included files have missed.
         let merged = (!offset.is_empty()).then(|| Text { zone: Box::new(base.preview(&changes)), ..*text });
         // The author knows the records that only the base has.

@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
+use smallvec::SmallVec;
 
 use super::{Block, Name, NameEntry, Rdata, Record, RecordType, Rrset, RrsetBuf, Soa, Zone, is_observation_mark};
 
@@ -114,6 +115,25 @@ fn undo_owner(zone: &mut Zone, owner: &Name, records: &[(&Record, bool)]) -> boo
     true
 }
 
+/// The RRsets that differ between two versions of a name, except the SOA.
+pub(super) fn rrset_pairs<'z>(
+    before: Option<NameEntry<'z>>,
+    after: Option<NameEntry<'z>>,
+) -> impl Iterator<Item = (RecordType, Option<Rrset<'z>>, Option<Rrset<'z>>)> {
+    let all = |name: Option<NameEntry<'z>>| name.into_iter().flat_map(NameEntry::rrsets);
+    let known = all(before).map(move |old| (old.rtype, Some(old), after.and_then(|name| name.get(old.rtype))));
+    let new = all(after).filter(move |new| before.is_none_or(|name| name.get(new.rtype).is_none()));
+    let pairs = known.chain(new.map(|new| (new.rtype, None, Some(new))));
+    pairs.filter(|(rtype, old, new)| *rtype != RecordType::SOA && old != new)
+}
+
+/// The rdatas of one RRset that another lacks.
+pub(super) fn only_in<'z>(one: Option<Rrset<'z>>, other: Option<Rrset<'z>>) -> impl Iterator<Item = &'z [u8]> {
+    let mut others: SmallVec<[&[u8]; 4]> = other.into_iter().flat_map(Rrset::rdatas).collect();
+    others.sort_unstable();
+    one.into_iter().flat_map(Rrset::rdatas).filter(move |rdata| others.binary_search(rdata).is_err())
+}
+
 fn weight(record: &Record) -> usize {
     RECORD_OVERHEAD + record.owner.as_wire().len() + record.rdata.as_wire().len()
 }
@@ -139,20 +159,16 @@ impl DeltaRecorder {
     /// Records the differences at a name, except the SOA.
     pub fn node(&mut self, before: Option<NameEntry<'_>>, after: Option<NameEntry<'_>>) {
         let Some(owner) = before.or(after).map(NameEntry::owner) else { return };
-        for old in before.into_iter().flat_map(NameEntry::rrsets).filter(|rrset| rrset.rtype != RecordType::SOA) {
-            self.rrset(owner, Some(old), after.and_then(|node| node.get(old.rtype)));
-        }
-        for new in after.into_iter().flat_map(NameEntry::rrsets).filter(|rrset| rrset.rtype != RecordType::SOA) {
-            if before.is_none_or(|node| node.get(new.rtype).is_none()) {
-                self.rrset(owner, None, Some(new));
-            }
-        }
+        rrset_pairs(before, after).for_each(|(_, old, new)| self.rrset(owner, old, new));
     }
 
     /// Records the differences of a name's observation marks.
     pub fn observations(&mut self, owner: &Name, before: &Zone, after: &Zone) {
-        let marks = |zone: &Zone| RrsetBuf::new(RecordType::RESERVED, 0, zone.observation_marks(owner));
-        self.rrset(owner.as_wire(), Some(marks(before).as_rrset()), Some(marks(after).as_rrset()));
+        let (before, after) = (before.observation_marks(owner), after.observation_marks(owner));
+        if before != after {
+            let [before, after] = [before, after].map(|marks| RrsetBuf::new(RecordType::RESERVED, 0, marks));
+            self.rrset(owner.as_wire(), Some(before.as_rrset()), Some(after.as_rrset()));
+        }
     }
 
     /// Records all differences between two versions.
@@ -165,22 +181,15 @@ impl DeltaRecorder {
     }
 
     fn rrset(&mut self, owner: &[u8], before: Option<Rrset<'_>>, after: Option<Rrset<'_>>) {
-        if before == after {
-            return;
-        }
         let same_ttl = before.map(|rrset| rrset.ttl) == after.map(|rrset| rrset.ttl);
-        let other = |rrset: Option<Rrset<'_>>| -> BTreeSet<Vec<u8>> {
-            rrset.filter(|_| same_ttl).into_iter().flat_map(Rrset::rdatas).map(<[u8]>::to_vec).collect()
-        };
-        let (in_before, in_after) = (other(before), other(after));
         if let Some(rrset) = before {
-            for rdata in rrset.rdatas().filter(|rdata| !in_after.contains(*rdata)) {
+            for rdata in only_in(before, after.filter(|_| same_ttl)) {
                 self.removed += 1;
                 self.keep(owner, rrset, rdata, false);
             }
         }
         if let Some(rrset) = after {
-            for rdata in rrset.rdatas().filter(|rdata| !in_before.contains(*rdata)) {
+            for rdata in only_in(after, before.filter(|_| same_ttl)) {
                 self.added += 1;
                 self.keep(owner, rrset, rdata, true);
             }

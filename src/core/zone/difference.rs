@@ -1,7 +1,10 @@
 //! The changes that lead from one version of a zone to another.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet};
 
+use hashbrown::HashMap;
+
+use super::delta::{only_in, rrset_pairs};
 use super::{
     Change, DeltaRecorder, Name, NameEntry, Rdata, Record, RecordKey, RecordType, RrsetBuf, RrsetContent, Zone,
     ZoneDelta,
@@ -49,7 +52,30 @@ impl Zone {
     /// The changes from this version to a newer one, without the SOA's serial: first removals, then additions, each in
     /// canonical order.
     pub fn diff(&self, newer: &Zone) -> Vec<Change> {
-        self.delta(newer).changes()
+        let mut changes = self.unordered_diff(newer);
+        let is_addition = |change: &Change| matches!(change, Change::Add(_));
+        changes.sort_by(|a, b| (is_addition(a), a.owner(), a.rtype()).cmp(&(is_addition(b), b.owner(), b.rtype())));
+        changes
+    }
+
+    /// The same changes, name by name in the order of memory, in which they are applied several times as fast.
+    pub fn unordered_diff(&self, newer: &Zone) -> Vec<Change> {
+        let soa = Some(newer.soa()).filter(|soa| !self.soa().is_same_but_serial(soa));
+        let mut changes = Vec::from_iter(soa.cloned().map(Change::Soa));
+        for (before, after) in self.differing(newer) {
+            let Some(owner) = before.or(after).map(NameEntry::name) else { continue };
+            for (rtype, old, new) in rrset_pairs(before, after) {
+                let key = |rdata| RecordKey { owner: owner.clone(), rtype, rdata: Rdata::new(rdata) };
+                changes.extend(only_in(old, new).map(key).map(Change::Remove));
+                let Some(ttl) = new.map(|new| new.ttl) else { continue };
+                if old.is_some_and(|old| old.ttl != ttl) {
+                    changes.push(Change::Ttl { owner: owner.clone(), rtype, ttl });
+                }
+                let record = |rdata| Record { owner: owner.clone(), rtype, ttl, rdata: Rdata::new(rdata) };
+                changes.extend(only_in(new, old).map(record).map(Change::Add));
+            }
+        }
+        changes
     }
 
     /// Whether [`Zone::diff`] finds no change. It stops at the first one.
@@ -101,28 +127,11 @@ impl ZoneDelta {
         rrsets
     }
 
-    /// The difference as changes to RRsets: a new TTL is one change, not one for each record.
-    pub fn changes(&self) -> Vec<Change> {
-        let mut changes = Vec::new();
-        if self.changes_soa() {
-            changes.push(Change::Soa(self.after.clone()));
-        }
-        let mut additions = Vec::new();
-        for ((owner, rtype), RrsetDelta { removed, added, ttls }) in self.rrsets() {
-            let key = |rdata: &&Rdata| RecordKey { owner: owner.clone(), rtype, rdata: (*rdata).clone() };
-            changes.extend(removed.difference(&added).map(|rdata| Change::Remove(key(rdata))));
-            let [before, Some(ttl)] = ttls else { continue };
-            if before.is_some_and(|before| before != ttl) {
-                changes.push(Change::Ttl { owner: owner.clone(), rtype, ttl });
-            }
-            additions.extend(
-                added
-                    .difference(&removed)
-                    .map(|rdata| Change::Add(Record { owner: owner.clone(), rtype, ttl, rdata: (*rdata).clone() })),
-            );
-        }
-        changes.append(&mut additions);
-        changes
+    /// The difference as changes for [`Zone::preview`].
+    pub fn changes(&self) -> impl Iterator<Item = Change> {
+        let soa = self.changes_soa().then(|| Change::Soa(self.after.clone()));
+        let removals = self.removed.iter().map(|record| Change::Remove(record.key()));
+        removals.chain(self.added.iter().cloned().map(Change::Add)).chain(soa)
     }
 }
 
@@ -139,7 +148,7 @@ pub fn is_cut_short(lost: usize, records: usize) -> bool {
 /// The number of records that these changes remove without adding others to the same RRset. Signatures and denials of
 /// existence do not count, because signing makes them anew.
 pub fn records_lost(changes: &[Change]) -> usize {
-    let mut lost: HashMap<(&Name, RecordType), isize> = HashMap::new();
+    let mut lost: HashMap<(&Name, RecordType), isize> = HashMap::with_capacity(changes.len() / 2);
     for change in changes {
         match change {
             Change::Remove(key) if !is_made_from_others(key.rtype) => {
