@@ -16,6 +16,7 @@ mod path_watch;
 mod presence;
 mod route_check;
 mod session;
+mod stagger;
 mod successor;
 mod update;
 
@@ -26,5 +27,6 @@ pub use path_watch::{BfdTimers, PathEvent, PathWatch};
 pub use presence::{COVER_MS, PROMISE_MS, START_MS, Standing};
 pub use route_check::{DARK_MS, Reached};
 pub use session::{Advertisement, Session, SessionEffect, SessionEnd, SessionEvent, SessionSettings};
+pub use stagger::Stagger;
 pub use successor::Candidate;
 pub use update::{Demotion, NextHops};

@@ -154,7 +154,7 @@ impl Presence {
     /// Lets a drain or a stop take effect once the route is gone.
     fn finalise(&mut self, now_ms: u64) {
         let is_gone = match self.standing {
-            Standing::Withdrawn => !self.is_verifying(),
+            Standing::Withdrawn => !self.is_verifying() || !self.heeds_probes() && self.check.is_dark(now_ms),
             // A session needs a moment to send a route.
             _ => !self.was_sent && now_ms >= self.since_ms + LEAVING_MS,
         };
@@ -189,7 +189,7 @@ impl Presence {
         if now_ms > std::mem::replace(&mut self.updated_ms, now_ms) + PAUSE_MS {
             (self.awake_since_ms, self.grace_until_ms) = (now_ms, now_ms + COVER_MS);
         }
-        if self.awake_since_ms == now_ms || self.is_final || !self.heeds_probes() {
+        if self.awake_since_ms == now_ms || self.is_final || !self.sends_probes() {
             self.check.resume(now_ms);
         }
     }
@@ -244,7 +244,7 @@ impl Presence {
 
     /// Whether a probe of the route is due. It then counts as sent.
     pub(super) fn takes_probe(&mut self, now_ms: u64) -> bool {
-        self.standing != Standing::Announced && !self.is_final && self.heeds_probes() && self.check.is_due(now_ms)
+        self.standing != Standing::Announced && !self.is_final && self.sends_probes() && self.check.is_due(now_ms)
     }
 
     pub(super) fn note_probe(&mut self, reached: Reached, now_ms: u64) {
@@ -253,7 +253,7 @@ impl Presence {
 
     /// Whether the route is withdrawn, but the probes have not confirmed another one yet.
     pub(super) fn is_verifying(&self) -> bool {
-        self.standing == Standing::Withdrawn && !self.is_final && self.heeds_probes() && !self.check.is_settled()
+        self.standing == Standing::Withdrawn && !self.is_final && self.sends_probes() && !self.check.is_settled()
     }
 
     /// Why the route is announced against the node's will.
@@ -271,9 +271,13 @@ impl Presence {
         self.heeds_probes() && self.check.blocks(now_ms)
     }
 
-    /// A return helps no client if the node stops or does not answer.
+    fn sends_probes(&self) -> bool {
+        self.facts.is_probed && !self.facts.is_forced
+    }
+
+    /// A return helps no client if the node stops. Its probes only show how long a slow router still sends queries to it.
     fn heeds_probes(&self) -> bool {
-        self.facts.is_probed && !self.facts.is_forced && self.facts.fitness != Fitness::Stopping
+        self.sends_probes() && self.facts.fitness != Fitness::Stopping
     }
 
     /// Whether the node is fit, and past its hold-down. A node that never withdrew has none.

@@ -312,7 +312,11 @@ mod tests {
             read(&mut entries, origin, &["/zones/a.zone", "/shared/mail"]);
         }
         assert_eq!(at(&entries, "/shared/mail"), ["a.", "b."]);
-        assert_eq!(entries.included(&a).shared, BTreeSet::from(["/shared/mail".to_owned()]), "and its own file stays its own");
+        assert_eq!(
+            entries.included(&a).shared,
+            BTreeSet::from(["/shared/mail".to_owned()]),
+            "and its own file stays its own"
+        );
         assert_eq!(at(&entries, "/zones/a.zone"), ["a.", "b."]);
         assert_eq!(at(&entries, "/zones/b.zone"), ["b."]);
         assert_eq!(directories(&entries), [Path::new("/shared"), Path::new("/zones")]);

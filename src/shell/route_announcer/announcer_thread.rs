@@ -85,7 +85,7 @@ impl RouteAnnouncer {
             for (from, packet) in std::iter::from_fn(|| self.receivers.receive()).take(MAX_PACKETS) {
                 self.peers.iter_mut().for_each(|peer| peer.receive_bfd(from, &packet, now_ms));
             }
-            self.peers.iter_mut().for_each(|peer| peer.tick(&offers, now_ms));
+            self.peers.iter_mut().enumerate().for_each(|(position, peer)| peer.tick(&offers, position, now_ms));
             self.report(&offers, now_ms);
             std::thread::sleep(if self.peers.is_empty() { IDLE } else { TICK });
         }

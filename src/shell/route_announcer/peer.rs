@@ -14,7 +14,7 @@ use super::path_link::{PathReceivers, default_source, sender};
 use super::target::{Target, TargetError};
 use crate::bgp::{
     Advertisement, Neighbour, NextHops, PathEvent, PathWatch, RouteOffer, RouterAddress, Session, SessionEffect,
-    SessionEnd, SessionEvent, SessionSettings, Standing,
+    SessionEnd, SessionEvent, SessionSettings, Stagger, Standing,
 };
 use crate::netlink::Link;
 use crate::service_address::{RouterSession, RouterState};
@@ -45,6 +45,7 @@ pub(super) struct Peer {
     neighbour: Neighbour,
     settings: SessionSettings,
     session: Session,
+    stagger: Stagger,
     target: Result<Target, TargetError>,
     interfaces: Vec<Link>,
     connection: Option<Connection>,
@@ -78,6 +79,7 @@ impl Peer {
             neighbour,
             settings,
             session: Session::new(settings, now_ms),
+            stagger: Stagger::default(),
             target: Err(TargetError::NoAddress),
             interfaces: Vec::new(),
             connection: None,
@@ -179,7 +181,8 @@ impl Peer {
         }
     }
 
-    pub(super) fn tick(&mut self, offers: &Offers, now_ms: u64) {
+    /// `position` is that of the neighbour in the settings.
+    pub(super) fn tick(&mut self, offers: &Offers, position: usize, now_ms: u64) {
         let result = self.bfd.as_mut().map(|bfd| bfd.watch.tick(now_ms));
         self.follow_bfd(result, now_ms);
         let lacks_bfd = self.neighbour.bfd.is_some() && !self.has_bfd();
@@ -188,7 +191,9 @@ impl Peer {
         }
         let routes = offers.routes.iter().filter(|(_, offer)| offer.standing != Standing::Withdrawn);
         let advertisement = Advertisement {
-            prefixes: routes.map(|(prefix, offer)| (*prefix, offer.demotion)).collect(),
+            prefixes: routes
+                .map(|(prefix, offer)| (*prefix, self.stagger.demotion(*prefix, offer.demotion, position, now_ms)))
+                .collect(),
             next_hops: self.next_hops,
             is_backup: self.neighbour.is_backup,
             communities: self.neighbour.communities.clone(),
