@@ -97,9 +97,7 @@ impl NodeState {
         if zone.snapshot().is_signed() || !has_lost {
             return;
         }
-        let mut imported = VersionVector::new();
-        imported.advance(Dot { actor: zone.state().incarnation().genesis_actor(), seq: 1 });
-        let changes = Vec::from_iter(zone.changes_since(&imported).into_iter().map(Change::from));
+        let changes = Vec::from_iter(zone.changes_since_import().into_iter().map(Change::from));
         self.moving_edits.extend((!changes.is_empty()).then(|| (origin.clone(), changes)));
     }
 

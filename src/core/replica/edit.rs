@@ -88,7 +88,7 @@ impl ZoneState {
             self.keep_apex_ns(&requested)?
         }
         match (edit.mode, edit.source.origin) {
-            (EditMode::Together, EditOrigin::File) => {
+            (EditMode::Together, EditOrigin::File | EditOrigin::System) => {
                 self.note_replacements(edit.changes, &owners, &requested, &mut batch)
             }
             _ => self.note_statements(whole, &none, &requested, &mut batch),

@@ -41,6 +41,18 @@ impl ZoneReplica {
 
     /// The net effect of the edits that a version lacks. If they are too old for the log, it has only their additions.
     pub fn changes_since(&self, seen: &VersionVector) -> Vec<MissedChange> {
+        // Another node may have kept an addition that these edits remove.
+        self.net_changes(seen, |_| true)
+    }
+
+    /// The net effect of all edits, for another incarnation with the same first content.
+    pub fn changes_since_import(&self) -> Vec<MissedChange> {
+        let mut imported = VersionVector::new();
+        imported.advance(self.state().genesis.dot);
+        self.net_changes(&imported, |dot| imported.contains(dot))
+    }
+
+    fn net_changes(&self, seen: &VersionVector, is_shared: impl Fn(Dot) -> bool) -> Vec<MissedChange> {
         let (state, served) = (self.state(), self.snapshot());
         let ttl_of = |owner: &Name, rtype| Some(served.get(owner.as_wire())?.get(rtype)?.ttl);
         let addition = |key: &RecordKey| {
@@ -57,7 +69,9 @@ impl ZoneReplica {
         // The nodes repeat their own edits, such as the addresses of aliases, in the restored zone.
         for batch in batches.iter().filter(|batch| batch.source.origin != EditOrigin::System) {
             changes.extend(batch.adds.iter().filter_map(addition));
-            let removed = batch.removes.iter().map(|(key, _)| key);
+            // The removal of a record that these edits have added must not take an equal one of somebody else.
+            let removed =
+                batch.removes.iter().filter(|(_, dots)| dots.iter().any(|dot| is_shared(*dot))).map(|(key, _)| key);
             let is_gone = |key: &&RecordKey| key.rtype != RecordType::RESERVED && !served.has(key);
             changes.extend(removed.filter(is_gone).cloned().map(MissedChange::Remove));
             let extended: BTreeSet<_> = batch.adds.iter().map(|key| (&key.owner, key.rtype)).collect();

@@ -18,7 +18,7 @@ use super::history::Authorship;
 use super::owner_cache::OwnerCache;
 use super::owner_state::{LiveRecord, OwnerState};
 use super::state::ZoneState;
-use super::{Batch, Dot, Stamp, Stated, ZoneReplica};
+use super::{Batch, Dot, EditOrigin, Stamp, Stated, ZoneReplica};
 use crate::zone::rdata::canonical;
 use crate::zone::{Change, Name, Rdata, RecordKey, RecordType, Zone};
 
@@ -226,6 +226,7 @@ impl ZoneState {
     }
 
     /// Adds the marks of a saved file: those of the RRsets in which it replaces records. It decides about other RRsets as any edit.
+    /// An edit that the node repeats leaves marks only where it contests a statement.
     pub(super) fn note_replacements(
         &self,
         changes: &[Change],
@@ -238,10 +239,9 @@ impl ZoneState {
             let Change::Remove(key) = change else { continue };
             let rrset = (key.owner.clone(), key.rtype);
             if whole.len() < MAX_STATEMENTS && requested.gains(&rrset) {
-                let is_replaced =
-                    || owners.stamps(key).is_empty() && !self.marks_about(&key.owner, key.rtype).is_empty();
-                outdated.extend(is_replaced().then(|| rrset.clone()));
-                whole.insert(rrset);
+                let is_replaced = owners.stamps(key).is_empty() && !self.marks_about(&key.owner, key.rtype).is_empty();
+                outdated.extend(is_replaced.then(|| rrset.clone()));
+                whole.extend((is_replaced || batch.source.origin == EditOrigin::File).then_some(rrset));
             }
         }
         self.note_statements(&whole, &outdated, requested, batch);

@@ -117,21 +117,29 @@ fn a_rebuilt_node_that_was_edited_alone_keeps_its_edits_and_learns_of_removed_re
     let copy = first.read_file(ORIGIN);
     first.terminate();
     second.told(&["record", "remove", ORIGIN, "old"]);
+    second.told(&["record", "add", ORIGIN, "both", "A", "192.0.2.7"]);
+    second.told(&["record", "set", ORIGIN, "www", "A", "192.0.2.81"]);
     second.terminate();
     for directory in [&first.data, &first.zones] {
         fs::remove_dir_all(directory).and_then(|()| fs::create_dir(directory)).expect("the directory is ours");
     }
     first.save(ORIGIN, &copy);
     first.start();
-    for name in ["a", "b", "c"] {
+    for name in ["a", "b", "both"] {
         first.told(&["record", "add", ORIGIN, name, "A", "192.0.2.7"]);
     }
+    first.told(&["record", "remove", ORIGIN, "both"]);
+    first.told(&["record", "set", ORIGIN, "www", "A", "192.0.2.82"]);
     first.terminate();
     second.start();
     first.start();
     let has = |node: &Node, name| !lookup(node.dns, &format!("{name}.{ORIGIN}."), RecordType::A).is_empty();
     until("the edits of both", || [&*first, &*second].iter().all(|node| has(node, "a") && !has(node, "old")));
-    assert!(second.told(&["conflict", "list"]).contains(ORIGIN), "the file may have had changes of its own");
+    let conflicts = second.told(&["conflict", "list"]);
+    assert!(
+        conflicts.contains("incarnation") && conflicts.contains("192.0.2.82") && has(second, "both"),
+        "{conflicts}"
+    );
 }
 
 #[test]
