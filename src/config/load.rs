@@ -254,6 +254,7 @@ impl Config {
             seeds: seeds.collect(),
             members: Vec::new(),
             lan: None,
+            lan_file: self.data.join("lan-interface"),
             shared: shared.collect(),
             absence_timeout,
         }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::future::pending;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -43,7 +44,9 @@ pub struct LocatorSettings {
     /// The addresses of some members. The locator replaces them by the one that it has discovered last.
     pub members: Vec<IpAddr>,
     /// The interface on which it has discovered that one.
-    pub lan: Option<u32>,
+    pub lan: Option<String>,
+    /// The file with the name of that interface, for a start in a new subnet.
+    pub lan_file: PathBuf,
     /// The service and anycast addresses.
     pub shared: Vec<IpAddr>,
     /// See [`Event::AbsenceTimeout`].
@@ -60,6 +63,8 @@ pub struct Locator {
     binding: Arc<Binding>,
     /// The group that the node has joined, with the address and the interface.
     discovery: Option<(Discovery, (IpAddr, u32))>,
+    /// The index of [`LocatorSettings::lan`], once a member was discovered there.
+    remembered: Option<u32>,
     /// Why there is no address to advertise.
     problem: Option<String>,
     /// The warnings since the address last changed, which are not repeated.
@@ -93,7 +98,7 @@ impl LocatorSettings {
         let chosen = AddressChoice {
             seeds: &seeds,
             members: &self.members,
-            lan: self.lan,
+            lan: self.lan.as_deref(),
             named: &named,
             shared: &self.shared,
             current,
@@ -112,10 +117,11 @@ impl LocatorSettings {
 impl Locator {
     /// Chooses the first address, and opens the sockets there.
     pub async fn bind(
-        settings: LocatorSettings,
+        mut settings: LocatorSettings,
         secrets: Arc<Secrets>,
         metrics: Arc<Metrics>,
     ) -> Result<(Locator, Endpoint), EndpointError> {
+        settings.lan = std::fs::read_to_string(&settings.lan_file).ok().filter(|_| settings.discover);
         let (setting, port) = &settings.listen;
         let literal = if let OwnAddress::Literal(ip) = setting { Some(*ip) } else { None };
         let names = if literal.is_some_and(|ip| !ip.is_unspecified()) { Vec::new() } else { settings.names() };
@@ -132,6 +138,7 @@ impl Locator {
             advertised,
             binding,
             discovery: None,
+            remembered: None,
             problem: None,
             warnings: BTreeSet::new(),
         };
@@ -171,7 +178,7 @@ impl Locator {
                     if let Some(address) = found {
                         if address != self.advertised {
                             self.settings.members = vec![address.ip()];
-                            self.settings.lan = self.discovery.as_ref().map(|(_, (_, link))| *link);
+                            self.remember_lan();
                         }
                         let _ = node.send(Event::Discovered(address)).await;
                     }
@@ -252,6 +259,17 @@ impl Locator {
                     self.warn(format!("LAN discovery does not work at {own}: {error}; name a seed with --join"))
                 }
             }
+        }
+    }
+
+    fn remember_lan(&mut self) {
+        let index = self.discovery.as_ref().map(|(_, (_, link))| *link);
+        if std::mem::replace(&mut self.remembered, index) != index
+            && let Some(link) = crate::netlink::interfaces().into_iter().flatten().find(|it| Some(it.index) == index)
+            && self.settings.lan.replace(link.name.clone()).as_ref() != Some(&link.name)
+            && let Err(error) = std::fs::write(&self.settings.lan_file, link.name)
+        {
+            self.warn(format!("cannot write {}: {error}", self.settings.lan_file.display()));
         }
     }
 

@@ -31,7 +31,7 @@ pub struct AddressChoice<'a> {
     /// The addresses of some members.
     pub members: &'a [IpAddr],
     /// The interface on which a member was last discovered. It still leads to the members after all have moved to another subnet.
-    pub lan: Option<u32>,
+    pub lan: Option<&'a str>,
     /// The addresses of the host name in the setting.
     pub named: &'a [IpAddr],
     /// The addresses that other nodes can have too.
@@ -84,7 +84,7 @@ impl AddressChoice<'_> {
         let others = links.iter().filter(|link| link.index != LOOPBACK && !link.is_of_containers());
         let (physical, tunnels): (Vec<&Link>, Vec<&Link>) = others.clone().partition(|link| !link.hardware.is_empty());
         let own_seeds = links.iter().flat_map(|link| self.usable(link)).filter(|ip| self.seeds.contains(ip));
-        let is_near = |link: &&Link| self.lan == Some(link.index) || self.members.iter().any(|it| link.reaches(*it));
+        let is_near = |link: &&Link| self.lan == Some(&link.name) || self.members.iter().any(|it| link.reaches(*it));
         let near_members = others.clone().filter(is_near);
         let is_of_members = |ip: &IpAddr| self.members.iter().any(|it| it.is_ipv4() == ip.is_ipv4());
         let is_local = !self.seeds.is_empty() && self.seeds.iter().all(IpAddr::is_loopback);

@@ -146,6 +146,13 @@ fn nodes_follow_their_lan_into_a_new_subnet_although_the_default_route_is_elsewh
         (0..CLIENT).all(|index| gossip(&nodes[index]) == format!("10.97.0.{}:7946", index + 1))
     });
     await_cluster(&nodes);
+
+    nodes.iter_mut().for_each(Node::kill);
+    for (index, host) in (0..CLIENT).zip(1..) {
+        lan.net.ip(index, &format!("addr del 10.97.0.{host}/24 dev eth; addr add 10.96.0.{host}/24 dev eth"));
+    }
+    nodes.iter_mut().for_each(Node::start);
+    await_cluster(&nodes);
 }
 
 #[test]
