@@ -15,11 +15,11 @@ use serde::{Deserialize, Serialize};
 
 use super::cache_log::{CacheLog, MAX_VALUE, Part};
 use super::checksum::{Hash, checked, with_checksum};
-use super::kept_text::KeptText;
+use super::compressed_text::KeptText;
 use super::read::{Reading, SourceFile};
-use super::rewrite::Rewrite;
 use super::short_name::is_short;
-use super::{origin, write};
+use super::write_journal::Rewrite;
+use super::{atomic_write, origin};
 use crate::codec::{self, DecodeError};
 use crate::master::{Marker, ZoneFile};
 use crate::working_copy::IncludeBases;
@@ -181,8 +181,8 @@ impl Cache {
             [] => self.remove(origin, Part::Rewrites),
             [one] if one.old_text.is_none() => self.put(origin, Part::Rewrites, &value()),
             // This record can revert files. Damage to the log must neither hide it nor bring it back.
-            _ => write::replace(&self.new_file(origin, Part::Rewrites)?, &value())
-                .and_then(|()| write::sync_directory_of(&self.directory(origin))),
+            _ => atomic_write::replace(&self.new_file(origin, Part::Rewrites)?, &value())
+                .and_then(|()| atomic_write::sync_directory_of(&self.directory(origin))),
         }
     }
 
@@ -194,7 +194,7 @@ impl Cache {
         };
         file.sync_data()?;
         if !is_linked {
-            write::sync_directory_of(&self.root.join(LOG))?;
+            atomic_write::sync_directory_of(&self.root.join(LOG))?;
             self.contents().is_linked = true;
         }
         Ok(())
@@ -276,7 +276,7 @@ impl Cache {
             self.contents().log.put(origin, part, value)?;
             return self.remove_file(origin, part);
         }
-        let replace = if part == Part::Bases { write::replace } else { write::replace_soon };
+        let replace = if part == Part::Bases { atomic_write::replace } else { atomic_write::replace_soon };
         replace(&self.new_file(origin, part)?, value)?;
         self.contents().log.remove(origin, part)
     }

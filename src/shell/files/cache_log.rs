@@ -14,8 +14,8 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use super::atomic_write;
 use super::checksum::{checked, with_checksum};
-use super::write;
 use crate::zone::{Name, wire_name_len};
 
 /// The most bytes in a value.
@@ -181,7 +181,7 @@ impl CacheLog {
             extent.start = self.end;
             self.end += u64::from(extent.length);
         }
-        write::sync_directory_of(&self.path)
+        atomic_write::sync_directory_of(&self.path)
     }
 }
 

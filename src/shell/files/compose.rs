@@ -5,10 +5,10 @@ use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 use super::access::Includable;
-use super::effort::Effort;
 use super::read::{Earlier, Reading, assemble};
-use super::rewrite::{Composed, Texts};
 use super::work::FileWork;
+use super::work_budget::WorkBudget;
+use super::write_journal::{Composed, Texts};
 use crate::master::{Marker, ZoneFile, render};
 use crate::zone::Zone;
 
@@ -18,7 +18,7 @@ const GENERATE: &[u8] = b"$GENERATE";
 impl FileWork {
     /// The texts that make a file contain `target`. `earlier` is a version of the file with few differences.
     pub(super) fn compose(&self, file: &ZoneFile, target: &Zone, earlier: Option<&Earlier>) -> io::Result<Composed> {
-        let (bases, marker) = (self.around.cache.bases(&self.origin), self.copy.marker(target));
+        let (bases, marker) = (self.context.cache.bases(&self.origin), self.copy.marker(target));
         let texts = bases.patch(file, target, marker, &self.includes.shared_in(file), |name| self.may_mark(name));
         patched(&self.path(), file, texts, target, marker, earlier)
     }
@@ -26,16 +26,16 @@ impl FileWork {
     /// Keeps the included texts from before and after a write, as the bases of later saves.
     pub(super) fn record_bases(&self, accepted: Option<&ZoneFile>, composed: &Composed) -> io::Result<()> {
         let Ok(written) = &composed.reading.parsed else { return Ok(()) };
-        let before = self.around.cache.bases(&self.origin);
+        let before = self.context.cache.bases(&self.origin);
         let mut bases = before.clone();
         bases.record(accepted, written, |name| !self.includes.shared.contains(name));
-        if bases == before { Ok(()) } else { self.around.cache.put_bases(&self.origin, &bases) }
+        if bases == before { Ok(()) } else { self.context.cache.put_bases(&self.origin, &bases) }
     }
 
     /// Whether an included file may be written only for its marker: it is in the zone directory, and keeps its owner.
     fn may_mark(&self, name: &str) -> bool {
         let (Ok(real), user) = (Path::new(name).canonicalize(), rustix::process::geteuid()) else { return false };
-        real.starts_with(&self.around.directory)
+        real.starts_with(&self.context.directory)
             && (user.is_root() || real.metadata().is_ok_and(|file| file.uid() == user.as_raw()))
             && real.ancestors().take(2).all(|path| rustix::fs::access(path, rustix::fs::Access::WRITE_OK).is_ok())
     }
@@ -88,7 +88,8 @@ pub(super) fn adopted(path: &Path, target: &Zone, marker: Marker, text: &[u8]) -
 /// Parses the new texts and checks the result. `None` if they do not contain the right zone: such a file would be taken
 /// for a person's edit.
 fn proved(path: &Path, target: &Zone, marker: Marker, texts: Texts, earlier: Option<&Earlier>) -> Option<Reading> {
-    let reading = assemble(path, target.origin(), &texts, &Includable::default(), earlier, &Effort::default()).ok()?;
+    let reading =
+        assemble(path, target.origin(), &texts, &Includable::default(), earlier, &WorkBudget::default()).ok()?;
     let file = reading.parsed.as_ref().ok()?;
     // The serial in an included file is not written.
     let is_same = file.zone() == target || reading.sources.len() > 1 && file.zone().has_same_content(target);

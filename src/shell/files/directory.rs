@@ -12,19 +12,19 @@ use tokio::sync::oneshot;
 
 use super::access::Includable;
 use super::cache::Cache;
-use super::entries::Entries;
+use super::file_index::FileIndex;
 use super::held::HeldFiles;
 use super::link::LinkTarget;
+use super::listing::view_of_directory;
 use super::origin::FileNameKind;
-use super::remarks::Remarks;
-use super::scan::view_of_directory;
+use super::rescan::{FoundIn, LinkedViews, Rescan, Rescans, ZonesFound, ZonesWanted};
 use super::schedule::Schedule;
-use super::survey::{FoundIn, LinkedViews, Survey, Surveys, ZonesFound, ZonesWanted};
+use super::warnings::Remarks;
 use super::watcher::FileChange as Touch;
-use super::work::{Errands, Surroundings};
+use super::work::{DirectoryContext, Steps};
 use super::workers::Workers;
 use super::write_pace::WritePace;
-use super::{FilesError, lock, origin};
+use super::{FilesError, editor_lock, origin};
 use crate::metrics::Metrics;
 use crate::ports::Published;
 use crate::replica::FileNote;
@@ -88,14 +88,14 @@ pub struct ZoneFiles {
     pub(super) linked_views: LinkedViews,
     /// Whether any zone has had a shared file or an included one.
     pub(super) may_share: bool,
-    pub(super) around: Arc<Surroundings>,
+    pub(super) context: Arc<DirectoryContext>,
     /// Decides what to do about each file. A worker borrows the part of its zone.
     pub(super) copy: WorkingCopy,
-    pub(super) entries: Entries,
+    pub(super) entries: FileIndex,
     pub(super) held: HeldFiles,
     pub(super) remarks: Remarks,
     pub(super) workers: Workers,
-    pub(super) surveys: Surveys,
+    pub(super) rescans: Rescans,
     /// When the last complete scan of the directory began, and how long it took.
     pub(super) scanned_at: Option<Instant>,
     pub(super) scan_took: Duration,
@@ -108,11 +108,11 @@ pub struct ZoneFiles {
     /// When files that were written recently may be written again.
     pub(super) pace: WritePace,
     /// What else to do about files.
-    pub(super) errands: BTreeMap<Name, Errands>,
-    /// The zones in `errands` for which somebody waits.
+    pub(super) steps: BTreeMap<Name, Steps>,
+    /// The zones in `steps` for which somebody waits.
     pub(super) urgent: BTreeSet<Name>,
     /// What the workers for large files have to do, and since when.
-    pub(super) large: BTreeMap<Name, Errands>,
+    pub(super) large: BTreeMap<Name, Steps>,
     pub(super) large_since: Schedule,
     /// Zones that the node has just made from their files, and that were not served yet when this task last looked.
     pub(super) unseen: BTreeSet<Name>,
@@ -155,20 +155,20 @@ impl ZoneFiles {
             views: BTreeSet::new(),
             linked_views: Vec::new(),
             may_share: false,
-            around: Arc::new(Surroundings { directory, kind, includable, cache, metrics, started }),
+            context: Arc::new(DirectoryContext { directory, kind, includable, cache, metrics, started }),
             copy: WorkingCopy::new(node, kind, notes, stored),
-            entries: Entries::default(),
+            entries: FileIndex::default(),
             held: HeldFiles::new(),
             remarks: Remarks::new(),
             workers: Workers::default(),
-            surveys: Surveys::default(),
+            rescans: Rescans::default(),
             scanned_at: None,
             scan_took: Duration::ZERO,
             due: Schedule::default(),
             retries: Schedule::default(),
             outdated: Schedule::default(),
             pace: WritePace::default(),
-            errands: BTreeMap::new(),
+            steps: BTreeMap::new(),
             urgent: BTreeSet::new(),
             large: BTreeMap::new(),
             large_since: Schedule::default(),
@@ -181,19 +181,19 @@ impl ZoneFiles {
                 while this node did not run");
         }
         let wanted = ZonesWanted { listed, ..files.zones_wanted() };
-        let survey = Survey::new(files.around.directory.clone(), Duration::ZERO, Vec::new(), Some(wanted), None);
-        files.surveyed(survey);
+        let rescan = Rescan::new(files.context.directory.clone(), Duration::ZERO, Vec::new(), Some(wanted), None);
+        files.rescanned(rescan);
         files.remember_missing(stored);
         Ok(files)
     }
 
     /// Remembers the files of stored zones that were here and are gone. They must not be written anew.
     fn remember_missing(&mut self, stored: &ZoneSet) {
-        let around = Arc::clone(&self.around);
-        for zone in stored.iter().filter(|zone| around.kind == DirectoryKind::Edited && is_replicated(zone)) {
+        let context = Arc::clone(&self.context);
+        for zone in stored.iter().filter(|zone| context.kind == DirectoryKind::Edited && is_replicated(zone)) {
             let is_here = self.entries.get(zone.origin()).is_some();
-            let agreed = if is_here { None } else { around.cache.agreed(zone.origin()) };
-            if let Some(agreed) = agreed.filter(|agreed| agreed.is_in(&around.directory)) {
+            let agreed = if is_here { None } else { context.cache.agreed(zone.origin()) };
+            if let Some(agreed) = agreed.filter(|agreed| agreed.is_in(&context.directory)) {
                 self.copy.remember(zone.origin(), agreed.hash, agreed.marker());
             }
         }
@@ -201,9 +201,9 @@ impl ZoneFiles {
 
     /// Plans to look at all directories. Files that may have changed are read after `delay`.
     pub(super) fn rescan(&mut self, delay: Duration) {
-        self.surveys.want(&self.around.directory, delay);
+        self.rescans.want(&self.context.directory, delay);
         for directory in self.entries.directories() {
-            self.surveys.want(directory, delay);
+            self.rescans.want(directory, delay);
         }
     }
 
@@ -215,7 +215,7 @@ impl ZoneFiles {
 
     /// The view whose directory this is.
     pub(super) fn view_at(&self, directory: &Path) -> Option<ViewName> {
-        view_of_directory(directory, &self.views).filter(|_| directory.parent() == Some(&self.around.directory))
+        view_of_directory(directory, &self.views).filter(|_| directory.parent() == Some(&self.context.directory))
     }
 
     pub(super) fn zones_wanted(&self) -> ZonesWanted {
@@ -234,7 +234,7 @@ impl ZoneFiles {
     /// Takes what was found in a directory, or in a new file.
     pub(super) fn found(&mut self, found: FoundIn) {
         match found {
-            FoundIn::Directory(survey) => self.surveyed(survey),
+            FoundIn::Directory(rescan) => self.rescanned(rescan),
             FoundIn::File { path, change, zone, link } => {
                 let Some(zone) = zone else { return };
                 self.entries.add(&zone, &path, Arrival::Written);
@@ -245,27 +245,27 @@ impl ZoneFiles {
                     self.touched(&path, change);
                 } else {
                     // The zone has another file. The list of the directory says so.
-                    self.surveys.want(&self.around.directory, QUIET);
+                    self.rescans.want(&self.context.directory, QUIET);
                 }
             }
         }
     }
 
-    fn surveyed(&mut self, survey: Survey) {
-        let at = Instant::now() + survey.delay;
-        for origin in &survey.changed {
+    fn rescanned(&mut self, rescan: Rescan) {
+        let at = Instant::now() + rescan.delay;
+        for origin in &rescan.changed {
             self.due.set_if_none(origin, at);
         }
-        let Some(ZonesFound { path, listing, links, views, linked_views }) = survey.zones else { return };
+        let Some(ZonesFound { path, listing, links, views, linked_views }) = rescan.zones else { return };
         self.follow_link(path, at);
-        let is_first = self.scanned_at.replace(survey.began).is_none();
-        self.scan_took = survey.began.elapsed();
+        let is_first = self.scanned_at.replace(rescan.began).is_none();
+        self.scan_took = rescan.began.elapsed();
         let listing = match listing {
             Ok(listing) => listing,
             Err(error) => return self.directory_trouble(&error),
         };
-        if self.held.set_directory(&self.around.directory, None) {
-            tracing::info!(directory = %self.around.directory.display(), "the zone directory can be read again");
+        if self.held.set_directory(&self.context.directory, None) {
+            tracing::info!(directory = %self.context.directory.display(), "the zone directory can be read again");
         }
         for path in self.held.set_ignored(&listing.ignored) {
             tracing::warn!(file = %path.display(), why = listing.ignored[&path], "a file in the zone directory is not \
@@ -291,7 +291,7 @@ impl ZoneFiles {
                 Some((true, _)) => {}
                 Some((false, _)) => self.entries.move_to(&origin, path, Arrival::Written),
                 None if is_first || origin.view().is_some_and(|view| !listed_before.contains(&view)) => {
-                    self.entries.add_found(&origin, &path, self.around.kind == DirectoryKind::Edited)
+                    self.entries.add_found(&origin, &path, self.context.kind == DirectoryKind::Edited)
                 }
                 None => self.entries.add(&origin, &path, Arrival::Written),
             }
@@ -316,11 +316,11 @@ impl ZoneFiles {
     /// Follows the directory's link if it has another target than before. Some tools deploy each release into a
     /// directory of its own.
     fn follow_link(&mut self, now: PathBuf, at: Instant) {
-        if now == self.around.directory {
+        if now == self.context.directory {
             return;
         }
         tracing::info!(
-            from = %self.around.directory.display(), to = %now.display(),
+            from = %self.context.directory.display(), to = %now.display(),
             "the zone directory is a link with a new target"
         );
         for origin in self.entries.origins().cloned().collect::<Vec<_>>() {
@@ -328,7 +328,7 @@ impl ZoneFiles {
             self.entries.switch_to(&origin, &now);
             self.due.set_if_none(&origin, at);
         }
-        self.around = Arc::new(Surroundings { directory: now, ..Surroundings::clone(&self.around) });
+        self.context = Arc::new(DirectoryContext { directory: now, ..DirectoryContext::clone(&self.context) });
     }
 
     pub(super) fn directory_trouble(&mut self, error: &io::Error) {
@@ -336,8 +336,8 @@ impl ZoneFiles {
             "the zone directory cannot be read: {error}; until it can, saves are not noticed; all zones are still \
              served"
         );
-        if self.held.set_directory(&self.around.directory, Some(reason)) {
-            tracing::error!(directory = %self.around.directory.display(), %error, "the zone directory cannot be read");
+        if self.held.set_directory(&self.context.directory, Some(reason)) {
+            tracing::error!(directory = %self.context.directory.display(), %error, "the zone directory cannot be read");
         }
     }
 
@@ -345,7 +345,7 @@ impl ZoneFiles {
     /// directory.
     pub(super) fn touched(&mut self, path: &Path, change: Touch) {
         let now = Instant::now();
-        if let Some(file) = lock::file_of(path) {
+        if let Some(file) = editor_lock::file_of(path) {
             // An editor opened or closed the file. A zone that waits to be written into it may be written now.
             for origin in self.entries.at(&file) {
                 self.pace.hurry(origin);
@@ -354,13 +354,13 @@ impl ZoneFiles {
             return;
         }
         if self.view_at(path).is_some() {
-            self.surveys.want(&self.around.directory, UNSEEN);
+            self.rescans.want(&self.context.directory, UNSEEN);
         }
         let view = path.parent().and_then(|directory| self.view_at(directory));
-        let is_listed = view.is_some() || path.parent() == Some(&self.around.directory);
+        let is_listed = view.is_some() || path.parent() == Some(&self.context.directory);
         if is_listed && origin::form_of(path) != FileNameKind::Other && self.entries.at(path).next().is_none() {
             // Its content shows whether it is a zone file, and of which zone.
-            return self.surveys.identify(path, view, change);
+            return self.rescans.identify(path, view, change);
         }
         for origin in self.entries.at(path) {
             let has_one_text = self.entries.get(origin).is_some_and(|entry| entry.sources.len() < 2);
@@ -380,7 +380,7 @@ impl ZoneFiles {
     /// The path of a zone's file, or where it will be created.
     pub(super) fn path_of(&self, origin: &Name) -> PathBuf {
         let path = self.entries.path(origin).map(Path::to_owned);
-        path.unwrap_or_else(|| self.around.directory.join(origin::file_name(origin)))
+        path.unwrap_or_else(|| self.context.directory.join(origin::file_name(origin)))
     }
 
     /// Shows files and directories that somebody may wait for, because work on them takes long.
@@ -390,7 +390,7 @@ impl ZoneFiles {
                           then the zone does not change";
             (self.path_of(origin), (origin.clone(), reason, since))
         });
-        let directories = self.surveys.slow(after).map(|(directory, since)| {
+        let directories = self.rescans.slow(after).map(|(directory, since)| {
             let reason = "the directory does not answer; until it does, saves there may not be noticed";
             (directory.clone(), (Name::root(), reason, since))
         });

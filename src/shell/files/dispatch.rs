@@ -7,11 +7,11 @@ use std::time::Instant;
 
 use super::batch::{MAX_BATCH, MIN_BATCH};
 use super::directory::ZoneFiles;
-use super::entry::TrackedFile;
-use super::survey::TextsOfZones;
-use super::to_node::Requests;
+use super::node_requests::Requests;
+use super::rescan::TextsOfZones;
+use super::tracked_file::TrackedFile;
 use super::watcher::WatchedDirectories;
-use super::work::{Errands, FileWork, FollowUps, Progress};
+use super::work::{FileWork, FollowUps, Progress, Steps};
 use super::workers::Lane;
 use crate::replica::FileNote;
 use crate::working_copy::{FileEvent, WorkingCopy};
@@ -20,12 +20,12 @@ use crate::zone::Name;
 impl ZoneFiles {
     /// Adds an event for a file. `is_urgent` if somebody waits for what follows.
     pub(super) fn tell(&mut self, origin: &Name, event: FileEvent, is_urgent: bool) {
-        let errands = Errands { events: [event].into(), ..Errands::default() };
-        self.add_errands(origin, errands, is_urgent);
+        let steps = Steps { events: [event].into(), ..Steps::default() };
+        self.add_steps(origin, steps, is_urgent);
     }
 
-    pub(super) fn add_errands(&mut self, origin: &Name, errands: Errands, is_urgent: bool) {
-        self.errands.entry(origin.clone()).or_default().add(errands);
+    pub(super) fn add_steps(&mut self, origin: &Name, steps: Steps, is_urgent: bool) {
+        self.steps.entry(origin.clone()).or_default().add(steps);
         if is_urgent {
             self.urgent.insert(origin.clone());
         }
@@ -37,22 +37,22 @@ impl ZoneFiles {
             && let Some(origin) = self.next_large(now)
         {
             self.large_since.remove(&origin);
-            let errands = self.large.remove(&origin).unwrap_or_default();
-            self.lend(origin, Lane::Large, errands);
+            let steps = self.large.remove(&origin).unwrap_or_default();
+            self.lend(origin, Lane::Large, steps);
         }
         self.workers.relieve_batches(now);
         while self.workers.is_free_for_batch() && self.is_crowded(now, may_ask) {
             let mut seen = HashSet::new();
             let origins = self.waiting(now, may_ask).filter(|origin| seen.insert(*origin)).take(MAX_BATCH);
             let origins: Vec<Name> = origins.cloned().collect();
-            let files = origins.into_iter().map(|origin| (self.errands_of(&origin, now), origin)).collect();
+            let files = origins.into_iter().map(|origin| (self.steps_of(&origin, now), origin)).collect();
             self.lend_batch(files);
         }
         while self.workers.is_free(Lane::Small, now)
             && let Some(origin) = self.next(now, may_ask)
         {
-            let errands = self.errands_of(&origin, now);
-            self.lend(origin, Lane::Small, errands);
+            let steps = self.steps_of(&origin, now);
+            self.lend(origin, Lane::Small, steps);
         }
     }
 
@@ -84,7 +84,7 @@ impl ZoneFiles {
         let asking = may_ask.then(|| self.due.due(now).rev().chain(self.retries.due(now)));
         let writes = (!self.held.directory_is_lost()).then(|| self.outdated.due(now));
         let writes = writes.into_iter().flatten().filter(|origin| self.may_write(origin));
-        let all = asking.into_iter().flatten().chain(self.errands.keys()).chain(writes);
+        let all = asking.into_iter().flatten().chain(self.steps.keys()).chain(writes);
         all.filter(|origin| !self.workers.have(origin) && !self.urgent.contains(*origin))
     }
 
@@ -94,56 +94,57 @@ impl ZoneFiles {
     }
 
     /// Everything that can be done for a file now.
-    fn errands_of(&mut self, origin: &Name, now: Instant) -> Errands {
+    fn steps_of(&mut self, origin: &Name, now: Instant) -> Steps {
         self.urgent.remove(origin);
-        let mut errands = self.errands.remove(origin).unwrap_or_default();
+        let mut steps = self.steps.remove(origin).unwrap_or_default();
         let is_due = |at: Option<Instant>| at.is_some_and(|at| at <= now);
         if is_due(self.retries.get(origin)) {
             self.retries.remove(origin);
-            errands.events.push_back(FileEvent::Retry);
+            steps.events.push_back(FileEvent::Retry);
         }
         if is_due(self.due.get(origin)) {
             self.due.remove(origin);
-            errands.look = true;
+            steps.reload = true;
         }
         if is_due(self.outdated.get(origin)) && self.may_write(origin) && !self.held.directory_is_lost() {
             self.outdated.remove(origin);
-            errands.write = true;
-            errands.first_text = self.first_texts.remove(origin);
+            steps.write = true;
+            steps.first_text = self.first_texts.remove(origin);
         }
-        errands
+        steps
     }
 
-    pub(super) fn lend(&mut self, origin: Name, lane: Lane, errands: Errands) {
-        let work = self.take_out(origin, lane, errands);
+    pub(super) fn lend(&mut self, origin: Name, lane: Lane, steps: Steps) {
+        let work = self.take_out(origin, lane, steps);
         self.workers.start(lane, work);
     }
 
-    pub(super) fn lend_batch(&mut self, files: Vec<(Errands, Name)>) {
-        let files = files.into_iter().map(|(errands, origin)| self.take_out(origin, Lane::Small, errands)).collect();
+    pub(super) fn lend_batch(&mut self, files: Vec<(Steps, Name)>) {
+        let files = files.into_iter().map(|(steps, origin)| self.take_out(origin, Lane::Small, steps)).collect();
         self.workers.start_batch(files);
     }
 
     /// Separates the state of a file for a worker.
-    fn take_out(&mut self, origin: Name, lane: Lane, errands: Errands) -> FileWork {
-        let text_before_write = self.known_text(&origin).filter(|_| errands.are_only_writes());
+    fn take_out(&mut self, origin: Name, lane: Lane, steps: Steps) -> FileWork {
+        let text_before_write = self.known_text(&origin).filter(|_| steps.are_only_writes());
         let (includes, shared) = (self.entries.included(&origin), self.shared_file(&origin));
         let link = self.entries.link(&origin).cloned();
-        let (around, mut copy, entry) = (Arc::clone(&self.around), self.copy.lend(&origin), self.entries.lend(&origin));
+        let (context, mut copy, entry) =
+            (Arc::clone(&self.context), self.copy.lend(&origin), self.entries.lend(&origin));
         let outcome = FollowUps { is_shown: copy.share(&origin, shared), ..FollowUps::default() };
-        let effort = lane.effort();
+        let budget = lane.budget();
         FileWork {
             origin,
-            around,
+            context,
             copy,
             entry,
             includes,
             link,
             text_before_write,
-            effort,
+            budget,
             is_in_batch: false,
             progress: Progress::Untouched,
-            errands,
+            steps,
             outcome,
         }
     }
@@ -155,9 +156,9 @@ impl ZoneFiles {
 
     /// Takes a file back from its worker, and does what follows.
     pub(super) fn take_back(&mut self, work: FileWork, requests: &mut Requests) {
-        let FileWork { origin, copy, entry, mut errands, outcome, link, progress, .. } = work;
+        let FileWork { origin, copy, entry, mut steps, outcome, link, progress, .. } = work;
         // The cluster has the other zones by now. This one follows as soon as the file is read.
-        errands.offer = false;
+        steps.offer = false;
         let link = link.filter(|_| entry.is_some());
         if entry.is_none() {
             // The other zones that had the file may be written into it again.
@@ -171,9 +172,9 @@ impl ZoneFiles {
         self.may_share |= self.entries.has_includes(&origin) || self.copy.is_shared(&origin);
         let now = Instant::now();
         if matches!(progress, Progress::Untouched) {
-            self.put_off(&origin, errands, now);
-        } else if !errands.is_empty() {
-            self.large.entry(origin.clone()).or_default().add(errands);
+            self.put_off(&origin, steps, now);
+        } else if !steps.is_empty() {
+            self.large.entry(origin.clone()).or_default().add(steps);
             self.large_since.set_if_none(&origin, now);
         }
         outcome.commands.into_iter().for_each(|command| requests.ask(&origin, command));
@@ -197,7 +198,7 @@ impl ZoneFiles {
             self.show(&origin);
         }
         self.remark(&origin, if outcome.is_gone { Some(Vec::new()) } else { outcome.warnings });
-        outcome.look_at.iter().for_each(|at| self.due.set_if_none(&origin, *at));
+        outcome.reload_at.iter().for_each(|at| self.due.set_if_none(&origin, *at));
         outcome.retry_at.iter().for_each(|at| self.retries.set(&origin, *at));
         if outcome.is_awaited {
             self.pace.hurry(&origin);
@@ -210,19 +211,19 @@ impl ZoneFiles {
         }
     }
 
-    /// Schedules errands again that a batch has not begun.
-    fn put_off(&mut self, origin: &Name, mut errands: Errands, now: Instant) {
-        if std::mem::take(&mut errands.look) {
+    /// Schedules steps again that a batch has not begun.
+    fn put_off(&mut self, origin: &Name, mut steps: Steps, now: Instant) {
+        if std::mem::take(&mut steps.reload) {
             // It goes behind the saves that have come since.
-            self.due.set_if_none(origin, self.around.started);
+            self.due.set_if_none(origin, self.context.started);
         }
-        if std::mem::take(&mut errands.write) {
+        if std::mem::take(&mut steps.write) {
             self.outdated.set_if_none(origin, now);
         }
-        self.first_texts.extend(errands.first_text.take().map(|text| (origin.clone(), text)));
-        errands.add(self.errands.remove(origin).unwrap_or_default());
-        if !errands.is_empty() {
-            self.errands.insert(origin.clone(), errands);
+        self.first_texts.extend(steps.first_text.take().map(|text| (origin.clone(), text)));
+        steps.add(self.steps.remove(origin).unwrap_or_default());
+        if !steps.is_empty() {
+            self.steps.insert(origin.clone(), steps);
         }
     }
 
@@ -233,7 +234,7 @@ impl ZoneFiles {
         if self.held.set(origin, &path, hold)
             && let Some(hold) = hold
         {
-            self.around.metrics.files_held.inc();
+            self.context.metrics.files_held.inc();
             tracing::warn!(zone = %origin, file = %path.display(), reason = hold.reason, "a zone file is held");
         }
         let kept = self.copy.kept(origin);
@@ -243,8 +244,8 @@ impl ZoneFiles {
     }
 
     /// Looks at the directories for which that is planned.
-    pub(super) fn start_surveys(&mut self, watched: &Arc<WatchedDirectories>) {
-        let wanted = self.surveys.take();
+    pub(super) fn start_rescans(&mut self, watched: &Arc<WatchedDirectories>) {
+        let wanted = self.rescans.take();
         if wanted.is_empty() {
             return;
         }
@@ -264,8 +265,8 @@ impl ZoneFiles {
         let texts: Vec<TextsOfZones> =
             wanted.iter().map(|(directory, _)| texts.remove(directory.as_path()).unwrap_or_default()).collect();
         for (wanted, texts) in wanted.into_iter().zip(texts) {
-            let zones = (wanted.0 == self.around.directory).then(|| self.zones_wanted());
-            self.surveys.start(wanted, texts, zones, Arc::clone(watched));
+            let zones = (wanted.0 == self.context.directory).then(|| self.zones_wanted());
+            self.rescans.start(wanted, texts, zones, Arc::clone(watched));
         }
     }
 }

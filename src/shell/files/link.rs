@@ -56,7 +56,8 @@ impl LinkTarget {
 
 /// The number of this node's own names for the file with this inode.
 fn caught(path: &Path, inode: u64) -> u64 {
-    super::write::caught(path).iter().filter(|kept| fs::metadata(kept).is_ok_and(|it| it.ino() == inode)).count() as u64
+    super::atomic_write::caught(path).iter().filter(|kept| fs::metadata(kept).is_ok_and(|it| it.ino() == inode)).count()
+        as u64
 }
 
 /// The target of a symbolic link, or else the path itself. Unlike [`fs::canonicalize`], it takes one system call for other

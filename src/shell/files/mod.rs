@@ -3,58 +3,60 @@
 //! This module does the I/O. [`crate::working_copy`] decides what to do with a saved file, [`crate::master`] reads the
 //! format (RFC 1035 §5), and the node carries out the edits.
 //!
-//! One file never delays another. The task in `run` only decides who works on what. Everything that can take long is
+//! One file never delays another. The task in `event_loop` only decides who works on what. Everything that can take long is
 //! done by workers, each with the state of one zone, see `work`. When many files wait, a worker takes a `batch`.
 //!
 //! Where to change what:
-//! - Which files are zone files: `origin` and `scan`.
-//! - How they are written: `write_back`.
+//! - Which files are zone files: `origin` and `listing`. Which of them a zone may open: `access`.
+//! - When they are read: `watcher`, `rescan` and `reload`.
+//! - Whether they are written: `write_back`, with `sharing`, `editor_lock` and `open_writer`.
+//! - How they are written: `compose`, then `staged_write` with `write_journal` and `atomic_write`.
 
 mod access;
+mod atomic_write;
 mod batch;
 mod cache;
 mod cache_log;
-mod caught;
 mod checksum;
 mod compose;
+mod compressed_text;
 mod copies;
 mod directory;
 mod dispatch;
-mod effort;
-mod entries;
-mod entry;
+mod editor_lock;
+mod effects;
 mod error;
+mod event_loop;
 mod file_head;
-mod first_zones;
+mod file_index;
+mod format_3;
 mod held;
-mod kept_text;
+mod initial_zones;
 mod link;
-mod lock;
-mod look;
+mod listing;
 mod naming;
-mod old_texts;
+mod node_requests;
 mod open_writer;
 mod origin;
-mod perform;
+mod racing_saves;
 mod read;
-mod remarks;
-mod restore;
-mod rewrite;
-mod run;
-mod scan;
+mod reject;
+mod reload;
+mod rescan;
+mod save_barrier;
 mod schedule;
-mod settle;
 mod sharing;
 mod short_name;
 mod staged_write;
-mod survey;
 mod tasks;
-mod to_node;
+mod tracked_file;
+mod warnings;
 mod watcher;
 mod work;
+mod work_budget;
 mod workers;
-mod write;
 mod write_back;
+mod write_journal;
 mod write_pace;
 
 #[cfg(test)]
@@ -62,8 +64,8 @@ mod tests;
 
 pub use directory::{DirectoryOptions, ZoneFiles};
 pub use error::FilesError;
+pub use format_3::OldTexts;
+pub use listing::{Listing, has_soa, list, view_of_directory};
 pub use naming::OriginError;
-pub use old_texts::OldTexts;
 pub use origin::{file_name, origin_of, stated_origin};
 pub use read::{MAX_FILE_BYTES, read_text};
-pub use scan::{Listing, has_soa, list, view_of_directory};

@@ -11,11 +11,11 @@
 use std::fmt::Write;
 use std::path::Path;
 
+use super::atomic_write::SWAPPING;
 use super::copies::is_other_version;
 use super::file_head::head;
 use super::naming::{OriginError, zone_of_file};
 use super::short_name;
-use super::write::SWAPPING;
 use crate::master::soa_owner;
 use crate::zone::Name;
 

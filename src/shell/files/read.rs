@@ -12,8 +12,8 @@ use rustix::fs::OFlags;
 
 use super::access::{Access, Includable, Opened, open_regular};
 use super::checksum::Hash;
-use super::effort::{Effort, LARGE};
-use super::kept_text::KeptText;
+use super::compressed_text::KeptText;
+use super::work_budget::{LARGE, WorkBudget};
 use crate::master::{Diagnostic, ZoneFile};
 use crate::zone::{Name, Zone};
 
@@ -141,9 +141,9 @@ pub(super) struct Reading {
 
 impl Reading {
     /// Whether this much may be read at once.
-    pub(super) fn is_within(&self, effort: &Effort) -> bool {
+    pub(super) fn is_within(&self, budget: &WorkBudget) -> bool {
         let records = self.parsed.as_ref().map_or(0, |file| file.zone().record_count());
-        effort.allows_bytes(self.text.len()) && effort.allows_records(records)
+        budget.allows_bytes(self.text.len()) && budget.allows_records(records)
     }
 
     /// The first text that is empty, and was not known to be empty in an earlier reading.
@@ -192,13 +192,13 @@ pub(super) fn read(
     origin: &Name,
     includable: &Includable,
     earlier: Option<&Earlier>,
-    effort: &Effort,
+    budget: &WorkBudget,
 ) -> Result<Reading, Unread> {
     let length = || FileStamp::now(path).map_or(0, FileStamp::length);
-    if earlier.is_none() && !effort.allows_bytes(length()) {
+    if earlier.is_none() && !budget.allows_bytes(length()) {
         return Err(Unread::TooLong);
     }
-    assemble(path, origin, &BTreeMap::new(), includable, earlier, effort)
+    assemble(path, origin, &BTreeMap::new(), includable, earlier, budget)
 }
 
 /// Reads the file of a zone as if these texts were in the files with these names. If there is an earlier version, only
@@ -209,7 +209,7 @@ pub(super) fn assemble(
     texts: &BTreeMap<String, Arc<[u8]>>,
     includable: &Includable,
     earlier: Option<&Earlier>,
-    effort: &Effort,
+    budget: &WorkBudget,
 ) -> Result<Reading, Unread> {
     let access = Access { includable, origin, main: path };
     // There is one copy of each text, which the parser shares.
@@ -237,13 +237,13 @@ pub(super) fn assemble(
         return Ok(Reading { sources: sources.into(), hash: *hasher.finalize().as_bytes(), text, parsed: Ok(file) });
     }
     let (mut moving, mut length) = (false, text.len());
-    if !effort.allows_bytes(length) {
+    if !budget.allows_bytes(length) {
         return Err(Unread::TooLong);
     }
     let mut include = |included: &str| {
         let path = PathBuf::from(included);
         length += FileStamp::now(&path).map_or(0, FileStamp::length);
-        if !effort.allows_bytes(length) {
+        if !budget.allows_bytes(length) {
             return Err("it is read by another worker".to_owned());
         }
         let result =
@@ -262,12 +262,12 @@ pub(super) fn assemble(
             }
         }
     };
-    let goes_on = |records: usize| effort.allows_records(records) && !effort.is_outdated();
+    let goes_on = |records: usize| budget.allows_records(records) && !budget.is_outdated();
     let parsed = ZoneFile::parse_while(&name, text.clone(), origin, &mut include, &goes_on);
-    if moving || effort.is_outdated() {
+    if moving || budget.is_outdated() {
         return Err(Unread::Moving);
     }
-    let Some(parsed) = parsed.filter(|_| effort.allows_bytes(length)) else { return Err(Unread::TooLong) };
+    let Some(parsed) = parsed.filter(|_| budget.allows_bytes(length)) else { return Err(Unread::TooLong) };
     if parsed.is_err() {
         refuse_secret(opened).map_err(Unread::Failed)?;
     }
@@ -385,7 +385,7 @@ mod tests {
             (0..20_000u32).map(|host| format!("h{host} A 10.0.{}.{}\n", host >> 8, host & 255)).collect();
         let reading = |text: String, earlier: Option<&Earlier>| {
             let texts = BTreeMap::from([("z".to_owned(), text.into_bytes().into())]);
-            assemble(Path::new("z"), &origin, &texts, &Includable::default(), earlier, &Effort::default())
+            assemble(Path::new("z"), &origin, &texts, &Includable::default(), earlier, &WorkBudget::default())
                 .expect("it is there")
         };
         let first = reading(format!("{head}{hosts}"), None);

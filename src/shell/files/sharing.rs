@@ -5,9 +5,9 @@ use std::sync::Arc;
 use tokio::task::JoinSet;
 
 use super::directory::ZoneFiles;
-use super::effort::Effort;
 use super::link::LinkTarget;
 use super::read::read;
+use super::work_budget::WorkBudget;
 use crate::ports::SharingRequest;
 use crate::working_copy::{DirectoryKind, SharedFile};
 use crate::zone::Name;
@@ -26,7 +26,7 @@ impl ZoneFiles {
         let with = if twins.is_empty() { self.entries.sharing(origin) } else { twins };
         // A write would break a hard link, also one to a file of no zone.
         let is_shared = !with.is_empty() || matches!(link, Some(LinkTarget::Inode(..)));
-        (is_shared && self.around.kind == DirectoryKind::Edited).then_some(SharedFile { with, is_link, exists })
+        (is_shared && self.context.kind == DirectoryKind::Edited).then_some(SharedFile { with, is_link, exists })
     }
 
     /// Replies with a warning if an edit makes its zone differ from a shared file. Large files are not searched.
@@ -46,9 +46,10 @@ impl ZoneFiles {
         if self.shared_file(&zone).is_some() {
             warn(&path.file_name().unwrap_or_default().to_string_lossy());
         } else if self.entries.has_includes(&zone) && readers.len() < MAX_READERS {
-            let around = Arc::clone(&self.around);
+            let context = Arc::clone(&self.context);
             readers.spawn_blocking(move || {
-                if let Ok(Ok(file)) = read(&path, &zone, &around.includable, None, &Effort::small()).map(|it| it.parsed)
+                if let Ok(Ok(file)) =
+                    read(&path, &zone, &context.includable, None, &WorkBudget::small()).map(|it| it.parsed)
                     && let Some(shared) = file.shared_text_of(&changes, &included.shared_in(&file))
                 {
                     warn(shared.rsplit('/').next().unwrap_or(shared));

@@ -6,11 +6,11 @@ use std::sync::Arc;
 use std::time::Duration;
 use std::{fs, io};
 
+use super::atomic_write;
 use super::directory::QUIET;
 use super::read::{SourceFile, read_opened};
-use super::rewrite::{Composed, rewrites};
 use super::work::{FileWork, Progress, StagedWrite};
-use super::write;
+use super::write_journal::{Composed, rewrites};
 use crate::working_copy::FileEvent;
 use crate::zone::Zone;
 
@@ -40,7 +40,7 @@ impl FileWork {
         {
             return Err(error);
         }
-        self.around.cache.put_rewrites(&self.origin, &rewrites(&reading.sources, before, texts))?;
+        self.context.cache.put_rewrites(&self.origin, &rewrites(&reading.sources, before, texts))?;
         for SourceFile { name, path, .. } in reading.sources.iter().rev().filter(|it| texts.contains_key(&it.name)) {
             let target = match before.get(name).map(|old| (old, self.access(&main).open(path))) {
                 None => self.access(&main).locate(path)?,
@@ -51,7 +51,7 @@ impl FileWork {
                 }
                 Some((_, opened)) => opened?.location,
             };
-            write::prepare(&target.pinned, &texts[name])?;
+            atomic_write::prepare(&target.pinned, &texts[name])?;
             staged.targets.push((name.clone(), target));
         }
         Ok(true)
@@ -62,18 +62,18 @@ impl FileWork {
         let Progress::Staged(staged) = std::mem::replace(&mut self.progress, Progress::Begun) else { return Ok(None) };
         let StagedWrite { zone, composed: Composed { reading, .. }, targets, status } = *staged;
         let is_written = matches!(status, Ok(true));
-        targets.iter().filter(|_| !is_written).for_each(|(_, target)| write::discard(&target.pinned));
+        targets.iter().filter(|_| !is_written).for_each(|(_, target)| atomic_write::discard(&target.pinned));
         // A write that succeeds has caught no save.
         let is_clean = is_written && self.entry.as_ref().is_none_or(|entry| entry.caught.is_empty());
-        self.find_caught(reading.sources.iter().filter(|_| !is_clean).map(|source| &*source.path));
+        self.find_racing_saves(reading.sources.iter().filter(|_| !is_clean).map(|source| &*source.path));
         if !status? {
             return Ok(None);
         }
-        self.around.cache.put_text(&self.origin, &reading);
-        self.around.metrics.files_written.inc();
+        self.context.cache.put_text(&self.origin, &reading);
+        self.context.metrics.files_written.inc();
         tracing::debug!(zone = %self.origin, serial = zone.soa().serial, "a zone file was updated");
         // Reads the attributes of the new files, which also shows whether somebody saved in the meantime.
-        self.look_again(QUIET);
+        self.reload_after(QUIET);
         Ok(self.agree(&zone, &reading))
     }
 
@@ -82,7 +82,7 @@ impl FileWork {
         let result = self.finish();
         let event = self.event_of_write(result);
         self.rest_after(event.as_ref(), Duration::ZERO);
-        self.errands.events.extend(event);
+        self.steps.events.extend(event);
         self.is_in_batch = false;
         self.run()
     }
@@ -90,30 +90,30 @@ impl FileWork {
 
 /// Syncs the records of the staged writes, replaces the files, and syncs their directories.
 pub(super) fn commit(works: &mut [FileWork]) {
-    let Some(recorded) = works.first().map(|work| work.around.cache.sync()) else { return };
+    let Some(recorded) = works.first().map(|work| work.context.cache.sync()) else { return };
     let (mut placed, mut directories) = (Vec::new(), BTreeSet::new());
     for work in works {
         let Progress::Staged(staged) = &mut work.progress else { continue };
         if matches!(staged.status, Ok(true)) {
-            staged.status = copied(&recorded).and_then(|()| Ok(!work.effort.is_outdated() && place(staged)?));
+            staged.status = copied(&recorded).and_then(|()| Ok(!work.budget.is_outdated() && place(staged)?));
         }
         if matches!(staged.status, Ok(true)) {
             directories.extend(staged.targets.last().and_then(|(_, last)| last.real.parent()).map(Path::to_owned));
             placed.push(staged);
         }
     }
-    let synced = directories.iter().try_for_each(|directory| write::sync_directory(directory));
+    let synced = directories.iter().try_for_each(|directory| atomic_write::sync_directory(directory));
     placed.into_iter().for_each(|staged| staged.status = copied(&synced).map(|()| true));
 }
 
 /// Replaces the files, each after those before it are on disk. False if one of them has changed.
 fn place(StagedWrite { composed, targets, .. }: &StagedWrite) -> io::Result<bool> {
     for (index, (name, target)) in targets.iter().enumerate() {
-        if !write::place(&target.pinned, composed.before.get(name).map(|old| &old[..]), &composed.texts[name])? {
+        if !atomic_write::place(&target.pinned, composed.before.get(name).map(|old| &old[..]), &composed.texts[name])? {
             return Ok(false);
         }
         if index + 1 < targets.len() {
-            write::sync_directory_of(&target.pinned)?;
+            atomic_write::sync_directory_of(&target.pinned)?;
         }
     }
     Ok(true)

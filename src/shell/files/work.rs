@@ -2,7 +2,7 @@
 //! system that does not answer.
 //!
 //! A worker has the state of its zone and no access to any other. So nothing that happens here can delay another zone.
-//! Everything that touches files or compares zones belongs here. The task in [`super::run`] only decides who works on
+//! Everything that touches files or compares zones belongs here. The task in [`super::event_loop`] only decides who works on
 //! what.
 
 use std::collections::VecDeque;
@@ -13,11 +13,11 @@ use std::time::{Duration, Instant};
 
 use super::access::{Access, Includable, Location};
 use super::cache::Cache;
-use super::effort::{Effort, TooLong};
-use super::entry::{KnownText, TrackedFile};
 use super::link::{IncludedFiles, LinkTarget};
-use super::rewrite::Composed;
-use super::{origin, rewrite};
+use super::tracked_file::{KnownText, TrackedFile};
+use super::work_budget::{TooLong, WorkBudget};
+use super::write_journal::Composed;
+use super::{origin, write_journal};
 use crate::master::Marker;
 use crate::metrics::Metrics;
 use crate::node::Command;
@@ -26,7 +26,7 @@ use crate::zone::{Name, Zone};
 
 /// What the files of a directory have in common.
 #[derive(Clone, Debug)]
-pub(super) struct Surroundings {
+pub(super) struct DirectoryContext {
     pub directory: PathBuf,
     pub kind: DirectoryKind,
     pub includable: Includable,
@@ -37,7 +37,7 @@ pub(super) struct Surroundings {
 
 /// What to do about a file, in this order.
 #[derive(Debug, Default)]
-pub(super) struct Errands {
+pub(super) struct Steps {
     /// Pass these events to the working copy.
     pub events: VecDeque<FileEvent>,
     /// Read the file for the first time, to offer its zone to the cluster.
@@ -45,7 +45,7 @@ pub(super) struct Errands {
     /// Read the file if it has changed since it was read last.
     pub check: bool,
     /// Read the file.
-    pub look: bool,
+    pub reload: bool,
     /// Carry out a person's decision.
     pub decision: Option<Decision>,
     /// Write the zone into the file, whatever the file contains.
@@ -64,7 +64,7 @@ pub(super) struct FollowUps {
     /// Versions to look up.
     pub sought: Vec<Marker>,
     /// When to read the file again, unless it is due already.
-    pub look_at: Option<Instant>,
+    pub reload_at: Option<Instant>,
     /// When to tell the working copy that some time has passed.
     pub retry_at: Option<Instant>,
     /// Whether the zone may have to be written into its file.
@@ -103,7 +103,7 @@ pub(super) struct StagedWrite {
 pub(super) enum Progress {
     /// It has not touched the file.
     Untouched,
-    /// It has done the errands that it can do.
+    /// It has done the steps that it can do.
     Begun,
     /// A write waits for the rest of its batch.
     Staged(Box<StagedWrite>),
@@ -113,7 +113,7 @@ pub(super) enum Progress {
 #[derive(Debug)]
 pub(super) struct FileWork {
     pub origin: Name,
-    pub around: Arc<Surroundings>,
+    pub context: Arc<DirectoryContext>,
     /// Decides what to do about this file. It knows no other.
     pub copy: WorkingCopy,
     /// `None` if there is no file yet.
@@ -121,38 +121,38 @@ pub(super) struct FileWork {
     pub includes: IncludedFiles,
     /// The file that the zone's file leads to, if it is a link.
     pub link: Option<LinkTarget>,
-    /// The accepted text, if the errands read no other.
+    /// The accepted text, if the steps read no other.
     pub text_before_write: Option<KnownText>,
-    pub effort: Effort,
+    pub budget: WorkBudget,
     /// Whether a staged write waits for the commit of a batch.
     pub is_in_batch: bool,
     pub progress: Progress,
     /// What remains to be done. If it is not empty in the end, it takes too long for this worker.
-    pub errands: Errands,
+    pub steps: Steps,
     pub outcome: FollowUps,
 }
 
-impl Errands {
+impl Steps {
     pub(super) fn is_empty(&self) -> bool {
-        let Errands { events, offer, check, look, decision, restore, write, first_text: _ } = self;
+        let Steps { events, offer, check, reload, decision, restore, write, first_text: _ } = self;
         events.is_empty()
             && decision.is_none()
-            && ![offer, check, look, restore, write].into_iter().any(|wanted| *wanted)
+            && ![offer, check, reload, restore, write].into_iter().any(|wanted| *wanted)
     }
 
     /// Whether they cannot make the node accept a text.
     pub(super) fn are_only_writes(&self) -> bool {
-        let Errands { events, offer, look, decision, restore, check: _, write: _, first_text: _ } = self;
+        let Steps { events, offer, reload, decision, restore, check: _, write: _, first_text: _ } = self;
         let is_publication = |event: &FileEvent| matches!(event, FileEvent::Served { .. });
-        events.iter().all(is_publication) && decision.is_none() && !(offer | look | restore)
+        events.iter().all(is_publication) && decision.is_none() && !(offer | reload | restore)
     }
 
-    /// Adds errands that came later.
-    pub(super) fn add(&mut self, later: Errands) {
+    /// Adds steps that came later.
+    pub(super) fn add(&mut self, later: Steps) {
         self.events.extend(later.events);
         self.offer |= later.offer;
         self.check |= later.check;
-        self.look |= later.look;
+        self.reload |= later.reload;
         self.decision = later.decision.or(self.decision);
         self.restore |= later.restore;
         self.write |= later.write;
@@ -161,22 +161,22 @@ impl Errands {
 }
 
 impl FileWork {
-    /// Does the errands, or as many of them as this worker can.
+    /// Does the steps, or as many of them as this worker can.
     pub(super) fn run(mut self) -> FileWork {
         self.progress = Progress::Begun;
         self.read_notes();
         // The cluster needs what was read for it.
-        let is_offer = self.errands.offer;
-        self.do_errands();
+        let is_offer = self.steps.offer;
+        self.run_steps();
         // In a batch, an accepted text gets its marker at once. Thousands of parsed files would otherwise wait for that.
-        let FollowUps { is_awaited, is_outdated, look_at, .. } = self.outcome;
-        let is_quiet = look_at.is_none() && self.errands.is_empty() && !self.effort.is_outdated();
+        let FollowUps { is_awaited, is_outdated, reload_at, .. } = self.outcome;
+        let is_quiet = reload_at.is_none() && self.steps.is_empty() && !self.budget.is_outdated();
         if self.is_in_batch && !self.is_staged() && is_awaited && is_outdated && is_quiet {
-            self.errands.write = true;
-            self.do_errands();
+            self.steps.write = true;
+            self.run_steps();
         }
         self.outcome.is_outdated &= self.copy.to_write(&self.origin).is_some();
-        let is_asked = self.copy.is_busy(&self.origin) || !self.errands.is_empty();
+        let is_asked = self.copy.is_busy(&self.origin) || !self.steps.is_empty();
         let is_needed = is_offer || is_asked || self.outcome.is_outdated;
         if let Some(entry) = self.entry.as_mut().filter(|_| !is_needed) {
             entry.reading = None;
@@ -184,39 +184,39 @@ impl FileWork {
         self
     }
 
-    fn do_errands(&mut self) {
+    fn run_steps(&mut self) {
         while let Some(Ok(())) = self.next() {}
     }
 
-    /// Does the first errand. `None` if there is none.
+    /// Does the first step. `None` if there is none.
     fn next(&mut self) -> Option<Result<(), TooLong>> {
-        let result = if let Some(event) = self.errands.events.pop_front() {
+        let result = if let Some(event) = self.steps.events.pop_front() {
             self.tell(event);
             Ok(())
-        } else if self.errands.offer {
-            self.read_offer().map(|()| self.errands.offer = false)
-        } else if self.errands.check {
-            self.errands.check = false;
+        } else if self.steps.offer {
+            self.read_offer().map(|()| self.steps.offer = false)
+        } else if self.steps.check {
+            self.steps.check = false;
             self.check();
             Ok(())
-        } else if self.errands.look {
-            self.look().map(|event| {
-                self.errands.look = false;
+        } else if self.steps.reload {
+            self.reload().map(|event| {
+                self.steps.reload = false;
                 self.outcome.is_read |= event.is_some();
-                self.errands.events.extend(event);
+                self.steps.events.extend(event);
             })
-        } else if let Some(decision) = self.errands.decision.take() {
+        } else if let Some(decision) = self.steps.decision.take() {
             self.tell(FileEvent::Decided(decision));
             Ok(())
-        } else if self.errands.restore {
+        } else if self.steps.restore {
             self.restore().map(|result| {
-                self.errands.restore = false;
+                self.steps.restore = false;
                 self.restored(result);
             })
-        } else if self.errands.write {
+        } else if self.steps.write {
             self.write_back().map(|event| {
-                self.errands.write = false;
-                self.errands.events.extend(event);
+                self.steps.write = false;
+                self.steps.events.extend(event);
             })
         } else {
             return None;
@@ -227,29 +227,29 @@ impl FileWork {
     /// Reads the last known state of the file from the notes of the node's last run, and completes a write that a crash
     /// interrupted.
     fn read_notes(&mut self) {
-        let (origin, cache) = (&self.origin, &self.around.cache);
+        let (origin, cache) = (&self.origin, &self.context.cache);
         let Some(entry) = self.entry.as_mut().filter(|entry| entry.has_notes) else { return };
         entry.has_notes = false;
         let rewrites = match cache.rewrites(origin) {
             Ok(rewrites) => rewrites,
             Err(error) => {
-                let (kept, file) = (rewrite::keep_aside(&entry.path), entry.path.display());
+                let (kept, file) = (write_journal::keep_aside(&entry.path), entry.path.display());
                 tracing::error!(zone = %origin, %file, %error, ?kept, "the record of a write that a crash interrupted cannot \
                     be read");
                 return self.copy.doubt_write(origin);
             }
         };
         if !rewrites.is_empty() {
-            if let Err(error) = rewrite::undo(&rewrites) {
+            if let Err(error) = write_journal::undo(&rewrites) {
                 tracing::error!(zone = %origin, %error, "the files of a zone cannot be put back as they were before a crash");
                 return;
             }
-            self.find_caught(rewrites.iter().map(|rewrite| &*rewrite.path));
+            self.find_racing_saves(rewrites.iter().map(|rewrite| &*rewrite.path));
             // The last note about the file may describe the state before or after the interrupted write.
         } else if let Some(agreed) = cache.agreed(origin).filter(|agreed| agreed.is_of(&entry.path)) {
             self.copy.remember(origin, agreed.hash, agreed.marker());
         }
-        if self.copy.accepted(&self.origin).is_none() && !self.errands.offer {
+        if self.copy.accepted(&self.origin).is_none() && !self.steps.offer {
             self.remember_offer();
         }
     }
@@ -257,12 +257,12 @@ impl FileWork {
     /// The path of the file, or where it will be created.
     pub(super) fn path(&self) -> PathBuf {
         let path = self.entry.as_ref().map(|entry| entry.path.clone());
-        path.unwrap_or_else(|| self.around.directory.join(origin::file_name(&self.origin)))
+        path.unwrap_or_else(|| self.context.directory.join(origin::file_name(&self.origin)))
     }
 
     /// The access of the zone with this main file.
     pub(super) fn access<'a>(&'a self, main: &'a Path) -> Access<'a> {
-        Access { includable: &self.around.includable, origin: &self.origin, main }
+        Access { includable: &self.context.includable, origin: &self.origin, main }
     }
 
     /// The entry of the file, made if there is none.
@@ -271,7 +271,7 @@ impl FileWork {
     }
 
     /// Reads the file again after `delay`.
-    pub(super) fn look_again(&mut self, delay: Duration) {
-        self.outcome.look_at = Some(Instant::now() + delay);
+    pub(super) fn reload_after(&mut self, delay: Duration) {
+        self.outcome.reload_at = Some(Instant::now() + delay);
     }
 }

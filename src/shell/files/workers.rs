@@ -8,10 +8,10 @@ use std::time::{Duration, Instant};
 use tokio::task::JoinSet;
 
 use super::batch::Batch;
-use super::effort::Effort;
-use super::entry::KnownText;
 use super::tasks::{next_result, result_of};
+use super::tracked_file::KnownText;
 use super::work::FileWork;
+use super::work_budget::WorkBudget;
 use crate::zone::Name;
 
 /// For which files a worker is.
@@ -36,7 +36,7 @@ const END_TIME: Duration = Duration::from_secs(2);
 #[derive(Debug)]
 struct BusyFile {
     since: Instant,
-    effort: Effort,
+    budget: WorkBudget,
     text_before_write: Option<KnownText>,
 }
 
@@ -55,8 +55,8 @@ pub(super) struct Workers {
 
 impl Lane {
     /// The limits for a piece of work in it.
-    pub(super) fn effort(self) -> Effort {
-        if self == Lane::Small { Effort::small() } else { Effort::default() }
+    pub(super) fn budget(self) -> WorkBudget {
+        if self == Lane::Small { WorkBudget::small() } else { WorkBudget::default() }
     }
 
     /// How many workers it has.
@@ -68,7 +68,7 @@ impl Lane {
     }
 
     /// After this time, another worker takes the place of one that has not finished.
-    fn patience(self) -> Duration {
+    fn timeout(self) -> Duration {
         match self {
             Lane::Small => Duration::from_millis(100),
             Lane::Large => Duration::from_secs(60),
@@ -115,13 +115,13 @@ impl Workers {
     /// When to look for a free worker again, even if none has finished.
     pub(super) fn next_free(&self, now: Instant) -> Option<Instant> {
         let ends = [Lane::Small, Lane::Large]
-            .map(|lane| self.counted(lane, now).map(move |since| since + lane.patience()).min());
+            .map(|lane| self.counted(lane, now).map(move |since| since + lane.timeout()).min());
         ends.into_iter().flatten().chain(self.batches.iter().map(|batch| stalls_at(batch))).min()
     }
 
     fn counted(&self, lane: Lane, now: Instant) -> impl Iterator<Item = Instant> {
         let of_lane = self.singles.values().filter(move |(its, _)| *its == lane).map(|(_, since)| *since);
-        of_lane.filter(move |since| now.saturating_duration_since(*since) < lane.patience())
+        of_lane.filter(move |since| now.saturating_duration_since(*since) < lane.timeout())
     }
 
     /// Starts a worker for one file.
@@ -150,8 +150,8 @@ impl Workers {
     }
 
     fn note_busy(&mut self, work: &FileWork) {
-        let (since, effort, text_before_write) = (Instant::now(), work.effort.clone(), work.text_before_write.clone());
-        self.busy.insert(work.origin.clone(), BusyFile { since, effort, text_before_write });
+        let (since, budget, text_before_write) = (Instant::now(), work.budget.clone(), work.text_before_write.clone());
+        self.busy.insert(work.origin.clone(), BusyFile { since, budget, text_before_write });
     }
 
     /// Waits until all workers have finished, except those that take too long.
@@ -193,7 +193,7 @@ impl Workers {
     /// Records that the file of a zone has changed. A worker that is reading it gives up.
     pub(super) fn outdate(&self, origin: &Name) {
         if let Some(worker) = self.busy.get(origin) {
-            worker.effort.outdate();
+            worker.budget.outdate();
         }
     }
 
@@ -206,5 +206,5 @@ impl Workers {
 
 /// When a batch counts as held up, unless it advances.
 fn stalls_at(batch: &Batch) -> Instant {
-    batch.advanced() + Lane::Small.patience()
+    batch.advanced() + Lane::Small.timeout()
 }

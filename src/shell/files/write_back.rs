@@ -8,12 +8,12 @@ use std::time::{Duration, Instant};
 
 use super::compose::{adopted, fresh};
 use super::directory::{QUIET, ZoneFiles};
-use super::effort::TooLong;
 use super::open_writer::has_writer;
 use super::read::{Reading, Unread};
-use super::rewrite::Composed;
 use super::work::FileWork;
-use super::{lock, write};
+use super::work_budget::TooLong;
+use super::write_journal::Composed;
+use super::{atomic_write, editor_lock};
 use crate::pace::pause_after;
 use crate::working_copy::{Arrival, FileEvent};
 use crate::zone::{Name, Zone};
@@ -44,7 +44,7 @@ impl FileWork {
     /// Writes the zone into its file if the file is out of date. Returns the event that follows.
     pub(super) fn write_back(&mut self) -> Result<Option<FileEvent>, TooLong> {
         let Some(zone) = self.copy.to_write(&self.origin) else { return Ok(None) };
-        self.effort.check(&zone)?;
+        self.budget.check(&zone)?;
         let began = Instant::now();
         let event = self.write_one(&zone)?;
         if !self.is_staged() {
@@ -75,7 +75,7 @@ impl FileWork {
             if path.symlink_metadata().is_ok() {
                 // The file was not read yet.
                 self.entry_at(&path, Arrival::Found);
-                self.look_again(Duration::ZERO);
+                self.reload_after(Duration::ZERO);
                 return Ok(None);
             }
             self.entry_at(&path, Arrival::Written);
@@ -84,17 +84,17 @@ impl FileWork {
         let earlier = self.earlier();
         let reading = match self.read(&path, earlier.as_ref()) {
             Ok(reading) if reading.hash == accepted => reading,
-            Ok(_) | Err(Unread::Missing | Unread::Moving) => return Ok(self.look_first()),
+            Ok(_) | Err(Unread::Missing | Unread::Moving) => return Ok(self.reload_first()),
             Err(Unread::TooLong) => return Err(TooLong),
             Err(Unread::Failed(error)) => return Ok(Some(FileEvent::Unwritable(error.to_string()))),
         };
-        let Ok(file) = &reading.parsed else { return Ok(self.look_first()) };
+        let Ok(file) = &reading.parsed else { return Ok(self.reload_first()) };
         let is_same = *file.zone() == **zone && file.marker() == Some(self.copy.marker(zone));
         if is_same && reading.sources.len() == 1 {
             return Ok(self.agree(zone, &reading));
         }
         let mut own = reading.sources.iter().filter(|source| !self.includes.shared.contains(&source.name));
-        if let Some(open) = own.find(|source| lock::is_locked(&source.path) || has_writer(&source.path)) {
+        if let Some(open) = own.find(|source| editor_lock::is_locked(&source.path) || has_writer(&source.path)) {
             tracing::debug!(zone = %self.origin, file = open.name, "a program has the file open; the zone is written later");
             return Ok(self.postpone());
         }
@@ -102,7 +102,7 @@ impl FileWork {
             Ok(composed) if self.may_be_shared(&composed) => return Ok(self.postpone()),
             composed => composed.and_then(|composed| {
                 if composed.anew {
-                    write::copy_aside(&path, &reading.text, "orig")?;
+                    atomic_write::copy_aside(&path, &reading.text, "orig")?;
                 }
                 self.record_bases(Some(file), &composed)?;
                 if composed.texts.is_empty() { Ok(self.agree(zone, &reading)) } else { self.write(zone, composed) }
@@ -128,8 +128,8 @@ impl FileWork {
         let file = reading.parsed.as_ref().ok()?;
         let entry = self.entry_at(&self.path(), Arrival::Written);
         entry.sources.clone_from(&reading.sources);
-        entry.keep_said(reading, file, zone);
-        self.around.cache.put_agreed(&self.origin, reading, file);
+        entry.keep_parsed(reading, file, zone);
+        self.context.cache.put_agreed(&self.origin, reading, file);
         self.remark(file);
         Some(FileEvent::Written { hash: reading.hash, zone: zone.clone() })
     }
@@ -139,29 +139,29 @@ impl FileWork {
         match written {
             Ok(None) if self.is_staged() => None,
             Ok(None) if self.copy.accepted(&self.origin).is_none() => Some(FileEvent::Missing),
-            Ok(None) => self.look_first(),
+            Ok(None) => self.reload_first(),
             Ok(event) => event,
             Err(error) if matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded) => {
                 Some(FileEvent::DiskFull(error.to_string()))
             }
-            Err(error) if error.kind() == io::ErrorKind::Interrupted => self.look_first(),
+            Err(error) if error.kind() == io::ErrorKind::Interrupted => self.reload_first(),
             // The next look reports the directory.
-            Err(_) if !self.around.directory.exists() => self.look_first(),
+            Err(_) if !self.context.directory.exists() => self.reload_first(),
             Err(error) => Some(FileEvent::Unwritable(error.to_string())),
         }
     }
 
     /// The file has changed, so it must be read before anything is written. There is always a delay, so that a
     /// disagreement about a file cannot keep a processor busy.
-    fn look_first(&mut self) -> Option<FileEvent> {
-        self.look_again(QUIET);
+    fn reload_first(&mut self) -> Option<FileEvent> {
+        self.reload_after(QUIET);
         self.outcome.is_outdated = true;
         None
     }
 
     /// Creates the file of a zone that came from another node.
     fn write_new(&mut self, path: &Path, zone: &Arc<Zone>) -> Option<FileEvent> {
-        let (marker, first_text) = (self.copy.marker(zone), self.errands.first_text.take());
+        let (marker, first_text) = (self.copy.marker(zone), self.steps.first_text.take());
         let from_text = first_text.and_then(|text| adopted(path, zone, marker, &text));
         let composed = from_text.map_or_else(|| fresh(path, zone, marker), Ok);
         let written = composed.and_then(|composed| self.write(zone, composed));

@@ -276,7 +276,7 @@ impl Bench {
         let stored = world.lock().expect("no panic").published.borrow().clone();
         let opened = open(&zones, &cache, !saved.facts.initialised, &saved.file_notes, &stored).await;
         let (files, _) = opened.expect("usable directories");
-        let cache = files.around.cache.clone();
+        let cache = files.context.cache.clone();
         let (commands, mut asked) = mpsc::channel::<CommandRequest>(8);
         let zones = world.lock().expect("no panic").published.subscribe();
         let stop = CancellationToken::new();

@@ -5,7 +5,7 @@ use std::fs::{self, File, FileTimes};
 use std::time::{Duration, SystemTime};
 
 use super::bench::{Bench, EXAMPLE, name, parse};
-use crate::files::write::tests::{BLOCKED, WAITING};
+use crate::files::atomic_write::tests::{BLOCKED, WAITING};
 use crate::node::CommandError;
 use crate::working_copy::Decision;
 use crate::zone::Change;

@@ -6,7 +6,7 @@ use std::os::unix::fs::symlink;
 use std::time::Duration;
 
 use super::bench::{Bench, EXAMPLE, name, open, parse};
-use crate::files::survey::{FoundIn, Survey, ZonesWanted};
+use crate::files::rescan::{FoundIn, Rescan, ZonesWanted};
 use crate::working_copy::Decision;
 use crate::zone::ZoneSet;
 
@@ -155,7 +155,7 @@ async fn a_link_that_was_replaced_during_a_scan_is_looked_at_again() {
         zones: known,
         listed: Default::default(),
     };
-    let late = Survey::new(zones.clone(), Duration::ZERO, Vec::new(), Some(wanted), None);
+    let late = Rescan::new(zones.clone(), Duration::ZERO, Vec::new(), Some(wanted), None);
     fs::remove_file(&own).expect("a link");
     fs::write(&own, EXAMPLE).expect("a file");
     let (mut files, offer) = open(&zones, &cache, true, &[], &ZoneSet::default()).await.expect("usable directories");

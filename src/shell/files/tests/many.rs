@@ -3,8 +3,8 @@
 use std::fs;
 
 use super::bench::{Bench, EXAMPLE, name, parse};
+use crate::files::atomic_write::tests::{BLOCKED, IN_BETWEEN};
 use crate::files::batch::{MAX_BATCH, MIN_BATCH};
-use crate::files::write::tests::{BLOCKED, IN_BETWEEN};
 
 const ZONES: usize = MAX_BATCH + 2 * MIN_BATCH;
 

@@ -1,4 +1,4 @@
-//! Settling a file: the answer comes when every save that was complete before is applied or held.
+//! Barrier a file: the answer comes when every save that was complete before is applied or held.
 
 use std::fs::{self, OpenOptions};
 use std::io::Write;

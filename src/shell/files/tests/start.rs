@@ -3,7 +3,7 @@
 use std::fs;
 
 use super::bench::{Bench, EXAMPLE, name, open, parse};
-use crate::files::rewrite::Rewrite;
+use crate::files::write_journal::Rewrite;
 use crate::master::ZoneFile;
 use crate::working_copy::Decision;
 use crate::zone::{Change, ZoneSet};

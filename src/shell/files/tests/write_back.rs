@@ -3,7 +3,7 @@
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 
-use super::super::write::tests::IN_BETWEEN;
+use super::super::atomic_write::tests::IN_BETWEEN;
 use super::bench::{Bench, EXAMPLE, parse};
 use crate::zone::Change;
 

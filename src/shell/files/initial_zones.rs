@@ -7,7 +7,7 @@ use tokio::time::sleep_until;
 
 use super::batch::{MAX_BATCH, MIN_BATCH};
 use super::directory::ZoneFiles;
-use super::work::{Errands, FileWork, Progress};
+use super::work::{FileWork, Progress, Steps};
 use super::workers::Lane;
 use crate::working_copy::unlikely;
 use crate::zone::{Name, Zone};
@@ -38,10 +38,10 @@ impl ZoneFiles {
                 () = sleep_until(next.unwrap_or(now).into()), if next.is_some() => continue,
             };
             let mut finished = Some(work);
-            while let Some(FileWork { origin, copy, entry, errands, progress, .. }) = finished {
+            while let Some(FileWork { origin, copy, entry, steps, progress, .. }) = finished {
                 if matches!(progress, Progress::Untouched) {
                     small.push_back(origin.clone());
-                } else if !errands.is_empty() {
+                } else if !steps.is_empty() {
                     large.push_back(origin.clone());
                 }
                 self.put_back(&origin, copy, entry);
@@ -59,17 +59,17 @@ impl ZoneFiles {
 
     /// Gives files to all free workers.
     fn lend_offers(&mut self, small: &mut VecDeque<Name>, large: &mut VecDeque<Name>) {
-        let errands = || Errands { offer: true, ..Errands::default() };
+        let steps = || Steps { offer: true, ..Steps::default() };
         self.workers.relieve_batches(Instant::now());
         while self.workers.is_free_for_batch() && small.len() >= MIN_BATCH {
-            self.lend_batch(small.drain(..small.len().min(MAX_BATCH)).map(|origin| (errands(), origin)).collect());
+            self.lend_batch(small.drain(..small.len().min(MAX_BATCH)).map(|origin| (steps(), origin)).collect());
         }
         let is_left = self.workers.have_batch() && small.len() >= MIN_BATCH;
         for (lane, waiting) in [(Lane::Small, small), (Lane::Large, large)].into_iter().skip(usize::from(is_left)) {
             while self.workers.is_free(lane, Instant::now())
                 && let Some(origin) = waiting.pop_front()
             {
-                self.lend(origin, lane, errands());
+                self.lend(origin, lane, steps());
             }
         }
     }

@@ -5,9 +5,9 @@ use std::path::Path;
 use std::time::Instant;
 use std::{fs, io};
 
+use super::atomic_write;
 use super::read::read_opened;
-use super::work::{Errands, FileWork};
-use super::write;
+use super::work::{FileWork, Steps};
 use crate::node::{Applied, CommandError};
 use crate::working_copy::{FileEffect, FileEvent};
 use crate::zone::{Name, served_serial};
@@ -18,27 +18,27 @@ impl FileWork {
         let mut events = VecDeque::from([event]);
         while let Some(event) = events.pop_front() {
             log(&self.origin, &event);
-            let effects = self.copy.handle(&self.origin, event, self.around.started.elapsed());
-            self.end_caught();
+            let effects = self.copy.handle(&self.origin, event, self.context.started.elapsed());
+            self.end_racing_save();
             for effect in effects {
-                events.extend(self.perform(effect));
+                events.extend(self.execute(effect));
             }
         }
     }
 
     /// Carries out an action. Returns the event that it causes.
-    fn perform(&mut self, effect: FileEffect) -> Option<FileEvent> {
+    fn execute(&mut self, effect: FileEffect) -> Option<FileEvent> {
         let outcome = &mut self.outcome;
         match effect {
             FileEffect::Ask(command) => outcome.commands.push(*command),
             FileEffect::Find(marker) => outcome.sought.push(marker),
-            FileEffect::Look(delay) => self.look_again(delay),
+            FileEffect::Look(delay) => self.reload_after(delay),
             FileEffect::Wait(delay) => outcome.retry_at = Some(Instant::now() + delay),
             FileEffect::Accepted => self.accepted(),
             FileEffect::Outdated => outcome.is_outdated = true,
             FileEffect::KeepAside => return Some(self.keep_aside()),
             FileEffect::MoveAside => self.move_aside(),
-            FileEffect::Restore => self.errands.restore = true,
+            FileEffect::Restore => self.steps.restore = true,
             FileEffect::Shown => outcome.is_shown = true,
             FileEffect::Reply(result) => outcome.replies.push(result),
         }
@@ -62,11 +62,11 @@ impl FileWork {
             if let Ok(file) = &reading.parsed
                 && self.copy.accepted(&self.origin) == Some(reading.hash)
             {
-                entry.keep_said(&reading, file, file.zone());
-                self.around.cache.put_text(&self.origin, &reading);
+                entry.keep_parsed(&reading, file, file.zone());
+                self.context.cache.put_text(&self.origin, &reading);
                 // The text replaces whatever a crash has left of an earlier write.
                 if entry.caught.is_empty() {
-                    self.around.cache.end_rewrites(&self.origin);
+                    self.context.cache.end_rewrites(&self.origin);
                 }
             }
             entry.reading = Some(reading);
@@ -83,7 +83,7 @@ impl FileWork {
         };
         let copies: io::Result<Vec<String>> = file
             .sources()
-            .map(|(name, text)| Ok(write::copy_aside(Path::new(name), text, "orig")?.display().to_string()))
+            .map(|(name, text)| Ok(atomic_write::copy_aside(Path::new(name), text, "orig")?.display().to_string()))
             .collect();
         match copies {
             Ok(kept) => {
@@ -104,11 +104,10 @@ impl FileWork {
     fn move_aside(&mut self) {
         let (origin, path) = (&self.origin, self.path());
         let moved = match self.access(&path).open_to_replace(&path).and_then(|opened| read_opened(&opened.file)) {
-            Ok((text, _)) => {
-                write::copy_aside(&path, &text, "deleted").and_then(|aside| fs::remove_file(&path).map(|()| aside))
-            }
+            Ok((text, _)) => atomic_write::copy_aside(&path, &text, "deleted")
+                .and_then(|aside| fs::remove_file(&path).map(|()| aside)),
             // Only the link is renamed, and its target is not copied.
-            Err(_) => write::rename_aside(&path, "deleted-link"),
+            Err(_) => atomic_write::rename_aside(&path, "deleted-link"),
         };
         match moved {
             Ok(aside) => {
@@ -123,10 +122,10 @@ impl FileWork {
                     cannot be renamed");
             }
         }
-        self.around.cache.forget(origin);
+        self.context.cache.forget(origin);
         self.entry = None;
         // A decision still gets its answer.
-        self.errands = Errands { decision: self.errands.decision, ..Errands::default() };
+        self.steps = Steps { decision: self.steps.decision, ..Steps::default() };
         self.outcome.is_gone = true;
     }
 }

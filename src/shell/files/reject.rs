@@ -6,10 +6,10 @@ use std::path::Path;
 use std::sync::Arc;
 
 use super::compose::fresh;
-use super::effort::{Effort, TooLong};
-use super::rewrite::{Composed, Texts};
 use super::work::FileWork;
-use super::{read, write};
+use super::work_budget::{TooLong, WorkBudget};
+use super::write_journal::{Composed, Texts};
+use super::{atomic_write, read};
 use crate::master::Level;
 use crate::working_copy::FileEvent;
 use crate::zone::Zone;
@@ -22,7 +22,7 @@ impl FileWork {
                 "no such zone is served, so there is nothing to restore the file from: correct the file, or remove it",
             )));
         };
-        self.effort.check(&zone)?;
+        self.budget.check(&zone)?;
         let path = self.path();
         let composed = self.compose_restored(&path, &zone)?;
         Ok(composed.and_then(|composed| self.replace(&path, &zone, composed)))
@@ -43,7 +43,7 @@ impl FileWork {
         }
         composed.texts.retain(|name, text| composed.before.get(name) != Some(text));
         for (name, text) in composed.before.iter().filter(|(name, _)| composed.texts.contains_key(*name)) {
-            kept.push(write::copy_aside(Path::new(name), text, "rejected")?.display().to_string());
+            kept.push(atomic_write::copy_aside(Path::new(name), text, "rejected")?.display().to_string());
         }
         self.record_bases(None, &composed)?;
         // The person waits for the result.
@@ -68,7 +68,7 @@ impl FileWork {
 
     /// The zone as a text, based on the last accepted text with its comments, or else new.
     fn compose_restored(&self, path: &Path, zone: &Zone) -> Result<io::Result<Composed>, TooLong> {
-        let (origin, includable, cache) = (&self.origin, &self.around.includable, &self.around.cache);
+        let (origin, includable, cache) = (&self.origin, &self.context.includable, &self.context.cache);
         if let Some(main) = cache.text(origin).and_then(|kept| kept.text()) {
             let bases = cache.bases(origin);
             let included = bases.current().map(|(name, text)| (path.with_file_name(name), text));
@@ -76,7 +76,7 @@ impl FileWork {
             let named = all.map(|(path, text)| (path.to_string_lossy().into_owned(), text.into()));
             let texts: Texts =
                 named.filter(|(name, _)| Path::new(name) == path || !self.includes.is_shared(name)).collect();
-            match read::assemble(path, origin, &texts, includable, None, &Effort::default()).map(|it| it.parsed) {
+            match read::assemble(path, origin, &texts, includable, None, &WorkBudget::default()).map(|it| it.parsed) {
                 Ok(Ok(file)) => {
                     let with_all = |it: Composed| Composed { texts: texts.into_iter().chain(it.texts).collect(), ..it };
                     return Ok(self.compose(&file, zone, None).map(with_all));
@@ -91,7 +91,7 @@ impl FileWork {
                 _ => {}
             }
         }
-        match read::read(path, origin, includable, None, &self.effort) {
+        match read::read(path, origin, includable, None, &self.budget) {
             Err(read::Unread::TooLong) => Err(TooLong),
             Ok(read::Reading { parsed: Ok(file), .. }) => Ok(self.compose(&file, zone, None)),
             _ => Ok(fresh(path, zone, self.copy.marker(zone))),

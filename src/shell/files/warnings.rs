@@ -67,14 +67,14 @@ impl FileWork {
                 let count = warnings.len();
                 tracing::warn!(zone = %self.origin, count, first, "a zone file is served, and has probable mistakes");
             }
-            self.around.cache.put_warnings(&self.origin, &warnings);
+            self.context.cache.put_warnings(&self.origin, &warnings);
             self.outcome.warnings = Some(warnings);
         }
     }
 
     /// Takes over the warnings of the node's last run about a file that has not changed since.
     pub(super) fn remember_warnings(&mut self) {
-        let warnings = self.around.cache.warnings(&self.origin);
+        let warnings = self.context.cache.warnings(&self.origin);
         if let Some(entry) = &mut self.entry {
             entry.warnings = Some(warnings.clone());
         }

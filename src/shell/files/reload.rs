@@ -6,10 +6,10 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use super::directory::{MOVING, QUIET, UNSEEN};
-use super::effort::{LARGE, TooLong};
 use super::link::LinkTarget;
 use super::read::{Earlier, FileStamp, Reading, SourceFile, Unread, read, still, unchanged};
 use super::work::FileWork;
+use super::work_budget::{LARGE, TooLong};
 use crate::account;
 use crate::master::ZoneFile;
 use crate::working_copy::{Arrival, DirectoryKind, FileEvent, SavedText, Text, marker_of};
@@ -17,7 +17,7 @@ use crate::zone::{Zone, serial_gt};
 
 impl FileWork {
     /// Reads the file if anything has changed. Returns the event.
-    pub(super) fn look(&mut self) -> Result<Option<FileEvent>, TooLong> {
+    pub(super) fn reload(&mut self) -> Result<Option<FileEvent>, TooLong> {
         let earlier = self.earlier();
         // If the file of a known zone is not in the directory, its usual path is checked.
         let path = self.path();
@@ -28,17 +28,17 @@ impl FileWork {
             self.link = link;
             if is_linked {
                 self.entry_at(&path, Arrival::Found);
-                self.look_again(Duration::ZERO);
+                self.reload_after(Duration::ZERO);
                 return Ok(None);
             }
         }
-        if let Some(event) = self.look_at_caught(&path)? {
+        if let Some(event) = self.read_racing_save(&path)? {
             return Ok(Some(event));
         }
         let entry = self.entry_at(&path, Arrival::Found);
         let length = || FileStamp::now(&path).map_or(0, FileStamp::length);
         let sources = entry.sources.clone();
-        if earlier.is_none() && !self.effort.allows_bytes(length()) {
+        if earlier.is_none() && !self.budget.allows_bytes(length()) {
             return Err(TooLong);
         }
         // If only the changes are parsed, finding none is as quick.
@@ -58,7 +58,7 @@ impl FileWork {
         tracing::debug!(zone = %self.origin, took_ms = began.elapsed().as_millis(), "a zone file was read");
         match reading {
             Err(Unread::TooLong) => Err(TooLong),
-            Err(Unread::Missing) => match fs::read_dir(&self.around.directory) {
+            Err(Unread::Missing) => match fs::read_dir(&self.context.directory) {
                 Ok(_) => Ok(Some(FileEvent::Missing)),
                 // If the directory is gone, the file does not count as missing: nothing is known about it.
                 Err(error) => {
@@ -67,12 +67,12 @@ impl FileWork {
                 }
             },
             Err(Unread::Moving) => {
-                self.look_again(MOVING);
+                self.reload_after(MOVING);
                 Ok(None)
             }
             Err(Unread::Failed(error)) => Ok(Some(FileEvent::Unreadable(error.to_string()))),
             Ok(reading) if self.entry_at(&path, Arrival::Found).awaits_writer(&reading, began, UNSEEN) => {
-                self.look_again(UNSEEN);
+                self.reload_after(UNSEEN);
                 Ok(None)
             }
             Ok(reading) => Ok(Some(self.event_of(&path, reading))),
@@ -85,8 +85,8 @@ impl FileWork {
             Err(Unread::TooLong) => return Err(TooLong),
             Ok(reading) => {
                 // A large text would delay the first answer.
-                if self.around.kind == DirectoryKind::Edited && reading.text.len() < LARGE {
-                    self.around.cache.put_text(&self.origin, &reading);
+                if self.context.kind == DirectoryKind::Edited && reading.text.len() < LARGE {
+                    self.context.cache.put_text(&self.origin, &reading);
                 }
                 self.entry_at(&self.path(), Arrival::Found).reading = Some(Box::new(reading));
             }
@@ -102,7 +102,7 @@ impl FileWork {
 
     /// Restores the offer of a file that the node's last run has read, but not yet marked. A save since then is an edit of it.
     pub(super) fn remember_offer(&mut self) {
-        let Some(text) = self.around.cache.text(&self.origin).and_then(|kept| kept.text()) else { return };
+        let Some(text) = self.context.cache.text(&self.origin).and_then(|kept| kept.text()) else { return };
         let mut include = |_: &str| Err("it has one text".to_owned());
         if let Ok(file) = ZoneFile::parse(&self.path().to_string_lossy(), &text, &self.origin, &mut include) {
             self.copy.offer(file.zone(), file.marker());
@@ -113,12 +113,12 @@ impl FileWork {
     pub(super) fn check(&mut self) {
         let sources = self.entry.as_ref().map(|entry| entry.sources.clone()).unwrap_or_default();
         if sources.is_empty() || sources.iter().any(SourceFile::may_have_changed) {
-            self.look_again(QUIET);
+            self.reload_after(QUIET);
         }
     }
 
     pub(super) fn event_of(&mut self, path: &Path, reading: Reading) -> FileEvent {
-        let (origin, bases) = (self.origin.clone(), self.around.cache.bases(&self.origin));
+        let (origin, bases) = (self.origin.clone(), self.context.cache.bases(&self.origin));
         let entry = self.entry_at(path, Arrival::Found);
         entry.sources.clone_from(&reading.sources);
         let arrival = std::mem::replace(&mut entry.arrival, Arrival::Written);
@@ -155,13 +155,13 @@ impl FileWork {
     /// need not be read.
     fn recognised(&mut self) -> Option<FileEvent> {
         let entry = self.entry.as_mut().filter(|entry| entry.sources.is_empty())?;
-        let is_written = self.around.kind == DirectoryKind::Edited && !self.copy.is_shared(&self.origin);
+        let is_written = self.context.kind == DirectoryKind::Edited && !self.copy.is_shared(&self.origin);
         let served = self.copy.served(&self.origin).filter(|_| is_written)?;
-        let agreed = self.around.cache.agreed(&self.origin).filter(|agreed| agreed.is_of(&entry.path))?;
+        let agreed = self.context.cache.agreed(&self.origin).filter(|agreed| agreed.is_of(&entry.path))?;
         let sources = still(&agreed.sources(), agreed.hash)?;
         let is_large = matches!(&sources[..], [only] if only.signature.is_some_and(FileStamp::is_large));
         let agrees = agreed.marker() == Some(marker_of(&served)) && served.is_unedited_since(agreed.serial);
-        entry.said = (is_large && agrees && agreed.serial == served.soa().serial)
+        entry.last_parsed = (is_large && agrees && agreed.serial == served.soa().serial)
             .then(|| Box::new((agreed.hash, Zone::clone(&served))));
         entry.sources = sources;
         entry.arrival = Arrival::Written;
@@ -172,8 +172,8 @@ impl FileWork {
 
     /// The state of a large file that was accepted or written last, if only the changes since then must be parsed.
     pub(super) fn earlier(&self) -> Option<Earlier> {
-        let (hash, zone) = *self.entry.as_ref()?.said.clone()?;
-        let text = self.around.cache.text(&self.origin).filter(|text| text.is_plain() && text.hash() == hash)?;
+        let (hash, zone) = *self.entry.as_ref()?.last_parsed.clone()?;
+        let text = self.context.cache.text(&self.origin).filter(|text| text.is_plain() && text.hash() == hash)?;
         Some(Earlier { text, zone })
     }
 
@@ -182,7 +182,7 @@ impl FileWork {
         let known = self
             .entry
             .as_mut()
-            .and_then(|entry| entry.reading.take_if(|reading| reading.is_within(&self.effort) || earlier.is_some()));
+            .and_then(|entry| entry.reading.take_if(|reading| reading.is_within(&self.budget) || earlier.is_some()));
         if let Some(mut reading) = known
             && reading.sources.first().is_some_and(|main| main.path == path)
             && let Some(sources) = unchanged(&reading.sources).or_else(|| still(&reading.sources, reading.hash))
@@ -190,7 +190,7 @@ impl FileWork {
             reading.sources = sources;
             return Ok(*reading);
         }
-        let reading = read(path, &self.origin, &self.around.includable, earlier, &self.effort)?;
+        let reading = read(path, &self.origin, &self.context.includable, earlier, &self.budget)?;
         // No notification says whether the writer of a file from before the start has closed it.
         let is_found = self.entry.as_ref().is_some_and(|entry| entry.arrival == Arrival::Found);
         if is_found && reading.is_unfinished(UNSEEN) { Err(Unread::Moving) } else { Ok(reading) }

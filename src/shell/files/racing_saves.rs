@@ -1,24 +1,24 @@
 //! Saves that were caught in the middle of a write-back.
 //!
 //! If somebody saves a file while this node writes a newer text into it, the save is swapped out and put back at once, see
-//! [`write::exchange`]. A program that reads the file in between gets the node's text, and what it saves then replaces the
+//! [`atomic_write::exchange`]. A program that reads the file in between gets the node's text, and what it saves then replaces the
 //! first save without containing it. So a save that was caught is also kept beside its file until the zone has it.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use super::atomic_write;
 use super::checksum::Hash;
-use super::effort::TooLong;
 use super::read::{Reading, Unread, assemble};
-use super::rewrite::Texts;
 use super::work::FileWork;
-use super::write;
+use super::work_budget::TooLong;
+use super::write_journal::Texts;
 use crate::working_copy::{Arrival, FileEvent};
 
 /// One save.
 #[derive(Debug)]
-pub(super) struct Caught {
+pub(super) struct RacingSave {
     /// The file that was saved.
     file: PathBuf,
     /// The link to its text.
@@ -29,28 +29,28 @@ pub(super) struct Caught {
 
 impl FileWork {
     /// Looks for saves that the last write of these files has caught. If there are none, the write has ended.
-    pub(super) fn find_caught<'a>(&mut self, files: impl Iterator<Item = &'a Path>) {
+    pub(super) fn find_racing_saves<'a>(&mut self, files: impl Iterator<Item = &'a Path>) {
         let saves = |file: &'a Path| {
-            write::caught(file).into_iter().map(|kept| Caught { file: file.to_owned(), kept, hash: None })
+            atomic_write::caught(file).into_iter().map(|kept| RacingSave { file: file.to_owned(), kept, hash: None })
         };
-        let caught: Vec<Caught> = files.flat_map(saves).collect();
+        let caught: Vec<RacingSave> = files.flat_map(saves).collect();
         if caught.is_empty() {
-            return self.around.cache.end_rewrites(&self.origin);
+            return self.context.cache.end_rewrites(&self.origin);
         }
         let path = self.path();
         self.entry_at(&path, Arrival::Written).caught = caught;
     }
 
     /// The first save that was caught, if the file was replaced since by a text that was not made from it.
-    pub(super) fn look_at_caught(&mut self, path: &Path) -> Result<Option<FileEvent>, TooLong> {
+    pub(super) fn read_racing_save(&mut self, path: &Path) -> Result<Option<FileEvent>, TooLong> {
         while let Some(first) = self.entry.as_ref().and_then(|entry| entry.caught.first()) {
-            let (file, text) = (first.file.clone(), write::read_own(&first.kept));
+            let (file, text) = (first.file.clone(), atomic_write::read_own(&first.kept));
             let Ok(text) = text else {
-                self.forget_caught();
+                self.forget_racing_save();
                 continue;
             };
             let texts = Texts::from([(file.to_string_lossy().into_owned(), text.into())]);
-            let saved = assemble(path, &self.origin, &texts, &self.around.includable, None, &self.effort);
+            let saved = assemble(path, &self.origin, &texts, &self.context.includable, None, &self.budget);
             let (saved, now) = match (saved, self.read(path, None)) {
                 (Err(Unread::TooLong), _) | (_, Err(Unread::TooLong)) => return Err(TooLong),
                 (Ok(saved), Ok(now)) => (saved, now),
@@ -65,7 +65,7 @@ impl FileWork {
             }
             let marker = |reading: &Reading| reading.parsed.as_ref().ok().and_then(|file| file.marker());
             if file != path || saved.parsed.is_err() {
-                self.keep_caught_aside();
+                self.copy_racing_save();
             } else if marker(&saved) != marker(&now) {
                 let arrival = entry.arrival;
                 let event = self.event_of(path, saved);
@@ -73,29 +73,30 @@ impl FileWork {
                 return Ok(Some(event));
             }
             // With the same marker, the author went on from the save.
-            self.forget_caught();
+            self.forget_racing_save();
         }
         Ok(None)
     }
 
     /// Forgets the first save that was caught if the node has accepted it, or holds it.
-    pub(super) fn end_caught(&mut self) {
+    pub(super) fn end_racing_save(&mut self) {
         let Some(first) = self.entry.as_ref().and_then(|entry| entry.caught.first()) else { return };
         if first.hash.is_none() || first.hash != self.copy.dealt_with(&self.origin) {
             return;
         }
         let is_replaced = || fs::read(&first.file).ok() != fs::read(&first.kept).ok();
         if self.copy.held(&self.origin).is_some() && is_replaced() {
-            self.keep_caught_aside();
+            self.copy_racing_save();
         }
-        self.forget_caught();
-        self.look_again(Duration::ZERO);
+        self.forget_racing_save();
+        self.reload_after(Duration::ZERO);
     }
 
     /// Copies the first save that was caught to a file that a person will find.
-    fn keep_caught_aside(&self) {
+    fn copy_racing_save(&self) {
         let Some(first) = self.entry.as_ref().and_then(|entry| entry.caught.first()) else { return };
-        let kept = write::read_own(&first.kept).and_then(|text| write::copy_aside(&first.file, &text, "orig"));
+        let kept =
+            atomic_write::read_own(&first.kept).and_then(|text| atomic_write::copy_aside(&first.file, &text, "orig"));
         let file = first.file.display();
         match kept {
             Ok(kept) => tracing::warn!(
@@ -109,12 +110,12 @@ impl FileWork {
         }
     }
 
-    fn forget_caught(&mut self) {
+    fn forget_racing_save(&mut self) {
         let Some(entry) = self.entry.as_mut().filter(|entry| !entry.caught.is_empty()) else { return };
         // If the link cannot be removed, the next start finds a save that the zone has already.
         let _ = fs::remove_file(entry.caught.remove(0).kept);
         if entry.caught.is_empty() {
-            self.around.cache.end_rewrites(&self.origin);
+            self.context.cache.end_rewrites(&self.origin);
         }
     }
 }

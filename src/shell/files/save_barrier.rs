@@ -10,10 +10,10 @@ use std::time::{Duration, Instant};
 use tokio::task::JoinSet;
 
 use super::directory::{QUIET, ZoneFiles};
-use super::entry::KnownText;
 use super::read::still;
 use super::tasks::next_result;
-use super::work::Errands;
+use super::tracked_file::KnownText;
+use super::work::Steps;
 use crate::ports::SettleRequest;
 use crate::working_copy::HoldReason;
 use crate::zone::Name;
@@ -25,7 +25,7 @@ const SILENT_AFTER: Duration = Duration::from_secs(1);
 const MAX_COMPARISONS: usize = 8;
 
 /// A request that waits.
-struct Settling {
+struct Barrier {
     request: SettleRequest,
     since: Instant,
     file: Finding,
@@ -51,12 +51,12 @@ pub(super) struct Comparison {
 
 /// All requests that wait. A request is dropped when its client stops waiting.
 #[derive(Default)]
-pub(super) struct Settlings {
-    waiting: Vec<Settling>,
+pub(super) struct Barriers {
+    waiting: Vec<Barrier>,
     comparisons: JoinSet<Comparison>,
 }
 
-impl Settlings {
+impl Barriers {
     /// Waits for the result of a comparison, or for ever if there is none.
     pub(super) async fn next(&mut self) -> Comparison {
         next_result(&mut self.comparisons).await
@@ -65,12 +65,12 @@ impl Settlings {
 
 impl ZoneFiles {
     /// Looks whether anything was saved without a notification.
-    pub(super) fn settle(&mut self, request: SettleRequest, settlings: &mut Settlings) {
-        self.surveys.want(&self.around.directory, QUIET);
+    pub(super) fn settle(&mut self, request: SettleRequest, barriers: &mut Barriers) {
+        self.rescans.want(&self.context.directory, QUIET);
         let (zone, began) = (request.zone.clone(), Instant::now());
-        let file = match self.known_text(&zone).filter(|_| settlings.comparisons.len() < MAX_COMPARISONS) {
+        let file = match self.known_text(&zone).filter(|_| barriers.comparisons.len() < MAX_COMPARISONS) {
             Some(KnownText { sources, hash }) => {
-                settlings.comparisons.spawn_blocking(move || {
+                barriers.comparisons.spawn_blocking(move || {
                     let unchanged = still(&sources, hash).map(|now| Finding::Unchanged(now[0].path.clone()));
                     Comparison { zone, began, file: unchanged.unwrap_or(Finding::Unknown) }
                 });
@@ -81,16 +81,16 @@ impl ZoneFiles {
                 Finding::Unknown
             }
         };
-        settlings.waiting.push(Settling { request, since: began, file });
+        barriers.waiting.push(Barrier { request, since: began, file });
     }
 
     /// Takes the result of a comparison.
-    pub(super) fn compared(&mut self, Comparison { zone, began, file }: Comparison, settlings: &mut Settlings) {
+    pub(super) fn compared(&mut self, Comparison { zone, began, file }: Comparison, barriers: &mut Barriers) {
         if file == Finding::Unknown {
             self.check(&zone);
         }
-        let is_meant = |one: &&mut Settling| one.request.zone == zone && one.since == began;
-        settlings.waiting.iter_mut().filter(is_meant).for_each(|one| one.file = file.clone());
+        let is_meant = |one: &&mut Barrier| one.request.zone == zone && one.since == began;
+        barriers.waiting.iter_mut().filter(is_meant).for_each(|one| one.file = file.clone());
     }
 
     /// The text of a zone's file, if the zone has all of it and no other text is being handled.
@@ -104,24 +104,24 @@ impl ZoneFiles {
 
     fn check(&mut self, zone: &Name) {
         if self.entries.contain(zone) {
-            self.add_errands(zone, Errands { check: true, ..Errands::default() }, true);
+            self.add_steps(zone, Steps { check: true, ..Steps::default() }, true);
         }
     }
 
     /// Gives priority to the files with a waiting request.
-    pub(super) fn hurry_settling(&mut self, now: Instant, settlings: &Settlings) {
-        for Settling { request: SettleRequest { zone, .. }, .. } in &settlings.waiting {
-            if self.due.get(zone).is_some_and(|at| at <= now) || self.errands.contains_key(zone) {
+    pub(super) fn prioritise_barriers(&mut self, now: Instant, barriers: &Barriers) {
+        for Barrier { request: SettleRequest { zone, .. }, .. } in &barriers.waiting {
+            if self.due.get(zone).is_some_and(|at| at <= now) || self.steps.contains_key(zone) {
                 self.urgent.insert(zone.clone());
             }
         }
     }
 
     /// Answers the requests without a waiting save.
-    pub(super) fn answer_settled(&self, settlings: &mut Settlings) {
+    pub(super) fn release_barriers(&self, barriers: &mut Barriers) {
         // A directory that does not answer holds up only the zones that have a file there.
-        let is_silent = self.surveys.slow(SILENT_AFTER).any(|(directory, _)| *directory == self.around.directory);
-        let is_open = |Settling { request: SettleRequest { zone, .. }, since, file }: &Settling| {
+        let is_silent = self.rescans.slow(SILENT_AFTER).any(|(directory, _)| *directory == self.context.directory);
+        let is_open = |Barrier { request: SettleRequest { zone, .. }, since, file }: &Barrier| {
             let is_scanned = self.scanned_at.is_some_and(|scanned| scanned >= *since);
             let may_be_saved = match file {
                 Finding::Comparing => true,
@@ -130,8 +130,8 @@ impl ZoneFiles {
             };
             may_be_saved || !is_scanned && (!is_silent || self.entries.contain(zone))
         };
-        let settled = settlings.waiting.extract_if(.., |one| one.request.reply.is_closed() || !is_open(one));
-        for Settling { request, .. } in settled {
+        let settled = barriers.waiting.extract_if(.., |one| one.request.reply.is_closed() || !is_open(one));
+        for Barrier { request, .. } in settled {
             // If a zone cannot be written into its file, or differs from a declared one, no save is missing.
             let is_kept_out = self
                 .copy
@@ -148,8 +148,8 @@ impl ZoneFiles {
     fn is_pending(&self, zone: &Name) -> bool {
         self.due.get(zone).is_some()
             || self.workers.have(zone)
-            || self.errands.contains_key(zone)
-            || self.large.get(zone).is_some_and(|errands| errands.look)
+            || self.steps.contains_key(zone)
+            || self.large.get(zone).is_some_and(|steps| steps.reload)
             || self.copy.is_busy(zone)
     }
 }

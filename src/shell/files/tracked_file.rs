@@ -4,15 +4,15 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use super::caught::Caught;
 use super::checksum::Hash;
-use super::effort::LARGE;
+use super::racing_saves::RacingSave;
 use super::read::{FileStamp, Reading, SourceFile};
+use super::work_budget::LARGE;
 use crate::master::ZoneFile;
 use crate::working_copy::Arrival;
 use crate::zone::Zone;
 
-/// The file of one zone, from the first look at it. [`super::entries::Entries`] holds all of them.
+/// The file of one zone, from the first look at it. [`super::file_index::FileIndex`] holds all of them.
 #[derive(Debug)]
 pub(super) struct TrackedFile {
     /// Its path.
@@ -23,7 +23,7 @@ pub(super) struct TrackedFile {
     pub arrival: Arrival,
     /// The zone in the last text that this node accepted or wrote. Only large files have one, because only their
     /// changes are parsed. It shares most of its memory with the served zone.
-    pub said: Option<Box<(Hash, Zone)>>,
+    pub last_parsed: Option<Box<(Hash, Zone)>>,
     /// The file as it was read a moment ago, while it is needed again at once.
     pub reading: Option<Box<Reading>>,
     /// The last text that was found to have become empty, and when.
@@ -33,7 +33,7 @@ pub(super) struct TrackedFile {
     /// Whether there may be notes about the file from the node's last run that were not read yet.
     pub has_notes: bool,
     /// The saves that a write-back has caught, in their order, until the zone has them.
-    pub caught: Vec<Caught>,
+    pub caught: Vec<RacingSave>,
 }
 
 /// The texts of a file, and their hash when they were accepted or written.
@@ -49,7 +49,7 @@ impl TrackedFile {
             path,
             sources: Arc::default(),
             arrival,
-            said: None,
+            last_parsed: None,
             reading: None,
             emptied: None,
             warnings: None,
@@ -74,8 +74,8 @@ impl TrackedFile {
 
     /// Keeps the content of a large file. If it equals the served zone, that zone is kept, so the content is in memory
     /// once.
-    pub(super) fn keep_said(&mut self, reading: &Reading, file: &ZoneFile, zone: &Zone) {
+    pub(super) fn keep_parsed(&mut self, reading: &Reading, file: &ZoneFile, zone: &Zone) {
         let is_wanted = reading.text.len() >= LARGE && file.plain_from().is_some();
-        self.said = is_wanted.then(|| Box::new((reading.hash, zone.clone())));
+        self.last_parsed = is_wanted.then(|| Box::new((reading.hash, zone.clone())));
     }
 }

@@ -12,10 +12,10 @@ use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
 use super::directory::{QUIET, UNSEEN, ZoneFiles};
-use super::settle::Settlings;
-use super::to_node::{NodeGone, Requests};
+use super::node_requests::{NodeGone, Requests};
+use super::save_barrier::Barriers;
 use super::watcher::{Hint, Watcher};
-use super::work::Errands;
+use super::work::Steps;
 use crate::pace::pause_after;
 use crate::ports::{
     CommandRequest, DecisionRequest, FilesHandle, FirstText, SettleRequest, SharingPort, SharingRequest, VersionRequest,
@@ -44,7 +44,7 @@ struct TaskInputs {
     decisions: mpsc::Receiver<DecisionRequest>,
     settle: mpsc::Receiver<SettleRequest>,
     texts: mpsc::Receiver<FirstText>,
-    settlings: Settlings,
+    barriers: Barriers,
     sharing: (mpsc::Sender<SharingRequest>, mpsc::Receiver<SharingRequest>),
     sharing_port: SharingPort,
     sharing_readers: JoinSet<()>,
@@ -85,7 +85,7 @@ impl ZoneFiles {
                 decisions,
                 settle,
                 texts,
-                settlings: Settlings::default(),
+                barriers: Barriers::default(),
                 sharing: mpsc::channel(DECISIONS),
                 sharing_port,
                 sharing_readers: JoinSet::new(),
@@ -120,7 +120,7 @@ impl ZoneFiles {
             () = tokio::time::sleep_until(next.into()) => {}
             hint = inputs.watcher.next() => self.take(hint),
             work = self.workers.next() => self.take_back(work, &mut inputs.requests),
-            found = self.surveys.next() => self.found(found),
+            found = self.rescans.next() => self.found(found),
             answer = inputs.requests.next() => {
                 if let Some((origin, event)) = answer? {
                     let is_served = matches!(&event, FileEvent::Answered(Ok(applied)) if applied.is_served);
@@ -139,12 +139,12 @@ impl ZoneFiles {
                 let DecisionRequest { origin, decision, reply } = request;
                 self.deciding.insert(origin.clone(), reply);
                 // The decision applies to the present text of the file.
-                let errands = Errands { look: true, decision: Some(decision), ..Errands::default() };
-                self.add_errands(&origin, errands, true);
+                let steps = Steps { reload: true, decision: Some(decision), ..Steps::default() };
+                self.add_steps(&origin, steps, true);
             }
-            Some(request) = inputs.settle.recv() => self.settle(request, &mut inputs.settlings),
+            Some(request) = inputs.settle.recv() => self.settle(request, &mut inputs.barriers),
             Some(request) = inputs.sharing.1.recv() => self.warn_of_sharing(request, &mut inputs.sharing_readers),
-            comparison = inputs.settlings.next() => self.compared(comparison, &mut inputs.settlings),
+            comparison = inputs.barriers.next() => self.compared(comparison, &mut inputs.barriers),
             Some((origin, text, done)) = inputs.texts.recv() => {
                 self.begin_with(origin, text);
                 // The client may have stopped waiting.
@@ -175,7 +175,7 @@ impl ZoneFiles {
             self.tell(&origin, event, false);
         }
         if self.wanted_views() != self.views {
-            self.surveys.want(&self.around.directory, QUIET);
+            self.rescans.want(&self.context.directory, QUIET);
         }
         // A zone that was made and deleted between two looks is in neither of them.
         for origin in std::mem::take(&mut self.unseen) {
@@ -195,7 +195,7 @@ impl ZoneFiles {
             self.rescan(UNSEEN);
             self.pace.forget_old(now);
             self.show_slow(TOLD_AFTER);
-            let directory = &self.around.directory;
+            let directory = &self.context.directory;
             inputs
                 .watcher
                 .directories
@@ -206,9 +206,9 @@ impl ZoneFiles {
         if self.may_share || !self.linked_views.is_empty() {
             inputs.sharing_port.get_or_init(|| inputs.sharing.0.clone());
         }
-        self.hurry_settling(now, &inputs.settlings);
+        self.prioritise_barriers(now, &inputs.barriers);
         self.dispatch(now, inputs.requests.has_room());
-        self.start_surveys(&inputs.watcher.directories);
-        self.answer_settled(&mut inputs.settlings);
+        self.start_rescans(&inputs.watcher.directories);
+        self.release_barriers(&mut inputs.barriers);
     }
 }

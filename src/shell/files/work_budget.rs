@@ -18,16 +18,16 @@ pub(super) struct TooLong;
 
 /// The limits of a piece of work.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Effort {
+pub(super) struct WorkBudget {
     is_small: bool,
     /// Whether the file has changed since the work began.
     is_outdated: Arc<AtomicBool>,
 }
 
-impl Effort {
-    /// The effort of a worker for small files.
-    pub(super) fn small() -> Effort {
-        Effort { is_small: true, ..Effort::default() }
+impl WorkBudget {
+    /// The budget of a worker for small files.
+    pub(super) fn small() -> WorkBudget {
+        WorkBudget { is_small: true, ..WorkBudget::default() }
     }
 
     /// Records that the file has changed, so that the result of reading it is not needed any more.

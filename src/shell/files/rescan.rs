@@ -13,9 +13,9 @@ use std::time::{Duration, Instant};
 use tokio::task::JoinSet;
 
 use super::link::LinkTarget;
+use super::listing::{self, KnownZones, Listing};
 use super::origin::file_name;
 use super::read::SourceFile;
-use super::scan::{self, KnownZones, Listing};
 use super::tasks::next_result;
 use super::watcher::{FileChange, WatchedDirectories};
 use crate::zone::{Name, ViewName};
@@ -28,7 +28,7 @@ pub(super) type LinkedViews = Vec<Vec<Option<ViewName>>>;
 
 /// The result of a look.
 pub(super) enum FoundIn {
-    Directory(Survey),
+    Directory(Rescan),
     /// A file that changed, and its zone if it is a zone file.
     File {
         path: PathBuf,
@@ -39,7 +39,7 @@ pub(super) enum FoundIn {
 }
 
 /// What was found in a directory.
-pub(super) struct Survey {
+pub(super) struct Rescan {
     directory: PathBuf,
     pub began: Instant,
     /// How long to wait before changed files are read.
@@ -96,7 +96,7 @@ impl KnownZones for ZonesWanted {
     }
 }
 
-impl Survey {
+impl Rescan {
     /// Looks at a directory, and watches it from now on.
     pub(super) fn new(
         directory: PathBuf,
@@ -104,7 +104,7 @@ impl Survey {
         texts: TextsOfZones,
         zones: Option<ZonesWanted>,
         watched: Option<&WatchedDirectories>,
-    ) -> Survey {
+    ) -> Rescan {
         let began = Instant::now();
         // Without a target, the link is just being changed or the directory is gone. The old target is used in the
         // meantime.
@@ -116,7 +116,7 @@ impl Survey {
             for view in &wanted.views {
                 watched.iter().for_each(|watched| watched.watch(&path.join(view.as_str())));
             }
-            let listing = scan::list_with(&path, &wanted.views, &wanted);
+            let listing = listing::list_with(&path, &wanted.views, &wanted);
             let new =
                 listing.iter().flat_map(|listing| &listing.files).filter(|(_, file)| !wanted.files.contains_key(*file));
             let links = new
@@ -127,7 +127,7 @@ impl Survey {
         });
         let has_changed = |text: &SourceFile| text.directory() == directory && text.may_have_changed();
         let changed = texts.into_iter().filter(|(_, texts)| texts.iter().any(has_changed)).map(|(origin, _)| origin);
-        Survey { began, delay, changed: changed.collect(), zones, directory }
+        Rescan { began, delay, changed: changed.collect(), zones, directory }
     }
 }
 
@@ -144,7 +144,7 @@ fn linked_views(directory: &Path, views: &BTreeSet<ViewName>) -> LinkedViews {
 
 /// Directories and files that are being looked at, or will be.
 #[derive(Default)]
-pub(super) struct Surveys {
+pub(super) struct Rescans {
     running: JoinSet<FoundIn>,
     /// The directories that are being looked at, with the time of the start.
     busy: BTreeMap<PathBuf, Instant>,
@@ -154,7 +154,7 @@ pub(super) struct Surveys {
     files: BTreeMap<PathBuf, FileChange>,
 }
 
-impl Surveys {
+impl Rescans {
     /// Plans to look at a directory.
     pub(super) fn want(&mut self, directory: &Path, delay: Duration) {
         let known = self.wanted.entry(directory.to_owned()).or_insert(delay);
@@ -176,7 +176,7 @@ impl Surveys {
     ) {
         self.busy.insert(directory.clone(), Instant::now());
         self.running
-            .spawn_blocking(move || FoundIn::Directory(Survey::new(directory, delay, texts, zones, Some(&watched))));
+            .spawn_blocking(move || FoundIn::Directory(Rescan::new(directory, delay, texts, zones, Some(&watched))));
     }
 
     /// Looks whether a file that has changed is a zone file.
@@ -184,7 +184,7 @@ impl Surveys {
         if self.files.insert(path.to_owned(), change).is_none() {
             let path = path.to_owned();
             self.running.spawn_blocking(move || {
-                let (zone, link) = (scan::zone_of(&path, view.as_ref()), LinkTarget::of(&path));
+                let (zone, link) = (listing::zone_of(&path, view.as_ref()), LinkTarget::of(&path));
                 FoundIn::File { zone, link, path, change }
             });
         }
@@ -193,9 +193,9 @@ impl Surveys {
     /// Waits for a result, or for ever if nothing is being looked at.
     pub(super) async fn next(&mut self) -> FoundIn {
         match next_result(&mut self.running).await {
-            FoundIn::Directory(survey) => {
-                self.busy.remove(&survey.directory);
-                FoundIn::Directory(survey)
+            FoundIn::Directory(rescan) => {
+                self.busy.remove(&rescan.directory);
+                FoundIn::Directory(rescan)
             }
             FoundIn::File { path, change, zone, link } => {
                 let change = self.files.remove(&path).unwrap_or(change);

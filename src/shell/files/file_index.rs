@@ -8,15 +8,15 @@ use std::sync::Arc;
 
 use smallvec::SmallVec;
 
-use super::entry::TrackedFile;
 use super::link::{IncludedFiles, LinkTarget};
 use super::read::SourceFile;
+use super::tracked_file::TrackedFile;
 use crate::working_copy::Arrival;
 use crate::zone::Name;
 
 /// The known files by zone. Workers borrow them one by one.
 #[derive(Debug, Default)]
-pub(super) struct Entries {
+pub(super) struct FileIndex {
     entries: BTreeMap<Name, Box<Slot>>,
     places: Places,
     /// The zones whose files are links, by the files that these lead to.
@@ -48,7 +48,7 @@ struct Places {
     directories: BTreeMap<PathBuf, usize>,
 }
 
-impl Entries {
+impl FileIndex {
     /// The file of a zone, unless a worker has it.
     pub(super) fn get(&self, origin: &Name) -> Option<&TrackedFile> {
         self.entries.get(origin)?.file.as_ref()
@@ -283,16 +283,16 @@ mod tests {
         text.parse().expect("a name")
     }
 
-    fn at(entries: &Entries, path: &str) -> Vec<String> {
+    fn at(entries: &FileIndex, path: &str) -> Vec<String> {
         entries.at(Path::new(path)).map(Name::to_string).collect()
     }
 
-    fn directories(entries: &Entries) -> Vec<&Path> {
+    fn directories(entries: &FileIndex) -> Vec<&Path> {
         entries.directories().collect()
     }
 
     /// What a worker does that reads the file.
-    fn read(entries: &mut Entries, origin: &Name, paths: &[&str]) {
+    fn read(entries: &mut FileIndex, origin: &Name, paths: &[&str]) {
         let text =
             |path: &&str| SourceFile { places: vec![path.into()], ..SourceFile::unread((*path).into(), path.into()) };
         let file = entries.lend(origin).expect("an entry");
@@ -301,7 +301,7 @@ mod tests {
 
     #[test]
     fn a_file_is_found_by_every_path_where_it_has_a_text_and_by_no_other() {
-        let (a, b, mut entries) = (name("a."), name("b."), Entries::default());
+        let (a, b, mut entries) = (name("a."), name("b."), FileIndex::default());
         entries.add(&a, Path::new("/zones/a.zone"), Arrival::Found);
         entries.add(&b, Path::new("/zones/b.zone"), Arrival::Found);
         entries.add(&a, Path::new("/elsewhere/a.zone"), Arrival::Written);
@@ -338,7 +338,7 @@ mod tests {
 
     #[test]
     fn zones_with_links_to_one_file_are_known() {
-        let (zones, mut entries) = (["a.", "b.", "main."].map(name), Entries::default());
+        let (zones, mut entries) = (["a.", "b.", "main."].map(name), FileIndex::default());
         for zone in &zones {
             entries.add(zone, Path::new(&format!("/zones/{zone}zone")), Arrival::Found);
         }
@@ -359,7 +359,7 @@ mod tests {
 
     #[test]
     fn what_happens_to_a_path_while_a_worker_has_the_file_is_not_lost() {
-        let (a, b, mut entries) = (name("a."), name("b."), Entries::default());
+        let (a, b, mut entries) = (name("a."), name("b."), FileIndex::default());
         entries.add(&a, Path::new("/zones/a.zone"), Arrival::Found);
         let file = entries.lend(&a);
         entries.move_to(&a, "/new/a.zone".into(), Arrival::Switched);

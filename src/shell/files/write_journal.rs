@@ -1,6 +1,6 @@
 //! Writes the texts of a zone file so that a crash neither undoes an edit nor loses a save.
 //!
-//! A save at the moment of a write is swapped out and back, see [`super::caught`], and a crash can leave it beside its
+//! A save at the moment of a write is swapped out and back, see [`super::racing_saves`], and a crash can leave it beside its
 //! file. If there are several texts, a crash can leave some new and others old, which would look like a person's
 //! partial edit. So the texts are recorded before they are written. If a record still exists at the next start, the
 //! node crashed, and the record shows which texts are its own.
@@ -13,10 +13,10 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use super::atomic_write;
 use super::checksum::Hash;
 use super::link::followed;
 use super::read::{Reading, SourceFile};
-use super::write;
 
 /// Texts by the names of their files.
 pub(super) type Texts = BTreeMap<String, Arc<[u8]>>;
@@ -66,13 +66,13 @@ pub(super) fn rewrites(sources: &[SourceFile], before: &Texts, texts: &Texts) ->
 /// the new ones are replaced by the old ones.
 pub(super) fn undo(rewrites: &[Rewrite]) -> io::Result<()> {
     for rewrite in rewrites {
-        let Some(aside) = write::swapped_out(&rewrite.path) else { continue };
+        let Some(aside) = atomic_write::swapped_out(&rewrite.path) else { continue };
         let is_save = !rewrite.is_own(&aside);
-        if is_save && !write::catch(&followed(&rewrite.path)) {
-            write::copy_aside(&rewrite.path, &aside, "orig")?;
+        if is_save && !atomic_write::catch(&followed(&rewrite.path)) {
+            atomic_write::copy_aside(&rewrite.path, &aside, "orig")?;
         }
         // If somebody has saved again since, that save stays in its place.
-        write::end_exchange(&rewrite.path, is_save && rewrite.is_own(&fs::read(&rewrite.path)?))?;
+        atomic_write::end_exchange(&rewrite.path, is_save && rewrite.is_own(&fs::read(&rewrite.path)?))?;
     }
     let is_new = |rewrite: &Rewrite| fs::read(&rewrite.path).ok().filter(|text| hash(text) == rewrite.new);
     if rewrites.last().is_some_and(|main| is_new(main).is_some()) {
@@ -80,7 +80,7 @@ pub(super) fn undo(rewrites: &[Rewrite]) -> io::Result<()> {
     }
     for rewrite in rewrites {
         if let (Some(text), Some(old)) = (is_new(rewrite), &rewrite.old_text) {
-            write::exchange(&rewrite.path, Some(&text), old)?;
+            atomic_write::exchange(&rewrite.path, Some(&text), old)?;
         }
     }
     Ok(())
@@ -89,13 +89,13 @@ pub(super) fn undo(rewrites: &[Rewrite]) -> io::Result<()> {
 /// Copies a text that an interrupted write has left beside its file to a file that a person will find. For writes
 /// without a record, which would tell whose text it is.
 pub(super) fn keep_aside(path: &Path) -> io::Result<Option<PathBuf>> {
-    for save in write::caught(path) {
-        write::copy_aside(path, &write::read_own(&save)?, "orig")?;
+    for save in atomic_write::caught(path) {
+        atomic_write::copy_aside(path, &atomic_write::read_own(&save)?, "orig")?;
         fs::remove_file(save)?;
     }
-    let Some(aside) = write::swapped_out(path) else { return Ok(None) };
-    let kept = write::copy_aside(path, &aside, "orig")?;
-    write::end_exchange(path, false)?;
+    let Some(aside) = atomic_write::swapped_out(path) else { return Ok(None) };
+    let kept = atomic_write::copy_aside(path, &aside, "orig")?;
+    atomic_write::end_exchange(path, false)?;
     Ok(Some(kept))
 }
 
