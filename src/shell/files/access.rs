@@ -28,7 +28,7 @@ pub(super) struct Includable {
     pub secrets: SecretFiles,
 }
 
-/// The access of one zone: to the files below the zone directory and the configured directories. Others may be private.
+/// The access of one zone: to the files below its own directory and the configured directories. Others may be private.
 #[derive(Clone, Copy)]
 pub(super) struct Access<'a> {
     pub includable: &'a Includable,
@@ -113,7 +113,7 @@ impl Access<'_> {
     }
 
     fn allows(self, real: &Path) -> bool {
-        let own = self.main.ancestors().skip(1).take(1 + usize::from(self.origin.has_view()));
+        let own = self.main.parent().into_iter();
         let mut allowed = own.chain(self.includable.directories.iter().map(PathBuf::as_path));
         allowed.any(|allowed| real.starts_with(allowed) || allowed.canonicalize().is_ok_and(|it| real.starts_with(it)))
     }

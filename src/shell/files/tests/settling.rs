@@ -1,4 +1,4 @@
-//! Barrier a file: the answer comes when every save that was complete before is applied or held.
+//! The save barrier: the answer comes when every save that was complete before is applied or held.
 
 use std::fs::{self, OpenOptions};
 use std::io::Write;
