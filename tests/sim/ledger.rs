@@ -125,7 +125,12 @@ impl Ledger {
     /// `first` is the first batch that is stored with this one.
     fn enter(&mut self, machine: usize, batch: Arc<Batch>, first: usize) {
         let (index, incarnation) = (self.entries.len(), batch.incarnation);
-        let request = batch.source.request.as_ref().map(|request| request.id.parse().expect("requests are tickets"));
+        let request = batch
+            .source
+            .request
+            .as_ref()
+            .filter(|_| batch.source.copy_id().is_none())
+            .map(|request| request.id.parse().expect("requests are tickets"));
         let earlier: &[usize] = request.and_then(|request| self.by_ticket.get(&request)).map_or(&[], Vec::as_slice);
         let of_zone = earlier.iter().find(|earlier| self.entries[**earlier].batch.incarnation == incarnation);
         self.repeated.extend(of_zone.map(|earlier| [*earlier, index]));

@@ -47,6 +47,9 @@ pub struct Diagnostic {
     /// Whether the diagnostic is about an out-of-zone record, which is skipped.
     #[serde(skip)]
     pub is_out_of_zone: bool,
+    /// Whether it is about a record of a shared file that the zone excludes.
+    #[serde(skip)]
+    pub is_exclusion: bool,
 }
 
 /// Whether a text has a no-break space, which looks like a blank and divides nothing.
@@ -89,6 +92,7 @@ impl Diagnostic {
             source_line,
             caret: caret as u32,
             is_out_of_zone: false,
+            is_exclusion: false,
         }
     }
 

@@ -232,6 +232,12 @@ impl<'a> Lexer<'a> {
     }
 }
 
+/// The line end of a text's first line.
+pub(super) fn line_end(text: &[u8]) -> &'static str {
+    let first = text.iter().position(|&byte| byte == b'\n');
+    if first.is_some_and(|at| at > 0 && text[at - 1] == b'\r') { "\r\n" } else { "\n" }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -12,8 +12,7 @@ use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
 
-use super::lexer::BOM;
-use super::splice::line_end;
+use super::lexer::{BOM, line_end};
 
 /// What stands for the hexadecimal digits, from 0 to f.
 const LETTERS: &[u8; 16] = b"BCDFGHJKLMPQRVYZ";

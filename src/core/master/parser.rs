@@ -389,7 +389,9 @@ impl<'i> Parser<'i> {
             "the zone differs from this shared file; to use this record again, delete the line `{EXCLUDES}{text}` from {}",
             self.sources[0].path
         );
+        let reported = self.diagnostics.len();
         self.report(place, (extent.start, extent.line), extent.start, Level::Warning, message);
+        self.diagnostics[reported..].iter_mut().for_each(|warning| warning.is_exclusion = true);
         self.excluded.insert(text);
         true
     }

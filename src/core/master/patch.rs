@@ -15,8 +15,9 @@ use plan::{Action, NewRecord, Plan};
 
 use super::entry::{Entry, EntryKind, GenerateEntry, RecordEntry};
 use super::exclusion::{EXCLUDES, Exclusions, exclusions};
+use super::lexer::line_end;
 use super::name_text::name_text;
-use super::splice::{RecordLine, TextEdits, line_end};
+use super::splice::{RecordLine, TextEdits};
 use super::ttl::{MAX_TTL, TtlState};
 use super::{Marker, ZoneFile, rdata};
 use crate::zone::{Name, Rdata, RecordType, Soa, Zone};

@@ -161,9 +161,3 @@ fn gap(blanks: &[u8], old_width: usize, new_width: usize) -> String {
         " ".repeat((old_width + blanks.len()).saturating_sub(new_width).max(1))
     }
 }
-
-/// The line end of a text's first line.
-pub(super) fn line_end(text: &[u8]) -> &'static str {
-    let first = text.iter().position(|&byte| byte == b'\n');
-    if first.is_some_and(|at| at > 0 && text[at - 1] == b'\r') { "\r\n" } else { "\n" }
-}

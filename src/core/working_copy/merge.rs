@@ -8,11 +8,11 @@ use std::sync::Arc;
 use data_encoding::HEXLOWER;
 
 use super::machine::source;
-use super::{Arrival, FileEffect, Hold, SavedText, Text, WorkingCopy};
+use super::{Arrival, FileEffect, Hold, SavedText, Text, WorkingCopy, marker_of};
 use crate::master::Marker;
 use crate::node::{Command, Edit};
 use crate::replica::{ClientRequest, EditSource, FoundVersion, is_added_since};
-use crate::zone::{Change, Name, RecordKey, RecordType, Zone, is_cut_short, records_lost, serial_gt, served_serial};
+use crate::zone::{Change, Name, RecordKey, Zone, is_cut_short, records_lost, serial_gt};
 
 impl WorkingCopy {
     /// The version that a marker names, if it is served or the file has contained it lately.
@@ -102,20 +102,4 @@ impl WorkingCopy {
         let here = self.marker(&*self.served(text.zone.origin())?).copy_id();
         Some(ClientRequest { id: format!("save-{}{}", HEXLOWER.encode(&here), HEXLOWER.encode(&text.hash[..4])), hash })
     }
-}
-
-/// Whether a zone is replicated and has a file on every node. Provisional zones and the catalog are not.
-pub fn is_replicated(zone: &Zone) -> bool {
-    zone.version() != [0; 8] && !zone.is_hidden()
-}
-
-/// The signature of the SOA. Another program makes a zone that has one as a whole.
-pub(super) fn soa_signature(zone: &Zone) -> Option<&[u8]> {
-    let covered = RecordType::SOA.0.to_be_bytes();
-    zone.apex().get(RecordType::RRSIG)?.rdatas().find(|rdata| rdata.starts_with(&covered))
-}
-
-/// The marker in the file of a zone.
-pub fn marker_of(zone: &Zone) -> Marker {
-    Marker::new(served_serial(zone.edited_serial()), zone.edited_version())
 }

@@ -30,14 +30,15 @@ mod shared;
 #[cfg(test)]
 mod tests;
 mod text;
+mod version;
 
 pub use cause::{Hold, HoldReason};
 pub use held::{Decision, FileRemarks, HeldDiagnostic, HeldFile, HeldOn};
 pub use includes::{IncludeBases, UnknownBase};
 pub use machine::{DirectoryKind, FileEffect, FileEvent, WorkingCopy};
-use merge::soa_signature;
-pub use merge::{is_replicated, marker_of};
 pub use note::accepted_note;
 pub use origin::unlikely;
 pub use shared::SharedFile;
 pub use text::{Arrival, SavedText, Text, TextHash};
+use version::soa_signature;
+pub use version::{is_replicated, marker_of};

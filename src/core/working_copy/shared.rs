@@ -35,7 +35,7 @@ impl File {
 }
 
 impl WorkingCopy {
-    /// Records which other zones have this zone's file now. Returns whether the file was held because of them and is free now.
+    /// Records which other zones have this zone's file now. Returns whether that may have begun or ended a hold.
     pub fn share(&mut self, origin: &Name, shared: Option<SharedFile>) -> bool {
         if shared.is_none() && !self.is_shared(origin) {
             return false;
@@ -49,8 +49,9 @@ impl WorkingCopy {
         if is_freed {
             file.state = FileState::Settled;
         }
+        let gets_no_file = shared.as_ref().is_some_and(|shared| !shared.exists);
         file.shared = shared;
-        is_freed
+        is_freed || gets_no_file && !self.compare_shared(origin).is_empty()
     }
 
     /// Whether other zones have this zone's file.

@@ -140,8 +140,8 @@ pub(super) fn open_regular(path: &Path, flags: OFlags) -> io::Result<File> {
     }
     match open(path, flags | OFlags::NONBLOCK) {
         Ok(file) if !file.metadata()?.is_file() => Err(no_file()),
-        // A file server has a lease, and is now asked to give it up.
-        Err(error) if error.kind() == io::ErrorKind::WouldBlock => Err(io::ErrorKind::Interrupted.into()),
+        // A file server has a lease, and must give it up first.
+        Err(error) if error.kind() == io::ErrorKind::WouldBlock => open(path, flags),
         result => result,
     }
 }

@@ -12,6 +12,7 @@ use tokio::sync::oneshot;
 
 use super::access::Includable;
 use super::cache::Cache;
+use super::delays::{PLACED, QUIET, UNDERWAY, UNSEEN};
 use super::file_index::FileIndex;
 use super::held::HeldFiles;
 use super::link::LinkTarget;
@@ -31,23 +32,6 @@ use crate::replica::FileNote;
 use crate::secret_files::SecretFiles;
 use crate::working_copy::{Arrival, DirectoryKind, HoldReason, WorkingCopy, is_replicated};
 use crate::zone::{Name, ViewName, ZoneSet};
-
-/// The delay after a file was closed or renamed. The other steps of an editor's save can follow in this time.
-pub(super) const QUIET: Duration = Duration::from_millis(20);
-
-/// The delay after a file with a single text was renamed to its place, which is the last step of a save. A tool may
-/// rename other files with it.
-pub(super) const PLACED: Duration = Duration::from_millis(5);
-
-/// The delay after a write to a file that is still open. A program that prints a zone line by line may pause for
-/// seconds, and half a zone must not be taken for a whole one. Closing the file ends the delay.
-pub(super) const UNDERWAY: Duration = Duration::from_secs(5);
-
-/// The delay after a change was found without a notification from the system. The writer can finish in this time.
-pub(super) const UNSEEN: Duration = Duration::from_millis(500);
-
-/// The delay after a file changed while it was read.
-pub(super) const MOVING: Duration = Duration::from_millis(400);
 
 /// The arguments of [`ZoneFiles::open`].
 #[derive(Debug)]
@@ -260,13 +244,16 @@ impl ZoneFiles {
         self.follow_link(path, at);
         let is_first = self.scanned_at.replace(rescan.began).is_none();
         self.scan_took = rescan.began.elapsed();
-        let listing = match listing {
+        let mut listing = match listing {
             Ok(listing) => listing,
             Err(error) => return self.directory_trouble(&error),
         };
         if self.held.set_directory(&self.context.directory, None) {
             tracing::info!(directory = %self.context.directory.display(), "the zone directory can be read again");
         }
+        listing.ignored.retain(|path, _| !self.entries.is_included(path));
+        let faulty = Vec::from_iter(self.entries.faulty.iter().filter(|zone| !self.workers.have(zone)).cloned());
+        faulty.iter().for_each(|zone| self.show(zone));
         for path in self.held.set_ignored(&listing.ignored) {
             tracing::warn!(file = %path.display(), why = listing.ignored[&path], "a file in the zone directory is not \
                 used");

@@ -14,7 +14,7 @@ use super::watcher::WatchedDirectories;
 use super::work::{FileWork, FollowUps, Progress, Steps};
 use super::workers::Lane;
 use crate::replica::FileNote;
-use crate::working_copy::{FileEvent, WorkingCopy};
+use crate::working_copy::{FileEvent, HoldReason, WorkingCopy};
 use crate::zone::Name;
 
 impl ZoneFiles {
@@ -169,6 +169,11 @@ impl ZoneFiles {
         if outcome.is_read {
             self.entries.unread.remove(&origin);
         }
+        if self.copy.served(&origin).is_some() {
+            self.entries.faulty.remove(&origin);
+        } else if self.copy.held(&origin).is_some_and(|hold| hold.cause == HoldReason::Errors) {
+            self.entries.faulty.insert(origin.clone());
+        }
         self.may_share |= self.entries.has_includes(&origin) || self.copy.is_shared(&origin);
         let now = Instant::now();
         if matches!(progress, Progress::Untouched) {
@@ -228,9 +233,9 @@ impl ZoneFiles {
     }
 
     /// Updates the entry of the file in the list of held files.
-    fn show(&mut self, origin: &Name) {
+    pub(super) fn show(&mut self, origin: &Name) {
         let path = self.path_of(origin);
-        let hold = self.copy.held(origin);
+        let hold = self.copy.held(origin).filter(|_| !self.entries.is_fragment(origin));
         if self.held.set(origin, &path, hold)
             && let Some(hold) = hold
         {

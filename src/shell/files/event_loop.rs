@@ -11,7 +11,8 @@ use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
-use super::directory::{QUIET, UNSEEN, ZoneFiles};
+use super::delays::{QUIET, UNSEEN};
+use super::directory::ZoneFiles;
 use super::node_requests::{NodeGone, Requests};
 use super::save_barrier::Barriers;
 use super::watcher::{Hint, Watcher};

@@ -23,6 +23,8 @@ pub(super) struct FileIndex {
     links: HashMap<LinkTarget, BTreeSet<Name>>,
     /// The zones whose files were not read yet. They may include any file.
     pub unread: BTreeSet<Name>,
+    /// The zones that do not exist, because their files have errors. Such a file may be meant only for an `$INCLUDE`.
+    pub faulty: BTreeSet<Name>,
 }
 
 /// The place of one file.
@@ -137,6 +139,7 @@ impl FileIndex {
             None => {
                 self.set_link(origin, None);
                 self.unread.remove(origin);
+                self.faulty.remove(origin);
                 let places = self.entries.remove(origin).unwrap_or_default().places;
                 places.iter().for_each(|path| self.places.remove(origin, path));
             }
@@ -150,13 +153,23 @@ impl FileIndex {
             slot.places = file.places().map(Path::to_owned).collect();
             slot.places.iter().for_each(|path| self.places.add(origin, path));
         }
-        slot.sources = Arc::clone(&file.sources);
+        slot.sources = Arc::clone(file.texts());
         slot.file = Some(file);
     }
 
     /// The zones whose files have a text at this path, in the system's form of it.
     pub(super) fn at(&self, path: &Path) -> impl Iterator<Item = &Name> {
         self.places.origins.get(path).into_iter().flatten()
+    }
+
+    /// Whether the file at this path is included by a zone.
+    pub(super) fn is_included(&self, path: &Path) -> bool {
+        self.at(path).any(|zone| self.has_includes(zone) && self.path(zone) != Some(path))
+    }
+
+    /// Whether a file is only named like that of this zone, and is a part of others.
+    pub(super) fn is_fragment(&self, origin: &Name) -> bool {
+        self.faulty.contains(origin) && self.path(origin).is_some_and(|path| self.is_included(path))
     }
 
     pub(super) fn has_includes(&self, origin: &Name) -> bool {
@@ -169,7 +182,7 @@ impl FileIndex {
         for SourceFile { name, places, .. } in
             self.entries.get(origin).iter().flat_map(|slot| slot.sources.iter().skip(1))
         {
-            if places.iter().any(|path| self.at(path).any(|zone| zone != origin)) {
+            if places.iter().any(|path| self.at(path).any(|zone| zone != origin && !self.is_fragment(zone))) {
                 included.shared.insert(name.clone());
             } else if self.unread.is_empty() {
                 included.exclusive.insert(name.clone());

@@ -21,6 +21,7 @@ mod checksum;
 mod compose;
 mod compressed_text;
 mod copies;
+mod delays;
 mod directory;
 mod dispatch;
 mod editor_lock;

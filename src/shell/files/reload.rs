@@ -5,7 +5,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use super::directory::{MOVING, QUIET, UNSEEN};
+use super::delays::{MOVING, QUIET, UNSEEN};
 use super::link::LinkTarget;
 use super::read::{Earlier, FileStamp, Reading, SourceFile, Unread, read, still, unchanged};
 use super::work::FileWork;

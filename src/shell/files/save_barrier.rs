@@ -9,7 +9,8 @@ use std::time::{Duration, Instant};
 
 use tokio::task::JoinSet;
 
-use super::directory::{QUIET, ZoneFiles};
+use super::delays::QUIET;
+use super::directory::ZoneFiles;
 use super::read::still;
 use super::tasks::next_result;
 use super::tracked_file::KnownText;

@@ -7,7 +7,7 @@ use std::time::Duration;
 use std::{fs, io};
 
 use super::atomic_write;
-use super::directory::QUIET;
+use super::delays::QUIET;
 use super::read::{SourceFile, read_opened};
 use super::work::{FileWork, Progress, StagedWrite};
 use super::write_journal::{Composed, rewrites};

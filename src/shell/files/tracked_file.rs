@@ -58,9 +58,14 @@ impl TrackedFile {
         }
     }
 
+    /// Its texts, also if it was read only for the first offer.
+    pub(super) fn texts(&self) -> &Arc<[SourceFile]> {
+        self.reading.as_ref().filter(|_| self.sources.is_empty()).map_or(&self.sources, |offer| &offer.sources)
+    }
+
     /// The paths where the file has a text, in the system's form, with its own path last. A path can appear twice.
     pub(super) fn places(&self) -> impl Iterator<Item = &Path> {
-        let texts = self.sources.iter().flat_map(|source| &source.places).filter(|place| **place != self.path);
+        let texts = self.texts().iter().flat_map(|source| &source.places).filter(|place| **place != self.path);
         texts.chain([&self.path]).map(PathBuf::as_path)
     }
 

@@ -58,7 +58,9 @@ impl ZoneFiles {
 impl FileWork {
     /// Notes the warnings about the present text of the file.
     pub(super) fn remark(&mut self, file: &ZoneFile) {
-        let warnings: Vec<String> = file.warnings().iter().take(MAX_WARNINGS).map(ToString::to_string).collect();
+        let mut warnings = Vec::from_iter(file.warnings());
+        warnings.sort_by_key(|warning| !warning.is_exclusion);
+        let warnings: Vec<String> = warnings.iter().take(MAX_WARNINGS).map(ToString::to_string).collect();
         let path = self.path();
         let entry = self.entry_at(&path, Arrival::Written);
         if entry.warnings.as_ref() != Some(&warnings) {

@@ -7,7 +7,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use super::compose::{adopted, fresh};
-use super::directory::{QUIET, ZoneFiles};
+use super::delays::QUIET;
+use super::directory::ZoneFiles;
 use super::open_writer::has_writer;
 use super::read::{Reading, Unread};
 use super::work::FileWork;

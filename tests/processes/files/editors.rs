@@ -225,12 +225,12 @@ fn a_tree_of_included_files_is_edited_and_written_back_where_the_records_are() {
     // An edit from elsewhere is written to the file that contains the record.
     there.told(&["record", "replace", ORIGIN, "host1", "A", "10.4.0.100"]);
     there.told(&["record", "replace", ORIGIN, "host9", "A", "10.4.0.99"]);
-    let read = |path: &str| fs::read_to_string(part(path)).unwrap_or_default();
+    let read = |path: &str| {
+        let text = fs::read_to_string(part(path)).unwrap_or_default();
+        text.strip_prefix("; grapevine: ").and_then(|it| it.split_once('\n')).unwrap_or_default().1.to_owned()
+    };
     until("it to be written back there", || read("parts/rack/nine") == "; rack nine\nhost9 A 10.4.0.99\n");
-    until("and here", || {
-        let (hosts, expected) = (read("parts/hosts"), "; hosts\nhost1 A 10.4.0.100 ; one\n$INCLUDE rack/nine\n");
-        hosts.split_once('\n').is_some_and(|(marker, rest)| marker.starts_with("; grapevine: ") && rest == expected)
-    });
+    until("and here", || read("parts/hosts") == "; hosts\nhost1 A 10.4.0.100 ; one\n$INCLUDE rack/nine\n");
     cluster.await_files(ORIGIN);
     // An error in it is reported with its own place, and a missing part removes nothing.
     fs::write(part("parts/rack/nine"), "; rack nine\nhost9 A 10.4.0.999\n").expect("ours");
@@ -241,7 +241,9 @@ fn a_tree_of_included_files_is_edited_and_written_back_where_the_records_are() {
     until("the missing part to be shown", || gone(&held(here)));
     cluster.await_answer("host9.example.test.", RecordType::A, &["10.4.0.99"]);
     fs::write(part("parts/rack/nine"), "host9 A 10.4.0.98\n").expect("ours");
-    cluster.await_answer("host9.example.test.", RecordType::A, &["10.4.0.98"]);
+    // Without its marker, the text was not made from the one with the other node's address.
+    cluster.await_answer("host9.example.test.", RecordType::A, &["10.4.0.98", "10.4.0.99"]);
+    assert!(here.told(&["conflict", "list"]).contains("host9.example.test."));
     until("the hold to end", || held(here).is_empty());
     cluster.await_equal();
 }

@@ -9,7 +9,7 @@ use super::PatchWalk;
 use super::plan::{Action, NewRecord};
 use crate::master::entry::{EntryKind, GenerateEntry, RecordEntry};
 use crate::master::exclusion::excluded_text;
-use crate::master::splice::line_end;
+use crate::master::lexer::line_end;
 use crate::zone::{Name, Rdata, RecordType, Soa};
 
 impl PatchWalk<'_> {

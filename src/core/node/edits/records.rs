@@ -144,6 +144,9 @@ impl NodeState {
     /// The source of an edit with this node's name and, for a client's request, a hash of what it asks for.
     pub(super) fn source_of(&self, edit: &Edit) -> EditSource {
         let source = self.signed(&edit.source);
+        if source.copy_id().is_some() {
+            return source;
+        }
         let request = source.request.map(|request| {
             let asked = blake3::hash(&codec::encode(&(&edit.zone, &edit.changes, edit.serial)));
             ClientRequest { hash: *asked.as_bytes().first_chunk().expect("32 bytes have 8"), ..request }

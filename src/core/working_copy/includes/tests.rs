@@ -53,6 +53,7 @@ fn the_golden_bases() {
     let file =
         IncludedFile { hash: [1; 32], texts: vec![(Some(marker(7).written_by("ns1")), vec![2, 3])], is_pruned: true };
     let mut golden = Golden::stored("include-bases");
+    golden.value("IncludedFile", &file);
     golden.value("IncludeBases", &IncludeBases([("hosts.inc".to_owned(), file)].into()));
     golden.check();
 }

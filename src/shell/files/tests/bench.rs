@@ -383,6 +383,11 @@ impl Bench {
         }
     }
 
+    /// The text of a file without the marker in its first line.
+    pub(super) fn read_marked(&self, file: &str) -> String {
+        after_marker(&self.read(file)).to_owned()
+    }
+
     /// Waits until a file equals the served zone, with its serial and marker.
     pub(super) async fn settled(&self, file: &str, origin: &str) {
         self.until(&format!("{file} is written back"), |bench| bench.is_settled(file, origin)).await;
@@ -469,4 +474,8 @@ impl Bench {
         bench.settled("example.zone", "example.").await;
         bench
     }
+}
+
+pub(super) fn after_marker(text: &str) -> &str {
+    text.split_once('\n').filter(|(first, _)| Marker::parse(first.as_bytes()).is_some()).expect("a marker").1
 }

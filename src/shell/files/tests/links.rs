@@ -168,3 +168,14 @@ async fn a_link_that_was_replaced_during_a_scan_is_looked_at_again() {
     files.found(FoundIn::Directory(late));
     assert!(files.due.get(&zone).is_some(), "else it would count as a link for ever");
 }
+
+#[tokio::test]
+async fn an_included_file_that_looks_like_a_zone_file_is_not_reported() {
+    let bench = Bench::new().await;
+    bench.write("common", EXAMPLE);
+    bench.write("hosts.zone", "host 60 A 192.0.2.77\n");
+    bench.until("both are reported", |bench| bench.held().len() == 2).await;
+    bench.write("example.zone", "$INCLUDE common\n$INCLUDE hosts.zone\n");
+    bench.settled("example.zone", "example.").await;
+    bench.until("neither is reported", |bench| bench.held().is_empty()).await;
+}

@@ -4,7 +4,7 @@ use std::fs;
 use std::os::unix::fs::symlink;
 use std::time::{Duration, Instant};
 
-use super::super::directory::UNDERWAY;
+use super::super::delays::UNDERWAY;
 use super::bench::{Bench, EXAMPLE, name, parse};
 use crate::master::Marker;
 use crate::working_copy::Decision;
@@ -214,7 +214,7 @@ async fn an_included_file_is_watched_and_patched() {
         *zone = parse("example.", &format!("{EXAMPLE}host1 A 192.0.2.73\n"));
     });
     bench.settled("example.zone", "example.").await;
-    assert_eq!(bench.read("parts/hosts"), "; the hosts\nhost1 A 192.0.2.73 ; one\n");
+    assert_eq!(bench.read_marked("parts/hosts"), "; the hosts\nhost1 A 192.0.2.73 ; one\n");
     bench.barrier().await;
     assert_eq!(bench.edits("example.").len(), 1);
 }

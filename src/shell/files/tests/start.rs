@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use super::bench::{Bench, EXAMPLE, name, open, parse};
+use super::bench::{Bench, EXAMPLE, after_marker, name, open, parse};
 use crate::files::write_journal::Rewrite;
 use crate::master::ZoneFile;
 use crate::working_copy::Decision;
@@ -277,7 +277,7 @@ async fn a_write_back_of_several_texts_can_be_cut_at_any_step_and_reads_as_no_ed
         bench.settled("example.zone", "example.").await;
         bench.barrier().await;
         assert_eq!(bench.edits("example."), Vec::<Vec<Change>>::new(), "step {step}");
-        assert_eq!(bench.read("parts/hosts"), halves.hosts[0].replace(".71", ".74"), "step {step}");
+        assert_eq!(bench.read_marked("parts/hosts"), halves.hosts[0].replace(".71", ".74"), "step {step}");
         assert!(
             !bench.path("parts/.hosts.grapevine-swap").exists() && !bench.path(".example.zone.grapevine-swap").exists()
         );
@@ -317,7 +317,11 @@ async fn a_save_of_an_included_file_that_a_crash_caught_in_a_write_back_is_found
     let bench = bench.restart(|bench| crashed(bench, &halves, [h1, m0], [Some(&save), None])).await;
     bench.until("the save arrives", |bench| bench.world().has("example.", "host3.example.")).await;
     bench.settled("example.zone", "example.").await;
-    assert_eq!(bench.read("parts/hosts"), format!("{h1}host3 A 192.0.2.93\n"), "and nothing else is undone");
+    assert_eq!(
+        bench.read_marked("parts/hosts"),
+        format!("{}host3 A 192.0.2.93\n", after_marker(h1)),
+        "and nothing else is undone"
+    );
     // Saved once more before the node was back: that save is applied, and the other one is kept.
     let again = format!("{h0}host4 A 192.0.2.94\n");
     let bench = bench.restart(|bench| crashed(bench, &halves, [&again, m0], [Some(&save), None])).await;
