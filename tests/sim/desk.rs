@@ -56,7 +56,7 @@ impl Page {
         let file =
             ZoneFile::parse(MAIN, &texts[MAIN], origin, &mut |name| Ok(texts[name].clone())).expect("it is valid");
         let hash = blake3::hash(&Vec::from_iter(texts.values().cloned()).join(&0)).into();
-        let text = Text { hash, marker: file.marker(), zone: Box::new(file.zone().clone()) };
+        let text = Text::of(&file, hash);
         Page { text, who: who.to_owned(), file: Some(file) }
     }
 

@@ -115,7 +115,11 @@ fn answers_follow_from_the_written_records_and_the_outside_world() {
 
 #[test]
 fn saves_of_any_file_on_any_node_lose_nothing_and_list_their_conflicts() {
-    run_small(file_sets::run, &[], &["conflicts", "carried copies", "main", "hosts.inc", "leases.inc", "common.inc"]);
+    run_small(
+        file_sets::run,
+        &[11, 27],
+        &["conflicts", "carried copies", "main", "hosts.inc", "leases.inc", "common.inc"],
+    );
 }
 
 /// Runs the seeds of a simulation that has a world of its own, and the seeds that once found errors in it. All of

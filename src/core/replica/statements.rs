@@ -7,7 +7,8 @@
 //! them states the RRset anew, removes a record of it, or sets its TTL. An edit that only adds records decides nothing.
 //!
 //! A saved file states the RRsets in which it replaces records. If such a record is gone because another statement has replaced
-//! it, the author has not seen that statement, and its mark stays.
+//! it, the author has not seen that statement, and its mark stays. In a contested RRset, a save replaces only the statements
+//! whose records it removes.
 //!
 //! The marks about the apex are at a name below it, because those at the apex itself say how the zone is signed.
 
@@ -212,8 +213,12 @@ impl ZoneState {
         for (rrset, mut rdatas) in stated {
             let (is_outdated, (owner, rtype)) = (outdated.contains(&rrset), rrset);
             let present = self.rrset(&owner, rtype).unwrap_or_default();
+            let is_superseded = |dots: &[Dot]| {
+                let mut removed = present.records.iter().filter(|record| !rdatas.contains(&record.rdata));
+                removed.any(|record| record.dots().iter().any(|it| dots.contains(it)))
+            };
             let (unseen, seen): (Vec<_>, Vec<_>) =
-                self.marks_about(&owner, rtype).into_iter().partition(|_| is_outdated);
+                self.marks_about(&owner, rtype).into_iter().partition(|(_, dots)| is_outdated && !is_superseded(dots));
             let is_unseen =
                 |record: &&LiveRecord| unseen.iter().any(|(_, dots)| record.dots().iter().all(|it| dots.contains(it)));
             for record in present.records.iter().filter(is_unseen) {
@@ -239,7 +244,8 @@ impl ZoneState {
             let Change::Remove(key) = change else { continue };
             let rrset = (key.owner.clone(), key.rtype);
             if whole.len() < MAX_STATEMENTS && requested.gains(&rrset) {
-                let is_replaced = owners.stamps(key).is_empty() && !self.marks_about(&key.owner, key.rtype).is_empty();
+                let marks = self.marks_about(&key.owner, key.rtype).len();
+                let is_replaced = marks > 1 || marks == 1 && owners.stamps(key).is_empty();
                 outdated.extend(is_replaced.then(|| rrset.clone()));
                 whole.extend((is_replaced || batch.source.origin == EditOrigin::File).then_some(rrset));
             }

@@ -126,10 +126,11 @@ impl Hold {
         Hold::new(HoldReason::Restored, Some(hash), reason)
     }
 
-    pub(super) fn deleted(origin: &Name, hash: TextHash) -> Hold {
+    pub(super) fn deleted(origin: &Name, hash: TextHash, is_shared: bool) -> Hold {
+        let remedy = if is_shared { "other zones share the file, so remove only the link" } else { "remove the file" };
         let reason = format!(
             "the file was made from a zone that has been deleted since; to create the zone again: \
-             `grapevine zone approve {origin}`, if not, remove the file"
+             `grapevine zone approve {origin}`, if not, {remedy}"
         );
         Hold::new(HoldReason::Restored, Some(hash), reason)
     }

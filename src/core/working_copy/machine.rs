@@ -284,7 +284,8 @@ impl WorkingCopy {
         }
         let is_accepted = file.accepted.is_some_and(|accepted| accepted.hash == hash);
         if is_accepted && self.kind == DirectoryKind::Edited && self.served(origin).is_some() {
-            return self.unchanged(origin);
+            self.remember_shared(saved.text);
+            return self.unchanged(origin).into_iter().chain(self.compare_shared(origin)).collect();
         }
         self.decide(saved, false)
     }
@@ -351,6 +352,10 @@ impl WorkingCopy {
         if soa_signature(&text.zone).or(soa_signature(&served)).is_some() {
             return self.decide_whole(saved, &served);
         }
+        // A deployment of a shared file would revert the changes that this zone has of its own.
+        if let Some(before) = self.file(&origin).shared_text().filter(|before| !served.has_same_content(&before.zone)) {
+            return self.merge(saved, &before.zone, |_| false, may_shrink);
+        }
         let (stored, is_shared) = (self.stored.get(&origin).copied(), self.is_shared(&origin));
         let file = self.file(&origin);
         let last = file.accepted.and_then(|accepted| accepted.marker).or(file.note.base()).or(stored);
@@ -395,7 +400,11 @@ impl WorkingCopy {
                 return self.deleted(&origin);
             }
             Some(true) if saved.text.marker.is_some() || self.is_shared(&origin) => {
-                return self.hold(&origin, Hold::deleted(&origin, saved.text.hash), Some(saved));
+                return self.hold(
+                    &origin,
+                    Hold::deleted(&origin, saved.text.hash, self.is_shared(&origin)),
+                    Some(saved),
+                );
             }
             Some(_) => {
                 if let Some(why) = unlikely(&origin).filter(|_| !is_approved) {
@@ -504,7 +513,11 @@ impl WorkingCopy {
         let version = version.map(|zone| Arc::new(zone.clone())).or(served);
         version.iter().filter(|zone| text.marker == Some(marker_of(zone))).for_each(|zone| file.shows(zone));
         let shown = had_kept.then_some(FileEffect::Shown);
-        [FileEffect::Accepted, FileEffect::Outdated].into_iter().chain(shown).collect()
+        [FileEffect::Accepted, FileEffect::Outdated]
+            .into_iter()
+            .chain(shown)
+            .chain(self.compare_shared(saved.origin()))
+            .collect()
     }
 
     fn unchanged(&mut self, origin: &Name) -> Vec<FileEffect> {

@@ -67,6 +67,8 @@ impl WorkingCopy {
             }
         };
         let base = self.last_save(&saved, version).as_ref().unwrap_or(version).without_name_set();
+        // Without a marker, the base is the previous text with its included files.
+        let offset = if text.marker.is_some() { &offset[..] } else { &[] };
         let mut changes = base.preview(offset).unordered_diff(&text.zone);
         // The note must fit the main file's marker, so it has what the included files have missed.
         let merged = (!offset.is_empty()).then(|| Text { zone: Box::new(base.preview(&changes)), ..*text });

@@ -1,8 +1,8 @@
 //! Files that several zones have, such as links to one file for parked domains.
 //!
-//! A text with relative names says something else for each zone. So it is deployed to each of them when it is saved, and
-//! Grapevine does not write it: an edit of one zone would change the others. A marker in it names a version of one zone only
-//! and is ignored.
+//! A text with relative names says something else for each zone. So it is deployed to each of them when it is saved, or
+//! merged into those that differ from it. Grapevine does not write it: an edit of one zone would change the others. A marker in it
+//! names a version of one zone only and is ignored.
 
 use super::file::{File, FileState};
 use super::{FileEffect, Hold, HoldReason, SavedText, Text, WorkingCopy, marker_of};
@@ -26,6 +26,11 @@ impl File {
         let accepted = self.accepted.filter(|_| self.agrees)?;
         let zone = Box::new(Zone::clone(self.shown(accepted.marker?)?));
         Some(Text { hash: accepted.hash, marker: None, zone })
+    }
+
+    /// The last accepted text, if the file is shared.
+    pub(super) fn shared_text(&self) -> Option<Text> {
+        self.shared.as_ref().and_then(|_| self.declared.clone().or_else(|| self.written_text()))
     }
 
     /// Whether others would lose their text with this file.
@@ -54,6 +59,14 @@ impl WorkingCopy {
         is_freed || gets_no_file && !self.compare_shared(origin).is_empty()
     }
 
+    /// Records the text of a shared file that was accepted in the node's last run.
+    pub fn remember_shared(&mut self, text: Text) {
+        let file = self.file(text.zone.origin());
+        if file.shared.is_some() && file.is_known() {
+            file.declared = Some(text);
+        }
+    }
+
     /// Whether other zones have this zone's file.
     pub fn is_shared(&self, origin: &Name) -> bool {
         self.files.get(origin).is_some_and(|file| file.shared.is_some())
@@ -78,7 +91,7 @@ impl WorkingCopy {
         let Some(file) = self.files.get_mut(origin).filter(|file| served.serial() >= file.applied) else {
             return Vec::new();
         };
-        let text = file.declared.clone().or_else(|| file.written_text());
+        let text = file.shared_text();
         // In a directory that several views have, the zone gets no file.
         let Some(shared) = file.shared.as_ref().filter(|it| text.is_some() || !it.exists) else { return Vec::new() };
         let is_free =

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::UnknownBase;
-use crate::master::Marker;
+use crate::master::{Marker, ZoneFile};
 use crate::replica::FoundVersion;
 use crate::zone::{Change, Zone};
 
@@ -19,6 +19,15 @@ pub struct Text {
     pub marker: Option<Marker>,
     /// The zone in the file. Most files have no text under way, so its place is kept small.
     pub zone: Box<Zone>,
+}
+
+impl Text {
+    /// The text of a file with this hash. A record that the main file has only for another TTL ends with the shared one.
+    pub fn of(file: &ZoneFile, hash: TextHash) -> Text {
+        let ended = Vec::from_iter(file.unused_exclusions().into_iter().map(Change::Remove));
+        let zone = if ended.is_empty() { file.zone().clone() } else { file.zone().preview(&ended) };
+        Text { hash, marker: file.marker(), zone: Box::new(zone) }
+    }
 }
 
 /// How a text arrived in its place.

@@ -127,7 +127,7 @@ impl Location {
         let (real, pinned) = match fs::read_link(&handle) {
             Ok(real) => (real, handle),
             // A chroot may lack /proc.
-            Err(_) => (parent.canonicalize()?, parent.canonicalize()?),
+            Err(_) => parent.canonicalize().map(|real| (real.clone(), real))?,
         };
         Ok(Location { real: real.join(name), pinned: pinned.join(name), _directory: Some(directory) })
     }

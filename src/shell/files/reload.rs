@@ -101,11 +101,15 @@ impl FileWork {
     }
 
     /// Restores the offer of a file that the node's last run has read, but not yet marked. A save since then is an edit of it.
-    pub(super) fn remember_offer(&mut self) {
+    /// So is a save of a shared file.
+    pub(super) fn remember_text(&mut self) {
         let Some(text) = self.context.cache.text(&self.origin).and_then(|kept| kept.text()) else { return };
         let mut include = |_: &str| Err("it has one text".to_owned());
         if let Ok(file) = ZoneFile::parse(&self.path().to_string_lossy(), &text, &self.origin, &mut include) {
-            self.copy.offer(file.zone(), file.marker());
+            match self.copy.accepted(&self.origin) {
+                None => self.copy.offer(file.zone(), file.marker()),
+                Some(_) => self.copy.remember_shared(Text::of(&file, blake3::hash(&text).into())),
+            }
         }
     }
 
@@ -125,7 +129,7 @@ impl FileWork {
         let event = match &reading.parsed {
             Err(diagnostics) => FileEvent::Faulty { hash: reading.hash, diagnostics: diagnostics.clone() },
             Ok(file) => FileEvent::Read(Box::new(SavedText {
-                text: Text { hash: reading.hash, marker: file.marker(), zone: Box::new(file.zone().clone()) },
+                text: Text::of(file, reading.hash),
                 arrival,
                 file: path.file_name().unwrap_or_default().to_string_lossy().into_owned(),
                 who: fs::metadata(path).map_or_else(|_| String::new(), |metadata| account::name_of(metadata.uid())),

@@ -1,6 +1,7 @@
 //! Replaces the files of a zone in three steps: stage, commit, finish. The zones of a [`super::batch`] share the syncs of one commit.
 
 use std::collections::BTreeSet;
+use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -31,7 +32,7 @@ impl FileWork {
         self.finish()
     }
 
-    /// Records the write, and puts the new texts beside their files. False if a file has changed.
+    /// Records the write, and puts the new texts beside their files. False if a file has changed or got a hard link.
     fn stage(&self, staged: &mut StagedWrite) -> io::Result<bool> {
         let (main, Composed { texts, before, reading, .. }) = (self.path(), &staged.composed);
         if let Some(directory) = main.parent().filter(|_| self.origin.has_view())
@@ -45,6 +46,9 @@ impl FileWork {
             let target = match before.get(name).map(|old| (old, self.access(&main).open(path))) {
                 None => self.access(&main).locate(path)?,
                 Some((_, Err(error))) if error.kind() == io::ErrorKind::NotFound => return Ok(false),
+                Some((_, Ok(it))) if it.file.metadata()?.nlink() > 1 && self.includes.is_shared(name) => {
+                    return Ok(false);
+                }
                 // A link may lead to another file by now.
                 Some((old, Ok(it))) if it.location.real != *path && read_opened(&it.file)?.0 != *old => {
                     return Ok(false);

@@ -249,8 +249,8 @@ impl FileWork {
         } else if let Some(agreed) = cache.agreed(origin).filter(|agreed| agreed.is_of(&entry.path)) {
             self.copy.remember(origin, agreed.hash, agreed.marker());
         }
-        if self.copy.accepted(&self.origin).is_none() && !self.steps.offer {
-            self.remember_offer();
+        if (self.copy.accepted(&self.origin).is_none() || self.copy.is_shared(&self.origin)) && !self.steps.offer {
+            self.remember_text();
         }
     }
 

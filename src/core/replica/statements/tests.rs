@@ -199,7 +199,9 @@ fn a_save_contests_another_replacement_of_the_same_record_that_its_author_has_no
             }
             second(&mut sites[1]);
             assert_eq!(merge(&mut sites), contested, "{what}, {has_arrived}");
-            sites[0].save(&[2, 3], &[4]);
+            sites[1].save(&[3], &[5]);
+            assert!(contested == 0 || merge(&mut sites) == 1, "{what}: the next save of the copy decides nothing");
+            sites[0].save(&[2, 5], &[4]);
             assert!(contested == 0 || merge(&mut sites) == 0, "{what}: a save that has seen both decides");
         }
     }

@@ -49,6 +49,13 @@ fn a_common_file_that_catches_up_with_the_zone_takes_its_records_back() {
 }
 
 #[test]
+fn a_record_with_a_ttl_of_its_own_ends_with_the_shared_one() {
+    let main = "$INCLUDE common\n; grapevine excludes: mail.example. A 192.0.2.2\nmail 30 A 192.0.2.2\n";
+    let records = |common: &str| crate::working_copy::Text::of(&read(main, common), [0; 32]).zone.record_count();
+    assert_eq!(records(&format!("{HEAD}mail A 192.0.2.2\n")), records(HEAD) + 1);
+}
+
+#[test]
 fn the_golden_bases() {
     let file =
         IncludedFile { hash: [1; 32], texts: vec![(Some(marker(7).written_by("ns1")), vec![2, 3])], is_pruned: true };

@@ -179,3 +179,23 @@ async fn an_included_file_that_looks_like_a_zone_file_is_not_reported() {
     bench.settled("example.zone", "example.").await;
     bench.until("neither is reported", |bench| bench.held().is_empty()).await;
 }
+
+#[tokio::test]
+async fn a_zone_keeps_its_own_change_when_the_common_file_is_saved() {
+    let mut bench = parked().await;
+    let own = EXAMPLE.replace("192.0.2.10", "192.0.2.66");
+    bench.world().edit("a.example.", |content| *content = parse("a.example.", &own));
+    for (host, restarts) in [("running", false), ("stopped", true)] {
+        bench.until("the difference is reported", |bench| bench.holds("a.example.", "is not written")).await;
+        let line = format!("{host} A 192.0.2.77\n");
+        let save = |bench: &Bench| bench.write("main.example.zone", &format!("{EXAMPLE}{line}"));
+        if restarts {
+            bench = bench.restart(save).await;
+        } else {
+            save(&bench);
+        }
+        bench.until("the save arrives", |bench| bench.world().has("a.example.", &format!("{host}.a.example."))).await;
+        let served = bench.world().content("a.example.").expect("it is served");
+        assert_eq!(served.rrsets, parse("a.example.", &format!("{own}{line}")).rrsets);
+    }
+}
