@@ -39,6 +39,8 @@ fn the_server_does_what_its_openapi_document_says() {
         let (url, token) = (format!("{base}{}", url_of(path)), format!("Bearer {}", token.trim()));
         let answer = match method {
             "get" => agent.get(&url).header("Authorization", &token).call(),
+            // A route without a body responds at once, and closes the connection if one is still on its way.
+            _ if body.is_null() => agent.post(&url).header("Authorization", &token).send_empty(),
             _ => {
                 agent.post(&url).header("Authorization", &token).content_type("application/json").send(body.to_string())
             }
