@@ -1,5 +1,8 @@
 #!/usr/bin/env python3
-"""Measures a save that changes every address of a large zone, beside the time to load that file: large_save.py PROGRAM [NAMES [RUNS]]."""
+"""Measures a save that changes every address of a large zone, beside the time to load that file: large_save.py PROGRAM [NAMES [RUNS]].
+
+The file is saved once with its marker, as an editor does, and once without it, as a generator does.
+"""
 import socket
 import statistics
 import subprocess
@@ -32,12 +35,13 @@ def await_answer(address: str) -> tuple[float, float]:
     sys.exit(f"{address} was not served within {DEADLINE} s")
 
 
-def measure(program: str, names: int, home: Path) -> tuple[float, float, float, float]:
+def measure(program: str, names: int, keeps_marker: bool, home: Path) -> tuple[float, float, float, float]:
     """Returns the time to load, the time to serve the save, their ratio, and the longest gap during the save."""
     file = home / "zones/large.test.zone"
     file.parent.mkdir()
     hosts = "".join(f"h{n:07} A 10.{n >> 16}.{n >> 8 & 255}.{n & 255}\n" for n in range(names))
-    file.write_text(f"$TTL 60\n@ SOA ns.test. hm 1 7200 900 604800 60\n@ NS ns.test.\n{hosts}")
+    text = f"$TTL 60\n@ SOA ns.test. hm 1 7200 900 604800 60\n@ NS ns.test.\n{hosts}"
+    file.write_text(text)
     # A node waits for a large file that was written a moment ago.
     time.sleep(1)
     command = [program, "serve", "--zones", "zones", "--data", "data", "--dns", f"127.0.0.1:{PORT}", "--workers", "1"]
@@ -46,7 +50,7 @@ def measure(program: str, names: int, home: Path) -> tuple[float, float, float, 
             load, _ = await_answer("10.0.0.0")
             while node.poll() is None and not file.read_text().startswith("; grapevine:"):
                 time.sleep(1)
-            (home / "new").write_text(file.read_text().replace(" A 10.", " A 11."))
+            (home / "new").write_text((file.read_text() if keeps_marker else text).replace(" A 10.", " A 11."))
             (home / "new").rename(file)
             save, gap = await_answer("11.0.0.0")
         finally:
@@ -56,12 +60,13 @@ def measure(program: str, names: int, home: Path) -> tuple[float, float, float, 
 
 def main(program: str, names: str = "1000000", runs: str = "5") -> None:
     """Prints the median and the range of each figure."""
-    results = []
-    for _ in range(int(runs)):
-        with tempfile.TemporaryDirectory() as home:
-            results.append(measure(str(Path(program).resolve()), int(names), Path(home)))
-    for title, values in zip(["load, s", "save, s", "ratio", "longest gap, s"], zip(*results)):
-        print(f"{title}: {statistics.median(values):.2f} [{min(values):.2f}–{max(values):.2f}]")
+    for kind, keeps_marker in [("with marker", True), ("without marker", False)]:
+        results = []
+        for _ in range(int(runs)):
+            with tempfile.TemporaryDirectory() as home:
+                results.append(measure(str(Path(program).resolve()), int(names), keeps_marker, Path(home)))
+        for title, values in zip(["load, s", "save, s", "ratio", "longest gap, s"], zip(*results)):
+            print(f"{kind}, {title}: {statistics.median(values):.2f} [{min(values):.2f}–{max(values):.2f}]")
 
 
 if __name__ == "__main__":

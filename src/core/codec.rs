@@ -30,8 +30,14 @@ impl DecodeError {
 
 /// Encodes a message.
 pub fn encode<T: Serialize>(message: &T) -> Vec<u8> {
-    bincode::serde::encode_to_vec(message, bincode::config::standard())
-        .expect("messages hold no maps of unknown length and writing to memory does not fail")
+    encode_after(Vec::new(), message)
+}
+
+/// Appends a message to these bytes.
+pub fn encode_after<T: Serialize>(mut bytes: Vec<u8>, message: &T) -> Vec<u8> {
+    bincode::serde::encode_into_std_write(message, &mut bytes, bincode::config::standard())
+        .expect("messages hold no maps of unknown length and writing to memory does not fail");
+    bytes
 }
 
 /// Decodes a message that fills `bytes` exactly.

@@ -46,7 +46,7 @@ enum Purpose {
     /// Something that has happened already. If it fails, it is tried again.
     Change,
     /// The same, but nothing waits for it. A crash may lose it, because it follows from what is stored.
-    History,
+    Derived,
     /// Another attempt.
     Repetition,
 }
@@ -264,7 +264,7 @@ impl Durability {
         id
     }
 
-    /// Writes something that is not an edit of this node, and tries until it is stored. Nothing waits for history alone.
+    /// Writes something that is not an edit of this node, and tries until it is stored.
     pub(super) fn persist(&mut self, writes: Vec<Write>, out: &mut Outbox) {
         if writes.is_empty() {
             return;
@@ -274,8 +274,10 @@ impl Durability {
         if writes.is_empty() {
             return self.go_on(out);
         }
-        let is_history = writes.iter().all(|write| matches!(write, Write::History { .. }));
-        let purpose = if is_history { Purpose::History } else { Purpose::Change };
+        let is_derived = writes
+            .iter()
+            .all(|write| matches!(write, Write::History { .. } | Write::Checkpoint { is_compaction: true, .. }));
+        let purpose = if is_derived { Purpose::Derived } else { Purpose::Change };
         self.send(id, purpose, writes, Vec::new(), out);
     }
 
@@ -339,7 +341,7 @@ impl Durability {
                     return;
                 }
             }
-            Purpose::Change | Purpose::History => {
+            Purpose::Change | Purpose::Derived => {
                 if self.backlog.is_empty() {
                     let what = what_is_lost(&writes);
                     out.report_once(Severity::Error, format!("{what}: {reason}. The node keeps trying"));

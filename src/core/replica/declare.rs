@@ -11,7 +11,7 @@ use super::marks::deployed_mark;
 use super::owner_state::{OwnerState, RrsetState};
 use super::replica::check_content;
 use super::state::ZoneState;
-use super::statements::{self, MAX_STATEMENTS, StatedRrset};
+use super::statements::{self, MAX_STATEMENTS};
 use super::{ActorId, Batch, Dot, EditError, EditOrigin, EditSource, Hlc, Replica, StageError, TtlWrite, packed};
 use crate::zone::rdata::{canonical, may_spell_differently};
 use crate::zone::{
@@ -36,7 +36,7 @@ pub struct Declaration<'a> {
 pub struct Declared {
     /// The batch; `None` if the zone needs no change.
     pub batch: Option<Batch>,
-    /// The changes to the zone, removals first. Empty if the batch only marks records as declared.
+    /// The changes to the zone, removals first unless a file was saved. Empty if the batch only marks records as declared.
     pub changes: Vec<Change>,
 }
 
@@ -71,17 +71,25 @@ impl ZoneState {
             dnames,
             batch,
             needed: false,
-            removed: Vec::new(),
-            added: Vec::new(),
+            changes: Vec::new(),
             stated: 0,
         };
         // The file of a large blocklist does not have its packed rules.
         let is_spared = |owner: &&Name| source.origin == EditOrigin::File && self.served().is_in_set(owner.as_wire());
-        self.owners_to_compare(content).iter().filter(|owner| !is_spared(owner)).for_each(|owner| draft.owner(owner));
+        let mut owners = self.owners_to_compare(content);
+        // No client lists the changes of a saved file, and the order of memory is faster.
+        let is_listed = source.origin != EditOrigin::File;
+        if is_listed {
+            owners.sort_unstable();
+        }
+        owners.iter().filter(|owner| !is_spared(owner)).for_each(|owner| draft.owner(owner));
+        if is_listed {
+            draft.changes.sort_by_key(|change| matches!(change, Change::Add(_)));
+        }
         draft.finish()
     }
 
-    /// The apex, and every other owner that may differ from the declaration, in order.
+    /// The apex, and every other owner that may differ from the declaration.
     fn owners_to_compare(&self, content: &Zone) -> Vec<Name> {
         let is_apex = |owner: &[u8]| owner == self.zone.as_wire();
         let here = self.live_blocks().filter(|block| !is_apex(block.owner()) && !self.is_as_declared(block, content));
@@ -89,7 +97,6 @@ impl ZoneState {
         let new = content.iter().map(NameEntry::owner).filter(|owner| !is_apex(owner) && !is_here(owner));
         let mut owners: Vec<Name> = here.map(Block::owner).chain(new).map(Name::from_valid_wire).collect();
         owners.push(self.zone.clone());
-        owners.sort_unstable();
         owners
     }
 
@@ -112,8 +119,7 @@ struct DeclarationDraft<'a> {
     /// Whether the batch has notes that the next declaration needs. Then the serial rises even if the served records
     /// stay the same. Other notes are only written along with something else.
     needed: bool,
-    removed: Vec<Change>,
-    added: Vec<Change>,
+    changes: Vec<Change>,
     /// The number of statements with marks.
     stated: usize,
 }
@@ -136,15 +142,6 @@ impl DeclarationDraft<'_> {
         let is_stated =
             |owner: &Name, rtype| content.get(owner.as_wire()).is_some_and(|node| node.get(rtype).is_some());
         self.state.forget_removed(owner, &live, is_stated, &mut self.batch);
-    }
-
-    /// Notes what the declaration says about an RRset that it changes, or about which others disagree.
-    fn note(&mut self, statement: &StatedRrset) {
-        // What the cluster makes itself, such as the zones of blocklists, is nobody's statement.
-        if self.stated < MAX_STATEMENTS && self.batch.source.origin != EditOrigin::System {
-            self.stated += 1;
-            self.state.state_rrset(statement, &mut self.batch);
-        }
     }
 
     fn rrset(&mut self, owner: &Name, rtype: RecordType, live: &OwnerState, declared: Option<NameEntry<'_>>) {
@@ -180,7 +177,7 @@ impl DeclarationDraft<'_> {
                     written = true;
                 }
             } else if is_reset || is_stamped || is_marked || is_respelled(rdata) {
-                self.removed.push(Change::Remove(key.clone()));
+                self.changes.push(Change::Remove(key.clone()));
                 self.batch.removes.push((key, record.dots()));
                 gone += 1;
             }
@@ -188,23 +185,29 @@ impl DeclarationDraft<'_> {
         let ttl = wanted.map(|wanted| wanted.ttl);
         let differs = ttl.is_some() && !rrset.records.is_empty() && rrset.ttl() != ttl;
         if differs && missing.is_empty() {
-            self.removed.extend(ttl.map(|ttl| Change::Ttl { owner: owner.clone(), rtype, ttl }));
+            self.changes.extend(ttl.map(|ttl| Change::Ttl { owner: owner.clone(), rtype, ttl }));
         }
-        let is_contested = wanted.is_some() && self.state.is_contested(owner, rtype);
+        let earlier = self.state.marks_about(owner, rtype, live);
+        let is_contested = wanted.is_some() && earlier.len() > 1;
         self.needed |= is_contested;
-        if gone > 0 || differs || !missing.is_empty() || is_contested {
+        // What the cluster makes itself, such as the zones of blocklists, is no client's statement.
+        let may_state = self.stated < MAX_STATEMENTS && self.batch.source.origin != EditOrigin::System;
+        if may_state && (gone > 0 || differs || !missing.is_empty() || is_contested) {
             let statement = statements::declared(self.content, owner, rtype);
-            self.note(&statement.unwrap_or_else(|| statements::removed(owner, rtype)));
+            self.batch
+                .adds
+                .extend(statement.unwrap_or_else(|| statements::removed(owner, rtype)).mark(&self.state.zone));
+            self.batch.removes.extend(earlier);
+            self.stated += 1;
         }
         written |= differs || !missing.is_empty();
         for (rdata, ttl) in missing.into_iter().map(Rdata::new).zip(std::iter::repeat(ttl.unwrap_or_default())) {
             self.batch.adds.push(key(rdata.clone()));
-            self.added.push(Change::Add(Record { owner: owner.clone(), rtype, ttl, rdata }));
+            self.changes.push(Change::Add(Record { owner: owner.clone(), rtype, ttl, rdata }));
         }
         // Every added record comes with the TTL of its RRset. The TTL is removed with the last record.
         if written || (wanted.is_none() && gone > 0 && gone == rrset.records.len()) {
-            let replaces = rrset.ttls.iter().map(|(stamp, _)| stamp.dot).collect();
-            self.batch.ttls.push(TtlWrite { owner: owner.clone(), rtype, ttl, replaces });
+            self.batch.ttls.push(TtlWrite { owner: owner.clone(), rtype, ttl, replaces: rrset.ttl_dots() });
         }
     }
 
@@ -227,12 +230,10 @@ impl DeclarationDraft<'_> {
     fn finish(mut self) -> Result<Declared, EditError> {
         let soa = self.content.soa();
         self.batch.soa = self.state.soa.difference(soa);
-        let mut changes = Vec::new();
+        let mut changes = self.changes;
         if self.batch.soa != Default::default() {
-            changes.push(Change::Soa(soa.clone()));
+            changes.insert(0, Change::Soa(soa.clone()));
         }
-        changes.append(&mut self.removed);
-        changes.append(&mut self.added);
         let serial = Some(soa.serial).filter(|serial| serial_gt(*serial, self.state.soa().serial));
         if changes.is_empty() && serial.is_none() && !self.needed {
             return Ok(Declared { batch: None, changes });

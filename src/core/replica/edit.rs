@@ -2,15 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use hashbrown::{DefaultHashBuilder, HashSet};
-use indexmap::IndexMap;
-
 use super::edit_error::{EditError, refuse_reserved};
 use super::owner_cache::OwnerCache;
-use super::owner_state::{OwnerState, RrsetState};
+use super::owner_order::OwnerOrder;
+use super::rrset_edit::RrsetEdit;
 use super::state::ZoneState;
-use super::{Batch, Dot, EditOrigin, EditSource, Hlc, SoaChange, TtlWrite};
-use crate::zone::{Change, Name, Prerequisite, RecordKey, RecordType, receivable, serial_gt, served_serial};
+use super::statements::{MAX_STATEMENTS, Stating};
+use super::{Batch, Dot, EditOrigin, EditSource, Hlc, SoaChange};
+use crate::zone::{Change, Name, Prerequisite, RecordKey, RecordType, Soa, receivable, serial_gt, served_serial};
 
 /// What a client says about its edit, besides the changes.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -55,25 +54,33 @@ impl ZoneState {
         edit.changes.iter().filter_map(Change::rtype).try_for_each(refuse_reserved)?;
         self.refuse_packed(edit)?;
         let mut batch = self.empty_batch(dot, hlc, edit.source);
-        let mut requested = RequestedRrsets::default();
-        let none = BTreeSet::new();
-        let whole = match edit.mode {
-            EditMode::OnTerms(terms) => {
+        let stating = match (edit.mode, edit.source.origin) {
+            (EditMode::OnTerms(terms), _) => {
                 self.expect(terms.expect)?;
                 self.check_seen(&terms.seen)?;
-                &terms.whole
+                Stating::Whole(&terms.whole)
             }
-            _ => &none,
+            (EditMode::Together, EditOrigin::File) => Stating::Replacements,
+            (EditMode::Together, EditOrigin::System) => Stating::ContestedReplacements,
+            _ => Stating::Nothing,
         };
         let resolved = match edit.mode {
             EditMode::Together => None,
             EditMode::InOrder | EditMode::OnTerms(_) => Some(self.resolve(edit.changes)?),
             EditMode::Update(prerequisites) => Some(self.resolve_update(prerequisites, edit.changes)?),
         };
-        let owners = OwnerCache::new(self);
-        for change in resolved.as_deref().unwrap_or(edit.changes) {
-            self.prepare_change(change, &owners, &mut batch, &mut requested);
+        let changes = resolved.as_deref().unwrap_or(edit.changes);
+        let soa = changes.iter().rev().find_map(|change| if let Change::Soa(soa) = change { Some(soa) } else { None });
+        batch.soa = soa.map(|soa| self.soa.difference(soa)).unwrap_or_default();
+        let mut implied = Vec::from_iter(self.retire_placeholder(changes, &mut batch.soa));
+        if let Stating::Whole(whole) = stating {
+            // A statement resolves a conflict even if it changes no record.
+            implied
+                .extend(whole.iter().map(|(owner, rtype)| Change::RemoveRrset { owner: owner.clone(), rtype: *rtype }));
         }
+        let servers = self.prepare_rrsets(changes, &implied, stating, &mut batch);
+        self.keep_apex_ns(soa, servers)?;
+        let owners = OwnerCache::new(self);
         for change in edit.changes {
             match change {
                 Change::SignBy(plan) => self.sign_by(plan, &mut batch),
@@ -81,19 +88,6 @@ impl ZoneState {
                 _ => {}
             }
         }
-        self.retire_placeholder(&mut batch, &mut requested);
-        if self.zone.has_view() {
-            self.keep_overlay_ns(edit.changes, &requested)?
-        } else {
-            self.keep_apex_ns(&requested)?
-        }
-        match (edit.mode, edit.source.origin) {
-            (EditMode::Together, EditOrigin::File | EditOrigin::System) => {
-                self.note_replacements(edit.changes, &owners, &requested, &mut batch)
-            }
-            _ => self.note_statements(whole, &none, &requested, &mut batch),
-        }
-        self.prepare_ttls(&mut batch, requested.rrsets);
         self.finish_batch(batch, edit.serial)
     }
 
@@ -169,64 +163,37 @@ impl ZoneState {
         }
     }
 
-    pub(super) fn prepare_change(
+    /// Adds the changes to the batch, RRset by RRset. If they change the NS RRset of the apex, returns its new size.
+    fn prepare_rrsets(
         &self,
-        change: &Change,
-        owners: &OwnerCache<'_>,
+        changes: &[Change],
+        implied: &[Change],
+        stating: Stating<'_>,
         batch: &mut Batch,
-        requested: &mut RequestedRrsets,
-    ) {
-        match change {
-            Change::Add(record) => {
-                let (key, live) = (record.key(), owners.live(&record.owner));
-                if live.stamps_of(&key).is_empty() {
-                    if requested.added.insert(key.clone()) {
-                        // Every added record comes with the TTL of its RRset, so that the TTL survives any concurrent
-                        // edit.
-                        let rrset = requested.rrset(&record.owner, record.rtype);
-                        rrset.ttl = Some(record.ttl);
-                        rrset.gained += 1;
-                        batch.adds.push(key);
-                    }
-                } else if ttl_differs(&live, record.rtype, record.ttl) {
-                    requested.rrset(&record.owner, record.rtype).ttl = Some(record.ttl);
+    ) -> Option<usize> {
+        let mut order = OwnerOrder::with_capacity(changes.len() / 2);
+        let mut sorted = order.sort(changes.iter().chain(implied).filter_map(|change| Some((change.owner()?, change))));
+        let (mut statements, mut servers) = (0, None);
+        let owners = order.into_owners();
+        batch.ttls.reserve_exact(owners.len());
+        batch.removes.reserve_exact(changes.iter().filter(|change| matches!(change, Change::Remove(_))).count());
+        batch.adds.reserve_exact(changes.len() + owners.len().min(MAX_STATEMENTS));
+        for (owner, changes) in owners.into_iter().zip(sorted.chunk_by_mut(|a, b| a.0 == b.0)) {
+            let live = self.live(owner);
+            changes.sort_by_key(|(_, change)| change.rtype());
+            for changes in changes.chunk_by(|a, b| a.1.rtype() == b.1.rtype()) {
+                let Some(rtype) = changes[0].1.rtype() else { continue };
+                let mut edit = RrsetEdit::new(owner, rtype, &live);
+                changes.iter().for_each(|(_, change)| edit.prepare(change, self, batch));
+                batch.ttls.extend(edit.ttl_write());
+                let stating = if statements < MAX_STATEMENTS { stating } else { Stating::Nothing };
+                statements += usize::from(self.note_statement(&edit, stating, batch));
+                if rtype == RecordType::NS && *owner == self.zone && edit.has_effect() {
+                    servers = Some(edit.rdatas.len());
                 }
             }
-            Change::Remove(key) => {
-                let live = owners.live(&key.owner);
-                let stamps = live.stamps_of(key);
-                if !stamps.is_empty() && requested.removed.insert(key.clone()) {
-                    let dots = stamps.iter().map(|stamp| stamp.dot).collect();
-                    batch.adds.extend(self.mark_of_removal(key, &live));
-                    batch.removes.push((key.clone(), dots));
-                    requested.rrset(&key.owner, key.rtype).lost += 1;
-                }
-            }
-            Change::Ttl { owner, rtype, ttl } => {
-                if ttl_differs(&owners.live(owner), *rtype, *ttl) {
-                    requested.rrset(owner, *rtype).ttl = Some(*ttl);
-                }
-            }
-            Change::Soa(soa) => batch.soa = self.soa.difference(soa),
-            // [`ZoneState::resolve`] has replaced these changes.
-            Change::AddDefault(_)
-            | Change::RemoveRrset { .. }
-            | Change::RemoveOwner { .. }
-            | Change::SignBy(_)
-            | Change::Observe(_) => {}
         }
-    }
-
-    /// Adds the writes for the requested TTLs. The TTL of an RRset is removed with its last record.
-    fn prepare_ttls(&self, batch: &mut Batch, requested: ByRrset<RequestedRrset>) {
-        for ((owner, rtype), request) in requested {
-            let set = self.rrset(&owner, rtype);
-            if request.ttl.is_none() && !request.empties(set.as_ref()) {
-                continue;
-            }
-            let replaces = set.map(|set| set.ttls.iter().map(|(stamp, _)| stamp.dot).collect()).unwrap_or_default();
-            batch.ttls.push(TtlWrite { owner, rtype, ttl: request.ttl, replaces });
-        }
+        servers
     }
 
     /// The floor for a serial written by a person; `None` if it is not above the one served.
@@ -242,84 +209,22 @@ impl ZoneState {
         Ok(None)
     }
 
-    /// An overlay needs NS records only beside an SOA record of its own.
-    fn keep_overlay_ns(&self, changes: &[Change], requested: &RequestedRrsets) -> Result<(), EditError> {
-        let soa = changes.iter().rev().find_map(|change| if let Change::Soa(soa) = change { Some(soa) } else { None });
-        let (request, unchanged) =
-            (requested.rrsets.get(&(self.zone.clone(), RecordType::NS)), RequestedRrset::default());
-        let has_none = request.unwrap_or(&unchanged).empties(self.rrset(&self.zone, RecordType::NS).as_ref());
-        if has_none && (soa.is_some() || request.is_some()) && !soa.unwrap_or(&self.soa()).is_inherited() {
-            return Err(EditError::Invalid(format!("{} needs NS records of its own beside its SOA record", self.zone)));
+    /// Refuses an edit that leaves no NS record at the apex. An overlay needs one only beside an SOA record of its own. The
+    /// arguments are the SOA and the number of NS records after the edit, if it changes them.
+    fn keep_apex_ns(&self, soa: Option<&Soa>, servers: Option<usize>) -> Result<(), EditError> {
+        let zone = &self.zone;
+        if servers == Some(0) && !zone.has_view() {
+            return Err(EditError::Invalid(format!("zone {zone} would lose its last NS record at the apex")));
+        }
+        let servers = servers.or_else(|| soa.map(|_| self.live(zone).records(RecordType::NS).len()));
+        if servers == Some(0) && zone.has_view() && !soa.unwrap_or(&self.soa()).is_inherited() {
+            return Err(EditError::Invalid(format!("{zone} needs NS records of its own beside its SOA record")));
         }
         Ok(())
     }
-
-    fn keep_apex_ns(&self, requested: &RequestedRrsets) -> Result<(), EditError> {
-        let request = requested.rrsets.get(&(self.zone.clone(), RecordType::NS)).filter(|request| request.lost > 0);
-        if request.is_some_and(|request| request.empties(self.rrset(&self.zone, RecordType::NS).as_ref())) {
-            return Err(EditError::Invalid(format!("zone {} would lose its last NS record at the apex", self.zone)));
-        }
-        Ok(())
-    }
-}
-
-fn ttl_differs(live: &OwnerState, rtype: RecordType, ttl: u32) -> bool {
-    live.get(rtype).is_some_and(|rrset| !rrset.records.is_empty() && rrset.ttl() != Some(ttl))
 }
 
 /// The refusal of a record with which a secondary would refuse the whole zone.
 pub(super) fn unreceivable(owner: &Name, rtype: RecordType, why: &str) -> EditError {
     EditError::Invalid(format!("{rtype} at {owner}: {why}; some secondaries refuse a zone with it"))
-}
-
-/// Values by RRset, in the order of an edit. Sorting a million names would take most of its time.
-pub(super) type ByRrset<T> = IndexMap<(Name, RecordType), T, DefaultHashBuilder>;
-
-/// The RRsets that an edit changes.
-#[derive(Default)]
-pub(super) struct RequestedRrsets {
-    added: HashSet<RecordKey>,
-    removed: HashSet<RecordKey>,
-    rrsets: ByRrset<RequestedRrset>,
-}
-
-/// The requested changes of one RRset.
-#[derive(Default)]
-struct RequestedRrset {
-    ttl: Option<u32>,
-    gained: usize,
-    lost: usize,
-}
-
-impl RequestedRrsets {
-    fn rrset(&mut self, owner: &Name, rtype: RecordType) -> &mut RequestedRrset {
-        self.rrsets.entry((owner.clone(), rtype)).or_default()
-    }
-
-    /// The RRsets about which the edit decides: it removes records, or sets the TTL alone.
-    pub(super) fn decided(&self) -> impl Iterator<Item = &(Name, RecordType)> {
-        let decides = |request: &RequestedRrset| request.lost > 0 || request.gained == 0;
-        self.rrsets.iter().filter(move |(_, request)| decides(request)).map(|(rrset, _)| rrset)
-    }
-
-    pub(super) fn has(&self, rrset: &(Name, RecordType)) -> bool {
-        self.rrsets.contains_key(rrset)
-    }
-
-    /// Whether the edit adds a record to an RRset.
-    pub(super) fn gains(&self, rrset: &(Name, RecordType)) -> bool {
-        self.rrsets.get(rrset).is_some_and(|request| request.gained > 0)
-    }
-
-    /// The new TTL of an RRset, if it has one.
-    pub(super) fn ttl(&self, owner: &Name, rtype: RecordType) -> Option<u32> {
-        self.rrsets.get(&(owner.clone(), rtype)).and_then(|request| request.ttl)
-    }
-}
-
-impl RequestedRrset {
-    /// Whether the RRset has no records after the edit.
-    fn empties(&self, set: Option<&RrsetState>) -> bool {
-        self.gained == 0 && self.lost == set.map_or(0, |set| set.records.len())
-    }
 }

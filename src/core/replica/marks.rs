@@ -64,8 +64,7 @@ impl OwnerState {
     }
 
     fn all_marks(&self) -> impl Iterator<Item = (&LiveRecord, RecordType, &[u8])> {
-        let marks = self.get(RecordType::RESERVED).into_iter().flat_map(|rrset| &rrset.records);
-        marks.filter_map(|mark| {
+        self.records(RecordType::RESERVED).iter().filter_map(|mark| {
             let (rtype, rdata) = mark.rdata.as_wire().split_first_chunk()?;
             Some((mark, RecordType(u16::from_be_bytes(*rtype)), rdata))
         })
@@ -82,8 +81,7 @@ impl OwnerState {
     }
 
     pub(super) fn holds(&self, rtype: RecordType, rdata: &[u8]) -> bool {
-        let records = self.get(rtype).map(|rrset| &rrset.records);
-        records.is_some_and(|records| records.binary_search_by(|record| record.rdata.as_wire().cmp(rdata)).is_ok())
+        self.records(rtype).binary_search_by(|record| record.rdata.as_wire().cmp(rdata)).is_ok()
     }
 }
 
@@ -101,8 +99,7 @@ impl ZoneState {
         let mut found = Vec::new();
         for block in self.live_blocks().filter(|block| !block.extra().is_empty()) {
             let (owner, live) = (Name::from_valid_wire(block.owner()), self.live_in(block));
-            let marks = live.get(RecordType::RESERVED).into_iter().flat_map(|rrset| &rrset.records);
-            found.extend(marks.map(|mark| RecordKey {
+            found.extend(live.records(RecordType::RESERVED).iter().map(|mark| RecordKey {
                 owner: owner.clone(),
                 rtype: RecordType::RESERVED,
                 rdata: mark.rdata.clone(),
@@ -136,8 +133,8 @@ impl ZoneState {
 
     /// The mark that removing a record leaves; `None` if the record was never declared or is marked already. The
     /// catalog is never declared. `live` is the content of the record's owner.
-    pub(super) fn mark_of_removal(&self, key: &RecordKey, live: &OwnerState) -> Option<RecordKey> {
-        let declared = live.stamps_of(key).iter().any(|stamp| stamp.is_declared(self.genesis));
-        mark(key).filter(|mark| declared && !self.served().is_hidden() && live.stamps_of(mark).is_empty())
+    pub(super) fn mark_of_removal(&self, key: &RecordKey, record: &LiveRecord, live: &OwnerState) -> Option<RecordKey> {
+        let declared = record.stamps.iter().any(|stamp| stamp.is_declared(self.genesis));
+        mark(key).filter(|mark| declared && !self.served().is_hidden() && !live.holds(mark.rtype, mark.rdata.as_wire()))
     }
 }

@@ -18,20 +18,15 @@ const MIN_RECORDS: usize = 16;
 pub(super) struct OwnerCache<'s> {
     state: &'s ZoneState,
     large: RefCell<BTreeMap<Name, Rc<OwnerState>>>,
-    /// The changes of one owner usually follow each other.
-    last: RefCell<Option<(Name, Rc<OwnerState>)>>,
 }
 
 impl<'s> OwnerCache<'s> {
     pub(super) fn new(state: &'s ZoneState) -> Self {
-        OwnerCache { state, large: RefCell::default(), last: RefCell::default() }
+        OwnerCache { state, large: RefCell::default() }
     }
 
     /// The live content of an owner.
     pub(super) fn live(&self, owner: &Name) -> Rc<OwnerState> {
-        if let Some((_, live)) = self.last.borrow().as_ref().filter(|(last, _)| last == owner) {
-            return Rc::clone(live);
-        }
         if let Some(live) = self.large.borrow().get(owner) {
             return Rc::clone(live);
         }
@@ -39,7 +34,6 @@ impl<'s> OwnerCache<'s> {
         if live.with_marks().map(|(_, rrset)| rrset.records.len()).sum::<usize>() >= MIN_RECORDS {
             self.large.borrow_mut().insert(owner.clone(), Rc::clone(&live));
         }
-        self.last.replace(Some((owner.clone(), Rc::clone(&live))));
         live
     }
 

@@ -41,6 +41,11 @@ impl OwnerState {
         self.place(rtype).ok().map(|at| &self.0[at].1)
     }
 
+    /// The live records of a type.
+    pub(super) fn records(&self, rtype: RecordType) -> &[LiveRecord] {
+        self.get(rtype).map_or(&[], |rrset| &rrset.records)
+    }
+
     /// Adds an RRset, or replaces it.
     pub(super) fn insert(&mut self, rtype: RecordType, rrset: RrsetState) {
         match self.place(rtype) {
@@ -130,7 +135,12 @@ impl RrsetState {
         self.ttls.last().map(|(_, ttl)| *ttl)
     }
 
-    fn record(&self, rdata: &Rdata) -> Option<&LiveRecord> {
+    /// The edits whose TTL writes were not replaced.
+    pub(super) fn ttl_dots(&self) -> Vec<Dot> {
+        self.ttls.iter().map(|(stamp, _)| stamp.dot).collect()
+    }
+
+    pub(super) fn record(&self, rdata: &Rdata) -> Option<&LiveRecord> {
         self.records.binary_search_by(|record| record.rdata.cmp(rdata)).ok().map(|at| &self.records[at])
     }
 
@@ -142,10 +152,7 @@ impl RrsetState {
                     stamps.insert(place, stamp);
                 }
             }
-            Err(at) => {
-                let stamps = std::iter::once(stamp).collect();
-                self.records.insert(at, LiveRecord { rdata: rdata.clone(), stamps });
-            }
+            Err(at) => self.records.insert(at, LiveRecord { rdata: rdata.clone(), stamps: [stamp].into() }),
         }
     }
 

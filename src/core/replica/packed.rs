@@ -81,9 +81,7 @@ pub(super) fn pack_in_full(live: &OwnerState) -> Vec<u8> {
     if live.is_empty() {
         return Vec::new();
     }
-    let mut extra = vec![FULL];
-    extra.extend_from_slice(&codec::encode(live));
-    extra
+    codec::encode_after(Vec::with_capacity(8 * STAMP), &(FULL, live))
 }
 
 /// The common stamp of all records and TTLs, if there is only one.
@@ -112,9 +110,9 @@ fn try_unpack(block: &Block, genesis: Stamp) -> Result<OwnerState, BlockError> {
     };
     let mut live = OwnerState::default();
     for rrset in block.rrsets().filter(|rrset| rrset.rtype != RecordType::SOA) {
-        let record = |rdata| LiveRecord { rdata: Rdata::new(rdata), stamps: std::iter::once(stamp).collect() };
+        let record = |rdata| LiveRecord { rdata: Rdata::new(rdata), stamps: [stamp].into() };
         let records = rrset.rdatas().map(record).collect();
-        let ttls = std::iter::once((stamp, rrset.ttl)).collect();
+        let ttls = [(stamp, rrset.ttl)].into();
         live.insert(rrset.rtype, RrsetState { records, ttls });
     }
     Ok(live)
@@ -140,11 +138,6 @@ pub(super) fn sole_stamp(block: &Block, genesis: Stamp) -> Option<Stamp> {
 
 /// A substitute for the stamp of the first content, for functions that only know the served zone.
 const SOME_GENESIS: Stamp = Stamp { hlc: Hlc(0), dot: Dot { actor: ActorId([0; 16]), seq: 0 } };
-
-/// Whether a block has the complete live content, as every owner with a mark has.
-pub(super) fn is_in_full(block: &Block) -> bool {
-    block.extra().first() == Some(&FULL)
-}
 
 /// The live content of the apex of a served version. `None` if it was not replicated.
 pub(super) fn live_at_apex(block: &Block) -> Option<OwnerState> {

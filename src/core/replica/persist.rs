@@ -52,6 +52,8 @@ pub enum Write {
         state: StateChunks,
         /// Journal entries before this position may be deleted.
         keep_from: u64,
+        /// Whether the last checkpoint and the journal lead to this state, so that a crash may lose the write.
+        is_compaction: bool,
     },
     /// Delete the checkpoint and the journal of an incarnation.
     Forget {

@@ -3,10 +3,8 @@
 //! Every served zone has an NS record at its apex, but some tools make a zone first and its name servers later. Such a zone has
 //! an invented server until an edit, made in any way, brings a real one.
 
-use super::edit::RequestedRrsets;
-use super::owner_cache::OwnerCache;
+use super::SoaChange;
 use super::state::ZoneState;
-use super::{Batch, SoaChange};
 use crate::zone::{Change, Name, Rdata, RecordKey, RecordType, Soa};
 
 /// The invented name. PowerDNS has it in the SOA of new zones.
@@ -18,17 +16,17 @@ pub fn no_server() -> Rdata {
 }
 
 impl ZoneState {
-    /// Removes the invented server, from the SOA record too, if the batch adds another.
-    pub(super) fn retire_placeholder(&self, batch: &mut Batch, requested: &mut RequestedRrsets) {
-        let invented = no_server();
-        let is_server =
-            |key: &&RecordKey| key.rtype == RecordType::NS && key.owner == self.zone && key.rdata != invented;
-        let Some(mname) = batch.adds.iter().find(is_server).map(|key| key.rdata.clone()) else { return };
-        if batch.soa == SoaChange::default() && self.soa().mname == invented {
-            batch.soa = self.soa.difference(&Soa { mname, ..self.soa() });
+    /// The removal of the invented server, if the changes add another. That one takes its place in the SOA record too.
+    pub(super) fn retire_placeholder(&self, changes: &[Change], soa: &mut SoaChange) -> Option<Change> {
+        let added =
+            changes.iter().filter_map(|change| if let Change::Add(record) = change { Some(record) } else { None });
+        let mut servers = added.filter(|record| record.rtype == RecordType::NS && record.owner == self.zone);
+        let server = servers.find(|record| record.rdata != no_server() && self.stamps(&record.key()).is_empty())?;
+        if *soa == SoaChange::default() && self.soa().mname == no_server() {
+            *soa = self.soa.difference(&Soa { mname: server.rdata.clone(), ..self.soa() });
         }
-        let key = RecordKey { owner: self.zone.clone(), rtype: RecordType::NS, rdata: invented };
-        self.prepare_change(&Change::Remove(key), &OwnerCache::new(self), batch, requested);
+        let invented = RecordKey { rdata: no_server(), ..server.key() };
+        (!self.stamps(&invented).is_empty()).then_some(Change::Remove(invented))
     }
 }
 

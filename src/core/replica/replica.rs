@@ -18,7 +18,7 @@ use super::{
     Batch, Catalog, CatalogDraft, Digest, Dot, EditError, HistoryHead, Hlc, IncarnationId, StateChunks, StoredState,
     VersionHash, VersionVector, Write, catalog_genesis,
 };
-use crate::zone::{Change, Name, RecordType, Zone, ZoneSet, catalog_name, receivable};
+use crate::zone::{Change, Name, RecordType, Zone, ZoneSet, catalog_name, is_wire_at_or_below, receivable};
 
 /// All zones of one node.
 #[derive(Clone, Debug)]
@@ -370,7 +370,7 @@ impl Replica {
                 let mut zone = ZoneReplica::new(state.clone(), false);
                 // A failing disk may have stored an unacknowledged edit without the state that it is based on.
                 changed.writes.push(Write::Forget { zone: state.zone().clone(), incarnation });
-                changed.writes.push(zone.checkpoint_as(chunks, in_flight));
+                changed.writes.push(zone.checkpoint_as(chunks, in_flight, false));
                 self.zones.insert(incarnation, Box::new(zone));
             }
         }
@@ -438,12 +438,7 @@ impl Replica {
         let point = |zone: &ZoneReplica| (incarnation, (zone.state().serial(), zone.state().version().hash()));
         changed.points.extend(self.get(incarnation).map(point));
         let in_flight = self.staged.get(&incarnation).copied();
-        if let Some(zone) = self.get_mut(incarnation)
-            && zone.wants_checkpoint()
-        {
-            let checkpoint = zone.checkpoint(in_flight);
-            changed.writes.push(checkpoint);
-        }
+        changed.writes.extend(self.get_mut(incarnation).and_then(|zone| zone.compaction(in_flight)));
         changed.writes.append(&mut self.leftover);
         if incarnation == self.catalog_id {
             let before = self.listed_from.clone();
@@ -500,7 +495,7 @@ pub fn check_content(content: &Zone) -> Result<(), EditError> {
         return invalid(format!("zone {origin} has no NS record at its apex"));
     }
     for node in content.iter() {
-        if !node.owner().ends_with(origin.as_wire()) || !node.name().is_at_or_below(origin) {
+        if !is_wire_at_or_below(node.owner(), origin.as_wire()) {
             return invalid(format!("{} is not in zone {origin}", node.name()));
         }
         for rrset in node.rrsets() {

@@ -34,7 +34,7 @@ impl Scratch {
 
 /// Applies another node's batch to a copy of the state, so that a panic does not damage the state. Returns the new
 /// state and the changed owners.
-pub(super) fn try_batch(state: &ZoneState, batch: &Batch) -> Result<(ZoneState, Vec<Name>), ApplyError> {
+pub(super) fn try_batch<'b>(state: &ZoneState, batch: &'b Batch) -> Result<(ZoneState, Vec<&'b Name>), ApplyError> {
     let attempt = || {
         let mut next = state.clone();
         next.apply(batch).map(|owners| (next, owners))

@@ -11,11 +11,9 @@
 //!
 //! Invariant: two states with equal version vectors are equal, whatever the order of their batches.
 
-use hashbrown::DefaultHashBuilder;
-use indexmap::IndexMap;
-
 use super::digest::{Accumulator, Digest};
 use super::drift::Drift;
+use super::owner_order::OwnerOrder;
 use super::owner_state::{OwnerState, RrsetState, Stamps};
 use super::projection::project;
 use super::soa::SoaRegisters;
@@ -213,11 +211,6 @@ impl ZoneState {
         owners
     }
 
-    /// Whether an owner can have marks. Most have none, and need not be unpacked to see that.
-    pub(super) fn may_have_marks(&self, owner: &Name) -> bool {
-        self.served.block(owner.as_wire()).is_some_and(packed::is_in_full)
-    }
-
     /// The digest of the live content.
     pub fn digest(&self) -> Digest {
         self.accumulator.finish(&codec::encode(&(&self.soa, self.base)))
@@ -275,8 +268,8 @@ impl ZoneState {
         self.live_blocks().map(|block| Name::from_valid_wire(block.owner()))
     }
 
-    /// Applies a batch and returns the apex and the changed owners, in canonical order.
-    pub fn apply(&mut self, batch: &Batch) -> Result<Vec<Name>, ApplyError> {
+    /// Applies a batch and returns the apex and the changed owners.
+    pub fn apply<'b>(&mut self, batch: &'b Batch) -> Result<Vec<&'b Name>, ApplyError> {
         if self.version.contains(batch.dot) {
             return Err(ApplyError::Known);
         }
@@ -292,38 +285,40 @@ impl ZoneState {
         }
         #[cfg(test)]
         assert_ne!(batch.source.note, "fail the test", "a test wants to see what a bug would do");
-        let stamp = batch.stamp();
-        let mut touched: IndexMap<&Name, OwnerState, DefaultHashBuilder> = IndexMap::default();
-        let zone = self.zone.clone();
-        let apex = self.take(&zone);
-        touched.insert(&zone, apex);
-        let mut change = |owner, rtype, edit: &dyn Fn(&mut RrsetState)| {
-            touched.entry(owner).or_insert_with(|| self.take(owner)).change(rtype, edit);
-        };
-        for (key, dots) in &batch.removes {
-            change(&key.owner, key.rtype, &|rrset| rrset.remove(&key.rdata, dots));
-        }
-        for key in &batch.adds {
-            change(&key.owner, key.rtype, &|rrset| rrset.add(&key.rdata, stamp));
-        }
-        for write in &batch.ttls {
-            change(&write.owner, write.rtype, &|rrset| {
-                rrset.ttls.retain(|(stamp, _)| !write.replaces.contains(&stamp.dot));
-                rrset.ttls.extend(write.ttl.map(|ttl| (stamp, ttl)));
-                rrset.ttls.sort_unstable();
-            });
-        }
-        self.soa.write(&batch.soa, stamp);
+        self.soa.write(&batch.soa, batch.stamp());
         if let Some(floor) = batch.floor {
             self.base = self.base.max(floor as i64 - batch.deps.total() as i64 - 1);
         }
         self.version.advance(batch.dot);
-        for (owner, live) in &touched {
-            if **owner == zone { self.put_apex(live) } else { self.put(owner, live) }
+        Ok(self.apply_records(batch))
+    }
+
+    /// Changes the owners of a batch one by one, and returns them. The apex always changes, because it has the serial.
+    fn apply_records<'b>(&mut self, batch: &'b Batch) -> Vec<&'b Name> {
+        let (stamp, mut order) = (batch.stamp(), OwnerOrder::with_capacity(1 + batch.ttls.len()));
+        order.sort([(&batch.zone, ())]);
+        let mut ttls = order.sort(batch.ttls.iter().map(|write| (&write.owner, write))).into_iter().peekable();
+        let mut adds = order.sort(batch.adds.iter().map(|key| (&key.owner, key))).into_iter().peekable();
+        let mut removes = order.sort(batch.removes.iter().map(|it| (&it.0.owner, it))).into_iter().peekable();
+        let owners = order.into_owners();
+        for (number, &owner) in owners.iter().enumerate() {
+            let mut live = self.take(owner);
+            while let Some((_, (key, dots))) = removes.next_if(|(of, _)| *of == number) {
+                live.change(key.rtype, |rrset| rrset.remove(&key.rdata, dots));
+            }
+            while let Some((_, key)) = adds.next_if(|(of, _)| *of == number) {
+                live.change(key.rtype, |rrset| rrset.add(&key.rdata, stamp));
+            }
+            while let Some((_, write)) = ttls.next_if(|(of, _)| *of == number) {
+                live.change(write.rtype, |rrset| {
+                    rrset.ttls.retain(|(stamp, _)| !write.replaces.contains(&stamp.dot));
+                    rrset.ttls.extend(write.ttl.map(|ttl| (stamp, ttl)));
+                    rrset.ttls.sort_unstable();
+                });
+            }
+            if *owner == self.zone { self.put_apex(&live) } else { self.put(owner, &live) }
         }
-        let mut owners: Vec<Name> = touched.into_keys().cloned().collect();
-        owners.sort();
-        Ok(owners)
+        owners
     }
 
     /// Merges another state of the same incarnation, as if all its batches had been applied.
@@ -353,13 +348,13 @@ impl ZoneState {
     /// Removes the live content of an owner from the digest and the counts. [`ZoneState::put`] or
     /// [`ZoneState::put_apex`] must follow.
     fn take(&mut self, owner: &Name) -> OwnerState {
-        let Some(block) = self.served.block(owner.as_wire()).filter(|block| self.is_live(block)).cloned() else {
+        let Some(block) = self.served.block(owner.as_wire()).filter(|block| self.is_live(block)) else {
             return OwnerState::default();
         };
-        let live = packed::unpack(&block, self.genesis);
+        let live = packed::unpack(block, self.genesis);
         self.records -= live.record_count();
         self.drift.lost -= live.lost().count();
-        self.accumulator.remove(packed::entry(&block));
+        self.accumulator.remove(packed::entry(block));
         live
     }
 

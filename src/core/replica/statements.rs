@@ -14,12 +14,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::edit::{ByRrset, RequestedRrsets};
 use super::history::Authorship;
-use super::owner_cache::OwnerCache;
 use super::owner_state::{LiveRecord, OwnerState};
+use super::rrset_edit::RrsetEdit;
 use super::state::ZoneState;
-use super::{Batch, Dot, EditOrigin, Stamp, Stated, ZoneReplica};
+use super::{Batch, Dot, Stamp, Stated, ZoneReplica};
 use crate::zone::rdata::canonical;
 use crate::zone::{Change, Name, Rdata, RecordKey, RecordType, Zone};
 
@@ -33,6 +32,18 @@ pub(super) const MAX_STATEMENTS: usize = 100_000;
 
 /// The stated TTL and the records of an RRset.
 type DraftContent<'c> = (Option<u32>, Vec<&'c [u8]>);
+
+/// Which RRsets an edit states as a whole.
+#[derive(Clone, Copy)]
+pub(super) enum Stating<'e> {
+    Nothing,
+    /// These, as its client says.
+    Whole(&'e BTreeSet<(Name, RecordType)>),
+    /// Those in which it replaces records, as a saved file does.
+    Replacements,
+    /// The same, but only against a statement that its author has not seen. This is for edits that the node repeats.
+    ContestedReplacements,
+}
 
 /// An RRset as a client stated it.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -71,7 +82,7 @@ impl StatedRrset {
     }
 
     /// The mark of the statement; `None` if it would be too long for a record.
-    fn mark(&self, zone: &Name) -> Option<RecordKey> {
+    pub(super) fn mark(&self, zone: &Name) -> Option<RecordKey> {
         let mut rdata = [RecordType::RESERVED.0.to_be_bytes(), self.rtype.0.to_be_bytes()].concat();
         rdata.extend_from_slice(&self.ttl.to_be_bytes());
         for record in &self.rdatas {
@@ -111,8 +122,7 @@ fn is_place_of_apex(zone: &Name, owner: &Name) -> bool {
 impl OwnerState {
     /// The marks with statements, each with the type that it is about. The owner is not the apex.
     fn statements(&self) -> impl Iterator<Item = (&LiveRecord, RecordType)> {
-        let marks = self.get(RecordType::RESERVED).into_iter().flat_map(|rrset| &rrset.records);
-        marks.filter_map(|mark| {
+        self.records(RecordType::RESERVED).iter().filter_map(|mark| {
             let about = mark.rdata.as_wire().strip_prefix(&RecordType::RESERVED.0.to_be_bytes())?;
             Some((mark, RecordType(u16::from_be_bytes(*about.first_chunk()?))))
         })
@@ -128,30 +138,17 @@ impl OwnerState {
 }
 
 impl ZoneState {
-    /// The live marks about an RRset, each with its edits.
-    fn marks_about(&self, owner: &Name, rtype: RecordType) -> Vec<(RecordKey, Vec<Dot>)> {
-        let Some(place) = place(&self.zone, owner).filter(|place| self.may_have_marks(place)) else {
-            return Vec::new();
-        };
-        let live = self.live(&place);
-        let marks = live.statements().filter(|(_, about)| *about == rtype);
-        let key = |mark: &LiveRecord| RecordKey {
-            owner: place.clone(),
-            rtype: RecordType::RESERVED,
-            rdata: mark.rdata.clone(),
-        };
-        marks.map(|(mark, _)| (key(mark), mark.dots())).collect()
-    }
-
-    /// Whether several clients stated this RRset differently, and nobody has decided since.
-    pub(super) fn is_contested(&self, owner: &Name, rtype: RecordType) -> bool {
-        self.marks_about(owner, rtype).len() > 1
-    }
-
-    /// Puts the mark of a statement in place of those that are there.
-    pub(super) fn state_rrset(&self, statement: &StatedRrset, batch: &mut Batch) {
-        batch.removes.extend(self.marks_about(&statement.owner, statement.rtype));
-        batch.adds.extend(statement.mark(&self.zone));
+    /// The live marks about an RRset, each with its edits. `live` is the content of its owner.
+    pub(super) fn marks_about(&self, owner: &Name, rtype: RecordType, live: &OwnerState) -> Vec<(RecordKey, Vec<Dot>)> {
+        if *owner == self.zone {
+            return place(&self.zone, owner)
+                .map_or_else(Vec::new, |place| self.marks_about(&place, rtype, &self.live(&place)));
+        }
+        let key = |rdata: &Rdata| RecordKey { owner: owner.clone(), rtype: RecordType::RESERVED, rdata: rdata.clone() };
+        live.statements()
+            .filter(|(_, about)| *about == rtype)
+            .map(|(mark, _)| (key(&mark.rdata), mark.dots()))
+            .collect()
     }
 
     /// Removes the marks about RRsets that an earlier deployment removed and this one does not state either. `live` is the
@@ -167,90 +164,48 @@ impl ZoneState {
             let Some(statement) = StatedRrset::read(&self.zone, owner, mark.rdata.as_wire()) else { continue };
             let about = &statement.owner;
             let is_over = statement.rdatas.is_empty() && self.rrset(about, rtype).is_none() && !is_stated(about, rtype);
-            if is_over && !self.is_contested(about, rtype) {
+            if is_over && !live.contested().contains(&rtype) {
                 let key = RecordKey { owner: owner.clone(), rtype: RecordType::RESERVED, rdata: mark.rdata.clone() };
                 batch.removes.push((key, mark.dots()));
             }
         }
     }
 
-    /// Adds the marks of an edit that states these RRsets as a whole, and removes those of all other RRsets about which the
-    /// edit decides. Its author has not seen the statements about the `outdated` ones, nor the records that those have added.
-    pub(super) fn note_statements(
-        &self,
-        whole: &BTreeSet<(Name, RecordType)>,
-        outdated: &BTreeSet<(Name, RecordType)>,
-        requested: &RequestedRrsets,
-        batch: &mut Batch,
-    ) {
-        if self.served().is_hidden() {
-            return;
-        }
-        for rrset in requested.decided() {
-            batch.removes.extend(self.marks_about(&rrset.0, rrset.1).into_iter().filter(|_| !whole.contains(rrset)));
-        }
-        let is_new = |rrset: &&(Name, RecordType)| requested.has(rrset) || self.is_contested(&rrset.0, rrset.1);
-        let mut stated: ByRrset<BTreeSet<Rdata>> = whole
-            .iter()
-            .filter(is_new)
-            .take(MAX_STATEMENTS)
-            .map(|rrset| (rrset.clone(), self.rdatas(&rrset.0, rrset.1)))
-            .collect();
-        if stated.is_empty() {
-            return;
-        }
-        let rrset = |key: &RecordKey| (key.owner.clone(), key.rtype);
-        for (key, _) in &batch.removes {
-            stated.entry(rrset(key)).and_modify(|rdatas| {
-                rdatas.remove(&key.rdata);
-            });
-        }
-        for key in &batch.adds {
-            stated.entry(rrset(key)).and_modify(|rdatas| {
-                rdatas.insert(key.rdata.clone());
-            });
-        }
-        for (rrset, mut rdatas) in stated {
-            let (is_outdated, (owner, rtype)) = (outdated.contains(&rrset), rrset);
-            let present = self.rrset(&owner, rtype).unwrap_or_default();
-            let is_superseded = |dots: &[Dot]| {
-                let mut removed = present.records.iter().filter(|record| !rdatas.contains(&record.rdata));
-                removed.any(|record| record.dots().iter().any(|it| dots.contains(it)))
-            };
-            let (unseen, seen): (Vec<_>, Vec<_>) =
-                self.marks_about(&owner, rtype).into_iter().partition(|(_, dots)| is_outdated && !is_superseded(dots));
-            let is_unseen =
-                |record: &&LiveRecord| unseen.iter().any(|(_, dots)| record.dots().iter().all(|it| dots.contains(it)));
-            for record in present.records.iter().filter(is_unseen) {
-                rdatas.remove(&record.rdata);
+    /// Adds the mark of an edit that states an RRset, and removes the marks that the edit supersedes. Returns whether it is a
+    /// statement.
+    pub(super) fn note_statement(&self, edit: &RrsetEdit<'_>, stating: Stating<'_>, batch: &mut Batch) -> bool {
+        let RrsetEdit { owner, rtype, live, .. } = *edit;
+        let marks = self.marks_about(owner, rtype, live);
+        let replaces = edit.adds && (edit.removes || edit.removes_missing);
+        // Such an author has seen neither the statements nor the records that they have added.
+        let is_outdated = marks.len() > 1 || marks.len() == 1 && edit.removes_missing;
+        let (is_stated, is_outdated) = match stating {
+            Stating::Nothing => (false, false),
+            Stating::Whole(whole) => {
+                ((edit.has_effect() || marks.len() > 1) && whole.contains(&(owner.clone(), rtype)), false)
             }
-            let ttl = requested.ttl(&owner, rtype).or_else(|| present.ttl());
-            batch.removes.extend(seen);
-            batch.adds.extend(StatedRrset::new(&owner, rtype, ttl, rdatas.iter().map(Rdata::as_wire)).mark(&self.zone));
-        }
-    }
-
-    /// Adds the marks of a saved file: those of the RRsets in which it replaces records. It decides about other RRsets as any edit.
-    /// An edit that the node repeats leaves marks only where it contests a statement.
-    pub(super) fn note_replacements(
-        &self,
-        changes: &[Change],
-        owners: &OwnerCache<'_>,
-        requested: &RequestedRrsets,
-        batch: &mut Batch,
-    ) {
-        let (mut whole, mut outdated) = (BTreeSet::new(), BTreeSet::new());
-        for change in changes {
-            let Change::Remove(key) = change else { continue };
-            let rrset = (key.owner.clone(), key.rtype);
-            if whole.len() < MAX_STATEMENTS && requested.gains(&rrset) {
-                let marks = self.marks_about(&key.owner, key.rtype).len();
-                let is_replaced = marks > 1 || marks == 1 && owners.stamps(key).is_empty();
-                outdated.extend(is_replaced.then(|| rrset.clone()));
-                whole.extend((is_replaced || batch.source.origin == EditOrigin::File).then_some(rrset));
+            Stating::Replacements => (replaces, is_outdated),
+            Stating::ContestedReplacements => (replaces && is_outdated, is_outdated),
+        };
+        if !is_stated || self.served().is_hidden() {
+            if edit.removes || edit.has_effect() && !edit.adds {
+                batch.removes.extend(marks);
             }
+            return false;
         }
-        self.note_statements(&whole, &outdated, requested, batch);
+        let removed = live.records(rtype).iter().filter(|record| edit.rdatas.binary_search(&&record.rdata).is_err());
+        let is_superseded = |dots: &[Dot]| removed.clone().flat_map(LiveRecord::dots).any(|dot| dots.contains(&dot));
+        let (unseen, seen): (Vec<_>, Vec<_>) =
+            marks.into_iter().partition(|(_, dots)| is_outdated && !is_superseded(dots));
+        let is_unseen =
+            |record: &LiveRecord| unseen.iter().any(|(_, dots)| record.dots().iter().all(|dot| dots.contains(dot)));
+        let stated =
+            edit.rdatas.iter().filter(|rdata| !live.get(rtype).and_then(|it| it.record(rdata)).is_some_and(is_unseen));
+        let statement =
+            StatedRrset::new(owner, rtype, edit.ttl.or(edit.present_ttl()), stated.map(|rdata| rdata.as_wire()));
+        batch.removes.extend(seen);
+        batch.adds.extend(statement.mark(&self.zone));
+        true
     }
 
     /// What an edit is about to state about these RRsets, also if they have that content already.

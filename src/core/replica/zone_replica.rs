@@ -118,7 +118,7 @@ impl ZoneReplica {
             let before = (index >= untold_from).then(|| replica.state.served().clone());
             match replica.state.apply(&batch) {
                 Ok(owners) => {
-                    before.iter().for_each(|before| replica.note(before, owners.clone(), &batch));
+                    before.iter().for_each(|before| replica.note(before, &owners, &batch));
                 }
                 Err(ApplyError::Known) => {}
                 // It depends on another node's batch that a crash lost. That batch will be fetched again.
@@ -228,7 +228,7 @@ impl ZoneReplica {
             match try_batch(&self.state, &batch) {
                 Ok((state, owners)) => {
                     let before = std::mem::replace(&mut self.state, state);
-                    self.note(before.served(), owners, &batch);
+                    self.note(before.served(), &owners, &batch);
                     let position = self.take_position();
                     self.journaled += batch.weight();
                     self.log.push(position, batch.clone());
@@ -312,7 +312,7 @@ impl ZoneReplica {
             let before = self.state.served().clone();
             match self.state.apply(&batch) {
                 Ok(owners) => {
-                    self.note(&before, owners, &batch);
+                    self.note(&before, &owners, &batch);
                     self.journaled += batch.weight();
                     self.log.push(position, batch.clone());
                     committed.news.push(batch);
@@ -362,19 +362,22 @@ impl ZoneReplica {
         self.log.repeated()
     }
 
-    /// Whether a checkpoint is worthwhile. It is rarer for larger zones, so that checkpoints cost no more than the edits.
-    pub fn wants_checkpoint(&self) -> bool {
-        self.next_position - self.checkpointed > CHECKPOINT_BATCHES.max(self.state.record_count() as u64 / 8)
-            || self.journaled > CHECKPOINT_BYTES.max(self.state.served().size())
+    /// The checkpoint that shortens the journal, if one is worthwhile. It is rarer for larger zones, so that checkpoints cost no
+    /// more than the edits.
+    pub fn compaction(&mut self, in_flight: Option<u64>) -> Option<Write> {
+        let is_due = self.next_position - self.checkpointed
+            > CHECKPOINT_BATCHES.max(self.state.record_count() as u64 / 8)
+            || self.journaled > CHECKPOINT_BYTES.max(self.state.served().size());
+        is_due.then(|| self.checkpoint_as(self.state.chunks(), in_flight, true))
     }
 
     /// The write that stores the whole state. It does not contain positions from `in_flight` on.
     pub fn checkpoint(&mut self, in_flight: Option<u64>) -> Write {
-        self.checkpoint_as(self.state.chunks(), in_flight)
+        self.checkpoint_as(self.state.chunks(), in_flight, false)
     }
 
     /// The same with existing chunks of the state.
-    pub(super) fn checkpoint_as(&mut self, state: StateChunks, in_flight: Option<u64>) -> Write {
+    pub(super) fn checkpoint_as(&mut self, state: StateChunks, in_flight: Option<u64>, is_compaction: bool) -> Write {
         let position = in_flight.unwrap_or(self.next_position).min(self.next_position);
         self.checkpointed = position;
         self.journaled = 0;
@@ -384,6 +387,7 @@ impl ZoneReplica {
             position,
             state,
             keep_from: self.log.first_position().unwrap_or(position).min(position),
+            is_compaction,
         }
     }
 
@@ -411,7 +415,7 @@ impl ZoneReplica {
 
     /// Records the effect of a batch on the served zone: at the owners that it changed, and at the apex, where a
     /// missing NS is made from the SOA.
-    fn note(&mut self, before: &Zone, touched: Vec<Name>, batch: &Batch) {
+    fn note(&mut self, before: &Zone, touched: &[&Name], batch: &Batch) {
         if self.hidden {
             return;
         }
@@ -420,7 +424,7 @@ impl ZoneReplica {
         let last_edit = self.last_edit.unwrap_or((before.serial(), before.version()));
         self.last_edit = (batch.source.is_derived() && batch.serial > last_edit.0).then_some(last_edit);
         let mut recorder = self.recorder(before, after);
-        touched.iter().for_each(|owner| recorder.node(before.get(owner.as_wire()), after.get(owner.as_wire())));
+        touched.iter().for_each(|owner| recorder.owner(owner, before, after));
         touched.iter().for_each(|owner| recorder.observations(owner, before, after));
         self.steps.push(SnapshotChange::new(Cause::Edit(Authorship::by(batch)), before, after, recorder));
     }

@@ -7,7 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 
-use super::{Block, Name, NameEntry, Rdata, Record, RecordType, Rrset, RrsetBuf, Soa, Zone, is_observation_mark};
+use super::{
+    Block, Name, NameEntry, NameHash, Rdata, Record, RecordType, Rrset, RrsetBuf, Soa, Zone, is_observation_mark,
+};
 
 /// The estimated memory for a record besides its name and data: type, TTL, lengths, pointers.
 const RECORD_OVERHEAD: usize = 48;
@@ -129,7 +131,7 @@ pub(super) fn rrset_pairs<'z>(
 
 /// The rdatas of one RRset that another lacks.
 pub(super) fn only_in<'z>(one: Option<Rrset<'z>>, other: Option<Rrset<'z>>) -> impl Iterator<Item = &'z [u8]> {
-    let mut others: SmallVec<[&[u8]; 4]> = other.into_iter().flat_map(Rrset::rdatas).collect();
+    let mut others: SmallVec<[&[u8]; 2]> = other.map(|other| other.rdatas().collect()).unwrap_or_default();
     others.sort_unstable();
     one.into_iter().flat_map(Rrset::rdatas).filter(move |rdata| others.binary_search(rdata).is_err())
 }
@@ -158,8 +160,15 @@ impl DeltaRecorder {
 
     /// Records the differences at a name, except the SOA.
     pub fn node(&mut self, before: Option<NameEntry<'_>>, after: Option<NameEntry<'_>>) {
-        let Some(owner) = before.or(after).map(NameEntry::owner) else { return };
-        rrset_pairs(before, after).for_each(|(_, old, new)| self.rrset(owner, old, new));
+        let Some(owner) = before.or(after).map(NameEntry::name) else { return };
+        rrset_pairs(before, after).for_each(|(_, old, new)| self.rrset(&owner, old, new));
+    }
+
+    /// The same for a name in two versions of a zone.
+    pub fn owner(&mut self, owner: &Name, before: &Zone, after: &Zone) {
+        let (hash, wire) = (NameHash::of(owner.as_wire()), owner.as_wire());
+        rrset_pairs(before.find(hash, wire), after.find(hash, wire))
+            .for_each(|(_, old, new)| self.rrset(owner, old, new));
     }
 
     /// Records the differences of a name's observation marks.
@@ -167,7 +176,7 @@ impl DeltaRecorder {
         let (before, after) = (before.observation_marks(owner), after.observation_marks(owner));
         if before != after {
             let [before, after] = [before, after].map(|marks| RrsetBuf::new(RecordType::RESERVED, 0, marks));
-            self.rrset(owner.as_wire(), Some(before.as_rrset()), Some(after.as_rrset()));
+            self.rrset(owner, Some(before.as_rrset()), Some(after.as_rrset()));
         }
     }
 
@@ -180,7 +189,7 @@ impl DeltaRecorder {
         }
     }
 
-    fn rrset(&mut self, owner: &[u8], before: Option<Rrset<'_>>, after: Option<Rrset<'_>>) {
+    fn rrset(&mut self, owner: &Name, before: Option<Rrset<'_>>, after: Option<Rrset<'_>>) {
         let same_ttl = before.map(|rrset| rrset.ttl) == after.map(|rrset| rrset.ttl);
         if let Some(rrset) = before {
             for rdata in only_in(before, after.filter(|_| same_ttl)) {
@@ -196,14 +205,9 @@ impl DeltaRecorder {
         }
     }
 
-    fn keep(&mut self, owner: &[u8], rrset: Rrset<'_>, rdata: &[u8], added: bool) {
+    fn keep(&mut self, owner: &Name, rrset: Rrset<'_>, rdata: &[u8], added: bool) {
         let Some((removed_records, added_records)) = &mut self.records else { return };
-        let record = Record {
-            owner: Name::from_valid_wire(owner),
-            rtype: rrset.rtype,
-            ttl: rrset.ttl,
-            rdata: Rdata::new(rdata),
-        };
+        let record = Record { owner: owner.clone(), rtype: rrset.rtype, ttl: rrset.ttl, rdata: Rdata::new(rdata) };
         self.weight += weight(&record);
         if self.weight > self.limit {
             self.records = None;

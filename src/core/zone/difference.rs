@@ -58,7 +58,7 @@ impl Zone {
         changes
     }
 
-    /// The same changes, name by name in the order of memory, in which they are applied several times as fast.
+    /// The same changes, name by name in the order of memory, in which they are applied with the fewest cache misses.
     pub fn unordered_diff(&self, newer: &Zone) -> Vec<Change> {
         let soa = Some(newer.soa()).filter(|soa| !self.soa().is_same_but_serial(soa));
         let mut changes = Vec::from_iter(soa.cloned().map(Change::Soa));
@@ -148,15 +148,18 @@ pub fn is_cut_short(lost: usize, records: usize) -> bool {
 /// The number of records that these changes remove without adding others to the same RRset. Signatures and denials of
 /// existence do not count, because signing makes them anew.
 pub fn records_lost(changes: &[Change]) -> usize {
-    let mut lost: HashMap<(&Name, RecordType), isize> = HashMap::with_capacity(changes.len() / 2);
-    for change in changes {
-        match change {
-            Change::Remove(key) if !is_made_from_others(key.rtype) => {
-                *lost.entry((&key.owner, key.rtype)).or_default() += 1
-            }
-            Change::Add(record) => *lost.entry((&record.owner, record.rtype)).or_default() -= 1,
-            _ => {}
-        }
+    let loss = |change: &Change| match change {
+        Change::Remove(key) if !is_made_from_others(key.rtype) => 1,
+        Change::Add(_) => -1,
+        _ => 0,
+    };
+    let mut lost: HashMap<_, isize> = HashMap::new();
+    // A replacement needs no entry if its two changes are adjacent.
+    let runs = changes.chunk_by(|a, b| (a.owner(), a.rtype()) == (b.owner(), b.rtype()));
+    for (first, count) in
+        runs.map(|run| (&run[0], run.iter().map(loss).sum::<isize>())).filter(|(_, count)| *count != 0)
+    {
+        *lost.entry((first.owner(), first.rtype())).or_default() += count;
     }
     lost.into_values().map(|count| count.max(0).unsigned_abs()).sum()
 }

@@ -8,6 +8,7 @@
 //! Numbers are in network byte order, RRsets in order of type. A zone of a million names has a million blocks, so a
 //! compact form saves memory, and an answer reads one place.
 
+use smallvec::SmallVec;
 use triomphe::ThinArc;
 
 use super::rrset::{Rrset, RrsetBuf};
@@ -286,8 +287,8 @@ impl<'z> NameEntry<'z> {
 }
 
 /// Sorts RRsets by type and omits those without records.
-pub(super) fn in_order(rrsets: &[RrsetBuf]) -> Vec<Rrset<'_>> {
-    let mut ordered: Vec<Rrset<'_>> =
+pub(super) fn in_order(rrsets: &[RrsetBuf]) -> SmallVec<[Rrset<'_>; 2]> {
+    let mut ordered: SmallVec<[Rrset<'_>; 2]> =
         rrsets.iter().map(RrsetBuf::as_rrset).filter(|rrset| !rrset.wire.is_empty()).collect();
     ordered.sort_by_key(|rrset| rrset.rtype);
     ordered

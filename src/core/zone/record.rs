@@ -1,5 +1,6 @@
 //! One resource record, and the part of it that identifies it.
 
+use std::cmp::Ordering;
 use std::fmt;
 use std::sync::Arc;
 
@@ -21,41 +22,67 @@ impl Class {
 }
 
 /// Rdata in uncompressed wire form, at most 65,535 bytes. Embedded names keep their case.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Rdata(Arc<[u8]>);
+#[derive(Clone, PartialEq, Eq, Hash)]
+pub struct Rdata(RdataBytes);
+
+/// The longest rdata that needs no allocation. Addresses and the replica's marks about them fit.
+const INLINE: usize = 22;
+
+#[derive(Clone, PartialEq, Eq, Hash)]
+enum RdataBytes {
+    /// The length, and the bytes padded with zeros.
+    Inline(u8, [u8; INLINE]),
+    Shared(Arc<[u8]>),
+}
+
+impl Ord for Rdata {
+    fn cmp(&self, other: &Rdata) -> Ordering {
+        self.as_wire().cmp(other.as_wire())
+    }
+}
+
+impl PartialOrd for Rdata {
+    fn partial_cmp(&self, other: &Rdata) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
 
 /// In messages and on disk the bytes are copied in one piece. The result is the same as that of encoding them one by one,
 /// which takes most of the time of a large edit.
 impl Serialize for Rdata {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        if serializer.is_human_readable() { self.0.serialize(serializer) } else { serializer.serialize_bytes(&self.0) }
+        serializer.serialize_bytes(self.as_wire())
     }
 }
 
 impl<'de> Deserialize<'de> for Rdata {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Rdata, D::Error> {
-        if deserializer.is_human_readable() {
-            return Arc::deserialize(deserializer).map(Rdata);
-        }
-        Ok(Rdata(serde_bytes::ByteBuf::deserialize(deserializer)?.into_vec().into()))
+        serde_bytes::ByteBuf::deserialize(deserializer).map(Rdata::new)
     }
 }
 
 impl Rdata {
     /// Takes wire bytes unchecked; see [`super::rdata::check`].
-    pub fn new(wire: impl Into<Arc<[u8]>>) -> Rdata {
-        Rdata(wire.into())
+    pub fn new(wire: impl AsRef<[u8]>) -> Rdata {
+        let (wire, mut inline) = (wire.as_ref(), [0; INLINE]);
+        let Some(used) = inline.get_mut(..wire.len()) else { return Rdata(RdataBytes::Shared(wire.into())) };
+        used.copy_from_slice(wire);
+        Rdata(RdataBytes::Inline(wire.len() as u8, inline))
     }
 
     /// The wire bytes.
+    #[inline]
     pub fn as_wire(&self) -> &[u8] {
-        &self.0
+        match &self.0 {
+            RdataBytes::Inline(length, bytes) => &bytes[..usize::from(*length)],
+            RdataBytes::Shared(bytes) => bytes,
+        }
     }
 }
 
 impl fmt::Debug for Rdata {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&data_encoding::HEXLOWER.encode(&self.0))
+        f.write_str(&data_encoding::HEXLOWER.encode(self.as_wire()))
     }
 }
 

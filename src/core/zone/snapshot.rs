@@ -336,7 +336,7 @@ impl Zone {
 
     /// Replaces the SOA like [`Zone::set_soa`], and everything else at the apex like [`Zone::set_with`].
     pub fn set_apex(&mut self, soa: Soa, serial: u64, rrsets: &[RrsetBuf], extra: &[u8]) {
-        self.replace_apex(soa, serial, in_order(rrsets), extra);
+        self.replace_apex(soa, serial, in_order(rrsets).into_vec(), extra);
     }
 
     /// Replaces all RRsets of an owner in the zone, except the SOA. An empty list removes them.
@@ -386,7 +386,8 @@ impl Zone {
 
     /// Replaces the block of a name, and updates all counts.
     fn replace(&mut self, owner: &[u8], block: Option<Block>) {
-        let before = self.table.get(owner);
+        let hash = NameHash::of(owner);
+        let before = self.table.find(hash, |known| known == owner);
         let (existed, children) = before.map_or((false, 0), |entry| (entry.exists(), entry.children));
         let old = before.map(|entry| self.tally(&entry.block)).unwrap_or_default();
         let block = block.or_else(|| (children > 0).then(|| Block::new(owner, &[], b"")));
@@ -403,7 +404,7 @@ impl Zone {
         if old.nsec3 != new.nsec3 {
             self.nsec3.set(&Name::from_valid_wire(owner), new.nsec3);
         }
-        let entry = block.map(|block| NameSlot::new(block, children));
+        let entry = block.map(|block| NameSlot { children, ..NameSlot::hashed(hash.bits() as u32, block) });
         let exists = entry.as_ref().is_some_and(NameSlot::exists);
         match entry {
             Some(entry) => self.table.put(entry),

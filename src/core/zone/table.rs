@@ -18,7 +18,7 @@ const GROUP: usize = 256;
 /// A name in the table.
 #[derive(Clone, Debug)]
 pub(super) struct NameSlot {
-    hash: u32,
+    pub(super) hash: u32,
     /// The number of existing names directly below. Without any, a name without RRsets does not exist.
     pub(super) children: u32,
     pub(super) block: Block,

@@ -5,7 +5,7 @@ use redb::{Database, Durability, Table};
 use super::history::{HistoryTables, Retention};
 use super::rows::{CHUNKS, CheckpointHead, FILE_NOTES, HEADS, JOURNAL, META, META_FACTS, RowError, RowKey};
 use crate::codec;
-use crate::replica::{Facts, FileNote, IncarnationId, StateChunks, Write};
+use crate::replica::{Batch, Facts, FileNote, IncarnationId, StateChunks, Write};
 
 /// A table whose rows are encoded values.
 pub(super) type Rows<'t, K> = Table<'t, K, &'static [u8]>;
@@ -54,7 +54,7 @@ struct Tables<'t> {
 impl Tables<'_> {
     fn apply(&mut self, write: &Write) -> Result<(), CommitError> {
         match write {
-            Write::Journal { position, batch } => self.append(batch.incarnation, *position, &codec::encode(&**batch)),
+            Write::Journal { position, batch } => self.append(batch.incarnation, *position, batch),
             Write::Erase { incarnation, positions, .. } => self.erase(*incarnation, positions),
             Write::Checkpoint { incarnation, position, state, keep_from, .. } => {
                 self.checkpoint(*incarnation, *position, state, *keep_from)
@@ -68,8 +68,8 @@ impl Tables<'_> {
 
     /// Writes a journal entry. If one with this number exists, it is either the same entry, written again after a
     /// failure, or an edit that was refused but had reached the disk before the disk failed. The new one replaces it.
-    fn append(&mut self, incarnation: IncarnationId, position: u64, batch: &[u8]) -> Result<(), CommitError> {
-        let row = RowKey::Journal(incarnation, position).with_checksum(batch);
+    fn append(&mut self, incarnation: IncarnationId, position: u64, batch: &Batch) -> Result<(), CommitError> {
+        let row = RowKey::Journal(incarnation, position).encode(batch, batch.weight());
         self.journal.insert((&incarnation.0, position), row.as_slice())?;
         Ok(())
     }

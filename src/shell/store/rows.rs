@@ -3,7 +3,7 @@
 use redb::TableDefinition;
 use serde::{Deserialize, Serialize};
 
-use crate::codec::DecodeError;
+use crate::codec::{self, DecodeError};
 use crate::replica::IncarnationId;
 
 /// Facts about the store and the node: a few named rows. Later versions may add rows without a new format.
@@ -116,6 +116,14 @@ impl RowKey<'_> {
         let mut row = Vec::with_capacity(CHECKSUM + payload.len());
         row.extend_from_slice(&self.checksum(payload));
         row.extend_from_slice(payload);
+        row
+    }
+
+    /// The row of a value of about `size` bytes. A large value is not copied.
+    pub(super) fn encode(self, value: &impl Serialize, size: usize) -> Vec<u8> {
+        let mut row = codec::encode_after(Vec::with_capacity(size), &([0u8; CHECKSUM], value));
+        let (checksum, payload) = row.split_at_mut(CHECKSUM);
+        checksum.copy_from_slice(&self.checksum(payload));
         row
     }
 

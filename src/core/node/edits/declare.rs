@@ -55,7 +55,12 @@ impl Edits {
             Ok(declared) => declared,
             Err(error) => return self.done(state, ticket, Err(error)),
         };
-        self.expect_stating(ticket, declare.wait, Some(state.detail(declare, &declared)), state.stated_by(declare));
+        self.expect_stating(
+            ticket,
+            declare.wait,
+            Some(state.detail(declare, declared.changes)),
+            state.stated_by(declare),
+        );
         let waiters = vec![Waiter { ticket, zone, changed: declared.batch.is_some() }];
         match declared.batch {
             Some(batch) => {
@@ -119,25 +124,25 @@ impl NodeState {
             (true, created())
         } else {
             let declared = self.declare(declare, ActorId([0; 16]), 0)?;
-            (declared.batch.is_some(), self.detail(declare, &declared))
+            (declared.batch.is_some(), self.detail(declare, declared.changes))
         };
         Ok(Applied { detail: Some(Arc::new(detail)), ..applied(self, zone, changed) })
     }
 
     /// The changes of a declaration as users see them. If a user's records replace a name set, its rules count as records.
-    fn detail(&self, declare: &Declare, declared: &Declared) -> Detail {
+    fn detail(&self, declare: &Declare, mut changes: Vec<Change>) -> Detail {
         let is_of_set = |change: &Change| change.rtype() == Some(RecordType::NAME_SET);
-        let replaces_set = declare.source.origin != EditOrigin::System && declared.changes.iter().any(is_of_set);
+        let replaces_set = declare.source.origin != EditOrigin::System && changes.iter().any(is_of_set);
         let served =
             self.replica.serving(declare.content.origin()).map(|zone| zone.snapshot()).filter(|_| replaces_set);
-        let mut changes = Vec::from_iter(served.into_iter().flat_map(|served| removed_rules(served, &declare.content)));
         let is_kept_rule = |change: &Change| match (change, served) {
             (Change::Add(Record { owner, rtype: RecordType::CNAME, ttl, rdata }), Some(served)) => {
                 (rdata.as_wire(), *ttl) == (NO_NAME, served.packed_ttl()) && served.is_packed(owner.as_wire())
             }
             _ => false,
         };
-        changes.extend(declared.changes.iter().filter(|it| !is_of_set(it) && !is_kept_rule(it)).cloned());
+        changes.retain(|it| !is_of_set(it) && !is_kept_rule(it));
+        changes.splice(..0, served.into_iter().flat_map(|served| removed_rules(served, &declare.content)));
         Detail { changes, ..Detail::default() }
     }
 

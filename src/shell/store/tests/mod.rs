@@ -66,7 +66,14 @@ fn state(records: u8) -> StateChunks {
 }
 
 fn checkpoint(incarnation: IncarnationId, position: u64, keep_from: u64, state: StateChunks) -> Write {
-    Write::Checkpoint { zone: "example.".parse().expect("a name"), incarnation, position, state, keep_from }
+    Write::Checkpoint {
+        zone: "example.".parse().expect("a name"),
+        incarnation,
+        position,
+        state,
+        keep_from,
+        is_compaction: false,
+    }
 }
 
 fn encoded(state: &StateChunks) -> Vec<Arc<[u8]>> {

@@ -1,0 +1,84 @@
+//! The part of a batch that changes one RRset.
+
+use smallvec::SmallVec;
+
+use super::owner_state::{OwnerState, RrsetState};
+use super::state::ZoneState;
+use super::{Batch, TtlWrite};
+use crate::zone::{Change, Name, Rdata, RecordType};
+
+/// What an edit does to one RRset. Each change is relative to the present state, and a repeated one counts once.
+pub(super) struct RrsetEdit<'e> {
+    pub(super) owner: &'e Name,
+    pub(super) rtype: RecordType,
+    /// The present content of the owner.
+    pub(super) live: &'e OwnerState,
+    /// The records after the edit, sorted.
+    pub(super) rdatas: SmallVec<[&'e Rdata; 4]>,
+    /// The TTL that the edit writes.
+    pub(super) ttl: Option<u32>,
+    pub(super) adds: bool,
+    pub(super) removes: bool,
+    /// Whether the edit names a record to remove that is gone already.
+    pub(super) removes_missing: bool,
+}
+
+impl<'e> RrsetEdit<'e> {
+    pub(super) fn new(owner: &'e Name, rtype: RecordType, live: &'e OwnerState) -> Self {
+        let rdatas = live.records(rtype).iter().map(|record| &record.rdata).collect();
+        RrsetEdit { owner, rtype, live, rdatas, ttl: None, adds: false, removes: false, removes_missing: false }
+    }
+
+    /// Adds a change of this RRset to the batch.
+    pub(super) fn prepare(&mut self, change: &'e Change, state: &ZoneState, batch: &mut Batch) {
+        let present = |rdata| self.live.get(self.rtype).and_then(|rrset| rrset.record(rdata));
+        match change {
+            Change::Add(record) if present(&record.rdata).is_some() => self.change_ttl(record.ttl),
+            Change::Add(record) => {
+                let Err(place) = self.rdatas.binary_search(&&record.rdata) else { return };
+                self.rdatas.insert(place, &record.rdata);
+                // Every added record comes with the TTL of its RRset, so that the TTL survives any concurrent edit.
+                (self.ttl, self.adds) = (Some(record.ttl), true);
+                batch.adds.push(record.key());
+            }
+            Change::Remove(key) => match (present(&key.rdata), self.rdatas.binary_search(&&key.rdata)) {
+                (Some(record), Ok(place)) => {
+                    self.rdatas.remove(place);
+                    self.removes = true;
+                    batch.adds.extend(state.mark_of_removal(key, record, self.live));
+                    batch.removes.push((key.clone(), record.dots()));
+                }
+                (record, _) => self.removes_missing |= record.is_none(),
+            },
+            Change::Ttl { ttl, .. } => self.change_ttl(*ttl),
+            // [`ZoneState::resolve`] has replaced the other changes.
+            _ => {}
+        }
+    }
+
+    /// Whether the edit changes anything.
+    pub(super) fn has_effect(&self) -> bool {
+        self.ttl.is_some() || self.removes
+    }
+
+    /// The TTL before the edit.
+    pub(super) fn present_ttl(&self) -> Option<u32> {
+        self.live.get(self.rtype).and_then(RrsetState::ttl)
+    }
+
+    /// The write of the TTL. The TTL of an RRset is removed with its last record.
+    pub(super) fn ttl_write(&self) -> Option<TtlWrite> {
+        (self.ttl.is_some() || self.removes && self.rdatas.is_empty()).then(|| TtlWrite {
+            owner: self.owner.clone(),
+            rtype: self.rtype,
+            ttl: self.ttl,
+            replaces: self.live.get(self.rtype).map(RrsetState::ttl_dots).unwrap_or_default(),
+        })
+    }
+
+    fn change_ttl(&mut self, ttl: u32) {
+        if !self.live.records(self.rtype).is_empty() && self.present_ttl() != Some(ttl) {
+            self.ttl = Some(ttl);
+        }
+    }
+}
