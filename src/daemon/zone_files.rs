@@ -20,7 +20,7 @@ use crate::config::Config;
 use crate::files::{DirectoryOptions, FilesError, OldTexts, ZoneFiles};
 use crate::metrics::Metrics;
 use crate::ports::{
-    CommandRequest, DecisionRequest, FilesHandle, FirstText, Published, SettleRequest, SharingPort, VersionRequest,
+    BarrierRequest, CommandRequest, DecisionRequest, FilesHandle, FirstText, Published, SharingPort, VersionRequest,
 };
 use crate::replica::{FileNote, StoredState, Write, without_alias_addresses};
 use crate::secret_files::SecretFiles;
@@ -49,7 +49,7 @@ pub(super) struct FilesTask {
     held: watch::Sender<Arc<Vec<HeldFile>>>,
     remarks: watch::Sender<Arc<Vec<FileRemarks>>>,
     decisions: mpsc::Receiver<DecisionRequest>,
-    settle: mpsc::Receiver<SettleRequest>,
+    barriers: mpsc::Receiver<BarrierRequest>,
     texts: mpsc::Receiver<FirstText>,
     sharing: SharingPort,
     /// Receives whether the files contained zones, once these are served.
@@ -125,19 +125,19 @@ impl FilesTask {
         let (held, held_out) = watch::channel(Arc::default());
         let (remarks, remarks_out) = watch::channel(Arc::default());
         let (requests, decisions) = mpsc::channel(1);
-        let (settle_in, settle) = mpsc::channel(1);
+        let (barriers_in, barriers) = mpsc::channel(1);
         let (texts_in, texts) = mpsc::channel(1);
         let (offered, offered_out) = oneshot::channel();
         let handle = FilesHandle {
             held: held_out,
             remarks: remarks_out,
             requests,
-            settle: settle_in,
+            barriers: barriers_in,
             texts: texts_in,
             sharing: Arc::default(),
         };
         let sharing = Arc::clone(&handle.sharing);
-        (FilesTask { start, held, remarks, decisions, settle, texts, sharing, offered }, handle, offered_out)
+        (FilesTask { start, held, remarks, decisions, barriers, texts, sharing, offered }, handle, offered_out)
     }
 
     pub(super) async fn run(mut self, node: ToNode, stop: CancellationToken) -> Ended {
@@ -198,10 +198,10 @@ impl FilesTask {
                         let _ = handle.texts.send(text).await;
                     }
                 }
-                Some(request) = self.settle.recv() => {
+                Some(request) = self.barriers.recv() => {
                     let handles = handles.values().cloned().collect();
                     // This can take as long as somebody writes to the file.
-                    settling.spawn(settle_all(handles, request));
+                    settling.spawn(release_barriers(handles, request));
                 }
             }
         }
@@ -321,11 +321,11 @@ fn holder<'h>(handles: &'h Handles, origin: &Name) -> Option<&'h FilesHandle> {
 }
 
 /// Settles the files of a zone in all directories. Returns the first one that is held.
-async fn settle_all(handles: Vec<FilesHandle>, request: SettleRequest) {
+async fn release_barriers(handles: Vec<FilesHandle>, request: BarrierRequest) {
     let mut answers = Vec::new();
     for handle in &handles {
         let (reply, answer) = oneshot::channel();
-        if handle.settle.send(SettleRequest { zone: request.zone.clone(), reply }).await.is_ok() {
+        if handle.barriers.send(BarrierRequest { zone: request.zone.clone(), reply }).await.is_ok() {
             answers.push(answer);
         }
     }

@@ -20,8 +20,8 @@ use grapevine::membership::{LEVEL, LOWEST_LEVEL, MemberState};
 use grapevine::metrics::Metrics;
 use grapevine::node::{self, Applied, CommandError, MemberStatus, NodeStatus, ZoneStatus};
 use grapevine::ports::{
-    BackupRequest, CommandRequest, CredentialCheck, DecisionRequest, FilesHandle, HistoryRequest, InspectionRequest,
-    OutgoingInquiry, Published, SettleRequest, StatusHandle,
+    BackupRequest, BarrierRequest, CommandRequest, CredentialCheck, DecisionRequest, FilesHandle, HistoryRequest,
+    InspectionRequest, OutgoingInquiry, Published, StatusHandle,
 };
 use grapevine::query_store::QueryStore;
 use grapevine::querylog::{FoundQueries, KeptSpan, NodeFigures};
@@ -103,10 +103,10 @@ impl Daemon {
     fn start(socket: &Path, zones: Vec<ZoneStatus>) -> Daemon {
         let runtime = Runtime::new().expect("a runtime");
         let (admin, ends) = admin(zones, CancellationToken::new());
-        let Ends { node_status, held, mut commands, mut decisions, settle, inquiries, .. } = ends;
+        let Ends { node_status, held, mut commands, mut decisions, barriers, inquiries, .. } = ends;
         let socket = runtime.block_on(ControlSocket::bind(socket)).expect("a control socket");
         runtime.spawn(serve(socket, 64, admin, CancellationToken::new()));
-        runtime.spawn(settle_all(settle));
+        runtime.spawn(release_barriers(barriers));
         runtime.spawn(answer_all(inquiries, Vec::new()));
         runtime.spawn(async move {
             while let Some((command, reply)) = commands.recv().await {
@@ -149,12 +149,12 @@ pub(crate) struct Ends {
     pub(crate) questions: mpsc::Receiver<InspectionRequest>,
     pub(crate) history: mpsc::Receiver<HistoryRequest>,
     pub(crate) decisions: mpsc::Receiver<DecisionRequest>,
-    pub(crate) settle: mpsc::Receiver<SettleRequest>,
+    pub(crate) barriers: mpsc::Receiver<BarrierRequest>,
     pub(crate) inquiries: mpsc::Receiver<OutgoingInquiry>,
 }
 
 /// Answers for the zone files of a node on which no save is waiting or held.
-pub(crate) async fn settle_all(mut requests: mpsc::Receiver<SettleRequest>) {
+pub(crate) async fn release_barriers(mut requests: mpsc::Receiver<BarrierRequest>) {
     while let Some(request) = requests.recv().await {
         let _ = request.reply.send(None);
     }
@@ -280,7 +280,7 @@ pub(crate) fn admin(zones: Vec<ZoneStatus>, stop: CancellationToken) -> (Registr
     let (history_in, history) = mpsc::channel(4);
     let (backups, _) = mpsc::channel(1);
     let (status_requests, _) = mpsc::channel(1);
-    let (settle_in, settle) = mpsc::channel(4);
+    let (barriers_in, barriers) = mpsc::channel(4);
     let (members, inquiries) = mpsc::channel(4);
     let (zones, metrics) = (Arc::new(Published::from(zone_set())), Arc::new(Metrics::default()));
     let servers = Servers::bind(ServeConfig::default(), zones.clone(), Arc::default(), metrics.clone());
@@ -307,7 +307,7 @@ pub(crate) fn admin(zones: Vec<ZoneStatus>, stop: CancellationToken) -> (Registr
             held: held_out,
             remarks,
             requests,
-            settle: settle_in,
+            barriers: barriers_in,
             texts: mpsc::channel(64).0,
             sharing: Default::default(),
         })
@@ -325,7 +325,7 @@ pub(crate) fn admin(zones: Vec<ZoneStatus>, stop: CancellationToken) -> (Registr
         .provide(process())
         .provide(stop);
     Features::new(&mut parts);
-    (parts.into_registry(), Ends { node_status, held, commands, questions, history, decisions, settle, inquiries })
+    (parts.into_registry(), Ends { node_status, held, commands, questions, history, decisions, barriers, inquiries })
 }
 
 pub(crate) fn name(text: &str) -> Name {

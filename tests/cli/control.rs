@@ -16,7 +16,7 @@ use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
-use crate::bench::{Ends, admin, answer_all, held, name, node_status, settle_all, zone};
+use crate::bench::{Ends, admin, answer_all, held, name, node_status, release_barriers, zone};
 use grapevine::features::history::{BLAME, CONFLICTS, ZONE_LOG};
 use grapevine::features::status::STATUS;
 use grapevine::features::zones::{DELETE_ZONE, ZONE, decision_request};
@@ -47,7 +47,7 @@ async fn control_beside(held: Vec<HeldFile>) -> Control {
     let path = directory.path().join("control.sock");
     let stop = CancellationToken::new();
     let (admin, mut ends) = admin(vec![zone("example.org", 7, 1)], stop.clone());
-    tokio::spawn(settle_all(std::mem::replace(&mut ends.settle, mpsc::channel(1).1)));
+    tokio::spawn(release_barriers(std::mem::replace(&mut ends.barriers, mpsc::channel(1).1)));
     let member = tokio::spawn(answer_all(std::mem::replace(&mut ends.inquiries, mpsc::channel(1).1), held));
     let socket = ControlSocket::bind(&path).await.expect("a control socket");
     let server = tokio::spawn(serve(socket, 64, admin, stop.clone()));

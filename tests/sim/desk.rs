@@ -273,7 +273,11 @@ impl World {
                 arrival: desk.arrivals.insert(origin.clone(), Arrival::Written).unwrap_or(Arrival::Written),
                 file: "file".to_owned(),
                 who: who.clone(),
-                offset: desk.bases.get(origin).zip(file.as_ref()).map_or(Ok(Vec::new()), |(it, file)| it.offset(file)),
+                offset: desk
+                    .bases
+                    .get(origin)
+                    .zip(file.as_ref())
+                    .map_or(Ok(Default::default()), |(it, file)| it.offset(file)),
                 found: None,
             })),
         };

@@ -179,7 +179,10 @@ impl<'i> Parser<'i> {
         // A comment inside an entry belongs to the entry and cannot be the marker.
         let inside = |at: usize| self.long_entries.iter().any(|range| range.contains(&at));
         let marker = Marker::find(&self.sources[0].text).filter(|(_, range)| !inside(range.start));
-        let mut unused_exclusions = self.exclusions.unwrap_or_default();
+        let mut unused_exclusions = self
+            .exclusions
+            .or_else(|| (self.sources.len() > 1).then(|| exclusions(&self.sources[0].text)))
+            .unwrap_or_default();
         unused_exclusions.retain(|record, _| !self.excluded.contains(record));
         let form = TextForm { soa_repeats: self.soa_repeats, plain_from, unused_exclusions };
         ZoneFile::new(marker, self.sources, zone, form, warnings)

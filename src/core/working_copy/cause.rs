@@ -178,7 +178,8 @@ impl Hold {
         let reason = match hash {
             Some(_) => format!(
                 "the zone differs from its file, which is not written, because {others} it: for a file of its own, replace the \
-                 link or the $INCLUDE by a copy; to make the zone equal to the file: `grapevine zone approve {origin}`"
+                 link by a copy, or move the common records into an included file; \
+                 to make the zone equal to the file: `grapevine zone approve {origin}`"
             ),
             None => format!("the zone gets no file, because {others} its directory; replace the link by a directory"),
         };

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::TextHash;
 use crate::master::{Marker, ZoneFile};
-use crate::zone::{Change, Zone, serial_gt};
+use crate::zone::{Change, RecordKey, Zone, serial_gt};
 
 /// The most texts of one file, and their most compressed bytes. Each write of the zone reads them all.
 const MAX_TEXTS: usize = 256;
@@ -21,6 +21,15 @@ const MIN_TEXTS: usize = 3;
 /// The included files of one zone, by their paths below the main file's directory.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct IncludeBases(BTreeMap<String, IncludedFile>);
+
+/// How the bases of the included files differ from that of the main file.
+#[derive(Clone, Debug, Default)]
+pub struct BaseOffset {
+    /// The changes from the base of the main file to the zone that the authors of the included files started from.
+    pub(super) changes: Vec<Change>,
+    /// The records that an author may have meant to remove, but that stay because the base lacks them.
+    pub(super) kept: Vec<RecordKey>,
+}
 
 /// An included file is a copy whose base is no longer kept.
 #[derive(Clone, Debug, thiserror::Error)]
@@ -38,8 +47,9 @@ struct IncludedFile {
 }
 
 impl IncludeBases {
-    /// The changes from the base of the main file to the zone that the authors of the included files started from.
-    pub fn offset(&self, file: &ZoneFile) -> Result<Vec<Change>, UnknownBase> {
+    /// Compares the bases of the included files with that of the main file.
+    pub fn offset(&self, file: &ZoneFile) -> Result<BaseOffset, UnknownBase> {
+        let (mut is_unmarked, mut is_restored) = (false, false);
         let (mut with_main, mut bases) = (BTreeMap::new(), BTreeMap::new());
         for (key, path, text) in included(file) {
             let Some(kept) = self.0.get(key).filter(|kept| !kept.texts.is_empty()) else { continue };
@@ -48,13 +58,25 @@ impl IncludeBases {
             if base != expected {
                 with_main.extend(kept.text(expected).map(|text| (path, text)));
                 bases.extend(kept.text(base).map(|text| (path, text)));
+                match marker_in(text) {
+                    None => is_unmarked |= kept.hash != hash(text),
+                    Some(_) => is_restored |= base < expected && bases.get(path).is_some_and(|base| base == text),
+                }
             }
         }
         let zones = (!bases.is_empty()).then(|| file.zone_with(&with_main).zip(file.zone_with(&bases))).flatten();
-        let mut offset = zones.map(|(with_main, base)| with_main.diff(&base)).unwrap_or_default();
+        let mut changes = zones.map(|(with_main, base)| with_main.diff(&base)).unwrap_or_default();
         // The author of a shared file has seen the records that the zone excludes, and may have replaced them too.
-        offset.extend(file.unused_exclusions().into_iter().map(Change::AddDefault));
-        Ok(offset)
+        changes.extend(file.unused_exclusions().into_iter().map(Change::AddDefault));
+        // A generator that still writes its own value of an RRset has not tried to remove the newer one.
+        let lacks_rrset =
+            |key: &RecordKey| file.zone().get(key.owner.as_wire()).and_then(|it| it.get(key.rtype)).is_none();
+        let newer = changes.iter().filter_map(|change| if let Change::Remove(key) = change { Some(key) } else { None });
+        let kept = newer
+            .filter(|key| is_restored && !file.zone().has(key) || is_unmarked && lacks_rrset(key))
+            .cloned()
+            .collect();
+        Ok(BaseOffset { changes, kept })
     }
 
     /// The texts that must change so that the file has `target`, see [`ZoneFile::patch_beside`]. Included ones get the marker if
@@ -88,7 +110,8 @@ impl IncludeBases {
             let mut kept = IncludedFile { hash: hash(text), ..before.remove(key).unwrap_or_default() };
             if is_own(path) || !kept.texts.is_empty() {
                 accepted.get(path).into_iter().filter(|old| **old != text).for_each(|old| kept.keep(old));
-                kept.texts.retain(|(marker, _)| *marker != marker_in(text));
+                let marker = marker_in(text);
+                kept.texts.retain(|(kept, _)| *kept != marker);
                 kept.keep(text);
                 kept.prune();
             }

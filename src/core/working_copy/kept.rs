@@ -1,7 +1,7 @@
 //! Records that a save without a marker could not remove.
 //!
-//! Without its marker, nobody knows which version a text was made from. So the save counts as a deployment, and records that
-//! were never deployed stay. The person who removed them must hear of it.
+//! Without its marker, the version that a text was made from is unknown. So the save counts as a deployment, and records that
+//! were never deployed stay. The same goes for the newer records of an included file. The status reports them.
 
 use super::file::File;
 use super::{DirectoryKind, Text, WorkingCopy};
@@ -37,8 +37,8 @@ impl WorkingCopy {
         let others = if others > 0 { format!(" and {others} more") } else { String::new() };
         Some(format!(
             "the last save of {origin} removed {owner} {rtype} {rdata}{others}, but the zone keeps what was removed: the save \
-             lacked the line `; grapevine: …`, so it counts as a deployment, which removes only records that were deployed \
-             before. To remove it, delete it from the file once more, or use `grapevine record remove {origin} {quoted}`"
+             lacked the current line `; grapevine: …`, so it removes only records of the previous save without that \
+             line. To remove it, delete it from the file once more, or use `grapevine record remove {origin} {quoted}`"
         ))
     }
 }

@@ -371,9 +371,10 @@ impl WorkingCopy {
         if let Some(found) = saved.found.take().filter(|_| may_shrink) {
             return self.merge_found(saved, found, true);
         }
-        // Only the history shows whether this copy was saved on another node too.
-        let may_be_carried = marker.writer.is_some() && marker.copy_id() != self.marker(&served).copy_id();
-        match self.recent_version(&origin, marker).filter(|_| may_shrink || !may_be_carried) {
+        // Only the history has the saves of this copy on other nodes, and very large ones.
+        let needs_history = marker.writer.is_some()
+            && (marker.copy_id() != self.marker(&served).copy_id() || self.file(&origin).note.lacks_save(marker));
+        match self.recent_version(&origin, marker).filter(|_| may_shrink || !needs_history) {
             Some(version) => self.merge_recent(saved, &version, may_shrink),
             None => {
                 self.file(&origin).state = FileState::Seeking { saved, marker };
@@ -506,13 +507,14 @@ impl WorkingCopy {
         file.applied = file.applied.max(applied.map_or(0, |applied| applied.serial));
         (file.agrees, file.offered, file.state) = (false, None, FileState::Settled);
         file.is_half_written = false;
-        let had_kept = !std::mem::take(&mut file.taken_out).is_empty();
+        let kept = saved.offset.as_ref().map(|offset| offset.kept.clone()).unwrap_or_default();
+        let is_kept_changed = std::mem::replace(&mut file.taken_out, kept) != file.taken_out;
         if kind == DirectoryKind::Declared || file.shared.is_some() {
             file.declared = Some(text.clone());
         }
         let version = version.map(|zone| Arc::new(zone.clone())).or(served);
         version.iter().filter(|zone| text.marker == Some(marker_of(zone))).for_each(|zone| file.shows(zone));
-        let shown = had_kept.then_some(FileEffect::Shown);
+        let shown = is_kept_changed.then_some(FileEffect::Shown);
         [FileEffect::Accepted, FileEffect::Outdated]
             .into_iter()
             .chain(shown)

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use data_encoding::HEXLOWER;
 
 use super::machine::source;
+use super::note::MAX_SAVE_RECORDS;
 use super::{Arrival, FileEffect, Hold, SavedText, Text, WorkingCopy, marker_of};
 use crate::master::Marker;
 use crate::node::{Command, Edit};
@@ -68,7 +69,7 @@ impl WorkingCopy {
         };
         let base = self.last_save(&saved, version).as_ref().unwrap_or(version).without_name_set();
         // Without a marker, the base is the previous text with its included files.
-        let offset = if text.marker.is_some() { &offset[..] } else { &[] };
+        let offset = if text.marker.is_some() { &offset.changes[..] } else { &[] };
         let mut changes = base.preview(offset).unordered_diff(&text.zone);
         // The note must fit the main file's marker, so it has what the included files have missed.
         let merged = (!offset.is_empty()).then(|| Text { zone: Box::new(base.preview(&changes)), ..*text });
@@ -82,7 +83,10 @@ impl WorkingCopy {
         if changes.is_empty() && serial.is_none() {
             return self.accept(&saved, None, Some(version));
         }
-        let note = self.file(&origin).note.after(merged.as_ref().unwrap_or(text), Some(version));
+        let note = match changes.len() > MAX_SAVE_RECORDS {
+            true => self.file(&origin).note.after_large_save(text),
+            false => self.file(&origin).note.after(merged.as_ref().unwrap_or(text), Some(version)),
+        };
         let source = EditSource { request: self.request_of(text), ..source(&saved) };
         self.ask(saved, Command::Edit(Edit { zone: origin, changes, serial, source }), note)
     }

@@ -34,7 +34,7 @@ mod version;
 
 pub use cause::{Hold, HoldReason};
 pub use held::{Decision, FileRemarks, HeldDiagnostic, HeldFile, HeldOn};
-pub use includes::{IncludeBases, UnknownBase};
+pub use includes::{BaseOffset, IncludeBases, UnknownBase};
 pub use machine::{DirectoryKind, FileEffect, FileEvent, WorkingCopy};
 pub use note::accepted_note;
 pub use origin::unlikely;

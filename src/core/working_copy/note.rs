@@ -15,8 +15,10 @@ use crate::zone::{DeltaRecorder, Name, Zone, ZoneDelta};
 /// written continues to save with the old marker.
 const MAX_SAVES: usize = 8;
 
-/// The most bytes of changed records in a save that is remembered.
+/// The most bytes of changed records in a save that is remembered. A larger save is looked up in the history.
 const MAX_SAVE_BYTES: usize = 64 << 20;
+/// More changed records never fit.
+pub(super) const MAX_SAVE_RECORDS: usize = MAX_SAVE_BYTES / 50;
 
 /// The notes about a file.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
@@ -64,6 +66,18 @@ impl Note {
             saves.drain(..saves.len().saturating_sub(MAX_SAVES));
         }
         Note { text: text.hash, marker, base: None, saves }
+    }
+
+    /// The note after a text was accepted whose changes are too many to be remembered.
+    pub(super) fn after_large_save(&self, text: &super::Text) -> Note {
+        let mut note = self.after(text, None);
+        note.saves.retain(|save| text.marker.is_none_or(|marker| marker.copy_id() != save.marker.1));
+        note
+    }
+
+    /// Whether the last accepted text had this marker, and its changes are not remembered.
+    pub(super) fn lacks_save(&self, marker: Marker) -> bool {
+        self.marker() == Some(marker) && self.saves.iter().all(|save| save.marker.1 != marker.copy_id())
     }
 
     /// The note after a text without a marker was accepted, while the version with the marker `served` was served.

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::UnknownBase;
+use super::{BaseOffset, UnknownBase};
 use crate::master::{Marker, ZoneFile};
 use crate::replica::FoundVersion;
 use crate::zone::{Change, Zone};
@@ -53,7 +53,7 @@ pub struct SavedText {
     /// The owner of the file.
     pub who: String,
     /// How the bases of its included files differ from that of the main file, see [`super::IncludeBases::offset`].
-    pub offset: Result<Vec<Change>, UnknownBase>,
+    pub offset: Result<BaseOffset, UnknownBase>,
     /// The version that its marker names, once a search has found it.
     pub found: Option<Arc<FoundVersion>>,
 }
@@ -61,7 +61,14 @@ pub struct SavedText {
 impl SavedText {
     /// A text without an author or included files.
     pub fn new(text: Text, arrival: Arrival) -> SavedText {
-        SavedText { text, arrival, file: String::new(), who: String::new(), offset: Ok(Vec::new()), found: None }
+        SavedText {
+            text,
+            arrival,
+            file: String::new(),
+            who: String::new(),
+            offset: Ok(BaseOffset::default()),
+            found: None,
+        }
     }
 
     /// A known text that must be checked again.

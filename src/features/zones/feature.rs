@@ -76,7 +76,7 @@ impl Feature for ZonesFeature {
             if !status.last_members().initialised && !status.now().await.initialised {
                 return None;
             }
-            let held = zones.files.settle(&zone).await.ok()?.map(cut);
+            let held = zones.files.await_saves(&zone).await.ok()?.map(cut);
             // A `status` on any node after this answer must show the held file.
             if held.is_some() {
                 zones.reports.present_report().await;

@@ -36,7 +36,7 @@ impl ZonesFeature {
         let node_status = self.cluster.node_status().await;
         let mut settling = JoinSet::new();
         let (files, here, origin) = (self.files.clone(), node_status.name.clone(), zone.clone());
-        settling.spawn(async move { files.settle(&origin).await.map(|held| (here, held)) });
+        settling.spawn(async move { files.await_saves(&origin).await.map(|held| (here, held)) });
         for member in others(&node_status) {
             silent.push(member.name.clone());
             let (members, status_handle, zone) =

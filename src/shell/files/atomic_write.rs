@@ -21,7 +21,7 @@ pub(super) const SWAPPING: &str = ".grapevine-swap";
 const MAX_ASIDE: usize = 100;
 
 /// The most saves that one exchange keeps.
-const MAX_CAUGHT: usize = 9;
+const MAX_RACING_SAVES: usize = 9;
 
 /// Replaces a file or creates it.
 pub(super) fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
@@ -61,7 +61,7 @@ pub(super) fn sync_directory(directory: &Path) -> io::Result<()> {
 ///
 /// The new and the old file are exchanged in one step (renameat2(2)), and the content of the old one is checked after
 /// that. A check before a plain rename would lose a save between the two. [`swapped_out`] finds the file that a crash
-/// leaves under the other name, and [`caught`] the saves that came in between.
+/// leaves under the other name, and [`racing_saves`] the saves that came in between.
 pub(super) fn exchange(path: &Path, old: Option<&[u8]>, new: &[u8]) -> io::Result<bool> {
     let path = followed(path);
     prepare(&path, new)?;
@@ -121,9 +121,9 @@ pub(super) fn end_exchange(path: &Path, back: bool) -> io::Result<()> {
 }
 
 /// Keeps the save that was swapped out of this path under a name of its own as well. False if that is impossible.
-pub(super) fn catch(path: &Path) -> bool {
-    let free = (1..=MAX_CAUGHT).map(|number| kept(path, number)).find(|kept| !kept.exists());
-    // A link needs no room on a full disk. The system may refuse one to a file of somebody else.
+pub(super) fn keep_racing_save(path: &Path) -> bool {
+    let free = (1..=MAX_RACING_SAVES).map(|number| kept(path, number)).find(|kept| !kept.exists());
+    // A link needs no room on a full disk. The system may refuse one to another user's file.
     let link_or_copy = |kept: PathBuf| {
         fs::hard_link(swapping(path), &kept).or_else(|_| {
             let text = read_own(&swapping(path))?;
@@ -134,16 +134,16 @@ pub(super) fn catch(path: &Path) -> bool {
     free.is_some_and(|kept| link_or_copy(kept).is_ok())
 }
 
-/// The saves that exchanges of this path have caught, in their order.
-pub(super) fn caught(path: &Path) -> Vec<PathBuf> {
+/// The saves that raced with exchanges of this path, in their order.
+pub(super) fn racing_saves(path: &Path) -> Vec<PathBuf> {
     let path = followed(path);
-    let caught: Vec<_> = (1..=MAX_CAUGHT).map(|number| kept(&path, number)).filter(|kept| kept.exists()).collect();
-    if caught.is_empty() || path.exists() { caught } else { Vec::new() }
+    let found: Vec<_> = (1..=MAX_RACING_SAVES).map(|number| kept(&path, number)).filter(|kept| kept.exists()).collect();
+    if found.is_empty() || path.exists() { found } else { Vec::new() }
 }
 
 /// Exchanges the two files until the one that was swapped out is the older one.
 fn swap(temporary: &Path, path: &Path, old: &[u8], new: &[u8]) -> io::Result<bool> {
-    let (mut outgoing, mut incoming) = (old.to_owned(), new.to_owned());
+    let (mut outgoing, mut incoming) = (Some(old.to_owned()), Some(new.to_owned()));
     let mut is_untouched = true;
     loop {
         #[cfg(test)]
@@ -155,11 +155,15 @@ fn swap(temporary: &Path, path: &Path, old: &[u8], new: &[u8]) -> io::Result<boo
         let is_first = std::mem::take(&mut is_untouched);
         // A program may have opened the file since it was checked.
         let is_open = is_first && has_writer(temporary);
-        // A link or a pipe that has replaced the file is moved back like a save.
-        let swapped_out = read_own(temporary).unwrap_or_default();
+        let swapped_out = match read_own(temporary) {
+            // The file that was there first is back in its place.
+            Err(error) if incoming.is_none() => return Err(error),
+            // A link, a pipe or an unreadable file is moved back like a save.
+            read => read.ok(),
+        };
         if swapped_out != outgoing {
-            // A save came in between and is moved back. Whoever has read the new text in the meantime saves a text without it.
-            catch(path);
+            // A save came in between and is moved back. An editor that has read the new text meanwhile will save without it.
+            keep_racing_save(path);
         } else if !is_open {
             return Ok(is_first);
         }
@@ -208,7 +212,7 @@ fn swapping(path: &Path) -> PathBuf {
     beside(path, ".", SWAPPING)
 }
 
-/// The path of a save that an exchange has caught.
+/// The path of a racing save.
 fn kept(path: &Path, number: usize) -> PathBuf {
     beside(path, ".", &format!(".grapevine-save{number}"))
 }
@@ -362,7 +366,7 @@ pub(super) mod tests {
         assert!(!exchange(&path, None, b"new").expect("a try"), "it is there");
         assert!(exchange(&path, Some(b"old"), b"new").expect("an exchange"));
         assert!(!exchange(&path, Some(b"old"), b"newer").expect("a try"), "it says something else");
-        caught(&path).iter().for_each(|kept| fs::remove_file(kept).expect("a save"));
+        racing_saves(&path).iter().for_each(|kept| fs::remove_file(kept).expect("a save"));
         assert_eq!(fs::read(&path).expect("the file"), b"new");
         assert_eq!(fs::read_dir(directory.path()).expect("the directory").count(), 1);
         let other = directory.path().join("other");
@@ -382,7 +386,7 @@ pub(super) mod tests {
         fs::write(&path, "saved").expect("a file");
         assert!(!exchange(&path, Some(b"old"), b"new").expect("an exchange"));
         assert_eq!(fs::read(&path).expect("the file"), b"saved");
-        let [kept] = &caught(&path)[..] else { panic!("it is kept until the zone has it") };
+        let [kept] = &racing_saves(&path)[..] else { panic!("it is kept until the zone has it") };
         assert_eq!(fs::read(kept).expect("the save"), b"saved");
         assert_eq!(fs::read_dir(directory.path()).expect("the directory").count(), 2);
     }

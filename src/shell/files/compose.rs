@@ -24,12 +24,22 @@ impl FileWork {
     }
 
     /// Keeps the included texts from before and after a write, as the bases of later saves.
-    pub(super) fn record_bases(&self, accepted: Option<&ZoneFile>, composed: &Composed) -> io::Result<()> {
-        let Ok(written) = &composed.reading.parsed else { return Ok(()) };
+    pub(super) fn record_bases(&self, accepted: Option<&ZoneFile>, written: &Reading) -> io::Result<()> {
+        let Ok(written) = &written.parsed else { return Ok(()) };
         let before = self.context.cache.bases(&self.origin);
         let mut bases = before.clone();
-        bases.record(accepted, written, |name| !self.includes.shared.contains(name));
+        bases.record(accepted, written, |name| {
+            self.copy.is_shared(&self.origin) || !self.includes.shared.contains(name)
+        });
         if bases == before { Ok(()) } else { self.context.cache.put_bases(&self.origin, &bases) }
+    }
+
+    /// The texts of the zone that were accepted or written last, as far as they are kept.
+    pub(super) fn kept_texts(&self) -> Option<Texts> {
+        let (path, cache) = (self.path(), &self.context.cache);
+        let (main, bases) = (cache.text(&self.origin)?.text()?, cache.bases(&self.origin));
+        let all = bases.current().map(|(name, text)| (path.with_file_name(name), text)).chain([(path.clone(), main)]);
+        Some(all.map(|(path, text)| (path.to_string_lossy().into_owned(), text.into())).collect())
     }
 
     /// Whether an included file may be written only for its marker: it is in the zone directory, and keeps its owner.

@@ -69,6 +69,8 @@ pub struct ZoneFiles {
     cluster: Arc<Published>,
     /// The views whose directories the last scan has listed.
     pub(super) views: BTreeSet<ViewName>,
+    /// Whether there are other views by now. The directory of a new one may be a link to that of any zone.
+    pub(super) are_views_outdated: bool,
     pub(super) linked_views: LinkedViews,
     /// Whether any zone has had a shared file or an included one.
     pub(super) may_share: bool,
@@ -93,7 +95,7 @@ pub struct ZoneFiles {
     pub(super) pace: WritePace,
     /// What else to do about files.
     pub(super) steps: BTreeMap<Name, Steps>,
-    /// The zones in `steps` for which somebody waits.
+    /// The zones in `steps` for which a client waits.
     pub(super) urgent: BTreeSet<Name>,
     /// What the workers for large files have to do, and since when.
     pub(super) large: BTreeMap<Name, Steps>,
@@ -102,7 +104,7 @@ pub struct ZoneFiles {
     pub(super) unseen: BTreeSet<Name>,
     /// The texts from which zones are being made that have no file yet.
     pub(super) first_texts: BTreeMap<Name, Arc<[u8]>>,
-    /// The channels to people who wait for the result of their decision.
+    /// The channels to clients that wait for the result of a decision.
     pub(super) deciding: BTreeMap<Name, oneshot::Sender<Result<String, String>>>,
 }
 
@@ -137,6 +139,7 @@ impl ZoneFiles {
             named,
             cluster,
             views: BTreeSet::new(),
+            are_views_outdated: false,
             linked_views: Vec::new(),
             may_share: false,
             context: Arc::new(DirectoryContext { directory, kind, includable, cache, metrics, started }),
@@ -192,9 +195,17 @@ impl ZoneFiles {
     }
 
     /// The views that exist, or whose overlays still do.
-    pub(super) fn wanted_views(&self) -> BTreeSet<ViewName> {
+    fn wanted_views(&self) -> BTreeSet<ViewName> {
         let cluster = self.cluster.load();
         cluster.iter().filter_map(|zone| zone.origin().view()).chain(cluster.views().names().iter().cloned()).collect()
+    }
+
+    /// Plans a scan if the views have changed since the last one.
+    pub(super) fn check_views(&mut self) {
+        self.are_views_outdated = self.wanted_views() != self.views;
+        if self.are_views_outdated {
+            self.rescans.want(&self.context.directory, QUIET);
+        }
     }
 
     /// The view whose directory this is.
@@ -259,6 +270,7 @@ impl ZoneFiles {
                 used");
         }
         let listed_before = std::mem::replace(&mut self.views, views);
+        self.check_views();
         if std::mem::replace(&mut self.linked_views, linked_views) != self.linked_views {
             self.copy.known().filter(|zone| zone.has_view()).for_each(|zone| self.outdated.set_if_none(zone, at));
         }
@@ -285,7 +297,7 @@ impl ZoneFiles {
             self.due.set_if_none(&origin, at);
         }
         for (zone, link) in links {
-            // Somebody may have replaced the link since the scan began, and the file may have been read since.
+            // The link may have been replaced since the scan began, and the file may have been read since.
             if self.link(&zone, Some(link)) {
                 self.due.set_if_none(&zone, at);
             }
@@ -370,7 +382,7 @@ impl ZoneFiles {
         path.unwrap_or_else(|| self.context.directory.join(origin::file_name(origin)))
     }
 
-    /// Shows files and directories that somebody may wait for, because work on them takes long.
+    /// Shows files and directories on which work takes long.
     pub(super) fn show_slow(&mut self, after: Duration) {
         let files = self.workers.slow(after).map(|(origin, since)| {
             let reason = "the file is still being read or written: it is very large, or its file system does not answer; until \

@@ -18,7 +18,7 @@ use crate::working_copy::{FileEvent, HoldReason, WorkingCopy};
 use crate::zone::Name;
 
 impl ZoneFiles {
-    /// Adds an event for a file. `is_urgent` if somebody waits for what follows.
+    /// Adds an event for a file. `is_urgent` if a client waits for what follows.
     pub(super) fn tell(&mut self, origin: &Name, event: FileEvent, is_urgent: bool) {
         let steps = Steps { events: [event].into(), ..Steps::default() };
         self.add_steps(origin, steps, is_urgent);
@@ -82,15 +82,15 @@ impl ZoneFiles {
     fn waiting(&self, now: Instant, may_ask: bool) -> impl Iterator<Item = &Name> {
         // The file that was saved last comes first. The others may have waited since the start.
         let asking = may_ask.then(|| self.due.due(now).rev().chain(self.retries.due(now)));
-        let writes = (!self.held.directory_is_lost()).then(|| self.outdated.due(now));
-        let writes = writes.into_iter().flatten().filter(|origin| self.may_write(origin));
+        let writes = self.may_write().then(|| self.outdated.due(now));
+        let writes = writes.into_iter().flatten().filter(|origin| self.due.get(origin).is_none());
         let all = asking.into_iter().flatten().chain(self.steps.keys()).chain(writes);
         all.filter(|origin| !self.workers.have(origin) && !self.urgent.contains(*origin))
     }
 
-    /// A save has precedence over any write, and reading it leads back to the write. A new view's directory may be a link.
-    fn may_write(&self, origin: &Name) -> bool {
-        self.due.get(origin).is_none() && origin.view().is_none_or(|view| self.views.contains(&view))
+    /// Whether the state of the directory is known well enough to write into it.
+    fn may_write(&self) -> bool {
+        !self.held.directory_is_lost() && !self.are_views_outdated
     }
 
     /// Everything that can be done for a file now.
@@ -106,7 +106,8 @@ impl ZoneFiles {
             self.due.remove(origin);
             steps.reload = true;
         }
-        if is_due(self.outdated.get(origin)) && self.may_write(origin) && !self.held.directory_is_lost() {
+        // A save has precedence over any write, and reading it leads back to the write.
+        if is_due(self.outdated.get(origin)) && self.due.get(origin).is_none() && self.may_write() {
             self.outdated.remove(origin);
             steps.write = true;
             steps.first_text = self.first_texts.remove(origin);

@@ -65,11 +65,19 @@ impl FileWork {
                 entry.keep_parsed(&reading, file, file.zone());
                 self.context.cache.put_text(&self.origin, &reading);
                 // The text replaces whatever a crash has left of an earlier write.
-                if entry.caught.is_empty() {
+                if entry.racing_saves.is_empty() {
                     self.context.cache.end_rewrites(&self.origin);
                 }
             }
             entry.reading = Some(reading);
+        }
+        // A shared file is never written, so its included texts are recorded here.
+        if let Some(reading) = self.entry.as_ref().and_then(|entry| entry.reading.as_ref())
+            && self.copy.is_shared(&self.origin)
+            && self.copy.accepted(&self.origin) == Some(reading.hash)
+            && let Err(error) = self.record_bases(None, reading)
+        {
+            tracing::warn!(zone = %self.origin, %error, "cannot keep the included texts of a shared zone file");
         }
         // The author wants to see the new serial in the file, and may save again on top of it.
         self.outcome.is_awaited = true;

@@ -19,7 +19,8 @@ use super::watcher::{Hint, Watcher};
 use super::work::Steps;
 use crate::pace::pause_after;
 use crate::ports::{
-    CommandRequest, DecisionRequest, FilesHandle, FirstText, SettleRequest, SharingPort, SharingRequest, VersionRequest,
+    BarrierRequest, CommandRequest, DecisionRequest, FilesHandle, FirstText, SharingPort, SharingRequest,
+    VersionRequest,
 };
 use crate::working_copy::FileEvent;
 use crate::zone::ZoneSet;
@@ -43,7 +44,7 @@ struct TaskInputs {
     requests: Requests,
     zones: watch::Receiver<Arc<ZoneSet>>,
     decisions: mpsc::Receiver<DecisionRequest>,
-    settle: mpsc::Receiver<SettleRequest>,
+    barrier_requests: mpsc::Receiver<BarrierRequest>,
     texts: mpsc::Receiver<FirstText>,
     barriers: Barriers,
     sharing: (mpsc::Sender<SharingRequest>, mpsc::Receiver<SharingRequest>),
@@ -68,13 +69,13 @@ impl ZoneFiles {
         stop: CancellationToken,
     ) -> (FilesHandle, impl Future<Output = ()> + Send) {
         let (sender, decisions) = mpsc::channel(DECISIONS);
-        let (settle_in, settle) = mpsc::channel(DECISIONS);
+        let (barriers_in, barrier_requests) = mpsc::channel(DECISIONS);
         let (texts_in, texts) = mpsc::channel(DECISIONS);
         let handle = FilesHandle {
             held: self.held.watch(),
             remarks: self.remarks.watch(),
             requests: sender,
-            settle: settle_in,
+            barriers: barriers_in,
             texts: texts_in,
             sharing: Arc::clone(&sharing_port),
         };
@@ -84,7 +85,7 @@ impl ZoneFiles {
                 requests: Requests::new(commands, versions),
                 zones,
                 decisions,
-                settle,
+                barrier_requests,
                 texts,
                 barriers: Barriers::default(),
                 sharing: mpsc::channel(DECISIONS),
@@ -143,7 +144,7 @@ impl ZoneFiles {
                 let steps = Steps { reload: true, decision: Some(decision), ..Steps::default() };
                 self.add_steps(&origin, steps, true);
             }
-            Some(request) = inputs.settle.recv() => self.settle(request, &mut inputs.barriers),
+            Some(request) = inputs.barrier_requests.recv() => self.add_barrier(request, &mut inputs.barriers),
             Some(request) = inputs.sharing.1.recv() => self.warn_of_sharing(request, &mut inputs.sharing_readers),
             comparison = inputs.barriers.next() => self.compared(comparison, &mut inputs.barriers),
             Some((origin, text, done)) = inputs.texts.recv() => {
@@ -175,9 +176,7 @@ impl ZoneFiles {
         for (origin, event) in self.copy.serve(zones) {
             self.tell(&origin, event, false);
         }
-        if self.wanted_views() != self.views {
-            self.rescans.want(&self.context.directory, QUIET);
-        }
+        self.check_views();
         // A zone that was made and deleted between two looks is in neither of them.
         for origin in std::mem::take(&mut self.unseen) {
             if self.copy.is_deleted(&origin) {

@@ -44,8 +44,8 @@ impl LinkTarget {
         let own = fs::symlink_metadata(path).ok()?;
         let target = if own.is_symlink() { fs::metadata(path).ok()? } else { own.clone() };
         match target.nlink() {
-            // A save that a write-back has caught has a second name for a moment.
-            names @ 2.. if target.is_file() && names > 1 + caught(path, target.ino()) => {
+            // A racing save has a second name for a moment.
+            names @ 2.. if target.is_file() && names > 1 + racing_saves(path, target.ino()) => {
                 Some(LinkTarget::Inode(target.dev(), target.ino()))
             }
             _ if own.is_symlink() => path.canonicalize().ok().map(LinkTarget::Path),
@@ -55,9 +55,11 @@ impl LinkTarget {
 }
 
 /// The number of this node's own names for the file with this inode.
-fn caught(path: &Path, inode: u64) -> u64 {
-    super::atomic_write::caught(path).iter().filter(|kept| fs::metadata(kept).is_ok_and(|it| it.ino() == inode)).count()
-        as u64
+fn racing_saves(path: &Path, inode: u64) -> u64 {
+    super::atomic_write::racing_saves(path)
+        .iter()
+        .filter(|kept| fs::metadata(kept).is_ok_and(|it| it.ino() == inode))
+        .count() as u64
 }
 
 /// The target of a symbolic link, or else the path itself. Unlike [`fs::canonicalize`], it takes one system call for other

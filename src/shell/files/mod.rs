@@ -3,7 +3,7 @@
 //! This module does the I/O. [`crate::working_copy`] decides what to do with a saved file, [`crate::master`] reads the
 //! format (RFC 1035 §5), and the node carries out the edits.
 //!
-//! One file never delays another. The task in `event_loop` only decides who works on what. Everything that can take long is
+//! One file never delays another. The task in `event_loop` only assigns the work. Everything that can take long is
 //! done by workers, each with the state of one zone, see `work`. When many files wait, a worker takes a `batch`.
 //!
 //! Where to change what:

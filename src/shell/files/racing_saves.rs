@@ -1,8 +1,8 @@
-//! Saves that were caught in the middle of a write-back.
+//! Saves that race with a write-back.
 //!
-//! If somebody saves a file while this node writes a newer text into it, the save is swapped out and put back at once, see
+//! If a file is saved while this node writes a newer text into it, the save is swapped out and put back at once, see
 //! [`atomic_write::exchange`]. A program that reads the file in between gets the node's text, and what it saves then replaces the
-//! first save without containing it. So a save that was caught is also kept beside its file until the zone has it.
+//! first save without containing it. So a racing save is also kept beside its file until the zone has it.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -28,22 +28,26 @@ pub(super) struct RacingSave {
 }
 
 impl FileWork {
-    /// Looks for saves that the last write of these files has caught. If there are none, the write has ended.
+    /// Looks for saves that raced with the last write of these files. If there are none, the write has ended.
     pub(super) fn find_racing_saves<'a>(&mut self, files: impl Iterator<Item = &'a Path>) {
         let saves = |file: &'a Path| {
-            atomic_write::caught(file).into_iter().map(|kept| RacingSave { file: file.to_owned(), kept, hash: None })
+            atomic_write::racing_saves(file).into_iter().map(|kept| RacingSave {
+                file: file.to_owned(),
+                kept,
+                hash: None,
+            })
         };
-        let caught: Vec<RacingSave> = files.flat_map(saves).collect();
-        if caught.is_empty() {
+        let found: Vec<RacingSave> = files.flat_map(saves).collect();
+        if found.is_empty() {
             return self.context.cache.end_rewrites(&self.origin);
         }
         let path = self.path();
-        self.entry_at(&path, Arrival::Written).caught = caught;
+        self.entry_at(&path, Arrival::Written).racing_saves = found;
     }
 
-    /// The first save that was caught, if the file was replaced since by a text that was not made from it.
+    /// The first racing save, if the file was replaced since by a text that was not made from it.
     pub(super) fn read_racing_save(&mut self, path: &Path) -> Result<Option<FileEvent>, TooLong> {
-        while let Some(first) = self.entry.as_ref().and_then(|entry| entry.caught.first()) {
+        while let Some(first) = self.entry.as_ref().and_then(|entry| entry.racing_saves.first()) {
             let (file, text) = (first.file.clone(), atomic_write::read_own(&first.kept));
             let Ok(text) = text else {
                 self.forget_racing_save();
@@ -58,7 +62,7 @@ impl FileWork {
                 _ => return Ok(None),
             };
             let entry = self.entry_at(path, Arrival::Written);
-            entry.caught[0].hash = Some(saved.hash);
+            entry.racing_saves[0].hash = Some(saved.hash);
             if saved.hash == now.hash {
                 entry.reading = Some(Box::new(now));
                 return Ok(None);
@@ -78,9 +82,9 @@ impl FileWork {
         Ok(None)
     }
 
-    /// Forgets the first save that was caught if the node has accepted it, or holds it.
+    /// Forgets the first racing save if the node has accepted it, or holds it.
     pub(super) fn end_racing_save(&mut self) {
-        let Some(first) = self.entry.as_ref().and_then(|entry| entry.caught.first()) else { return };
+        let Some(first) = self.entry.as_ref().and_then(|entry| entry.racing_saves.first()) else { return };
         if first.hash.is_none() || first.hash != self.copy.dealt_with(&self.origin) {
             return;
         }
@@ -92,9 +96,9 @@ impl FileWork {
         self.reload_after(Duration::ZERO);
     }
 
-    /// Copies the first save that was caught to a file that a person will find.
+    /// Copies the first racing save to a file that a person will find.
     fn copy_racing_save(&self) {
-        let Some(first) = self.entry.as_ref().and_then(|entry| entry.caught.first()) else { return };
+        let Some(first) = self.entry.as_ref().and_then(|entry| entry.racing_saves.first()) else { return };
         let kept =
             atomic_write::read_own(&first.kept).and_then(|text| atomic_write::copy_aside(&first.file, &text, "orig"));
         let file = first.file.display();
@@ -111,10 +115,10 @@ impl FileWork {
     }
 
     fn forget_racing_save(&mut self) {
-        let Some(entry) = self.entry.as_mut().filter(|entry| !entry.caught.is_empty()) else { return };
+        let Some(entry) = self.entry.as_mut().filter(|entry| !entry.racing_saves.is_empty()) else { return };
         // If the link cannot be removed, the next start finds a save that the zone has already.
-        let _ = fs::remove_file(entry.caught.remove(0).kept);
-        if entry.caught.is_empty() {
+        let _ = fs::remove_file(entry.racing_saves.remove(0).kept);
+        if entry.racing_saves.is_empty() {
             self.context.cache.end_rewrites(&self.origin);
         }
     }

@@ -317,7 +317,7 @@ fn read_source(path: &Path) -> io::Result<(Arc<[u8]>, FileStamp)> {
     read_opened(&open_regular(path, OFlags::empty())?)
 }
 
-/// Reads a whole file. `Interrupted` if somebody wrote to it in the meantime.
+/// Reads a whole file. `Interrupted` after a concurrent write.
 pub(super) fn read_opened(mut file: &File) -> io::Result<(Arc<[u8]>, FileStamp)> {
     let before = file.metadata()?;
     if before.size() > MAX_FILE_BYTES {

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use super::compose::fresh;
 use super::work::FileWork;
 use super::work_budget::{TooLong, WorkBudget};
-use super::write_journal::{Composed, Texts};
+use super::write_journal::Composed;
 use super::{atomic_write, read};
 use crate::master::Level;
 use crate::working_copy::FileEvent;
@@ -45,7 +45,7 @@ impl FileWork {
         for (name, text) in composed.before.iter().filter(|(name, _)| composed.texts.contains_key(*name)) {
             kept.push(atomic_write::copy_aside(Path::new(name), text, "rejected")?.display().to_string());
         }
-        self.record_bases(None, &composed)?;
+        self.record_bases(None, &composed.reading)?;
         // The person waits for the result.
         self.is_in_batch = false;
         let is_anew = composed.anew;
@@ -68,14 +68,9 @@ impl FileWork {
 
     /// The zone as a text, based on the last accepted text with its comments, or else new.
     fn compose_restored(&self, path: &Path, zone: &Zone) -> Result<io::Result<Composed>, TooLong> {
-        let (origin, includable, cache) = (&self.origin, &self.context.includable, &self.context.cache);
-        if let Some(main) = cache.text(origin).and_then(|kept| kept.text()) {
-            let bases = cache.bases(origin);
-            let included = bases.current().map(|(name, text)| (path.with_file_name(name), text));
-            let all = included.chain([(path.to_owned(), main)]);
-            let named = all.map(|(path, text)| (path.to_string_lossy().into_owned(), text.into()));
-            let texts: Texts =
-                named.filter(|(name, _)| Path::new(name) == path || !self.includes.is_shared(name)).collect();
+        let (origin, includable) = (&self.origin, &self.context.includable);
+        if let Some(mut texts) = self.kept_texts() {
+            texts.retain(|name, _| Path::new(name) == path || !self.includes.is_shared(name));
             match read::assemble(path, origin, &texts, includable, None, &WorkBudget::default()).map(|it| it.parsed) {
                 Ok(Ok(file)) => {
                     let with_all = |it: Composed| Composed { texts: texts.into_iter().chain(it.texts).collect(), ..it };

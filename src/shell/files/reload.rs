@@ -103,12 +103,13 @@ impl FileWork {
     /// Restores the offer of a file that the node's last run has read, but not yet marked. A save since then is an edit of it.
     /// So is a save of a shared file.
     pub(super) fn remember_text(&mut self) {
-        let Some(text) = self.context.cache.text(&self.origin).and_then(|kept| kept.text()) else { return };
-        let mut include = |_: &str| Err("it has one text".to_owned());
-        if let Ok(file) = ZoneFile::parse(&self.path().to_string_lossy(), &text, &self.origin, &mut include) {
+        let (Some(texts), path) = (self.kept_texts(), self.path().to_string_lossy().into_owned()) else { return };
+        let mut include =
+            |name: &str| texts.get(name).map(|text| text.to_vec()).ok_or_else(|| "it was not kept".to_owned());
+        if let Ok(file) = ZoneFile::parse(&path, &texts[&path], &self.origin, &mut include) {
             match self.copy.accepted(&self.origin) {
                 None => self.copy.offer(file.zone(), file.marker()),
-                Some(_) => self.copy.remember_shared(Text::of(&file, blake3::hash(&text).into())),
+                Some(_) => self.copy.remember_shared(Text::of(&file, blake3::hash(&texts[&path]).into())),
             }
         }
     }

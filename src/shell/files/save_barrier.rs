@@ -1,4 +1,4 @@
-//! Requests to settle a file: they are answered when every save that was complete before is applied or held.
+//! Barriers: requests that are answered when every save that was complete before is applied or held.
 //!
 //! Usually nothing was saved, and the file's hash proves that at once. Otherwise the request waits until no work on the file
 //! is left, which includes timers and write-backs.
@@ -15,7 +15,7 @@ use super::read::still;
 use super::tasks::next_result;
 use super::tracked_file::KnownText;
 use super::work::Steps;
-use crate::ports::SettleRequest;
+use crate::ports::BarrierRequest;
 use crate::working_copy::HoldReason;
 use crate::zone::Name;
 
@@ -27,7 +27,7 @@ const MAX_COMPARISONS: usize = 8;
 
 /// A request that waits.
 struct Barrier {
-    request: SettleRequest,
+    request: BarrierRequest,
     since: Instant,
     file: Finding,
 }
@@ -66,7 +66,7 @@ impl Barriers {
 
 impl ZoneFiles {
     /// Looks whether anything was saved without a notification.
-    pub(super) fn settle(&mut self, request: SettleRequest, barriers: &mut Barriers) {
+    pub(super) fn add_barrier(&mut self, request: BarrierRequest, barriers: &mut Barriers) {
         self.rescans.want(&self.context.directory, QUIET);
         let (zone, began) = (request.zone.clone(), Instant::now());
         let file = match self.known_text(&zone).filter(|_| barriers.comparisons.len() < MAX_COMPARISONS) {
@@ -97,7 +97,7 @@ impl ZoneFiles {
     /// The text of a zone's file, if the zone has all of it and no other text is being handled.
     pub(super) fn known_text(&self, zone: &Name) -> Option<KnownText> {
         let Some(entry) = self.entries.get(zone) else { return self.workers.text_before_write(zone).cloned() };
-        let is_plain = entry.caught.is_empty() && self.copy.held(zone).is_none() && !self.copy.is_busy(zone);
+        let is_plain = entry.racing_saves.is_empty() && self.copy.held(zone).is_none() && !self.copy.is_busy(zone);
         // Work that was given up may have left events.
         let is_plain = is_plain && !self.large.contains_key(zone);
         Some(KnownText { sources: Arc::clone(&entry.sources), hash: self.copy.dealt_with(zone).filter(|_| is_plain)? })
@@ -111,7 +111,7 @@ impl ZoneFiles {
 
     /// Gives priority to the files with a waiting request.
     pub(super) fn prioritise_barriers(&mut self, now: Instant, barriers: &Barriers) {
-        for Barrier { request: SettleRequest { zone, .. }, .. } in &barriers.waiting {
+        for Barrier { request: BarrierRequest { zone, .. }, .. } in &barriers.waiting {
             if self.due.get(zone).is_some_and(|at| at <= now) || self.steps.contains_key(zone) {
                 self.urgent.insert(zone.clone());
             }
@@ -122,7 +122,7 @@ impl ZoneFiles {
     pub(super) fn release_barriers(&self, barriers: &mut Barriers) {
         // A directory that does not answer holds up only the zones that have a file there.
         let is_silent = self.rescans.slow(SILENT_AFTER).any(|(directory, _)| *directory == self.context.directory);
-        let is_open = |Barrier { request: SettleRequest { zone, .. }, since, file }: &Barrier| {
+        let is_open = |Barrier { request: BarrierRequest { zone, .. }, since, file }: &Barrier| {
             let is_scanned = self.scanned_at.is_some_and(|scanned| scanned >= *since);
             let may_be_saved = match file {
                 Finding::Comparing => true,
@@ -131,8 +131,8 @@ impl ZoneFiles {
             };
             may_be_saved || !is_scanned && (!is_silent || self.entries.contain(zone))
         };
-        let settled = barriers.waiting.extract_if(.., |one| one.request.reply.is_closed() || !is_open(one));
-        for Barrier { request, .. } in settled {
+        let released = barriers.waiting.extract_if(.., |one| one.request.reply.is_closed() || !is_open(one));
+        for Barrier { request, .. } in released {
             // If a zone cannot be written into its file, or differs from a declared one, no save is missing.
             let is_kept_out = self
                 .copy

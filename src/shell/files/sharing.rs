@@ -10,13 +10,13 @@ use super::read::read;
 use super::work_budget::WorkBudget;
 use crate::ports::SharingRequest;
 use crate::working_copy::{DirectoryKind, SharedFile};
-use crate::zone::Name;
+use crate::zone::{Change, Name};
 
 /// The most files that are read for warnings at once. Each takes a thread, which a file system may block.
 const MAX_READERS: usize = 16;
 
 impl ZoneFiles {
-    /// Who shares the main file of a zone, if anybody does.
+    /// The zones that share the main file of a zone, if it is shared.
     pub(super) fn shared_file(&self, origin: &Name) -> Option<SharedFile> {
         let (link, exists) = (self.entries.link(origin), self.entries.path(origin).is_some());
         let twins = self.linked_views.iter().filter(|views| views.contains(&origin.view())).flatten();
@@ -42,10 +42,11 @@ impl ZoneFiles {
             ));
         };
         let (path, included) = (self.path_of(&zone), self.entries.included(&zone));
+        let may_alter = changes.iter().any(|change| !matches!(change, Change::Add(_)));
         while readers.try_join_next().is_some() {}
         if self.shared_file(&zone).is_some() {
             warn(&path.file_name().unwrap_or_default().to_string_lossy());
-        } else if self.entries.has_includes(&zone) && readers.len() < MAX_READERS {
+        } else if may_alter && self.entries.has_includes(&zone) && readers.len() < MAX_READERS {
             let context = Arc::clone(&self.context);
             readers.spawn_blocking(move || {
                 if let Ok(Ok(file)) =

@@ -20,7 +20,7 @@ impl FileWork {
         matches!(self.progress, Progress::Staged(_))
     }
 
-    /// Writes the texts of a zone. `None` if somebody has saved one of them meanwhile, or if the write waits for its batch.
+    /// Writes the texts of a zone. `None` after a concurrent save, or if the write waits for its batch.
     pub(super) fn write(&mut self, zone: &Arc<Zone>, composed: Composed) -> io::Result<Option<FileEvent>> {
         let mut staged = StagedWrite { zone: Arc::clone(zone), composed, targets: Vec::new(), status: Ok(true) };
         staged.status = self.stage(&mut staged);
@@ -67,8 +67,8 @@ impl FileWork {
         let StagedWrite { zone, composed: Composed { reading, .. }, targets, status } = *staged;
         let is_written = matches!(status, Ok(true));
         targets.iter().filter(|_| !is_written).for_each(|(_, target)| atomic_write::discard(&target.pinned));
-        // A write that succeeds has caught no save.
-        let is_clean = is_written && self.entry.as_ref().is_none_or(|entry| entry.caught.is_empty());
+        // A write that succeeds has raced with no save.
+        let is_clean = is_written && self.entry.as_ref().is_none_or(|entry| entry.racing_saves.is_empty());
         self.find_racing_saves(reading.sources.iter().filter(|_| !is_clean).map(|source| &*source.path));
         if !status? {
             return Ok(None);
@@ -76,7 +76,7 @@ impl FileWork {
         self.context.cache.put_text(&self.origin, &reading);
         self.context.metrics.files_written.inc();
         tracing::debug!(zone = %self.origin, serial = zone.soa().serial, "a zone file was updated");
-        // Reads the attributes of the new files, which also shows whether somebody saved in the meantime.
+        // Reads the attributes of the new files, which also shows a concurrent save.
         self.reload_after(QUIET);
         Ok(self.agree(&zone, &reading))
     }

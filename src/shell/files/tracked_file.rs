@@ -32,8 +32,8 @@ pub(super) struct TrackedFile {
     pub warnings: Option<Vec<String>>,
     /// Whether there may be notes about the file from the node's last run that were not read yet.
     pub has_notes: bool,
-    /// The saves that a write-back has caught, in their order, until the zone has them.
-    pub caught: Vec<RacingSave>,
+    /// The saves that raced with a write-back, in their order, until the zone has them.
+    pub racing_saves: Vec<RacingSave>,
 }
 
 /// The texts of a file, and their hash when they were accepted or written.
@@ -54,7 +54,7 @@ impl TrackedFile {
             emptied: None,
             warnings: None,
             has_notes: false,
-            caught: Vec::new(),
+            racing_saves: Vec::new(),
         }
     }
 

@@ -30,7 +30,7 @@ pub(super) enum FileChange {
     Done,
     /// Another file was renamed to this path, so its text is complete.
     Placed,
-    /// Somebody is writing to it.
+    /// A program is writing to it.
     Underway,
     /// The mode, owner or times of the file changed, as when a tool finishes its work on it. The text may be unchanged.
     Attributes,

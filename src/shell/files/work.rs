@@ -2,8 +2,7 @@
 //! system that does not answer.
 //!
 //! A worker has the state of its zone and no access to any other. So nothing that happens here can delay another zone.
-//! Everything that touches files or compares zones belongs here. The task in [`super::event_loop`] only decides who works on
-//! what.
+//! Everything that touches files or compares zones belongs here. The task in [`super::event_loop`] only assigns the work.
 
 use std::collections::VecDeque;
 use std::io;
@@ -71,7 +70,7 @@ pub(super) struct FollowUps {
     pub is_outdated: bool,
     /// When the next write may begin.
     pub rests_until: Option<Instant>,
-    /// Whether the next write may begin at once, because somebody has just saved the file.
+    /// Whether the next write may begin at once, because the file was just saved.
     pub is_awaited: bool,
     /// Whether the file may be held now for another reason than before.
     pub is_shown: bool,
@@ -94,7 +93,7 @@ pub(super) struct StagedWrite {
     pub composed: Composed,
     /// The files by the names of their texts, the main file last.
     pub targets: Vec<(String, Location)>,
-    /// The result of the steps so far. False if somebody has saved one of the files.
+    /// The result of the steps so far. False after a concurrent save.
     pub status: io::Result<bool>,
 }
 

@@ -22,7 +22,7 @@ use crate::zone::{Name, Zone};
 /// How soon to repeat the write of a file that could not be written or is open in an editor.
 const LATER: Duration = Duration::from_secs(1);
 
-/// The longest pause after a write. Whoever looks into a large file on a slow disk expects the zone of now.
+/// The longest pause after a write. Users expect the current zone also in a large file on a slow disk.
 const MAX_REST: Duration = Duration::from_secs(10);
 
 /// The most bytes of texts that wait for the files of their zones.
@@ -105,7 +105,7 @@ impl FileWork {
                 if composed.anew {
                     atomic_write::copy_aside(&path, &reading.text, "orig")?;
                 }
-                self.record_bases(Some(file), &composed)?;
+                self.record_bases(Some(file), &composed.reading)?;
                 if composed.texts.is_empty() { Ok(self.agree(zone, &reading)) } else { self.write(zone, composed) }
             }),
         };

@@ -68,10 +68,10 @@ pub(super) fn undo(rewrites: &[Rewrite]) -> io::Result<()> {
     for rewrite in rewrites {
         let Some(aside) = atomic_write::swapped_out(&rewrite.path) else { continue };
         let is_save = !rewrite.is_own(&aside);
-        if is_save && !atomic_write::catch(&followed(&rewrite.path)) {
+        if is_save && !atomic_write::keep_racing_save(&followed(&rewrite.path)) {
             atomic_write::copy_aside(&rewrite.path, &aside, "orig")?;
         }
-        // If somebody has saved again since, that save stays in its place.
+        // A later save stays in its place.
         atomic_write::end_exchange(&rewrite.path, is_save && rewrite.is_own(&fs::read(&rewrite.path)?))?;
     }
     let is_new = |rewrite: &Rewrite| fs::read(&rewrite.path).ok().filter(|text| hash(text) == rewrite.new);
@@ -89,7 +89,7 @@ pub(super) fn undo(rewrites: &[Rewrite]) -> io::Result<()> {
 /// Copies a text that an interrupted write has left beside its file to a file that a person will find. For writes
 /// without a record, which would tell whose text it is.
 pub(super) fn keep_aside(path: &Path) -> io::Result<Option<PathBuf>> {
-    for save in atomic_write::caught(path) {
+    for save in atomic_write::racing_saves(path) {
         atomic_write::copy_aside(path, &atomic_write::read_own(&save)?, "orig")?;
         fs::remove_file(save)?;
     }

@@ -22,7 +22,7 @@ pub struct FilesHandle {
     /// Receives decisions.
     pub requests: mpsc::Sender<DecisionRequest>,
     /// Receives requests to settle a file.
-    pub settle: mpsc::Sender<SettleRequest>,
+    pub barriers: mpsc::Sender<BarrierRequest>,
     /// Receives the texts from which new zones are made.
     pub texts: mpsc::Sender<FirstText>,
     /// Receives edits that may concern shared files.
@@ -61,7 +61,7 @@ pub struct DecisionRequest {
 /// A request to read a zone's file now. It is answered when every save that was complete at the time of the request is
 /// served by this node or held.
 #[derive(Debug)]
-pub struct SettleRequest {
+pub struct BarrierRequest {
     /// The zone, which need not exist yet.
     pub zone: Name,
     /// Receives the file if it is held. A client that stops waiting drops the other end.
@@ -79,9 +79,9 @@ impl FilesHandle {
     }
 
     /// Waits until no save of a zone's file is waiting. Returns the file if it is held.
-    pub async fn settle(&self, zone: &Name) -> Result<Option<HeldFile>, Stopped> {
+    pub async fn await_saves(&self, zone: &Name) -> Result<Option<HeldFile>, Stopped> {
         let (reply, held) = oneshot::channel();
-        self.settle.send(SettleRequest { zone: zone.clone(), reply }).await.map_err(|_| Stopped)?;
+        self.barriers.send(BarrierRequest { zone: zone.clone(), reply }).await.map_err(|_| Stopped)?;
         held.await.map_err(|_| Stopped)
     }
 

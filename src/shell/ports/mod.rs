@@ -9,7 +9,7 @@ mod status;
 
 pub use credential_check::CredentialCheck;
 pub use device_lookup::{DeviceLookup, DevicesAtRest};
-pub use files::{DecisionRequest, FilesHandle, FirstText, SettleRequest, SharingPort, SharingRequest, Stopped};
+pub use files::{BarrierRequest, DecisionRequest, FilesHandle, FirstText, SharingPort, SharingRequest, Stopped};
 pub use published::{Published, PublishedZones};
 pub use requests::{
     BackupRequest, CommandRequest, HistoryRequest, IncomingInquiry, InspectionRequest, OutgoingInquiry, VersionRequest,

@@ -146,15 +146,37 @@ fn an_edit_does_not_reach_a_zone_that_includes_the_main_file() {
 
 #[test]
 fn a_record_of_a_view_stays_out_of_a_view_with_the_same_directory() {
-    let cluster = Cluster::start(1);
+    let cluster = Cluster::start(2);
     let (node, directory) = (&cluster.nodes[0], cluster.nodes[0].zones.join("office"));
     fs::create_dir(&directory).and_then(|()| symlink("office", node.zones.join("guests"))).expect("it is ours");
+    fs::write(directory.join("faulty.test.zone"), "www A wrong\n").expect("the directory is ours");
     node.told(&["view", "add", "office", "10.4.0.0/16"]);
-    node.told(&["view", "add", "guests", "127.0.0.0/8"]);
-    node.told(&["record", "add", ORIGIN, "secret", "A", "10.4.0.1", "--view", "office"]);
+    until("the scan of the first view", || node.status().to_string().contains("faulty.test.zone"));
+    until("its arrival", || cluster.nodes[1].told(&["view", "list"]).contains("office"));
+    // The node receives the second view and the record at once.
+    node.signal("STOP");
+    cluster.nodes[1].told(&["view", "add", "guests", "127.0.0.0/8"]);
+    cluster.nodes[1].told(&["record", "add", ORIGIN, "secret", "A", "10.4.0.1", "--view", "office"]);
+    node.signal("CONT");
     until("the report", || node.status().to_string().contains("shares its directory"));
     fs::write(directory.join("example.test.zone"), "www 60 A 10.4.0.2\n").expect("the directory is ours");
     cluster.await_answer(WWW, RecordType::A, &["10.4.0.2"]);
     until("the report", || node.status().to_string().contains("the zone differs from its file"));
     assert_eq!(lookup(node.dns, "secret.example.test.", RecordType::A), [""; 0]);
+}
+
+#[test]
+fn a_removal_that_an_included_file_without_its_marker_cannot_make_is_reported() {
+    let cluster = Cluster::start(1);
+    let (node, path) = (&cluster.nodes[0], cluster.nodes[0].zones.join("hosts.inc"));
+    fs::write(&path, "h1 A 10.4.0.1\nh2 A 10.4.0.2\n").expect("the directory is ours");
+    node.sed(ORIGIN, "$ a $INCLUDE hosts.inc");
+    cluster.await_answer("h1.example.test.", RecordType::A, &["10.4.0.1"]);
+    node.told(&["record", "set", ORIGIN, "h1", "A", "10.4.0.11"]);
+    cluster.await_files(ORIGIN);
+    fs::write(&path, "h2 A 10.4.0.2\n").expect("the directory is ours");
+    let is_reported = || node.status().to_string().contains("removed h1.example.test. A 10.4.0.11");
+    until("the report", is_reported);
+    node.told(&["record", "remove", ORIGIN, "h1"]);
+    until("its end", || !is_reported());
 }

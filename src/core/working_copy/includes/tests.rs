@@ -21,7 +21,7 @@ fn a_copy_that_is_older_than_the_kept_texts_is_not_merged_but_a_generated_one_al
     let mut bases = IncludeBases::default();
     bases.record(None, &read(&main(1), "host TXT generated\n"), |_| true);
     (2..=300).for_each(|serial| bases.record(None, &read(&main(serial), &hosts(serial)), |_| true));
-    let changes = |included: &str| bases.offset(&read(&main(300), included)).map(|offset| offset.len()).ok();
+    let changes = |included: &str| bases.offset(&read(&main(300), included)).map(|offset| offset.changes.len()).ok();
     assert_eq!(
         [&hosts(300), &hosts(100), "host TXT new\n", &hosts(10)].map(changes),
         [Some(0), Some(2), Some(2), None]

@@ -17,7 +17,7 @@ use crate::files::{DirectoryOptions, FilesError, ZoneFiles};
 use crate::master::{Marker, ZoneFile};
 use crate::metrics::Metrics;
 use crate::node::{Applied, Command, CommandError, Edit, Effect, Event, NoVersion, Node, NodeConfig, Ticket};
-use crate::ports::{CommandRequest, DecisionRequest, FilesHandle, SettleRequest, VersionRequest};
+use crate::ports::{BarrierRequest, CommandRequest, DecisionRequest, FilesHandle, VersionRequest};
 use crate::replica::{EditOrigin, EditSource, FileNote, FoundVersion, VersionName};
 use crate::working_copy::{Decision, DirectoryKind, FileRemarks, HeldFile, is_replicated, marker_of};
 use crate::zone::{Change, Name, Zone, ZoneContent, ZoneSet};
@@ -447,10 +447,10 @@ impl Bench {
     }
 
     /// Waits until no save of a zone's file is waiting. Returns the file if it is held.
-    pub(super) async fn settle(&self, origin: &str) -> Option<HeldFile> {
+    pub(super) async fn await_saves(&self, origin: &str) -> Option<HeldFile> {
         let (reply, held) = oneshot::channel();
-        let request = SettleRequest { zone: name(origin), reply };
-        self.handle.settle.send(request).await.expect("the files are at work");
+        let request = BarrierRequest { zone: name(origin), reply };
+        self.handle.barriers.send(request).await.expect("the files are at work");
         held.await.expect("an answer")
     }
 

@@ -5,7 +5,10 @@ use std::fs;
 use std::os::unix::fs::symlink;
 use std::time::Duration;
 
+use rustix::fs::{CWD, RenameFlags, renameat_with};
+
 use super::bench::{Bench, EXAMPLE, name, open, parse};
+use crate::files::access::{Access, Includable, Opened};
 use crate::files::rescan::{FoundIn, Rescan, ZonesWanted};
 use crate::working_copy::Decision;
 use crate::zone::ZoneSet;
@@ -198,4 +201,45 @@ async fn a_zone_keeps_its_own_change_when_the_common_file_is_saved() {
         let served = bench.world().content("a.example.").expect("it is served");
         assert_eq!(served.rrsets, parse("a.example.", &format!("{own}{line}")).rrsets);
     }
+}
+
+#[tokio::test]
+async fn a_zone_keeps_its_own_change_when_an_include_of_the_common_file_is_saved_during_a_stop() {
+    let bench = parked().await;
+    bench.write("hosts.inc", "first A 192.0.2.77\n");
+    bench.write("main.example.zone", &format!("{EXAMPLE}$INCLUDE hosts.inc\n"));
+    bench.until("the include is served", |bench| bench.world().has("a.example.", "first.a.example.")).await;
+    let own =
+        |host| parse("a.example.", &format!("{}{host} A 192.0.2.77\n", EXAMPLE.replace("192.0.2.10", "192.0.2.66")));
+    bench.world().edit("a.example.", |content| *content = own("first"));
+    bench.until("the difference is reported", |bench| bench.holds("a.example.", "is not written")).await;
+    let bench = bench.restart(|bench| bench.write("hosts.inc", "second A 192.0.2.77\n")).await;
+    bench.until("the save arrives", |bench| bench.world().has("a.example.", "second.a.example.")).await;
+    assert_eq!(bench.world().content("a.example.").expect("it is served").rrsets, own("second").rrsets);
+}
+
+#[test]
+fn a_directory_that_is_swapped_for_a_link_never_leads_to_a_forbidden_file() {
+    let home = tempfile::tempdir().expect("a directory");
+    let path = |name: &str| home.path().canonicalize().expect("it exists").join(name);
+    for (directory, text) in [("zones/parts", "allowed"), ("private", "secret")] {
+        fs::create_dir_all(path(directory))
+            .and_then(|()| fs::write(path(directory).join("hosts"), text))
+            .expect("a file");
+    }
+    let (parts, link, main) = (path("zones/parts"), path("zones/link"), path("zones/example.zone"));
+    symlink(path("private"), &link).expect("a link");
+    let access = Access { includable: &Includable::default(), origin: &name("example."), main: &main };
+    std::thread::scope(|scope| {
+        let reader = scope.spawn(|| {
+            let opened = std::iter::repeat_with(|| access.open(&parts.join("hosts"))).flatten();
+            for Opened { file, location, .. } in opened.take(2_000) {
+                assert_eq!(std::io::read_to_string(file).expect("a text"), "allowed");
+                assert_eq!(fs::read_to_string(&location.pinned).expect("a text"), "allowed", "a write would go there");
+            }
+        });
+        while !reader.is_finished() {
+            renameat_with(CWD, &parts, CWD, &link, RenameFlags::EXCHANGE).expect("both exist");
+        }
+    });
 }

@@ -1,5 +1,6 @@
 //! Zone files in real directories, beside the node that the daemon runs.
 
+mod barriers;
 mod bench;
 mod decisions;
 mod held;
@@ -9,7 +10,6 @@ mod links;
 mod long_names;
 mod many;
 mod saves;
-mod settling;
 mod slow;
 mod start;
 mod write_back;

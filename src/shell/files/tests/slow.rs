@@ -13,7 +13,7 @@ async fn saves_and_edits_of_other_zones_do_not_wait_for_a_file_that_takes_long()
     slow.iter().for_each(|file| bench.write(file, ENDLESS));
     for round in 0..10 {
         bench.sed("example.zone", "; people\n", &format!("; people\nnew{round} A 192.0.2.50\n"));
-        assert_eq!(bench.settle("example.").await, None);
+        assert_eq!(bench.await_saves("example.").await, None);
         assert!(bench.world().has("example.", &format!("new{round}.example.")), "round {round}");
         let edit = EXAMPLE.replace("192.0.2.10", &format!("192.0.2.{}", 100 + round));
         bench.world().edit("example.", |zone| zone.rrsets.extend(parse("example.", &edit).rrsets));

@@ -74,7 +74,7 @@ async fn a_file_that_cannot_be_written_is_shown_and_written_later() {
     bench.until("the last one is gone", |_| fs::create_dir(&temporary).is_ok()).await;
     bench.world().edit("example.", |zone| *zone = parse("example.", &EXAMPLE.replace("192.0.2.10", "192.0.2.33")));
     bench.until("the trouble is shown", |bench| bench.holds("example.", "cannot be written")).await;
-    assert_eq!(bench.settle("example.").await, None, "no save is kept out of the zone by it");
+    assert_eq!(bench.await_saves("example.").await, None, "no save is kept out of the zone by it");
     fs::remove_dir(&temporary).expect("no directory");
     bench.settled("example.zone", "example.").await;
     bench.until("the trouble is over", |bench| bench.held().is_empty()).await;

@@ -10,7 +10,7 @@ async fn a_settled_file_is_in_the_zone() {
     let bench = Bench::example().await;
     for round in 0..30 {
         bench.sed("example.zone", "; people\n", &format!("; people\nnew{round} A 192.0.2.50\n"));
-        assert_eq!(bench.settle("example.").await, None);
+        assert_eq!(bench.await_saves("example.").await, None);
         assert!(bench.world().has("example.", &format!("new{round}.example.")), "round {round}");
         bench.settled("example.zone", "example.").await;
     }
@@ -19,9 +19,9 @@ async fn a_settled_file_is_in_the_zone() {
 #[tokio::test]
 async fn a_zone_that_did_not_exist_is_created_by_settling() {
     let bench = Bench::new().await;
-    assert_eq!(bench.settle("example.").await, None, "there is nothing to wait for");
+    assert_eq!(bench.await_saves("example.").await, None, "there is nothing to wait for");
     bench.write("example.zone", EXAMPLE);
-    assert_eq!(bench.settle("example.").await, None);
+    assert_eq!(bench.await_saves("example.").await, None);
     assert!(bench.world().has("example.", "www.example."));
 }
 
@@ -29,10 +29,10 @@ async fn a_zone_that_did_not_exist_is_created_by_settling() {
 async fn a_file_that_cannot_be_taken_over_settles_as_held() {
     let bench = Bench::example().await;
     bench.sed("example.zone", "192.0.2.10", "192.0.2.1000");
-    let held = bench.settle("example.").await.expect("the file has an error");
+    let held = bench.await_saves("example.").await.expect("the file has an error");
     assert_eq!((held.diagnostics[0].line, held.missing), (10, false));
     fs::remove_file(bench.path("example.zone")).expect("it is there");
-    assert!(bench.settle("example.").await.expect("the file is gone").missing);
+    assert!(bench.await_saves("example.").await.expect("the file is gone").missing);
 }
 
 #[tokio::test]
@@ -42,7 +42,7 @@ async fn half_a_file_is_not_taken_over_because_somebody_waits() {
     let (first, rest) = text.split_at(text.find("www").expect("the record"));
     let mut file = OpenOptions::new().write(true).truncate(true).open(bench.path("example.zone")).expect("a file");
     file.write_all(first.as_bytes()).expect("room");
-    let waiting = bench.settle("example.");
+    let waiting = bench.await_saves("example.");
     let writing = async {
         // Another file is processed completely in the meantime.
         bench.barrier().await;
