@@ -157,7 +157,7 @@ impl FilesTask {
         let _ = self.offered.send(!origins.is_empty());
 
         let (changes_in, mut changes) = mpsc::channel(1);
-        let (mut tasks, mut handles, mut settling) = (JoinSet::new(), Handles::new(), JoinSet::new());
+        let (mut tasks, mut handles, mut barriers) = (JoinSet::new(), Handles::new(), JoinSet::new());
         loop {
             for (number, files) in opened.drain(..) {
                 let (commands, versions, published) = (node.commands.clone(), node.versions.clone(), written.clone());
@@ -185,7 +185,7 @@ impl FilesTask {
                 Some(ended) = tasks.join_next() => return Ok(ended.map(|()| "the zone files")?),
                 Some(result) = opening.join_next() => opened.push(result??),
                 Some(()) = changes.recv() => {}
-                Some(_) = settling.join_next() => {}
+                Some(_) = barriers.join_next() => {}
                 Some(request) = self.decisions.recv() => {
                     // Without a directory, the person gets an error.
                     if let Some(handle) = holder(&handles, &request.origin) {
@@ -201,7 +201,7 @@ impl FilesTask {
                 Some(request) = self.barriers.recv() => {
                     let handles = handles.values().cloned().collect();
                     // This can take as long as somebody writes to the file.
-                    settling.spawn(release_barriers(handles, request));
+                    barriers.spawn(release_barriers(handles, request));
                 }
             }
         }
@@ -320,7 +320,7 @@ fn holder<'h>(handles: &'h Handles, origin: &Name) -> Option<&'h FilesHandle> {
     handles.values().find(holds).or(handles.get(&FIRST))
 }
 
-/// Settles the files of a zone in all directories. Returns the first one that is held.
+/// Waits for the saves of a zone in all directories. Returns the first file that is held.
 async fn release_barriers(handles: Vec<FilesHandle>, request: BarrierRequest) {
     let mut answers = Vec::new();
     for handle in &handles {

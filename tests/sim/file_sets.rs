@@ -86,7 +86,12 @@ impl Office {
         let [mut first, mut second] = [places[0], places[1]].map(|(machine, file)| self.copy(machine, file));
         if self.fleet.world.rng.random_bool(0.4) {
             let label = self.choose(&second).map_or("www".to_owned(), |(_, label, _)| label);
-            self.set(&label);
+            let is_stated = self.fleet.world.rng.random_bool(0.6);
+            self.set(&label, is_stated);
+            // Without a statement, only a save that arrives later is compared with it.
+            if !is_stated {
+                self.fleet.pass(4 * SECOND);
+            }
         } else {
             self.edit(&mut first);
             // Two files that change at once are one save.
@@ -175,13 +180,14 @@ impl Office {
         }
     }
 
-    /// `record set` on some node.
-    fn set(&mut self, label: &str) {
+    /// Replaces an address on some node: with a statement like `record set`, or without one like an undo.
+    fn set(&mut self, label: &str, is_stated: bool) {
         let (address, owner, rtype) = (self.new_address(), origin(&format!("{label}.{}", ZONES[0])), RecordType::A);
         let record = Record { owner: owner.clone(), rtype, ttl: 60, rdata: Rdata::new(&address.octets()[..]) };
         let changes = vec![Change::RemoveRrset { owner: owner.clone(), rtype }, Change::Add(record)];
         let edit = Edit { zone: origin(ZONES[0]), changes, serial: None, source: EditSource::new(EditOrigin::Api) };
-        let terms = EditTerms { whole: [(owner, rtype)].into(), ..EditTerms::default() };
+        let terms =
+            EditTerms { whole: is_stated.then_some((owner, rtype)).into_iter().collect(), ..EditTerms::default() };
         let command = Command::Direct(DirectEdit { edit, wait: None, dry_run: false, prerequisites: None, terms });
         let machine = self.fleet.world.rng.random_range(0..3);
         self.fleet.world.command(machine, Ticket(self.counter.into()), command);
@@ -217,7 +223,7 @@ impl Office {
         }
         for label in self.contested(0) {
             self.fleet.world.report.count("conflicts");
-            self.set(&label);
+            self.set(&label, true);
             self.fleet.pass(4 * SECOND);
         }
         Ok(())

@@ -85,12 +85,19 @@ impl ZoneFile {
             Change::Soa(_) => Some((self.zone.origin().clone(), RecordType::SOA, None)),
             _ => None,
         }));
-        let is_altered = |owner: &Name, rtype, rdata: &Rdata| {
-            [Some(rdata), None].into_iter().any(|rdata| altered.contains(&(owner.clone(), rtype, rdata)))
+        // An added record sets the TTL of its RRset.
+        let added =
+            changes.iter().filter_map(|change| if let Change::Add(record) = change { Some(record) } else { None });
+        let ttls = BTreeMap::from_iter(added.map(|record| ((record.owner.without_view(), record.rtype), record.ttl)));
+        let is_altered = |owner: &Name, rtype, ttl, rdata: &Rdata| {
+            ttls.get(&(owner.clone(), rtype)).is_some_and(|new| *new != ttl)
+                || [Some(rdata), None].into_iter().any(|rdata| altered.contains(&(owner.clone(), rtype, rdata)))
         };
         let entries = self.entries().iter().filter(|entry| match &entry.kind {
-            EntryKind::Record(it) | EntryKind::Excluded(it) => is_altered(&it.owner, it.rtype, &it.rdata),
-            EntryKind::Generate(it) => it.records.iter().any(|(owner, rdata)| is_altered(owner, it.rtype, rdata)),
+            EntryKind::Record(it) | EntryKind::Excluded(it) => is_altered(&it.owner, it.rtype, it.ttl, &it.rdata),
+            EntryKind::Generate(it) => {
+                it.records.iter().any(|(owner, rdata)| is_altered(owner, it.rtype, it.ttl, rdata))
+            }
             _ => false,
         });
         let mut sources = entries.map(|entry| &self.sources[entry.source as usize]);
@@ -100,6 +107,18 @@ impl ZoneFile {
     /// The records that the main file excludes, and that no included text has any more.
     pub fn unused_exclusions(&self) -> Vec<RecordKey> {
         self.form.unused_exclusions.keys().filter_map(|text| excluded_record(text, self.zone().origin())).collect()
+    }
+
+    /// The records that the main file has in the place of [unused exclusions](Self::unused_exclusions).
+    pub fn replacements(&self) -> Vec<RecordKey> {
+        let rrsets = BTreeSet::from_iter(self.unused_exclusions().into_iter().map(|key| (key.owner, key.rtype)));
+        let entries = if rrsets.is_empty() { &[] } else { self.entries() };
+        let records = entries.iter().filter(|entry| entry.source == 0).filter_map(|entry| {
+            let EntryKind::Record(record) = &entry.kind else { return None };
+            let owner = record.owner.in_view(self.zone().origin().view().as_ref()).ok()?;
+            Some(RecordKey { owner, rtype: record.rtype, rdata: record.rdata.clone() })
+        });
+        records.filter(|key| rrsets.contains(&(key.owner.clone(), key.rtype))).collect()
     }
 
     /// The records that the file would have with these texts in the place of included ones. They need not form a valid zone.

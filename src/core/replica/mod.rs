@@ -99,13 +99,13 @@ pub use persist::{Facts, FileNote, LastEdits, STORE_FORMAT, SavedZone, StoredSta
 pub use placeholder::{NO_SERVER, no_server};
 pub use points::VersionHash;
 pub use replica::{Changed, Replica, Summary, check_content, check_receivable};
-pub use rivals::{Rival, Stated};
+pub use rivals::{LiveStatement, Rival, Stated};
 pub use root::ChangeNumber;
 pub use serial_search::{UnusableSerial, find_serial};
 pub use short_deps::DepsBase;
 pub use stage::{DropRefused, StageError, Staged, StagedGroup};
 pub use state::{ApplyError, ZoneState};
-pub use statements::{LiveStatement, StatedRrset};
+pub use statements::StatedRrset;
 pub use transfer::{StateChunks, StateDecoder, StateError};
 pub use version_patch::{MalformedPatch, VersionPatch};
 pub use version_vector::VersionVector;

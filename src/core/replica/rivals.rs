@@ -1,11 +1,27 @@
-//! What an edit stated, compared with what others state at the same time, so that its client can be told.
+//! Reports concurrent [statements](super::statements) that differ: to the client of one of them, and in the list of conflicts.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::history::Authorship;
-use super::statements::{StatedRrset, declared};
-use super::{Batch, SoaChange, VersionVector, ZoneReplica};
-use crate::zone::{Name, NameEntry, RecordType, Soa, Zone};
+use super::owner_state::LiveRecord;
+use super::state::ZoneState;
+use super::statements::{MAX_STATEMENTS, StatedRrset, declared};
+use super::{Batch, SoaChange, Stamp, VersionVector, ZoneReplica};
+use crate::zone::{Change, Name, NameEntry, RecordType, Soa, Zone};
+
+/// The stated TTL and the records of an RRset.
+type DraftContent<'c> = (Option<u32>, Vec<&'c [u8]>);
+
+/// A statement whose mark is live.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct LiveStatement {
+    /// The statement.
+    pub statement: StatedRrset,
+    /// The edits that made it, the oldest first.
+    pub stamps: Vec<Stamp>,
+    /// More about the newest of them, if it is recent.
+    pub made: Option<Authorship>,
+}
 
 /// A statement that differs from what another client stated at the same time.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -62,7 +78,56 @@ impl Stated {
     }
 }
 
+impl ZoneState {
+    /// What an edit is about to state about these RRsets, also if they have that content already.
+    pub fn stated(&self, whole: &BTreeSet<(Name, RecordType)>, changes: &[Change]) -> Stated {
+        let default = || self.soa().ttl;
+        let mut contents: BTreeMap<(Name, RecordType), DraftContent<'_>> = BTreeMap::new();
+        for change in changes {
+            let (rrset, ttl, rdata) = match change {
+                Change::Add(record) => ((record.owner.clone(), record.rtype), Some(record.ttl), &record.rdata),
+                Change::AddDefault(key) => ((key.owner.clone(), key.rtype), None, &key.rdata),
+                _ => continue,
+            };
+            if whole.contains(&rrset) {
+                let content = contents.entry(rrset).or_default();
+                content.0 = ttl.or(content.0);
+                content.1.push(rdata.as_wire());
+            }
+        }
+        let rrsets = contents.into_iter().take(MAX_STATEMENTS).map(|((owner, rtype), (ttl, rdatas))| {
+            let ttl = ttl.or_else(|| self.rrset(&owner, rtype)?.ttl()).unwrap_or_else(default);
+            let statement = StatedRrset::new(&owner, rtype, Some(ttl), rdatas.into_iter());
+            ((owner, rtype), statement)
+        });
+        Stated { version: self.version().clone(), rrsets: rrsets.collect(), zone: None }
+    }
+}
+
 impl ZoneReplica {
+    /// The RRsets that several clients stated differently, at most `limit`, each with all statements about it.
+    pub fn contested_rrsets(&self, limit: usize) -> Vec<Vec<LiveStatement>> {
+        let (state, mut found) = (self.state(), Vec::new());
+        for place in state.contested_owners() {
+            let live = state.live(&place);
+            for rtype in live.contested() {
+                let marks = live.statements().filter(|(_, about)| *about == rtype);
+                found.push(marks.filter_map(|(mark, _)| self.live_statement(&place, mark)).collect());
+                if found.len() >= limit {
+                    return found;
+                }
+            }
+        }
+        found
+    }
+
+    fn live_statement(&self, place: &Name, mark: &LiveRecord) -> Option<LiveStatement> {
+        let statement = StatedRrset::read(self.state().zone(), place, mark.rdata.as_wire())?;
+        let newest = mark.stamps.last().and_then(|stamp| self.batch(stamp.dot));
+        let made = newest.map(|batch| Authorship::by(batch));
+        Some(LiveStatement { statement, stamps: mark.stamps.to_vec(), made })
+    }
+
     /// The declared SOA and the served one, if another edit has changed a field that the declaration states otherwise. Their
     /// serials do not count.
     fn other_soa(&self, stated: &Stated, batch: &Batch) -> Option<[StatedRrset; 2]> {

@@ -1,5 +1,7 @@
 //! The part of a batch that changes one RRset.
 
+use std::collections::BTreeSet;
+
 use smallvec::SmallVec;
 
 use super::owner_state::{OwnerState, RrsetState};
@@ -21,12 +23,15 @@ pub(super) struct RrsetEdit<'e> {
     pub(super) removes: bool,
     /// Whether the edit names a record to remove that is gone already.
     pub(super) removes_missing: bool,
+    /// The records that have replaced it, see [`Change::Contest`].
+    pub(super) contested: BTreeSet<&'e Rdata>,
 }
 
 impl<'e> RrsetEdit<'e> {
     pub(super) fn new(owner: &'e Name, rtype: RecordType, live: &'e OwnerState) -> Self {
         let rdatas = live.records(rtype).iter().map(|record| &record.rdata).collect();
-        RrsetEdit { owner, rtype, live, rdatas, ttl: None, adds: false, removes: false, removes_missing: false }
+        let (ttl, adds, removes, removes_missing, contested) = Default::default();
+        RrsetEdit { owner, rtype, live, rdatas, ttl, adds, removes, removes_missing, contested }
     }
 
     /// Adds a change of this RRset to the batch.
@@ -51,7 +56,8 @@ impl<'e> RrsetEdit<'e> {
                 (record, _) => self.removes_missing |= record.is_none(),
             },
             Change::Ttl { ttl, .. } => self.change_ttl(*ttl),
-            // [`ZoneState::resolve`] has replaced the other changes.
+            Change::Contest(key) => self.contested.extend(present(&key.rdata).map(|record| &record.rdata)),
+            // [`ZoneState::resolve`] has turned the others into these, so they only name the RRset.
             _ => {}
         }
     }

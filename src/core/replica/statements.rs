@@ -8,19 +8,18 @@
 //!
 //! A saved file states the RRsets in which it replaces records. If such a record is gone because another statement has replaced
 //! it, the author has not seen that statement, and its mark stays. In a contested RRset, a save replaces only the statements
-//! whose records it removes.
+//! whose records it removes. If the other replacement was no statement, as with an undo, the save leaves a mark for it too.
 //!
 //! The marks about the apex are at a name below it, because those at the apex itself say how the zone is signed.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-use super::history::Authorship;
 use super::owner_state::{LiveRecord, OwnerState};
 use super::rrset_edit::RrsetEdit;
 use super::state::ZoneState;
-use super::{Batch, Dot, Stamp, Stated, ZoneReplica};
+use super::{Batch, Dot};
 use crate::zone::rdata::canonical;
-use crate::zone::{Change, Name, Rdata, RecordKey, RecordType, Zone};
+use crate::zone::{Name, Rdata, RecordKey, RecordType, Zone};
 
 /// The label of the name with the marks about the apex. No one uses it.
 const APEX: &[u8] = b"\0";
@@ -29,9 +28,6 @@ const MAX_RDATA: usize = u16::MAX as usize;
 /// The most statements of one edit that leave marks, so that a deployment which changes a zone of a million names does not need
 /// twice the memory. Of a larger one, the first are compared with others.
 pub(super) const MAX_STATEMENTS: usize = 100_000;
-
-/// The stated TTL and the records of an RRset.
-type DraftContent<'c> = (Option<u32>, Vec<&'c [u8]>);
 
 /// Which RRsets an edit states as a whole.
 #[derive(Clone, Copy)]
@@ -56,17 +52,6 @@ pub struct StatedRrset {
     pub ttl: u32,
     /// The records in canonical form. Without any, the client removed the RRset.
     pub rdatas: BTreeSet<Rdata>,
-}
-
-/// A statement whose mark is live.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct LiveStatement {
-    /// The statement.
-    pub statement: StatedRrset,
-    /// The edits that made it, the oldest first.
-    pub stamps: Vec<Stamp>,
-    /// More about the newest of them, if it is recent.
-    pub made: Option<Authorship>,
 }
 
 impl StatedRrset {
@@ -94,7 +79,7 @@ impl StatedRrset {
     }
 
     /// The statement of a mark at this owner; `None` if the mark is about something else.
-    fn read(zone: &Name, owner: &Name, mark: &[u8]) -> Option<StatedRrset> {
+    pub(super) fn read(zone: &Name, owner: &Name, mark: &[u8]) -> Option<StatedRrset> {
         let rest = mark.strip_prefix(&RecordType::RESERVED.0.to_be_bytes()).filter(|_| owner != zone)?;
         let (rtype, rest) = rest.split_first_chunk()?;
         let (ttl, mut rest) = rest.split_first_chunk()?;
@@ -121,7 +106,7 @@ fn is_place_of_apex(zone: &Name, owner: &Name) -> bool {
 
 impl OwnerState {
     /// The marks with statements, each with the type that it is about. The owner is not the apex.
-    fn statements(&self) -> impl Iterator<Item = (&LiveRecord, RecordType)> {
+    pub(super) fn statements(&self) -> impl Iterator<Item = (&LiveRecord, RecordType)> {
         self.records(RecordType::RESERVED).iter().filter_map(|mark| {
             let about = mark.rdata.as_wire().strip_prefix(&RecordType::RESERVED.0.to_be_bytes())?;
             Some((mark, RecordType(u16::from_be_bytes(*about.first_chunk()?))))
@@ -193,12 +178,22 @@ impl ZoneState {
             }
             return false;
         }
+        if marks.is_empty() && edit.removes_missing && !edit.contested.is_empty() {
+            let present = live.records(rtype).iter().map(|record| record.rdata.as_wire());
+            batch.adds.extend(StatedRrset::new(owner, rtype, edit.present_ttl(), present).mark(&self.zone));
+        }
         let removed = live.records(rtype).iter().filter(|record| edit.rdatas.binary_search(&&record.rdata).is_err());
-        let is_superseded = |dots: &[Dot]| removed.clone().flat_map(LiveRecord::dots).any(|dot| dots.contains(&dot));
-        let (unseen, seen): (Vec<_>, Vec<_>) =
-            marks.into_iter().partition(|(_, dots)| is_outdated && !is_superseded(dots));
-        let is_unseen =
-            |record: &LiveRecord| unseen.iter().any(|(_, dots)| record.dots().iter().all(|dot| dots.contains(dot)));
+        let is_superseded = |(mark, dots): &(RecordKey, Vec<Dot>)| {
+            let mut added = removed.clone().filter(|record| record.dots().iter().any(|dot| dots.contains(dot)));
+            StatedRrset::read(&self.zone, &mark.owner, mark.rdata.as_wire()).is_none_or(|stated| {
+                added.any(|record| stated.rdatas.contains(&Rdata::new(canonical(rtype, record.rdata.as_wire()))))
+            })
+        };
+        let (unseen, seen): (Vec<_>, Vec<_>) = marks.into_iter().partition(|mark| is_outdated && !is_superseded(mark));
+        let is_unseen = |record: &LiveRecord| {
+            edit.contested.contains(&record.rdata)
+                || unseen.iter().any(|(_, dots)| record.dots().iter().all(|dot| dots.contains(dot)))
+        };
         let stated =
             edit.rdatas.iter().filter(|rdata| !live.get(rtype).and_then(|it| it.record(rdata)).is_some_and(is_unseen));
         let statement =
@@ -206,30 +201,6 @@ impl ZoneState {
         batch.removes.extend(seen);
         batch.adds.extend(statement.mark(&self.zone));
         true
-    }
-
-    /// What an edit is about to state about these RRsets, also if they have that content already.
-    pub fn stated(&self, whole: &BTreeSet<(Name, RecordType)>, changes: &[Change]) -> Stated {
-        let default = || self.soa().ttl;
-        let mut contents: BTreeMap<(Name, RecordType), DraftContent<'_>> = BTreeMap::new();
-        for change in changes {
-            let (rrset, ttl, rdata) = match change {
-                Change::Add(record) => ((record.owner.clone(), record.rtype), Some(record.ttl), &record.rdata),
-                Change::AddDefault(key) => ((key.owner.clone(), key.rtype), None, &key.rdata),
-                _ => continue,
-            };
-            if whole.contains(&rrset) {
-                let content = contents.entry(rrset).or_default();
-                content.0 = ttl.or(content.0);
-                content.1.push(rdata.as_wire());
-            }
-        }
-        let rrsets = contents.into_iter().take(MAX_STATEMENTS).map(|((owner, rtype), (ttl, rdatas))| {
-            let ttl = ttl.or_else(|| self.rrset(&owner, rtype)?.ttl()).unwrap_or_else(default);
-            let statement = StatedRrset::new(&owner, rtype, Some(ttl), rdatas.into_iter());
-            ((owner, rtype), statement)
-        });
-        Stated { version: self.version().clone(), rrsets: rrsets.collect(), zone: None }
     }
 }
 
@@ -249,31 +220,6 @@ impl Batch {
     pub fn statements(&self) -> Vec<StatedRrset> {
         let marks = self.adds.iter().filter(|key| key.rtype == RecordType::RESERVED);
         marks.filter_map(|key| StatedRrset::read(&self.zone, &key.owner, key.rdata.as_wire())).collect()
-    }
-}
-
-impl ZoneReplica {
-    /// The RRsets that several clients stated differently, at most `limit`, each with all statements about it.
-    pub fn contested_rrsets(&self, limit: usize) -> Vec<Vec<LiveStatement>> {
-        let (state, mut found) = (self.state(), Vec::new());
-        for place in state.contested_owners() {
-            let live = state.live(&place);
-            for rtype in live.contested() {
-                let marks = live.statements().filter(|(_, about)| *about == rtype);
-                found.push(marks.filter_map(|(mark, _)| self.live_statement(&place, mark)).collect());
-                if found.len() >= limit {
-                    return found;
-                }
-            }
-        }
-        found
-    }
-
-    fn live_statement(&self, place: &Name, mark: &LiveRecord) -> Option<LiveStatement> {
-        let statement = StatedRrset::read(self.state().zone(), place, mark.rdata.as_wire())?;
-        let newest = mark.stamps.last().and_then(|stamp| self.batch(stamp.dot));
-        let made = newest.map(|batch| Authorship::by(batch));
-        Some(LiveStatement { statement, stamps: mark.stamps.to_vec(), made })
     }
 }
 

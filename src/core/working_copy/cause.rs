@@ -104,8 +104,8 @@ impl Hold {
 
     pub(super) fn restored(origin: &Name, hash: TextHash, serial: u32) -> Hold {
         let reason = format!(
-            "the file was changed back to serial {serial}, and the zone has changed since; to change the zone back, \
-             too: `grapevine zone approve {origin}`, to update the file: `grapevine zone reject {origin}`"
+            "the file, or one that it includes, was changed back to serial {serial}, and the zone has changed since; to change \
+             the zone back, too: `grapevine zone approve {origin}`, to update the file: `grapevine zone reject {origin}`"
         );
         Hold::new(HoldReason::Restored, Some(hash), reason)
     }

@@ -29,6 +29,10 @@ pub struct BaseOffset {
     pub(super) changes: Vec<Change>,
     /// The records that an author may have meant to remove, but that stay because the base lacks them.
     pub(super) kept: Vec<RecordKey>,
+    /// The zone's own replacements of records that a shared file no longer has.
+    pub(super) replacements: Vec<RecordKey>,
+    /// The marker of an included file that is an unchanged copy of an older text, such as a backup.
+    pub(super) restored: Option<Marker>,
 }
 
 /// An included file is a copy whose base is no longer kept.
@@ -40,8 +44,9 @@ pub struct UnknownBase(String);
 struct IncludedFile {
     /// The hash of its text at the last write of the zone, whatever its marker.
     hash: TextHash,
-    /// The last text with each marker, compressed, in the order in which they were current.
-    texts: Vec<(Option<Marker>, Vec<u8>)>,
+    /// The last text with each marker, compressed, in the order in which they were current. The hash is that of the text
+    /// that this node wrote with the marker.
+    texts: Vec<(Option<Marker>, Vec<u8>, TextHash)>,
     /// Whether older texts were dropped.
     is_pruned: bool,
 }
@@ -49,7 +54,7 @@ struct IncludedFile {
 impl IncludeBases {
     /// Compares the bases of the included files with that of the main file.
     pub fn offset(&self, file: &ZoneFile) -> Result<BaseOffset, UnknownBase> {
-        let (mut is_unmarked, mut is_restored) = (false, false);
+        let (mut is_unmarked, mut restored) = (false, None);
         let (mut with_main, mut bases) = (BTreeMap::new(), BTreeMap::new());
         for (key, path, text) in included(file) {
             let Some(kept) = self.0.get(key).filter(|kept| !kept.texts.is_empty()) else { continue };
@@ -60,7 +65,9 @@ impl IncludeBases {
                 bases.extend(kept.text(base).map(|text| (path, text)));
                 match marker_in(text) {
                     None => is_unmarked |= kept.hash != hash(text),
-                    Some(_) => is_restored |= base < expected && bases.get(path).is_some_and(|base| base == text),
+                    marker => {
+                        restored = restored.or(marker.filter(|_| base < expected && kept.texts[base].2 == hash(text)))
+                    }
                 }
             }
         }
@@ -72,11 +79,8 @@ impl IncludeBases {
         let lacks_rrset =
             |key: &RecordKey| file.zone().get(key.owner.as_wire()).and_then(|it| it.get(key.rtype)).is_none();
         let newer = changes.iter().filter_map(|change| if let Change::Remove(key) = change { Some(key) } else { None });
-        let kept = newer
-            .filter(|key| is_restored && !file.zone().has(key) || is_unmarked && lacks_rrset(key))
-            .cloned()
-            .collect();
-        Ok(BaseOffset { changes, kept })
+        let kept = newer.filter(|key| is_unmarked && lacks_rrset(key)).cloned().collect();
+        Ok(BaseOffset { changes, kept, replacements: file.replacements(), restored })
     }
 
     /// The texts that must change so that the file has `target`, see [`ZoneFile::patch_beside`]. Included ones get the marker if
@@ -111,7 +115,7 @@ impl IncludeBases {
             if is_own(path) || !kept.texts.is_empty() {
                 accepted.get(path).into_iter().filter(|old| **old != text).for_each(|old| kept.keep(old));
                 let marker = marker_in(text);
-                kept.texts.retain(|(kept, _)| *kept != marker);
+                kept.texts.retain(|(kept, ..)| *kept != marker);
                 kept.keep(text);
                 kept.prune();
             }
@@ -128,14 +132,14 @@ impl IncludeBases {
 impl IncludedFile {
     /// The index of the text that a copy with this marker was made from. Another node may have written the marker.
     fn base_of(&self, marker: Option<Marker>) -> Option<usize> {
-        let same = self.texts.iter().position(|(kept, _)| *kept == marker);
+        let same = self.texts.iter().position(|(kept, ..)| *kept == marker);
         same.or_else(|| marker.map_or(Some(0), |marker| self.current_at(marker)))
     }
 
     /// The index of the text that the file had in a version of the zone. `None` if it may have been dropped.
     fn current_at(&self, version: Marker) -> Option<usize> {
         let is_earlier = |marker: &Option<Marker>| marker.is_none_or(|it| !serial_gt(it.serial, version.serial));
-        let index = self.texts.iter().rposition(|(marker, _)| is_earlier(marker)).unwrap_or(0);
+        let index = self.texts.iter().rposition(|(marker, ..)| is_earlier(marker)).unwrap_or(0);
         (index > 0 || !self.is_pruned).then_some(index)
     }
 
@@ -146,14 +150,14 @@ impl IncludedFile {
     /// Replaces the text with the same marker, or adds it.
     fn keep(&mut self, text: &[u8]) {
         let (marker, packed) = (marker_in(text), lz4_flex::compress_prepend_size(text));
-        match self.texts.iter_mut().find(|(kept, _)| *kept == marker) {
-            Some((_, kept)) => *kept = packed,
-            None => self.texts.push((marker, packed)),
+        match self.texts.iter_mut().find(|(kept, ..)| *kept == marker) {
+            Some((_, kept, _)) => *kept = packed,
+            None => self.texts.push((marker, packed, hash(text))),
         }
     }
 
     fn prune(&mut self) {
-        let bytes = |file: &IncludedFile| file.texts.iter().map(|(_, text)| text.len()).sum::<usize>();
+        let bytes = |file: &IncludedFile| file.texts.iter().map(|(_, text, _)| text.len()).sum::<usize>();
         while self.texts.len() > MAX_TEXTS || self.texts.len() > MIN_TEXTS && bytes(self) > MAX_BYTES {
             self.texts.remove(usize::from(self.texts[0].0.is_none()));
             self.is_pruned = true;

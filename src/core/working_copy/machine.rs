@@ -323,7 +323,7 @@ impl WorkingCopy {
             // were saved after the file was offered.
             // The offer counts until a text is accepted: the node may refuse this one for now.
             let offered = file.offered.clone();
-            // The offer of a large file, or of one with includes, does not outlast a restart.
+            // The offer of a large file, or of one with includes, may not outlast a restart.
             let may_be_saved_since = offered.as_ref().is_none_or(|(zone, _)| !zone.has_same_content(&text.zone));
             // An author whose text has another marker started from another text.
             let offered = offered.filter(|(zone, marker)| *marker == text.marker && zone.has_same_content(&served));
@@ -337,9 +337,7 @@ impl WorkingCopy {
                 };
             }
             if saved.arrival == Arrival::Found && file.shared.is_some() {
-                file.accepted = Some(Accepted { hash: text.hash, marker: None });
-                file.declared = Some(text.clone());
-                return self.compare_shared(&origin);
+                return self.accept(&saved, None, None);
             }
             if saved.arrival == Arrival::Found && was_stored && may_be_saved_since {
                 return self.hold(&origin, Hold::unmarked(&origin, text.hash), Some(saved));

@@ -49,9 +49,11 @@ impl WorkingCopy {
         may_shrink: bool,
     ) -> Vec<FileEffect> {
         let (origin, text) = (saved.origin().clone(), &saved.text);
-        if let Some(marker) = text.marker.filter(|marker| self.file(&origin).is_put_back_to(*marker))
-            && version.has_same_content(&text.zone)
-        {
+        let restored = text.marker.and_then(|marker| {
+            let is_put_back = self.file(&origin).is_put_back_to(marker) && version.has_same_content(&text.zone);
+            if is_put_back { Some(marker) } else { saved.offset.as_ref().ok()?.restored }
+        });
+        if let Some(marker) = restored {
             return match saved.arrival {
                 Arrival::Switched => self.revert(saved),
                 _ => self.hold(&origin, Hold::restored(&origin, text.hash, marker.serial), Some(saved)),
@@ -69,10 +71,11 @@ impl WorkingCopy {
         };
         let base = self.last_save(&saved, version).as_ref().unwrap_or(version).without_name_set();
         // Without a marker, the base is the previous text with its included files.
-        let offset = if text.marker.is_some() { &offset.changes[..] } else { &[] };
-        let mut changes = base.preview(offset).unordered_diff(&text.zone);
+        let missed = if text.marker.is_some() { &offset.changes[..] } else { &[] };
+        let seen = base.preview(missed);
+        let mut changes = seen.unordered_diff(&text.zone);
         // The note must fit the main file's marker, so it has what the included files have missed.
-        let merged = (!offset.is_empty()).then(|| Text { zone: Box::new(base.preview(&changes)), ..*text });
+        let merged = (!missed.is_empty()).then(|| Text { zone: Box::new(base.preview(&changes)), ..*text });
         // The author knows the records that only the base has.
         changes.retain(|change| !matches!(change, Change::Remove(key) if added_since(key) && version.has(key)));
         let (lost, records) = (records_lost(&changes), base.record_count());
@@ -83,6 +86,8 @@ impl WorkingCopy {
         if changes.is_empty() && serial.is_none() {
             return self.accept(&saved, None, Some(version));
         }
+        let concurrent = self.served(&origin).map(|served| other_replacements(&seen, &served, &text.zone));
+        changes.extend(concurrent.into_iter().flatten().chain(offset.replacements.clone()).map(Change::Contest));
         let note = match changes.len() > MAX_SAVE_RECORDS {
             true => self.file(&origin).note.after_large_save(text),
             false => self.file(&origin).note.after(merged.as_ref().unwrap_or(text), Some(version)),
@@ -108,4 +113,14 @@ impl WorkingCopy {
         let here = self.marker(&*self.served(text.zone.origin())?).copy_id();
         Some(ClientRequest { id: format!("save-{}{}", HEXLOWER.encode(&here), HEXLOWER.encode(&text.hash[..4])), hash })
     }
+}
+
+/// The records that others have put in the place of records which an author has removed too.
+fn other_replacements(seen: &Zone, served: &Zone, saved: &Zone) -> Vec<RecordKey> {
+    let changes = seen.unordered_diff(served);
+    let is_removed_twice = |change: &Change| matches!(change, Change::Remove(key) if !saved.has(key));
+    let rrsets = changes.chunk_by(Change::has_same_rrset).filter(|changes| changes.iter().any(is_removed_twice));
+    let added =
+        rrsets.flatten().filter_map(|change| if let Change::Add(record) = change { Some(record.key()) } else { None });
+    added.filter(|key| !saved.has(key)).collect()
 }

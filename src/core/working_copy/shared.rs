@@ -4,7 +4,7 @@
 //! merged into those that differ from it. Grapevine does not write it: an edit of one zone would change the others. A marker in it
 //! names a version of one zone only and is ignored.
 
-use super::file::{File, FileState};
+use super::file::{Accepted, File, FileState};
 use super::{FileEffect, Hold, HoldReason, SavedText, Text, WorkingCopy, marker_of};
 use crate::master::Marker;
 use crate::zone::{Name, Zone};
@@ -62,7 +62,8 @@ impl WorkingCopy {
     /// Records the text of a shared file that was accepted in the node's last run.
     pub fn remember_shared(&mut self, text: Text) {
         let file = self.file(text.zone.origin());
-        if file.shared.is_some() && file.is_known() {
+        if file.shared.is_some() {
+            file.accepted.get_or_insert(Accepted { hash: text.hash, marker: None });
             file.declared = Some(text);
         }
     }

@@ -382,3 +382,13 @@ fn a_file_that_replaces_a_link_is_deployed_whatever_marker_its_text_has() {
     assert!(effects.iter().any(|effect| matches!(effect, FileEffect::Ask(_))), "{effects:?}");
     assert!(!effects.iter().any(|effect| matches!(effect, FileEffect::Find(_))), "{effects:?}");
 }
+
+#[test]
+fn a_save_that_is_too_large_for_the_note_is_looked_up_when_its_copy_is_saved_again() {
+    let mut scene = Scene::new(DirectoryKind::Edited, &zone(1, &["www"]));
+    let mut saved = text(&zone(1, &["www", "new"]), Some(1));
+    saved.text.marker = saved.text.marker.map(|marker| marker.written_by("ns1"));
+    let file = scene.copy.file(&origin());
+    file.note = file.note.after(&saved.text, Some(&zone(1, &["www"]))).after_large_save(&saved.text);
+    assert!(matches!(scene.tell(read(saved))[..], [FileEffect::Find(_)]));
+}

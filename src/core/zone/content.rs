@@ -117,6 +117,8 @@ pub enum Change {
     SignBy(Vec<u8>),
     /// Replace observations. Only nodes request it.
     Observe(Box<ObservationChange>),
+    /// Names a record that another edit has put in the place of one that this save replaces too. It stays, and is contested.
+    Contest(RecordKey),
 }
 
 /// Replaces observation marks at one name.
@@ -135,7 +137,7 @@ impl Change {
     pub fn owner(&self) -> Option<&Name> {
         match self {
             Change::Add(record) => Some(&record.owner),
-            Change::Remove(key) | Change::AddDefault(key) => Some(&key.owner),
+            Change::Remove(key) | Change::AddDefault(key) | Change::Contest(key) => Some(&key.owner),
             Change::Ttl { owner, .. } | Change::RemoveRrset { owner, .. } | Change::RemoveOwner { owner } => {
                 Some(owner)
             }
@@ -144,11 +146,16 @@ impl Change {
         }
     }
 
+    /// Whether another change is about the same owner and type.
+    pub fn has_same_rrset(&self, other: &Change) -> bool {
+        (self.owner(), self.rtype()) == (other.owner(), other.rtype())
+    }
+
     /// The type that the change is about; `None` for all types of an owner.
     pub fn rtype(&self) -> Option<RecordType> {
         match self {
             Change::Add(record) => Some(record.rtype),
-            Change::Remove(key) | Change::AddDefault(key) => Some(key.rtype),
+            Change::Remove(key) | Change::AddDefault(key) | Change::Contest(key) => Some(key.rtype),
             Change::Ttl { rtype, .. } | Change::RemoveRrset { rtype, .. } => Some(*rtype),
             Change::RemoveOwner { .. } | Change::SignBy(_) | Change::Observe(_) => None,
             Change::Soa(_) => Some(RecordType::SOA),

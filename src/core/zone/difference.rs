@@ -155,7 +155,7 @@ pub fn records_lost(changes: &[Change]) -> usize {
     };
     let mut lost: HashMap<_, isize> = HashMap::new();
     // A replacement needs no entry if its two changes are adjacent.
-    let runs = changes.chunk_by(|a, b| (a.owner(), a.rtype()) == (b.owner(), b.rtype()));
+    let runs = changes.chunk_by(Change::has_same_rrset);
     for (first, count) in
         runs.map(|run| (&run[0], run.iter().map(loss).sum::<isize>())).filter(|(_, count)| *count != 0)
     {

@@ -48,6 +48,7 @@ fn the_golden_records() {
         RemoveOwner { owner },
         SignBy(b"a plan".to_vec()),
         Observe(Box::new(observation.clone())),
+        Contest(record.key()),
     });
     golden.value("ObservationChange", &observation);
     golden.check();

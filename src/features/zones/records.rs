@@ -395,5 +395,6 @@ fn change(change: &Change) -> String {
         Change::RemoveOwner { owner } => format!("- {owner}"),
         Change::SignBy(_) => "~ signatures".to_owned(),
         Change::Observe(_) => "~ observations".to_owned(),
+        Change::Contest(key) => format!("~ conflict at {} {}", key.owner, key.rtype),
     }
 }

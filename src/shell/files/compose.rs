@@ -5,6 +5,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 use super::access::Includable;
+use super::open_writer::is_open;
 use super::read::{Earlier, Reading, assemble};
 use super::work::FileWork;
 use super::work_budget::WorkBudget;
@@ -42,10 +43,13 @@ impl FileWork {
         Some(all.map(|(path, text)| (path.to_string_lossy().into_owned(), text.into())).collect())
     }
 
-    /// Whether an included file may be written only for its marker: it is in the zone directory, and keeps its owner.
+    /// Whether an included file may be written only for its marker: it is in the zone directory, is closed, and keeps its owner. A link
+    /// may be switched between files, each of which would then look like a backup.
     fn may_mark(&self, name: &str) -> bool {
         let (Ok(real), user) = (Path::new(name).canonicalize(), rustix::process::geteuid()) else { return false };
         real.starts_with(&self.context.directory)
+            && !Path::new(name).ancestors().any(Path::is_symlink)
+            && !is_open(&real)
             && (user.is_root() || real.metadata().is_ok_and(|file| file.uid() == user.as_raw()))
             && real.ancestors().take(2).all(|path| rustix::fs::access(path, rustix::fs::Access::WRITE_OK).is_ok())
     }

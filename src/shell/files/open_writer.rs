@@ -8,6 +8,11 @@ use std::os::fd::AsRawFd;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
+/// Whether a file is open in an editor, or for writing.
+pub(super) fn is_open(path: &Path) -> bool {
+    super::editor_lock::is_locked(path) || has_writer(path)
+}
+
 /// The command of fcntl(2) that selects the signal for a broken lease.
 const F_SETSIG: libc::c_int = 10;
 /// NFS, CIFS and SMB2 in statfs(2). They refuse a lease that their server has not delegated, also without a writer.

@@ -107,9 +107,9 @@ impl FileWork {
         let mut include =
             |name: &str| texts.get(name).map(|text| text.to_vec()).ok_or_else(|| "it was not kept".to_owned());
         if let Ok(file) = ZoneFile::parse(&path, &texts[&path], &self.origin, &mut include) {
-            match self.copy.accepted(&self.origin) {
-                None => self.copy.offer(file.zone(), file.marker()),
-                Some(_) => self.copy.remember_shared(Text::of(&file, blake3::hash(&texts[&path]).into())),
+            match self.copy.is_shared(&self.origin) {
+                false => self.copy.offer(file.zone(), file.marker()),
+                true => self.copy.remember_shared(Text::of(&file, blake3::hash(&texts[&path]).into())),
             }
         }
     }

@@ -133,7 +133,14 @@ impl Rescan {
 
 fn linked_views(directory: &Path, views: &BTreeSet<ViewName>) -> LinkedViews {
     let mut by_directory = BTreeMap::from([(directory.to_owned(), vec![None])]);
-    for view in views {
+    // A link to a view's directory also counts without a view of its name, because a removed view can be restored.
+    let entries = views.first().and_then(|_| directory.read_dir().ok()).into_iter().flatten().flatten();
+    let links = entries.filter_map(|entry| {
+        let (name, target) =
+            (entry.file_name().to_str()?.parse().ok()?, directory.join(entry.path().read_link().ok()?));
+        views.iter().any(|view| directory.join(view.as_str()) == target).then_some(name)
+    });
+    for view in views.union(&links.collect()) {
         let path = directory.join(view.as_str());
         // The target of a link may be the directory that another view gets with its first file.
         let real = path.canonicalize().or_else(|_| path.read_link().map(|target| directory.join(target)));

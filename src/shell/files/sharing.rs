@@ -10,7 +10,7 @@ use super::read::read;
 use super::work_budget::WorkBudget;
 use crate::ports::SharingRequest;
 use crate::working_copy::{DirectoryKind, SharedFile};
-use crate::zone::{Change, Name};
+use crate::zone::{Change, Name, Record};
 
 /// The most files that are read for warnings at once. Each takes a thread, which a file system may block.
 const MAX_READERS: usize = 16;
@@ -42,7 +42,13 @@ impl ZoneFiles {
             ));
         };
         let (path, included) = (self.path_of(&zone), self.entries.included(&zone));
-        let may_alter = changes.iter().any(|change| !matches!(change, Change::Add(_)));
+        // The first record of an RRset, such as an ACME token, alters no other.
+        let served = self.copy.served(&zone);
+        let joins_others = |record: &Record| {
+            let rrset = served.as_ref().and_then(|zone| zone.get(record.owner.as_wire())?.get(record.rtype));
+            rrset.is_some_and(|rrset| rrset.rdatas().any(|rdata| rdata != record.rdata.as_wire()))
+        };
+        let may_alter = changes.iter().any(|change| !matches!(change, Change::Add(record) if !joins_others(record)));
         while readers.try_join_next().is_some() {}
         if self.shared_file(&zone).is_some() {
             warn(&path.file_name().unwrap_or_default().to_string_lossy());

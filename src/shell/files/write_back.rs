@@ -6,15 +6,15 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use super::atomic_write;
 use super::compose::{adopted, fresh};
 use super::delays::QUIET;
 use super::directory::ZoneFiles;
-use super::open_writer::has_writer;
+use super::open_writer::is_open;
 use super::read::{Reading, Unread};
 use super::work::FileWork;
 use super::work_budget::TooLong;
 use super::write_journal::Composed;
-use super::{atomic_write, editor_lock};
 use crate::pace::pause_after;
 use crate::working_copy::{Arrival, FileEvent};
 use crate::zone::{Name, Zone};
@@ -94,8 +94,11 @@ impl FileWork {
         if is_same && reading.sources.len() == 1 {
             return Ok(self.agree(zone, &reading));
         }
-        let mut own = reading.sources.iter().filter(|source| !self.includes.shared.contains(&source.name));
-        if let Some(open) = own.find(|source| editor_lock::is_locked(&source.path) || has_writer(&source.path)) {
+        // The first marker does not wait for included files. Without it, their next save would be a deployment of the zone.
+        let needs_only_marker = file.marker().is_none() && file.zone().has_same_content(zone);
+        let sources = if needs_only_marker { &reading.sources[..1] } else { &reading.sources };
+        let mut own = sources.iter().filter(|source| !self.includes.shared.contains(&source.name));
+        if let Some(open) = own.find(|source| is_open(&source.path)) {
             tracing::debug!(zone = %self.origin, file = open.name, "a program has the file open; the zone is written later");
             return Ok(self.postpone());
         }

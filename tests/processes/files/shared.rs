@@ -3,6 +3,7 @@
 use std::fs;
 use std::io::Write;
 use std::os::unix::fs::symlink;
+use std::path::PathBuf;
 
 use hickory_server::proto::rr::RecordType;
 
@@ -26,6 +27,8 @@ fn zones_keep_following_a_common_file_after_edits_and_a_restart() {
     let warns =
         |name| said(&here.ctl(&["record", "remove", "a.test", name, "--dry-run"])).contains("head.inc is shared");
     assert!(warns("ftp") && !warns("www"));
+    let add = |ttl| said(&here.ctl(&["record", "add", "a.test", "ftp", ttl, "A", "10.4.0.9", "--dry-run"]));
+    assert_eq!(["60", "70"].map(|ttl| add(ttl).contains("head.inc is shared")), [false, true]);
     cluster.nodes[1].told(&["record", "set", "a.test", "ftp", "A", "10.4.0.20"]);
     until("the write-back", || here.read_file("a.test").contains("10.4.0.20"));
     until("the report", || here.status().to_string().contains("the zone differs from this shared file"));
@@ -148,7 +151,7 @@ fn an_edit_does_not_reach_a_zone_that_includes_the_main_file() {
 fn a_record_of_a_view_stays_out_of_a_view_with_the_same_directory() {
     let cluster = Cluster::start(2);
     let (node, directory) = (&cluster.nodes[0], cluster.nodes[0].zones.join("office"));
-    fs::create_dir(&directory).and_then(|()| symlink("office", node.zones.join("guests"))).expect("it is ours");
+    fs::create_dir(node.zones.join("guests")).and_then(|()| symlink("guests", &directory)).expect("it is ours");
     fs::write(directory.join("faulty.test.zone"), "www A wrong\n").expect("the directory is ours");
     node.told(&["view", "add", "office", "10.4.0.0/16"]);
     until("the scan of the first view", || node.status().to_string().contains("faulty.test.zone"));
@@ -179,4 +182,83 @@ fn a_removal_that_an_included_file_without_its_marker_cannot_make_is_reported() 
     until("the report", is_reported);
     node.told(&["record", "remove", ORIGIN, "h1"]);
     until("its end", || !is_reported());
+}
+
+/// A stopped node whose zone includes `hosts.inc`.
+fn with_hosts(scene: &Scene) -> (Node, PathBuf) {
+    let node = scene.node("node");
+    node.save(ORIGIN, &format!("{ZONE}$INCLUDE hosts.inc\n"));
+    let path = node.zones.join("hosts.inc");
+    fs::write(&path, "h1 A 10.4.0.1\n").expect("the directory is ours");
+    (node, path)
+}
+
+/// Waits until `h1` has this address, and the main file has the marker of that version.
+fn await_host(node: &Node, address: &str, earlier_text: &str) {
+    until(address, || lookup(node.dns, "h1.example.test.", RecordType::A) == [address]);
+    until("the write-back", || {
+        node.read_file(ORIGIN) != earlier_text && node.read_file(ORIGIN).contains("; grapevine:")
+    });
+}
+
+#[test]
+fn a_backup_of_an_included_file_is_held_until_it_is_approved() {
+    let scene = Scene::new();
+    let (mut node, path) = with_hosts(&scene);
+    node.start();
+    await_host(&node, "10.4.0.1", "");
+    let mut backup = String::new();
+    for (old, new) in [("10.4.0.1", "10.4.0.2"), ("10.4.0.2", "10.4.0.3")] {
+        let main = node.read_file(ORIGIN);
+        backup = fs::read_to_string(&path).expect("it exists");
+        fs::write(&path, backup.replace(old, new)).expect("the directory is ours");
+        await_host(&node, new, &main);
+    }
+    fs::write(&path, backup).expect("the directory is ours");
+    until("the report", || node.status().to_string().contains("was changed back"));
+    await_host(&node, "10.4.0.3", "");
+    node.told(&["zone", "approve", ORIGIN]);
+    await_host(&node, "10.4.0.2", "");
+}
+
+#[test]
+fn an_included_link_can_be_switched_between_two_files() {
+    let scene = Scene::new();
+    let (mut node, path) = with_hosts(&scene);
+    node.start();
+    await_host(&node, "10.4.0.1", "");
+    let targets = [("blue.inc", "10.4.0.2"), ("green.inc", "10.4.0.3")];
+    for (file, address) in targets {
+        fs::write(node.zones.join(file), format!("h1 A {address}\n")).expect("the directory is ours");
+    }
+    for (file, address) in targets.repeat(2) {
+        let (main, link) = (node.read_file(ORIGIN), node.zones.join(".link"));
+        symlink(file, &link).and_then(|()| fs::rename(&link, &path)).expect("the directory is ours");
+        await_host(&node, address, &main);
+    }
+}
+
+#[test]
+fn an_edit_outlasts_the_writer_that_had_an_included_file_open_at_the_start() {
+    let scene = Scene::new();
+    let (mut node, path) = with_hosts(&scene);
+    let mut writer = fs::OpenOptions::new().append(true).open(path).expect("it exists");
+    node.start();
+    await_host(&node, "10.4.0.1", "");
+    node.told(&["record", "set", ORIGIN, "h1", "A", "10.4.0.2"]);
+    writer.write_all(b"last A 10.4.0.9\n").expect("the disk has room");
+    drop(writer);
+    until("the rest", || lookup(node.dns, "last.example.test.", RecordType::A) == ["10.4.0.9"]);
+    await_host(&node, "10.4.0.2", "");
+}
+
+#[test]
+fn a_link_to_the_directory_of_a_view_counts_before_its_own_view_exists() {
+    let cluster = Cluster::start(1);
+    let node = &cluster.nodes[0];
+    symlink("office", node.zones.join("guests")).expect("the directory is ours");
+    node.told(&["view", "add", "office", "10.4.0.0/16"]);
+    node.told(&["record", "add", ORIGIN, "secret", "A", "10.4.0.1", "--view", "office"]);
+    until("the report", || node.status().to_string().contains("shares its directory"));
+    assert!(!node.zones.join("guests/example.test.zone").exists());
 }

@@ -74,7 +74,8 @@ impl Plan {
                 | Change::RemoveRrset { .. }
                 | Change::RemoveOwner { .. }
                 | Change::SignBy(_)
-                | Change::Observe(_) => continue,
+                | Change::Observe(_)
+                | Change::Contest(_) => continue,
             };
             let key = (owner, rtype);
             let ttl_in = |zone: &Zone| Some(zone.get(key.0.as_wire())?.get(key.1)?.ttl);

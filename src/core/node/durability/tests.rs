@@ -3,8 +3,9 @@
 use super::*;
 use crate::clock::Now;
 use crate::node::Ticket;
-use crate::replica::{Cause, Facts, FileNote, HistoryEntry, HistoryHead};
+use crate::replica::{Cause, Facts, FileNote, HistoryEntry, HistoryHead, ZoneState};
 use crate::report::WriteFailure;
+use crate::zone::Soa;
 
 const FULL: &str = "the disk is full";
 /// The limit of the machine under test.
@@ -91,6 +92,21 @@ fn nothing_waits_for_the_history() {
     disk.persist(vec![Write::History { entry: Arc::new(entry), head }], &mut out);
     disk.publish(snapshot(1), &mut out);
     assert_eq!(words(&mut out), ["write 1 (1)", "publish"]);
+}
+
+#[test]
+fn a_zone_waits_for_its_checkpoint_unless_the_journal_has_the_same_content() {
+    let genesis = ZoneState::genesis(&Zone::new(name("example."), Soa::inherited(), 1), 1, 1);
+    for is_compaction in [false, true] {
+        let (mut disk, mut out) = machine();
+        let (zone, incarnation, state) = (name("example."), genesis.incarnation(), genesis.chunks());
+        disk.persist(
+            vec![Write::Checkpoint { zone, incarnation, position: 0, state, keep_from: 0, is_compaction }],
+            &mut out,
+        );
+        disk.publish(snapshot(1), &mut out);
+        assert_eq!(words(&mut out).contains(&"publish".to_owned()), is_compaction);
+    }
 }
 
 #[test]

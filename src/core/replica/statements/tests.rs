@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::replica::{ActorId, Declaration, EditMode, EditOrigin, EditRequest, EditSource, EditTerms, Hlc};
-use crate::zone::{Record, Soa, ZoneContent};
+use crate::zone::{Change, Record, Soa, ZoneContent};
 
 const A: RecordType = RecordType::A;
 

@@ -57,8 +57,11 @@ fn a_record_with_a_ttl_of_its_own_ends_with_the_shared_one() {
 
 #[test]
 fn the_golden_bases() {
-    let file =
-        IncludedFile { hash: [1; 32], texts: vec![(Some(marker(7).written_by("ns1")), vec![2, 3])], is_pruned: true };
+    let file = IncludedFile {
+        hash: [1; 32],
+        texts: vec![(Some(marker(7).written_by("ns1")), vec![2, 3], [4; 32])],
+        is_pruned: true,
+    };
     let mut golden = Golden::stored("include-bases");
     golden.value("IncludedFile", &file);
     golden.value("IncludeBases", &IncludeBases([("hosts.inc".to_owned(), file)].into()));

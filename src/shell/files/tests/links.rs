@@ -205,9 +205,15 @@ async fn a_zone_keeps_its_own_change_when_the_common_file_is_saved() {
 
 #[tokio::test]
 async fn a_zone_keeps_its_own_change_when_an_include_of_the_common_file_is_saved_during_a_stop() {
-    let bench = parked().await;
-    bench.write("hosts.inc", "first A 192.0.2.77\n");
-    bench.write("main.example.zone", &format!("{EXAMPLE}$INCLUDE hosts.inc\n"));
+    let bench = Bench::with_files(&[("hosts.inc", "first A 192.0.2.77\n")]).await;
+    let first = format!("{EXAMPLE}first A 192.0.2.77\n");
+    let bench = bench
+        .restart(|bench| {
+            bench.write("main.example.zone", &format!("{EXAMPLE}$INCLUDE hosts.inc\n"));
+            symlink("main.example.zone", bench.path("a.example.zone")).expect("a link");
+        })
+        .await;
+    bench.world().join(["main.example.", "a.example."].map(|zone| parse(zone, &first)).into());
     bench.until("the include is served", |bench| bench.world().has("a.example.", "first.a.example.")).await;
     let own =
         |host| parse("a.example.", &format!("{}{host} A 192.0.2.77\n", EXAMPLE.replace("192.0.2.10", "192.0.2.66")));
