@@ -178,6 +178,12 @@ fn a_rebuilt_node_keeps_its_edits_but_brings_back_no_record_that_was_removed_sin
             names.push(fleet.edit(1, None).0);
         }
         fleet.pass(SECOND);
+        if edits > 0 && seed % 2 == 0 {
+            let source = EditSource::new(EditOrigin::File);
+            let raise = Edit { zone: origin(ZONE), changes: Vec::new(), serial: Some(2_100_000_000), source };
+            fleet.world.command(1, Ticket(101), Command::Edit(raise));
+            fleet.pass(SECOND);
+        }
         assert_eq!(fleet.serving(&old), 1);
         let addresses = vec![fleet.world.machines[0].addr];
         fleet.world.handle(1, Event::Seeds { addresses, are_all: true });

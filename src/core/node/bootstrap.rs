@@ -20,7 +20,9 @@ use super::state::NodeState;
 use super::sync::peers::Peers;
 use super::{Command, CommandError, Configure, NodeConfig, Severity};
 use crate::membership::Membership;
-use crate::replica::{Batch, Catalog, EditOrigin, EditSource, EntryEdit, NoteKind, check_content, check_receivable};
+use crate::replica::{
+    Batch, Catalog, EditOrigin, EditSource, EntryEdit, NoteKind, check_content, check_receivable, copy_note,
+};
 use crate::zone::{Change, Name, Zone, ZoneSet};
 
 /// How often a joining node checks whether it has to start the cluster, and a failed import is tried again.
@@ -191,16 +193,21 @@ impl NodeState {
     }
 
     /// The notes by which imported zones yield to a cluster that this node does not know yet.
-    pub(super) fn import_notes(&self) -> Vec<Change> {
-        let Bootstrap { joins, is_founder, has_markers, .. } = self.bootstrap;
+    pub(super) fn import_notes(&self, zones: &[Zone]) -> Vec<Change> {
+        let Bootstrap { joins, is_founder, .. } = self.bootstrap;
         // Among nodes that discover each other, the founder need not be the one with the files.
         let is_young = self.replica.catalog().members().next().is_none() && self.config.settings.discover
             || !self.replica.notes(NoteKind::Tentative).is_empty();
-        let kinds =
-            [(NoteKind::Tentative, joins && (is_founder || is_young)), (NoteKind::Copied, is_founder && has_markers)];
         let add = vec![format!("{} {}", self.config.name, self.out.now().wall_ms)];
-        let note = |(kind, _)| EntryEdit { kind, remove: Vec::new(), add: add.clone() }.changes();
-        kinds.into_iter().filter(|(_, applies)| *applies).flat_map(note).collect()
+        let tentative = EntryEdit { kind: NoteKind::Tentative, remove: Vec::new(), add }.changes();
+        tentative.into_iter().filter(|_| joins && (is_founder || is_young)).chain(self.copy_notes(zones)).collect()
+    }
+
+    /// The notes that these zones are copies, if this node has started its cluster from files with markers.
+    pub(super) fn copy_notes<'z>(&self, zones: impl IntoIterator<Item = &'z Zone>) -> Vec<Change> {
+        let is_rebuilt = self.bootstrap.is_founder && self.bootstrap.has_markers;
+        let is_copy = |zone: &&Zone| is_rebuilt && self.replica.catalog().stub(zone.origin()).is_none();
+        zones.into_iter().filter(is_copy).map(copy_note).collect()
     }
 
     /// The command after which no zone is tentative, if these batches of this node are a user's edit.
@@ -246,7 +253,7 @@ impl NodeState {
                 "this node gossips on the loopback address {me}, from which it cannot reach {seed}. Give it a key with \
                  --key-file, and leave --gossip out or set it to an address of the network"
             ),
-            None if seeds.is_empty() => "this machine has no network yet, or a --join name does not resolve".to_owned(),
+            None if seeds.is_empty() => "this node has no gossip address yet, or a --join name does not resolve; the log has the cause".to_owned(),
             None => "no node to join has answered yet. Check that one runs at a --join address, that UDP and TCP reach it, and \
                      that both have the same key and cluster name"
                 .to_owned(),

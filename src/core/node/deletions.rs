@@ -54,10 +54,16 @@ impl NodeState {
 
     /// The commands that save the edits which the latest deletions had not seen.
     pub(super) fn save_missed_edits(&mut self) -> Vec<Command> {
-        let saved = Vec::from_iter(self.replica.take_displaced().iter().filter_map(|zone| self.save_missed(zone)));
+        let mut commands =
+            Vec::from_iter(self.replica.take_displaced().iter().filter_map(|zone| self.save_missed(zone)));
         // The cluster's incarnation can arrive later than its listing.
-        let moved = self.moving_edits.extract_if(.., |(origin, _)| self.replica.serving(origin).is_some());
-        saved.into_iter().chain(moved.map(repeat_edits)).collect()
+        self.moving_edits.retain(|zone| {
+            let Some(winner) = self.replica.serving(zone.state().zone()) else { return true };
+            let changes = zone.changes_since_import(winner.state().soa());
+            commands.extend((!changes.is_empty()).then(|| repeat_edits((zone.state().zone().clone(), changes))));
+            false
+        });
+        commands
     }
 
     fn save_missed(&mut self, zone: &ZoneReplica) -> Option<Command> {
@@ -92,13 +98,10 @@ impl NodeState {
     /// copy. A copy stays listed, so only its editors repeat them: a node that joins later would revive old edits.
     fn move_edits(&mut self, zone: &ZoneReplica) {
         let origin = zone.state().zone();
-        let is_editor = self.facts.actor.is_some_and(|actor| zone.state().version().get(actor) > 0);
+        // The actor can change at a restart.
+        let is_editor = zone.newest_batches().any(|batch| batch.source.node == self.config.name);
         let has_lost = if self.replica.is_outdated_copy(zone) { is_editor } else { self.replica.has_yielded(origin) };
-        if zone.snapshot().is_signed() || !has_lost {
-            return;
-        }
-        let changes = Vec::from_iter(zone.changes_since_import().into_iter().map(Change::from));
-        self.moving_edits.extend((!changes.is_empty()).then(|| (origin.clone(), changes)));
+        self.moving_edits.extend((has_lost && !zone.snapshot().is_signed()).then(|| zone.clone()));
     }
 
     /// Whether a deleted zone with missed edits exists again.

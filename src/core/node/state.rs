@@ -19,9 +19,9 @@ use super::{Applied, CommandError, Effect, NodeConfig, RequestId, Severity, Tick
 use crate::clock::Now;
 use crate::membership::{LEVEL, Member, MemberEntry, Membership, Output};
 use crate::readiness::ReadinessHistory;
-use crate::replica::{ActorId, Changed, EditSource, Facts, IncarnationId, Replica, Write};
+use crate::replica::{ActorId, Changed, EditSource, Facts, IncarnationId, Replica, Write, ZoneReplica};
 use crate::tables::Tables;
-use crate::zone::{Change, Name, ZoneSet};
+use crate::zone::{Name, ZoneSet};
 
 /// Up to this many live members a cluster is small: every member compares its zones with each new one at once. In a
 /// larger cluster this many do, chosen at random, and the others hear of the new member by gossip.
@@ -54,8 +54,8 @@ pub(super) struct NodeState {
     pub(super) disowned: BTreeSet<ActorId>,
     /// Whether a member may have edits of this node's actor that the store lacks. See [`super::authorship`].
     pub(super) is_actor_in_doubt: bool,
-    /// The edits of zones that have yielded, until the cluster's incarnations are here.
-    pub(super) moving_edits: Vec<(Name, Vec<Change>)>,
+    /// The edited zones that have yielded, until the cluster's incarnations are here.
+    pub(super) moving_edits: Vec<ZoneReplica>,
     pub(super) history: ReadinessHistory,
     /// The time after which a member that stays away is no longer missed.
     pub(super) absence_timeout: Option<Duration>,

@@ -63,8 +63,6 @@ pub enum NoteKind {
     Alias,
     /// The imports of zone files into a cluster that no user has edited yet. See `yielding`.
     Tentative,
-    /// The imports of zone files with markers.
-    Copied,
 }
 
 impl NoteKind {
@@ -76,7 +74,6 @@ impl NoteKind {
             NoteKind::Parent => "parent",
             NoteKind::Alias => "alias",
             NoteKind::Tentative => "tentative",
-            NoteKind::Copied => "copied",
         };
         below("ext").child(label.as_bytes()).expect("constant names")
     }

@@ -109,7 +109,9 @@ impl Replica {
         let generation = generation.ok_or(StageError::NoSuchZone)?;
         let serial = self.serving(origin).map_or(0, |zone| zone.state().serial());
         draft.changes.extend(self.catalog().delist(origin, Stub { generation, serial }));
-        draft.changes.extend(remove_notes(self.catalog_state(), origin));
+        draft
+            .changes
+            .extend(remove_notes(self.catalog_state(), origin).into_iter().chain(self.remove_copy_notes(origin)));
         draft.note(format!("zone {origin} deleted"));
         Ok(())
     }
@@ -146,6 +148,7 @@ impl Replica {
     }
 
     /// Stages new zones, all or none. Those in `deployed` are created by deployments.
+    #[cfg(any(test, feature = "testing"))]
     pub fn stage_create(
         &mut self,
         contents: &[Zone],

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::{Batch, Dot, EditOrigin, Replica, VersionVector, ZoneReplica, ZoneState};
 use crate::tables::MissedChange;
-use crate::zone::{Name, Record, RecordKey, RecordType};
+use crate::zone::{Change, Name, Record, RecordKey, RecordType, Soa};
 
 impl Replica {
     /// Takes the incarnations that the catalog has stopped listing, and the copies that have lost to their originals, since the last call.
@@ -45,11 +45,22 @@ impl ZoneReplica {
         self.net_changes(seen, |_| true)
     }
 
-    /// The net effect of all edits, for another incarnation with the same first content.
-    pub fn changes_since_import(&self) -> Vec<MissedChange> {
-        let mut imported = VersionVector::new();
-        imported.advance(self.state().genesis.dot);
-        self.net_changes(&imported, |dot| imported.contains(dot))
+    /// The net effect of all edits, for another incarnation with the same first content, which has this SOA record by now.
+    pub fn changes_since_import(&self, soa: Soa) -> Vec<Change> {
+        let (mut imported, genesis) = (VersionVector::new(), self.state().genesis.dot);
+        imported.advance(genesis);
+        let batches = self.delta(&imported).unwrap_or_default();
+        let removals = batches.iter().flat_map(|batch| &batch.removes);
+        let removed = BTreeSet::from_iter(removals.filter(|(_, dots)| dots.contains(&genesis)).map(|(key, _)| key));
+        let changes = self.net_changes(&imported, |dot| dot == genesis).into_iter().map(|change| match change {
+            // An imported record that was removed and added again is no addition.
+            MissedChange::Add(it) if removed.contains(&it.key()) => {
+                MissedChange::Ttl(it.owner, it.rtype, it.ttl).into()
+            }
+            change => change.into(),
+        });
+        let edited = batches.iter().fold(soa.clone(), |soa, batch| batch.soa.applied_to(soa));
+        changes.chain((edited != soa).then_some(Change::Soa(edited))).collect()
     }
 
     fn net_changes(&self, seen: &VersionVector, is_shared: impl Fn(Dot) -> bool) -> Vec<MissedChange> {
@@ -69,7 +80,7 @@ impl ZoneReplica {
         // The nodes repeat their own edits, such as the addresses of aliases, in the restored zone.
         for batch in batches.iter().filter(|batch| batch.source.origin != EditOrigin::System) {
             changes.extend(batch.adds.iter().filter_map(addition));
-            // The removal of a record that these edits have added must not take an equal one of somebody else.
+            // The removal of a record that these edits have added must not remove an equal one that another node has added.
             let removed =
                 batch.removes.iter().filter(|(_, dots)| dots.iter().any(|dot| is_shared(*dot))).map(|(key, _)| key);
             let is_gone = |key: &&RecordKey| key.rtype != RecordType::RESERVED && !served.has(key);

@@ -111,4 +111,5 @@ pub use version_patch::{MalformedPatch, VersionPatch};
 pub use version_vector::VersionVector;
 pub use wanted::Wanted;
 pub use whole::{Replacement, WholeSource};
+pub use yielding::copy_note;
 pub use zone_replica::{Committed, Ingested, ZoneReplica};

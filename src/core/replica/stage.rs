@@ -172,7 +172,7 @@ impl Replica {
         let serial = self.get(incarnation).map_or(0, |zone| zone.state().serial());
         let mut changes = self.catalog().drop_listed(&member, serial);
         // The stub must not count as a deletion of the incarnation that stays.
-        changes.extend(self.end_yielding());
+        changes.extend(self.end_yielding(origin));
         let note = format!("incarnation {incarnation} of zone {origin} dropped");
         let source = EditSource { note, ..source.clone() };
         let request = EditRequest { changes: &changes, mode: EditMode::Together, serial: None, source: &source };

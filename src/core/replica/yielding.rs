@@ -2,43 +2,56 @@
 //!
 //! The batch that lists such zones also adds a note to the catalog. The zones of a cluster that was started because no other could be
 //! found are *tentative* until a user edits anything. Such a zone yields to a deletion, and to another incarnation unless that is
-//! tentative and younger. A zone that was *copied* from a file with a marker yields to a deletion that is newer than the file.
-//! All nodes stop serving a zone that yields, and one removes it from the catalog.
+//! tentative and younger. A zone that was *copied* from a file with a marker has a note with the file's serial, and yields to a newer
+//! deletion. All nodes stop serving a zone that yields, and one removes it from the catalog.
 //!
 //! A copy also loses to an incarnation that is newer than its file, whether it was edited or not. It stays listed as a conflict,
-//! because a marker does not show whether a person has changed the file.
+//! because a marker does not show whether a user has changed the file.
 
-use super::catalog::change_catalog_notes;
+use super::catalog::{TTL, below, change_catalog_notes, txt, zone_label};
 use super::{Catalog, EditOrigin, ListedZone, NoteKind, Replica, Stamp, ZoneReplica};
-use crate::zone::{Change, Name, RecordKey, RecordType, rdata};
+use crate::zone::{Change, Name, Record, RecordKey, RecordType, Zone, rdata};
+
+/// The note that a zone is copied from a file with a marker.
+pub fn copy_note(content: &Zone) -> Change {
+    let (owner, rdata) = (copy_note_owner(content.origin()), txt(&[&content.soa().serial.to_string()]));
+    Change::Add(Record { owner, rtype: RecordType::TXT, ttl: TTL, rdata })
+}
+
+fn copy_note_owner(origin: &Name) -> Name {
+    below("ext").child(b"copied").and_then(|it| it.child(zone_label(origin).as_bytes())).expect("a short name")
+}
 
 impl Replica {
     /// Whether an incarnation yields.
     pub(super) fn yields(&self, member: &ListedZone) -> bool {
         let (stub, mut listed) = (self.catalog().stub(&member.origin), self.catalog().of(&member.origin));
         let is_unedited = |zone: &&ZoneReplica| zone.state().version().total() == 1;
-        let Some(zone) = self.listed_zone(member.incarnation).filter(is_unedited) else { return false };
+        if !self.listed_zone(member.incarnation).as_ref().is_some_and(is_unedited) {
+            return false;
+        }
         let is_tentative = |member: &ListedZone| {
             self.listed_zone(member.incarnation).as_ref().is_none_or(is_unedited)
-                && self.is_listed_with(member, NoteKind::Tentative)
+                && self.note_of(member, &NoteKind::Tentative.owner()).is_some()
         };
         (stub.is_some() || listed.any(|other| !is_tentative(other) || self.since(other) < self.since(member)))
             && is_tentative(member)
-            || stub.is_some_and(|stub| stub.serial >= zone.state().serial())
-                && self.is_listed_with(member, NoteKind::Copied)
+            || stub.is_some_and(|stub| self.copied_at(member).is_some_and(|serial| stub.serial >= serial))
     }
 
     /// Whether an incarnation was copied from a file that is older than another incarnation. Of two copies, the one that was
     /// listed first is the original.
     pub fn is_outdated_copy(&self, zone: &ZoneReplica) -> bool {
-        let is_copied = |member: &ListedZone| self.is_listed_with(member, NoteKind::Copied);
-        let Some(copy) = self.catalog().get(zone.state().incarnation()).filter(|it| is_copied(it)) else {
-            return false;
-        };
-        let originals =
-            self.catalog().of(&copy.origin).filter(|it| !is_copied(it) || self.since(it) < self.since(copy));
-        let mut originals = originals.filter_map(|member| self.listed_zone(member.incarnation));
-        originals.any(|original| original.state().serial().cast_signed() > zone.state().base)
+        let Some(copy) = self.catalog().get(zone.state().incarnation()) else { return false };
+        let Some(serial) = self.copied_at(copy) else { return false };
+        let is_original = |it: &&ListedZone| self.copied_at(it).is_none() || self.since(it) < self.since(copy);
+        let originals = self.catalog().of(&copy.origin).filter(is_original);
+        originals.filter_map(|it| self.listed_zone(it.incarnation)).any(|it| it.state().serial() >= serial)
+    }
+
+    /// The serial of the file that an incarnation was copied from.
+    fn copied_at(&self, member: &ListedZone) -> Option<u64> {
+        self.note_of(member, &copy_note_owner(&member.origin))?.parse().ok()
     }
 
     /// When an incarnation was first listed.
@@ -62,18 +75,24 @@ impl Replica {
             && self.catalog().of(origin).next().is_some()
     }
 
-    /// Whether every batch that lists an incarnation has added a note of this kind. Several nodes can import the same file.
-    fn is_listed_with(&self, member: &ListedZone, kind: NoteKind) -> bool {
-        let Some(notes) = self.catalog_state().rrset(&kind.owner(), RecordType::TXT) else { return false };
+    /// A note at this name, if every batch that lists an incarnation has added one. Several nodes can import the same file.
+    fn note_of(&self, member: &ListedZone, owner: &Name) -> Option<String> {
+        let notes = self.catalog_state().rrset(owner, RecordType::TXT)?.records;
         let listed = self.catalog_state().stamps(&member.listing());
-        listed.iter().all(|stamp| notes.records.iter().any(|note| note.stamps.contains(stamp)))
+        let added = listed.iter().map(|stamp| notes.iter().find(|note| note.stamps.contains(stamp)));
+        rdata::joined_strings(added.collect::<Option<Vec<_>>>()?.first()?.rdata.as_wire())
     }
 
-    /// The changes after which no known zone yields.
-    pub(super) fn end_yielding(&self) -> impl Iterator<Item = Change> {
-        [NoteKind::Tentative, NoteKind::Copied]
-            .into_iter()
-            .flat_map(|kind| change_catalog_notes(kind, &self.notes(kind), &[]))
+    /// The changes after which no known incarnation of a zone yields.
+    pub(super) fn end_yielding(&self, origin: &Name) -> impl Iterator<Item = Change> {
+        let tentative = change_catalog_notes(NoteKind::Tentative, &self.notes(NoteKind::Tentative), &[]);
+        tentative.into_iter().chain(self.remove_copy_notes(origin))
+    }
+
+    pub(super) fn remove_copy_notes(&self, origin: &Name) -> impl Iterator<Item = Change> {
+        let (owner, rtype) = (copy_note_owner(origin), RecordType::TXT);
+        let notes = self.catalog_state().rdatas(&owner, rtype).into_iter();
+        notes.map(move |rdata| Change::Remove(RecordKey { owner: owner.clone(), rtype, rdata }))
     }
 
     /// The notes of one kind.

@@ -171,7 +171,7 @@ impl ZoneReplica {
     }
 
     /// The last batches that were applied, the newest first.
-    pub(super) fn newest_batches(&self) -> impl Iterator<Item = &Arc<Batch>> {
+    pub fn newest_batches(&self) -> impl Iterator<Item = &Arc<Batch>> {
         self.log.newest()
     }
 

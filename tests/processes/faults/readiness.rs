@@ -130,16 +130,48 @@ fn a_rebuilt_node_that_was_edited_alone_keeps_its_edits_and_learns_of_removed_re
     }
     first.told(&["record", "remove", ORIGIN, "both"]);
     first.told(&["record", "set", ORIGIN, "www", "A", "192.0.2.82"]);
+    first.told(&["record", "remove", ORIGIN, "old"]);
+    first.told(&["undo", "--yes"]);
+    first.told(&["record", "set", ORIGIN, "@", "60", "SOA", "ns", "hm", "2100000000", "7777", "900", "604800", "60"]);
     first.terminate();
     second.start();
     first.start();
     let has = |node: &Node, name| !lookup(node.dns, &format!("{name}.{ORIGIN}."), RecordType::A).is_empty();
     until("the edits of both", || [&*first, &*second].iter().all(|node| has(node, "a") && !has(node, "old")));
+    assert!(second.told(&["zone", "show", ORIGIN]).contains("7777"));
     let conflicts = second.told(&["conflict", "list"]);
     assert!(
         conflicts.contains("incarnation") && conflicts.contains("192.0.2.82") && has(second, "both"),
         "{conflicts}"
     );
+}
+
+#[test]
+fn the_records_of_a_view_on_a_rebuilt_node_lose_to_those_of_its_cluster() {
+    let (cluster, scene) = (Cluster::start(1), Scene::new());
+    let (node, mut rebuilt) = (&cluster.nodes[0], scene.node("rebuilt"));
+    let in_view = |node: &Node, words: &[&str]| node.told(&[&["record"], words, &["--view", "inside"]].concat());
+    let (view, file) = (["view", "add", "inside", "127.0.0.0/8"], format!("inside/{ORIGIN}"));
+    node.told(&view);
+    in_view(node, &["add", ORIGIN, "old", "A", "192.0.2.9"]);
+    until("the files", || {
+        node.read_file(&file).contains("192.0.2.9") && node.read_file(ORIGIN).contains("; grapevine:")
+    });
+    fs::create_dir(rebuilt.zones.join("inside")).expect("the directory is ours");
+    for name in [ORIGIN, &file] {
+        fs::copy(node.file(name), rebuilt.file(name)).expect("the directory is ours");
+    }
+    in_view(node, &["remove", ORIGIN, "old"]);
+    rebuilt.key.clone_from(&node.key);
+    rebuilt.start();
+    rebuilt.told(&view);
+    let has = |node: &Node, name| !lookup(node.dns, &format!("{name}.{ORIGIN}."), RecordType::A).is_empty();
+    until("the import", || has(&rebuilt, "old"));
+    ["a", "b", "c", "d"].iter().for_each(|name| drop(in_view(&rebuilt, &["add", ORIGIN, name, "A", "192.0.2.7"])));
+    rebuilt.terminate();
+    let mut rebuilt = rebuilt.joining(node);
+    rebuilt.start();
+    until("the edits of both", || [node, &rebuilt].iter().all(|node| has(node, "a") && !has(node, "old")));
 }
 
 #[test]

@@ -62,7 +62,11 @@ impl Edits {
         let is_declared = |waiter: &&Waiter| waiter.ticket.is_some_and(|ticket| self.is_declaration(ticket));
         let declared = waiters.iter().filter(is_declared).map(|waiter| waiter.zone.clone()).collect();
         let now = state.out.now().wall_ms;
-        match state.replica.stage_create(&contents, &declared, &source, actor, now) {
+        // The files of a view are imported only once it exists.
+        let imported = contents.iter().filter(|zone| source.origin == EditOrigin::File && zone.is_overlay());
+        let mut catalog = CatalogDraft::of_entries(state.copy_notes(imported));
+        let drafted = state.replica.draft_creation(&mut catalog, &contents, &declared);
+        match drafted.and_then(|()| state.replica.stage_draft(catalog, &source, actor, now)) {
             Ok(staged) => self.persist(state, waiters, staged),
             Err(error) => {
                 for Waiter { ticket, zone, .. } in waiters {
@@ -77,8 +81,7 @@ impl Edits {
         let staged = match command {
             Command::Import(contents) => {
                 let source = state.signed(&EditSource::new(EditOrigin::File));
-                let mut catalog = CatalogDraft::default();
-                catalog.extend(state.import_notes());
+                let mut catalog = CatalogDraft::of_entries(state.import_notes(contents));
                 let drafted = state.replica.draft_creation(&mut catalog, contents, &BTreeSet::new());
                 drafted.and_then(|()| state.replica.stage_draft(catalog, &source, actor, now))
             }
