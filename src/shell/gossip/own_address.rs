@@ -85,17 +85,16 @@ impl AddressChoice<'_> {
         let (physical, tunnels): (Vec<&Link>, Vec<&Link>) = others.clone().partition(|link| !link.hardware.is_empty());
         let own_seeds = links.iter().flat_map(|link| self.usable(link)).filter(|ip| self.seeds.contains(ip));
         let is_near = |link: &&Link| self.lan == Some(&link.name) || self.members.iter().any(|it| link.reaches(*it));
-        let near_members = others.clone().filter(is_near);
+        let near_members =
+            others.clone().filter(|link| link.has_carrier).filter(is_near).flat_map(|link| self.usable(link));
         let is_of_members = |ip: &IpAddr| self.members.iter().any(|it| it.is_ipv4() == ip.is_ipv4());
         let is_local = !self.seeds.is_empty() && self.seeds.iter().all(IpAddr::is_loopback);
         vec![
             (own_seeds.filter(|ip| !ip.is_loopback()).collect(), "which is among the seeds"),
             (towards(self.seeds, |_| true), "from the route to the seeds"),
             (self.seeds.iter().copied().filter(|_| is_local).collect(), "because all seeds are on this machine"),
-            (
-                near_members.flat_map(|link| self.usable(link)).filter(is_of_members).collect(),
-                "in the network of members",
-            ),
+            (near_members.clone().filter(is_of_members).collect(), "in the network of members"),
+            (near_members.collect(), "on the interface that leads to the members"),
             // A VPN can take the default route at any time.
             (towards(&OUTSIDE, |link| !link.hardware.is_empty() && !link.is_of_containers()), "from the default route"),
             (physical.into_iter().flat_map(|link| self.usable(link)).collect(), "without a default route"),

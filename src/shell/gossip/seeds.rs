@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::net::SocketAddr;
 
+use domain::base::iana::Rcode;
 use domain::base::{Name, Rtype};
 use domain::rdata::Srv;
 use domain::resolv::StubResolver;
@@ -35,9 +36,10 @@ async fn resolve(name: &str) -> io::Result<BTreeSet<SocketAddr>> {
     let is_service = host.starts_with('_') && matches!(host.split('.').nth(1), Some("_udp" | "_tcp"));
     let targets = if is_service { targets(host).await? } else { vec![name.to_owned()] };
     let (mut found, mut failure) = (BTreeSet::new(), io::Error::other("it has no addresses"));
-    for result in join_all(targets.iter().map(lookup_host)).await {
+    for (target, result) in targets.iter().zip(join_all(targets.iter().map(lookup_host)).await) {
         match result {
             Ok(addresses) => found.extend(addresses),
+            Err(error) if is_service => failure = io::Error::other(format!("{}: {error}", target.to_ascii_lowercase())),
             Err(error) => failure = error,
         }
     }
@@ -53,6 +55,9 @@ async fn targets(service: &str) -> io::Result<Vec<String>> {
     for name in [service].into_iter().chain(names.iter().map(String::as_str)) {
         let name: Name<Vec<u8>> = name.parse().map_err(io::Error::other)?;
         let Ok(response) = resolver.query((name, Rtype::SRV)).await.map_err(|error| failure = error) else { continue };
+        if ![Rcode::NOERROR, Rcode::NXDOMAIN].contains(&response.header().rcode()) {
+            failure = io::Error::other(format!("the resolver responded with {}", response.header().rcode()));
+        }
         let records = response.answer().map_err(io::Error::other)?.limit_to::<Srv<_>>().flatten();
         // By the capitals, a joining node that is its machine's resolver knows that it has to forward these names.
         let target = |srv: Srv<_>| format!("{}.:{}", srv.target(), srv.port()).to_ascii_uppercase();

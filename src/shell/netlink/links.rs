@@ -40,6 +40,8 @@ pub struct Link {
     pub networks: Vec<IpNet>,
     /// Those of its IPv6 addresses that are temporary, deprecated or still tentative.
     pub transient: Vec<IpAddr>,
+    /// Whether it has a carrier.
+    pub has_carrier: bool,
 }
 
 impl Link {
@@ -84,7 +86,8 @@ pub fn interfaces() -> io::Result<Vec<Link>> {
         if !link.header.flags.contains(LinkFlags::Up) {
             continue;
         }
-        let mut found = Link { index: link.header.index, ..Link::default() };
+        let has_carrier = link.header.flags.contains(LinkFlags::LowerUp);
+        let mut found = Link { index: link.header.index, has_carrier, ..Link::default() };
         for attribute in link.attributes {
             match attribute {
                 LinkAttribute::IfName(name) => found.name = name,

@@ -153,6 +153,12 @@ fn nodes_follow_their_lan_into_a_new_subnet_although_the_default_route_is_elsewh
     }
     nodes.iter_mut().for_each(Node::start);
     await_cluster(&nodes);
+
+    for (has_carrier, address) in [(false, "10.77.0.1:7946"), (true, "10.96.0.1:7946")] {
+        lan.net.plug(0, has_carrier);
+        until(address, || gossip(&nodes[0]) == address);
+    }
+    await_cluster(&nodes);
 }
 
 #[test]
