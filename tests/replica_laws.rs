@@ -128,7 +128,8 @@ fn declared(records: &[(u8, u8, u8)]) -> Zone {
 fn declare(replica: &mut ZoneReplica, actor: u8, content: &Zone, prune: bool) -> Option<Arc<Batch>> {
     let dot = replica.next_dot(ActorId([actor; 16]));
     let hlc = replica.state().newest_hlc().next_declaring(0);
-    let declaration = Declaration { content, prune, expect: None, source: &EditSource::new(EditOrigin::File) };
+    let declaration =
+        Declaration { content, previous: None, prune, expect: None, source: &EditSource::new(EditOrigin::File) };
     let batch = Arc::new(replica.state().declare(&declaration, dot, hlc).expect("a legal zone").batch?);
     let position = replica.take_position();
     assert_eq!(replica.commit(vec![(position, batch.clone())]).errors, []);

@@ -17,7 +17,7 @@ use tokio_util::sync::CancellationToken;
 use super::service_manager;
 use crate::cluster::Ended;
 use crate::config::Config;
-use crate::files::{DirectoryOptions, FilesError, OldTexts, ZoneFiles};
+use crate::files::{DeclaredPaths, DirectoryOptions, FilesError, OldTexts, ZoneFiles};
 use crate::metrics::Metrics;
 use crate::ports::{
     BarrierRequest, CommandRequest, DecisionRequest, FilesHandle, FirstText, Published, SharingPort, VersionRequest,
@@ -209,13 +209,13 @@ impl FilesTask {
 
     /// Opens all directories, each on a thread of its own, because one may not answer.
     fn open(&self, listed: &Arc<AtomicUsize>) -> Opening {
-        let mut opening = JoinSet::new();
+        let (mut opening, declared) = (JoinSet::new(), DeclaredPaths::default());
         for (number, (zones, kind, cache)) in (FIRST..).zip(self.directories()) {
             let (node, secrets) = (self.start.config.name.clone(), self.start.secrets.clone());
             let (include, notes, stored) =
                 (self.start.config.include.clone(), self.start.notes.clone(), self.start.stored.clone());
             let (metrics, is_new) = (self.start.metrics.clone(), self.start.is_offer_wanted);
-            let (listed, cluster) = (Arc::clone(listed), Arc::clone(&self.start.cluster));
+            let (listed, cluster, declared) = (Arc::clone(listed), Arc::clone(&self.start.cluster), declared.clone());
             opening.spawn_blocking(move || {
                 let (zones, include, cache, notes, stored) = (&*zones, &include[..], &*cache, &notes[..], &*stored);
                 let options = DirectoryOptions {
@@ -224,6 +224,7 @@ impl FilesTask {
                     kind,
                     include,
                     secrets,
+                    declared,
                     cache,
                     notes,
                     stored,

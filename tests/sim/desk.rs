@@ -56,7 +56,7 @@ impl Page {
         let file =
             ZoneFile::parse(MAIN, &texts[MAIN], origin, &mut |name| Ok(texts[name].clone())).expect("it is valid");
         let hash = blake3::hash(&Vec::from_iter(texts.values().cloned()).join(&0)).into();
-        let text = Text::of(&file, hash);
+        let text = Text::of(&file, hash, &IncludeBases::default());
         Page { text, who: who.to_owned(), file: Some(file) }
     }
 
@@ -296,7 +296,7 @@ impl World {
             match effect {
                 FileEffect::Ask(command) => self.do_later(index, origin, Chore::Ask(command), 5),
                 FileEffect::Find(marker) => self.do_later(index, origin, Chore::Find(marker), 5),
-                FileEffect::Look(delay) => self.do_at(index, origin, Chore::Look, delay),
+                FileEffect::Reload(delay) => self.do_at(index, origin, Chore::Look, delay),
                 FileEffect::Wait(delay) => self.do_at(index, origin, Chore::Retry, delay),
                 FileEffect::Outdated => self.do_later(index, origin, Chore::Write, 300),
                 FileEffect::KeepAside => self.keep_aside(index, origin),

@@ -32,6 +32,8 @@ struct Draft {
     machine: usize,
     file: &'static str,
     lines: Vec<String>,
+    /// The label and the address that its last save has replaced. The user may change it back.
+    replaced: Option<(String, Ipv4Addr)>,
 }
 
 struct Office {
@@ -86,7 +88,8 @@ impl Office {
         let [mut first, mut second] = [places[0], places[1]].map(|(machine, file)| self.copy(machine, file));
         if self.fleet.world.rng.random_bool(0.4) {
             let label = self.choose(&second).map_or("www".to_owned(), |(_, label, _)| label);
-            let is_stated = self.fleet.world.rng.random_bool(0.6);
+            // Without a statement, a record at a removed name is a pure addition, and no replacement.
+            let is_stated = self.fleet.world.rng.random_bool(0.6) || !self.model[0].contains_key(&label);
             self.set(&label, is_stated);
             // Without a statement, only a save that arrives later is compared with it.
             if !is_stated {
@@ -132,7 +135,7 @@ impl Office {
     fn copy(&self, machine: usize, file: &'static str) -> Draft {
         let on_disk = || String::from_utf8_lossy(&self.page(machine, 0).texts()[file]).into_owned();
         let text = self.written.get(file).cloned().unwrap_or_else(on_disk);
-        Draft { machine, file, lines: text.lines().map(str::to_owned).collect() }
+        Draft { machine, file, lines: text.lines().map(str::to_owned).collect(), replaced: None }
     }
 
     /// The number, the label and the address of some line.
@@ -157,7 +160,13 @@ impl Office {
         let added = self.new_address();
         let mut changes = vec![(format!("new{}", self.counter), None, Some(added))];
         if let Some((number, label, old)) = self.choose(draft) {
-            let new = self.fleet.world.rng.random_bool(0.6).then(|| self.new_address());
+            let mut new = self.fleet.world.rng.random_bool(0.6).then(|| self.new_address());
+            if let Some((_, first)) = draft.replaced.take().filter(|(of, _)| *of == label && draft.file == MAIN) {
+                self.fleet.world.report.count("addresses changed back");
+                new = Some(first);
+            } else if new.is_some() && self.model[0].get(&label).is_some_and(|served| served.contains(&old)) {
+                draft.replaced = Some((label.clone(), old));
+            }
             draft.lines[number] = new.map_or_else(String::new, |new| format!("{label} A {new}"));
             self.popular.clone_from(&label);
             changes.push((label, Some(old), new));
@@ -168,13 +177,17 @@ impl Office {
         self.fleet.world.report.count(draft.file);
         self.fleet.world.note(|| format!("{} on machine {}: {changes:?}\n{text}", draft.file, draft.machine));
         for (zone, name) in ZONES.into_iter().enumerate().take(if draft.file == COMMON { 2 } else { 1 }) {
-            for (label, old, new) in &changes {
+            let mut texts = self.page(draft.machine, zone).texts();
+            let main = String::from_utf8_lossy(&texts[MAIN]).into_owned();
+            // A zone that has removed a whole RRset of the common file does not follow it any more.
+            let is_excluded =
+                |label: &str| draft.file == COMMON && main.contains(&format!("excludes: {label}.{name} A\n"));
+            for (label, old, new) in changes.iter().filter(|(label, ..)| !is_excluded(label)) {
                 let addresses = self.model[zone].entry(label.clone()).or_default();
                 addresses.retain(|address| Some(*address) != *old);
                 addresses.extend(new);
             }
             self.model[zone].retain(|_, addresses| !addresses.is_empty());
-            let mut texts = self.page(draft.machine, zone).texts();
             texts.insert(draft.file.to_owned(), text.clone().into());
             self.fleet.world.save(draft.machine, Page::parse(&origin(name), &texts, USER), Arrival::Written);
         }

@@ -106,7 +106,8 @@ impl Run {
         let content = Box::new(content.into());
         let (dry_run, wait, compared_with) = (false, None, None);
         let expect = None;
-        let declare = Declare { content, prune, may_shrink: true, dry_run, wait, compared_with, expect, source };
+        let declare =
+            Declare { content, previous: None, prune, may_shrink: true, dry_run, wait, compared_with, expect, source };
         self.world.command(index, ticket, Command::Declare(declare));
     }
 

@@ -49,7 +49,8 @@ pub(super) fn parse(path: &str, text: Arc<[u8]>, before: &Zone, hunks: &[Hunk]) 
     let serial = soa.serial.into();
     zone.set_soa(soa, serial);
     zone.set_version([0; 8]);
-    if !is_still_sound(before, &zone, &owners) {
+    // Any change can outdate a ZONEMD record.
+    if zone.apex().get(RecordType::ZONEMD).is_some() || !is_still_sound(before, &zone, &owners) {
         return None;
     }
     new.parser.sources[0].text = text;

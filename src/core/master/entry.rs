@@ -97,4 +97,6 @@ pub(super) struct GenerateEntry {
     pub(super) records: Vec<(Name, Rdata)>,
     /// Records that earlier entries have too, with their data there.
     pub(super) repeats: Vec<(Name, Rdata)>,
+    /// Records that the main file excludes.
+    pub(super) excluded: Vec<(Name, Rdata)>,
 }

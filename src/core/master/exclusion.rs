@@ -1,7 +1,7 @@
 //! The comments by which a main file excludes records of its included files: `; grapevine excludes: OWNER TYPE RDATA`.
 //!
 //! A shared file is never written. If a zone loses one of its records, the zone's main file gets such a comment, so the zone still
-//! follows the rest of the shared file.
+//! follows the rest of the shared file. Without RDATA, the comment excludes the whole RRset, whatever its records become.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -15,12 +15,21 @@ pub(super) const EXCLUDES: &str = "; grapevine excludes: ";
 /// The excluded records of a main file, each with the position of its line.
 pub(super) type Exclusions = BTreeMap<String, Range<usize>>;
 
-/// A record as the comment names it. A zone has one SOA record, whatever its rdata.
-pub(super) fn excluded_text(owner: &Name, rtype: RecordType, rdata: &[u8]) -> String {
-    match rtype {
-        RecordType::SOA => format!("{owner} SOA"),
-        _ => format!("{owner} {rtype} {}", rdata_to_text(rtype, rdata)).trim_end().to_owned(),
-    }
+/// An RRset as the comment names it.
+pub(super) fn rrset_text(owner: &Name, rtype: RecordType) -> String {
+    format!("{owner} {rtype}")
+}
+
+/// A record as the comment names it.
+pub(super) fn record_text(owner: &Name, rtype: RecordType, rdata: &[u8]) -> String {
+    format!("{owner} {rtype} {}", if rdata.is_empty() { r"\# 0".to_owned() } else { rdata_to_text(rtype, rdata) })
+}
+
+/// Whether an RRset, or one of its records, is excluded.
+pub(super) fn concerns(exclusions: &Exclusions, owner: &Name, rtype: RecordType) -> bool {
+    let rrset = rrset_text(owner, rtype);
+    let next = exclusions.range(rrset.clone()..).next().and_then(|(text, _)| text.strip_prefix(&rrset));
+    next.is_some_and(|rdata| rdata.is_empty() || rdata.starts_with(' '))
 }
 
 /// The record that a comment in a file of this zone names.

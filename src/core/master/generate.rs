@@ -59,7 +59,7 @@ impl Parser<'_> {
         let ttl = self.ttl_of(&header, None, place, extent, rest[header.used - 1].at);
         let values = without_quotes(first);
         let (owner_parts, value_parts) = (template(owner)?, parts(&values).map_err(|error| error.or_at(first.at))?);
-        let (mut records, mut repeats) = (Vec::new(), Vec::new());
+        let (mut records, mut repeats, mut excluded) = (Vec::new(), Vec::new(), Vec::new());
         let (mut name, mut data) = (Vec::new(), Vec::new());
         let mut next = Some(range.start);
         while let Some(value) = next.filter(|&value| value <= range.stop && self.count()) {
@@ -76,6 +76,7 @@ impl Parser<'_> {
                 TextError::new(message).or_at(first.at)
             })?;
             if self.excludes(place, extent, &name, header.rtype, &data) {
+                excluded.push((Name::from_valid_wire(&name), Rdata::new(&data[..])));
                 continue;
             }
             let repeated = self.add(place, (extent.start, extent.line), owner.at, &name, (header.rtype, ttl), &data);
@@ -89,7 +90,7 @@ impl Parser<'_> {
             }
         }
         let ttl_stated = header.ttl.is_some();
-        let generate = GenerateEntry { rtype: header.rtype, ttl, ttl_stated, records, repeats };
+        let generate = GenerateEntry { rtype: header.rtype, ttl, ttl_stated, records, repeats, excluded };
         self.push(place, extent, || EntryKind::Generate(Box::new(generate)));
         Ok(())
     }

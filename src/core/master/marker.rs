@@ -53,6 +53,11 @@ impl Marker {
         Marker { writer: blake3::hash(node.as_bytes()).as_bytes().first_chunk().copied(), ..self }
     }
 
+    /// Whether two different nodes have written the markers.
+    pub fn has_other_writer(self, other: Marker) -> bool {
+        self.writer.zip(other.writer).is_some_and(|(own, other)| own != other)
+    }
+
     /// Identifies the file that a text was copied from: one version on one node. It is stored.
     pub fn copy_id(&self) -> [u8; 8] {
         (u64::from_be_bytes(self.version) ^ u64::from(self.writer.map_or(0, u32::from_be_bytes))).to_be_bytes()

@@ -6,7 +6,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use super::entry::{Entry, EntryKind, RecordEntry, SourceText};
-use super::exclusion::{EXCLUDES, Exclusions, excluded_text, exclusions};
+use super::exclusion::{EXCLUDES, Exclusions, exclusions, record_text, rrset_text};
 use super::foreign::foreign_form;
 use super::lexer::{BOM, Extent, Lexer, Token};
 use super::rdata::{self, TextError};
@@ -179,12 +179,12 @@ impl<'i> Parser<'i> {
         // A comment inside an entry belongs to the entry and cannot be the marker.
         let inside = |at: usize| self.long_entries.iter().any(|range| range.contains(&at));
         let marker = Marker::find(&self.sources[0].text).filter(|(_, range)| !inside(range.start));
-        let mut unused_exclusions = self
+        let exclusions = self
             .exclusions
             .or_else(|| (self.sources.len() > 1).then(|| exclusions(&self.sources[0].text)))
             .unwrap_or_default();
-        unused_exclusions.retain(|record, _| !self.excluded.contains(record));
-        let form = TextForm { soa_repeats: self.soa_repeats, plain_from, unused_exclusions };
+        let unused_exclusions = exclusions.keys().filter(|text| !self.excluded.contains(*text)).cloned().collect();
+        let form = TextForm { soa_repeats: self.soa_repeats, plain_from, exclusions, unused_exclusions };
         ZoneFile::new(marker, self.sources, zone, form, warnings)
     }
 
@@ -386,8 +386,9 @@ impl<'i> Parser<'i> {
             return false;
         }
         let excluded = self.exclusions.get_or_insert_with(|| exclusions(&self.sources[0].text));
-        let text = (!excluded.is_empty()).then(|| excluded_text(&Name::from_valid_wire(owner), rtype, rdata));
-        let Some(text) = text.filter(|text| excluded.contains_key(text)) else { return false };
+        let owner = (!excluded.is_empty()).then(|| Name::from_valid_wire(owner));
+        let mut texts = owner.iter().flat_map(|owner| [record_text(owner, rtype, rdata), rrset_text(owner, rtype)]);
+        let Some(text) = texts.find(|text| excluded.contains_key(text)) else { return false };
         let message = format!(
             "the zone differs from this shared file; to use this record again, delete the line `{EXCLUDES}{text}` from {}",
             self.sources[0].path

@@ -14,7 +14,7 @@ use std::collections::{BTreeSet, HashSet};
 use plan::{Action, NewRecord, Plan};
 
 use super::entry::{Entry, EntryKind, GenerateEntry, RecordEntry};
-use super::exclusion::{EXCLUDES, Exclusions, exclusions};
+use super::exclusion::{EXCLUDES, rrset_text};
 use super::lexer::line_end;
 use super::name_text::name_text;
 use super::splice::{RecordLine, TextEdits};
@@ -35,7 +35,8 @@ pub(super) fn patch(
     plan.drop_duplicates(file, target, saved);
     let same_but_serial = file.zone.soa().is_same_but_serial(target.soa());
     // In most cases only the serial differs. Then no entry after the SOA changes.
-    let only_soa = plan.changes.is_empty() && plan.actions.is_empty() && same_but_serial && !file.form.soa_repeats;
+    let only_soa =
+        plan.changes.is_empty() && file.form.exclusions.is_empty() && same_but_serial && !file.form.soa_repeats;
     let to_soa = only_soa.then(|| file.entries_to_soa());
     let entries = to_soa.as_deref().unwrap_or_else(|| file.entries());
     let mut inlined = HashSet::new();
@@ -46,7 +47,6 @@ pub(super) fn patch(
             Err(include) => inlined.insert(include),
         };
     };
-    file.form.unused_exclusions.values().for_each(|line| edits[0].replace(line.clone(), ""));
     set_marker(file, marker, &mut edits[0]);
     let changed = file.sources.iter().zip(edits);
     changed.filter_map(|(source, edits)| Some((source.path.clone(), edits.apply(&source.text)?))).collect()
@@ -55,7 +55,7 @@ pub(super) fn patch(
 fn set_marker(file: &ZoneFile, marker: Option<Marker>, edits: &mut TextEdits) {
     let text = &file.sources[0].text;
     match (file.marker.clone(), marker) {
-        (Some((old, _)), Some(new)) if old == new => {}
+        (Some((old, _)), Some(new)) if old == new && !old.has_other_writer(new) => {}
         (Some((_, range)), None) => {
             let line_end =
                 text[range.end..].iter().position(|&byte| byte == b'\n').map_or(text.len(), |n| range.end + n + 1);
@@ -85,8 +85,7 @@ struct PatchWalk<'a> {
     outer: Vec<(Name, Option<Name>)>,
     /// Whether an entry of a shared text would inherit another owner or TTL than before.
     is_misread: bool,
-    /// The records of included texts that the main file excludes so far, and those that it has to exclude too.
-    exclusions: Exclusions,
+    /// The exclusions that the main file needs.
     excluded: BTreeSet<String>,
     /// The excluded records that the zone has in another form.
     moved: Vec<NewRecord>,
@@ -114,7 +113,6 @@ impl<'a> PatchWalk<'a> {
             ttl: TtlState::default(),
             outer: Vec::new(),
             is_misread: false,
-            exclusions: if file.sources.len() > 1 { exclusions(&file.sources[0].text) } else { Exclusions::new() },
             excluded: BTreeSet::new(),
             moved: Vec::new(),
             begun: HashSet::new(),
@@ -146,11 +144,15 @@ impl<'a> PatchWalk<'a> {
                 EntryKind::IncludeEnd => {
                     (self.origin, self.owner) = self.outer.pop().expect("every include that ends has begun");
                 }
-                EntryKind::Excluded(record) if self.plan.actions.contains_key(&index) => self.restore(record),
-                EntryKind::Excluded(record) => self.pass(record),
+                EntryKind::Excluded(it) if self.plan.restores(&it.owner, it.rtype, &it.rdata) => {
+                    self.shared_record(it, Action::Keep)
+                }
+                EntryKind::Excluded(record) => self.shared_record(record, Action::Remove),
                 EntryKind::Record(record) if is_shared => self.shared_record(record, self.action(index, entry, record)),
                 EntryKind::Record(record) => self.record(entry, record, &self.action(index, entry, record)),
-                EntryKind::Generate(generate) if is_shared => self.shared_generate(generate),
+                EntryKind::Generate(generate) if is_shared || !generate.excluded.is_empty() => {
+                    self.shared_generate(generate)
+                }
                 EntryKind::Generate(generate) => self.generate(entry, generate),
             }
             if std::mem::take(&mut self.is_misread) && is_shared {
@@ -178,6 +180,9 @@ impl<'a> PatchWalk<'a> {
     fn record(&mut self, entry: &Entry, record: &RecordEntry, action: &Action) {
         if matches!(action, Action::Remove) {
             return self.edits[entry.source as usize].replace(entry.range(), "");
+        }
+        if entry.source == 0 && self.keeps_rrset_excluded(&record.owner, record.rtype) {
+            self.excluded.insert(rrset_text(&record.owner, record.rtype));
         }
         let ttl = self.wanted_ttl(record);
         let state_owner = !record.owner_stated && self.owner.as_ref() != Some(&record.owner);
@@ -290,9 +295,12 @@ impl<'a> PatchWalk<'a> {
         self.edits[entry.source as usize].insert(entry.end as usize, lines);
     }
 
-    /// Appends the exclusions, and the records without a related entry, to the end of the main file.
+    /// Removes the exclusions that have ended. Appends the new ones, and the records without a related entry, to the main file.
     fn append(&mut self) {
-        if self.plan.at_end.is_empty() && self.excluded.is_empty() {
+        for (_, line) in self.file.form.exclusions.iter().filter(|(text, _)| !self.excluded.remove(*text)) {
+            self.edits[0].replace(line.clone(), "");
+        }
+        if self.plan.at_end.is_empty() && self.excluded.is_empty() && self.moved.is_empty() {
             return;
         }
         let source = &self.file.sources[0];

@@ -61,7 +61,7 @@ impl ZoneFile {
     }
 
     /// Like [`ZoneFile::patch`], but the texts in `shared` stay as they are, because other zones include them too. The main
-    /// file excludes their records that differ. It drops its own lines with records that the `saved` texts have too.
+    /// file excludes their records that differ. It drops its replacements of them that the `saved` texts have too.
     pub fn patch_beside(
         &self,
         target: &Zone,
@@ -106,7 +106,7 @@ impl ZoneFile {
 
     /// The records that the main file excludes, and that no included text has any more.
     pub fn unused_exclusions(&self) -> Vec<RecordKey> {
-        self.form.unused_exclusions.keys().filter_map(|text| excluded_record(text, self.zone().origin())).collect()
+        self.form.unused_exclusions.iter().filter_map(|text| excluded_record(text, self.zone().origin())).collect()
     }
 
     /// The records that the main file has in the place of [unused exclusions](Self::unused_exclusions).

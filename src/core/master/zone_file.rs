@@ -32,8 +32,9 @@ pub(super) struct TextForm {
     pub(super) soa_repeats: bool,
     /// See [`ZoneFile::plain_from`].
     pub(super) plain_from: Option<usize>,
-    /// The exclusions of records that no included text has.
-    pub(super) unused_exclusions: Exclusions,
+    pub(super) exclusions: Exclusions,
+    /// Those that match no record of an included text.
+    pub(super) unused_exclusions: Vec<String>,
 }
 
 /// Lines that differ from an earlier version of a text.

@@ -231,6 +231,8 @@ impl Command {
 pub struct Declare {
     /// All declared records.
     pub content: Box<Zone>,
+    /// Records that count as declared before, although an edit has added them.
+    pub previous: Option<Box<Zone>>,
     /// Whether to remove records that were never declared as well.
     pub prune: bool,
     /// Whether the deployment may remove a large part of the zone.

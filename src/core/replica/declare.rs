@@ -23,6 +23,8 @@ use crate::zone::{
 pub struct Declaration<'a> {
     /// All declared records.
     pub content: &'a Zone,
+    /// Records that count as declared before, although an edit has added them.
+    pub previous: Option<&'a Zone>,
     /// Whether to remove records that were never declared as well.
     pub prune: bool,
     /// The serial that the client has seen. If another one is served, the declaration is refused.
@@ -59,7 +61,7 @@ impl Replica {
 impl ZoneState {
     /// Creates the batch of a declaration. `hlc` comes from [`Hlc::next_declaring`].
     pub fn declare(&self, declaration: &Declaration<'_>, dot: Dot, hlc: Hlc) -> Result<Declared, EditError> {
-        let Declaration { content, prune, expect, source } = *declaration;
+        let Declaration { content, previous, prune, expect, source } = *declaration;
         self.expect(expect)?;
         let is_dname = |node: &NameEntry<'_>| node.get(RecordType::DNAME).is_some();
         let dnames = content.iter().filter(|node| content.has_cuts() && is_dname(node)).map(NameEntry::name).collect();
@@ -67,6 +69,7 @@ impl ZoneState {
         let mut draft = DeclarationDraft {
             state: self,
             content,
+            previous,
             prune,
             dnames,
             batch,
@@ -112,6 +115,7 @@ impl ZoneState {
 struct DeclarationDraft<'a> {
     state: &'a ZoneState,
     content: &'a Zone,
+    previous: Option<&'a Zone>,
     prune: bool,
     /// The owners of declared DNAME records. Nothing may exist below them (RFC 6672 §2.4).
     dnames: Vec<Name>,
@@ -176,7 +180,12 @@ impl DeclarationDraft<'_> {
                     self.batch.adds.push(key);
                     written = true;
                 }
-            } else if is_reset || is_stamped || is_marked || is_respelled(rdata) {
+            } else if is_reset
+                || is_stamped
+                || is_marked
+                || is_respelled(rdata)
+                || self.previous.is_some_and(|it| it.has(&key))
+            {
                 self.changes.push(Change::Remove(key.clone()));
                 self.batch.removes.push((key, record.dots()));
                 gone += 1;

@@ -26,7 +26,7 @@ impl WorkingCopy {
             }
             FileState::Asked { saved: None, .. } => {
                 let error = result.err().map(|error| error.to_string()).unwrap_or_default();
-                return vec![FileEffect::Reply(Err(error)), FileEffect::Look(Duration::ZERO)];
+                return vec![FileEffect::Reply(Err(error)), FileEffect::Reload(Duration::ZERO)];
             }
             other => {
                 file.state = other;
@@ -141,7 +141,8 @@ impl WorkingCopy {
                 "the file belongs to a declared directory, where Grapevine writes nothing: restore it there".to_owned(),
             ))],
             (Decision::Reject, ..) if self.is_shared(origin) => vec![FileEffect::Reply(Err(
-                "other zones have the same file, so Grapevine does not write it: correct it there".to_owned(),
+                "other zones or a hard link share the file, so Grapevine does not write it: correct it there"
+                    .to_owned(),
             ))],
             (Decision::Reject, ..) => vec![FileEffect::Restore],
             (Decision::Approve, HoldReason::Missing, _) => {

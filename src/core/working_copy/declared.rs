@@ -1,7 +1,7 @@
 //! Files of declared directories. They state the content of zones, and Grapevine never writes them.
 //!
-//! A file counts as a deployment only if it was written after this node's first look at it. A file that was there at
-//! the first look, such as last week's checkout on a machine that returns, declares nothing about a zone that exists.
+//! A file counts as a deployment only if it was written after this node first read it. A file that was there at
+//! the start, such as last week's checkout on a machine that returns, declares nothing about a zone that exists.
 //! If the zone differs from it, that is drift, and is reported.
 
 use std::sync::Arc;

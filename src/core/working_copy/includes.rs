@@ -33,6 +33,10 @@ pub struct BaseOffset {
     pub(super) replacements: Vec<RecordKey>,
     /// The marker of an included file that is an unchanged copy of an older text, such as a backup.
     pub(super) restored: Option<Marker>,
+    /// Whether an included file was saved.
+    pub(super) is_saved: bool,
+    /// For a deployment: the zone with the previous output of the programs that have regenerated included files.
+    pub(super) previous: Option<Box<Zone>>,
 }
 
 /// An included file is a copy whose base is no longer kept.
@@ -54,17 +58,20 @@ struct IncludedFile {
 impl IncludeBases {
     /// Compares the bases of the included files with that of the main file.
     pub fn offset(&self, file: &ZoneFile) -> Result<BaseOffset, UnknownBase> {
-        let (mut is_unmarked, mut restored) = (false, None);
-        let (mut with_main, mut bases) = (BTreeMap::new(), BTreeMap::new());
+        let (saved, mut is_unmarked, mut restored) = (self.saved(file), false, None);
+        let (mut with_main, mut bases, mut outputs) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
         for (key, path, text) in included(file) {
             let Some(kept) = self.0.get(key).filter(|kept| !kept.texts.is_empty()) else { continue };
             let base = kept.base_of(marker_in(text)).ok_or_else(|| UnknownBase(path.to_owned()))?;
             let expected = file.marker().and_then(|main| kept.current_at(main)).unwrap_or(kept.texts.len() - 1);
+            if file.marker().or(marker_in(text)).is_none() && saved.contains(path) && kept.texts[base].0.is_none() {
+                outputs.extend(kept.text(base).map(|text| (path, text)));
+            }
             if base != expected {
                 with_main.extend(kept.text(expected).map(|text| (path, text)));
                 bases.extend(kept.text(base).map(|text| (path, text)));
                 match marker_in(text) {
-                    None => is_unmarked |= kept.hash != hash(text),
+                    None => is_unmarked |= saved.contains(path),
                     marker => {
                         restored = restored.or(marker.filter(|_| base < expected && kept.texts[base].2 == hash(text)))
                     }
@@ -80,7 +87,31 @@ impl IncludeBases {
             |key: &RecordKey| file.zone().get(key.owner.as_wire()).and_then(|it| it.get(key.rtype)).is_none();
         let newer = changes.iter().filter_map(|change| if let Change::Remove(key) = change { Some(key) } else { None });
         let kept = newer.filter(|key| is_unmarked && lacks_rrset(key)).cloned().collect();
-        Ok(BaseOffset { changes, kept, replacements: file.replacements(), restored })
+        let previous = (!outputs.is_empty()).then(|| file.zone_with(&outputs)).flatten().map(Box::new);
+        Ok(BaseOffset {
+            changes,
+            kept,
+            replacements: file.replacements(),
+            restored,
+            is_saved: !saved.is_empty(),
+            previous,
+        })
+    }
+
+    /// The paths of the included files that were saved since the last write of the zone.
+    pub fn saved(&self, file: &ZoneFile) -> BTreeSet<String> {
+        let saved = included(file).filter(|(key, _, text)| self.0.get(*key).is_some_and(|it| it.hash != hash(text)));
+        saved.map(|(_, path, _)| path.to_owned()).collect()
+    }
+
+    /// Whether a file still includes all that it did at the last write of the zone.
+    pub(super) fn are_all_in(&self, file: &ZoneFile) -> bool {
+        included(file).filter(|(key, ..)| self.0.contains_key(*key)).count() == self.0.len()
+    }
+
+    /// The paths of those files below the main file's directory.
+    pub fn paths(&self) -> impl Iterator<Item = &str> {
+        self.0.keys().map(String::as_str)
     }
 
     /// The texts that must change so that the file has `target`, see [`ZoneFile::patch_beside`]. Included ones get the marker if
@@ -93,8 +124,7 @@ impl IncludeBases {
         shared: &BTreeSet<String>,
         may_mark: impl Fn(&str) -> bool,
     ) -> BTreeMap<String, Vec<u8>> {
-        let saved = included(file).filter(|(key, _, text)| self.0.get(*key).is_some_and(|it| it.hash != hash(text)));
-        let saved: BTreeSet<String> = saved.map(|(_, path, _)| path.to_owned()).collect();
+        let saved = self.saved(file);
         let mut texts = BTreeMap::from_iter(file.patch_beside(target, Some(marker), shared, &saved));
         for (_, path, text) in included(file).filter(|(_, path, _)| !file.is_shared(path, shared)) {
             let is_due = || saved.contains(path) && marker_in(text) != Some(marker) && may_mark(path);

@@ -37,8 +37,8 @@ impl WorkingCopy {
         let others = if others > 0 { format!(" and {others} more") } else { String::new() };
         Some(format!(
             "the last save of {origin} removed {owner} {rtype} {rdata}{others}, but the zone keeps what was removed: the file \
-             or an included one lacked the line `; grapevine: …`, so it removes only records of its previous save \
-             without that line. To remove it, delete it from the file once more, or use \
+             or an included one lacked the line `; grapevine: …` or was shared, so it removes only records of its previous \
+             save of that kind. To remove it, delete it from the file once more, or use \
              `grapevine record remove {origin} {quoted}`"
         ))
     }

@@ -18,7 +18,7 @@ pub(super) const RETRY: Duration = Duration::from_secs(1);
 
 /// How long a file must be missing or have errors before this node acts on it. It is longer than any tool takes that
 /// removes a file and writes it anew.
-const SETTLE: Duration = Duration::from_millis(400);
+const GRACE_PERIOD: Duration = Duration::from_millis(400);
 
 /// The drift of a declared file whose zone was deleted.
 pub(super) const DELETED: &str = "the zone was deleted, but this file still exists";
@@ -87,7 +87,7 @@ pub enum FileEffect {
     /// Find the version that this marker names, and report it with [`FileEvent::Found`].
     Find(Marker),
     /// Read the file again after this time.
-    Look(Duration),
+    Reload(Duration),
     /// Report [`FileEvent::Retry`] after this time.
     Wait(Duration),
     /// The file's text is accepted.
@@ -350,8 +350,11 @@ impl WorkingCopy {
         if soa_signature(&text.zone).or(soa_signature(&served)).is_some() {
             return self.decide_whole(saved, &served);
         }
-        // A deployment of a shared file would revert the changes that this zone has of its own.
-        if let Some(before) = self.file(&origin).shared_text().filter(|before| !served.has_same_content(&before.zone)) {
+        // A deployment of a shared file would revert the changes that this zone has of its own, and keep records of earlier merges.
+        let file = self.file(&origin);
+        if let Some(before) =
+            file.shared_text().filter(|it| file.declared.is_some() || !served.has_same_content(&it.zone))
+        {
             return self.merge(saved, &before.zone, |_| false, may_shrink);
         }
         let (stored, is_shared) = (self.stored.get(&origin).copied(), self.is_shared(&origin));
@@ -447,9 +450,18 @@ impl WorkingCopy {
         let is_late = saved.arrival == Arrival::Found && !may_shrink;
         let served = self.served(saved.origin());
         let compared_with = served.as_ref().filter(|_| is_late).map(|served| served.edited_version());
-        let expect = None;
-        let command =
-            Command::Declare(Declare { content, prune, may_shrink, dry_run, wait, compared_with, expect, source });
+        let (expect, previous) = (None, saved.offset.as_ref().ok().and_then(|offset| offset.previous.clone()));
+        let command = Command::Declare(Declare {
+            content,
+            previous,
+            prune,
+            may_shrink,
+            dry_run,
+            wait,
+            compared_with,
+            expect,
+            source,
+        });
         let served = served.map(|served| marker_of(&served));
         let note = self.file(saved.origin()).note.after_deployment(&saved.text, served);
         self.ask(saved, command, note)
@@ -541,7 +553,7 @@ impl WorkingCopy {
     ) -> Vec<FileEffect> {
         let file = self.file(origin);
         let since = match &file.state {
-            FileState::Asked { .. } => return vec![FileEffect::Look(SETTLE)],
+            FileState::Asked { .. } => return vec![FileEffect::Reload(GRACE_PERIOD)],
             FileState::Held { hold, .. }
                 if hold.hash == hash && matches!(hold.cause, HoldReason::Errors | HoldReason::Missing) =>
             {
@@ -550,12 +562,12 @@ impl WorkingCopy {
             FileState::Doubted { since, hash: doubted } if *doubted == hash => *since,
             _ => {
                 file.state = FileState::Doubted { since: now, hash };
-                return vec![FileEffect::Look(SETTLE)];
+                return vec![FileEffect::Reload(GRACE_PERIOD)];
             }
         };
-        match now.saturating_sub(since) >= SETTLE {
+        match now.saturating_sub(since) >= GRACE_PERIOD {
             true => self.hold(origin, hold(origin), None),
-            false => vec![FileEffect::Look(SETTLE.saturating_sub(now.saturating_sub(since)))],
+            false => vec![FileEffect::Reload(GRACE_PERIOD.saturating_sub(now.saturating_sub(since)))],
         }
     }
 

@@ -3,6 +3,7 @@
 //! That base is the version in the marker, or the last save of the same copy on any node. Records that the author has not seen
 //! are never removed.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use data_encoding::HEXLOWER;
@@ -13,7 +14,7 @@ use super::{Arrival, FileEffect, Hold, SavedText, Text, WorkingCopy, marker_of};
 use crate::master::Marker;
 use crate::node::{Command, Edit};
 use crate::replica::{ClientRequest, EditSource, FoundVersion, is_added_since};
-use crate::zone::{Change, Name, RecordKey, Zone, is_cut_short, records_lost, serial_gt};
+use crate::zone::{Change, Name, Record, RecordKey, Zone, is_cut_short, records_lost, serial_gt, served_serial};
 
 impl WorkingCopy {
     /// The version that a marker names, if it is served or the file has contained it lately.
@@ -35,8 +36,15 @@ impl WorkingCopy {
         found: Arc<FoundVersion>,
         may_shrink: bool,
     ) -> Vec<FileEffect> {
-        let saved = SavedText { found: Some(Arc::clone(&found)), ..saved };
-        self.merge(saved, &found.zone, |key| found.added_since.contains_key(key), may_shrink)
+        // The author has seen the additions of the earlier saves of this copy.
+        let ids = saved.text.marker.map(|marker| [false, true].map(|is_included| Some(save_id(marker, is_included))));
+        let own = found.saves.iter().filter(|(source, _)| ids.is_some_and(|ids| ids.contains(&source.copy_id())));
+        let own =
+            BTreeSet::from_iter(own.flat_map(|(_, it)| it.added.iter().map(|record| (it.after.serial, record.key()))));
+        let is_unseen = |key: &RecordKey| {
+            found.added_since.get(key).is_some_and(|serial| !own.contains(&(served_serial(*serial), key.clone())))
+        };
+        self.merge(SavedText { found: Some(Arc::clone(&found)), ..saved }, &found.zone, is_unseen, may_shrink)
     }
 
     /// Merges the changes of an author. `version` is the version that the text's marker names, and `added_since` says
@@ -78,6 +86,13 @@ impl WorkingCopy {
         let merged = (!missed.is_empty()).then(|| Text { zone: Box::new(base.preview(&changes)), ..*text });
         // The author knows the records that only the base has.
         changes.retain(|change| !matches!(change, Change::Remove(key) if added_since(key) && version.has(key)));
+        // A zone that has removed an RRset of a shared file stays without it, as with an exclusion.
+        if let Some(served) = self.served(&origin).filter(|_| self.is_shared(&origin)) {
+            let has = |zone: &Zone, it: &Record| {
+                zone.get(it.owner.as_wire()).is_some_and(|entry| entry.get(it.rtype).is_some())
+            };
+            changes.retain(|change| !matches!(change, Change::Add(it) if has(version, it) && !has(&served, it)));
+        }
         let (lost, records) = (records_lost(&changes), base.record_count());
         if !may_shrink && is_cut_short(lost, records) {
             return self.hold(&origin, Hold::shrunk(&origin, text.hash, lost, records), Some(saved));
@@ -92,7 +107,7 @@ impl WorkingCopy {
             true => self.file(&origin).note.after_large_save(text),
             false => self.file(&origin).note.after(merged.as_ref().unwrap_or(text), Some(version)),
         };
-        let source = EditSource { request: self.request_of(text), ..source(&saved) };
+        let source = EditSource { request: self.request_of(text, offset.is_saved), ..source(&saved) };
         self.ask(saved, Command::Edit(Edit { zone: origin, changes, serial, source }), note)
     }
 
@@ -108,11 +123,16 @@ impl WorkingCopy {
     }
 
     /// Tells other nodes which copy an edit comes from. The id is unique, so that no save counts as the retry of another.
-    fn request_of(&self, text: &Text) -> Option<ClientRequest> {
-        let hash = text.marker.filter(|marker| marker.writer.is_some())?.copy_id();
+    fn request_of(&self, text: &Text, is_included: bool) -> Option<ClientRequest> {
+        let hash = save_id(text.marker.filter(|marker| marker.writer.is_some())?, is_included);
         let here = self.marker(&*self.served(text.zone.origin())?).copy_id();
         Some(ClientRequest { id: format!("save-{}{}", HEXLOWER.encode(&here), HEXLOWER.encode(&text.hash[..4])), hash })
     }
+}
+
+/// Identifies the saves of a copy. Those of its included files have another id, because they do not travel with it.
+fn save_id(marker: Marker, is_included: bool) -> [u8; 8] {
+    marker.copy_id().map(|byte| if is_included { !byte } else { byte })
 }
 
 /// The records that others have put in the place of records which an author has removed too.

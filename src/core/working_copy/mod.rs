@@ -11,7 +11,7 @@
 //! | saved with a marker that no member knows | held, and the version is looked up again later |
 //! | changed back to an older version | held, or a revert if the directory's link was switched |
 //! | saved without a marker | a declaration, see [`crate::node::Declare`] |
-//! | saved, and other zones have the same file | a declaration for each of them; it is never written |
+//! | saved, and other zones have the same file | its differences from its previous text are merged into each of them; it is never written |
 //! | missing, or with errors | held: the zone does not change |
 
 mod answers;

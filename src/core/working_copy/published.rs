@@ -104,7 +104,8 @@ impl WorkingCopy {
             Some(text) if !matches!(file.state, FileState::Asked { saved: None, .. }) => {
                 // The file belongs to another program or to other zones. It creates no zone until it is written again.
                 let hold = Hold::drift(origin, text.hash, DELETED);
-                (self.file(origin).accepted, self.file(origin).shared) = (file.accepted, file.shared);
+                let kept = self.file(origin);
+                (kept.accepted, kept.shared, kept.declared) = (file.accepted, file.shared, Some(text.clone()));
                 self.hold(origin, hold, Some(SavedText::again(text)));
             }
             _ => {}

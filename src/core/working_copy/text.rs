@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::{BaseOffset, UnknownBase};
+use super::{BaseOffset, IncludeBases, UnknownBase};
 use crate::master::{Marker, ZoneFile};
 use crate::replica::FoundVersion;
 use crate::zone::{Change, Zone};
@@ -22,9 +22,11 @@ pub struct Text {
 }
 
 impl Text {
-    /// The text of a file with this hash. A record that the main file has only for another TTL ends with the shared one.
-    pub fn of(file: &ZoneFile, hash: TextHash) -> Text {
-        let ended = Vec::from_iter(file.unused_exclusions().into_iter().map(Change::Remove));
+    /// The text of a file with this hash. A record that the main file has only for another TTL ends with the shared one,
+    /// but not with its `$INCLUDE`.
+    pub fn of(file: &ZoneFile, hash: TextHash, bases: &IncludeBases) -> Text {
+        let ended = file.unused_exclusions().into_iter().filter(|_| bases.are_all_in(file));
+        let ended = Vec::from_iter(ended.map(Change::Remove));
         let zone = if ended.is_empty() { file.zone().clone() } else { file.zone().preview(&ended) };
         Text { hash, marker: file.marker(), zone: Box::new(zone) }
     }
@@ -33,9 +35,9 @@ impl Text {
 /// How a text arrived in its place.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Arrival {
-    /// It was there at the first look after the start of the node.
+    /// It was there when the node first read the file after its start.
     Found,
-    /// It was written after the node's last look.
+    /// It was written after the node last read the file.
     Written,
     /// The zone directory is a link, and the link now points to another directory.
     Switched,

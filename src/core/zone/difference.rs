@@ -127,11 +127,17 @@ impl ZoneDelta {
         rrsets
     }
 
-    /// The difference as changes for [`Zone::preview`].
+    /// The difference as changes for [`Zone::preview`]. A record that only has a new TTL is no addition.
     pub fn changes(&self) -> impl Iterator<Item = Change> {
         let soa = self.changes_soa().then(|| Change::Soa(self.after.clone()));
-        let removals = self.removed.iter().map(|record| Change::Remove(record.key()));
-        removals.chain(self.added.iter().cloned().map(Change::Add)).chain(soa)
+        let (mut removed, mut changes) = (BTreeSet::from_iter(self.removed.iter().map(Record::key)), Vec::new());
+        for record in &self.added {
+            changes.push(match removed.remove(&record.key()) {
+                true => Change::Ttl { owner: record.owner.clone(), rtype: record.rtype, ttl: record.ttl },
+                false => Change::Add(record.clone()),
+            });
+        }
+        removed.into_iter().map(Change::Remove).chain(changes).chain(soa)
     }
 }
 

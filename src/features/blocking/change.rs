@@ -506,6 +506,7 @@ impl BlockingFeature {
         let declare = |zone| {
             Part::Declare(Declare {
                 content: Box::new(new_policy_zone(zone)),
+                previous: None,
                 prune: false,
                 may_shrink: false,
                 dry_run: false,

@@ -375,7 +375,17 @@ impl HistoryFeature {
         warnings.extend(self.urls.seal_zone(&mut content));
         let source = EditSource::new(EditOrigin::Api);
         let (content, dry_run, wait, compared_with) = (Box::new(content), false, None, None);
-        Ok(Part::Declare(Declare { content, prune, may_shrink, dry_run, wait, compared_with, expect, source }))
+        Ok(Part::Declare(Declare {
+            content,
+            previous: None,
+            prune,
+            may_shrink,
+            dry_run,
+            wait,
+            compared_with,
+            expect,
+            source,
+        }))
     }
 
     /// Applies a change set atomically, releases the settings lock, and waits for other members.

@@ -125,6 +125,7 @@ fn command_for(origin: &Name, parts: &BTreeMap<Name, Members>, zones: &Published
         let content = Box::new(Zone::from_content(&content));
         return Some(Command::Declare(Declare {
             content,
+            previous: None,
             prune: false,
             may_shrink: true,
             dry_run: false,

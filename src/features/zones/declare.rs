@@ -127,7 +127,17 @@ pub(crate) async fn declare(
         shared.check_serial(&origin, expect)?;
         Command::Replace { content, from: WholeSource::Signer, dry_run, wait, source }
     } else {
-        Command::Declare(Declare { content, prune, may_shrink, dry_run, wait, compared_with: None, expect, source })
+        Command::Declare(Declare {
+            content,
+            previous: None,
+            prune,
+            may_shrink,
+            dry_run,
+            wait,
+            compared_with: None,
+            expect,
+            source,
+        })
     };
     let saves = Saves::apply(&shared, [origin.clone()], wait.filter(|_| !dry_run)).await?;
     let patience = wait.map_or(Duration::ZERO, |wait| wait.timeout);

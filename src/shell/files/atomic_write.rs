@@ -261,11 +261,19 @@ pub(super) fn read_own(path: &Path) -> io::Result<Vec<u8>> {
     Ok(text)
 }
 
+/// The text of the last copy from [`copy_aside`].
+pub(super) fn last_aside(path: &Path, suffix: &str) -> Option<Vec<u8>> {
+    read_own(&aside_names(path, suffix).take_while(|aside| aside.exists()).last()?).ok()
+}
+
+fn aside_names(path: &Path, suffix: &str) -> impl Iterator<Item = PathBuf> {
+    let numbers = (1..=MAX_ASIDE).map(|number| if number == 1 { String::new() } else { format!(".{number}") });
+    numbers.map(move |number| beside(path, "", &format!(".{suffix}{number}")))
+}
+
 /// The first name that is free or already has the same text.
 fn free_name(path: &Path, suffix: &str, text: &[u8]) -> io::Result<PathBuf> {
-    for number in 1..=MAX_ASIDE {
-        let number = if number == 1 { String::new() } else { format!(".{number}") };
-        let aside = beside(path, "", &format!(".{suffix}{number}"));
+    for aside in aside_names(path, suffix) {
         match read_own(&aside) {
             Ok(there) if there != text => {}
             Err(_) if aside.symlink_metadata().is_ok() => {}

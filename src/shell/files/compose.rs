@@ -5,6 +5,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 use super::access::Includable;
+use super::atomic_write::last_aside;
 use super::open_writer::is_open;
 use super::read::{Earlier, Reading, assemble};
 use super::work::FileWork;
@@ -18,10 +19,25 @@ const GENERATE: &[u8] = b"$GENERATE";
 
 impl FileWork {
     /// The texts that make a file contain `target`. `earlier` is a version of the file with few differences.
-    pub(super) fn compose(&self, file: &ZoneFile, target: &Zone, earlier: Option<&Earlier>) -> io::Result<Composed> {
-        let (bases, marker) = (self.context.cache.bases(&self.origin), self.copy.marker(target));
+    pub(super) fn compose(
+        &self,
+        file: &ZoneFile,
+        target: &Zone,
+        marker: Marker,
+        earlier: Option<&Earlier>,
+    ) -> io::Result<Composed> {
+        let bases = self.context.cache.bases(&self.origin);
         let texts = bases.patch(file, target, marker, &self.includes.shared_in(file), |name| self.may_mark(name));
         patched(&self.path(), file, texts, target, marker, earlier)
+    }
+
+    /// The file of a deleted zone that has returned with the same content, as after an undo. It has its comments and includes.
+    pub(super) fn undeleted(&self, path: &Path, target: &Zone, marker: Marker) -> Option<Composed> {
+        let texts = Texts::from([(path.to_string_lossy().into_owned(), last_aside(path, "deleted")?.into())]);
+        let parsed = assemble(path, &self.origin, &texts, &self.context.includable, None, &self.budget).ok()?.parsed;
+        let file = parsed.ok().filter(|file| file.zone().has_same_content(target))?;
+        let composed = patched(path, &file, file.patch(target, Some(marker)), target, marker, None).ok()?;
+        composed.texts.keys().eq(texts.keys()).then_some(Composed { before: Texts::new(), ..composed })
     }
 
     /// Keeps the included texts from before and after a write, as the bases of later saves.

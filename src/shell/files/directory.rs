@@ -15,12 +15,12 @@ use super::cache::Cache;
 use super::delays::{PLACED, QUIET, UNDERWAY, UNSEEN};
 use super::file_index::FileIndex;
 use super::held::HeldFiles;
-use super::link::LinkTarget;
+use super::link::{DeclaredPaths, LinkTarget};
 use super::listing::view_of_directory;
 use super::origin::FileNameKind;
 use super::rescan::{FoundIn, LinkedViews, Rescan, Rescans, ZonesFound, ZonesWanted};
 use super::schedule::Schedule;
-use super::warnings::Remarks;
+use super::warnings::Warnings;
 use super::watcher::FileChange as Touch;
 use super::work::{DirectoryContext, Steps};
 use super::workers::Workers;
@@ -46,6 +46,8 @@ pub struct DirectoryOptions<'a> {
     pub include: &'a [PathBuf],
     /// The files that are never read.
     pub secrets: SecretFiles,
+    /// The files that are never written. All directories of a node have the same.
+    pub declared: DeclaredPaths,
     /// The directory of the cache.
     pub cache: &'a Path,
     /// The store's notes about the files.
@@ -79,7 +81,7 @@ pub struct ZoneFiles {
     pub(super) copy: WorkingCopy,
     pub(super) entries: FileIndex,
     pub(super) held: HeldFiles,
-    pub(super) remarks: Remarks,
+    pub(super) warnings: Warnings,
     pub(super) workers: Workers,
     pub(super) rescans: Rescans,
     /// When the last complete scan of the directory began, and how long it took.
@@ -118,6 +120,7 @@ impl ZoneFiles {
             kind,
             include,
             secrets,
+            declared,
             cache,
             notes,
             stored,
@@ -134,6 +137,7 @@ impl ZoneFiles {
             fs::read_dir(&named).map_err(unusable)?;
         }
         let directory = named.canonicalize().unwrap_or_else(|_| named.clone());
+        declared.extend((kind == DirectoryKind::Declared).then_some(&directory));
         let (includable, started) = (Includable { directories: include.into(), secrets }, Instant::now());
         let mut files = ZoneFiles {
             named,
@@ -144,9 +148,9 @@ impl ZoneFiles {
             may_share: false,
             context: Arc::new(DirectoryContext { directory, kind, includable, cache, metrics, started }),
             copy: WorkingCopy::new(node, kind, notes, stored),
-            entries: FileIndex::default(),
+            entries: FileIndex::new(declared),
             held: HeldFiles::new(),
-            remarks: Remarks::new(),
+            warnings: Warnings::default(),
             workers: Workers::default(),
             rescans: Rescans::default(),
             scanned_at: None,
@@ -186,7 +190,7 @@ impl ZoneFiles {
         }
     }
 
-    /// Plans to look at all directories. Files that may have changed are read after `delay`.
+    /// Plans a scan of all directories. Files that may have changed are read after `delay`.
     pub(super) fn rescan(&mut self, delay: Duration) {
         self.rescans.want(&self.context.directory, delay);
         for directory in self.entries.directories() {

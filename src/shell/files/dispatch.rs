@@ -14,7 +14,7 @@ use super::watcher::WatchedDirectories;
 use super::work::{FileWork, FollowUps, Progress, Steps};
 use super::workers::Lane;
 use crate::replica::FileNote;
-use crate::working_copy::{FileEvent, HoldReason, WorkingCopy};
+use crate::working_copy::{DirectoryKind, FileEvent, HoldReason, WorkingCopy};
 use crate::zone::Name;
 
 impl ZoneFiles {
@@ -151,8 +151,14 @@ impl ZoneFiles {
     }
 
     pub(super) fn put_back(&mut self, origin: &Name, copy: WorkingCopy, entry: Option<TrackedFile>) {
+        if let Some(entry) = entry.as_ref().filter(|_| self.context.kind == DirectoryKind::Declared) {
+            self.entries.declared.extend(entry.texts().iter().skip(1).flat_map(|source| &source.places));
+        }
         self.copy.take_back(copy);
         self.entries.take_back(origin, entry);
+        for zone in self.entries.sole_readers.drain(..) {
+            self.outdated.set_if_none(&zone, Instant::now());
+        }
     }
 
     /// Takes a file back from its worker, and does what follows.
@@ -203,7 +209,9 @@ impl ZoneFiles {
         if outcome.is_shown {
             self.show(&origin);
         }
-        self.remark(&origin, if outcome.is_gone { Some(Vec::new()) } else { outcome.warnings });
+        if let Some(warnings) = if outcome.is_gone { Some(Vec::new()) } else { outcome.warnings } {
+            self.warnings.set(&origin, warnings);
+        }
         outcome.reload_at.iter().for_each(|at| self.due.set_if_none(&origin, *at));
         outcome.retry_at.iter().for_each(|at| self.retries.set(&origin, *at));
         if outcome.is_awaited {
@@ -249,7 +257,7 @@ impl ZoneFiles {
         }
     }
 
-    /// Looks at the directories for which that is planned.
+    /// Starts the scans that are planned.
     pub(super) fn start_rescans(&mut self, watched: &Arc<WatchedDirectories>) {
         let wanted = self.rescans.take();
         if wanted.is_empty() {

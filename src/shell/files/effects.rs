@@ -32,7 +32,7 @@ impl FileWork {
         match effect {
             FileEffect::Ask(command) => outcome.commands.push(*command),
             FileEffect::Find(marker) => outcome.sought.push(marker),
-            FileEffect::Look(delay) => self.reload_after(delay),
+            FileEffect::Reload(delay) => self.reload_after(delay),
             FileEffect::Wait(delay) => outcome.retry_at = Some(Instant::now() + delay),
             FileEffect::Accepted => self.accepted(),
             FileEffect::Outdated => outcome.is_outdated = true,

@@ -73,7 +73,7 @@ impl ZoneFiles {
         let (texts_in, texts) = mpsc::channel(DECISIONS);
         let handle = FilesHandle {
             held: self.held.watch(),
-            remarks: self.remarks.watch(),
+            remarks: self.warnings.watch(),
             requests: sender,
             barriers: barriers_in,
             texts: texts_in,

@@ -1,5 +1,5 @@
 //! The files of all zones, by zone and by path. With thousands of them, a notification about one must not require a
-//! look at all.
+//! scan of all.
 
 use std::collections::hash_map::{self, HashMap};
 use std::collections::{BTreeMap, BTreeSet};
@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use smallvec::SmallVec;
 
-use super::link::{IncludedFiles, LinkTarget};
+use super::link::{DeclaredPaths, IncludedFiles, LinkTarget};
 use super::read::SourceFile;
 use super::tracked_file::TrackedFile;
 use crate::working_copy::Arrival;
@@ -25,6 +25,9 @@ pub(super) struct FileIndex {
     pub unread: BTreeSet<Name>,
     /// The zones that do not exist, because their files have errors. Such a file may be meant only for an `$INCLUDE`.
     pub faulty: BTreeSet<Name>,
+    /// The zones that have become the only reader of a file.
+    pub sole_readers: Vec<Name>,
+    pub declared: DeclaredPaths,
 }
 
 /// The place of one file.
@@ -40,6 +43,8 @@ struct Slot {
     link: Option<LinkTarget>,
     /// Its texts when it was last read.
     sources: Arc<[SourceFile]>,
+    /// See [`TrackedFile::formerly_included`].
+    formerly_included: Option<Arc<[SourceFile]>>,
 }
 
 /// The zones with texts at each path, sorted: those of [`TrackedFile::places`] of each entry.
@@ -51,6 +56,10 @@ struct Places {
 }
 
 impl FileIndex {
+    pub(super) fn new(declared: DeclaredPaths) -> FileIndex {
+        FileIndex { declared, ..FileIndex::default() }
+    }
+
     /// The file of a zone, unless a worker has it.
     pub(super) fn get(&self, origin: &Name) -> Option<&TrackedFile> {
         self.entries.get(origin)?.file.as_ref()
@@ -142,6 +151,7 @@ impl FileIndex {
                 self.faulty.remove(origin);
                 let places = self.entries.remove(origin).unwrap_or_default().places;
                 places.iter().for_each(|path| self.places.remove(origin, path));
+                self.sole_readers.extend(places.iter().filter_map(|path| self.places.sole_reader(path)));
             }
         }
     }
@@ -150,9 +160,12 @@ impl FileIndex {
         let slot = self.entries.entry(origin.clone()).or_default();
         if !file.places().eq(slot.places.iter().map(PathBuf::as_path)) {
             slot.places.iter().for_each(|path| self.places.remove(origin, path));
-            slot.places = file.places().map(Path::to_owned).collect();
+            let before = std::mem::replace(&mut slot.places, file.places().map(Path::to_owned).collect());
             slot.places.iter().for_each(|path| self.places.add(origin, path));
+            self.sole_readers
+                .extend(before.iter().filter_map(|path| self.places.sole_reader(path)).filter(|it| it != origin));
         }
+        slot.formerly_included.clone_from(&file.formerly_included);
         slot.sources = Arc::clone(file.texts());
         slot.file = Some(file);
     }
@@ -176,13 +189,21 @@ impl FileIndex {
         self.entries.get(origin).is_some_and(|slot| slot.sources.len() > 1)
     }
 
+    /// Whether a zone includes the file at this path, or may do so again.
+    fn includes(&self, origin: &Name, path: &Path) -> bool {
+        let Some(slot) = self.entries.get(origin) else { return false };
+        let included = slot.sources.iter().skip(1).chain(slot.formerly_included.as_deref().unwrap_or_default());
+        included.flat_map(|source| &source.places).any(|place| place == path)
+    }
+
     /// The files that a zone included when it was last read.
     pub(super) fn included(&self, origin: &Name) -> IncludedFiles {
         let mut included = IncludedFiles::default();
         for SourceFile { name, places, .. } in
             self.entries.get(origin).iter().flat_map(|slot| slot.sources.iter().skip(1))
         {
-            if places.iter().any(|path| self.at(path).any(|zone| zone != origin && !self.is_fragment(zone))) {
+            let has_other_reader = |path| self.at(path).any(|zone| zone != origin && !self.is_fragment(zone));
+            if places.iter().any(|path| has_other_reader(path) || self.declared.contains(path)) {
                 included.shared.insert(name.clone());
             } else if self.unread.is_empty() {
                 included.exclusive.insert(name.clone());
@@ -227,7 +248,7 @@ impl FileIndex {
         let linked = self.links.get(&target).into_iter().flatten();
         let path = if let LinkTarget::Path(path) = &target { Some(path) } else { None };
         // The paths of a zone can still be those of a link that has been replaced.
-        let reads = |zone: &&Name| self.path(zone) == path.map(PathBuf::as_path) || self.has_includes(zone);
+        let reads = |zone: &&Name| path.is_some_and(|path| self.path(zone) == Some(path) || self.includes(zone, path));
         let readers = path.into_iter().flat_map(|path| self.at(path)).filter(reads);
         let others = linked.chain(readers.filter(|zone| self.link(zone) != Some(&target)));
         others.filter(|zone| *zone != origin).cloned().collect()
@@ -252,6 +273,10 @@ fn moved(file: TrackedFile, path: PathBuf, arrival: Arrival) -> TrackedFile {
 }
 
 impl Places {
+    fn sole_reader(&self, path: &Path) -> Option<Name> {
+        self.origins.get(path).filter(|origins| origins.len() == 1).map(|origins| origins[0].clone())
+    }
+
     fn add(&mut self, origin: &Name, path: &Path) {
         // Most paths belong to one zone, and only once.
         match self.origins.entry(path.to_owned()) {

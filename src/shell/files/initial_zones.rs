@@ -17,7 +17,7 @@ use crate::zone::{Name, Zone};
 const SLOW_TIME: Duration = Duration::from_secs(3);
 
 impl ZoneFiles {
-    /// Reads every file once. Files with errors are held later, at the first look.
+    /// Reads every file once. Files with errors are held later, at the first reload.
     pub async fn read_offer(&mut self) -> Vec<Zone> {
         let mut small: VecDeque<Name> =
             self.entries.origins().filter(|origin| unlikely(origin).is_none()).cloned().collect();

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, PoisonError};
 
 use crate::master::ZoneFile;
 
@@ -26,6 +27,21 @@ impl IncludedFiles {
     /// All such files of a zone.
     pub(super) fn shared_in(&self, file: &ZoneFile) -> BTreeSet<String> {
         file.sources().skip(1).filter(|(name, _)| self.is_shared(name)).map(|(name, _)| name.to_owned()).collect()
+    }
+}
+
+/// The declared directories of a node, and the files that their zones have included since its start. None of them is written.
+#[derive(Clone, Debug, Default)]
+pub struct DeclaredPaths(Arc<Mutex<BTreeSet<PathBuf>>>);
+
+impl DeclaredPaths {
+    pub(super) fn extend<'p>(&self, paths: impl IntoIterator<Item = &'p PathBuf>) {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).extend(paths.into_iter().cloned());
+    }
+
+    pub(super) fn contains(&self, path: &Path) -> bool {
+        let declared = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        path.ancestors().any(|path| declared.contains(path))
     }
 }
 

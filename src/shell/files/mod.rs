@@ -66,6 +66,7 @@ mod tests;
 pub use directory::{DirectoryOptions, ZoneFiles};
 pub use error::FilesError;
 pub use format_3::OldTexts;
+pub use link::DeclaredPaths;
 pub use listing::{Listing, has_soa, list, view_of_directory};
 pub use naming::OriginError;
 pub use origin::{file_name, origin_of, stated_origin};

@@ -115,7 +115,7 @@ impl SourceFile {
         }
     }
 
-    fn new(name: String, path: PathBuf, signature: Option<FileStamp>) -> SourceFile {
+    pub(super) fn new(name: String, path: PathBuf, signature: Option<FileStamp>) -> SourceFile {
         let own = path
             .parent()
             .and_then(|directory| directory.canonicalize().ok())

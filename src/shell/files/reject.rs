@@ -6,6 +6,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use super::compose::fresh;
+use super::read::Reading;
 use super::work::FileWork;
 use super::work_budget::{TooLong, WorkBudget};
 use super::write_journal::Composed;
@@ -45,7 +46,15 @@ impl FileWork {
         for (name, text) in composed.before.iter().filter(|(name, _)| composed.texts.contains_key(*name)) {
             kept.push(atomic_write::copy_aside(Path::new(name), text, "rejected")?.display().to_string());
         }
-        self.record_bases(None, &composed.reading)?;
+        // A save of a shared file may still have to be merged into the restored text.
+        let is_current = composed
+            .reading
+            .parsed
+            .as_ref()
+            .is_ok_and(|file| file.marker() == Some(self.copy.marker(zone)) && file.zone().has_same_content(zone));
+        if is_current {
+            self.record_bases(None, &composed.reading)?;
+        }
         // The person waits for the result.
         self.is_in_batch = false;
         let is_anew = composed.anew;
@@ -63,24 +72,32 @@ impl FileWork {
             true => restored.to_owned(),
             false => format!("{restored}; its text is kept in {}", kept.join(", ")),
         };
-        Ok((told, event))
+        Ok((told, if is_current { event } else { FileEvent::Unchanged }))
     }
 
     /// The zone as a text, based on the last accepted text with its comments, or else new.
     fn compose_restored(&self, path: &Path, zone: &Zone) -> Result<io::Result<Composed>, TooLong> {
-        let (origin, includable) = (&self.origin, &self.context.includable);
+        let (origin, includable, marker) = (&self.origin, &self.context.includable, self.copy.marker(zone));
         if let Some(mut texts) = self.kept_texts() {
             texts.retain(|name, _| Path::new(name) == path || !self.includes.is_shared(name));
-            match read::assemble(path, origin, &texts, includable, None, &WorkBudget::default()).map(|it| it.parsed) {
-                Ok(Ok(file)) => {
-                    let with_all = |it: Composed| Composed { texts: texts.into_iter().chain(it.texts).collect(), ..it };
-                    return Ok(self.compose(&file, zone, None).map(with_all));
+            let is_changed =
+                texts.iter().any(|(name, text)| read::read_text(Path::new(name)).ok().as_deref() != Some(text));
+            let has_shared_save = |file| is_changed && !self.context.cache.bases(origin).saved(file).is_empty();
+            match read::assemble(path, origin, &texts, includable, None, &WorkBudget::default()) {
+                // Only the zone's own texts are rejected. A patch would also exclude the changes of the shared file.
+                Ok(reading) if reading.parsed.as_ref().is_ok_and(has_shared_save) => {
+                    return Ok(Ok(Composed { texts, before: BTreeMap::new(), reading, anew: false }));
                 }
-                Ok(Err(found))
-                    if found.iter().any(|it| it.level == Level::Error && self.includes.is_shared(&it.path)) =>
+                Ok(Reading { parsed: Ok(file), .. }) => {
+                    let with_all = |it: Composed| Composed { texts: texts.into_iter().chain(it.texts).collect(), ..it };
+                    return Ok(self.compose(&file, zone, marker, None).map(with_all));
+                }
+                Ok(Reading { parsed: Err(found), .. })
+                    if !is_changed && !self.includes.shared.is_empty()
+                        || found.iter().any(|it| it.level == Level::Error && self.includes.is_shared(&it.path)) =>
                 {
                     return Ok(Err(io::Error::other(
-                        "the error is in a shared file, which Grapevine does not write: correct it there",
+                        "the error comes from a shared file, which Grapevine does not write: correct it there, or in the main file",
                     )));
                 }
                 _ => {}
@@ -88,8 +105,8 @@ impl FileWork {
         }
         match read::read(path, origin, includable, None, &self.budget) {
             Err(read::Unread::TooLong) => Err(TooLong),
-            Ok(read::Reading { parsed: Ok(file), .. }) => Ok(self.compose(&file, zone, None)),
-            _ => Ok(fresh(path, zone, self.copy.marker(zone))),
+            Ok(Reading { parsed: Ok(file), .. }) => Ok(self.compose(&file, zone, marker, None)),
+            _ => Ok(fresh(path, zone, marker)),
         }
     }
 }

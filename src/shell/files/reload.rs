@@ -79,7 +79,7 @@ impl FileWork {
         }
     }
 
-    /// Reads the file for the first time, and keeps the result for the first look.
+    /// Reads the file for the first time, and keeps the result for the first reload.
     pub(super) fn read_offer(&mut self) -> Result<(), TooLong> {
         match self.read(&self.path(), None) {
             Err(Unread::TooLong) => return Err(TooLong),
@@ -94,7 +94,7 @@ impl FileWork {
                 zone = %self.origin, file = %self.path().display(),
                 "a zone file is still being written, and is read when that has ended"
             ),
-            // The first look reports it.
+            // The first reload reports it.
             Err(_) => {}
         }
         Ok(())
@@ -109,7 +109,9 @@ impl FileWork {
         if let Ok(file) = ZoneFile::parse(&path, &texts[&path], &self.origin, &mut include) {
             match self.copy.is_shared(&self.origin) {
                 false => self.copy.offer(file.zone(), file.marker()),
-                true => self.copy.remember_shared(Text::of(&file, blake3::hash(&texts[&path]).into())),
+                true => {
+                    self.copy.remember_shared(Text::of(&file, blake3::hash(&texts[&path]).into(), &Default::default()))
+                }
             }
         }
     }
@@ -130,7 +132,7 @@ impl FileWork {
         let event = match &reading.parsed {
             Err(diagnostics) => FileEvent::Faulty { hash: reading.hash, diagnostics: diagnostics.clone() },
             Ok(file) => FileEvent::Read(Box::new(SavedText {
-                text: Text::of(file, reading.hash),
+                text: Text::of(file, reading.hash, &bases),
                 arrival,
                 file: path.file_name().unwrap_or_default().to_string_lossy().into_owned(),
                 who: fs::metadata(path).map_or_else(|_| String::new(), |metadata| account::name_of(metadata.uid())),
@@ -150,7 +152,7 @@ impl FileWork {
             );
         }
         if let Ok(file) = &reading.parsed {
-            self.remark(file);
+            self.note_warnings(file);
         }
         self.entry_at(path, Arrival::Found).reading = Some(Box::new(reading));
         event

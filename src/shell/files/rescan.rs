@@ -26,7 +26,7 @@ pub(super) type TextsOfZones = Vec<(Name, Arc<[SourceFile]>)>;
 /// The groups of views that have one directory. `None` stands for the zones outside all views.
 pub(super) type LinkedViews = Vec<Vec<Option<ViewName>>>;
 
-/// The result of a look.
+/// The result of a scan.
 pub(super) enum FoundIn {
     Directory(Rescan),
     /// A file that changed, and its zone if it is a zone file.
@@ -62,7 +62,7 @@ pub(super) struct ZonesFound {
     pub linked_views: LinkedViews,
 }
 
-/// How to look at the directory of zone files.
+/// How to scan the directory of zone files.
 pub(super) struct ZonesWanted {
     /// The directory as configured. If it is a link, its target can change.
     pub named: PathBuf,
@@ -97,7 +97,7 @@ impl KnownZones for ZonesWanted {
 }
 
 impl Rescan {
-    /// Looks at a directory, and watches it from now on.
+    /// Scans a directory, and watches it from now on.
     pub(super) fn new(
         directory: PathBuf,
         delay: Duration,
@@ -155,14 +155,14 @@ pub(super) struct Rescans {
     running: JoinSet<FoundIn>,
     /// The directories that are being looked at, with the time of the start.
     busy: BTreeMap<PathBuf, Instant>,
-    /// Directories to look at, and how long to wait before changed files are read.
+    /// Directories to scan, and how long to wait before changed files are read.
     wanted: BTreeMap<PathBuf, Duration>,
     /// The files that are being looked at, and their last changes.
     files: BTreeMap<PathBuf, FileChange>,
 }
 
 impl Rescans {
-    /// Plans to look at a directory.
+    /// Plans a scan of a directory.
     pub(super) fn want(&mut self, directory: &Path, delay: Duration) {
         let known = self.wanted.entry(directory.to_owned()).or_insert(delay);
         *known = delay.min(*known);
@@ -173,7 +173,7 @@ impl Rescans {
         self.wanted.extract_if(.., |directory, _| !self.busy.contains_key(directory)).collect()
     }
 
-    /// Looks at a directory.
+    /// Scans a directory.
     pub(super) fn start(
         &mut self,
         (directory, delay): (PathBuf, Duration),

@@ -12,14 +12,23 @@ use crate::master::ZoneFile;
 use crate::working_copy::Arrival;
 use crate::zone::Zone;
 
-/// The file of one zone, from the first look at it. [`super::file_index::FileIndex`] holds all of them.
+/// The most writes in a row that only replace another node's marker, and the pause that ends a row. Without a limit, two nodes with
+/// one directory would write in turns for ever.
+const MAX_CLAIMS: usize = 8;
+const CLAIM_PAUSE: Duration = Duration::from_secs(20);
+
+/// The file of one zone, from the time that it is found. [`super::file_index::FileIndex`] holds all of them.
 #[derive(Debug)]
 pub(super) struct TrackedFile {
     /// Its path.
     pub path: PathBuf,
     /// The texts that it consisted of when it was last read.
     pub sources: Arc<[SourceFile]>,
-    /// How the present text arrived, if it is another one than at the last look.
+    /// The files that it included at its last write, while its present text is not accepted. That text may hide them.
+    pub formerly_included: Option<Arc<[SourceFile]>>,
+    /// When this node has written the file only to replace another node's marker, since the last [`CLAIM_PAUSE`].
+    pub claims: Vec<Instant>,
+    /// How the present text arrived, if it is another one than at the last reload.
     pub arrival: Arrival,
     /// The zone in the last text that this node accepted or wrote. Only large files have one, because only their
     /// changes are parsed. It shares most of its memory with the served zone.
@@ -48,6 +57,8 @@ impl TrackedFile {
         TrackedFile {
             path,
             sources: Arc::default(),
+            formerly_included: None,
+            claims: Vec::new(),
             arrival,
             last_parsed: None,
             reading: None,
@@ -65,7 +76,8 @@ impl TrackedFile {
 
     /// The paths where the file has a text, in the system's form, with its own path last. A path can appear twice.
     pub(super) fn places(&self) -> impl Iterator<Item = &Path> {
-        let texts = self.texts().iter().flat_map(|source| &source.places).filter(|place| **place != self.path);
+        let texts = self.texts().iter().chain(self.formerly_included.as_deref().unwrap_or_default());
+        let texts = texts.flat_map(|source| &source.places).filter(|place| **place != self.path);
         texts.chain([&self.path]).map(PathBuf::as_path)
     }
 
@@ -75,6 +87,14 @@ impl TrackedFile {
         let Some(stamp) = reading.emptied(&self.sources) else { return false };
         self.emptied.take_if(|(seen, _)| *seen != stamp);
         began < self.emptied.get_or_insert((stamp, Instant::now())).1 + pause
+    }
+
+    /// Whether the file may be written only to replace another node's marker.
+    pub(super) fn may_claim(&mut self) -> bool {
+        if self.claims.last().is_some_and(|last| last.elapsed() >= CLAIM_PAUSE) {
+            self.claims.clear();
+        }
+        self.claims.len() < MAX_CLAIMS
     }
 
     /// Keeps the content of a large file. If it equals the served zone, that zone is kept, so the content is in memory

@@ -1,11 +1,9 @@
-//! Warnings about zone files that are served all the same, for people who ask for the state of the node.
+//! Warnings about zone files that are served anyway, for the status.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use tokio::sync::watch;
 
-use super::directory::ZoneFiles;
 use super::work::FileWork;
 use crate::master::ZoneFile;
 use crate::working_copy::{Arrival, FileRemarks};
@@ -14,50 +12,33 @@ use crate::zone::Name;
 /// The most warnings that are kept about one file.
 const MAX_WARNINGS: usize = 20;
 
-/// The warnings about all files of a directory.
-#[derive(Debug)]
-pub(super) struct Remarks {
-    known: BTreeMap<Name, Vec<String>>,
-    shown: watch::Sender<Arc<Vec<FileRemarks>>>,
-}
+/// The warnings about all files of a directory, in the order of their zones.
+#[derive(Debug, Default)]
+pub(super) struct Warnings(watch::Sender<Arc<Vec<FileRemarks>>>);
 
-impl Remarks {
-    pub(super) fn new() -> Remarks {
-        Remarks { known: BTreeMap::new(), shown: watch::Sender::new(Arc::default()) }
-    }
-
+impl Warnings {
     /// The list, for tasks that wait for changes.
     pub(super) fn watch(&self) -> watch::Receiver<Arc<Vec<FileRemarks>>> {
-        self.shown.subscribe()
+        self.0.subscribe()
     }
 
-    fn set(&mut self, origin: &Name, warnings: Vec<String>) {
-        let before = match warnings.is_empty() {
-            true => self.known.remove(origin),
-            false => self.known.insert(origin.clone(), warnings),
-        };
-        if before.as_ref() != self.known.get(origin) {
-            let file = |(origin, warnings): (&Name, &Vec<String>)| FileRemarks {
-                origin: origin.clone(),
-                warnings: warnings.clone(),
-            };
-            self.shown.send_replace(Arc::new(self.known.iter().map(file).collect()));
-        }
-    }
-}
-
-impl ZoneFiles {
-    /// Shows the warnings about a file, if they may have changed.
-    pub(super) fn remark(&mut self, origin: &Name, warnings: Option<Vec<String>>) {
-        if let Some(warnings) = warnings {
-            self.remarks.set(origin, warnings);
-        }
+    pub(super) fn set(&self, origin: &Name, warnings: Vec<String>) {
+        self.0.send_if_modified(|all| {
+            let place =
+                all.partition_point(|file| file.origin < *origin)..all.partition_point(|file| file.origin <= *origin);
+            let new = (!warnings.is_empty()).then(|| FileRemarks { origin: origin.clone(), warnings });
+            let is_changed = all[place.clone()] != *new.as_slice();
+            if is_changed {
+                Arc::make_mut(all).splice(place, new);
+            }
+            is_changed
+        });
     }
 }
 
 impl FileWork {
     /// Notes the warnings about the present text of the file.
-    pub(super) fn remark(&mut self, file: &ZoneFile) {
+    pub(super) fn note_warnings(&mut self, file: &ZoneFile) {
         let mut warnings = Vec::from_iter(file.warnings());
         warnings.sort_by_key(|warning| !warning.is_exclusion);
         let warnings: Vec<String> = warnings.iter().take(MAX_WARNINGS).map(ToString::to_string).collect();

@@ -13,6 +13,7 @@ use std::time::{Duration, Instant};
 use super::access::{Access, Includable, Location};
 use super::cache::Cache;
 use super::link::{IncludedFiles, LinkTarget};
+use super::read::SourceFile;
 use super::tracked_file::{KnownText, TrackedFile};
 use super::work_budget::{TooLong, WorkBudget};
 use super::write_journal::Composed;
@@ -180,7 +181,26 @@ impl FileWork {
         if let Some(entry) = self.entry.as_mut().filter(|_| !is_needed) {
             entry.reading = None;
         }
+        self.keep_former_includes();
         self
+    }
+
+    /// Keeps other zones from writing the files that this one may include again once its text is corrected.
+    fn keep_former_includes(&mut self) {
+        let (origin, cache, Some(entry)) = (&self.origin, &self.context.cache, &mut self.entry) else { return };
+        let is_pending = self.copy.is_busy(origin) || self.copy.held(origin).is_some();
+        let load = || {
+            // Earlier releases kept no bases, and a shared file never agrees.
+            let (agreed, bases) =
+                (cache.agreed(origin).map(|it| it.sources()).unwrap_or_default(), cache.bases(origin));
+            let paths = agreed
+                .into_iter()
+                .skip(1)
+                .map(|it| it.path)
+                .chain(bases.paths().map(|it| entry.path.with_file_name(it)));
+            paths.map(|path| SourceFile::new(String::new(), path, None)).collect()
+        };
+        entry.formerly_included = is_pending.then(|| entry.formerly_included.clone().unwrap_or_else(load));
     }
 
     fn run_steps(&mut self) {

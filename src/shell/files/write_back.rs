@@ -90,19 +90,25 @@ impl FileWork {
             Err(Unread::Failed(error)) => return Ok(Some(FileEvent::Unwritable(error.to_string()))),
         };
         let Ok(file) = &reading.parsed else { return Ok(self.reload_first()) };
-        let is_same = *file.zone() == **zone && file.marker() == Some(self.copy.marker(zone));
+        // With another node's marker, saves here would count as later saves of that node's file, and replace them.
+        let own = self.copy.marker(zone);
+        let foreign = file.marker().filter(|it| *it == own && it.has_other_writer(own));
+        let is_claim = foreign.is_some() && self.entry_at(&path, Arrival::Written).may_claim();
+        let marker = foreign.filter(|_| !is_claim).unwrap_or(own);
+        let is_same = *file.zone() == **zone && file.marker() == Some(own) && !is_claim;
         if is_same && reading.sources.len() == 1 {
             return Ok(self.agree(zone, &reading));
         }
         // The first marker does not wait for included files. Without it, their next save would be a deployment of the zone.
         let needs_only_marker = file.marker().is_none() && file.zone().has_same_content(zone);
         let sources = if needs_only_marker { &reading.sources[..1] } else { &reading.sources };
-        let mut own = sources.iter().filter(|source| !self.includes.shared.contains(&source.name));
-        if let Some(open) = own.find(|source| is_open(&source.path)) {
+        let mut unshared = sources.iter().filter(|source| !self.includes.shared.contains(&source.name));
+        if let Some(open) = unshared.find(|source| is_open(&source.path)) {
             tracing::debug!(zone = %self.origin, file = open.name, "a program has the file open; the zone is written later");
             return Ok(self.postpone());
         }
-        let written = match self.compose(file, zone, earlier.as_ref()) {
+        self.entry_at(&path, Arrival::Written).claims.extend(is_claim.then(Instant::now));
+        let written = match self.compose(file, zone, marker, earlier.as_ref()) {
             Ok(composed) if self.may_be_shared(&composed) => return Ok(self.postpone()),
             composed => composed.and_then(|composed| {
                 if composed.anew {
@@ -134,7 +140,7 @@ impl FileWork {
         entry.sources.clone_from(&reading.sources);
         entry.keep_parsed(reading, file, zone);
         self.context.cache.put_agreed(&self.origin, reading, file);
-        self.remark(file);
+        self.note_warnings(file);
         Some(FileEvent::Written { hash: reading.hash, zone: zone.clone() })
     }
 
@@ -149,7 +155,7 @@ impl FileWork {
                 Some(FileEvent::DiskFull(error.to_string()))
             }
             Err(error) if error.kind() == io::ErrorKind::Interrupted => self.reload_first(),
-            // The next look reports the directory.
+            // The next scan reports the directory.
             Err(_) if !self.context.directory.exists() => self.reload_first(),
             Err(error) => Some(FileEvent::Unwritable(error.to_string())),
         }
@@ -167,7 +173,8 @@ impl FileWork {
     fn write_new(&mut self, path: &Path, zone: &Arc<Zone>) -> Option<FileEvent> {
         let (marker, first_text) = (self.copy.marker(zone), self.steps.first_text.take());
         let from_text = first_text.and_then(|text| adopted(path, zone, marker, &text));
-        let composed = from_text.map_or_else(|| fresh(path, zone, marker), Ok);
+        let composed =
+            from_text.or_else(|| self.undeleted(path, zone, marker)).map_or_else(|| fresh(path, zone, marker), Ok);
         let written = composed.and_then(|composed| self.write(zone, composed));
         self.event_of_write(written)
     }

@@ -21,7 +21,7 @@ pub struct FilesHandle {
     pub remarks: watch::Receiver<Arc<Vec<FileRemarks>>>,
     /// Receives decisions.
     pub requests: mpsc::Sender<DecisionRequest>,
-    /// Receives requests to settle a file.
+    /// Receives requests to wait for the saves of a file.
     pub barriers: mpsc::Sender<BarrierRequest>,
     /// Receives the texts from which new zones are made.
     pub texts: mpsc::Sender<FirstText>,
@@ -29,7 +29,7 @@ pub struct FilesHandle {
     pub sharing: SharingPort,
 }
 
-/// It is set once a zone has a shared or an included file, so that edits on other nodes do not wait for the task.
+/// The channel for those edits. It is empty until a zone has a shared or an included file, so other nodes never wait for the task.
 pub type SharingPort = Arc<OnceLock<mpsc::Sender<SharingRequest>>>;
 
 /// A request for the warning that an edit is not written into a shared file.

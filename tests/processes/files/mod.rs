@@ -3,6 +3,7 @@
 pub(crate) mod declared;
 pub(crate) mod editors;
 pub(crate) mod everywhere;
+mod file_sets;
 pub(crate) mod saves;
 pub(crate) mod shared;
 mod slow_files;

@@ -3,7 +3,8 @@
 use std::collections::{BTreeSet, HashMap};
 
 use crate::master::ZoneFile;
-use crate::master::entry::{EntryKind, RecordEntry};
+use crate::master::entry::{EntryKind, GenerateEntry, RecordEntry};
+use crate::master::exclusion::concerns;
 use crate::master::ttl::MAX_TTL;
 use crate::zone::{Change, Name, Rdata, RecordType, Soa, Zone};
 
@@ -42,6 +43,8 @@ pub(super) struct Plan {
     pub(super) actions: HashMap<usize, Action>,
     pub(super) after: HashMap<usize, Vec<NewRecord>>,
     pub(super) at_end: Vec<NewRecord>,
+    /// The excluded records that the zone has again.
+    pub(super) restored: HashMap<(Name, RecordType), BTreeSet<Rdata>>,
     /// Whether the target is an overlay without an SOA record.
     drops_soa: bool,
 }
@@ -117,11 +120,9 @@ impl Plan {
                     }
                     self.actions.insert(index, action);
                 }
-                EntryKind::Excluded(record) => {
-                    let change = self.changes.get_mut(&(record.owner.clone(), record.rtype));
-                    if change.is_some_and(|change| change.added.remove(&record.rdata)) {
-                        self.actions.insert(index, Action::Keep);
-                    }
+                EntryKind::Excluded(record) => self.restore_if_added(&record.owner, record.rtype, &record.rdata),
+                EntryKind::Generate(it) => {
+                    it.excluded.iter().for_each(|(owner, rdata)| self.restore_if_added(owner, it.rtype, rdata));
                 }
                 _ => {}
             }
@@ -144,10 +145,22 @@ impl Plan {
         }
     }
 
-    /// Removes the records of the main file that one of the `saved` included texts has too, and ends their exclusions. If a common
-    /// file is distributed to all nodes, most of them get its changes by replication first, and write them into the main file.
+    fn restore_if_added(&mut self, owner: &Name, rtype: RecordType, rdata: &Rdata) {
+        let key = (owner.clone(), rtype);
+        if self.changes.get_mut(&key).is_some_and(|change| change.added.remove(rdata)) {
+            self.restored.entry(key).or_default().insert(rdata.clone());
+        }
+    }
+
+    /// Whether the exclusion of this record ends.
+    pub(super) fn restores(&self, owner: &Name, rtype: RecordType, rdata: &Rdata) -> bool {
+        self.restored.get(&(owner.clone(), rtype)).is_some_and(|restored| restored.contains(rdata))
+    }
+
+    /// Removes the main file's replacements of excluded records if one of the `saved` included texts has them too. If a common file
+    /// is distributed to all nodes, most of them get its changes by replication first. Other duplicates may be deliberate.
     pub(super) fn drop_duplicates(&mut self, file: &ZoneFile, target: &Zone, saved: &BTreeSet<String>) {
-        if saved.is_empty() {
+        if saved.is_empty() || file.form.exclusions.is_empty() {
             return;
         }
         let key = |record: &RecordEntry| {
@@ -162,11 +175,14 @@ impl Plan {
             EntryKind::Record(record) | EntryKind::Excluded(record) => Some((index, entry.source as usize, record)),
             _ => None,
         });
-        let main = records.clone().filter(|(_, source, _)| *source == 0);
+        let main = records
+            .clone()
+            .filter(|(_, source, it)| *source == 0 && concerns(&file.form.exclusions, &it.owner, it.rtype));
         let mut main: HashMap<_, usize> = main.filter_map(|(index, _, record)| Some((key(record)?, index))).collect();
-        for (index, _, record) in records.filter(|(_, source, _)| saved.contains(&file.sources[*source].path)) {
+        for (_, _, record) in records.filter(|(_, source, _)| saved.contains(&file.sources[*source].path)) {
             if let Some(duplicate) = key(record).and_then(|key| main.remove(&key)) {
-                self.actions.extend([(duplicate, Action::Remove), (index, Action::Keep)]);
+                self.actions.insert(duplicate, Action::Remove);
+                self.restored.entry((record.owner.clone(), record.rtype)).or_default().insert(record.rdata.clone());
             }
         }
     }
@@ -176,6 +192,16 @@ impl Plan {
         // Usually the plan is empty, because only the serial changes.
         self.changes.is_empty()
             || self.changes.get(&(owner.clone(), rtype)).is_none_or(|change| !change.removed.contains(rdata))
+    }
+
+    /// The records of a `$GENERATE` with these repeated ones, and whether the new content has each.
+    pub(super) fn generated<'a>(
+        &'a self,
+        generate: &'a GenerateEntry,
+        repeats: &'a [(Name, Rdata)],
+    ) -> impl Iterator<Item = (&'a (Name, Rdata), bool)> {
+        let present = generate.records.iter().chain(repeats).map(|it| (it, self.keeps(&it.0, generate.rtype, &it.1)));
+        present.chain(generate.excluded.iter().map(|it| (it, self.restores(&it.0, generate.rtype, &it.1))))
     }
 
     pub(super) fn soa_action(&self, target: &Zone, record: &RecordEntry) -> Action {

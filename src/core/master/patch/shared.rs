@@ -8,7 +8,7 @@ use std::ops::Range;
 use super::PatchWalk;
 use super::plan::{Action, NewRecord};
 use crate::master::entry::{EntryKind, GenerateEntry, RecordEntry};
-use crate::master::exclusion::excluded_text;
+use crate::master::exclusion::{record_text, rrset_text};
 use crate::master::lexer::line_end;
 use crate::zone::{Name, Rdata, RecordType, Soa};
 
@@ -31,27 +31,18 @@ impl PatchWalk<'_> {
     }
 
     pub(super) fn shared_generate(&mut self, generate: &GenerateEntry) {
-        let GenerateEntry { rtype, ttl, ttl_stated, ref records, ref repeats } = *generate;
+        let GenerateEntry { rtype, ttl, ttl_stated, .. } = *generate;
         self.pass_ttl(ttl, ttl_stated, None);
-        for (owner, rdata) in records.iter().chain(repeats) {
-            let wanted = self.plan.keeps(owner, rtype, rdata).then(|| self.wanted_ttl_of(owner, rtype, ttl));
+        for ((owner, rdata), stays) in self.plan.generated(generate, &generate.repeats) {
+            let wanted = stays.then(|| self.wanted_ttl_of(owner, rtype, ttl));
             if wanted != Some(ttl) {
                 self.exclude(owner, rtype, rdata, wanted.map(|ttl| (ttl, rdata.clone())));
             }
         }
     }
 
-    /// Ends the exclusion of a record that the zone has again.
-    pub(super) fn restore(&mut self, record: &RecordEntry) {
-        if let Some(line) = self.exclusions.remove(&excluded_text(&record.owner, record.rtype, record.rdata.as_wire()))
-        {
-            self.edits[0].replace(line, "");
-        }
-        self.shared_record(record, Action::Keep);
-    }
-
     /// Follows an entry that stays as it is.
-    pub(super) fn pass(&mut self, record: &RecordEntry) {
+    fn pass(&mut self, record: &RecordEntry) {
         let before = self.owner.replace(record.owner.clone());
         self.is_misread |= !record.owner_stated && before != self.owner;
         let soa = (record.rtype == RecordType::SOA).then(|| Soa::from_rdata(0, record.rdata.as_wire())).flatten();
@@ -73,21 +64,16 @@ impl PatchWalk<'_> {
             |owner: &Name, rtype, (ttl, rdata)| records.push(NewRecord { owner: owner.clone(), rtype, ttl, rdata });
         for (index, entry) in range.clone().zip(&self.entries[range]) {
             match &entry.kind {
-                EntryKind::Excluded(_) if !self.plan.actions.contains_key(&index) => {}
+                EntryKind::Excluded(it) if !self.plan.restores(&it.owner, it.rtype, &it.rdata) => {}
                 EntryKind::Record(record) | EntryKind::Excluded(record) if record.repeats.is_none() => {
                     if let Some(new) = self.after(record, self.action(index, entry, record)) {
                         keep(&record.owner, record.rtype, new);
                     }
                 }
                 EntryKind::Generate(generate) => {
-                    for (owner, rdata) in &generate.records {
-                        if self.plan.keeps(owner, generate.rtype, rdata) {
-                            keep(
-                                owner,
-                                generate.rtype,
-                                (self.wanted_ttl_of(owner, generate.rtype, generate.ttl), rdata.clone()),
-                            );
-                        }
+                    for ((owner, rdata), _) in self.plan.generated(generate, &[]).filter(|(_, stays)| *stays) {
+                        let ttl = self.wanted_ttl_of(owner, generate.rtype, generate.ttl);
+                        keep(owner, generate.rtype, (ttl, rdata.clone()));
                     }
                 }
                 _ => {}
@@ -104,8 +90,29 @@ impl PatchWalk<'_> {
             // It was the first entry of its RRset, so the next one decides the TTL now.
             self.begun.remove(&(owner.clone(), rtype));
         }
-        if self.excluded.insert(excluded_text(owner, rtype, rdata.as_wire())) {
+        let text = if self.excludes_rrset(owner, rtype) {
+            rrset_text(owner, rtype)
+        } else {
+            record_text(owner, rtype, rdata.as_wire())
+        };
+        if self.excluded.insert(text) {
             self.moved.extend(new.map(|(ttl, rdata)| NewRecord { owner: owner.clone(), rtype, ttl, rdata }));
         }
+    }
+
+    /// Whether the zone takes no record of an RRset from included texts, whatever they get later: it has removed the RRset, or the
+    /// type allows only one record.
+    fn excludes_rrset(&self, owner: &Name, rtype: RecordType) -> bool {
+        matches!(rtype, RecordType::SOA | RecordType::CNAME | RecordType::DNAME)
+            || self.target.get(owner.as_wire()).is_none_or(|entry| entry.get(rtype).is_none())
+            || self.keeps_rrset_excluded(owner, rtype)
+    }
+
+    /// The exclusion of an RRset lasts until the zone has one of its included records again.
+    pub(super) fn keeps_rrset_excluded(&self, owner: &Name, rtype: RecordType) -> bool {
+        let exclusions = &self.file.form.exclusions;
+        !exclusions.is_empty()
+            && exclusions.contains_key(&rrset_text(owner, rtype))
+            && !self.plan.restored.contains_key(&(owner.clone(), rtype))
     }
 }

@@ -200,7 +200,7 @@ fn a_record_of_a_file_that_is_included_twice_is_excluded_from_one_use() {
     let main = "$TTL 60\n@ SOA ns hm 1 2 3 4 5\n@ NS ns.else.\n$INCLUDE hosts a\n$INCLUDE hosts b\n  TXT last\n";
     let all = files(&[(MAIN, main), ("zones/hosts", "x A 192.0.2.1\ny A 192.0.2.2\n")]);
     let new = patched(&all, |content| remove(content, "x.b 0 A 192.0.2.1"));
-    assert_eq!(main_of(&new), format!("{main}; grapevine excludes: x.b.example. A 192.0.2.1\n"));
+    assert_eq!(main_of(&new), format!("{main}; grapevine excludes: x.b.example. A\n"));
     assert_eq!(new["zones/hosts"], all["zones/hosts"]);
 }
 
@@ -217,7 +217,7 @@ fn a_file_that_other_zones_include_too_stays_as_it_is() {
     let added = with(&|content| assert!(content.add(record("a 60 A 192.0.2.3"))));
     assert_eq!(added, [(MAIN.to_owned(), format!("{main}a    A 192.0.2.3\n").into_bytes())]);
     let removed = with(&|content| remove(content, "a 0 A 192.0.2.1"));
-    let excludes = "; grapevine excludes: a.example. A 192.0.2.1\n";
+    let excludes = "; grapevine excludes: a.example. A\n";
     assert_eq!(removed, [(MAIN.to_owned(), format!("{main}{excludes}").into_bytes())]);
     assert!(file.patch_beside(file.zone(), None, &shared, &BTreeSet::new()).is_empty());
 }
@@ -256,8 +256,34 @@ fn a_zone_keeps_its_changes_of_a_shared_file_and_follows_the_rest() {
         assert!(target.add(record("new 60 A 192.0.2.7")) && *follows.content() == target, "{changed}");
         assert_eq!(follows.warnings().is_empty(), !changed.contains("excludes"), "{changed}");
         let undone = write(&changed, &original);
-        assert!(matches!(number, 2..=4) || undone.ends_with(main), "{undone}");
+        assert!(matches!(number, 3..=4) || undone.ends_with(main), "{undone}");
     }
+}
+
+#[test]
+fn a_removed_rrset_and_a_replaced_cname_stay_so_whatever_the_shared_file_gets() {
+    let head =
+        "$TTL 60\n@ SOA ns hm 1 2 3 4 5\n@ NS ns.else.\n@ MX 10 old.else.\n@ MX 20 old.else.\nwww CNAME old.else.\n";
+    let read = |main: &str, head: &str| read_all(&files(&[(MAIN, main), ("zones/head", head)]));
+    let write = |main: &str, target: &ZoneContent| {
+        let (shared, saved) = (BTreeSet::from(["zones/head".to_owned()]), BTreeSet::new());
+        let mut texts = read(main, head).patch_beside(&Zone::from_content(target), None, &shared, &saved);
+        String::from_utf8(texts.remove(0).1).expect("UTF-8")
+    };
+    let mut main = "$INCLUDE head\n".to_owned();
+    let mut target = read(&main, head).content().clone();
+    for line in ["@ 0 MX 10 old.else.", "@ 0 MX 20 old.else.", "www 0 CNAME old.else."] {
+        remove(&mut target, line);
+    }
+    for own in ["www 60 CNAME own.else.", "@ 60 MX 5 own.else."] {
+        target.add(record(own));
+        main = write(&main, &target);
+        assert_eq!(*read(&main, &head.replace("old", "new")).content(), target, "{main}");
+    }
+    let (without_mx, zone) = (head.replace("@ MX", "; MX"), Zone::from_content(&target));
+    assert_eq!(read(&main, &without_mx).patch(&zone, None), [], "its own RRset keeps the exclusion");
+    target.add(record("@ 60 MX 10 old.else."));
+    assert_eq!(*read(&write(&main, &target), head).content(), target, "one record can return");
 }
 
 #[test]

@@ -153,7 +153,8 @@ impl NodeState {
         if declare.compared_with.is_some() && declare.compared_with != version {
             return Err(CommandError::HasChanged(content.origin().clone()));
         }
-        let declaration = Declaration { content, prune: declare.prune, expect: declare.expect, source: &source };
+        let (previous, prune, expect) = (declare.previous.as_deref(), declare.prune, declare.expect);
+        let declaration = Declaration { content, previous, prune, expect, source: &source };
         let declared = self.replica.declare(&declaration, actor, wall_ms);
         let declared = declared.map_err(|error| refusal(error, content.origin()))?;
         self.refuses_overlay_edit(content.origin(), &declared.changes).map_or(Ok(()), Err)?;

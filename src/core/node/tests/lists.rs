@@ -27,7 +27,17 @@ fn list(numbers: Range<usize>) -> Zone {
 fn refresh(numbers: Range<usize>) -> Command {
     let (content, source) = (Box::new(list(numbers)), EditSource::new(EditOrigin::System));
     let (may_shrink, dry_run, wait, compared_with, expect) = (false, false, None, None, None);
-    Command::Declare(Declare { content, prune: true, may_shrink, dry_run, wait, compared_with, expect, source })
+    Command::Declare(Declare {
+        content,
+        previous: None,
+        prune: true,
+        may_shrink,
+        dry_run,
+        wait,
+        compared_with,
+        expect,
+        source,
+    })
 }
 
 fn edit(host: &str) -> Command {

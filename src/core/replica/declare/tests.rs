@@ -81,7 +81,7 @@ impl Site {
 
     fn declare_zone(&mut self, content: &ZoneContent, prune: bool) -> (bool, Vec<Change>) {
         let (content, source) = (Zone::from_content(content), EditSource::new(EditOrigin::File));
-        let declaration = Declaration { content: &content, prune, expect: None, source: &source };
+        let declaration = Declaration { content: &content, previous: None, prune, expect: None, source: &source };
         let hlc = self.state.newest_hlc().next_declaring(0);
         let declared = self.state.declare(&declaration, self.dot(), hlc).expect("a legal declaration");
         declared.batch.iter().for_each(|batch| drop(self.state.apply(batch).expect("it applies")));

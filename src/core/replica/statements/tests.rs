@@ -88,7 +88,8 @@ impl Site {
 
     fn deploy(&mut self, records: &[(&str, u8)]) -> bool {
         let (dot, source, content) = (self.dot(), EditSource::new(EditOrigin::Api), content(records).into());
-        let declaration = Declaration { content: &content, prune: false, expect: None, source: &source };
+        let declaration =
+            Declaration { content: &content, previous: None, prune: false, expect: None, source: &source };
         let declared = self.state.declare(&declaration, dot, Hlc::default().next_declaring(self.clock));
         self.apply(declared.expect("a legal deployment").batch)
     }

@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::codec::golden::Golden;
+use crate::working_copy::Text;
 
 const HEAD: &str = "$TTL 60\n@ SOA ns.test. hm 1 2 3 4 5\n@ NS ns.test.\n";
 
@@ -31,9 +32,7 @@ fn a_copy_that_is_older_than_the_kept_texts_is_not_merged_but_a_generated_one_al
 #[test]
 fn a_common_file_that_catches_up_with_the_zone_takes_its_records_back() {
     let (main, old) = ("$INCLUDE common\nwww 60 A 192.0.2.1\n", format!("{HEAD}mail A 192.0.2.2\n"));
-    for new in
-        [old.replace(".2.2", ".2.3"), old.replace("60", "70"), old.replace(" 5", " 6"), old.clone() + "ftp TXT a\n"]
-    {
+    for new in [old.replace(".2.2", ".2.3"), old.replace("60", "70"), old.replace(" 5", " 6")] {
         let (target, mut bases) = (read(main, &new), IncludeBases::default());
         let mut write = |main: &str, common: &str| {
             let (file, shared) = (read(main, common), ["zones/common".to_owned()].into());
@@ -51,8 +50,19 @@ fn a_common_file_that_catches_up_with_the_zone_takes_its_records_back() {
 #[test]
 fn a_record_with_a_ttl_of_its_own_ends_with_the_shared_one() {
     let main = "$INCLUDE common\n; grapevine excludes: mail.example. A 192.0.2.2\nmail 30 A 192.0.2.2\n";
-    let records = |common: &str| crate::working_copy::Text::of(&read(main, common), [0; 32]).zone.record_count();
-    assert_eq!(records(&format!("{HEAD}mail A 192.0.2.2\n")), records(HEAD) + 1);
+    let (mut bases, common) = (IncludeBases::default(), format!("{HEAD}mail A 192.0.2.2\n"));
+    bases.record(None, &read(main, &common), |_| false);
+    let records = |main: &str, common: &str| Text::of(&read(main, common), [0; 32], &bases).zone.record_count();
+    assert_eq!(records(main, &common), records(main, HEAD) + 1);
+    assert_eq!(records(main, &common), records(&main.replace("common", "other"), HEAD), "but not with its $INCLUDE");
+}
+
+#[test]
+fn a_record_of_the_main_file_stays_there_when_an_included_file_gets_it_too() {
+    let (main, mut bases) = (format!("{}\n$INCLUDE common\nwww 60 A 192.0.2.1\n", marker(1)), IncludeBases::default());
+    bases.record(None, &read(&main, HEAD), |_| false);
+    let file = read(&main, &format!("{HEAD}www A 192.0.2.1\n"));
+    assert_eq!(bases.patch(&file, file.zone(), marker(1), &["zones/common".to_owned()].into(), |_| true), [].into());
 }
 
 #[test]

@@ -155,6 +155,7 @@ pub(super) async fn declare(
 ) -> Result<Applied, RefreshError> {
     let declare = Declare {
         content: Box::new(content),
+        previous: None,
         prune: true,
         may_shrink,
         dry_run: false,

@@ -78,6 +78,7 @@ pub(super) async fn open(
         node: "ns1",
         cluster: Arc::default(),
         secrets: Default::default(),
+        declared: Default::default(),
         zones,
         kind,
         include,

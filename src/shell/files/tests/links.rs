@@ -67,7 +67,7 @@ async fn an_edit_made_elsewhere_stays_in_its_zone_and_is_told() {
     }
     assert_eq!(bench.read("main.example.zone"), before);
     assert!(serves(&bench, "b.example.", "192.0.2.10"));
-    assert!(bench.decide("a.example.", Decision::Reject).await.is_err_and(|why| why.contains("same file")));
+    assert!(bench.decide("a.example.", Decision::Reject).await.is_err_and(|why| why.contains("share the file")));
     bench.decide("a.example.", Decision::Approve).await.expect("the zone can equal its file");
     bench.until("the zone equals the file", |bench| serves(bench, "a.example.", "192.0.2.10")).await;
     bench.until("nothing is held for it", |bench| !bench.holds("a.example.", "")).await;

@@ -17,6 +17,7 @@ fn declared(origin: &str, hosts: &[(&str, u8)]) -> Declare {
     }
     Declare {
         content: Box::new(content.into()),
+        previous: None,
         prune: false,
         may_shrink: false,
         dry_run: false,

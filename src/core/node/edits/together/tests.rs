@@ -22,7 +22,7 @@ fn declared(zone: &str) -> Part {
     let source = EditSource::new(EditOrigin::Api);
     let content = Box::new(content.into());
     let (prune, may_shrink, dry_run, wait, compared_with, expect) = (false, true, false, None, None, None);
-    Part::Declare(Declare { content, prune, may_shrink, dry_run, wait, compared_with, expect, source })
+    Part::Declare(Declare { content, previous: None, prune, may_shrink, dry_run, wait, compared_with, expect, source })
 }
 
 fn block(text: &str) -> Part {
