@@ -104,6 +104,7 @@ fn a_zone_with_a_shared_main_file_follows_removals_and_keeps_its_changes_through
     symlink("a.test.zone", node.file("b.test")).expect("the directory is ours");
     node.start();
     node.told(&["record", "add", "b.test", "token", "A", "10.4.0.9"]);
+    await_report(&node, "a.test. shares it");
     write(&node, "a.test.zone", &format!("{HEAD}{COMMON}"));
     await_addresses(&node, "mail.b.test.", &["10.4.0.1"]);
     node.told(&["record", "remove", "b.test", "token"]);
@@ -119,10 +120,14 @@ fn a_zone_with_a_shared_main_file_follows_removals_and_keeps_its_changes_through
     await_addresses(&node, "mail.a.test.", &["10.4.0.1"]);
     assert_eq!(lookup(node.dns, "own.a.test.", RecordType::A), ["10.4.0.2"]);
 
-    node.told(&["record", "remove", "a.test", "mail"]);
+    // Until the report, a save is concurrent with the removal.
+    await_addresses(&node, "mail.b.test.", &["10.4.0.1"]);
+    until("the end of the report", || !node.status().to_string().contains("a.test. shares it"));
+    node.told(&["record", "remove", "b.test", "mail"]);
+    await_report(&node, "a.test. shares it");
     write(&node, "a.test.zone", &format!("{HEAD}mail A 10.4.0.3\nnew A 10.4.0.4\n"));
-    await_addresses(&node, "new.a.test.", &["10.4.0.4"]);
-    assert_eq!(lookup(node.dns, "mail.a.test.", RecordType::A), [""; 0]);
+    await_addresses(&node, "new.b.test.", &["10.4.0.4"]);
+    assert_eq!(lookup(node.dns, "mail.b.test.", RecordType::A), [""; 0]);
 }
 
 #[test]
@@ -146,8 +151,9 @@ fn a_deployment_removes_what_the_previous_generation_of_an_included_file_had() {
     until("the marker", || node.read_file("a.test").contains("; grapevine:"));
     node.told(&["record", "add", "a.test", "dynamic", "A", "10.4.0.9"]);
     write(&node, "hosts.inc", "second A 10.4.0.2\n");
-    until("its marker", || {
-        fs::read_to_string(node.zones.join("hosts.inc")).is_ok_and(|it| it.contains("; grapevine:"))
+    until("the same marker in both files", || {
+        let hosts = fs::read_to_string(node.zones.join("hosts.inc")).expect("it exists");
+        hosts.lines().next() == node.read_file("a.test").lines().next()
     });
     node.signal("STOP");
     write(&node, "hosts.inc", "third A 10.4.0.3\n");
