@@ -1,4 +1,5 @@
-//! The daemon opens all sockets and files (`bind`), and starts the node and the features (`start`).
+//! The daemon opens all sockets and files (`bind`), assembles the node (`instance`), and starts it with its features (`start`).
+//! The simulator uses `embedded` in place of `bind`.
 //!
 //! Tasks communicate through channels and immutable snapshots. `supervisor` watches them and stops them in order.
 //!
@@ -10,8 +11,10 @@ mod addresses;
 mod bind;
 mod descriptors;
 mod dns;
+mod embedded;
 mod first_settings;
 mod huge_pages;
+mod instance;
 mod log;
 mod reload;
 mod service_manager;
@@ -26,8 +29,10 @@ use std::time::Duration;
 use anyhow::Context;
 
 use self::bind::Daemon;
+pub use self::embedded::{EmbeddedNode, embed};
 use self::huge_pages::HugePages;
 use self::log::LogLevel;
+pub use self::start::NodePorts;
 use crate::address_holder::AddressPermission;
 use crate::config::{Config, Overrides};
 use crate::serve;
@@ -48,11 +53,11 @@ pub fn run(config: Config, overrides: Overrides) -> anyhow::Result<()> {
     let threads = streams.handle().clone();
     let directories = [&config.zones].into_iter().chain(&config.declared).cloned().collect();
     let result = runtime.block_on(async {
-        let daemon = Daemon::bind(config, &overrides, threads).await?;
+        let daemon = Daemon::bind(config, overrides, threads).await?;
         if let Some(huge_pages) = huge_pages {
-            tokio::spawn(huge_pages.follow(directories, daemon.parts.get()));
+            tokio::spawn(huge_pages.follow(directories, daemon.instance.parts.get()));
         }
-        daemon.run(overrides, log, permission).await
+        daemon.run(log, permission).await
     });
     // Tasks that are still running have exceeded their time.
     streams.shutdown_timeout(Duration::from_secs(1));

@@ -16,6 +16,7 @@ use crate::account;
 use crate::blocking::{group_of, list_of, mentions_group_filter, policy_zone};
 use crate::cluster_state::ClusterSnapshot;
 use crate::features::history::LogEntry;
+use crate::host::random;
 use crate::ports::CredentialCheck;
 use crate::tables::Permission;
 use crate::users::{RecordsScope, TokenScope, User, UserScope};
@@ -134,7 +135,7 @@ impl Caller {
 
     /// Groups the client's further edits into one change.
     pub(crate) fn in_one_change(&self) -> Caller {
-        Caller { change_key: self.change_key.or_else(|| Some(rand::random())), ..self.clone() }
+        Caller { change_key: self.change_key.or_else(|| Some(random())), ..self.clone() }
     }
 
     /// The key that its edits share if they are one change.

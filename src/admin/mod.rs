@@ -31,6 +31,7 @@ pub(crate) use path_names::{parse_base_origin, parse_origin, parse_question};
 pub(crate) use remedy::Remedy;
 pub(crate) use routes::{ApiRoute, RouteTable};
 pub use server::control::serve;
+pub use server::direct::DirectApi;
 pub(crate) use server::gate::unescaped;
 pub use server::http::{HttpOptions, bind_http, serve_http};
 pub use server::socket::{ControlSocket, ControlSocketError};

@@ -13,6 +13,7 @@ use futures_util::{StreamExt, stream};
 use tokio::sync::mpsc;
 
 use super::ApiError;
+use crate::host::{block_on, spawn_thread};
 
 pub(crate) const JSON: &str = "application/json";
 const CHUNK_BYTES: usize = 64 << 10;
@@ -33,7 +34,7 @@ pub(crate) struct BodyWriter {
 impl BodyWriter {
     fn send(&mut self, is_last: bool) -> io::Result<()> {
         let chunk = Chunk { bytes: std::mem::take(&mut self.buffer), is_last };
-        self.chunks.blocking_send(chunk).map_err(|_| io::ErrorKind::BrokenPipe.into())
+        block_on(self.chunks.send(chunk)).map_err(|_| io::ErrorKind::BrokenPipe.into())
     }
 }
 
@@ -60,8 +61,7 @@ pub(crate) async fn streamed(
 ) -> Result<Response, ApiError> {
     let (sender, mut chunks) = mpsc::channel(QUEUE);
     let mut writer = BodyWriter { buffer: Vec::new(), chunks: sender };
-    let thread = std::thread::Builder::new().name("response".to_owned());
-    thread.spawn(move || write(&mut writer).and_then(|()| writer.send(true))).map_err(|error| {
+    spawn_thread("response", move || drop(write(&mut writer).and_then(|()| writer.send(true)))).map_err(|error| {
         ApiError::new(StatusCode::SERVICE_UNAVAILABLE, format!("cannot start a thread: {error}; try again later"))
     })?;
     let first = chunks.recv().await.ok_or_else(|| {

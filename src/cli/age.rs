@@ -1,12 +1,5 @@
 //! Ages and durations, as short as possible.
 
-use std::time::{SystemTime, UNIX_EPOCH};
-
-/// The wall clock in milliseconds since 1970.
-pub(crate) fn now_ms() -> u64 {
-    SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |time| time.as_millis() as u64)
-}
-
 /// `3m 12s ago`. Clocks differ between machines, so a time in the future counts as now.
 pub(crate) fn ago(since_ms: u64, now_ms: u64) -> String {
     match now_ms.saturating_sub(since_ms) / 1000 {

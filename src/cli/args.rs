@@ -35,7 +35,8 @@ pub(super) fn command() -> Command {
     root(&commands(), &[])
 }
 
-fn parse_and_run(args: &[OsString]) -> Result<Exit, clap::Error> {
+/// Runs the command in the arguments. The error is a usage error, or the help that was requested.
+pub fn parse_and_run(args: &[OsString]) -> Result<Exit, clap::Error> {
     if manual::complete(args)? {
         return Ok(Exit::Ok);
     }

@@ -1,8 +1,9 @@
 //! Asks a person before a large change.
 
-use std::io::{self, BufRead, IsTerminal, Write};
+use std::io::{self, BufRead};
 
 use super::exit::{CommandFailure, Exit, OrExit};
+use super::output::{eprint, is_terminal};
 
 #[derive(clap::Args, Debug)]
 pub(crate) struct ConfirmArgs {
@@ -19,7 +20,7 @@ impl ConfirmArgs {
 
     /// Whether a person can be asked.
     pub(crate) fn asks(&self) -> bool {
-        !self.yes && io::stdin().is_terminal()
+        !self.yes && is_terminal(io::stdin())
     }
 
     /// Asks on the terminal. If the answer is no, the command ends with the message `no`.
@@ -29,7 +30,7 @@ impl ConfirmArgs {
 
     /// Asks on the terminal, and returns whether the answer is yes.
     pub(crate) fn is_accepted(&self, question: &str) -> Result<bool, CommandFailure> {
-        write!(io::stderr(), "{question} [y/N] ").or_exit(Exit::Internal)?;
+        eprint(&format!("{question} [y/N] "));
         let mut answer = String::new();
         io::stdin().lock().read_line(&mut answer).or_exit(Exit::Internal)?;
         Ok(matches!(answer.trim(), "y" | "Y" | "yes"))

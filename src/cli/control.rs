@@ -6,12 +6,14 @@ use std::pin::{Pin, pin};
 
 use clap::Args;
 use serde::de::DeserializeOwned;
+use tokio::runtime::Builder;
 
 use super::exit::{CommandFailure, Exit, OrExit};
 use super::settings;
 use crate::admin::ApiCall;
 use crate::client::{ControlClient, RemoteServer};
 use crate::config::{Config, Overrides};
+use crate::host::simulation;
 use crate::named_file;
 use crate::text::text_of;
 
@@ -94,10 +96,15 @@ pub(crate) fn ask<T, E>(request: impl Future<Output = Result<T, E>>) -> Result<T
 where
     CommandFailure: From<E>,
 {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().or_exit(Exit::Internal)?;
     let mut result = None;
-    // As a trait object, so that the scheduler is compiled once and not for each command.
-    runtime.block_on(pin!(async { result = Some(request.await) }) as Pin<&mut dyn Future<Output = ()>>);
+    {
+        // As a trait object, so that the scheduler is compiled once and not for each command.
+        let request: Pin<&mut dyn Future<Output = ()>> = pin!(async { result = Some(request.await) });
+        match simulation() {
+            Some(simulation) => simulation.block_on(request),
+            None => Builder::new_current_thread().enable_all().build().or_exit(Exit::Internal)?.block_on(request),
+        }
+    }
     Ok(result.expect("the future has completed")?)
 }
 

@@ -2,9 +2,9 @@
 
 use std::error::Error;
 use std::fmt;
-use std::io::Write;
 use std::process::ExitCode;
 
+use super::output::eprint;
 use crate::client::ClientError;
 
 /// The exit codes, which scripts can rely on. They are listed in `--help` and in docs/reference/commands.md.
@@ -72,8 +72,7 @@ impl CommandFailure {
 
     /// Prints the message and returns the exit code.
     pub(crate) fn report(&self) -> Exit {
-        // Standard error may be closed.
-        let _ = writeln!(std::io::stderr(), "grapevine: {self}");
+        eprint(&format!("grapevine: {self}\n"));
         self.exit
     }
 }

@@ -20,14 +20,14 @@ mod table;
 mod version;
 mod zone_arg;
 
-pub(crate) use age::{ago, now_ms, span};
-pub use args::run;
+pub(crate) use age::{ago, span};
+pub use args::{parse_and_run, run};
 pub(crate) use confirm::ConfirmArgs;
 pub(crate) use control::{ControlArgs, JsonArgs, ask};
 pub use exit::Exit;
 pub(crate) use exit::{CommandFailure, OrExit};
 pub(crate) use former_names::with_current_name;
-pub(crate) use output::{Colour, WIDTH, paint, print, print_json, wrap};
+pub(crate) use output::{Colour, WIDTH, eprint, paint, print, print_json, warn, wrap};
 pub(crate) use show::ShowArgs;
 pub(crate) use spec::{CommandSpec, HelpGroup};
 pub(crate) use table::{Alignment, TextTable};

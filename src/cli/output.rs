@@ -1,13 +1,19 @@
-//! Standard output. It is not an error if the reader is gone, as in `grapevine zone list | head -1`.
+//! Standard output and standard error. It is not an error if the reader is gone, as in `grapevine zone list | head -1`.
 
+use std::fmt::Display;
 use std::io::{self, ErrorKind, IsTerminal, Write};
 
 use serde::Serialize;
 
 use super::exit::{CommandFailure, Exit};
+use crate::host::simulation;
 
 /// Writes the text unchanged.
 pub(crate) fn print(text: &str) -> Result<(), CommandFailure> {
+    if let Some(simulation) = simulation() {
+        simulation.write_stdout(text);
+        return Ok(());
+    }
     let mut out = io::stdout().lock();
     match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
         Err(error) if error.kind() != ErrorKind::BrokenPipe => {
@@ -15,6 +21,24 @@ pub(crate) fn print(text: &str) -> Result<(), CommandFailure> {
         }
         _ => Ok(()),
     }
+}
+
+/// Writes the text to standard error, which may be closed.
+pub(crate) fn eprint(text: &str) {
+    match simulation() {
+        Some(simulation) => simulation.write_stderr(text),
+        None => drop(io::stderr().write_all(text.as_bytes())),
+    }
+}
+
+/// Writes a warning to standard error.
+pub(crate) fn warn(warning: impl Display) {
+    eprint(&format!("warning: {warning}\n"));
+}
+
+/// Whether a standard stream is a terminal.
+pub(super) fn is_terminal(stream: impl IsTerminal) -> bool {
+    simulation().is_none() && stream.is_terminal()
 }
 
 /// Writes a value as indented JSON.
@@ -36,7 +60,7 @@ pub(crate) enum Colour {
 
 /// The text in a colour, if standard output is a terminal and `NO_COLOR` is not set.
 pub(crate) fn paint(colour: Colour, text: &str) -> String {
-    let is_plain = !io::stdout().is_terminal() || std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
+    let is_plain = !is_terminal(io::stdout()) || std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
     match colour {
         _ if is_plain => text.to_owned(),
         Colour::Green => format!("\x1b[1;32m{text}\x1b[0m"),

@@ -7,10 +7,10 @@ use std::{fmt, io};
 use hyper::http::request::Builder;
 use hyper::{Method, Request, Uri, header};
 use rustls::pki_types::ServerName;
-use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpStream, UnixStream};
 use tokio_rustls::TlsConnector;
 
+use crate::host::{AnyStream, simulation};
 use crate::resolver::client_config;
 
 /// The port if the URL has none.
@@ -31,11 +31,6 @@ pub struct RemoteServer {
     has_tls: bool,
     token: Option<String>,
 }
-
-/// A connection of either kind.
-pub(crate) trait AnyStream: AsyncRead + AsyncWrite + Unpin + Send {}
-
-impl<S: AsyncRead + AsyncWrite + Unpin + Send> AnyStream for S {}
 
 impl RemoteServer {
     /// Sets the token for requests to this server.
@@ -81,6 +76,9 @@ impl fmt::Display for NodeAddress {
 
 impl NodeAddress {
     pub(crate) async fn connect(&self) -> io::Result<Box<dyn AnyStream>> {
+        if let Some(simulation) = simulation() {
+            return simulation.connect(&self.to_string());
+        }
         let server = match self {
             NodeAddress::Socket(path) => return Ok(Box::new(UnixStream::connect(path).await?)),
             NodeAddress::Server(server) => server,

@@ -13,6 +13,7 @@ use serde::de::DeserializeOwned;
 use super::node_address::{NodeAddress, RemoteServer};
 use crate::admin::{ApiCall, CHANGE_HEADER, ErrorBody, TIMEOUT, UNKNOWN_ROUTE};
 use crate::features::access::Confirmation;
+use crate::host::random;
 
 /// The maximum response size: a list of a few hundred thousand zones.
 const MAX_ANSWER: usize = 256 << 20;
@@ -89,7 +90,7 @@ impl ControlClient {
 
     /// Groups the client's requests into one change in the history, with one undo.
     pub fn in_one_change(self) -> ControlClient {
-        ControlClient { change_key: Some(rand::random()), ..self }
+        ControlClient { change_key: Some(random()), ..self }
     }
 
     /// Sends a request and waits for its response.

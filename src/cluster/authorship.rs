@@ -8,6 +8,7 @@ use data_encoding::HEXLOWER;
 
 use crate::admin::{ApiError, Caller};
 use crate::blocking::without_quote;
+use crate::host::random;
 use crate::inquiry::By;
 use crate::replica::{Authorship, Cause, ClientRequest, EditOrigin, EditSource, HistoryEntry, MAX_SOURCE_TEXT};
 use crate::zone::catalog_name;
@@ -85,7 +86,7 @@ fn short_hash(text: &str) -> String {
 pub(crate) fn source_of(caller: &Caller) -> EditSource {
     // The id depends on the client's name, so that no client can add edits to the change of another.
     let request = caller.change_key().map(|key| ClientRequest {
-        id: format!("{PART}{:08x}:{}", rand::random::<u32>(), short_hash(&format!("{} {key}", caller.who()))),
+        id: format!("{PART}{:08x}:{}", random::<u32>(), short_hash(&format!("{} {key}", caller.who()))),
         hash: [0; 8],
     });
     EditSource { who: caller.who().to_owned(), request, ..EditSource::new(EditOrigin::Api) }
@@ -100,7 +101,7 @@ pub(crate) fn request_of(id: Option<String>, body: &[u8]) -> Result<ClientReques
             return Err(ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message));
         }
         Some(id) => id,
-        None => HEXLOWER.encode(&rand::random::<[u8; 8]>()),
+        None => HEXLOWER.encode(&random::<[u8; 8]>()),
     };
     let hash = *blake3::hash(body).as_bytes().first_chunk().expect("32 bytes have 8");
     Ok(ClientRequest { id: format!("{SET}{id}"), hash })

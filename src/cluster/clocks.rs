@@ -7,10 +7,10 @@ use std::time::Duration;
 
 use super::handle::Cluster;
 use super::members::{ANSWER_TIME, MemberReply};
+use crate::host::wall_ms;
 use crate::inquiry::WallClock;
 use crate::node::NodeStatus;
 use crate::text::span;
-use crate::wall_clock::wall_ms;
 
 /// A clock that differs by more than this is reported. Synchronised clocks differ by milliseconds.
 const MAX_DIFFERENCE_MS: u64 = 5_000;

@@ -5,19 +5,20 @@ use std::time::Duration;
 
 use axum::http::StatusCode;
 use tokio::sync::{mpsc, oneshot};
+use tokio::time::{Instant, sleep};
 
 use super::authorship::source_of;
 use super::members::MemberClient;
 use super::served::served;
 use crate::admin::{ApiError, Caller, Remedy};
 use crate::cluster_state::{Decisions, EntryChange};
+use crate::host::wall_ms;
 use crate::inquiry::ServedZone;
 use crate::node::{Applied, Command, CommandError, Decide, Edit, Inspection, InspectionResult, NodeStatus};
 use crate::ports::{CommandRequest, HistoryRequest, InspectionRequest, Published, StatusHandle};
 use crate::replica::{EditSource, HistoryEntry, HistoryPage, HistoryQuery};
 use crate::tables::{Irreversible, RowChange};
-use crate::wall_clock::wall_ms;
-use crate::zone::{Change, Name};
+use crate::zone::{Change, Name, catalog_name};
 
 /// This node's access to the cluster.
 #[derive(Clone, Debug)]
@@ -159,8 +160,28 @@ impl Cluster {
         *silent = answers.silent;
         silent.is_empty() && answers.replies.iter().all(|(_, there)| *there == Some(version))
     }
+
+    /// Waits until every live member has this node's configuration and list of zones. Returns those that lack them at the end.
+    pub(crate) async fn await_catalog(&self, limit: Duration) -> Vec<String> {
+        let (catalog, end) = (catalog_name(), Instant::now() + limit);
+        loop {
+            let version = served(&self.zones, &catalog);
+            let (status, left) = (self.node_status().await, end.saturating_duration_since(Instant::now()));
+            let replies =
+                self.members.ask_each(&status, |_| ServedZone(catalog.clone()), left.max(LAST_ANSWER_TIME)).await;
+            let behind = replies.into_iter().filter(|it| !it.reply.as_ref().is_ok_and(|there| *there == version));
+            let lagging = Vec::from_iter(behind.map(|it| it.node));
+            if lagging.is_empty() || Instant::now() >= end {
+                return lagging;
+            }
+            sleep(LOOK_AGAIN).await;
+        }
+    }
 }
 
+/// The pause between two requests for the versions of members, and the time that the last one gets.
+const LOOK_AGAIN: Duration = Duration::from_millis(20);
+const LAST_ANSWER_TIME: Duration = Duration::from_millis(200);
 /// How long the node may take for a command. No disk should need as long.
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(30);
 

@@ -25,7 +25,6 @@ mod reports;
 mod served;
 mod status;
 mod tasks;
-mod threads;
 pub(crate) mod versions;
 
 pub(crate) use authorship::{
@@ -61,5 +60,4 @@ pub use status::{
     DecisionReport, Deleted, HealthReport, LagReport, Overview, Process, SoaReport, Status, WaitReport, ZoneReport,
 };
 pub(crate) use tasks::{Ended, Tasks};
-pub(crate) use threads::spawn_blocking;
 pub(crate) use versions::{blocking, delta_lines, difference, versions};

@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use axum::http::StatusCode;
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::mpsc;
 
 use super::handle::Cluster;
-use super::threads::spawn_blocking;
 use crate::admin::ApiError;
+use crate::host::spawn_blocking;
 use crate::master::record_to_text;
 use crate::node::CommandError;
-use crate::ports::HistoryRequest;
+use crate::ports::{HistoryRequest, read_history};
 use crate::replica::{
     HistoryEntry, HistoryPage, HistoryQuery, HistoryWalk, Unreachable, remove_former_alias_addresses,
     without_alias_addresses,
@@ -55,10 +55,7 @@ pub(crate) async fn versions(cluster: &Cluster, origin: &Name, wanted: &[Option<
 
 /// Requests entries from the store, and waits for them.
 fn page(history: &mpsc::Sender<HistoryRequest>, zone: &Name, older_than: Option<u64>) -> Result<HistoryPage, ApiError> {
-    let (reply, answer) = oneshot::channel();
-    let query = HistoryQuery { zone: Some(zone.clone()), older_than, limit: STRIDE };
-    history.blocking_send((query, reply)).map_err(|_| ApiError::stopping())?;
-    Ok(answer.blocking_recv().map_err(|_| ApiError::stopping())??)
+    Ok(read_history(history, HistoryQuery { zone: Some(zone.clone()), older_than, limit: STRIDE })?)
 }
 
 /// The state of the search.

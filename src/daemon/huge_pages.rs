@@ -11,8 +11,8 @@ use std::time::Duration;
 use rustix::thread::{disable_transparent_huge_pages, transparent_huge_pages_are_disabled};
 use tokio::time::sleep;
 
-use crate::cluster::spawn_blocking;
 use crate::config::Config;
+use crate::host::spawn_blocking;
 use crate::ports::Published;
 use crate::store::Store;
 

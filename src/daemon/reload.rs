@@ -39,7 +39,8 @@ pub(super) struct Reload {
     pub(super) service: watch::Sender<Vec<IpAddr>>,
     pub(super) servers: LiveSettings,
     pub(super) locator: watch::Sender<LocatorSettings>,
-    pub(super) log: LogLevel,
+    /// `None` if the process has other nodes too.
+    pub(super) log: Option<LogLevel>,
     /// The files that other programs replace, as they were when they were last looked at.
     pub(super) files: Vec<ReplacedFile>,
     /// The addresses of the node that an interface may lack.
@@ -110,7 +111,7 @@ impl Reload {
             Ok(Some(count)) => changed.push(format!("the cluster's keys, now {count}")),
             Err(error) => tracing::error!("the cluster's keys stay as they were: {error:#}"),
         }
-        if let Err(error) = self.log.change(&config.log.level) {
+        if let Some(Err(error)) = self.log.as_ref().map(|log| log.change(&config.log.level)) {
             tracing::error!("the log level stays as it was: {error:#}");
         }
         let fixed = self.started.changes_to(&config).into_iter().filter(|change| !change.setting.is_live);

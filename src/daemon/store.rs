@@ -2,17 +2,18 @@
 
 use std::io::{self, BufWriter};
 use std::sync::Arc;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
 use anyhow::Context;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio_util::sync::CancellationToken;
 
-use crate::cluster::{Ended, spawn_blocking};
+use crate::cluster::Ended;
 use crate::config::Config;
 use crate::dnssec::Signer;
+use crate::host::{spawn_blocking, wall_ms};
 use crate::ports::{BackupRequest, HistoryRequest};
-use crate::replica::{Facts, FileNote, StoredState};
+use crate::replica::{Facts, StoredState};
 use crate::store::{BackupHead, KnownCluster, PeerRecord, Retention, SnapshotReply, Store, Writer};
 
 /// The size of the pieces in which a backup is sent.
@@ -21,19 +22,8 @@ const BACKUP_PIECE: usize = 256 << 10;
 /// How often the record of the peers is compared with the signed zones.
 const RECORD_AGAIN: Duration = Duration::from_secs(1);
 
-/// The open store, and the facts about it that the start needs.
-pub(super) struct Storage {
-    pub(super) store: Store,
-    /// The store's notes about zone files.
-    pub(super) notes: Vec<FileNote>,
-    /// Whether the node has no zones and needs those of its files.
-    pub(super) is_offer_wanted: bool,
-    /// The cluster that the node was in, if it has lost its store.
-    pub(super) former: KnownCluster,
-}
-
-/// Opens the store, and reads its content.
-pub(super) fn open(config: &Config) -> anyhow::Result<(Storage, StoredState)> {
+/// Opens the store, and reads its content. If that is lost, it also returns the cluster that the node was in.
+pub(super) fn open(config: &Config) -> anyhow::Result<(Store, StoredState, KnownCluster)> {
     std::fs::create_dir_all(&config.zones)
         .with_context(|| format!("zone directory {} cannot be made", config.zones.display()))?;
     let (mut store, mut saved) = Store::open(&config.data)?;
@@ -42,10 +32,8 @@ pub(super) fn open(config: &Config) -> anyhow::Result<(Storage, StoredState)> {
     let history = config.history;
     let keep_ms = u64::try_from(history.keep.as_millis()).unwrap_or(u64::MAX / 2);
     store.retain(Retention { keep_ms, edits: history.edits.into(), bytes: history.bytes });
-    let (is_offer_wanted, notes) = (!saved.facts.initialised, saved.file_notes.clone());
-    let former = if is_offer_wanted { peer_record(config).read() } else { KnownCluster::default() };
-    saved.former_peers.clone_from(&former.peers);
-    Ok((Storage { store, notes, is_offer_wanted, former }, saved))
+    let former = if saved.facts.initialised { KnownCluster::default() } else { peer_record(config).read() };
+    Ok((store, saved, former))
 }
 
 /// The record of this node's peers outside the store.
@@ -110,7 +98,7 @@ pub(super) async fn back_up(
         let (reply, snapshot) = oneshot::channel();
         snapshots.send(reply).await?;
         let snapshot = snapshot.await?;
-        let taken_ms = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_millis() as u64;
+        let taken_ms = wall_ms();
         let head = BackupHead::new(taken_ms, &node, &cluster);
         let written = spawn_blocking(move || {
             let mut out = BufWriter::with_capacity(BACKUP_PIECE, BodyWriter(&pieces));

@@ -7,8 +7,9 @@
 use std::time::Duration;
 
 use anyhow::anyhow;
+use futures_util::stream::{self, BoxStream, StreamExt};
 use tokio::runtime::Handle;
-use tokio::signal::unix::{Signal, SignalKind, signal};
+use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::{JoinError, JoinSet};
 use tokio::time::{MissedTickBehavior, interval, timeout};
 use tokio_util::sync::CancellationToken;
@@ -24,25 +25,32 @@ const LOOK_EVERY: Duration = Duration::from_secs(2);
 /// How long to wait for the error that caused a task to end.
 const CAUSE_TIME: Duration = Duration::from_secs(1);
 
-/// The signals that the daemon handles.
-pub(super) struct Signals {
-    terminate: Signal,
-    interrupt: Signal,
-    hangup: Signal,
-    /// SIGUSR1 and SIGUSR2. Without a handler they would end the process.
-    user: [Signal; 2],
+/// The meaning of a signal.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Signal {
+    Stop,
+    Reload,
+    /// Without a handler, the signal with this name would end the process.
+    Ignored(&'static str),
 }
 
-impl Signals {
-    /// Handles these signals from now on.
-    pub(super) fn listen() -> std::io::Result<Signals> {
-        Ok(Signals {
-            terminate: signal(SignalKind::terminate())?,
-            interrupt: signal(SignalKind::interrupt())?,
-            hangup: signal(SignalKind::hangup())?,
-            user: [signal(SignalKind::user_defined1())?, signal(SignalKind::user_defined2())?],
-        })
-    }
+/// The signals that the daemon gets.
+pub(super) type Signals = BoxStream<'static, Signal>;
+
+/// Handles the signals of the process from now on.
+pub(super) fn listen_to_signals() -> std::io::Result<Signals> {
+    let listen = |(kind, meaning)| {
+        let mut signal = signal(kind)?;
+        Ok(stream::poll_fn(move |context| signal.poll_recv(context)).map(move |()| meaning))
+    };
+    let all = [
+        (SignalKind::terminate(), Signal::Stop),
+        (SignalKind::interrupt(), Signal::Stop),
+        (SignalKind::hangup(), Signal::Reload),
+        (SignalKind::user_defined1(), Signal::Ignored("SIGUSR1")),
+        (SignalKind::user_defined2(), Signal::Ignored("SIGUSR2")),
+    ];
+    Ok(stream::select_all(all.map(listen).into_iter().collect::<std::io::Result<Vec<_>>>()?).boxed())
 }
 
 /// All tasks of the daemon.
@@ -75,18 +83,17 @@ impl Supervisor {
     }
 
     async fn watch(&mut self, mut signals: Signals, reload: &mut Reload) -> anyhow::Result<()> {
-        let [first, second] = &mut signals.user;
         let mut look = interval(LOOK_EVERY);
         look.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             tokio::select! {
-                _ = signals.terminate.recv() => return Ok(()),
-                _ = signals.interrupt.recv() => return Ok(()),
-                _ = signals.hangup.recv() => reload.run(),
+                signal = signals.next() => match signal {
+                    Some(Signal::Stop) | None => return Ok(()),
+                    Some(Signal::Reload) => reload.run(),
+                    Some(Signal::Ignored(name)) => tracing::info!("{name} does nothing here; SIGHUP reloads the configuration"),
+                },
                 _ = look.tick() => reload.look(),
                 Some(settings) = reload.to_use.recv() => reload.follow(settings),
-                _ = first.recv() => tracing::info!("SIGUSR1 does nothing here; SIGHUP reloads the configuration"),
-                _ = second.recv() => tracing::info!("SIGUSR2 does nothing here; SIGHUP reloads the configuration"),
                 Some(ended) = self.servers.join_next() => return Err(self.cause(ended).await),
                 Some(ended) = self.tasks.running.join_next() => return Err(self.cause(ended).await),
             }

@@ -18,6 +18,7 @@ use super::service_manager;
 use crate::cluster::Ended;
 use crate::config::Config;
 use crate::files::{DeclaredPaths, DirectoryOptions, FilesError, OldTexts, ZoneFiles};
+use crate::host::spawn_blocking_in;
 use crate::metrics::Metrics;
 use crate::ports::{
     BarrierRequest, CommandRequest, DecisionRequest, FilesHandle, FirstText, Published, SharingPort, VersionRequest,
@@ -216,7 +217,7 @@ impl FilesTask {
                 (self.start.config.include.clone(), self.start.notes.clone(), self.start.stored.clone());
             let (metrics, is_new) = (self.start.metrics.clone(), self.start.is_offer_wanted);
             let (listed, cluster, declared) = (Arc::clone(listed), Arc::clone(&self.start.cluster), declared.clone());
-            opening.spawn_blocking(move || {
+            spawn_blocking_in(&mut opening, move || {
                 let (zones, include, cache, notes, stored) = (&*zones, &include[..], &*cache, &notes[..], &*stored);
                 let options = DirectoryOptions {
                     node: &node,

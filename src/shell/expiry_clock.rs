@@ -3,7 +3,9 @@
 //! A wrong wall clock must not delete them. So this clock continues from the newest stored time at the pace of the monotonic
 //! clock, and adopts the wall clock only after that has run without a step for a while. It never decides what a search shows.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
+
+use tokio::time::Instant;
 
 /// How long the wall clock must run without a step until it is trusted: time for NTP or an operator to correct it.
 const SETTLE: Duration = Duration::from_secs(86_400);

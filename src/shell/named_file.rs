@@ -6,9 +6,12 @@ use std::io::{self, Error, ErrorKind, Read};
 use std::os::fd::AsFd;
 use std::os::unix::fs::{FileTypeExt, OpenOptionsExt};
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
+use tokio::time::Instant;
+
+use crate::host::simulation;
 
 /// The most bytes from a device. People type and paste less into a terminal, and `/dev/zero` gives more.
 const DEVICE_BYTES: u64 = 1 << 20;
@@ -25,6 +28,9 @@ pub fn read(path: &Path, most: u64) -> io::Result<Vec<u8>> {
 
 /// Reads standard input for a command.
 pub fn read_stdin(most: u64) -> io::Result<Vec<u8>> {
+    if let Some(simulation) = simulation() {
+        return Ok(simulation.read_stdin());
+    }
     let input = File::from(io::stdin().as_fd().try_clone_to_owned()?);
     collect(&input, &input, most)
 }

@@ -10,7 +10,7 @@ use grapevine::audit::AuditJournal;
 use grapevine::cluster::{Cluster, JobResults, MemberClient, OwnReport, Parts, Process, Registry};
 use grapevine::config::SettingError;
 use grapevine::dnssec::Signer;
-use grapevine::encryption::{KeyChange, KeySealer, KeyText};
+use grapevine::encryption::{KeyChange, KeySealer};
 use grapevine::features::Features;
 use grapevine::features::devices::KnownDevices;
 use grapevine::features::encryption::{ClusterKeys, ClusterKeysError};
@@ -261,10 +261,6 @@ impl ClusterKeys for WithoutKeys {
         Err(ClusterKeysError::NoKey)
     }
 
-    fn generate(&self) -> Result<KeyText, ClusterKeysError> {
-        Err(ClusterKeysError::NoKey)
-    }
-
     fn change(&self, _: &KeyChange) -> Result<(), ClusterKeysError> {
         Err(ClusterKeysError::NoKey)
     }
@@ -316,7 +312,7 @@ pub(crate) fn admin(zones: Vec<ZoneStatus>, stop: CancellationToken) -> (Registr
         .provide(Arc::new(Logins::new(sealer.clone())))
         .provide(Arc::new(WebCertificates::new(sealer.clone(), String::new(), Vec::new())))
         .provide(sealer)
-        .provide(QueryStore::start(None, metrics.clone()).expect("a thread"))
+        .provide(QueryStore::new(None, metrics.clone()))
         .provide(metrics)
         .provide(Arc::<AuditJournal>::default())
         .provide(Arc::new(KnownDevices::new().0))

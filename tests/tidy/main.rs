@@ -32,8 +32,18 @@ const IMPURE: &[(&[&str], &str)] = &[
     (&["rand::rng", "rand::random", "OsRng", "SysRng"], "it has no global randomness: take a seeded generator"),
 ];
 
+/// Sources of time, randomness and threads that the simulator cannot replace, and what to use instead.
+const UNSIMULATED: &[(&[&str], &str)] = &[
+    (&["SystemTime::now"], "`host::system_time`"),
+    (&["std::time::Instant"], "`tokio::time::Instant`"),
+    (&["rand::rng", "rand::random", "OsRng", "SysRng"], "`host::random`"),
+    (&["task::spawn_blocking"], "`host::spawn_blocking`"),
+];
+/// The code that may use them: the module `host` itself, and the timers that quinn requires.
+const USES_HOST: [&str; 2] = ["src/shell/host/", "src/shell/serve/quic.rs"];
+
 /// The modules that all may name, except those that they need themselves.
-const SHARED: [&str; 3] = ["clock", "net", "text"];
+const SHARED: [&str; 4] = ["clock", "host", "net", "text"];
 
 /// Modules whose types are stored, or sent to other nodes, in the encoding of `codec`.
 const ENCODED: &[&str] = &[
@@ -224,10 +234,8 @@ fn check(sources: &[Source]) -> Vec<Complaint> {
                 if let Some(advice) = arrow(&table, module, path) {
                     complain(*line, advice);
                 }
-                if source.path.starts_with(CORE)
-                    && let Some(advice) = impurity(path)
-                {
-                    complain(*line, format!("the core must not use `{path}`: {advice}"));
+                if let Some(advice) = forbidden(&source.path, path) {
+                    complain(*line, advice);
                 }
             }
         }
@@ -301,10 +309,15 @@ fn arrow(table: &BTreeMap<&str, Vec<&str>>, module: &str, path: &str) -> Option<
     })
 }
 
-/// What is wrong with a path in the core.
-fn impurity(path: &str) -> Option<&'static str> {
-    let has = |name: &str| format!("::{path}::").contains(&format!("::{name}::"));
-    IMPURE.iter().find(|(names, _)| names.iter().any(|name| has(name))).map(|(_, advice)| *advice)
+/// Why a file must not use a path, if it is impure in the core, or bypasses the simulator elsewhere.
+fn forbidden(file: &str, path: &str) -> Option<String> {
+    let has = |name: &&str| format!("::{path}::").contains(&format!("::{name}::"));
+    let find = |rules: &[(&[&str], &'static str)]| rules.iter().find(|(names, _)| names.iter().any(has)).map(|it| it.1);
+    if file.starts_with(CORE) {
+        return find(IMPURE).map(|advice| format!("the core must not use `{path}`: {advice}"));
+    }
+    let instead = find(UNSIMULATED).filter(|_| !USES_HOST.iter().any(|start| file.starts_with(start)))?;
+    Some(format!("a seed of the simulator cannot replay `{path}`: use {instead}"))
 }
 
 /// The words in the names of golden values, see `src/core/codec/golden.rs`.
@@ -464,6 +477,8 @@ fn code_that_breaks_a_rule_is_refused() {
             "daemon",
         ),
         ("src/core/zone/a.rs", "//! x\nuse std::time::Instant;\n", 2, "take `Now`"),
+        ("src/daemon.rs", "//! x\nuse std::time::{Duration, Instant};\n", 2, "use `tokio::time::Instant`"),
+        ("src/daemon.rs", "//! x\nfn f() { SystemTime::now(); }\n", 2, "use `host::system_time`"),
         ("src/core/zone/a.rs", "//! x\nuse std::{fmt, fs};\n", 2, "no files"),
         ("src/core/master/a.rs", "//! x\nfn f() { std::fs::read(p); }\n", 2, "no files"),
         ("src/core/zone/a.rs", "//! x\nuse rand::{Rng, rng};\n", 2, "seeded generator"),
@@ -503,7 +518,7 @@ fn code_that_keeps_the_rules_is_accepted() {
         ],
         &[("src/core/zone/a.rs", &tested)],
         &[("src/core/zone/a.rs", stored), ("tests/formats/store-4/pages.txt", "Page, empty = 00\n")],
-        &[("src/daemon.rs", "//! x\nuse crate::zone::Name;\nuse std::time::Instant;\n")],
+        &[("src/daemon.rs", "//! x\nuse crate::zone::Name;\nuse tokio::time::Instant;\n")],
         &[("docs/a.md", "The lifetime of a listener; everything else is alive.\n")],
     ] {
         assert_eq!(complaints_about(files), Vec::<String>::new());

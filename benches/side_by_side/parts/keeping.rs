@@ -57,7 +57,7 @@ fn searches(directory: &Path, report: &mut Report) -> io::Result<()> {
         directory: directory.join("queries"),
         ..QuerySettings::default()
     };
-    let store = QueryStore::start(None, Arc::new(Metrics::default()))?;
+    let store = QueryStore::new(None, Arc::new(Metrics::default())).start()?;
     store.configure(settings.clone());
     fill(&store);
     store.write();
@@ -67,7 +67,7 @@ fn searches(directory: &Path, report: &mut Report) -> io::Result<()> {
     // As root, the first search has to read from the disk.
     let _ = std::fs::write("/proc/sys/vm/drop_caches", "1");
 
-    let store = QueryStore::start(None, Arc::new(Metrics::default()))?;
+    let store = QueryStore::new(None, Arc::new(Metrics::default())).start()?;
     store.configure(settings);
     let rare = Some(WantedNames::Below(name(NAMES - 7)));
     let client = Some(WantedClients { networks: vec![address(CLIENTS - 9).into()], ..WantedClients::default() });

@@ -62,7 +62,7 @@ fn secrets() -> Arc<Secrets> {
 }
 
 fn sealer() -> Sealer {
-    Sealer::new(secrets()).expect("randomness")
+    Sealer::new(secrets())
 }
 
 fn address(text: &str) -> SocketAddr {

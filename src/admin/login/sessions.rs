@@ -7,6 +7,7 @@ use std::time::Duration;
 use crate::access::EndedSessions;
 use crate::cluster_state::Decisions;
 use crate::encryption::KeySealer;
+use crate::host::random;
 use crate::users::User;
 
 /// The cookie's name.
@@ -39,7 +40,7 @@ pub(crate) struct ValidSession<'d> {
 
 impl Sessions {
     pub(crate) fn new(sealer: Arc<KeySealer>) -> Sessions {
-        Sessions { sealer, own: KeySealer::new(vec![rand::random()]) }
+        Sessions { sealer, own: KeySealer::new(vec![random()]) }
     }
 
     /// The sealer for cookies. Without a cluster key, anyone could decrypt what the cluster's sealer encrypts.

@@ -22,11 +22,11 @@ use crate::blocking::POLICY_ZONE;
 use crate::cluster::{Cluster, Registry};
 use crate::cluster_state::ClusterSnapshot;
 use crate::features::encryption::ClusterKeys;
+use crate::host::wall_ms;
 use crate::metrics::Metrics;
 use crate::ports::CredentialCheck;
 use crate::text::shell_words;
 use crate::users::{Token, TokenScope, User};
-use crate::wall_clock::wall_ms;
 use crate::zone::Name;
 
 /// The permission that a request needs.

@@ -2,6 +2,7 @@
 
 pub(super) mod connections;
 pub(crate) mod control;
+pub(super) mod direct;
 pub(crate) mod gate;
 pub(crate) mod http;
 mod name_constraints;

@@ -8,7 +8,7 @@ use std::collections::{HashMap, HashSet};
 use std::io;
 use std::net::IpAddr;
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::{Duration, UNIX_EPOCH};
+use std::time::Duration;
 
 use data_encoding::BASE64;
 use p256::SecretKey;
@@ -28,6 +28,7 @@ use tokio_rustls::TlsAcceptor;
 
 use super::name_constraints::{LOCALHOST, PermittedNames};
 use crate::encryption::KeySealer;
+use crate::host::unix_time;
 
 /// The rotation period of a certificate. It is valid for two periods, because of clock skew and consoles that stay
 /// open.
@@ -193,7 +194,7 @@ impl WebCertificates {
 
     /// The certificate for a name or an address.
     fn of(&self, name: &str) -> Option<Arc<CertifiedKey>> {
-        let now = UNIX_EPOCH.elapsed().unwrap_or_default();
+        let now = unix_time();
         let period = now.as_secs() / PERIOD.as_secs();
         let subject = Subject { name: name.to_ascii_lowercase(), period, root: self.root()? };
         let kept = || self.kept.lock().unwrap_or_else(PoisonError::into_inner);

@@ -13,10 +13,10 @@ use tokio_util::sync::CancellationToken;
 use super::job::{Job, Owner};
 use super::results::{JobResults, JobStatus};
 use crate::cluster::handle::Cluster;
+use crate::host::wall_ms;
 use crate::jobs::Schedule;
 use crate::pace::pause_after;
 use crate::ports::{RecentStatus, StatusScope};
-use crate::wall_clock::wall_ms;
 
 /// How often the runner checks for new zones, new members and due keys.
 const TICK: Duration = Duration::from_millis(250);

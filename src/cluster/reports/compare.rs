@@ -9,10 +9,10 @@ use tokio::time::Instant;
 use super::lag::{Lag, cause};
 use super::state::Reports;
 use crate::cluster::served::served;
+use crate::host::wall_ms;
 use crate::inquiry::{NamedRequest, ServedZone};
 use crate::node::{MemberStatus, NodeStatus};
 use crate::report::DiskFault;
-use crate::wall_clock::wall_ms;
 use crate::zone::{Name, serial_gt, served_serial};
 
 /// The maximum number of zones in which a member is compared. If more differ, the cause is the same.

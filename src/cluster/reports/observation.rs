@@ -8,9 +8,9 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::lag::Lag;
+use crate::host::wall_ms;
 use crate::node::MemberStatus;
 use crate::report::{NodeReport, NodeVitals};
-use crate::wall_clock::wall_ms;
 
 /// The latest observation of each live member, by its gossip address.
 #[derive(Debug, Default)]

@@ -8,10 +8,10 @@ use tokio::time::Instant;
 use super::observation::{Sample, epoch_of};
 use super::state::Reports;
 use crate::cluster::members::ANSWER_TIME;
+use crate::host::wall_ms;
 use crate::inquiry::{AskError, CurrentVitals, FullReport, MemberRequest};
 use crate::node::{MemberStatus, NodeStatus};
 use crate::report::NodeReport;
-use crate::wall_clock::wall_ms;
 
 /// After this time the connection to a member may be closed, and a first request would measure its handshake.
 const WARM: Duration = Duration::from_secs(20);

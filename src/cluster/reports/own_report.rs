@@ -5,9 +5,9 @@ use std::sync::Arc;
 use tokio::sync::{Mutex, mpsc};
 use tokio::time::Instant;
 
+use crate::host::wall_ms;
 use crate::node::Event;
 use crate::report::NodeReport;
-use crate::wall_clock::wall_ms;
 
 /// The last report, and the channel to membership for the next one.
 #[derive(Debug)]

@@ -8,9 +8,9 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::own_report::LastReport;
 use super::state::Reports;
+use crate::host::wall_ms;
 use crate::node::{Event, Inspection, InspectionResult};
 use crate::report::{CAPABILITIES, DiskFault, NodeDetails, NodeReport};
-use crate::wall_clock::wall_ms;
 
 /// How often the facts without a notification are read, such as the state of upstreams.
 const POLL: Duration = Duration::from_millis(500);

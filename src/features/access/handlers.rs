@@ -13,6 +13,7 @@ use crate::access::{AccessRule, Rule, RuleError, TsigKey};
 use crate::admin::api_request::{ApiRequest, get, post_body};
 use crate::admin::{ApiError, Caller};
 use crate::cluster_state::EntryChange;
+use crate::host::random;
 use crate::tables::RowChange;
 use crate::zone::Name;
 
@@ -86,7 +87,7 @@ pub(crate) async fn add_keys(
         let algorithm = request.algorithm.map(|text| {
             text.parse().map_err(|_| bad(format!("algorithm {text} is unknown; use hmac-sha256 or hmac-sha512")))
         });
-        keys.push(TsigKey::generate(name, algorithm.transpose()?, rand::random()));
+        keys.push(TsigKey::generate(name, algorithm.transpose()?, random()));
     }
     let added = keys.iter().map(SharedKey::from).collect();
     shared.cluster.decide_for_all(EntryChange::AddKeys(keys), &caller).await?;

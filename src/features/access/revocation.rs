@@ -21,11 +21,11 @@ use crate::admin::{ApiError, Caller};
 use crate::cluster::jobs::{Job, Owner};
 use crate::cluster::{CommandFailed, others};
 use crate::cluster_state::{ClusterSnapshot, EntryChange};
+use crate::host::wall_ms;
 use crate::inquiry::{ApplyRevocations, StoreRemoval};
 use crate::node::{Command, CommandError, Decide, MemberStatus, NodeStatus};
 use crate::replica::{EditOrigin, EditSource};
 use crate::tables::{ChangeRefused, TableError};
-use crate::wall_clock::wall_ms;
 
 /// How long this node's disk may take before another member is asked to store a revocation.
 const DISK_TIME: Duration = Duration::from_secs(10);

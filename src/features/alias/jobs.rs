@@ -12,10 +12,10 @@ use crate::clock::Now;
 use crate::cluster::jobs::{Job, Owner};
 use crate::cluster::{Cluster, CommandFailed};
 use crate::cluster_state::ClusterSnapshot;
+use crate::host::wall_ms;
 use crate::jobs::Limits;
 use crate::observation::{AliasObservation, Observation, replace_observations};
 use crate::replica::following_zones;
-use crate::wall_clock::wall_ms;
 use crate::zone::{Alias, Name, Zone, ZoneSet};
 
 /// The most aliases that are updated concurrently, and thus in one version.

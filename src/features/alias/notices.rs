@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
-use std::time::{Duration, UNIX_EPOCH};
+use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
@@ -10,6 +10,7 @@ use super::state::AliasFeature;
 use crate::admin::Caller;
 use crate::cluster::Gauge;
 use crate::cluster_state::ClusterSnapshot;
+use crate::host::unix_time;
 use crate::node::Applied;
 use crate::observation::{AliasObservation, AliasTarget, NameAddresses};
 use crate::replica::following_zones;
@@ -135,7 +136,7 @@ impl AliasFeature {
 
     /// The problem with an alias's target, and the reason if it is not resolved externally.
     fn alias_problem(&self, zones: &ZoneSet, zone: &Zone, alias: &Alias, note: &AliasObservation) -> Option<String> {
-        let problem = problem(zone, alias, note, UNIX_EPOCH.elapsed().unwrap_or_default())?;
+        let problem = problem(zone, alias, note, unix_time())?;
         let resolver = self.resolver.get().filter(|_| zones.find(alias.target.as_wire()).is_none());
         let why = resolver.and_then(|resolver| resolver.reason_for_own_answer(&alias.target, RecordType::A));
         Some(match why {

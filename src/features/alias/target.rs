@@ -11,10 +11,10 @@ use tokio::sync::Semaphore;
 
 use crate::alias::{AliasEnd, TargetLook, alias_end, is_of_other_view};
 use crate::cluster_state::ClusterSnapshot;
+use crate::host::wall_ms;
 use crate::observation::OwnName;
 use crate::resolver::{FoundAddresses, ResolverSlot, by_system, real_addresses};
 use crate::serve::ClientAnswers;
-use crate::wall_clock::wall_ms;
 use crate::zone::{Alias, Name, RecordType, ViewName};
 
 /// The TTL of answers that carry none, such as those of the system resolver.

@@ -9,7 +9,8 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use serde::Serialize;
 
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ask, now_ms, print, print_json};
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ask, print, print_json};
+use crate::host::wall_ms;
 use crate::store::{Backup, BackupError, BackupHead, BackupZone, StoreSnapshot};
 
 /// How many zones are listed; JSON has them all.
@@ -99,7 +100,7 @@ fn write(args: &BackupArgs, part: &Path) -> Result<(), CommandFailure> {
     let file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(part).map_err(failed)?;
     let mut out = BufWriter::new(file);
     match &args.data {
-        Some(data) => StoreSnapshot::of_directory(data)?.write(&BackupHead::new(now_ms(), "", ""), &mut out)?,
+        Some(data) => StoreSnapshot::of_directory(data)?.write(&BackupHead::new(wall_ms(), "", ""), &mut out)?,
         None => ask(args.control.client()?.backup(&mut |bytes| out.write_all(bytes)))?,
     }
     let file = out.into_inner().map_err(|error| failed(error.into_error()))?;

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, PoisonError};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use axum::Json;
 use axum::extract::State;
 use serde::{Deserialize, Serialize};
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 use super::change::bad;
 use super::lists::services::download_services;
@@ -17,7 +17,7 @@ use crate::admin::api_request::{ApiRequest, get};
 use crate::blocking::{
     BlockingChange, ListDraft, REWRITING_FILTERS, SERVICES_FILE, Schedule, WantedFilter, is_short_name, without_quote,
 };
-use crate::cluster::spawn_blocking;
+use crate::host::spawn_blocking;
 
 /// How long a download of the registry is reused, and a failed one.
 const KEEP: Duration = Duration::from_secs(3600);

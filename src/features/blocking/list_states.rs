@@ -10,9 +10,9 @@ use crate::admin::{ApiError, Caller, Remedy};
 use crate::blocking::{ListState, list_origin};
 use crate::cluster::{Answers, ClusterFacts, Notice, Problem};
 use crate::encryption::LockedUrl;
+use crate::host::wall_ms;
 use crate::inquiry::ListStates;
 use crate::node::NodeStatus;
-use crate::wall_clock::wall_ms;
 
 /// How long a list may fail to refresh before a notice appears, in milliseconds.
 const QUIET_MS: u64 = 3 * 86_400_000;

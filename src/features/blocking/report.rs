@@ -20,8 +20,8 @@ use crate::blocking::{
 };
 use crate::cluster::versions;
 
+use crate::host::wall_ms;
 use crate::tables::IgnoredRecord;
-use crate::wall_clock::wall_ms;
 use crate::zone::Name;
 
 /// The blocking configuration, without the names.

@@ -5,12 +5,12 @@ use std::net::{Ipv6Addr, SocketAddr, UdpSocket};
 
 use rustls::pki_types::ServerName;
 use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
-use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout_at};
 use tokio_rustls::TlsConnector;
 
 use super::certificate::{handshake_failure, tls_config};
 use crate::checks::ProbeTarget;
+use crate::host::connect;
 use crate::observation::ProbeFailure;
 use crate::zone::{Probe, ProbeProtocol};
 
@@ -32,7 +32,7 @@ pub(super) enum ProbeError {
 pub(super) async fn probe(target: &ProbeTarget) -> Result<(), ProbeError> {
     let (probe, end) = (&*target.probe, Instant::now() + target.timeout());
     let address = SocketAddr::new(target.address, probe.port);
-    let connected = timeout_at(end, TcpStream::connect(address)).await.map_err(|_| ProbeFailure::ConnectTimeout)?;
+    let connected = timeout_at(end, connect(address)).await.map_err(|_| ProbeFailure::ConnectTimeout)?;
     let stream = connected.map_err(|error| connect_error(error, address))?;
     let host = probe.host.as_deref().unwrap_or_default();
     let exchange = async {

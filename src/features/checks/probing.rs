@@ -12,10 +12,10 @@ use super::probe::{ProbeError, probe};
 use super::state::{ChecksFeature, ProbeSockets};
 use crate::checks::{Probers, TargetId, Vote};
 use crate::clock::Now;
+use crate::host::wall_ms;
 use crate::node::NodeStatus;
 use crate::pace::pause_after;
 use crate::ports::{RecentStatus, StatusScope};
-use crate::wall_clock::wall_ms;
 
 /// How often the zones and the members are read.
 const READ_EVERY: Duration = Duration::from_millis(250);

@@ -1,10 +1,10 @@
 //! The state and the dependencies of the web console.
 
 use std::sync::Arc;
-use std::time::Instant;
 
 use axum::extract::State;
 use tokio::sync::Mutex;
+use tokio::time::Instant;
 
 use super::assets::Assets;
 use crate::cluster::{Cluster, Component, Parts};

@@ -4,11 +4,11 @@ use std::net::IpAddr;
 
 use super::handlers::{DEVICES, DeviceReport, FORGET_DEVICE, NAME_DEVICE, NameDevice};
 use crate::cli::{
-    Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, ShowArgs, TextTable, ago, ask, now_ms, print, print_json,
-    wrap,
+    Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, ShowArgs, TextTable, ago, ask, print, print_json, wrap,
 };
 use crate::features::blocking::commands::policy_zone::change;
 use crate::features::blocking::told;
+use crate::host::wall_ms;
 
 /// The most addresses that a line of the table shows. Phones have many.
 const MAX_SHOWN: usize = 3;
@@ -74,7 +74,7 @@ pub(crate) fn run(args: &DeviceArgs) -> Result<Exit, CommandFailure> {
                 let shortened = lists.into_iter().filter(|(_, all, shown)| all.len() > *shown);
                 let all: String =
                     shortened.map(|(kind, all, _)| format!("{kind} addresses: {}\n", all.join(" "))).collect();
-                render(&[device], now_ms()) + &all
+                render(&[device], wall_ms()) + &all
             })
         }
         Some(DeviceCommand::Set(args)) => {
@@ -94,7 +94,7 @@ fn list(args: &DeviceListArgs) -> Result<Exit, CommandFailure> {
     if report.devices.is_empty() {
         print("no device has sent a query yet\n")?;
     } else {
-        print(&render(&report.devices, now_ms()))?;
+        print(&render(&report.devices, wall_ms()))?;
     }
     if !report.notes.is_empty() {
         print(&format!("\n{}", report.notes.iter().map(|note| wrap(note, "  ")).collect::<String>()))?;

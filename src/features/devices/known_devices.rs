@@ -4,7 +4,7 @@ use std::hash::BuildHasher;
 use std::net::IpAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
-use std::time::{Duration, UNIX_EPOCH};
+use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use hashbrown::{DefaultHashBuilder, HashMap};
@@ -14,6 +14,7 @@ use tokio::time::timeout;
 use super::neighbour_lookup::NeighbourLookup;
 use crate::answer::{FindsDevices, NotYetKnown};
 use crate::devices::{AddressEnd, ClientDevice, DeviceIndex, DeviceTable, Sighting};
+use crate::host::unix_time;
 use crate::net::HardwareAddress;
 use crate::netlink::ask_for;
 use crate::ports::DeviceLookup;
@@ -337,7 +338,7 @@ fn has_address(sorted: &[Sighting], address: IpAddr) -> bool {
 
 /// The time in seconds since 1970.
 pub(super) fn now_s() -> u64 {
-    UNIX_EPOCH.elapsed().unwrap_or_default().as_secs()
+    unix_time().as_secs()
 }
 
 impl DeviceIndex for KnownDevices {

@@ -3,7 +3,9 @@
 
 use std::collections::HashSet;
 use std::net::IpAddr;
-use std::time::{Duration, Instant};
+use std::time::Duration;
+
+use tokio::time::Instant;
 
 use crate::answer::NotYetKnown;
 use crate::net::HardwareAddress;

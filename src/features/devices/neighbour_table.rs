@@ -8,6 +8,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::known_devices::{KnownDevices, now_s};
 use crate::devices::Sighting;
+use crate::host::simulation;
 use crate::netlink::{Neighbour, NeighbourChange, NeighbourEvents, neighbours};
 
 /// The pause before the table is read again after an error.
@@ -18,7 +19,8 @@ const PLACE: &str = "neighbours";
 /// Watches the table until `stop` is cancelled.
 pub(crate) async fn follow_neighbours(devices: &KnownDevices, stop: CancellationToken) {
     let follow = async {
-        loop {
+        // A simulated machine has no neighbours.
+        while simulation().is_none() {
             let problem = match follow_until_error(devices).await {
                 // Many devices have changed at once.
                 Err(error) if error.raw_os_error() == Some(libc::ENOBUFS) => None,
@@ -30,6 +32,7 @@ pub(crate) async fn follow_neighbours(devices: &KnownDevices, stop: Cancellation
             devices.note_problem(PLACE, problem);
             sleep(AGAIN).await;
         }
+        std::future::pending::<()>().await;
     };
     stop.run_until_cancelled(follow).await;
 }

@@ -4,7 +4,6 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use rand::seq::IteratorRandom;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until, timeout};
@@ -17,6 +16,7 @@ use super::state::DevicesFeature;
 use crate::cluster::{Cluster, Ended, MemberClient, others};
 use crate::cluster_state::ClusterSnapshot;
 use crate::devices::{AddressEnd, Sighting};
+use crate::host::random;
 use crate::inquiry::{ListDevices, NamedRequest, ShareDevices};
 use crate::local::Lease;
 use crate::node::REQUEST_TIMEOUT;
@@ -85,7 +85,7 @@ impl DeviceSharing {
                 () = sleep_until(ask_at), if asked.is_empty() => {
                     ask_at = Instant::now() + ASK_AGAIN;
                     let node_status = node_status.get().await;
-                    if let Some(member) = others(&node_status).map(|member| member.gossip).choose(&mut rand::rng()) {
+                    if let Some(member) = others(&node_status).map(|member| member.gossip).min_by_key(|_| random::<u32>()) {
                         let devices = Arc::clone(&self.devices);
                         asked.spawn(fetch_all(self.cluster.members.clone(), member, devices));
                     }

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use axum::http::StatusCode;
-use tokio::time::{Instant, sleep};
 
 use super::handlers::{refused, unusable};
 use super::state::{DnssecFeature, now_s};
@@ -16,11 +15,10 @@ use crate::features::zones::take_over;
 use crate::node::{Command, Decide, DirectEdit, Edit, Wait, WaitFor};
 use crate::replica::{EditOrigin, EditSource, EditTerms, signing_plans};
 use crate::tables::{Kind, RowChange};
-use crate::zone::{Change, Name, catalog_name, serial_gt, served_serial};
+use crate::zone::{Change, Name, serial_gt, served_serial};
 
 /// How long live members may take to receive a new plan before the zone changes.
 const SPREAD_TIME: Duration = Duration::from_secs(5);
-const LOOK_AGAIN: Duration = Duration::from_millis(20);
 /// The maximum number of plans kept per zone, for secondaries that have older versions.
 pub(super) const KEPT: usize = 10;
 
@@ -123,10 +121,7 @@ impl DnssecFeature {
         self.in_zone(&plan)?;
         let decide = Decide { change: EntryChange::Rows(rows).into(), wait: None, source };
         self.cluster.carry_out(Command::Decide(decide), Duration::ZERO).await?;
-        let (since, mut silent) = (Instant::now(), Vec::new());
-        while !self.cluster.is_served_everywhere(&catalog_name(), &mut silent).await && since.elapsed() < SPREAD_TIME {
-            sleep(LOOK_AGAIN).await;
-        }
+        self.cluster.await_catalog(SPREAD_TIME).await;
         Ok(plan)
     }
 

@@ -7,7 +7,8 @@ use anyhow::{anyhow, ensure};
 use super::handlers::{ROLL_KEY, RollKey, SIGN, SIGNED_ZONES, SignZone, UNSIGN, UnsignZone};
 use super::key_files::KeyFiles;
 use super::report::SignedZone;
-use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, now_ms, print, print_json, span, wrap};
+use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, print, print_json, span, wrap};
+use crate::host::wall_ms;
 use crate::zone::Name;
 
 /// The shortest time between changes of a key, in days. A change takes some days.
@@ -138,7 +139,7 @@ pub(crate) fn run(command: &DnssecCommand) -> Result<Exit, CommandFailure> {
             } else if signed.is_empty() {
                 print("the cluster signs no zone; `grapevine dnssec sign ORIGIN` signs one\n")?;
             } else {
-                let now_s = now_ms() / 1000;
+                let now_s = wall_ms() / 1000;
                 print(&signed.iter().map(|zone| describe(zone, now_s)).collect::<Vec<_>>().join("\n"))?;
             }
         }
@@ -156,7 +157,7 @@ pub(crate) fn run(command: &DnssecCommand) -> Result<Exit, CommandFailure> {
                         wrap(&format!("warning: {}", ended.next), "")
                     ))?;
                 }
-                Some(ending) => print(&describe(&ending, now_ms() / 1000))?,
+                Some(ending) => print(&describe(&ending, wall_ms() / 1000))?,
                 None => print(&format!("{zone} is not signed any more\n"))?,
             }
         }
@@ -165,7 +166,7 @@ pub(crate) fn run(command: &DnssecCommand) -> Result<Exit, CommandFailure> {
 }
 
 fn show(signed: &SignedZone, json: &JsonArgs) -> Result<(), CommandFailure> {
-    if json.json { print_json(signed) } else { print(&describe(signed, now_ms() / 1000)) }
+    if json.json { print_json(signed) } else { print(&describe(signed, wall_ms() / 1000)) }
 }
 
 fn describe(signed: &SignedZone, now_s: u64) -> String {

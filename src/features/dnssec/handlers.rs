@@ -15,6 +15,7 @@ use crate::admin::{ApiError, Caller, parse_base_origin};
 use crate::cluster::TAKEN_OVER;
 use crate::dnssec::{Algorithm, Denial, KeyUse, PlannedKey, SigningPlan, begin, end, finish, new_keys, wanted_keys};
 use crate::features::access::read;
+use crate::host::random;
 use crate::zone::Name;
 
 /// The options for signing a zone.
@@ -110,7 +111,7 @@ pub(crate) async fn sign(
         [] => {
             let algorithm = algorithm.unwrap_or_default();
             let wanted = [(algorithm, true), (algorithm, false)];
-            let keys = new_keys(&[], &wanted[..1 + usize::from(request.zone_key)], &mut rand::random);
+            let keys = new_keys(&[], &wanted[..1 + usize::from(request.zone_key)], &mut random);
             keys.into_iter().map(|key| PlannedKey { is_for: KeyUse::Next, key }).collect()
         }
         _ => {
@@ -164,7 +165,7 @@ pub(crate) async fn roll(
                 return Err(refused(format!("{origin} has a single key (CSK); roll it without --zone-key")));
             }
             let wanted = wanted_keys(&plan, algorithm, !request.zone_key);
-            begin(&plan, new_keys(&plan.keys, &wanted, &mut rand::random))
+            begin(&plan, new_keys(&plan.keys, &wanted, &mut random))
         }
         (true, false, true) => finish(&plan),
         (true, false, false) => return Err(refused(format!("{origin} has no old key"))),

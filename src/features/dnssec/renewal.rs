@@ -17,6 +17,7 @@ use crate::cluster_state::ClusterSnapshot;
 use crate::dnssec::{
     ChangeTimer, KeyUse, Memory, ParentNote, ParentRecords, SigningPlan, Situation, next_plan, next_step,
 };
+use crate::host::random;
 use crate::node::NodeStatus;
 use crate::rendezvous::choose_member;
 use crate::zone::{Name, catalog_name};
@@ -95,7 +96,7 @@ impl DnssecFeature {
                 parent: parents.get(&plan.origin),
                 memory: self.memory(&plan),
             };
-            let Some((next, what)) = next_plan(&plan, &situation, &mut rand::random) else {
+            let Some((next, what)) = next_plan(&plan, &situation, &mut random) else {
                 let step = next_step(&plan, &situation).filter(|_| is_complete);
                 let at = step.map(|step| Instant::now() + Duration::from_secs(step.in_s.into()));
                 observed.step = at.or(observed.step);

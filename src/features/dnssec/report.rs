@@ -9,7 +9,7 @@ use super::state::{DnssecFeature, now_s};
 use super::step::SigningStep;
 use crate::cluster::{Notice, Problem};
 use crate::dnssec::{ChangeTimer, KeyUse, SigningPlan, Situation, key_tag, next_step};
-use crate::wall_clock::wall_ms;
+use crate::host::wall_ms;
 use crate::zone::Name;
 
 /// If signatures expire in less time than this, their renewal has failed for a day.

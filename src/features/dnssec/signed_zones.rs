@@ -6,10 +6,10 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
-use crate::cluster::spawn_blocking;
 use crate::cluster_state::ClusterSnapshot;
 use crate::dnssec::{PlanSource, Signer, SigningKeys};
 use crate::encryption::KeySealer;
+use crate::host::spawn_blocking;
 use crate::observation::DerivedZones;
 use crate::ports::Published;
 use crate::replica::{is_deleted, signing_plans};

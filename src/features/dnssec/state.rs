@@ -2,14 +2,15 @@
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
-use std::time::Instant;
+
+use tokio::time::Instant;
 
 use crate::clock::Now;
 use crate::cluster::{Cluster, Component, Parts};
 use crate::dnssec::{ChangeTimer, Signer};
 use crate::encryption::KeySealer;
+use crate::host::wall_ms;
 use crate::resolver::ResolverSlot;
-use crate::wall_clock::wall_ms;
 use crate::zone::Name;
 
 pub(crate) struct DnssecFeature {

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::encryption::{KeyChange, KeyText};
+use crate::encryption::KeyChange;
 use crate::gossip::{KeyError, KeyStepError};
 use crate::ports::CredentialCheck;
 
@@ -19,8 +19,6 @@ pub trait ClusterKeys: std::fmt::Debug + Send + Sync {
         service: &[String],
         inviter: CredentialCheck,
     ) -> Result<String, ClusterKeysError>;
-    /// Generates a new key, which no member uses yet.
-    fn generate(&self) -> Result<KeyText, ClusterKeysError>;
     /// Changes this node's key file, and uses the result at once.
     fn change(&self, change: &KeyChange) -> Result<(), ClusterKeysError>;
 }
@@ -40,7 +38,7 @@ pub enum ClusterKeysError {
     /// The step does not fit the keys of this node.
     #[error(transparent)]
     Step(#[from] KeyStepError),
-    /// A key cannot be generated, read or written.
+    /// A key cannot be read or written.
     #[error(transparent)]
     Key(#[from] KeyError),
     /// The node is shutting down.

@@ -63,7 +63,7 @@ pub(crate) fn change(KeysCommand::Rotate(args): &KeysCommand) -> Result<Exit, Co
 }
 
 pub(crate) fn run(args: &KeygenArgs) -> Result<Exit, CommandFailure> {
-    let key = ClusterKey::generate().or_exit(Exit::Internal)?;
+    let key = ClusterKey::generate();
     if let Some(path) = &args.file {
         Keyring::save_new(path, &key).or_exit(Exit::No)?;
     }

@@ -3,11 +3,13 @@
 use std::fmt;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::{Duration, Instant};
+use std::time::Duration;
+
+use tokio::time::Instant;
 
 use super::cluster_keys::{ClusterKeys, ClusterKeysError};
 use crate::config::Config;
-use crate::encryption::{KeyChange, KeySealer, KeyStep, KeyText};
+use crate::encryption::{KeyChange, KeySealer, KeyStep};
 use crate::gossip::{ClusterKey, InheritedSettings, Keyring, Secrets};
 use crate::ports::{CredentialCheck, Published};
 use crate::serve::CookieRoots;
@@ -103,11 +105,6 @@ impl ClusterKeys for NodeKeys {
         self.secrets
             .invite(&loaded.keyring, valid, names, service, self.inherited, inviter)
             .map_err(ClusterKeysError::Key)
-    }
-
-    fn generate(&self) -> Result<KeyText, ClusterKeysError> {
-        self.state().file.as_ref().ok_or(ClusterKeysError::NoKey)?;
-        ClusterKey::generate().map(|key| KeyText(key.to_base64())).map_err(ClusterKeysError::Key)
     }
 
     fn change(&self, change: &KeyChange) -> Result<(), ClusterKeysError> {

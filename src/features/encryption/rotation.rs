@@ -16,10 +16,12 @@ use super::cluster_keys::ClusterKeysError;
 use super::state::{Ctx, EncryptionFeature};
 use crate::admin::api_request::{ApiRequest, post, post_body};
 use crate::admin::{ApiError, Caller};
-use crate::cluster::{others, spawn_blocking};
-use crate::encryption::{KeyChange, KeyStep};
+use crate::cluster::others;
+use crate::encryption::{KeyChange, KeyStep, KeyText};
 use crate::features::access::read;
 use crate::features::settings::service_addresses_wanted;
+use crate::gossip::ClusterKey;
+use crate::host::spawn_blocking;
 use crate::inquiry::ChangeClusterKey;
 use crate::tables::Trouble;
 
@@ -88,13 +90,16 @@ pub(crate) const ROTATE_KEY: ApiRequest<(), KeyRotation> =
 /// Rotates the cluster key on all members. First all accept the new key, then all encrypt with it, then all remove the
 /// old ones, so members can communicate throughout.
 pub(crate) async fn rotate(State(shared): Ctx, caller: Caller) -> Result<Json<KeyRotation>, ApiError> {
+    if !shared.keys.is_secret() {
+        return Err(refused(ClusterKeysError::NoKey.to_string()));
+    }
     // Right after a restart, the node does not yet list the members that are down, and would lock them out.
     while shared.cluster.node_status().await.rejoining {
         sleep(LOOK_AGAIN).await;
     }
     let began = Instant::now();
     let by = shared.cluster.node_status().await.name.clone();
-    let key = shared.keys.generate().map_err(|error| refused(error.to_string()))?;
+    let key = KeyText(ClusterKey::generate().to_base64());
     let change = |step| KeyChange { by: by.clone(), key: key.clone(), step };
     if let Err(reason) = shared.change_keys(&change(KeyStep::Accept)).await {
         let _ = shared.change_keys(&change(KeyStep::Withdraw)).await;

@@ -8,7 +8,7 @@ use anyhow::{anyhow, bail};
 
 use super::bind_advice::{is_solved_by_transfer, why_skipped, with_advice};
 use super::bind_views;
-use crate::cli::{Alignment, CommandFailure, ConfirmArgs, ControlArgs, Exit, TextTable, ask, print};
+use crate::cli::{Alignment, CommandFailure, ConfirmArgs, ControlArgs, Exit, TextTable, ask, print, warn};
 use crate::client::ControlClient;
 use crate::features::access::{ADD_RULE, ADD_TSIG_KEYS, AddKeys, SharedKey};
 use crate::features::history::commands::apply;
@@ -172,7 +172,7 @@ impl ZoneImportArgs {
         }
         let warning = format!("clients that BIND refuses by allow-query or by a view could query {}", zones.join(", "));
         if self.dry_run || self.confirm.is_given() {
-            eprintln!("warning: {warning}");
+            warn(warning);
             return Ok(());
         }
         let advice = "to keep them private, import their files from a BIND view whose match-clients lists the permitted networks";

@@ -1,7 +1,8 @@
 //! `grapevine job list`.
 
 use super::handlers::{JOBS, JobsReport};
-use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, now_ms, print, print_json, span};
+use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, print, print_json, span, warn};
+use crate::host::wall_ms;
 
 /// Lists the background jobs that have run on each node, with their last results
 #[derive(clap::Args, Debug)]
@@ -17,13 +18,13 @@ pub(super) fn list(args: &JobListArgs) -> Result<Exit, CommandFailure> {
     if args.json.json {
         print_json(&report)?
     } else {
-        print(&render(&report, now_ms()))?
+        print(&render(&report, wall_ms()))?
     }
     for node in &report.silent {
-        eprintln!("warning: {node} did not answer, or runs a release that cannot list its jobs");
+        warn(format!("{node} did not answer, or runs a release that cannot list its jobs"));
     }
     for node in &report.down {
-        eprintln!("warning: {node} is down or stopped");
+        warn(format!("{node} is down or stopped"));
     }
     Ok(Exit::Ok)
 }

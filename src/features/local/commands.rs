@@ -1,7 +1,7 @@
 //! `grapevine local`.
 
 use super::handlers::{LOCAL, LocalReport, LocalRequest};
-use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, NameArg, TextTable, print, print_json};
+use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, NameArg, TextTable, print, print_json, warn};
 use crate::features::history::commands::change_set;
 use crate::features::history::{CHANGE_TOGETHER, ChangeSet, OneChange};
 use crate::features::zones::{RecordVerb, compose, person};
@@ -162,7 +162,7 @@ impl OutputArgs {
             rows.into_iter().for_each(|row| table.row(row));
             print(&table.render())?;
         }
-        report.warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
+        report.warnings.iter().for_each(warn);
         Ok(Exit::Ok)
     }
 }

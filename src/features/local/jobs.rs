@@ -1,7 +1,9 @@
 //! The jobs that replicate this node's DHCP leases, and derive the names of devices from those of all nodes.
 
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
+
+use tokio::time::Instant;
 
 use super::state::LocalFeature;
 use crate::admin::ApiError;
@@ -10,12 +12,12 @@ use crate::cluster::blocking;
 use crate::cluster::jobs::{Job, Owner};
 use crate::cluster_state::{ClusterSnapshot, EntryChange};
 use crate::devices::DeviceIndex;
+use crate::host::wall_ms;
 use crate::local::{Lease, assign_device_names, device_zone, lease_changes};
 use crate::node::{Command, Decide, NodeStatus};
 use crate::pace::pause_after;
 use crate::replica::{EditOrigin, EditSource};
 use crate::tables::RowChange;
-use crate::wall_clock::wall_ms;
 
 /// The shortest pause between two runs.
 const PAUSE: Duration = Duration::from_secs(1);

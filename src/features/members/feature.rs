@@ -10,9 +10,9 @@ use crate::cli::{CommandSpec, HelpGroup};
 use crate::cluster::{Parts, ReportDiskFault, Responders, Tasks, publish_reports, watch_members};
 use crate::config::Config;
 use crate::features::Feature;
+use crate::host::wall_ms;
 use crate::inquiry::{Capabilities, CurrentVitals, FullReport, WallClock};
 use crate::report::{CAPABILITIES, NodeVitals};
-use crate::wall_clock::wall_ms;
 
 impl Feature for MembersFeature {
     fn routes() -> Vec<ApiRoute> {

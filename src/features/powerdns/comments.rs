@@ -6,11 +6,11 @@
 //! The same notes keep the spelling of TXT data, as JSON strings. Terraform and octoDNS compare it with what they sent.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::{SystemTime, UNIX_EPOCH};
 
 use super::content::{content_text, read_content};
 use super::forms::{PowerComment, PowerRecord, refusal};
 use crate::admin::ApiError;
+use crate::host::unix_time;
 use crate::replica::{ZoneNote, rrset_notes};
 use crate::zone::{Name, Rdata, RecordType, ZoneSet};
 
@@ -98,7 +98,10 @@ impl Comments {
                 return refuse(format!("its account has more than {MAX_ACCOUNT} bytes"));
             }
             let is_same = |old: &&PowerComment| (&old.content, &old.account) == (&comment.content, &comment.account);
-            let since = comment.modified_at.or_else(|| old.iter().find(is_same)?.modified_at).unwrap_or_else(now);
+            let since = comment
+                .modified_at
+                .or_else(|| old.iter().find(is_same)?.modified_at)
+                .unwrap_or(unix_time().as_secs() as u32);
             let comment = PowerComment { modified_at: Some(since), ..comment.clone() };
             texts.insert(serde_json::to_string(&comment).expect("strings and a number are JSON"));
         }
@@ -143,10 +146,6 @@ fn is_spelling(note: &str) -> bool {
 fn spelling(rtype: RecordType, note: &str) -> Option<(Rdata, String)> {
     let content: String = serde_json::from_str(note).ok()?;
     Some((read_content(rtype, &content).ok()?, content))
-}
-
-fn now() -> u32 {
-    SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs() as u32)
 }
 
 #[cfg(test)]

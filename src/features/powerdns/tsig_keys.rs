@@ -14,6 +14,7 @@ use crate::access::TsigKey;
 use crate::admin::{ApiError, Caller};
 use crate::cluster_state::EntryChange;
 use crate::features::access::{Confirmation, read};
+use crate::host::random;
 use crate::tables::RowChange;
 use crate::zone::Name;
 
@@ -44,7 +45,7 @@ pub(super) async fn add(
         return Err(ApiError::new(StatusCode::CONFLICT, format!("A TSIG key with the name '{name}' already exists")));
     }
     let secret = if key.is_empty() {
-        TsigKey::generate(name.clone(), algorithm.parse().ok(), rand::random()).secret_text()
+        TsigKey::generate(name.clone(), algorithm.parse().ok(), random()).secret_text()
     } else {
         key
     };

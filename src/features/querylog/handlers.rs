@@ -18,6 +18,7 @@ use crate::admin::api_request::{ApiRequest, get};
 use crate::cluster::{MemberReply, blocking};
 use crate::features::devices::DeviceNames;
 use crate::features::explain::UPSTREAMS_QUERIED;
+use crate::host::wall_ms;
 use crate::inquiry::QueryStatistics;
 use crate::membership::MemberState;
 use crate::node::{MemberStatus, NodeStatus};
@@ -26,7 +27,6 @@ use crate::querylog::{
     QueryGap, QuerySearch, WantedAnswers, WantedNames, unpack_addresses,
 };
 use crate::text::{QueryNameError, asked_name};
-use crate::wall_clock::wall_ms;
 use crate::zone::{Name, ViewName};
 
 /// The default number of queries in a response.

@@ -12,9 +12,9 @@ use crate::admin::ApiError;
 use crate::admin::api_request::{ApiRequest, get};
 use crate::blocking::list_of;
 use crate::cluster::blocking;
+use crate::host::wall_ms;
 use crate::inquiry::NamedRequest;
 use crate::querylog::PolicyHits;
-use crate::wall_clock::wall_ms;
 
 const DAY_MS: u64 = 86_400_000;
 /// How long a member may take to count.

@@ -74,11 +74,7 @@ impl CacheSharing {
             if !known.replace(Arc::clone(&node_status)).is_some_and(|known| Arc::ptr_eq(&known, &node_status)) {
                 sharers = sharers_in(&node_status);
                 let alive = sharers.iter().map(|member| member.name.clone()).collect();
-                self.owners.know(SharingMembers {
-                    own: node_status.name.clone(),
-                    alive,
-                    at: Instant::now().into_std(),
-                });
+                self.owners.know(SharingMembers { own: node_status.name.clone(), alive, at: Instant::now() });
             }
             if distances.len() > node_status.members.len() {
                 distances.retain(|address, _| node_status.members.iter().any(|member| member.gossip == *address));

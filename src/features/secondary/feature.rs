@@ -1,7 +1,6 @@
 //! Registers secondary zones and NOTIFY.
 
 use std::sync::Arc;
-use std::time::UNIX_EPOCH;
 
 use super::catalogs::CatalogJob;
 use super::notices::{mirror_notices, missing_keys};
@@ -15,6 +14,7 @@ use crate::cli::CommandSpec;
 use crate::cluster::{ClusterFacts, Notices, Parts, Problem, Reports, Responders, ServedZones, Status, Tasks};
 use crate::config::Config;
 use crate::features::Feature;
+use crate::host::unix_time;
 use crate::inquiry::FailingSecondaries;
 use crate::report::{NodeDetails, NodeReport};
 use crate::secondary::SecondarySettings;
@@ -71,7 +71,7 @@ impl Feature for SecondaryFeature {
     }
 
     fn notices(&self, status: &Status, _: &ClusterFacts, notices: &mut Notices) {
-        let now = UNIX_EPOCH.elapsed().unwrap_or_default();
+        let now = unix_time();
         notices.public.extend(Problem::Zones.says_all(mirror_notices(
             &status.not_refreshed,
             &self.cluster.zones.load(),

@@ -1,7 +1,6 @@
 //! Handlers for secondary zones, whose primary is outside the cluster.
 
 use std::sync::Arc;
-use std::time::UNIX_EPOCH;
 
 use axum::Json;
 use axum::body::Bytes;
@@ -17,6 +16,7 @@ use crate::cluster::Cluster;
 use crate::cluster_state::EntryChange;
 use crate::features::access::read;
 use crate::features::alias::zone_remarks;
+use crate::host::unix_time;
 use crate::inquiry::FailingSecondaries;
 use crate::node::NodeStatus;
 use crate::replica::following_zones;
@@ -159,7 +159,7 @@ impl SecondaryFeature {
     /// One state for each secondary zone that was not refreshed, from those that the nodes report.
     pub(crate) fn with_silent_mirrors(&self, mut states: Vec<MirrorState>) -> Vec<MirrorState> {
         // The node that follows a zone may not answer. What it has noted for all nodes comes last.
-        states.extend(long_silent(&self.cluster.zones.load(), UNIX_EPOCH.elapsed().unwrap_or_default()));
+        states.extend(long_silent(&self.cluster.zones.load(), unix_time()));
         states.sort_by(|a, b| a.origin.cmp(&b.origin));
         states.dedup_by(|a, b| a.origin == b.origin);
         states

@@ -16,6 +16,7 @@ use super::name_servers::{self, NameServers};
 use super::notify_message::{code_of, exchange, notify_message, serial_in, soa_query};
 use crate::access::{ClientAction, CredentialKind, Requester};
 use crate::audit::AuditJournal;
+use crate::host::random;
 use crate::metrics::Metrics;
 use crate::node::NodeStatus;
 use crate::pace::pause_after;
@@ -265,13 +266,13 @@ impl Work {
         let served = self.notifier.served.load();
         for recipient in due.notify {
             if let Some(zone) = served.served_zone(&recipient.zone) {
-                let message = notify_message(rand::random(), zone);
+                let message = notify_message(random(), zone);
                 self.notifier.metrics.notifies_sent.inc();
                 self.exchange(recipient, message, now, false);
             }
         }
         for recipient in due.check {
-            let message = soa_query(rand::random(), &recipient.zone.without_view());
+            let message = soa_query(random(), &recipient.zone.without_view());
             self.exchange(recipient, message, now, true);
         }
         for Recipient { zone, secondary, .. } in due.given_up {

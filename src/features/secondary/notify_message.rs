@@ -11,6 +11,7 @@ use hickory_server::proto::serialize::binary::BinDecodable;
 use tokio::net::UdpSocket;
 use tokio::time::timeout;
 
+use crate::host::simulation;
 use crate::zone::{Name, Zone};
 
 /// How long to wait for the answer. After that, the message is sent again.
@@ -60,6 +61,9 @@ fn answers(message: &[u8], answer: &[u8]) -> bool {
 
 /// Sends a message to a secondary from this address, and waits for the answer.
 pub(super) async fn exchange(source: IpAddr, secondary: SocketAddr, message: &[u8]) -> io::Result<Vec<u8>> {
+    if let Some(simulation) = simulation() {
+        return simulation.exchange(secondary, message);
+    }
     let socket = UdpSocket::bind((source, 0)).await?;
     socket.connect(secondary).await?;
     socket.send(message).await?;

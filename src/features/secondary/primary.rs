@@ -13,12 +13,12 @@ use domain::rdata::Soa as WireSoa;
 use domain::rdata::tsig::Time48;
 use domain::tsig::{ClientSequence, Key, ValidationError};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpStream;
 use tokio::time::timeout;
 
 use super::incoming_zone::{IncomingError, IncomingZone, Received};
 use super::notify_message::{exchange, serial_in};
 use crate::access::TsigKey;
+use crate::host::{AnyStream, connect, unix_time};
 use crate::update::read_record;
 use crate::zone::{Name, RecordType, Zone, serial_gt};
 
@@ -127,7 +127,7 @@ impl Primary {
         let answer = exchange(any, self.address, &query).await.ok()?;
         let mut answer = Message::from_octets(answer).ok()?;
         if let Some(mut signature) = signature {
-            signature.answer(&mut answer, Time48::now()).ok()?;
+            signature.answer(&mut answer, Time48::from_u64(unix_time().as_secs())).ok()?;
         }
         serial_in(answer.as_slice())
     }
@@ -139,7 +139,7 @@ impl Primary {
         rtype: Rtype,
     ) -> Result<Option<Received>, TransferError> {
         let (query, mut signature) = self.query(origin, served, rtype)?;
-        let connection = timeout(STEP_TIME, TcpStream::connect(self.address)).await;
+        let connection = timeout(STEP_TIME, connect(self.address)).await;
         let connection = connection.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()));
         let mut stream = connection.map_err(TransferError::Unreachable)?;
         let length = u16::try_from(query.len()).map_err(|_| TransferError::Malformed)?;
@@ -151,7 +151,10 @@ impl Primary {
             let message = timeout(wait, read_message(&mut stream)).await.map_err(|_| TransferError::Silent)??;
             let mut message = Message::from_octets(message).map_err(|_| TransferError::Malformed)?;
             let code = message.header().rcode();
-            match signature.as_mut().map(|signature| signature.answer(&mut message, Time48::now())) {
+            match signature
+                .as_mut()
+                .map(|signature| signature.answer(&mut message, Time48::from_u64(unix_time().as_secs())))
+            {
                 // A server that does not know the key cannot sign its refusal.
                 Some(Err(ValidationError::ServerUnsigned)) if code != Rcode::NOERROR => {}
                 Some(Err(error)) => return Err(TransferError::Signature(error)),
@@ -203,7 +206,9 @@ impl Primary {
         }
         let mut query = query.additional();
         let signature = match self.key.as_ref().and_then(TsigKey::to_key) {
-            Some(key) => Some(ClientSequence::request(key, &mut query, Time48::now()).map_err(malformed)?),
+            Some(key) => Some(
+                ClientSequence::request(key, &mut query, Time48::from_u64(unix_time().as_secs())).map_err(malformed)?,
+            ),
             None => None,
         };
         Ok((query.finish(), signature))
@@ -226,7 +231,7 @@ fn take_records(zone: &mut IncomingZone<'_>, message: &Message<[u8]>) -> Result<
     Ok(())
 }
 
-async fn read_message(stream: &mut TcpStream) -> io::Result<Vec<u8>> {
+async fn read_message(stream: &mut impl AnyStream) -> io::Result<Vec<u8>> {
     let mut message = vec![0; stream.read_u16().await?.into()];
     stream.read_exact(&mut message).await?;
     Ok(message)

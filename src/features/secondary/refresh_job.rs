@@ -12,7 +12,7 @@
 use std::collections::{HashMap, HashSet};
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::Instant;
@@ -23,6 +23,7 @@ use crate::audit::AuditJournal;
 use crate::cluster::jobs::{Job, Owner};
 use crate::cluster::{Cluster, CommandFailed};
 use crate::cluster_state::ClusterSnapshot;
+use crate::host::unix_time;
 use crate::jobs::{Backoff, Limits};
 use crate::metrics::Metrics;
 use crate::node::{Command, CommandError, Configure};
@@ -302,9 +303,4 @@ impl Job for LateZonesJob {
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
-/// The time since 1970.
-fn unix_time() -> Duration {
-    SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default()
 }

@@ -15,8 +15,9 @@ use super::state::{Ctx, ServiceAddressFeature};
 use crate::address_holder::{UnusableAddress, refusal};
 use crate::admin::ApiError;
 use crate::admin::api_request::{ApiRequest, get, post_body};
-use crate::cluster::{ClusterFacts, MemberReply, Notice, Problem, Refresh, others, spawn_blocking};
+use crate::cluster::{ClusterFacts, MemberReply, Notice, Problem, Refresh, others};
 use crate::features::access::read;
+use crate::host::spawn_blocking;
 use crate::inquiry::{SetDrained, StartDrain, ValidateAddresses};
 use crate::node::{NodeStatus, REQUEST_TIMEOUT};
 use crate::service_address::{

@@ -20,11 +20,11 @@ use crate::admin::{ApiError, Caller};
 use crate::cluster_state::EntryChange;
 use crate::encryption::HIDDEN;
 use crate::features::access::read;
+use crate::host::wall_ms;
 use crate::settings::{
     ClusterSetting, ListEdit, RivalSettings, Setting, SettingChange, SettingLog, ValueSource, elements, list,
 };
 use crate::tables::OrderedSet;
-use crate::wall_clock::wall_ms;
 
 /// The status with which a change that takes something from clients is refused until the user confirms it.
 pub(crate) const WOULD_LOSE: u16 = StatusCode::PRECONDITION_REQUIRED.as_u16();

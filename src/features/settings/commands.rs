@@ -5,10 +5,11 @@ use std::fmt::Write;
 use super::change::{CHANGE_SETTING, ChangeSetting, ChangedSetting, UNDO_SETTING, UndoSetting, WOULD_LOSE};
 use super::report::{SETTINGS, SETTINGS_LOG, SettingOnNode, SettingReport, SettingsReport};
 use crate::cli::{
-    CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, ShowArgs, ago, ask, now_ms, print, print_json,
+    CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, ShowArgs, ago, ask, print, print_json, warn,
 };
 use crate::client::{ClientError, ControlClient};
 use crate::encryption::without_secrets;
+use crate::host::wall_ms;
 use crate::settings::ClusterSetting;
 
 /// Lists and changes the cluster-wide settings; the default verb is `list`
@@ -119,7 +120,7 @@ pub(crate) fn run(args: &SettingsArgs) -> Result<Exit, CommandFailure> {
             let SettingsReport { settings, silent } = args.control.ask(SETTINGS)?;
             let setting = args.select(settings, |setting| Some(&setting.key));
             args.print("settings", setting, |setting| {
-                list(&SettingsReport { settings: vec![setting], silent }, now_ms())
+                list(&SettingsReport { settings: vec![setting], silent }, wall_ms())
             })
         }
         Some(SettingsCommand::Set(set)) => {
@@ -141,7 +142,7 @@ pub(crate) fn run(args: &SettingsArgs) -> Result<Exit, CommandFailure> {
                 (changes, true) => print_json(&changes)?,
                 ([], false) => print("no cluster setting has been changed\n")?,
                 (changes, false) => {
-                    let lines = changes.iter().map(|change| format!("{}  {}\n", told(change), by(change, now_ms())));
+                    let lines = changes.iter().map(|change| format!("{}  {}\n", told(change), by(change, wall_ms())));
                     print(&lines.collect::<String>())?
                 }
             }
@@ -155,7 +156,7 @@ fn print_list(args: &ListArgs) -> Result<Exit, CommandFailure> {
     if args.json.json {
         print_json(&report)?
     } else {
-        print(&list(&report, now_ms()))?
+        print(&list(&report, wall_ms()))?
     }
     Ok(Exit::Ok)
 }
@@ -187,7 +188,7 @@ fn change(
     change: impl AsyncFn(&ControlClient, bool) -> Result<ChangedSetting, ClientError>,
 ) -> Result<ChangedSetting, CommandFailure> {
     let made = confirmed(client, confirm, change)?;
-    made.warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
+    made.warnings.iter().for_each(warn);
     Ok(made)
 }
 

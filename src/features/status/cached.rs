@@ -1,7 +1,8 @@
 //! The status that all open consoles share.
 
 use std::sync::Arc;
-use std::time::Instant;
+
+use tokio::time::Instant;
 
 use crate::admin::Caller;
 

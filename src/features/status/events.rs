@@ -2,7 +2,7 @@
 
 use std::convert::Infallible;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use axum::Json;
 use axum::body::Body;
@@ -11,7 +11,7 @@ use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use futures_util::stream;
 use serde::{Deserialize, Serialize};
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use super::cached::CachedStatusJson;
 use super::state::{Ctx, StatusFeature};
@@ -21,9 +21,9 @@ use crate::blocking::{group_of, list_of};
 use crate::cluster::{Overview, Refresh};
 use crate::features::blocking::PauseReport;
 use crate::features::history::LogEntry;
+use crate::host::wall_ms;
 use crate::membership::{MemberEvent, MemberEventKind};
 use crate::node::{Inspection, InspectionResult, MemberStatus, ZoneStatus};
-use crate::wall_clock::wall_ms;
 use crate::working_copy::HeldOn;
 use crate::zone::{Name, catalog_name};
 

@@ -1,8 +1,9 @@
 //! This node's warnings about its certificate and its addresses.
 
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
 use super::state::StatusFeature;
+use crate::host::unix_time;
 use crate::{certificate, late_address};
 
 /// A certificate that is valid for less time than this is reported. Programs such as certbot renew it 30 days before.
@@ -11,7 +12,7 @@ const CERTIFICATE_TIME: Duration = Duration::from_secs(14 * 86_400);
 impl StatusFeature {
     pub(super) fn expiring_certificate(&self) -> Option<String> {
         let path = self.process.certificate.as_ref()?;
-        let now = SystemTime::now().duration_since(UNIX_EPOCH).ok()?;
+        let now = unix_time();
         let left = Duration::from_secs(certificate::expiry(path)?).checked_sub(now);
         let when = match left {
             None => "has expired".to_owned(),

@@ -11,10 +11,10 @@ use crate::cluster::{
 };
 use crate::features::alias::all_remarks;
 use crate::features::service_address::handlers;
+use crate::host::wall_ms;
 use crate::membership::MemberState;
 use crate::node::{MemberStatus, NodeStatus, ZoneStatus};
 use crate::text::{plural, span};
-use crate::wall_clock::wall_ms;
 use crate::zone::ViewName;
 
 impl StatusFeature {

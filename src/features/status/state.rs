@@ -1,10 +1,11 @@
 //! The state and the dependencies of the status and the metrics.
 
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use axum::extract::State;
 use tokio::sync::Mutex;
+use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use super::cached::CachedStatusJson;
@@ -14,10 +15,10 @@ use crate::features::history::HistoryFeature;
 use crate::features::secondary::SecondaryFeature;
 use crate::features::service_address::ServiceAddressFeature;
 use crate::features::settings::SettingsFeature;
+use crate::host::wall_ms;
 use crate::metrics::Metrics;
 use crate::ports::FilesHandle;
 use crate::resolver::ResolverSlot;
-use crate::wall_clock::wall_ms;
 
 pub(crate) struct StatusFeature {
     pub(super) cluster: Cluster,

@@ -8,8 +8,8 @@ use crate::cli::{CommandSpec, HelpGroup};
 use crate::cluster::Responders;
 use crate::features::Feature;
 use crate::features::console::{ConsoleFile, console_file};
+use crate::host::wall_ms;
 use crate::inquiry::{ConsoleHostNames, LoginFailures};
-use crate::wall_clock::wall_ms;
 
 impl Feature for UsersFeature {
     fn routes() -> Vec<ApiRoute> {

@@ -11,9 +11,9 @@ use super::state::{Ctx, UsersFeature};
 use crate::access::{CredentialKind, Removal};
 use crate::admin::api_request::{ApiRequest, get, post_body};
 use crate::admin::{ApiError, Caller};
-use crate::cluster::spawn_blocking;
 use crate::cluster_state::EntryChange;
 use crate::features::access::{Confirmation, LastUse, MadeBy, SilentMember, read};
+use crate::host::spawn_blocking;
 use crate::tables::{Kind, Row, RowChange, Trouble};
 use crate::users::{ScopeError, User, UserScope};
 

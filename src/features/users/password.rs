@@ -3,8 +3,8 @@
 
 use argon2::password_hash::SaltString;
 use argon2::{Argon2, PasswordHash, PasswordHasher, PasswordVerifier};
-use rand::TryRng;
-use rand::rngs::SysRng;
+
+use crate::host::random;
 
 /// The minimum password length, as NIST SP 800-63B recommends.
 const SHORTEST: usize = 8;
@@ -20,9 +20,6 @@ pub enum PasswordError {
     /// It is too short or too long.
     #[error("a password needs at least {SHORTEST} characters, and at most {LONGEST} bytes")]
     Length,
-    /// No salt could be generated.
-    #[error("the system has no random numbers: {0}")]
-    Random(rand::rngs::SysError),
     /// Argon2 has failed.
     #[error("{0}")]
     Hash(argon2::password_hash::Error),
@@ -33,9 +30,7 @@ pub fn hash_password(password: &str) -> Result<String, PasswordError> {
     if password.chars().count() < SHORTEST || password.len() > LONGEST {
         return Err(PasswordError::Length);
     }
-    let mut random = [0; 16];
-    SysRng.try_fill_bytes(&mut random).map_err(PasswordError::Random)?;
-    let salt = SaltString::encode_b64(&random).map_err(PasswordError::Hash)?;
+    let salt = SaltString::encode_b64(&random::<[u8; 16]>()).map_err(PasswordError::Hash)?;
     Ok(Argon2::default().hash_password(password.as_bytes(), &salt).map_err(PasswordError::Hash)?.to_string())
 }
 

@@ -15,12 +15,11 @@ use crate::access::{CredentialKind, RefusalReason};
 use crate::admin::api_request::{ApiRequest, get, post, post_body};
 use crate::admin::{ApiError, Caller, Needs, Sessions};
 use crate::audit::RefusedClient;
-use crate::cluster::spawn_blocking;
 use crate::cluster_state::EntryChange;
 use crate::features::access::{Confirmation, read};
+use crate::host::{spawn_blocking, wall_ms};
 use crate::inquiry::LoginFailures;
 use crate::users::{FailedLogins, User};
-use crate::wall_clock::wall_ms;
 use crate::zone::Name;
 
 /// How long other members may take to report their failed logins. An unresponsive member must not block logins.

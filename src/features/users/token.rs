@@ -5,8 +5,6 @@ use axum::body::Bytes;
 use axum::extract::State;
 use axum::http::StatusCode;
 use data_encoding::BASE64URL_NOPAD;
-use rand::TryRng;
-use rand::rngs::SysRng;
 use serde::{Deserialize, Serialize};
 
 use super::state::Ctx;
@@ -14,6 +12,7 @@ use crate::access::CredentialKind;
 use crate::admin::api_request::{ApiRequest, get, post_body};
 use crate::admin::{ApiError, Caller};
 use crate::features::access::{Confirmation, LastUse, MadeBy, SilentMember, read};
+use crate::host::random;
 use crate::tables::{Row, RowChange};
 use crate::users::{Token, TokenScope};
 
@@ -72,11 +71,7 @@ pub(crate) async fn add(State(shared): Ctx, caller: Caller, body: Bytes) -> Resu
     if let Some(message) = scope.misfit(&name) {
         return refuse(StatusCode::UNPROCESSABLE_ENTITY, message);
     }
-    let mut random = [0; 32];
-    if SysRng.try_fill_bytes(&mut random).is_err() {
-        return refuse(StatusCode::INTERNAL_SERVER_ERROR, "the system has no random numbers".to_owned());
-    }
-    let secret = PREFIX.to_owned() + &BASE64URL_NOPAD.encode(&random);
+    let secret = PREFIX.to_owned() + &BASE64URL_NOPAD.encode(&random::<[u8; 32]>());
     let token = Token::new(name, scope, &secret);
     shared.cluster.decide_for_all(RowChange::insert(&token).into(), &caller).await?;
     let made = shared.cluster.decisions().tables().find::<Token>(&token.hash).and_then(|row| MadeBy::of(&row));

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::handlers::{LIST_VIEWS, ViewReport, ViewRequest, ViewVerb};
 use crate::cli::{
-    Alignment, CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, TextTable, ask, print, print_json,
+    Alignment, CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, TextTable, ask, print, print_json, warn,
 };
 use crate::client::{ClientError, ControlClient};
 use crate::features::history::commands::change_set;
@@ -113,7 +113,7 @@ fn list(output: &OutputArgs) -> Result<(), CommandFailure> {
     if output.json.json {
         return print_json(&report);
     }
-    report.warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
+    report.warnings.iter().for_each(warn);
     if report.views.is_empty() {
         return print("there are no views; `grapevine view add inside 10.0.0.0/8` creates one\n");
     }

@@ -1,9 +1,10 @@
 //! Notices for `status` about the content of zones.
 
-use std::time::{Duration, UNIX_EPOCH};
+use std::time::Duration;
 
 use super::state::ZonesFeature;
 use crate::cluster::{Notice, Problem};
+use crate::host::unix_time;
 use crate::replica::no_server;
 use crate::text::span;
 use crate::zone::RecordType;
@@ -32,7 +33,7 @@ impl ZonesFeature {
     /// Signed zones whose signatures expire soon. Their SOA is signed with every new version.
     pub(super) fn expiring_signatures(&self) -> Vec<Notice> {
         let zones = self.cluster.zones.load();
-        let now = std::time::SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+        let now = unix_time();
         let soonest = |zone: &crate::zone::Zone| {
             let expirations = zone.apex().signatures(RecordType::SOA).filter_map(|rdata| {
                 let expiration = rdata.get(8..12)?.first_chunk().map(|bytes| u32::from_be_bytes(*bytes))?;

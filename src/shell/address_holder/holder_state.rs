@@ -7,10 +7,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::sync::{Mutex, watch};
-use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
 use super::state_files::StateFiles;
+use crate::host::spawn_blocking;
 use crate::netlink::links;
 use crate::service_address::{Drain, NodeCondition, OtherMachine, ServicePlan, ServiceReport};
 

@@ -6,9 +6,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
 use std::sync::Arc;
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
 use tokio::sync::watch;
+use tokio::time::Instant;
 
 use super::anycast::{AnycastHandle, AnycastPorts};
 use super::orders::{HeldAddress, OrderOutcome, Orders, SeenMachine};
@@ -16,6 +17,7 @@ use super::others::Others;
 use super::setter_process::{AddressPermission, NO_PERMISSION};
 use super::trial::owner;
 use crate::gossip::{Opened, Sealer, Secrets};
+use crate::host::unix_time;
 use crate::netlink::{Link, gateways, links};
 use crate::ports::publish;
 use crate::service_address::{
@@ -112,7 +114,7 @@ impl HolderThread {
             ports,
             permission,
             socket,
-            sealer: Sealer::new(secrets)?,
+            sealer: Sealer::new(secrets),
             holders: BTreeMap::new(),
             wanted: Vec::new(),
             fitness: Fitness::Fit,
@@ -208,7 +210,7 @@ impl HolderThread {
             match effect {
                 HolderEffect::Take(address) => {
                     tracing::info!(%address, "this node holds the service address from now on");
-                    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+                    let now = unix_time();
                     self.held_since.insert(address, now.as_millis() as u64);
                     self.next_orders.announce.insert(address);
                     self.next_order = Instant::now();

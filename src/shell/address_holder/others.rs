@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
-use std::time::{SystemTime, UNIX_EPOCH};
 
 use tokio::sync::watch;
 
+use crate::host::wall_ms;
 use crate::netlink::text_of;
 use crate::service_address::{Hardware, Introduction, OtherMachine};
 
@@ -25,7 +25,7 @@ impl Others {
 
     /// A machine has an address of this node, and perhaps its hardware address.
     pub(super) fn found(&self, address: IpAddr, hardware: Hardware, is_copy: bool) {
-        let since_ms = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_millis() as u64;
+        let since_ms = wall_ms();
         let hardware_text = text_of(&hardware);
         let mut machine =
             OtherMachine { address, hardware: hardware_text, since_ms, node: None, cluster: None, is_copy };

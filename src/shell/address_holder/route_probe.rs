@@ -7,15 +7,15 @@ use std::collections::BTreeMap;
 use std::io::{self, Read};
 use std::net::{IpAddr, SocketAddr};
 use std::num::NonZeroU32;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use rand::TryRng;
-use rand::rngs::SysRng;
 use socket2::{Domain, SockFilter, Socket, Type};
+use tokio::time::Instant;
 
 use super::announce::everybody_on;
 use super::orders::RouteProbe;
 use crate::bgp::Reached;
+use crate::host::random;
 use crate::netlink::LOOPBACK;
 
 /// The query after its id: `id.server CH TXT` (RFC 4892), which every node answers by itself.
@@ -62,7 +62,7 @@ impl RouteProbes {
 
 impl Sockets {
     fn open((source, link): (IpAddr, u32)) -> io::Result<Sockets> {
-        let (own, id) = (SocketAddr::new(source, 0), SysRng.try_next_u32().map_err(io::Error::other)? as u16);
+        let (own, id) = (SocketAddr::new(source, 0), random::<u16>());
         let sender = Socket::new(Domain::for_address(own), Type::DGRAM, None)?;
         match source {
             IpAddr::V4(_) => sender.bind_device_by_index_v4(NonZeroU32::new(link))?,

@@ -9,7 +9,7 @@ use std::io::{self, BufRead, BufReader, ErrorKind, Write};
 use std::net::IpAddr;
 use std::os::unix::net::UnixStream;
 use std::process::Command;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use netlink_packet_core::{NLM_F_CREATE, NLM_F_REPLACE};
 use netlink_packet_route::address::{
@@ -18,6 +18,7 @@ use netlink_packet_route::address::{
 use netlink_packet_route::{AddressFamily, RouteNetlinkMessage};
 use rustix::thread::{self, CapabilitySet, CapabilitySets};
 use tokio::signal::unix::{SignalKind, signal};
+use tokio::time::Instant;
 
 use super::announce::{announce, greet_router, probe};
 use super::arp_ignore;

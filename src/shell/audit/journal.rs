@@ -14,7 +14,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::refusals::Refusals;
 use crate::access::{Credential, CredentialKind, CredentialUse, RefusalReason, RefusedAttempts};
-use crate::wall_clock::wall_ms;
+use crate::host::{spawn_blocking, wall_ms};
 
 /// The file in the data directory.
 const FILE: &str = "access.json";
@@ -156,7 +156,7 @@ pub async fn keep(journal: Arc<AuditJournal>, data: PathBuf, stop: CancellationT
     loop {
         let is_last = stop.run_until_cancelled(tokio::time::sleep(WRITE_EVERY)).await.is_none();
         let (journal, directory) = (Arc::clone(&journal), data.clone());
-        let written = tokio::task::spawn_blocking(move || journal.write(&directory)).await;
+        let written = spawn_blocking(move || journal.write(&directory)).await;
         let written = written.unwrap_or_else(|error| Err(io::Error::other(error)));
         match written {
             Ok(()) => is_told = false,

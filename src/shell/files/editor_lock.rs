@@ -4,7 +4,7 @@
 use std::fs;
 use std::io::Read;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use rustix::fs::OFlags;
 use rustix::process::{Pid, test_kill_process};
@@ -12,6 +12,7 @@ use rustix::system::uname;
 
 use super::access::open_regular;
 use super::link::followed;
+use crate::host::system_time;
 
 /// The position of the process number in the lock files of vim and nano, four bytes in little-endian order.
 const PROCESS: std::ops::Range<usize> = 24..28;
@@ -46,7 +47,7 @@ fn locks(path: &Path) -> Vec<PathBuf> {
 fn is_alive(lock: &Path) -> bool {
     let Ok(metadata) = lock.symlink_metadata() else { return false };
     let is_recent = || {
-        let age = metadata.modified().ok().and_then(|time| SystemTime::now().duration_since(time).ok());
+        let age = metadata.modified().ok().and_then(|time| system_time().duration_since(time).ok());
         age.is_none_or(|age| age < OLD)
     };
     let Some((machine, process)) = holder(lock) else { return is_recent() };

@@ -2,8 +2,9 @@
 
 use std::collections::VecDeque;
 use std::path::Path;
-use std::time::Instant;
 use std::{fs, io};
+
+use tokio::time::Instant;
 
 use super::atomic_write;
 use super::read::read_opened;

@@ -5,10 +5,11 @@
 //! do that, see [`super::work`].
 
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
+use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use super::delays::{QUIET, UNSEEN};
@@ -119,7 +120,7 @@ impl ZoneFiles {
         let next = self.next_due(now, inputs.requests.has_room());
         let next = [next, inputs.next_published].into_iter().flatten().fold(inputs.next_rescan, Instant::min);
         tokio::select! {
-            () = tokio::time::sleep_until(next.into()) => {}
+            () = tokio::time::sleep_until(next) => {}
             hint = inputs.watcher.next() => self.take(hint),
             work = self.workers.next() => self.take_back(work, &mut inputs.requests),
             found = self.rescans.next() => self.found(found),

@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::Instant;
 
 use tokio::sync::watch;
+use tokio::time::Instant;
 
+use crate::host::wall_ms;
 use crate::master::Diagnostic;
-use crate::wall_clock::wall_ms;
 use crate::working_copy::{HeldDiagnostic, HeldFile, Hold, HoldReason};
 use crate::zone::Name;
 

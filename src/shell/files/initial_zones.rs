@@ -1,9 +1,9 @@
 //! The zones that a new node has in its files. It offers them to its cluster, or starts a cluster with them.
 
 use std::collections::VecDeque;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use tokio::time::sleep_until;
+use tokio::time::{Instant, sleep_until};
 
 use super::batch::{MAX_BATCH, MIN_BATCH};
 use super::directory::ZoneFiles;
@@ -35,7 +35,7 @@ impl ZoneFiles {
                 self.workers.next_free(now).into_iter().chain(Some(began + SLOW_TIME).filter(|at| *at > now)).min();
             let work = tokio::select! {
                 work = self.workers.next() => work,
-                () = sleep_until(next.unwrap_or(now).into()), if next.is_some() => continue,
+                () = sleep_until(next.unwrap_or(now)), if next.is_some() => continue,
             };
             let mut finished = Some(work);
             while let Some(FileWork { origin, copy, entry, steps, progress, .. }) = finished {

@@ -6,7 +6,7 @@ use std::io::{self, Read};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use rustix::fs::OFlags;
 
@@ -14,6 +14,7 @@ use super::access::{Access, Includable, Opened, open_regular};
 use super::checksum::Hash;
 use super::compressed_text::KeptText;
 use super::work_budget::{LARGE, WorkBudget};
+use crate::host::{sleep, system_time, unix_time};
 use crate::master::{Diagnostic, ZoneFile};
 use crate::zone::{Name, Zone};
 
@@ -39,7 +40,7 @@ pub(super) struct FileStamp {
 
 impl FileStamp {
     fn of(metadata: &Metadata) -> FileStamp {
-        let age = metadata.modified().ok().and_then(|time| SystemTime::now().duration_since(time).ok());
+        let age = metadata.modified().ok().and_then(|time| system_time().duration_since(time).ok());
         FileStamp {
             device: metadata.dev(),
             inode: metadata.ino(),
@@ -69,7 +70,7 @@ impl FileStamp {
     fn age(self) -> Duration {
         let (seconds, nanoseconds) = self.modified;
         let since_epoch = Duration::new(seconds.try_into().unwrap_or(0), nanoseconds.try_into().unwrap_or(0));
-        SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default().saturating_sub(since_epoch)
+        unix_time().saturating_sub(since_epoch)
     }
 
     /// Whether a program has written to this very file since. A file that has replaced it does not count.
@@ -160,7 +161,7 @@ impl Reading {
         if stamps().map(|(_, stamp)| stamp.length()).sum::<usize>() < LARGE {
             return false;
         }
-        std::thread::sleep(pause.saturating_sub(stamps().map(|(_, stamp)| stamp.age()).min().unwrap_or(pause)));
+        sleep(pause.saturating_sub(stamps().map(|(_, stamp)| stamp.age()).min().unwrap_or(pause)));
         stamps().any(|(path, stamp)| FileStamp::now(path).is_some_and(|now| stamp.was_written_to(now)))
     }
 }
@@ -340,6 +341,7 @@ pub(super) fn read_opened(mut file: &File) -> io::Result<(Arc<[u8]>, FileStamp)>
 #[cfg(test)]
 mod tests {
     use std::fs::FileTimes;
+    use std::time::SystemTime;
 
     use super::*;
 

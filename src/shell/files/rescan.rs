@@ -8,9 +8,10 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use tokio::task::JoinSet;
+use tokio::time::Instant;
 
 use super::link::LinkTarget;
 use super::listing::{self, KnownZones, Listing};
@@ -18,6 +19,7 @@ use super::origin::file_name;
 use super::read::SourceFile;
 use super::tasks::next_result;
 use super::watcher::{FileChange, WatchedDirectories};
+use crate::host::spawn_blocking_in;
 use crate::zone::{Name, ViewName};
 
 /// The texts of some zones.
@@ -182,15 +184,16 @@ impl Rescans {
         watched: Arc<WatchedDirectories>,
     ) {
         self.busy.insert(directory.clone(), Instant::now());
-        self.running
-            .spawn_blocking(move || FoundIn::Directory(Rescan::new(directory, delay, texts, zones, Some(&watched))));
+        spawn_blocking_in(&mut self.running, move || {
+            FoundIn::Directory(Rescan::new(directory, delay, texts, zones, Some(&watched)))
+        });
     }
 
     /// Looks whether a file that has changed is a zone file.
     pub(super) fn identify(&mut self, path: &Path, view: Option<ViewName>, change: FileChange) {
         if self.files.insert(path.to_owned(), change).is_none() {
             let path = path.to_owned();
-            self.running.spawn_blocking(move || {
+            spawn_blocking_in(&mut self.running, move || {
                 let (zone, link) = (listing::zone_of(&path, view.as_ref()), LinkTarget::of(&path));
                 FoundIn::File { zone, link, path, change }
             });

@@ -5,9 +5,10 @@
 
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use tokio::task::JoinSet;
+use tokio::time::Instant;
 
 use super::delays::QUIET;
 use super::directory::ZoneFiles;
@@ -15,6 +16,7 @@ use super::read::still;
 use super::tasks::next_result;
 use super::tracked_file::KnownText;
 use super::work::Steps;
+use crate::host::spawn_blocking_in;
 use crate::ports::BarrierRequest;
 use crate::working_copy::HoldReason;
 use crate::zone::Name;
@@ -71,7 +73,7 @@ impl ZoneFiles {
         let (zone, began) = (request.zone.clone(), Instant::now());
         let file = match self.known_text(&zone).filter(|_| barriers.comparisons.len() < MAX_COMPARISONS) {
             Some(KnownText { sources, hash }) => {
-                barriers.comparisons.spawn_blocking(move || {
+                spawn_blocking_in(&mut barriers.comparisons, move || {
                     let unchanged = still(&sources, hash).map(|now| Finding::Unchanged(now[0].path.clone()));
                     Comparison { zone, began, file: unchanged.unwrap_or(Finding::Unknown) }
                 });

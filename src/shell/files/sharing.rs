@@ -8,6 +8,7 @@ use super::directory::ZoneFiles;
 use super::link::LinkTarget;
 use super::read::read;
 use super::work_budget::WorkBudget;
+use crate::host::spawn_blocking_in;
 use crate::ports::SharingRequest;
 use crate::working_copy::{DirectoryKind, SharedFile};
 use crate::zone::{Change, Name, Record};
@@ -54,7 +55,7 @@ impl ZoneFiles {
             warn(&path.file_name().unwrap_or_default().to_string_lossy());
         } else if may_alter && self.entries.has_includes(&zone) && readers.len() < MAX_READERS {
             let context = Arc::clone(&self.context);
-            readers.spawn_blocking(move || {
+            spawn_blocking_in(readers, move || {
                 if let Ok(Ok(file)) =
                     read(&path, &zone, &context.includable, None, &WorkBudget::small()).map(|it| it.parsed)
                     && let Some(shared) = file.shared_text_of(&changes, &included.shared_in(&file))

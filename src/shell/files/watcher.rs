@@ -11,6 +11,8 @@ use notify::event::{AccessKind, AccessMode, ModifyKind, RenameMode};
 use notify::{Event, EventKind, RecommendedWatcher, RecursiveMode, Watcher as _};
 use tokio::sync::mpsc;
 
+use crate::host::simulation;
+
 /// The most notifications that wait. Beyond that, the directory is listed instead.
 const WAITING: usize = 4096;
 
@@ -60,6 +62,10 @@ impl Watcher {
     pub(super) fn start() -> Watcher {
         let (sender, hints) = mpsc::channel(WAITING);
         let lost = Arc::new(AtomicBool::new(false));
+        if let Some(simulation) = simulation() {
+            simulation.watch_files(Box::new(move |path| drop(sender.try_send(Hint::At(path, FileChange::Placed)))));
+            return Watcher { hints, lost, directories: Arc::new(WatchedDirectories { system: None }) };
+        }
         let flag = lost.clone();
         let handler = move |event: notify::Result<Event>| {
             for hint in hints_of(event) {

@@ -3,15 +3,17 @@
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use tokio::task::JoinSet;
+use tokio::time::Instant;
 
 use super::batch::Batch;
 use super::tasks::{next_result, result_of};
 use super::tracked_file::KnownText;
 use super::work::FileWork;
 use super::work_budget::WorkBudget;
+use crate::host::spawn_blocking_in;
 use crate::zone::Name;
 
 /// For which files a worker is.
@@ -128,7 +130,7 @@ impl Workers {
     pub(super) fn start(&mut self, lane: Lane, work: FileWork) {
         self.note_busy(&work);
         self.singles.insert(work.origin.clone(), (lane, Instant::now()));
-        self.running.spawn_blocking(move || vec![work.run()]);
+        spawn_blocking_in(&mut self.running, move || vec![work.run()]);
     }
 
     /// Starts a worker for many small files.
@@ -136,7 +138,7 @@ impl Workers {
         files.iter().for_each(|work| self.note_busy(work));
         let batch = Arc::new(Batch::new(files));
         self.batches.push(Arc::clone(&batch));
-        self.running.spawn_blocking(move || batch.run());
+        spawn_blocking_in(&mut self.running, move || batch.run());
     }
 
     /// Takes the other files from each batch that one file holds up.
@@ -144,7 +146,7 @@ impl Workers {
         for batch in self.batches.extract_if(.., |batch| now >= stalls_at(batch)) {
             self.finished.extend(batch.take_rest());
             if batch.has_staged() {
-                self.running.spawn_blocking(move || batch.commit());
+                spawn_blocking_in(&mut self.running, move || batch.commit());
             }
         }
     }

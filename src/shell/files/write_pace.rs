@@ -4,7 +4,9 @@
 //! in a file, and each write parses the file and waits for the disk.
 
 use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
+use std::time::Duration;
+
+use tokio::time::Instant;
 
 use crate::zone::Name;
 

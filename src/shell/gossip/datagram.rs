@@ -24,13 +24,9 @@ pub(super) struct Datagrams {
 }
 
 impl Datagrams {
-    pub(super) fn new(
-        binding: Arc<Binding>,
-        secrets: Arc<Secrets>,
-        metrics: Arc<Metrics>,
-    ) -> std::io::Result<Datagrams> {
-        let (sealer, known) = (Arc::new(Mutex::new(Sealer::new(secrets)?)), Arc::default());
-        Ok(Datagrams { binding, sealer, metrics, known, buffer: Box::new([0; MAX_DATAGRAM + 1]) })
+    pub(super) fn new(binding: Arc<Binding>, secrets: Arc<Secrets>, metrics: Arc<Metrics>) -> Datagrams {
+        let (sealer, known) = (Arc::new(Mutex::new(Sealer::new(secrets))), Arc::default());
+        Datagrams { binding, sealer, metrics, known, buffer: Box::new([0; MAX_DATAGRAM + 1]) }
     }
 
     /// Sends a payload, or drops it if the socket's buffer is full. Datagrams may get lost anyway.

@@ -5,35 +5,32 @@ use std::collections::{BTreeMap, VecDeque};
 use std::future::pending;
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
-use futures_util::FutureExt;
 use tokio::runtime::{Handle, RuntimeFlavor};
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::{JoinSet, block_in_place};
 use tokio::time::{Instant, sleep_until};
 use tokio_util::sync::CancellationToken;
 
-use super::datagram::Datagrams;
-use super::endpoint::Endpoint;
-use super::inbound::{InboundRequest, serve};
+use super::inbound::InboundRequest;
 use super::inquiries::InquiryChannels;
 use super::membership_thread::{MAX_DATAGRAMS, MembershipThread, UrgentWork};
-use super::outbound::ConnectionPool;
-use super::tunnel::{self, Tunnel};
+use super::network::{Network, Sockets};
 use crate::clock::Now;
+use crate::host::{spawn_blocking_in, wall_ms};
 use crate::metrics::Metrics;
 use crate::node::{
     Applied, CommandError, Effect, Event, InboundId, Inspection, InspectionResult, NoVersion, Node, NodeStatus,
-    PersistId, RequestId, SearchId, SearchResult, Severity, SharedMembership, Ticket, VersionSearch,
+    PersistId, RequestId, SearchId, SearchResult, Severity, SharedMembership, Ticket,
 };
 use crate::pace::pause_after;
 use crate::ports::{
     CommandRequest, HistoryRequest, IncomingInquiry, InspectionRequest, OutgoingInquiry, Published, StatusHandle,
-    StatusRequest, StatusScope, VersionRequest,
+    StatusRequest, StatusScope, VersionRequest, read_history,
 };
 use crate::readiness::ReadinessState;
-use crate::replica::{FoundVersion, HistoryError, VersionName, WriteSet};
+use crate::replica::{FoundVersion, VersionName, WriteSet};
 use crate::report::WriteFailure;
 use crate::zone::{Zone, ZoneSet};
 
@@ -127,8 +124,7 @@ impl SystemClock {
 
     /// Reads both clocks.
     pub fn now(&self) -> Now {
-        let wall = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-        Now { mono: self.start.elapsed(), wall_ms: u64::try_from(wall.as_millis()).unwrap_or(u64::MAX) }
+        Now { mono: self.start.elapsed(), wall_ms: wall_ms() }
     }
 
     fn instant(&self, mono: Duration) -> Instant {
@@ -136,7 +132,7 @@ impl SystemClock {
     }
 }
 
-/// What a driver needs besides its core and its endpoint.
+/// What a driver needs besides its core and its network.
 pub struct DriverOptions {
     /// The clock that the core was created with.
     pub clock: SystemClock,
@@ -196,11 +192,11 @@ pub struct Driver {
     clock: SystemClock,
     shutdown: CancellationToken,
     metrics: Arc<Metrics>,
-    datagrams: Datagrams,
-    tunnel: Tunnel,
+    /// The driver has one of these two.
+    sockets: Option<Sockets>,
+    simulated: Option<mpsc::UnboundedSender<Effect>>,
     /// Events from the [`MembershipThread`].
     passed_on: mpsc::Receiver<Event>,
-    peers: Arc<ConnectionPool>,
     /// Requests to peers that have no response yet.
     requests: JoinSet<(RequestId, Result<Vec<u8>, String>)>,
     /// Searches of the history that are running.
@@ -266,7 +262,7 @@ impl Wake {
 
 impl Driver {
     /// Creates a driver and its ports. Nothing happens before [`Driver::run`].
-    pub fn new(core: Box<dyn Core>, endpoint: Endpoint, options: DriverOptions) -> (Driver, Ports) {
+    pub fn new(core: Box<dyn Core>, network: Network, options: DriverOptions) -> (Driver, Ports) {
         let (commands_in, commands) = mpsc::channel(MAX_COMMANDS);
         let (questions_in, questions) = mpsc::channel(1);
         let (inquiries, inquiries_in, asked) = InquiryChannels::new();
@@ -283,24 +279,10 @@ impl Driver {
         let node_status = watch::Sender::new(Arc::new(core.node_status(options.clock.now())));
         let (requests_in, inbound) = mpsc::channel(MAX_WAITING_REQUESTS);
         let mut services = JoinSet::new();
-        let Endpoint { datagrams, mut listeners, secrets, metrics } = endpoint;
-        let [peers, of_tunnel] =
-            [(); 2].map(|()| Arc::new(ConnectionPool::new(secrets.clone(), datagrams.binding.source.clone())));
-        let (stream_metrics, known) = (metrics.clone(), datagrams.known.clone());
-        let (tunnel, to_send) = Tunnel::new();
-        services.spawn(tunnel::send_all(to_send, of_tunnel).map(|()| "the gossip tunnel"));
-        let arrivals = tunnel.clone();
-        services.spawn(async move {
-            let mut next = listeners.recv().await;
-            while let Some(listener) = next {
-                let (secrets, metrics, known) = (secrets.clone(), stream_metrics.clone(), known.clone());
-                next = tokio::select! {
-                    () = serve(listener, secrets, metrics, known, requests_in.clone(), arrivals.clone()) => None,
-                    next = listeners.recv() => next,
-                };
-            }
-            "the gossip stream server"
-        });
+        let (metrics, sockets, simulated) = match network {
+            Network::Real(it) => (it.metrics.clone(), Some(Sockets::start(it, requests_in, &mut services)), None),
+            Network::Simulated(sent, metrics) => (metrics, None, Some(sent)),
+        };
         let ports = Ports {
             commands: commands_in,
             versions: versions_in,
@@ -320,10 +302,9 @@ impl Driver {
             clock: options.clock,
             shutdown: options.shutdown,
             metrics,
-            datagrams,
-            tunnel,
+            sockets,
+            simulated,
             passed_on: mpsc::channel(1).1,
-            peers,
             requests: JoinSet::new(),
             searches: JoinSet::new(),
             services,
@@ -405,7 +386,9 @@ impl Driver {
             }
             if self.drained() {
                 self.publish_status();
-                self.tunnel.flush().await;
+                if let Some(sockets) = &self.sockets {
+                    sockets.tunnel.flush().await;
+                }
                 return Ok(());
             }
         }
@@ -413,11 +396,12 @@ impl Driver {
 
     fn start_membership_thread(&mut self) -> Result<Option<MembershipThread>, DriverError> {
         let Some((membership, urgent)) = self.core.membership().zip(self.urgent.take()) else { return Ok(None) };
+        let Some(Sockets { datagrams, tunnel, .. }) = &self.sockets else { return Ok(None) };
         let (events, clock);
         ((events, self.passed_on), clock) = (mpsc::channel(MAX_DATAGRAMS), self.clock);
         let thread = MembershipThread::start(
             membership,
-            (self.datagrams.clone(), self.tunnel.clone()),
+            (datagrams.clone(), tunnel.clone()),
             urgent,
             move || clock.now(),
             events,
@@ -442,7 +426,7 @@ impl Driver {
 
     fn ready_datagram(&mut self) -> Option<Wake> {
         let passed_on = self.passed_on.try_recv().ok().map(Wake::Event);
-        passed_on.or_else(|| self.datagrams.try_receive().ok().map(Wake::datagram))
+        passed_on.or_else(|| self.sockets.as_mut()?.datagrams.try_receive().ok().map(Wake::datagram))
     }
 
     fn ready_command(&mut self) -> Option<Wake> {
@@ -468,8 +452,7 @@ impl Driver {
             () = at(ending) => Wake::Nothing,
             () = at(tick) => Wake::Event(Event::Tick),
             () = at(node_status) => Wake::StatusStale,
-            received = self.datagrams.receive() => Wake::datagram(received),
-            received = self.tunnel.receive() => Wake::datagram(Some(received)),
+            received = Sockets::receive(self.sockets.as_mut()) => Wake::datagram(received),
             Some(event) = self.passed_on.recv() => Wake::Event(event),
             Some(request) = self.inbound.recv(), if keeps_up => Wake::Inbound(request),
             Some(done) = self.requests.join_next(), if keeps_up => match done {
@@ -547,24 +530,11 @@ impl Driver {
     /// The only place where effects are carried out. It never waits.
     fn perform(&mut self, effect: Effect) -> Result<(), DriverError> {
         match effect {
-            Effect::SendDatagram { to, payload } => self.datagrams.send(to, &payload),
-            Effect::SendByStream { to, payload } => self.tunnel.send(to, payload),
-            Effect::Multicast => self.datagrams.binding.multicast.notify_one(),
-            Effect::SendRequest { id, to, payload } => {
-                let peers = self.peers.clone();
-                self.requests.spawn(async move {
-                    let response = if id.is_inquiry() {
-                        peers.inquire(to, &payload).await
-                    } else {
-                        peers.request(to, &payload).await
-                    };
-                    (id, response.map_err(|error| error.to_string()))
-                });
-            }
-            Effect::Respond { inbound, payload } => {
-                // The peer may have stopped waiting.
-                self.replies.remove(&inbound).map(|reply| reply.send(payload));
-            }
+            Effect::SendDatagram { .. }
+            | Effect::SendByStream { .. }
+            | Effect::Multicast
+            | Effect::SendRequest { .. }
+            | Effect::Respond { .. } => self.send(effect),
             Effect::Inquiry { inbound, inquiry } => self.inquiries.answer(inbound, inquiry),
             Effect::Inquired { ticket, result } => self.inquiries.answered(ticket, result),
             Effect::Persist { id, writes } => {
@@ -574,7 +544,7 @@ impl Driver {
             }
             Effect::ReadVersion { id, search } => {
                 let history = self.history.clone();
-                self.searches.spawn_blocking(move || (id, search_history(search, &history)));
+                spawn_blocking_in(&mut self.searches, move || (id, search.run(|query| read_history(&history, query))));
             }
             Effect::VersionFound { ticket, result } => {
                 self.lookups.remove(&ticket).map(|answer| answer.send(result));
@@ -605,6 +575,34 @@ impl Driver {
             }
         }
         Ok(())
+    }
+
+    /// Carries out an effect for other nodes.
+    fn send(&mut self, effect: Effect) {
+        let Some(Sockets { datagrams, tunnel, peers }) = &mut self.sockets else {
+            return drop(self.simulated.as_ref().map(|network| network.send(effect)));
+        };
+        match effect {
+            Effect::SendDatagram { to, payload } => datagrams.send(to, &payload),
+            Effect::SendByStream { to, payload } => tunnel.send(to, payload),
+            Effect::Multicast => datagrams.binding.multicast.notify_one(),
+            Effect::SendRequest { id, to, payload } => {
+                let peers = peers.clone();
+                self.requests.spawn(async move {
+                    let response = if id.is_inquiry() {
+                        peers.inquire(to, &payload).await
+                    } else {
+                        peers.request(to, &payload).await
+                    };
+                    (id, response.map_err(|error| error.to_string()))
+                });
+            }
+            Effect::Respond { inbound, payload } => {
+                // The peer may have stopped waiting.
+                self.replies.remove(&inbound).map(|reply| reply.send(payload));
+            }
+            _ => {}
+        }
     }
 
     /// Gives the store as many writes as fit into its channel.
@@ -658,15 +656,6 @@ impl Driver {
             done || Instant::now() >= end
         })
     }
-}
-
-/// Runs a search on a thread that may wait for the store.
-fn search_history(search: VersionSearch, history: &mpsc::Sender<HistoryRequest>) -> SearchResult {
-    search.run(|query| {
-        let (reply, answer) = oneshot::channel();
-        history.blocking_send((query, reply)).map_err(|_| HistoryError::Stopping)?;
-        answer.blocking_recv().map_err(|_| HistoryError::Stopping)?
-    })
 }
 
 /// Writes a message of the core to the log.

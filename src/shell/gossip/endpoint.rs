@@ -72,7 +72,6 @@ impl Endpoint {
             multicast: Notify::new(),
         };
         let datagrams = Datagrams::new(Arc::new(binding), secrets.clone(), metrics.clone());
-        let datagrams = datagrams.map_err(|error| EndpointError { addr, protocol: "UDP", error })?;
         Ok(Endpoint { datagrams, listeners, secrets, metrics })
     }
 

@@ -5,11 +5,11 @@
 //! the real key.
 
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use data_encoding::BASE64URL_NOPAD;
 use tokio::net::TcpStream;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 use super::key::{ClusterKey, KeyError, Keyring, MAX_INVITATIONS};
 use super::noise::{NoiseStream, StreamError};
@@ -116,7 +116,7 @@ impl Secrets {
         if self.open_invitations().len() >= MAX_INVITATIONS {
             return Err(KeyError::TooManyInvitations);
         }
-        let key = ClusterKey::generate()?;
+        let key = ClusterKey::generate();
         let secret =
             BASE64URL_NOPAD.encode(&data_encoding::BASE64.decode(key.to_base64().as_bytes()).unwrap_or_default());
         self.open_invitation(Invitation {

@@ -9,10 +9,9 @@ use std::os::unix::fs::{MetadataExt, OpenOptionsExt, PermissionsExt, chown};
 use std::path::{Path, PathBuf};
 
 use data_encoding::{BASE64, HEXLOWER};
-use rand::TryRng;
-use rand::rngs::SysRng;
 
 use crate::encryption::KeyStep;
+use crate::host::random;
 use crate::named_file::read_soon;
 
 /// The most keys in a keyring. A rotation needs two, and each key is checked for every stream and datagram.
@@ -81,9 +80,6 @@ pub enum KeyError {
     /// Too many invitations are open.
     #[error("{MAX_INVITATIONS} invitations are open on this node; wait until one expires, or invite from another node")]
     TooManyInvitations,
-    /// The system has no random numbers.
-    #[error("no key could be made: {0}")]
-    Random(String),
 }
 
 /// Why a step of a key rotation does not fit a keyring.
@@ -105,10 +101,8 @@ pub enum KeyStepError {
 
 impl ClusterKey {
     /// A new key.
-    pub fn generate() -> Result<ClusterKey, KeyError> {
-        let mut key = [0; 32];
-        SysRng.try_fill_bytes(&mut key).map_err(|error| KeyError::Random(error.to_string()))?;
-        Ok(ClusterKey(key))
+    pub fn generate() -> ClusterKey {
+        ClusterKey(random())
     }
 
     /// Reads a key in the format of the key file.
@@ -301,12 +295,12 @@ mod tests {
     fn a_key_file_is_read_back_and_not_overwritten() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("cluster.key");
-        let key = ClusterKey::generate().unwrap();
+        let key = ClusterKey::generate();
         Keyring::save_new(&path, &key).unwrap();
         let loaded = Keyring::load(&path).unwrap();
         assert_eq!((loaded.keyring.keys(), loaded.exposed), (&[key.clone()][..], false));
         assert!(matches!(Keyring::save_new(&path, &key), Err(KeyError::Exists(_))));
-        assert_ne!(key, ClusterKey::generate().unwrap());
+        assert_ne!(key, ClusterKey::generate());
         assert!(!format!("{key:?}").contains(&key.to_base64()));
     }
 
@@ -314,7 +308,7 @@ mod tests {
     fn comments_blank_lines_and_order_are_kept_apart() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("cluster.key");
-        let (new, old) = (ClusterKey::generate().unwrap(), ClusterKey::generate().unwrap());
+        let (new, old) = (ClusterKey::generate(), ClusterKey::generate());
         let text = format!("# ours\r\n\n  {}  # since May\r\n{}", new.to_base64(), old.to_base64());
         fs::write(&path, text).unwrap();
         fs::set_permissions(&path, fs::Permissions::from_mode(0o644)).unwrap();

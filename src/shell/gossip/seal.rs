@@ -10,12 +10,13 @@ use std::sync::Arc;
 
 use chacha20poly1305::XNonce;
 use chacha20poly1305::aead::{Aead, Payload};
-use rand::rngs::{StdRng, SysRng};
+use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
 use super::freshness::{DatagramHead, Freshness, Verdict};
 use super::key::KeyId;
 use super::secrets::Secrets;
+use crate::host::random;
 
 /// First byte of each datagram. It distinguishes gossip from other traffic; DNS messages are unlikely to begin with it.
 const MAGIC: u8 = 0xd7;
@@ -76,11 +77,11 @@ pub struct Sealer {
 }
 
 impl Sealer {
-    /// The sealer of one process, with a random number of its own. Fails if the system has no random numbers.
-    pub fn new(secrets: Arc<Secrets>) -> std::io::Result<Sealer> {
-        let mut rng = StdRng::try_from_rng(&mut SysRng).map_err(std::io::Error::other)?;
+    /// The sealer of one process, with a random number of its own.
+    pub fn new(secrets: Arc<Secrets>) -> Sealer {
+        let mut rng = StdRng::from_seed(random());
         let freshness = Freshness::new(rng.random_range(1..=u64::MAX));
-        Ok(Sealer { secrets, freshness, rng })
+        Sealer { secrets, freshness, rng }
     }
 
     /// Seals a payload as a datagram to `to`.
@@ -177,7 +178,7 @@ mod tests {
 
     fn sealer(cluster: &str, keys: &[u8]) -> Sealer {
         let keyring = Keyring::new(keys.iter().map(|&byte| key(byte)).collect()).unwrap();
-        Sealer::new(Arc::new(Secrets::new(cluster, &keyring))).unwrap()
+        Sealer::new(Arc::new(Secrets::new(cluster, &keyring)))
     }
 
     const HERE: SocketAddr = SocketAddr::new(std::net::IpAddr::V4(std::net::Ipv4Addr::LOCALHOST), 1);
@@ -244,7 +245,7 @@ mod tests {
         let mut a = sealer("home", &[1]);
         assert_eq!(send(&mut a, &mut sealer("home", &[2]), b"x"), Err(OpenError::UnknownKey(key(1).id())));
         assert_eq!(send(&mut a, &mut sealer("away", &[1]), b"x"), Err(OpenError::Forged));
-        let open = |cluster| Sealer::new(Arc::new(Secrets::new(cluster, &Keyring::insecure()))).unwrap();
+        let open = |cluster| Sealer::new(Arc::new(Secrets::new(cluster, &Keyring::insecure())));
         assert_eq!(send(&mut open("home"), &mut open("home"), b"x"), Ok(b"x".to_vec()));
         assert_eq!(send(&mut open("home"), &mut open("away"), b"x"), Err(OpenError::Forged));
         assert!(matches!(send(&mut open("home"), &mut a, b"x"), Err(OpenError::UnknownKey(_))));
@@ -253,7 +254,7 @@ mod tests {
     #[test]
     fn keys_rotate_without_a_gap() {
         let old = Secrets::new("home", &Keyring::new(vec![key(1)]).unwrap());
-        let (mut a, mut b) = (sealer("home", &[1]), Sealer::new(Arc::new(old)).unwrap());
+        let (mut a, mut b) = (sealer("home", &[1]), Sealer::new(Arc::new(old)));
         let ring = |keys: &[u8]| Keyring::new(keys.iter().map(|&byte| key(byte)).collect()).unwrap();
         let steps: [&[u8]; 3] = [&[1, 2], &[2, 1], &[2]];
         for step in steps {

@@ -2,10 +2,10 @@
 //! changes.
 
 use std::sync::Arc;
-use std::time::Instant;
 
 use arc_swap::ArcSwap;
 use chacha20poly1305::{KeyInit, XChaCha20Poly1305};
+use tokio::time::Instant;
 
 use super::invitation::Invitation;
 use super::key::{ClusterKey, KeyId, Keyring};

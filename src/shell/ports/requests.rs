@@ -7,6 +7,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use tokio::sync::{mpsc, oneshot};
 
+use crate::host::block_on;
 use crate::inquiry::{AskError, Inquiry, Reply};
 use crate::node::{Applied, Command, CommandError, Inspection, InspectionResult, NoVersion};
 use crate::replica::{FoundVersion, HistoryError, HistoryPage, HistoryQuery, VersionName};
@@ -20,6 +21,15 @@ pub type InspectionRequest = (Inspection, oneshot::Sender<Result<InspectionResul
 
 /// A question about the history of a zone.
 pub type HistoryRequest = (HistoryQuery, oneshot::Sender<Result<HistoryPage, HistoryError>>);
+
+/// Reads a page of the history from the store. Blocks the thread.
+pub fn read_history(store: &mpsc::Sender<HistoryRequest>, query: HistoryQuery) -> Result<HistoryPage, HistoryError> {
+    let (reply, page) = oneshot::channel();
+    block_on(async {
+        store.send((query, reply)).await.map_err(|_| HistoryError::Stopping)?;
+        page.await.map_err(|_| HistoryError::Stopping)?
+    })
+}
 
 /// A request for a backup: the channel that receives its bytes. An error ends it. Without a regular end the backup is
 /// not complete.

@@ -2,9 +2,10 @@
 //! change. With thousands of zones it is too expensive to be built for nobody, so background tasks ask for the members only.
 
 use std::sync::{Arc, Weak};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use tokio::sync::{mpsc, oneshot, watch};
+use tokio::time::Instant;
 
 use crate::node::NodeStatus;
 use crate::pace::pause_after;

@@ -6,10 +6,10 @@ use std::collections::VecDeque;
 use std::net::IpAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::time::Instant;
 
 use hashbrown::HashMap;
 use serde::{Deserialize, Serialize};
+use tokio::time::Instant;
 
 use super::block_files::{BlockFiles, remove};
 use super::kept_block::KeptBlock;

@@ -4,9 +4,10 @@ use std::collections::HashMap;
 use std::path::PathBuf;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, OnceLock, Weak};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use std::{io, thread};
 
+use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use super::block_files::BlockFiles;
@@ -14,12 +15,12 @@ use super::journal::{Journal, SETTLED_MS, Unwritten, count, find};
 use super::kept_block::KeptBlock;
 use super::settings::QuerySettings;
 use super::tap::{NotedAnswer, QueryTap, Taker, lock};
+use crate::host::{spawn_blocking, wall_ms};
 use crate::metrics::Metrics;
 use crate::ports::{DeviceLookup, Published};
 use crate::querylog::{
     Exclusions, FoundQueries, GapCause, KeptSpan, NodeFigures, PolicyHits, QuerySearch, add_policy_hits,
 };
-use crate::wall_clock::wall_ms;
 
 /// How long answers wait, so that many are taken at once.
 const COLLECT_EVERY: Duration = Duration::from_millis(200);
@@ -50,15 +51,19 @@ pub struct QueryStore {
 }
 
 impl QueryStore {
-    /// Starts the thread. It ends with the store.
-    pub fn start(devices: Option<Arc<dyn DeviceLookup>>, metrics: Arc<Metrics>) -> io::Result<Arc<QueryStore>> {
+    /// A store that takes answers only when it is read.
+    pub fn new(devices: Option<Arc<dyn DeviceLookup>>, metrics: Arc<Metrics>) -> Arc<QueryStore> {
         let (taker, taps, journal, problem, writing, exclusions, zones) = Default::default();
-        let store =
-            Arc::new(QueryStore { taker, taps, journal, problem, writing, exclusions, zones, devices, metrics });
-        let (taker, kept) = (Arc::clone(&store.taker), Arc::downgrade(&store));
+        Arc::new(QueryStore { taker, taps, journal, problem, writing, exclusions, zones, devices, metrics })
+    }
+
+    /// Starts the thread that takes and writes them regularly. It ends with the store.
+    pub fn start(self: Arc<Self>) -> io::Result<Arc<QueryStore>> {
+        let (taker, kept) = (Arc::clone(&self.taker), Arc::downgrade(&self));
         let thread = thread::Builder::new().name("queries".to_owned()).spawn(move || keep(&taker, &kept))?;
-        *lock(&store.taker.thread) = Some(thread.thread().clone());
-        Ok(store)
+        *lock(&self.taker.thread) = Some(thread.thread().clone());
+        self.taker.wake();
+        Ok(self)
     }
 
     /// Keeps queries by these settings from now on. What they do not permit any more is removed.
@@ -238,7 +243,7 @@ impl QueryStore {
 pub async fn write_at_end(store: Arc<QueryStore>, stop: CancellationToken) {
     stop.cancelled().await;
     // A panic there would have been logged.
-    let _ = tokio::task::spawn_blocking(move || store.write()).await;
+    let _ = spawn_blocking(move || store.write()).await;
 }
 
 /// Takes answers until the store is gone.

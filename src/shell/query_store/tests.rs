@@ -6,9 +6,9 @@ use std::time::{Duration, Instant};
 
 use super::journal::{Journal, find};
 use super::*;
+use crate::host::wall_ms;
 use crate::metrics::{Metrics, UpstreamTime};
 use crate::querylog::{AnswerSource, FoundQueries, GapCause, QuerySearch, WantedClients};
-use crate::wall_clock::wall_ms;
 use crate::zone::{Name, RecordType};
 
 const DAY: Duration = Duration::from_secs(86_400);
@@ -24,7 +24,7 @@ fn settings(directory: &Path) -> QuerySettings {
 }
 
 fn store(settings: QuerySettings) -> Arc<QueryStore> {
-    let store = QueryStore::start(None, Arc::new(Metrics::default())).expect("a thread");
+    let store = QueryStore::new(None, Arc::new(Metrics::default())).start().expect("a thread");
     store.configure(settings);
     store
 }
@@ -188,7 +188,7 @@ fn the_oldest_queries_make_room_and_the_newest_come_first() {
 fn figures_have_what_upstreams_took() {
     let directory = tempfile::tempdir().expect("a directory");
     let metrics = Arc::new(Metrics::default());
-    let store = QueryStore::start(None, metrics.clone()).expect("a thread");
+    let store = QueryStore::new(None, metrics.clone()).start().expect("a thread");
     let time = |took_us| UpstreamTime { at_ms: wall_ms(), address: "192.0.2.53".into(), took_us };
     metrics.upstream_times.note(|| time(Some(1)));
     store.configure(settings(directory.path()));
@@ -208,7 +208,8 @@ fn run(directory: &Path, start_ms: u64, length: Duration) -> (usize, u64) {
     let mut journal = Journal::open(QuerySettings { keep: 7 * DAY, ..settings(directory) }, start_ms);
     journal.add(&mut vec![answer("www.example", 17, start_ms)], None);
     let end_ms = start_ms + length.as_millis() as u64;
-    let (written, result) = journal.tidy(end_ms, Instant::now() + length, true).expect("it is on disk").write();
+    let (written, result) =
+        journal.tidy(end_ms, tokio::time::Instant::now() + length, true).expect("it is on disk").write();
     result.expect("the disk takes it");
     journal.written(written);
     let found = find(journal.begin_search(&search_all()), &search_all(), journal.span(end_ms));

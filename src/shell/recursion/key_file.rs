@@ -4,8 +4,10 @@
 //! is so old that the root zone can have changed its keys unseen.
 
 use std::path::{Path, PathBuf};
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 use std::{fs, io};
+
+use crate::host::system_time;
 
 /// After this time without an update, the file can lack a new key. A new key is published for longer before it is used.
 const MAX_AGE: Duration = Duration::from_secs(60 * 24 * 3600);
@@ -15,7 +17,7 @@ const NAME: &str = "root.key";
 pub(super) fn prepare(directory: &Path, anchors: &str) -> io::Result<PathBuf> {
     let path = directory.join(NAME);
     let is_current = fs::metadata(&path).is_ok_and(|file| {
-        let age = file.modified().ok().and_then(|time| SystemTime::now().duration_since(time).ok());
+        let age = file.modified().ok().and_then(|time| system_time().duration_since(time).ok());
         // A time in the future says nothing.
         file.len() > 0 && age.is_none_or(|age| age < MAX_AGE)
     });
@@ -28,6 +30,8 @@ pub(super) fn prepare(directory: &Path, anchors: &str) -> io::Result<PathBuf> {
 
 #[cfg(test)]
 mod tests {
+    use std::time::SystemTime;
+
     use super::*;
 
     #[test]

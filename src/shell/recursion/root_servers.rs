@@ -12,6 +12,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
 
 use super::engine_error::EngineError;
+use crate::host::random;
 
 /// Some servers of the public root zone: k, l and m.
 const PUBLIC: [IpAddr; 5] = [
@@ -76,7 +77,7 @@ async fn ask(server: IpAddr) -> Option<Vec<u8>> {
     let socket = UdpSocket::bind((own, 0)).await.ok()?;
     socket.connect((server, 53)).await.ok()?;
     let mut query = MessageBuilder::new_vec();
-    query.header_mut().set_id(rand::random());
+    query.header_mut().set_id(random());
     let mut query = query.question();
     query.push((Name::root_vec(), Rtype::SOA)).ok()?;
     let mut query = query.additional();

@@ -13,7 +13,6 @@ use bytes::Bytes;
 use domain::base::Message;
 use rustls::ClientConfig;
 use rustls::pki_types::ServerName;
-use tokio::net::TcpStream;
 use tokio::runtime::Handle;
 use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout};
@@ -24,6 +23,7 @@ use tokio_util::task::AbortOnDropHandle;
 use super::fault::Fault;
 use super::settings::UpstreamAddress;
 use super::upstream_query::{STREAM_TIMEOUT, UpstreamQuery};
+use crate::host::{AnyStream, connect};
 
 /// How long nothing may come over an old connection after a query.
 const STALL_TIME: Duration = Duration::from_secs(1);
@@ -152,11 +152,8 @@ impl<T: Clone> OpenConnection<T> {
 }
 
 /// Connects over TCP.
-pub(super) async fn connect_tcp(upstream: &UpstreamAddress) -> Result<TcpStream, Fault> {
-    let stream = timeout(CONNECT_TIME, TcpStream::connect(upstream.socket)).await.map_err(|_| Fault::Silent)??;
-    // Queries are short and must not wait for others.
-    stream.set_nodelay(true)?;
-    Ok(stream)
+pub(super) async fn connect_tcp(upstream: &UpstreamAddress) -> Result<Box<dyn AnyStream>, Fault> {
+    Ok(timeout(CONNECT_TIME, connect(upstream.socket)).await.map_err(|_| Fault::Silent)??)
 }
 
 /// Connects over TLS. The certificate must be for the name.
@@ -164,7 +161,7 @@ pub(super) async fn connect_tls(
     upstream: &UpstreamAddress,
     name: &ServerName<'static>,
     config: &Arc<ClientConfig>,
-) -> Result<TlsStream<TcpStream>, Fault> {
+) -> Result<TlsStream<Box<dyn AnyStream>>, Fault> {
     let tcp = connect_tcp(upstream).await?;
     let handshake = TlsConnector::from(Arc::clone(config)).connect(name.clone(), tcp);
     Ok(timeout(CONNECT_TIME, handshake).await.map_err(|_| Fault::HandshakeStalls)??)

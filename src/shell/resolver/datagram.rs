@@ -11,6 +11,7 @@ use super::fault::Fault;
 use super::sockets::UpstreamSockets;
 use super::upstream_query::UpstreamQuery;
 use super::wire_answer::{FLAGS, HEADER, TYPE_AND_CLASS};
+use crate::host::simulation;
 
 /// How long to wait after each time that the query was sent. Some resolvers drop a query that takes long, and answer the
 /// next one from their cache.
@@ -46,6 +47,10 @@ impl SentQuery {
 
     /// Sends the query from a random port and returns the first response to it.
     pub(super) async fn exchange(&self, sockets: &UpstreamSockets) -> Result<Message<Bytes>, Fault> {
+        if let Some(simulation) = simulation() {
+            let response = simulation.exchange(sockets.upstream, &self.message)?;
+            return Message::from_octets(response.into()).map_err(|_| Fault::Malformed);
+        }
         let socket = sockets.connect().await?;
         for pause in PAUSES_MS {
             socket.send(&self.message)?;

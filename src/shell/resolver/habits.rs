@@ -2,7 +2,9 @@
 //!
 //! What was learned is forgotten after some minutes, so that lost packets do no lasting harm.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
+
+use tokio::time::Instant;
 
 /// How long it is remembered how an upstream has to be asked.
 const REMEMBERED: Duration = Duration::from_secs(300);

@@ -4,7 +4,9 @@
 //! the background at once. Its result decides. If it fails too, the upstream is *failing*, and further trials find out
 //! when it is back, so that no client waits for it.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
+
+use tokio::time::Instant;
 
 use super::fault::Fault;
 

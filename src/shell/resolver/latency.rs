@@ -1,6 +1,8 @@
 //! The latency of an upstream, as a moving average. Pure: the caller passes the time.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
+
+use tokio::time::Instant;
 
 /// How long a measurement counts for an upstream that is not asked, because others are faster.
 const MEASURED_FOR: Duration = Duration::from_secs(60);

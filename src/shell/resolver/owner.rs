@@ -1,10 +1,11 @@
 //! The owner of a question: the member that asks the upstreams about it for the whole cluster.
 
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
 use tokio::sync::{mpsc, oneshot};
+use tokio::time::Instant;
 
 use crate::rendezvous::choose_member;
 use crate::resolution::{OutsideQuestion, SharedAnswer};

@@ -19,6 +19,7 @@ use super::sockets::UpstreamSockets;
 use super::streams::StreamTransport;
 use super::upstream_query::{UDP_PAYLOAD, UpstreamQuery};
 use crate::dnssec::ParentAnswer;
+use crate::host::random;
 use crate::resolution::OutsideQuestion;
 use crate::zone::{Name, RecordType};
 
@@ -91,7 +92,7 @@ async fn ask(server: SocketAddr, zone: &Name) -> Option<ParentAnswer> {
     let query = UpstreamQuery { is_recursive: false, ..UpstreamQuery::from(&question(zone, RecordType::DS)) };
     let exchange = async {
         let sockets = UpstreamSockets::new(server, 1);
-        let response = SentQuery::new(&query, rand::random(), Some(UDP_PAYLOAD)).exchange(&sockets).await.ok()?;
+        let response = SentQuery::new(&query, random(), Some(UDP_PAYLOAD)).exchange(&sockets).await.ok()?;
         if !response.header().tc() {
             return Some(response);
         }

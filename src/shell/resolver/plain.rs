@@ -26,6 +26,7 @@ use super::settings::UpstreamAddress;
 use super::sockets::UpstreamSockets;
 use super::streams::StreamTransport;
 use super::upstream_query::{UDP_PAYLOAD, UpstreamQuery};
+use crate::host::random;
 
 /// How much later the answer in a better way may come. After a lost packet, the upstream answers in all.
 const GRACE: Duration = Duration::from_millis(250);
@@ -61,13 +62,13 @@ impl PlainTransport {
     /// Asks in the way that works as far as is known, and in all others if that fails.
     pub(super) async fn ask(&self, query: &UpstreamQuery) -> Result<Message<Bytes>, Fault> {
         let (way, patience) = {
-            let (habits, now) = (self.habits(), Instant::now().into_std());
+            let (habits, now) = (self.habits(), Instant::now());
             (habits.way(now), habits.patience(now))
         };
         let mut first = pin!(self.ask_in(way, query));
         match timeout(patience, &mut first).await {
             Ok(Ok(response)) if !refuses_format(&response) => {
-                self.habits().answered(way, Instant::now().into_std());
+                self.habits().answered(way, Instant::now());
                 Ok(response)
             }
             early => Box::pin(self.ask_in_all(way, early, first, query)).await,
@@ -116,7 +117,7 @@ impl PlainTransport {
             }
         }
         let Some((way, response)) = best else { return last };
-        self.habits().answered(way, Instant::now().into_std());
+        self.habits().answered(way, Instant::now());
         Ok(response)
     }
 
@@ -127,9 +128,9 @@ impl PlainTransport {
             Way::ShortResponses => Some(SHORT_PAYLOAD),
             Way::WithoutEdns => None,
         };
-        let has_fixed_letters = self.habits().changes_letters(Instant::now().into_std());
-        let bits = if has_fixed_letters { [0; 32] } else { rand::random() };
-        let sent = SentQuery::new(query, rand::random(), payload).with_letters(bits);
+        let has_fixed_letters = self.habits().changes_letters(Instant::now());
+        let bits = if has_fixed_letters { [0; 32] } else { random() };
+        let sent = SentQuery::new(query, random(), payload).with_letters(bits);
         let response = sent.exchange(&self.sockets).await?;
         let has_letters = has_fixed_letters || sent.has_same_letters(&response);
         if has_letters && !response.header().tc() {
@@ -151,7 +152,7 @@ impl PlainTransport {
             let answered = self.streams.ask(query.clone()).await;
             return match (answered, payload) {
                 (Err(_), Some(_)) => {
-                    let sent = SentQuery::new(query, rand::random(), Some(LONG_PAYLOAD)).with_letters(bits);
+                    let sent = SentQuery::new(query, random(), Some(LONG_PAYLOAD)).with_letters(bits);
                     let response = sent.exchange(&self.sockets).await?;
                     if response.header().tc() { Err(Fault::Silent) } else { sent.with_own_letters(response) }
                 }
@@ -161,7 +162,7 @@ impl PlainTransport {
         if let Ok(Ok(response)) = timeout(CONFIRMATION_TIME, self.streams.ask(query.clone())).await {
             return Ok(response);
         }
-        self.habits().has_changed_letters(Instant::now().into_std());
+        self.habits().has_changed_letters(Instant::now());
         sent.with_own_letters(response)
     }
 }

@@ -6,10 +6,11 @@ mod unfiltered;
 
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use domain::base::iana::Rcode;
 use tokio::runtime::Handle;
+use tokio::time::Instant;
 
 use super::cache::AnswerCache;
 use super::merge::EqualQuestions;

@@ -4,12 +4,13 @@ mod modified;
 
 use std::net::IpAddr;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use domain::base::iana::{Class, ExtendedErrorCode, OptionCode, Rcode, Rtype};
 use domain::base::rdata::UnknownRecordData;
 use domain::base::{Message, MessageBuilder, Name, Ttl};
 use domain::rdata::AllRecordData;
+use tokio::time::Instant;
 
 use super::addresses::Addresses;
 use super::chain::{AliasChain, ChainMessage};

@@ -27,7 +27,7 @@ const MAX_DATAGRAM: usize = 4096;
 /// The sockets for one upstream.
 #[derive(Debug)]
 pub(super) struct UpstreamSockets {
-    upstream: SocketAddr,
+    pub(super) upstream: SocketAddr,
     /// One permit for each socket that may be in use. There are never more idle sockets than free permits.
     permits: Semaphore,
     /// The one that was used last is at the back.

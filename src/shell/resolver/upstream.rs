@@ -3,11 +3,11 @@
 use std::net::IpAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
 use domain::base::iana::Rcode;
 use tokio::runtime::Handle;
-use tokio::time::{sleep_until, timeout};
+use tokio::time::{Instant, sleep_until, timeout};
 
 use super::addresses::Addresses;
 use super::anchors::Anchors;
@@ -21,10 +21,10 @@ use super::upstream_query::UpstreamQuery;
 use super::upstream_reply::UpstreamReply;
 use super::validator::{Validator, Validity};
 use crate::encryption::without_secrets;
+use crate::host::{unix_time, wall_ms};
 use crate::metrics::{Metrics, UpstreamTime};
 use crate::recursion::EngineError;
 use crate::resolution::{UpstreamProblem, UpstreamReport};
-use crate::wall_clock::wall_ms;
 
 /// How long the answer to a trial question may take.
 const TRIAL_TIME: Duration = Duration::from_secs(3);
@@ -237,8 +237,7 @@ impl Upstream {
     /// Its state, for people.
     pub(super) fn report(&self, domain: &str) -> UpstreamReport {
         let problem = lock(&self.health).trouble().filter(|trouble| trouble.is_failing).map(|trouble| {
-            let since = SystemTime::now().checked_sub(trouble.since.elapsed()).unwrap_or(UNIX_EPOCH);
-            let since_ms = since.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis() as u64;
+            let since_ms = unix_time().saturating_sub(trouble.since.elapsed()).as_millis() as u64;
             UpstreamProblem { reason: trouble.fault.to_string(), since_ms }
         });
         UpstreamReport {
@@ -278,7 +277,7 @@ impl Drop for FailureCount<'_> {
 /// Sends trial questions to an upstream until it works.
 async fn try_until_back(upstream: Weak<Upstream>) {
     while let Some(next) = upstream.upgrade().and_then(|upstream| lock(&upstream.health).next_trial()) {
-        sleep_until(next.into()).await;
+        sleep_until(next).await;
         let Some(upstream) = upstream.upgrade() else { return };
         upstream.hear(upstream.try_once().await.map_or(Heard::Answer, Heard::TrialFault));
     }

@@ -2,7 +2,7 @@
 
 use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use bytes::Bytes;
@@ -12,7 +12,7 @@ use domain::base::{Message, MessageBuilder, Name, Serial, Ttl};
 use domain::dnssec::validator::anchor::TrustAnchors;
 use domain::dnssec::validator::context::{Config, ValidationContext, ValidationState};
 use domain::rdata::{Cname, Soa};
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 use super::anchors::Anchors;
 use super::bogus;
@@ -20,6 +20,7 @@ use super::message_records;
 use super::reason::Reason;
 use super::transport::UpstreamTransport;
 use super::upstream_query::UpstreamQuery;
+use crate::host::unix_time;
 
 /// The number of zones whose keys each upstream's validator keeps.
 const MAX_ZONES: u64 = 10_000;
@@ -110,7 +111,7 @@ impl Validator {
 
 /// The time in seconds since 1970, as signatures have it.
 fn now_s() -> u32 {
-    SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs() as u32
+    unix_time().as_secs() as u32
 }
 
 fn new_context(anchors: &Anchors, upstream: &UpstreamTransport) -> ValidationContext<UpstreamTransport> {

@@ -5,10 +5,11 @@
 
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use ipnet::IpNet;
 use tokio::sync::watch;
+use tokio::time::Instant;
 
 use super::next_hop::{own_interfaces, router_id};
 use super::path_link::PathReceivers;

@@ -5,8 +5,6 @@ use std::io;
 use std::net::{IpAddr, Ipv6Addr, SocketAddr, UdpSocket};
 
 use ipnet::IpNet;
-use rand::TryRng;
-use rand::rngs::SysRng;
 
 use super::connection::{Connection, News};
 use super::next_hop::next_hops;
@@ -16,9 +14,9 @@ use crate::bgp::{
     Advertisement, Neighbour, NextHops, PathEvent, PathWatch, RouteOffer, RouterAddress, Session, SessionEffect,
     SessionEnd, SessionEvent, SessionSettings, Stagger, Standing,
 };
+use crate::host::{random, wall_ms};
 use crate::netlink::Link;
 use crate::service_address::{RouterSession, RouterState};
-use crate::wall_clock::wall_ms;
 
 /// How long a new session waits for BFD. A router that still runs BFD with the last process would end the session otherwise.
 const BFD_WAIT_MS: u64 = 2500;
@@ -154,7 +152,7 @@ impl Peer {
         let path = (target, source, self.neighbour.is_distant);
         if self.bfd.as_ref().is_none_or(|bfd| bfd.path != path) {
             // A random discriminator keeps the router from taking a new process for the old one (RFC 5880 §6.8.1).
-            let number = SysRng.try_next_u32().map_err(io::Error::other)?.max(1);
+            let number = random::<u32>().max(1);
             let socket = sender(&self.neighbour, target, source, number)?;
             let watch = self.bfd.take().map_or_else(|| PathWatch::new(number, timers, now_ms), |bfd| bfd.watch);
             self.bfd = Some(Bfd { watch, socket, path });

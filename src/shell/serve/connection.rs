@@ -26,6 +26,7 @@ use super::responder::{Client, Panicked, Responder, Rights};
 use super::stream::ClientStream;
 use crate::admission::{Admitted, Answering, charge};
 use crate::answer::{Deferred, Outcome, Transfer};
+use crate::host::spawn_blocking;
 use crate::metrics::Metrics;
 use crate::update::ResponseSigner;
 use crate::zone::{RecordType, wire_name_len};
@@ -141,7 +142,7 @@ impl<S: ClientStream> Connection<S> {
             Err(End::SlowReader | End::NotDns) => {
                 self.responder.metrics.tcp_limited.inc();
                 // After a reset, the kernel discards at once what this client did not read.
-                let _ = socket2::SockRef::from(self.stream.socket()).set_linger(Some(Duration::ZERO));
+                let _ = self.stream.socket().map(|it| socket2::SockRef::from(it).set_linger(Some(Duration::ZERO)));
             }
             Err(End::BrokenTransfer | End::Io(_)) => {}
         }
@@ -320,7 +321,7 @@ impl<S: ClientStream> Connection<S> {
             (outcome, response)
         };
         let outcome = if may_transfer {
-            tokio::task::spawn_blocking(prepare).await.map_err(io::Error::other)?
+            spawn_blocking(prepare).await.map_err(io::Error::other)?
         } else {
             self.responder.metrics.transfers_refused.inc();
             prepare()

@@ -7,10 +7,11 @@ use std::io::{self, BufWriter, ErrorKind, Read, Write};
 use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
 use std::str::FromStr;
-use std::time::{Duration, Instant, UNIX_EPOCH};
+use std::time::{Duration, UNIX_EPOCH};
 
 use prost::Message as _;
 use socket2::{Domain, SockAddr, Socket, Type};
+use tokio::time::Instant;
 
 use super::query_log::LoggedAnswer;
 use crate::answer::Transport;

@@ -1,13 +1,14 @@
 //! What the store of queries needs to know about an answer besides its bytes.
 
 use std::net::IpAddr;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
 use tokio::time::Instant;
 
 use super::frames::HEADER;
 use super::responder::AnswerData;
 use crate::answer::Deferred;
+use crate::host::unix_time;
 use crate::net::HardwareAddress;
 use crate::query_store::{NotedAnswer, NotedBatch};
 use crate::querylog::{AnswerSource, Modification, addresses_in};
@@ -32,7 +33,7 @@ impl AnswerOrigin {
 
     /// The answer to a question about a name outside the node's zones.
     pub(super) fn of_outside(question: &Deferred, source: AnswerSource, asked: Instant) -> AnswerOrigin {
-        let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+        let now = unix_time();
         // Behind a router, each address is a client of its own.
         let device = question.device.as_ref().filter(|device| !device.addresses.is_empty());
         AnswerOrigin {

@@ -4,9 +4,9 @@
 //! the general ones. An answer counts up to the first alias whose target has another source, which is asked next.
 
 use std::sync::Arc;
-use std::time::Instant;
 
 use smallvec::{SmallVec, smallvec};
+use tokio::time::Instant;
 
 use crate::answer::{
     AliasPolicy, Blocked, Deferred, MAX_HOPS, OwnPart, Server, follow, local_match, max_ttl_of_aliases, policy_of_alias,

@@ -16,6 +16,7 @@ use super::dnstap::{CollectorAddress, TapCollector};
 use super::frames::HEADER;
 use super::networks::Networks;
 use crate::answer::Transport;
+use crate::host::system_time;
 use crate::resolver::blocked_by;
 use crate::zone::{Name, RecordType, wire_name_len};
 
@@ -106,7 +107,7 @@ impl QueryLog {
         let answer = || {
             let blocked_by = blocking_zone(response, &is_policy);
             let response = response[..kept].to_vec();
-            LoggedAnswer { client, transport, at: SystemTime::now(), bytes, response, blocked_by }
+            LoggedAnswer { client, transport, at: system_time(), bytes, response, blocked_by }
         };
         let has_room = self.backlog.bytes.fetch_add(kept, Ordering::Relaxed) <= MAX_WAITING_BYTES;
         if !has_room || self.answers.try_send(answer()).is_err() {

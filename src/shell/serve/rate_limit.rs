@@ -17,10 +17,11 @@
 
 use std::net::IpAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use ipnet::IpNet;
 use siphasher::sip::SipHasher13;
+use tokio::time::Instant;
 
 use crate::answer::Limited;
 

@@ -6,7 +6,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::pin::pin;
 use std::sync::Arc;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
 use arc_swap::{ArcSwap, Guard};
 use tokio::sync::watch;
@@ -28,6 +28,7 @@ use crate::answer::{
     Transport, answer, client_behind, client_view,
 };
 use crate::devices::ClientDevice;
+use crate::host::{random, spawn_blocking, unix_time};
 use crate::metrics::{AnswerTable, Metrics};
 use crate::net::HardwareAddress;
 use crate::ports::{DeviceLookup, DevicesAtRest, Published, PublishedZones};
@@ -83,7 +84,7 @@ impl AnswerPolicy {
         let limiter = before.and_then(|policy| policy.rate_limiter.clone());
         let rate_limiter = config.rate_limit.as_ref().map(|limit| {
             let unchanged = limiter.filter(|limiter| limiter.limit() == limit);
-            unchanged.unwrap_or_else(|| Arc::new(RateLimiter::new(limit.clone(), &rand::random())))
+            unchanged.unwrap_or_else(|| Arc::new(RateLimiter::new(limit.clone(), &random())))
         });
         let query_log = config.query_log.clone().and_then(|settings| {
             let log = before.and_then(|policy| policy.query_log.clone()).filter(|log| *log.settings() == settings);
@@ -306,7 +307,7 @@ impl Responder {
 
     /// The newest snapshot and the present secrets.
     pub(super) fn now(&self) -> AnswerData {
-        let time = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+        let time = unix_time();
         let (unix_s, unix_ms) = (time.as_secs(), time.as_secs() * 1000 + u64::from(time.subsec_millis()));
         let policy = self.policy.load();
         let cookies = policy.cookies.as_ref().map(|roots| roots.at(unix_s));
@@ -409,7 +410,7 @@ impl Responder {
             let answer = answer.unwrap_or_else(|_| Arc::new(Answer::unreachable()));
             next = path.add(&self.now().sources(), answer);
             if next.is_none() {
-                return path.complete(response, Some(asked.into_std()));
+                return path.complete(response, Some(asked));
             }
         }
     }
@@ -519,7 +520,7 @@ impl Responder {
         let responder = Arc::clone(self);
         let difference = move || transfer.datagram(&responder.client_version(&transfer)?);
         // After a panic the client gets the SOA, and asks again over TCP.
-        if let Ok(Some(difference)) = tokio::task::spawn_blocking(difference).await {
+        if let Ok(Some(difference)) = spawn_blocking(difference).await {
             self.metrics.transfers_incremental.inc();
             *response = difference;
         }

@@ -7,6 +7,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::responder::Responder;
 use crate::answer::ReverseNames;
+use crate::host::spawn_blocking;
 use crate::zone::ZoneSet;
 
 /// Follows the published zones until `stop`, and gives addresses without a reverse zone their names if the
@@ -25,7 +26,7 @@ pub(super) async fn follow(
             let policies = responder.policies();
             let mut next = names.take().unwrap_or_default();
             // The first time, this reads every zone.
-            let updated = tokio::task::spawn_blocking(move || {
+            let updated = spawn_blocking(move || {
                 next.update(&zones, &policies);
                 next
             });

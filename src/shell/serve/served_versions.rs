@@ -1,14 +1,15 @@
 //! Reads the history for secondaries that have an older version of a zone.
 
 use std::sync::Arc;
-use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::mpsc;
+use tokio::time::Instant;
 
 use crate::dnssec::Signer;
+use crate::host::sleep;
 use crate::observation::derive;
-use crate::ports::HistoryRequest;
+use crate::ports::{HistoryRequest, read_history};
 use crate::replica::{HistoryPage, HistoryQuery, Unreachable, UnusableSerial, find_serial};
 use crate::zone::{Name, Zone};
 
@@ -50,7 +51,7 @@ impl ServedVersions {
             match find_serial(served, serial, |older_than| self.page(served.origin(), older_than)) {
                 Ok(found) => return found,
                 Err(UnusableSerial::Unreachable(Unreachable::NotStored(_))) if Instant::now() < end => {
-                    thread::sleep(STORE_PAUSE);
+                    sleep(STORE_PAUSE);
                 }
                 Err(reason) => {
                     tracing::debug!(zone = %served.origin(), serial, %reason, "a secondary gets the whole zone");
@@ -61,9 +62,7 @@ impl ServedVersions {
     }
 
     fn page(&self, zone: &Name, older_than: Option<u64>) -> Option<HistoryPage> {
-        let (reply, page) = oneshot::channel();
         let query = HistoryQuery { zone: Some(zone.clone()), older_than, limit: STRIDE };
-        self.history.blocking_send((query, reply)).ok()?;
-        page.blocking_recv().ok()?.ok()
+        read_history(&self.history, query).ok()
     }
 }

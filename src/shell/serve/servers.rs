@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use tokio::io::DuplexStream;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
@@ -14,6 +15,7 @@ use tokio_util::sync::CancellationToken;
 use super::bind::{Bound, bind, bind_tcp};
 use super::client_answers::ClientAnswers;
 use super::clients::Clients;
+use super::connection::Connection;
 use super::quic::QuicServer;
 use super::responder::Responder;
 use super::serve_error::ServeError;
@@ -86,6 +88,13 @@ impl LiveSettings {
     /// configuration says so.
     pub async fn follow_reverse_names(self, published: watch::Receiver<Arc<ZoneSet>>, stop: CancellationToken) {
         reverse_names::follow(self.responder, published, stop).await;
+    }
+
+    /// Serves a client on a pipe as if it had connected over TCP.
+    pub async fn serve_pipe(self, pipe: DuplexStream, client: SocketAddr) {
+        let Some(admitted) = self.clients.admit(client.ip(), &CancellationToken::new()).await else { return };
+        // The client sees the end of the stream.
+        let _ = Connection::new(pipe, (client, None), self.responder, self.clients).serve(&admitted).await;
     }
 
     /// The TLS configuration for other services of the node over HTTP, if there is a certificate. It follows the

@@ -1,11 +1,12 @@
-//! The streams for DNS: TCP, and TLS over TCP.
+//! The streams for DNS: TCP, TLS over TCP, and a pipe within the process.
 //!
 //! Besides reading and writing, a connection needs the data that has already arrived, and the socket itself.
 
 use std::io::{self, Read};
 
+use futures_util::FutureExt;
 use socket2::SockRef;
-use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, DuplexStream};
 use tokio::net::TcpStream;
 use tokio_rustls::server::TlsStream;
 
@@ -21,7 +22,7 @@ pub(super) trait ClientStream: AsyncRead + AsyncWrite + Unpin + Send {
     fn queries(metrics: &Metrics) -> &Counter;
 
     /// The TCP connection.
-    fn socket(&self) -> &TcpStream;
+    fn socket(&self) -> Option<&TcpStream>;
 
     /// Reads data that has arrived, without waiting. `WouldBlock` if there is none. It does not poll, because tokio
     /// finds nothing until its driver has checked the socket.
@@ -35,8 +36,8 @@ impl ClientStream for TcpStream {
         &metrics.queries_tcp
     }
 
-    fn socket(&self) -> &TcpStream {
-        self
+    fn socket(&self) -> Option<&TcpStream> {
+        Some(self)
     }
 
     fn read_arrived(&mut self, room: &mut [u8]) -> io::Result<usize> {
@@ -51,8 +52,8 @@ impl ClientStream for TlsStream<TcpStream> {
         &metrics.queries_tls
     }
 
-    fn socket(&self) -> &TcpStream {
-        self.get_ref().0
+    fn socket(&self) -> Option<&TcpStream> {
+        Some(self.get_ref().0)
     }
 
     fn read_arrived(&mut self, room: &mut [u8]) -> io::Result<usize> {
@@ -66,5 +67,21 @@ impl ClientStream for TlsStream<TcpStream> {
             session.read_tls(&mut &*SockRef::from(&*tcp))?;
             session.process_new_packets().map_err(io::Error::other)?;
         }
+    }
+}
+
+impl ClientStream for DuplexStream {
+    const TRANSPORT: Transport = Transport::Tcp;
+
+    fn queries(metrics: &Metrics) -> &Counter {
+        &metrics.queries_tcp
+    }
+
+    fn socket(&self) -> Option<&TcpStream> {
+        None
+    }
+
+    fn read_arrived(&mut self, room: &mut [u8]) -> io::Result<usize> {
+        self.read(room).now_or_never().unwrap_or_else(|| Err(io::ErrorKind::WouldBlock.into()))
     }
 }

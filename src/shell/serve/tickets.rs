@@ -4,13 +4,13 @@
 //! ([`CookieRoots`]). Somebody who has the cluster's key could also read recorded sessions of TLS 1.2 that were resumed.
 
 use std::sync::Arc;
-use std::time::{SystemTime, UNIX_EPOCH};
 
 use chacha20poly1305::aead::Aead;
 use chacha20poly1305::{KeyInit, XChaCha20Poly1305, XNonce};
 use rustls::server::ProducesTickets;
 
 use super::CookieRoots;
+use crate::host::{random, unix_time};
 
 /// How long clients may use a ticket, in seconds. The key of the day before is accepted too.
 const LIFETIME_S: u32 = 12 * 3600;
@@ -31,25 +31,21 @@ impl ProducesTickets for SharedTickets {
     }
 
     fn encrypt(&self, plain: &[u8]) -> Option<Vec<u8>> {
-        let nonce: [u8; NONCE] = rand::random();
-        let current = self.0.at(now_s());
+        let nonce: [u8; NONCE] = random();
+        let current = self.0.at(unix_time().as_secs());
         let sealed = cipher(current.ticket_keys.first()?).encrypt(&XNonce::from(nonce), plain).ok()?;
         Some([&nonce[..], &sealed].concat())
     }
 
     fn decrypt(&self, ticket: &[u8]) -> Option<Vec<u8>> {
         let (nonce, sealed) = ticket.split_first_chunk::<NONCE>()?;
-        let current = self.0.at(now_s());
+        let current = self.0.at(unix_time().as_secs());
         current.ticket_keys.iter().find_map(|key| cipher(key).decrypt(&XNonce::from(*nonce), sealed).ok())
     }
 }
 
 fn cipher(key: &[u8; 32]) -> XChaCha20Poly1305 {
     XChaCha20Poly1305::new(key.into())
-}
-
-fn now_s() -> u64 {
-    SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |time| time.as_secs())
 }
 
 #[cfg(test)]

@@ -3,12 +3,13 @@
 use std::collections::HashMap;
 use std::net::IpAddr;
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use domain::base::iana::Rcode;
 use hickory_server::proto::op::ResponseCode;
 use tokio::sync::{mpsc, oneshot};
+use tokio::time::Instant;
 
 use crate::access::{Access, ClientAction, CredentialKind, PermittedUpdate, RefusalReason, Requester};
 use crate::audit::{AuditJournal, RefusedClient};

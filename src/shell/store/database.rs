@@ -4,7 +4,7 @@
 use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use redb::{
     Builder, Database, DatabaseError, Key, ReadTransaction, ReadableDatabase, ReadableTable, StorageError,
@@ -12,13 +12,14 @@ use redb::{
 };
 use rustix::io::Errno;
 use tokio::sync::watch;
+use tokio::time::Instant;
 
 use super::room::{self, Refusal};
 use super::rows::{CHUNKS, ForEachTable, HEADS, JOURNAL, META, META_FORMAT, META_LIST_FILES, for_each_table};
 use super::{BackupError, Retention, StoreError, StoreSnapshot, commit, history, home, load, migrate};
 use crate::expiry_clock::ExpiryClock;
+use crate::host::wall_ms;
 use crate::replica::{Facts, HistoryError, HistoryPage, HistoryQuery, StoredState, Write};
-use crate::wall_clock::wall_ms;
 
 pub use crate::replica::STORE_FORMAT as FORMAT;
 

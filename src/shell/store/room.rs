@@ -1,7 +1,9 @@
 //! Room on the disk: what the history may take of it, and which attempts are hopeless while it is full.
 
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::time::Duration;
+
+use tokio::time::Instant;
 
 use super::{Retention, home};
 use crate::replica::Write;

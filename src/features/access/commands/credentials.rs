@@ -1,10 +1,11 @@
 //! The author and the last use of tokens, keys and rules, as the lists of these show them.
 
 use crate::access::CredentialKind;
-use crate::cli::{Alignment, CommandFailure, ControlArgs, TextTable, ago, now_ms, print_json};
+use crate::cli::{Alignment, CommandFailure, ControlArgs, TextTable, ago, print_json};
 use crate::features::access::credentials::{
     CREDENTIALS, CredentialReport, CredentialsReport, LastUse, MadeBy, SilentMember,
 };
+use crate::host::wall_ms;
 
 /// The flags of a list whose JSON is older than authors and last uses.
 #[derive(clap::Args, Debug)]
@@ -39,7 +40,7 @@ impl LongArgs {
 pub(crate) fn table<const N: usize>(columns: [&str; N], rows: Vec<[String; N]>, report: &CredentialsReport) -> String {
     let columns: Vec<(&str, Alignment)> =
         columns.into_iter().chain(["CREATED", "LAST USED"]).map(|title| (title, Alignment::Left)).collect();
-    let (mut table, now_ms) = (TextTable::new(&columns), now_ms());
+    let (mut table, now_ms) = (TextTable::new(&columns), wall_ms());
     for row in rows {
         let entry = report.credentials.iter().find(|entry| entry.name == row[0]);
         let cells = entry.map_or_else(|| ["-", "-"].map(str::to_owned), |entry| cells(entry, now_ms));

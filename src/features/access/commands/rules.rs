@@ -3,9 +3,10 @@
 use super::credentials::{self, LongArgs, unknown};
 use super::revocation::revoke;
 use crate::access::{CredentialKind, RefusalReason, RefusedAttempts};
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ago, now_ms, print, print_json};
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ago, print, print_json, warn};
 use crate::features::access::credentials::{REFUSED, RefusedOn};
 use crate::features::access::handlers::{ADD_RULE, AddedRule, REMOVE_RULE, RULES};
+use crate::host::wall_ms;
 use crate::zone::ViewName;
 
 /// Manages access rules (ACLs) for dynamic updates, zone transfers and NOTIFY; the default is to deny
@@ -71,7 +72,7 @@ pub(crate) fn run(command: &AccessCommand) -> Result<Exit, CommandFailure> {
         AccessCommand::Add(args) => {
             let AddedRule { rule, missing, warning } = args.control.ask(ADD_RULE.with(&args.text()))?;
             print(&format!("added on all nodes: {rule}\n"))?;
-            warning.iter().for_each(|warning| eprintln!("warning: {warning}"));
+            warning.iter().for_each(warn);
             if !missing.is_empty() {
                 print(&format!("it has no effect yet: there is no {}\n", missing.join(", and no ")))?;
             }
@@ -109,7 +110,7 @@ fn refused(args: &AccessRefusedArgs) -> Result<(), CommandFailure> {
     if report.refused.is_empty() {
         print("no client was refused in the last 30 days\n")?;
     }
-    let now_ms = now_ms();
+    let now_ms = wall_ms();
     for RefusedOn { node, attempts } in &report.refused {
         print(&described(node, attempts, now_ms))?;
     }

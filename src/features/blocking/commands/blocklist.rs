@@ -6,7 +6,7 @@ use super::hours::HoursArgs;
 use super::policy_zone::{change, read, told};
 use crate::blocking::checked_source;
 use crate::cli::{
-    Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, ShowArgs, TextTable, ago, ask, now_ms, print, print_json,
+    Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, ShowArgs, TextTable, ago, ask, print, print_json,
 };
 use crate::client::ControlClient;
 use crate::encryption::without_secrets;
@@ -15,6 +15,7 @@ use crate::features::blocking::list_states::LIST_URL;
 use crate::features::blocking::lists::trial::{ListTrial, try_list};
 use crate::features::blocking::report::{BlockingReport, ListReport};
 use crate::features::status::STATUS;
+use crate::host::wall_ms;
 use crate::tables::IgnoredRecord;
 use crate::text::plural;
 
@@ -102,7 +103,7 @@ pub(crate) fn run(command: &BlocklistCommand) -> Result<Exit, CommandFailure> {
         BlocklistCommand::List(args) => list(args),
         BlocklistCommand::Show(args) => {
             let list = args.select(read(&args.control.client()?)?.lists, |list| Some(&list.name));
-            args.print("blocklist", list, |list| render(&[list], now_ms()))
+            args.print("blocklist", list, |list| render(&[list], wall_ms()))
         }
         BlocklistCommand::Check(args) => check(args),
     }
@@ -191,7 +192,7 @@ fn list(args: &ListArgs) -> Result<Exit, CommandFailure> {
     if lists.is_empty() {
         print("no lists; add one with `grapevine blocklist add NAME URL`\n")?;
     } else {
-        print(&render(&lists, now_ms()))?;
+        print(&render(&lists, wall_ms()))?;
         print(if pauses.starts_with("there is no") { "" } else { &pauses })?;
     }
     let told = |record: &IgnoredRecord| format!("{}: {}\n", record.record, record.why);

@@ -3,7 +3,7 @@
 use super::hours::HoursArgs;
 use super::policy_zone::{GroupArg, answer, read};
 use crate::blocking::Schedule;
-use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, ask, print, print_json};
+use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, ask, print, print_json, warn};
 use crate::client::ControlClient;
 use crate::features::blocking::FilterRequest;
 use crate::features::blocking::filters::AVAILABLE_FILTERS;
@@ -70,13 +70,13 @@ fn add(args: &FilterArgs, period: Option<Schedule>) -> Result<Exit, CommandFailu
             let message = format!("there is no filter {unknown}; `grapevine filter list --available` lists them");
             return Err(CommandFailure::say(Exit::No, message));
         };
-        eprintln!("warning: the registry cannot be downloaded, so {unknown} blocks nothing yet: {problem}");
+        warn(format!("the registry cannot be downloaded, so {unknown} blocks nothing yet: {problem}"));
     }
     let request = |name: String| {
         let present =
             Vec::from_iter(args.lists_of(&name, &lists).filter(|it| it.enabled).map(|it| it.schedule.clone()));
         if period.is_some() && present.contains(&None) {
-            eprintln!("warning: {name} applied at all times, and now applies only in its periods");
+            warn(format!("{name} applied at all times, and now applies only in its periods"));
         }
         let schedules =
             period.clone().map(|new| present.into_iter().flatten().chain([new]).collect()).unwrap_or_default();
@@ -122,7 +122,7 @@ impl FilterArgs {
         let changes = requests.into_iter().map(OneChange::Filter).collect();
         let request = ChangeSet { changes, wait: WaitFor::All, ..ChangeSet::default() };
         let changed = answer(client.send(CHANGE_TOGETHER.with(&request)))?;
-        changed.warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
+        changed.warnings.iter().for_each(warn);
         print(&text)?;
         Ok(change_set::exit(&changed))
     }

@@ -4,7 +4,7 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use crate::admin::ApiCall;
-use crate::cli::{CommandFailure, Exit, JsonArgs, ask, print, print_json};
+use crate::cli::{CommandFailure, Exit, JsonArgs, ask, print, print_json, warn};
 use crate::client::{ClientError, ControlClient};
 use crate::features::blocking::report::BlockingReport;
 use crate::features::zones::Edited;
@@ -67,7 +67,7 @@ pub(super) fn answer<T>(request: impl Future<Output = Result<T, ClientError>>) -
 
 /// Prints what a change has done, and says whether all nodes have it.
 pub(crate) fn told(edited: &Edited) -> Result<Exit, CommandFailure> {
-    edited.warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
+    edited.warnings.iter().for_each(warn);
     print(&edited.message)?;
     Ok(exit_of(edited))
 }

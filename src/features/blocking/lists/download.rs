@@ -12,6 +12,7 @@ use ureq::unversioned::resolver::{DefaultResolver, ResolvedSocketAddrs, Resolver
 use ureq::unversioned::transport::{DefaultConnector, NextTimeout};
 
 use crate::encryption::without_secrets;
+use crate::host::simulation;
 
 /// How long a download may take.
 const TIMEOUT: Duration = Duration::from_secs(120);
@@ -27,6 +28,9 @@ pub(super) struct Downloaded {
 
 /// Downloads a list, unless its ETag is still `tag`. Blocks.
 pub(super) fn download(url: &str, tag: Option<&HeaderValue>) -> Result<Option<Downloaded>, DownloadError> {
+    if let Some(simulation) = simulation() {
+        return Ok(Some(Downloaded { text: simulation.download(url).map_err(ureq::Error::StatusCode)?, tag: None }));
+    }
     let authorities = rustls_native_certs::load_native_certs().certs;
     let authorities: Vec<_> =
         authorities.iter().map(|certificate| Certificate::from_der(certificate).to_owned()).collect();

@@ -6,9 +6,10 @@ use std::time::Duration;
 
 use super::reading::{RefreshError, declare};
 use crate::blocking::Blocklist;
+use crate::cluster::Cluster;
 use crate::cluster::jobs::{Job, Owner};
-use crate::cluster::{Cluster, spawn_blocking};
 use crate::cluster_state::ClusterSnapshot;
+use crate::host::spawn_blocking;
 use crate::replica::signing_plans;
 
 /// The pause between runs. A change of the condition ends it early.

@@ -17,12 +17,12 @@ use crate::cluster::jobs::{Job, Owner};
 use crate::cluster::{Cluster, CommandFailed};
 use crate::cluster_state::{ClusterSnapshot, EntryChange};
 use crate::encryption::KeySealer;
+use crate::host::wall_ms;
 use crate::jobs::{Backoff, Limits};
 use crate::node::{Command, Decide};
 use crate::replica::{EditOrigin, EditSource};
 use crate::secret_files::SecretFiles;
 use crate::tables::RowChange;
-use crate::wall_clock::wall_ms;
 
 /// How often a list is downloaded. Public lists change about once a day.
 const REFRESH_EVERY: Duration = Duration::from_secs(24 * 3600);

@@ -4,9 +4,12 @@
 //! a list cannot see whether the request was served. It counts a request only for a moment after its arrival.
 
 use std::collections::HashMap;
-use std::time::{Duration, Instant, SystemTime};
+use std::time::Duration;
+
+use tokio::time::Instant;
 
 use crate::blocking::Blocklist;
+use crate::host::system_time;
 
 /// The time between a request's arrival and the start of its download.
 const MAX_DELAY: Duration = Duration::from_secs(5);
@@ -37,11 +40,13 @@ impl RefreshRequests {
 
 fn is_recent(timestamp: &str) -> bool {
     let Ok(requested) = humantime::parse_rfc3339(timestamp) else { return false };
-    SystemTime::now().duration_since(requested).unwrap_or_else(|ahead| ahead.duration()) < MAX_AGE
+    system_time().duration_since(requested).unwrap_or_else(|ahead| ahead.duration()) < MAX_AGE
 }
 
 #[cfg(test)]
 mod tests {
+    use std::time::SystemTime;
+
     use super::*;
 
     #[test]

@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 use std::time::Duration;
 
-use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, NameArg, OrExit, ask};
+use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, NameArg, OrExit, ask, eprint, warn};
 use crate::client::ControlClient;
 use crate::features::checks::handlers::CHECK;
 use crate::features::checks::report::CheckReport;
@@ -168,9 +168,9 @@ impl CheckProbeArgs {
         }
         let request = CHANGE_SETTING.with(&ChangeSetting { add, ..ChangeSetting::of("checks.networks") });
         ask(client.send(request)).inspect_err(|_| {
-            eprintln!("warning: the health check is stored, but {networks} could not be added to checks.networks");
+            warn(format!("the health check is stored, but {networks} could not be added to checks.networks"));
         })?;
-        eprintln!("added {networks} to the setting checks.networks");
+        eprint(&format!("added {networks} to the setting checks.networks\n"));
         Ok(true)
     }
 }

@@ -1,10 +1,9 @@
 //! `grapevine check list` and `grapevine check show`.
 
-use crate::cli::{
-    Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, NameArg, TextTable, now_ms, print, print_json, span,
-};
+use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, NameArg, TextTable, print, print_json, span};
 use crate::features::checks::handlers::{CHECK, CHECKS};
 use crate::features::checks::report::{AddressHealth, CheckReport, CheckedAddress};
+use crate::host::wall_ms;
 use crate::zone::Name;
 
 /// Lists the checked names with the state of each address, problems first
@@ -64,7 +63,7 @@ pub(crate) fn render_check(check: &CheckReport) -> String {
     let columns = ["ADDRESS", "STATE", "FOR", "ANSWERED", "SEEN BY", "DETAILS"];
     let mut table = TextTable::new(&columns.map(|title| (title, Alignment::Left)));
     for it in &check.addresses {
-        let time = it.since_ms.map_or("-".to_owned(), |since_ms| span(now_ms().saturating_sub(since_ms) / 1000));
+        let time = it.since_ms.map_or("-".to_owned(), |since_ms| span(wall_ms().saturating_sub(since_ms) / 1000));
         let answered = if it.is_answered { "yes" } else { "no" };
         let nodes = if it.nodes.is_empty() { "-".to_owned() } else { it.nodes.join(",") };
         table.row([it.address.to_string(), it.state.to_string(), time, answered.to_owned(), nodes, details(it)]);

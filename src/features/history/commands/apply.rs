@@ -8,7 +8,7 @@ use anyhow::{Context, anyhow, bail};
 use serde::Serialize;
 
 use super::change_set;
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ask, print, print_json};
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ask, print, print_json, warn};
 use crate::client::ControlClient;
 use crate::features::history::change_set::{CHANGE_TOGETHER, ChangeSet, DeclareOne, OneChange};
 use crate::features::views::known_views;
@@ -197,7 +197,7 @@ impl ApplyReport {
         let exit = self.exit();
         if let Some(edited) = &self.edited {
             print(&render_changes(edited))?;
-            edited.warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
+            edited.warnings.iter().for_each(warn);
             match exit {
                 Exit::Pending | Exit::Contested => drop(CommandFailure::say(exit, unsettled(edited, timeout)).report()),
                 _ => print(&format!("{}\n", outcome(edited)))?,

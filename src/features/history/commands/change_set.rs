@@ -1,6 +1,6 @@
 //! Prints the result of several changes that were made as one.
 
-use crate::cli::{CommandFailure, Exit, print};
+use crate::cli::{CommandFailure, Exit, eprint, print, warn};
 use crate::features::history::change_set::ChangedSet;
 use crate::features::zones::{exit_of, outcome, render_changes, saves_note};
 
@@ -10,10 +10,10 @@ pub(crate) fn show(changed: &ChangedSet) -> Result<Exit, CommandFailure> {
         let stays = edited.stays.iter().map(|records| format!("= {records} was changed later, and stays as it is\n"));
         let told = if edited.message.is_empty() { format!("{}\n", outcome(edited)) } else { edited.message.clone() };
         print(&format!("{}{}{told}", render_changes(edited), stays.collect::<String>()))?;
-        edited.warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
-        saves_note(edited).iter().for_each(|note| eprintln!("{}: {note}", edited.origin));
+        edited.warnings.iter().for_each(warn);
+        saves_note(edited).iter().for_each(|note| eprint(&format!("{}: {note}\n", edited.origin)));
     }
-    changed.warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
+    changed.warnings.iter().for_each(warn);
     match &changed.set {
         _ if changed.dry_run => print("this is a dry run: nothing was changed\n")?,
         Some(set) if changed.repeated => print(&format!("these changes were made before, as set {set}\n"))?,

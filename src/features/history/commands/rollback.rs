@@ -1,9 +1,9 @@
 //! `grapevine zone rollback`: restores an earlier version of a zone with a new edit.
 
-use std::io::{self, Write};
-
 use super::diff::lines;
-use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, ZoneArg, ask, print, print_json};
+use crate::cli::{
+    CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, ZoneArg, ask, eprint, print, print_json, warn,
+};
 use crate::features::history::log::ROLL_BACK;
 
 /// Reverts a zone to the version with an earlier serial
@@ -31,7 +31,7 @@ pub(crate) fn run(args: &ZoneRollbackArgs) -> Result<Exit, CommandFailure> {
     let client = args.control.client()?;
     if !args.dry_run && args.confirm.asks() {
         let plan = ask(client.send(ROLL_BACK.of(&args.origin).query("serial", args.serial).flag("dry_run", true)))?;
-        eprint_lines(&plan.changes);
+        eprint(&lines(&plan.changes));
         if !plan.changes.is_empty() {
             args.confirm.ask(&format!("Make these {} changes?", plan.changes.len()), "nothing was changed")?;
         }
@@ -41,7 +41,7 @@ pub(crate) fn run(args: &ZoneRollbackArgs) -> Result<Exit, CommandFailure> {
         print_json(&done)?;
         return Ok(Exit::Ok);
     }
-    done.warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
+    done.warnings.iter().for_each(warn);
     let outcome = match done.serial {
         Some(serial) if !done.warnings.is_empty() => {
             format!("{} is rolled back to serial {}, with warnings; its serial is now {serial}", done.origin, done.to)
@@ -54,9 +54,4 @@ pub(crate) fn run(args: &ZoneRollbackArgs) -> Result<Exit, CommandFailure> {
     };
     print(&format!("{}{outcome}\n", lines(&done.changes)))?;
     Ok(Exit::Ok)
-}
-
-fn eprint_lines(changes: &[String]) {
-    // If standard error is closed, nobody can be asked either.
-    let _ = write!(io::stderr(), "{}", lines(changes));
 }

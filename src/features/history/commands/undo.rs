@@ -4,7 +4,7 @@ use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::changes::walk;
-use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, ask, print, print_json};
+use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, ask, print, print_json, warn};
 use crate::client::{ClientError, ControlClient};
 use crate::features::access::{Confirmation, report_unconfirmed};
 use crate::features::history::change_set::ChangedSet;
@@ -156,7 +156,7 @@ fn show(
         print(&format!("{}{summary}", render_changes(edited)))?;
     }
     let warnings = result.zones.iter().flat_map(|edited| &edited.warnings).chain(&result.warnings);
-    warnings.for_each(|warning| eprintln!("warning: {warning}"));
+    warnings.for_each(warn);
     print(&match (result.changed, result.dry_run) {
         (false, _) => format!("nothing had to change: no effect remains of {description}\n"),
         (true, true) => format!("this would be undone: {description}\n"),

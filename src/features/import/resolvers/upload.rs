@@ -9,7 +9,6 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use data_encoding::BASE64;
 use serde::{Deserialize, Serialize};
-use tokio::runtime::Handle;
 
 use super::detect::{self, Place};
 use super::prepare::{Prepared, silent_upstreams};
@@ -21,6 +20,7 @@ use crate::cluster::blocking;
 use crate::features::access::read;
 use crate::features::history::ChangedSet;
 use crate::features::import::feature::Ctx;
+use crate::host::block_on;
 
 /// The maximum size of a request: a file of 48 MiB.
 pub(crate) const MAX_BODY: usize = 64 << 20;
@@ -59,7 +59,7 @@ pub(crate) async fn import(State(shared): Ctx, caller: Caller, body: Bytes) -> R
             BASE64.decode(content.as_bytes()).map_err(|error| refuse(format!("it is not in Base64: {error}")))?;
         let mut imported =
             detect::read(Path::new(&name), &bytes, Place::Upload).map_err(|it| refuse(it.to_string()))?;
-        let prepared = Handle::current().block_on(Prepared::new(&client, &mut imported, &name, dry_run));
+        let prepared = block_on(Prepared::new(&client, &mut imported, &name, dry_run));
         Ok::<_, ApiError>((prepared.map_err(unavailable)?, imported.report.into_lists()))
     };
     let (prepared, options) = blocking(prepare).await??;

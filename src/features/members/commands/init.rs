@@ -152,7 +152,7 @@ pub(crate) fn init(args: &InitArgs) -> Result<Exit, CommandFailure> {
     if service.is_some() {
         node.permit_service()?;
     }
-    let key = ClusterKey::generate().or_exit(Exit::Internal)?;
+    let key = ClusterKey::generate();
     Keyring::save_new(&node.key_file(), &key).or_exit(Exit::No)?;
     node.write()?;
     let page = match &person {

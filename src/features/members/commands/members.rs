@@ -3,11 +3,12 @@
 use std::collections::BTreeMap;
 
 use crate::cli::{
-    Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, ShowArgs, TextTable, ago, ask, now_ms, print, print_json,
+    Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, ShowArgs, TextTable, ago, ask, print, print_json,
 };
 use crate::cluster::HealthReport;
 use crate::features::members::handlers::{FORGET_MEMBER, MEMBER_EVENTS, MEMBERS, NEW_CLUSTER};
 use crate::features::status::STATUS;
+use crate::host::wall_ms;
 use crate::membership::{MemberEvent, MemberState};
 use crate::node::MemberStatus;
 use crate::report::DEFAULT_SITE;
@@ -92,7 +93,7 @@ fn events(args: &EventsArgs) -> Result<Exit, CommandFailure> {
     if args.json.json {
         print_json(&events)?
     } else {
-        print(&render_events(&events, now_ms()))?
+        print(&render_events(&events, wall_ms()))?
     }
     Ok(Exit::Ok)
 }
@@ -120,7 +121,7 @@ fn new_cluster(args: &NewClusterArgs) -> Result<Exit, CommandFailure> {
 fn show(args: &ShowArgs) -> Result<Exit, CommandFailure> {
     let status = args.control.ask(STATUS)?;
     let member = args.select(status.node_status.members, |member| (!member.is_forgotten()).then_some(&member.name));
-    args.print("member", member, |member| render(&[member], &status.overview.health, now_ms()))
+    args.print("member", member, |member| render(&[member], &status.overview.health, wall_ms()))
 }
 
 fn list(args: &MemberListArgs) -> Result<Exit, CommandFailure> {
@@ -129,7 +130,7 @@ fn list(args: &MemberListArgs) -> Result<Exit, CommandFailure> {
         print_json(&ask(client.send(MEMBERS))?)?
     } else {
         let status = ask(client.send(STATUS))?;
-        print(&render(&status.node_status.members, &status.overview.health, now_ms()))?
+        print(&render(&status.node_status.members, &status.overview.health, wall_ms()))?
     }
     Ok(Exit::Ok)
 }

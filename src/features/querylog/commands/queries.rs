@@ -6,7 +6,9 @@ use std::time::Duration;
 use super::time_span::{ClockTimes, SpanArgs};
 use super::traffic;
 use crate::admin::ApiCall;
-use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, ask, print, print_json, wrap};
+use crate::cli::{
+    Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, ask, eprint, print, print_json, wrap,
+};
 use crate::client::ControlClient;
 use crate::features::querylog::handlers::{QUERIES, QueriesReport, QueryLine};
 
@@ -127,7 +129,7 @@ pub(crate) fn run(args: &QueriesArgs) -> Result<Exit, CommandFailure> {
     }
     // They must not get into a file with the queries.
     if args.csv {
-        eprint!("{notes}")
+        eprint(&notes)
     } else {
         print(&notes)?
     }

@@ -8,6 +8,7 @@ use jiff::tz::TimeZone;
 use jiff::{Timestamp, ToSpan, Zoned};
 
 use crate::cli::{CommandFailure, Exit, span};
+use crate::host::wall_ms;
 
 /// The options that select a time range.
 #[derive(clap::Args, Debug, Default)]
@@ -39,7 +40,7 @@ enum WrittenTime {
 
 impl SpanArgs {
     pub(crate) fn read(&self) -> Result<PastSpan, CommandFailure> {
-        self.at(&Zoned::now()).map_err(|problem| CommandFailure::say(Exit::Usage, problem))
+        self.at(&zoned(wall_ms(), &TimeZone::system())).map_err(|problem| CommandFailure::say(Exit::Usage, problem))
     }
 
     /// Whether the time has an end. Then no new queries can follow.
@@ -129,14 +130,14 @@ pub(super) struct ClockTimes {
 impl ClockTimes {
     /// For times from this one on, in milliseconds since 1970.
     pub(super) fn since(oldest_ms: u64) -> ClockTimes {
-        let now = Zoned::now();
+        let now = zoned(wall_ms(), &TimeZone::system());
         let of_today = zoned(oldest_ms, now.time_zone()).date() == now.date();
         ClockTimes { now, of_today }
     }
 
     /// For times that are given to another command.
     pub(super) fn with_date() -> ClockTimes {
-        ClockTimes { now: Zoned::now(), of_today: false }
+        ClockTimes { now: zoned(wall_ms(), &TimeZone::system()), of_today: false }
     }
 
     pub(super) fn show(&self, at_ms: u64) -> String {

@@ -2,8 +2,9 @@
 
 use std::fmt::Write;
 
-use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, now_ms, print, print_json, span};
+use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, print, print_json, span};
 use crate::features::resolver::handlers::RESOLVER;
+use crate::host::wall_ms;
 use crate::resolution::{ResolverReport, UpstreamProblem};
 
 /// Shows the upstream resolvers with their latency and failures, and the size of the cache
@@ -20,7 +21,7 @@ pub(crate) fn run(args: &UpstreamsArgs) -> Result<Exit, CommandFailure> {
     if args.json.json {
         print_json(&report)?
     } else {
-        print(&render(&report, now_ms()))?
+        print(&render(&report, wall_ms()))?
     }
     Ok(Exit::Ok)
 }

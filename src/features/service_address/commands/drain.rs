@@ -1,11 +1,14 @@
 //! `grapevine drain`: moves the service addresses away from a node for maintenance.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
+
+use tokio::time::Instant;
 
 use crate::cli::{CommandFailure, ControlArgs, Exit, ask, print};
 use crate::client::ControlClient;
 use crate::features::service_address::handlers::{DRAIN, DRAIN_WITH, SERVICE_ADDRESSES};
 use crate::features::status::STATUS;
+use crate::host::sleep;
 use crate::service_address::{Drain, ServiceAddress};
 
 /// How long the handover of a virtual IP may take.
@@ -79,7 +82,7 @@ fn await_handover(client: &ControlClient, own: &str) -> Result<Vec<ServiceAddres
         if began.elapsed() >= time || !addresses.iter().any(|address| holds(address, own)) {
             return Ok(addresses);
         }
-        std::thread::sleep(LOOK_AGAIN);
+        sleep(LOOK_AGAIN);
     }
 }
 

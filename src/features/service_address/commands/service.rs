@@ -7,13 +7,14 @@ use std::process::Command;
 use ipnet::IpNet;
 
 use crate::cli::{
-    Alignment, CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, OrExit, ShowArgs, TextTable, ago, ask, now_ms,
-    print, print_json,
+    Alignment, CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, OrExit, ShowArgs, TextTable, ago, ask, print,
+    print_json,
 };
 use crate::client::ControlClient;
 use crate::features::service_address::conflicts::about_conflicts;
 use crate::features::service_address::handlers::SERVICE_ADDRESSES;
 use crate::features::settings::{CHANGE_SETTING, ChangeSetting, SETTINGS, change_as};
+use crate::host::wall_ms;
 use crate::service_address::{NodeSession, ServiceAddress, ServicePlan, SiteLimit, absences};
 use crate::settings::strings;
 
@@ -88,7 +89,7 @@ pub(crate) fn run(command: &ServiceCommand) -> Result<Exit, CommandFailure> {
         ServiceCommand::Show(args) => {
             let wanted = args.name.parse::<IpAddr>().or_exit(Exit::Usage)?;
             let found = args.control.ask(SERVICE_ADDRESSES)?.into_iter().find(|it| it.address == wanted);
-            args.print("service", found, |address| render(&[address], now_ms()))
+            args.print("service", found, |address| render(&[address], wall_ms()))
         }
         ServiceCommand::Permit => permit(),
     }
@@ -178,7 +179,7 @@ fn list(args: &HolderArgs) -> Result<Exit, CommandFailure> {
     } else if addresses.is_empty() {
         print("no service addresses; add one with `grapevine service add ADDRESS`\n")?;
     } else {
-        print(&render(&addresses, now_ms()))?;
+        print(&render(&addresses, wall_ms()))?;
     }
     Ok(Exit::Ok)
 }

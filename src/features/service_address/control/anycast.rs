@@ -15,12 +15,12 @@ use super::part::ServicePart;
 use crate::address_holder::{AnycastHandle, AnycastOrders, HolderState, RouteProbe};
 use crate::bgp::{AnnouncerEffect, COVER_MS, Candidate, RouteOffer, Situation};
 use crate::cluster::MemberClient;
+use crate::host::wall_ms;
 use crate::inquiry::{KeepAnnouncing, KeepAnnouncingFor, MemberRequest};
 use crate::netlink::{self, route_to};
 use crate::ports::publish;
 use crate::route_announcer::{AnnouncerPorts, Offers, RouteAnnouncer, RouteState, RouterLinks};
 use crate::service_address::Role;
-use crate::wall_clock::wall_ms;
 
 /// How long routers may take to remove a withdrawn route. Until then the node counts as serving it.
 const AFTERGLOW: Duration = Duration::from_millis(300);

@@ -7,7 +7,7 @@ use tokio::task::JoinSet;
 use tokio::time::sleep;
 
 use crate::address_holder::HolderState;
-use crate::cluster::spawn_blocking;
+use crate::host::spawn_blocking;
 use crate::ports::publish;
 
 const LOOK_EVERY: Duration = Duration::from_millis(250);

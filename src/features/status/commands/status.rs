@@ -3,13 +3,12 @@
 use std::fmt::Write;
 
 use super::held;
-use crate::cli::{
-    Colour, CommandFailure, ControlArgs, Exit, JsonArgs, ask, now_ms, paint, print, print_json, span, wrap,
-};
+use crate::cli::{Colour, CommandFailure, ControlArgs, Exit, JsonArgs, ask, paint, print, print_json, span, wrap};
 use crate::cluster::Status;
 use crate::features::members::commands::members;
 use crate::features::status::handlers::STATUS;
 use crate::features::zones::commands::list;
+use crate::host::wall_ms;
 use crate::service_address::ServiceAddress;
 use crate::working_copy::HeldOn;
 
@@ -48,12 +47,12 @@ pub(crate) fn run(args: &StatusArgs) -> Result<Exit, CommandFailure> {
     if args.json.json {
         print_json(&status)?
     } else if args.check {
-        print(&format!("{}{}", headline(&status), attention(&status, now_ms(), args.all)))?;
+        print(&format!("{}{}", headline(&status), attention(&status, wall_ms(), args.all)))?;
     } else {
-        print(&glance(&status, now_ms(), args.all))?;
+        print(&glance(&status, wall_ms(), args.all))?;
     }
     if args.all && !args.json.json {
-        print(&details(&status, now_ms()))?;
+        print(&details(&status, wall_ms()))?;
     }
     Ok(if args.check && !status.overview.is_well { Exit::No } else { Exit::Ok })
 }

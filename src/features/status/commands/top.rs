@@ -6,12 +6,13 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use super::status::glance;
-use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, TextTable, ago, ask, now_ms, print, wrap};
+use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, TextTable, ago, ask, print, wrap};
 use crate::cluster::{HealthReport, Status};
 use crate::features::querylog::commands::traffic;
 use crate::features::querylog::{FIGURES, SpanArgs};
 use crate::features::status::handlers::STATUS;
 use crate::features::zones::parse_timeout;
+use crate::host::wall_ms;
 
 /// The control sequences that begin at the upper left corner, and that remove the rest of the screen.
 const TO_START: &str = "\x1b[H";
@@ -68,7 +69,7 @@ pub(crate) fn run(args: &TopArgs) -> Result<Exit, CommandFailure> {
     for _ in 0..args.updates.unwrap_or(usize::MAX) {
         sleep(args.interval);
         let status = live_status()?;
-        let text = format!("{}\n{}", render(&status, &before, now_ms()), figures()?);
+        let text = format!("{}\n{}", render(&status, &before, wall_ms()), figures()?);
         let text = if on_terminal { TO_START.to_owned() + &text.replace('\n', CLEAR_LINE) + CLEAR_REST } else { text };
         print(&text)?;
         before = status;

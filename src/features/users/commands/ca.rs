@@ -1,6 +1,6 @@
 //! `grapevine ca`: the certificate authority of the web console.
 
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, print, print_json};
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, print, print_json, warn};
 use crate::features::status::STATUS;
 use crate::features::users::certificate::CERTIFICATE;
 
@@ -32,10 +32,10 @@ pub(crate) fn run(CaCommand::Show(args): &CaCommand) -> Result<Exit, CommandFail
     let status = args.control.ask(STATUS)?;
     let members = status.node_status.members.iter().filter(|member| !member.this_node && !member.is_forgotten());
     for member in members.filter(|member| !status.overview.health.contains_key(&member.name)) {
-        eprintln!(
-            "warning: {} does not answer, so only its name and gossip address are covered; export again when it is back",
+        warn(format!(
+            "{} does not answer, so only its name and gossip address are covered; export again when it is back",
             member.name
-        );
+        ));
     }
     Ok(Exit::Ok)
 }

@@ -2,11 +2,15 @@
 
 use std::io::{BufRead, IsTerminal};
 
-use crate::cli::{CommandFailure, Exit, OrExit};
+use crate::cli::{CommandFailure, Exit, OrExit, eprint};
 use crate::features::users::password::hash_password;
+use crate::host::simulation;
 
 /// The new password of a user.
 pub(crate) fn ask_new(name: &str) -> Result<String, CommandFailure> {
+    if let Some(simulation) = simulation() {
+        return Ok(String::from_utf8_lossy(&simulation.read_stdin()).trim_end().to_owned());
+    }
     if !std::io::stdin().is_terminal() {
         let mut line = String::new();
         std::io::stdin().lock().read_line(&mut line).or_exit(Exit::Usage)?;
@@ -16,13 +20,13 @@ pub(crate) fn ask_new(name: &str) -> Result<String, CommandFailure> {
         let ask = |question: String| rpassword::prompt_password(question).or_exit(Exit::Usage);
         let password = ask(format!("Password for {name}: "))?;
         if let Err(problem) = hash_password(&password) {
-            eprintln!("{problem}");
+            eprint(&format!("{problem}\n"));
             continue;
         }
         if ask("Repeat it: ".to_owned())? == password {
             return Ok(password);
         }
-        eprintln!("the passwords do not match");
+        eprint("the passwords do not match\n");
     }
 }
 

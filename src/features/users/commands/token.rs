@@ -1,7 +1,7 @@
 //! `grapevine token`: tokens for the HTTP interface.
 
 use crate::access::CredentialKind;
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ShowArgs, print, print_json};
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ShowArgs, print, print_json, warn};
 use crate::features::access::commands::credentials;
 use crate::features::access::revoke;
 use crate::features::users::token::{ADD_TOKEN, AddToken, REMOVE_TOKEN, TOKENS};
@@ -69,7 +69,7 @@ pub(crate) fn run(command: &TokenCommand) -> Result<Exit, CommandFailure> {
         TokenCommand::Add(args) => {
             let request = AddToken { name: args.name.clone(), scope: args.scope.to_string() };
             let token = args.control.ask(ADD_TOKEN.with(&request))?;
-            token.warning.iter().for_each(|warning| eprintln!("warning: {warning}"));
+            token.warning.iter().for_each(warn);
             if args.json.json {
                 print_json(&token)?;
             } else {

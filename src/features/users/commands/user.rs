@@ -4,11 +4,12 @@ use std::net::SocketAddr;
 
 use super::password::{ask_new, hashed};
 use crate::cli::{
-    Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, ShowArgs, TextTable, ago, now_ms, print, print_json,
+    Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, ShowArgs, TextTable, ago, print, print_json, warn,
 };
 use crate::features::access::revoke;
 use crate::features::status::STATUS;
 use crate::features::users::handlers::{ADD_USER, CHANGE_USER, REMOVE_USER, SetUser, USERS, UserReport};
+use crate::host::wall_ms;
 use crate::users::UserScope;
 
 /// Manages the users of the web console; every node accepts all of them
@@ -113,7 +114,7 @@ pub(crate) fn run(command: &UserCommand) -> Result<Exit, CommandFailure> {
 
 fn warn_of_scope(control: &ControlArgs, name: &str) -> Result<(), CommandFailure> {
     let users = control.ask(USERS)?.into_iter().filter(|user| user.name == name);
-    users.filter_map(|user| user.warning).for_each(|warning| eprintln!("warning: {warning}"));
+    users.filter_map(|user| user.warning).for_each(warn);
     Ok(())
 }
 
@@ -134,7 +135,7 @@ fn render(people: Vec<UserReport>) -> String {
     for UserReport { name, rights, last_use, has_conflict, .. } in people {
         let last = last_use.map_or_else(
             || "never".to_owned(),
-            |last| format!("{} from {} at {}", ago(last.at_ms, now_ms()), last.client, last.node),
+            |last| format!("{} from {} at {}", ago(last.at_ms, wall_ms()), last.client, last.node),
         );
         table.row([name, if has_conflict { format!("{rights} (conflict)") } else { rights.to_string() }, last]);
     }

@@ -1,6 +1,6 @@
 //! `grapevine zone adopt`: turns a zone that was made elsewhere into one that is edited here.
 
-use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, print, print_json, wrap};
+use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, print, print_json, warn, wrap};
 use crate::features::zones::adopt::{ADOPT_ZONE, AdoptZone, Adopted};
 use crate::zone::Name;
 
@@ -28,7 +28,7 @@ pub(crate) fn run(args: &ZoneAdoptArgs) -> Result<Exit, CommandFailure> {
         print_json(&adopted)?
     } else {
         print(&render(&adopted))?;
-        adopted.record_warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
+        adopted.record_warnings.iter().for_each(warn);
     }
     Ok(Exit::Ok)
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use ipnet::IpNet;
 
 use super::record::{exit_of, outcome, person, unsettled};
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg, ask, print, print_json};
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg, ask, print, print_json, warn};
 use crate::cluster::Status;
 use crate::features::status::STATUS;
 use crate::features::zones::declare::{DECLARE_ZONE, DeclareRequest};
@@ -76,7 +76,7 @@ pub(crate) fn run(args: &ZoneCreateArgs) -> Result<Exit, CommandFailure> {
         print_json(&created)?;
         return Ok(exit_of(&created));
     }
-    created.warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
+    created.warnings.iter().for_each(warn);
     if exit_of(&created) != Exit::Ok {
         return Err(CommandFailure::say(exit_of(&created), unsettled(&created, WAIT)));
     }
@@ -96,9 +96,7 @@ pub(crate) fn run(args: &ZoneCreateArgs) -> Result<Exit, CommandFailure> {
     }
     if let Some(label) = origin.labels().find(|label| label.is_ascii() && !is_usual(label)) {
         let label = String::from_utf8_lossy(label);
-        eprintln!(
-            "warning: {label:?} is not a usual part of a domain name; to undo this: `grapevine zone remove '{zone}'`"
-        );
+        warn(format!("{label:?} is not a usual part of a domain name; to undo this: `grapevine zone remove '{zone}'`"));
     }
     Ok(Exit::Ok)
 }

@@ -7,7 +7,7 @@ use std::{fs, io};
 
 use anyhow::{anyhow, bail};
 
-use crate::cli::{CommandFailure, Exit};
+use crate::cli::{CommandFailure, Exit, eprint};
 use crate::files::{MAX_FILE_BYTES, has_soa, list, origin_of, read_text, stated_origin, view_of_directory};
 use crate::master::stated_view;
 use crate::named_file;
@@ -127,7 +127,7 @@ fn expand(paths: &[PathBuf], views: &BTreeSet<ViewName>) -> Result<Vec<PathBuf>,
             CommandFailure::say(Exit::No, format_args!("cannot read the directory {}: {error}", path.display()))
         })?;
         for (path, why) in &listing.ignored {
-            eprintln!("{}: ignored: {why}", path.display());
+            eprint(&format!("{}: ignored: {why}\n", path.display()));
         }
         if listing.files.is_empty() {
             let message = format!("{} has no zone files, which are named as example.org.zone is", path.display());

@@ -2,12 +2,11 @@
 
 use std::fmt::Write;
 
-use crate::cli::{
-    Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, ask, now_ms, print, print_json, wrap,
-};
+use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, ask, print, print_json, wrap};
 use crate::cluster::ZoneReport;
 use crate::features::status::commands::held;
 use crate::features::zones::handlers::{ZONE, ZONES};
+use crate::host::wall_ms;
 use crate::node::ZoneStatus;
 use crate::text::plural;
 use crate::zone::Name;
@@ -31,7 +30,7 @@ pub(crate) fn run(args: &ZonesArgs) -> Result<Exit, CommandFailure> {
     match &args.origin {
         Some(origin) => {
             let zone = ask(client.send(ZONE.of(origin)))?;
-            if args.json.json { print_json(&zone)? } else { print(&render_one(&zone, now_ms()))? }
+            if args.json.json { print_json(&zone)? } else { print(&render_one(&zone, wall_ms()))? }
         }
         None => {
             let zones = ask(client.send(ZONES))?;

@@ -8,7 +8,7 @@ use anyhow::Context;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 
 use super::wait::parse_timeout;
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, OrExit, ZoneArg, print, print_json};
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, OrExit, ZoneArg, print, print_json, warn};
 use crate::features::history::BLAME;
 use crate::features::status::save_is_held;
 use crate::features::zones::records::{EDIT_RECORDS, Edited, RecordVerb, RecordsRequest};
@@ -134,7 +134,7 @@ pub(crate) fn print_edit(
     if !edited.repeated {
         print(&render_changes(edited))?;
     }
-    edited.warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
+    edited.warnings.iter().for_each(warn);
     if exit_of(edited) != Exit::Ok {
         return Err(CommandFailure::say(exit_of(edited), unsettled(edited, waited)));
     }

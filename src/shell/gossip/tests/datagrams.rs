@@ -32,7 +32,7 @@ async fn only_authentic_and_new_datagrams_come_through_and_all_others_are_counte
     let to = endpoint.local_addr();
     let outside = UdpSocket::bind(any_port()).await.unwrap();
 
-    let mut peer = Sealer::new(secrets("home", &[1])).unwrap();
+    let mut peer = Sealer::new(secrets("home", &[1]));
     // The endpoint introduces itself, and the peer repeats the datagram.
     outside.send_to(&peer.seal(to, b"first"), to).await.unwrap();
     let introduction = tokio::select! {
@@ -46,8 +46,8 @@ async fn only_authentic_and_new_datagrams_come_through_and_all_others_are_counte
         b"\x00\x01\x01\x00\x00\x01\x00\x00\x00\x00\x00\x00\x07example\x00\x00\x01\x00\x01".to_vec(),
         good[..good.len() - 1].to_vec(),
         good[..20].to_vec(),
-        Sealer::new(secrets("home", &[2])).unwrap().seal(to, b"wrong key"),
-        Sealer::new(secrets("away", &[1])).unwrap().seal(to, b"wrong cluster"),
+        Sealer::new(secrets("home", &[2])).seal(to, b"wrong key"),
+        Sealer::new(secrets("away", &[1])).seal(to, b"wrong cluster"),
     ];
     for datagram in &unauthentic {
         outside.send_to(datagram, to).await.unwrap();

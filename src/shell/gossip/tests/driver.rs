@@ -103,7 +103,7 @@ impl Running {
             shutdown: shutdown.clone(),
         };
         let core = Scripted { events: events.clone(), script, delay, deadline: None };
-        let (driver, ports) = Driver::new(Box::new(core), endpoint, options);
+        let (driver, ports) = Driver::new(Box::new(core), crate::gossip::Network::Real(endpoint), options);
         Running { addr, ports, zones, events, shutdown, task: tokio::spawn(driver.run()) }
     }
 
@@ -289,7 +289,7 @@ async fn a_flood_of_recorded_datagrams_keeps_no_command_waiting() {
     })
     .await;
     // The node has to decrypt it before it can drop it, which takes longer than sending it.
-    let recorded = Sealer::new(secrets("home", &[1])).unwrap().seal(running.addr, &[7; MAX_PAYLOAD]);
+    let recorded = Sealer::new(secrets("home", &[1])).seal(running.addr, &[7; MAX_PAYLOAD]);
     let (to, stop) = (running.addr, CancellationToken::new());
     let end = stop.clone().drop_guard();
     let flood = std::thread::spawn(move || {
@@ -384,7 +384,7 @@ impl Member {
         let core = MemberCore { membership, timers: BTreeMap::new(), count: 0, started: false };
         let (driver, ports) = Driver::new(
             Box::new(core),
-            endpoint,
+            crate::gossip::Network::Real(endpoint),
             DriverOptions { clock, zones: Arc::default(), history: mpsc::channel(1).0, shutdown: shutdown.clone() },
         );
         ports.events.send(Event::Seeds { addresses: Vec::from_iter(seed), are_all: true }).await.unwrap();

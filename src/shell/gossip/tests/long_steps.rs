@@ -73,7 +73,7 @@ fn start<C: Core + 'static>(
         };
         let node = Node::new(config, StoredState::default(), clock.now());
         let options = DriverOptions { clock, zones: Arc::default(), history: mpsc::channel(1).0, shutdown };
-        let (driver, ports) = Driver::new(Box::new(core(node)), endpoint, options);
+        let (driver, ports) = Driver::new(Box::new(core(node)), crate::gossip::Network::Real(endpoint), options);
         started.send((gossip, ports)).expect("the test waits");
         // It ends with an error when the test drops its ports.
         let _ = driver.run().await;

@@ -59,7 +59,7 @@ impl Running {
         let node = Node::new(config, saved, clock.now());
         let (history, questions) = mpsc::channel(1);
         let options = DriverOptions { clock, zones: zones.clone(), history, shutdown: shutdown.clone() };
-        let (driver, ports) = Driver::new(Box::new(node), endpoint, options);
+        let (driver, ports) = Driver::new(Box::new(node), crate::gossip::Network::Real(endpoint), options);
         let Ports { commands, versions, writes, written, files: offer, .. } = ports;
         let writer = Writer::start(store, writes, written).unwrap();
         let driver = tokio::spawn(driver.run());

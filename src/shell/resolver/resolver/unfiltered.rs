@@ -1,7 +1,8 @@
 //! Answers without the changes that are meant for clients: DNS64, rebinding protection and `resolver.no-ipv6`.
 
 use std::sync::Arc;
-use std::time::Instant;
+
+use tokio::time::Instant;
 
 use super::{BUDGET, Resolver};
 use crate::answer::Deferred;

@@ -1,0 +1,68 @@
+//! The driver's connection to other nodes: its sockets, or the channel to a simulated network.
+
+use std::future::pending;
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+use futures_util::FutureExt;
+use tokio::sync::mpsc;
+use tokio::task::JoinSet;
+
+use super::datagram::Datagrams;
+use super::endpoint::Endpoint;
+use super::inbound::{InboundRequest, serve};
+use super::outbound::ConnectionPool;
+use super::tunnel::{self, Tunnel};
+use crate::metrics::Metrics;
+use crate::node::Effect;
+
+/// The network that a driver is created with.
+pub enum Network {
+    /// Sockets.
+    Real(Endpoint),
+    /// The channel gets the effects that send something. Whatever arrives enters through `Ports::events`.
+    Simulated(mpsc::UnboundedSender<Effect>, Arc<Metrics>),
+}
+
+/// The sockets in use.
+pub(super) struct Sockets {
+    pub(super) datagrams: Datagrams,
+    pub(super) tunnel: Tunnel,
+    pub(super) peers: Arc<ConnectionPool>,
+}
+
+impl Sockets {
+    /// Starts the stream server, which passes on `requests`, and the tunnel.
+    pub(super) fn start(
+        Endpoint { datagrams, mut listeners, secrets, metrics }: Endpoint,
+        requests: mpsc::Sender<InboundRequest>,
+        services: &mut JoinSet<&'static str>,
+    ) -> Sockets {
+        let [peers, of_tunnel] =
+            [(); 2].map(|()| Arc::new(ConnectionPool::new(secrets.clone(), datagrams.binding.source.clone())));
+        let (tunnel, to_send) = Tunnel::new();
+        services.spawn(tunnel::send_all(to_send, of_tunnel).map(|()| "the gossip tunnel"));
+        let (known, arrivals) = (datagrams.known.clone(), tunnel.clone());
+        services.spawn(async move {
+            let mut next = listeners.recv().await;
+            while let Some(listener) = next {
+                let (secrets, metrics, known) = (secrets.clone(), metrics.clone(), known.clone());
+                next = tokio::select! {
+                    () = serve(listener, secrets, metrics, known, requests.clone(), arrivals.clone()) => None,
+                    next = listeners.recv() => next,
+                };
+            }
+            "the gossip stream server"
+        });
+        Sockets { datagrams, tunnel, peers }
+    }
+
+    /// Waits for a datagram, also through the tunnel. `None` if one was dropped.
+    pub(super) async fn receive(sockets: Option<&mut Sockets>) -> Option<(SocketAddr, Vec<u8>)> {
+        let Some(Sockets { datagrams, tunnel, .. }) = sockets else { return pending().await };
+        tokio::select! {
+            received = datagrams.receive() => received,
+            received = tunnel.receive() => Some(received),
+        }
+    }
+}
