@@ -46,7 +46,7 @@ impl ZoneReplica {
         let (state, served) = (self.state(), self.state().served());
         let mut owners: Vec<Name> = match owner {
             Some(owner) => vec![owner.clone()],
-            None if state.record_count().max(served.written_count() - 1) > limit => return None,
+            None if state.record_count().max(served.written_count().saturating_sub(1)) > limit => return None,
             None if served.has_name_set() => served.unpacked().iter().map(NameEntry::name).collect(),
             None => state.owners().collect(),
         };

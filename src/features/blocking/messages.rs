@@ -23,7 +23,7 @@ fn outcome_message(outcome: &ChangeOutcome) -> String {
             format!("list {name} added{whom}{when}; `grapevine blocklist list` shows when its names are {what}\n")
         }
         ChangeOutcome::Refreshing(lists) if lists.is_empty() => {
-            "no lists; add one with `grapevine blocklist add NAME URL`\n".to_owned()
+            "no enabled lists; add one with `grapevine blocklist add NAME URL`\n".to_owned()
         }
         ChangeOutcome::Refreshing(lists) => {
             let are = if lists.len() == 1 { "is" } else { "are" };

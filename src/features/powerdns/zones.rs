@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use super::apex::NO_SERVER_TTL;
 use super::change::{lines_of, owner_of, type_of, whole_name};
 use super::comments::Comments;
-use super::deadline::{Deadline, source};
+use super::deadline::{Deadline, pending_header, source};
 use super::describe::{ZoneQuery, id_of, is_id_of, mirrors};
 use super::forms::{PowerRrset, or_default, refusal};
 use super::rules::TRANSFER_KEYS;
@@ -211,7 +211,11 @@ pub(crate) async fn configure(
     Ok((StatusCode::NO_CONTENT, headers))
 }
 
-pub(crate) async fn delete(State(shared): Ctx, caller: Caller, Path(id): Path<String>) -> Result<StatusCode, ApiError> {
+pub(crate) async fn delete(
+    State(shared): Ctx,
+    caller: Caller,
+    Path(id): Path<String>,
+) -> Result<(StatusCode, HeaderMap), ApiError> {
     let deadline = Deadline::start();
     let origin = match shared.power_zone(&id) {
         Ok(zone) => zone.origin().clone(),
@@ -228,7 +232,8 @@ pub(crate) async fn delete(State(shared): Ctx, caller: Caller, Path(id): Path<St
     if caller.may(Needs::Admin, None) {
         shared.change_rules(rules, &caller).await.map_err(|error| error.after("the zone is deleted"))?;
     }
-    Ok(StatusCode::NO_CONTENT)
+    let pending = shared.cluster.await_catalog(deadline.wait().timeout).await;
+    Ok((StatusCode::NO_CONTENT, pending_header(&origin, pending)))
 }
 
 /// Does nothing: only PowerDNS itself needs to rectify zones.
