@@ -1,7 +1,6 @@
 //! Real processes of the `grapevine` binary on real sockets and files, as people start, edit, query and kill them.
 
 mod console;
-mod control_model;
 mod edits;
 mod faults;
 mod files;

@@ -98,7 +98,7 @@ test_targets() {
     started=$((started + ${#together[@]} + ${#alone[@]}))
     # Process tests mostly wait, so more tests run at a time than there are cores.
     ((${#together[@]} == 0)) || step "$title" run_tests "${RUST_TEST_THREADS:-$((3 * $(nproc)))}" "$@" -- ${filter:+"$filter"} "${skip[@]}" || true
-    ((${#alone[@]} == 0)) || step "$title that measure time, one by one" run_tests 1 "$@" -- --exact "${alone[@]}" || true
+    ((${#alone[@]} == 0)) || step "$title, one by one" run_tests 1 "$@" -- --exact "${alone[@]}" || true
 }
 
 # Prints what was skipped and what failed. The last line has the sums, however the script ends.

@@ -20,6 +20,8 @@ pub(crate) struct Kept {
     pub(crate) facts: Facts,
     pub(crate) zones: BTreeMap<IncarnationId, KeptZone>,
     pub(crate) histories: BTreeMap<Name, KeptHistory>,
+    /// The number of the newest entry in any history.
+    last_entry: u64,
     file_notes: BTreeMap<Name, Arc<[u8]>>,
 }
 
@@ -68,7 +70,8 @@ impl Kept {
         let history = self.histories.entry(entry.zone.clone()).or_insert_with(new);
         // An entry that exists already was written again because another write in its group had failed.
         if head.count > history.head.count {
-            history.entries.push_back((head.count, entry));
+            self.last_entry += 1;
+            history.entries.push_back((self.last_entry, entry));
             history.head = head;
         }
         if history.entries.len() > MAX_ENTRIES {
@@ -78,9 +81,10 @@ impl Kept {
 
     /// Entries of the history, the newest first.
     pub(crate) fn history(&self, query: &HistoryQuery) -> HistoryPage {
-        let zone = query.zone.as_ref().expect("nodes ask for one zone");
-        let kept = self.histories.get(zone).into_iter().flat_map(|history| history.entries.iter().rev());
-        let mut older = kept.filter(|(number, _)| query.older_than.is_none_or(|than| *number < than));
+        let wanted = self.histories.iter().filter(|(zone, _)| query.zone.as_ref().is_none_or(|it| it == *zone));
+        let mut kept = Vec::from_iter(wanted.flat_map(|(_, history)| &history.entries));
+        kept.sort_by_key(|(number, _)| *number);
+        let mut older = kept.into_iter().rev().filter(|(number, _)| query.older_than.is_none_or(|than| *number < than));
         let entries = older.by_ref().take(query.limit).map(|(number, entry)| (*number, (**entry).clone())).collect();
         HistoryPage { entries, more: older.next().is_some() }
     }

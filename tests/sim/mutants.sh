@@ -4,16 +4,17 @@
 #   tests/sim/mutants.sh             every mutation, at most 500 seeds each
 #   tests/sim/mutants.sh NAME...     only these
 #
-# A mutation is a file in tests/mutants. It has the name of a source file, a description, a text that appears once in that
-# file, and its replacement, in which MUTATED is true if this mutation is on. All mutations are made in a copy of the core
-# under target/mutants, which is built once, and never in the program itself. For each mutation the script prints the seed
-# that detected it and the violation. It fails if a mutation is not detected.
+# The mutations in tests/mutants are made in a copy of the core under target/mutants, which is built once, and never in the
+# program itself. For each mutation the script prints the seed that detected it and the violation. It fails if a mutation is
+# not detected.
 #
 # Two rules have no mutation. If a batch is applied again whenever it arrives, the first run does not end. If the number of
 # an edit is used again while that edit waits for its dependencies, a crash must keep an edit and lose its dependencies twice
 # in a row to show it, which does not happen in 500 seeds.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
+# shellcheck source=tests/runner/mutations.sh
+source tests/runner/mutations.sh
 
 # The most seeds for one mutation.
 seeds=500
@@ -38,11 +39,7 @@ cp -r tests/sim "$fresh/tests/"
     printf '\n[profile.dev]\nopt-level = 1\ndebug = false\n\n'
     sed -n '/^\[workspace.dependencies\]/,/^$/p; /^\[workspace.lints/,$p' Cargo.toml
 } >"$fresh/Cargo.toml"
-{
-    printf '\n/// Whether this mutation is on.\npub(crate) fn mutated(name: &str) -> bool {\n'
-    printf '    static ON: std::sync::OnceLock<Option<String>> = std::sync::OnceLock::new();\n'
-    printf '    ON.get_or_init(|| std::env::var("MUTANT").ok()).as_deref() == Some(name)\n}\n'
-} >>"$fresh/src/core/lib.rs"
+add_switch "$fresh/src/core/lib.rs"
 printf '//! The core for the simulator.\npub use grapevine_core::*;\npub mod gossip;\n' >"$fresh/src/lib.rs"
 cp src/shell/gossip/freshness.rs "$fresh/src/gossip/"
 {
@@ -50,31 +47,7 @@ cp src/shell/gossip/freshness.rs "$fresh/src/gossip/"
     grep -E 'const (HEADER|INNER|TAG|MAX_DATAGRAM|MAX_PAYLOAD):' src/shell/gossip/seal.rs
 } >"$fresh/src/gossip/mod.rs"
 
-# Adds a mutation to the copy.
-mutate() {
-    awk -v name="$1" -v mutation="tests/mutants/$1" -v copy="$fresh" '
-        BEGIN {
-            getline file < mutation
-            getline said < mutation
-            part = 1
-            while ((getline line < mutation) > 0) {
-                if (line == "---") { part = 2; continue }
-                text[part] = text[part] (text[part] == "" ? "" : "\n") line
-            }
-            # Not gsub, because an ampersand in the text would be special.
-            while (at = index(text[2], "MUTATED")) {
-                text[2] = substr(text[2], 1, at - 1) "crate::mutated(\"" name "\")" substr(text[2], at + 7)
-            }
-            source = copy "/" file
-            while ((getline line < source) > 0) whole = whole line "\n"
-            close(source)
-            at = index(whole, text[1])
-            rest = substr(whole, at + length(text[1]))
-            if (!at || index(rest, text[1])) { print "mutants: " mutation " does not fit " file > "/dev/stderr"; exit 1 }
-            printf "%s%s%s", substr(whole, 1, at - 1), text[2], rest > source
-        }'
-}
-for file in tests/mutants/*; do mutate "${file##*/}"; done
+for file in tests/mutants/*; do mutate "$file" "$fresh"; done
 
 # Only changed files are copied, so that cargo only builds those again.
 while IFS= read -r file; do

@@ -105,60 +105,6 @@ fn the_log_tells_who_changed_what_and_every_version_can_be_shown_and_gone_back_t
 }
 
 #[test]
-fn a_deleted_zone_has_its_log_and_can_be_brought_back_from_it() {
-    let scene = Scene::new();
-    let node = scene.serving_node("node1");
-    let last = serial(&node);
-    let text = records(&node, &[]);
-    node.told(&["zone", "delete", ORIGIN, "--yes"]);
-    assert_eq!(kinds(&node), ["deleted", "created"]);
-    assert_eq!(records(&node, &["--at", &last.to_string()]), text);
-    let refused = node.ctl(&["zone", "rollback", ORIGIN, &last.to_string()]);
-    assert_eq!(refused.status.code(), Some(4));
-    assert!(said(&refused).contains("zone show"), "{}", said(&refused));
-    until("the file to be put aside", || !node.file(ORIGIN).exists());
-    node.save(ORIGIN, &text);
-    until("the zone to be back", || www(&node) == ["192.0.2.80"]);
-    assert_eq!(kinds(&node), ["created", "deleted", "created"]);
-    let none = node.ctl(&["zone", "log", "never.test"]);
-    assert_eq!(none.status.code(), Some(4), "{}", said(&none));
-}
-
-#[test]
-fn a_shadowed_record_is_listed_with_what_is_served_instead_and_settled_by_an_edit() {
-    let mut cluster = Cluster::start(2);
-    let save = |node: &Node, line: &str| node.save(ORIGIN, &(node.read_file(ORIGIN) + line));
-    cluster.nodes[1].kill();
-    save(&cluster.nodes[0], "alias.example.test. 60 A 192.0.2.9\n");
-    let alias = |node: &Node, rtype| lookup(node.dns, "alias.example.test.", rtype);
-    until("the address", || alias(&cluster.nodes[0], RecordType::A) == ["192.0.2.9"]);
-    cluster.nodes[0].kill();
-    cluster.nodes[1].start();
-    save(&cluster.nodes[1], "alias.example.test. 60 CNAME www\n");
-    until("the alias", || !alias(&cluster.nodes[1], RecordType::CNAME).is_empty());
-    assert_eq!(cluster.nodes[1].told(&["conflicts"]), "no conflicts\n");
-    cluster.nodes[0].start();
-    cluster.await_equal();
-    for node in &cluster.nodes {
-        let zone = &json(node, &["conflicts"])["zones"][0];
-        let shadowed = &zone["shadowed"][0];
-        assert_eq!((&zone["origin"], &zone["shadowed_count"]), (&"example.test.".into(), &1.into()));
-        assert_eq!(shadowed["record"], "alias.example.test. 60 IN A 192.0.2.9");
-        assert_eq!(shadowed["edit"]["node"], "node1");
-        assert_eq!(shadowed["instead"][0]["record"], "alias.example.test. 60 IN CNAME www.example.test.");
-        let restore = "grapevine record remove example.test. 'alias.example.test. CNAME www.example.test.'";
-        // Released clients can run the commands in the JSON.
-        assert_eq!(shadowed["restore"][0], restore.replace("remove", "delete"));
-        let said = node.told(&["conflicts"]);
-        assert!(said.contains("not served: alias.example.test. 60 IN A 192.0.2.9") && said.contains(restore), "{said}");
-    }
-    cluster.await_files(ORIGIN);
-    cluster.nodes[0].sed(ORIGIN, "/^alias.*CNAME/d");
-    cluster.await_answer("alias.example.test.", RecordType::A, &["192.0.2.9"]);
-    assert_eq!(cluster.nodes[1].told(&["conflicts"]), "no conflicts\n");
-}
-
-#[test]
 fn of_two_clusters_joined_the_incarnation_that_lost_can_be_read_and_dropped() {
     let scene = Scene::new();
     let mut one = scene.serving_node("one");

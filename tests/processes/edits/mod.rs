@@ -9,7 +9,6 @@ pub(crate) mod large_sets;
 pub(crate) mod powerdns;
 mod powerdns_peer;
 pub(crate) mod records;
-pub(crate) mod undo;
 mod update_clients;
 pub(crate) mod update_crashes;
 pub(crate) mod updates;

@@ -28,24 +28,6 @@ fn serial(node: &Node) -> u64 {
 }
 
 #[test]
-fn an_edit_that_waited_for_all_is_answered_by_every_node_at_once() {
-    let cluster = Cluster::start(5);
-    for i in 0..20 {
-        let (author, owner, address) = (&cluster.nodes[i % 5], format!("new{i}"), format!("10.1.0.{i}"));
-        let told = author.told(&["record", "add", ORIGIN, &owner, "300", "A", &address, "--wait", "all"]);
-        assert!(told.contains(&format!("+ {owner}.{ORIGIN}. 300 IN A {address}\n")), "{told}");
-        assert!(told.contains("stored on 5 of 5 members"), "{told}");
-        for node in &cluster.nodes {
-            let question = [format!("{owner}.{ORIGIN}"), "A".to_owned(), "+short".to_owned()];
-            let answer = dig(node.dns, &question.each_ref().map(String::as_str));
-            assert_eq!(answer, format!("{address}\n"), "{} right after the edit on {}", node.name, author.name);
-        }
-    }
-    cluster.await_equal();
-    cluster.await_files(ORIGIN);
-}
-
-#[test]
 fn records_are_added_replaced_and_deleted_on_any_node() {
     let cluster = Cluster::start(3);
     let [one, two, three] = &cluster.nodes[..] else { panic!("three nodes") };

@@ -40,13 +40,3 @@ fn every_node_lists_a_failing_job_with_its_owner_and_its_error() {
     cluster.nodes[2].terminate();
     until("the stopped member", || report(&cluster.nodes[0])["down"][0] == "node3");
 }
-
-#[test]
-fn an_alias_without_addresses_counts_as_failing() {
-    let cluster = Cluster::start(1);
-    let node = &cluster.nodes[0];
-    node.told(&["record", "add", ORIGIN, "shop ALIAS absent.example.test."]);
-    until("the problem", || {
-        node.told(&["job", "list"]).contains("ALIAS update: shop.example.test.: its target has no")
-    });
-}

@@ -60,31 +60,6 @@ fn one_command_gives_all_nodes_a_new_key() {
 }
 
 #[test]
-fn a_key_is_not_changed_behind_the_back_of_a_node() {
-    let scene = Scene::new();
-    let mut nodes = cluster(&scene);
-    let old = keys(&nodes[0]);
-
-    // One node cannot read its key file any more.
-    let (file, away) = (nodes[1].home.join("cluster.key"), nodes[1].home.join("away"));
-    fs::rename(&file, &away).expect("the directory is ours");
-    let refused = nodes[0].ctl(&["keys", "rotate"]);
-    assert!(!refused.status.success(), "{refused:?}");
-    assert!(said(&refused).contains("the key stays as it was: ns2: key file"), "{refused:?}");
-    fs::rename(&away, &file).expect("the directory is ours");
-    assert!(nodes.iter().all(|node| keys(node) == old));
-
-    nodes[2].kill();
-    until("it to be missed", || said(&nodes[0].ctl(&["members"])).contains("down"));
-    let refused = nodes[0].ctl(&["keys", "rotate"]);
-    assert!(
-        said(&refused).contains("ns3 is down") && said(&refused).contains("grapevine member remove ns3"),
-        "{refused:?}"
-    );
-    assert!(nodes.iter().all(|node| keys(node) == old));
-}
-
-#[test]
 fn two_exchanges_at_once_do_not_divide_the_cluster() {
     let scene = Scene::new();
     let nodes = cluster(&scene);
@@ -100,4 +75,15 @@ fn two_exchanges_at_once_do_not_divide_the_cluster() {
     }
     let edit = ["record", "add", ORIGIN, "after", "A", "192.0.2.99", "--wait", "all"];
     assert!(nodes[1].ctl(&edit).status.success(), "{results:?}");
+}
+
+#[test]
+fn a_cluster_without_a_key_refuses_a_rotation_at_once() {
+    let scene = Scene::new();
+    let mut node = scene.node("n1");
+    node.key = None;
+    node.start();
+    let refused = said(&node.ctl(&["key", "rotate"]));
+    assert!(refused.starts_with("grapevine: this cluster has no key"), "{refused}");
+    node.terminate();
 }

@@ -119,24 +119,3 @@ fn programs_block_names_and_keep_lists_groups_and_pauses() {
     one.terminate();
     two.terminate();
 }
-
-#[test]
-fn records_that_make_no_sense_are_shown_and_have_no_effect() {
-    let scene = Scene::new();
-    let mut node = scene.node("n1").flag("--upstream", free_address());
-    node.start();
-    node.told(&["block", "ads.example"]);
-    let records = "tablet.rpz-group TXT \"my tablet\"\nx.rpz-weather TXT rain\n00.rpz-pattern TXT block \"(\"\n";
-    std::fs::write(scene.path("records"), records).expect("it is ours");
-    for line in records.lines() {
-        node.told(&["record", "add", "rpz", line]);
-    }
-    let lists = node.told(&["blocklist", "list"]);
-    for part in ["tablet.rpz-group: \"my tablet\" is no address", "rpz-weather: this release", "/(/: unclosed group"] {
-        assert!(lists.contains(part), "{part}: {lists}");
-    }
-    let status = node.told(&["status"]).split_whitespace().collect::<Vec<_>>().join(" ");
-    assert!(status.contains("3 records about blocking have no effect"), "{status}");
-    assert!(dig(node.dns, &["+rec", "ads.example"]).contains("(Blocked)"));
-    node.terminate();
-}

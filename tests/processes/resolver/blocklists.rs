@@ -172,45 +172,6 @@ fn the_password_of_a_private_list_is_read_by_nobody_but_the_nodes() {
 }
 
 #[test]
-fn urls_are_sealed_at_once_also_while_a_member_is_down() {
-    let scene = Scene::new();
-    let mut first = scene.node("n1");
-    first.start();
-    let mut second = scene.node("n2").joining(&first);
-    second.start();
-    until("the cluster", || first.sees_alive(2) && second.sees_alive(2));
-    second.kill();
-    until("the failure to be noticed", || first.sees_alive(1));
-    let url = format!("http://ann:{PASSWORD}@{}/hosts", free_address());
-    first.told(&["block", "ads.example"]);
-    let added = said(&first.ctl(&["record", "add", "rpz", &format!("paid.rpz-list TXT {url}")]));
-    assert!(!added.contains("unencrypted"), "{added}");
-    let stored = |node: &Node| node.told(&["zone", "show", "rpz"]);
-    assert!(!stored(&first).contains(PASSWORD));
-    second.start();
-    until("the zone", || second.ctl(&["zone", "show", "rpz"]).status.success());
-    until("the URL to be sealed", || {
-        [&first, &second].iter().all(|node| stored(node).contains("sealed:") && !stored(node).contains(PASSWORD))
-    });
-
-    // The nodes and the commands on their machines can read it.
-    let same = second.told(&["blocklist", "add", "paid", &url]);
-    assert!(same.contains("nothing has changed"), "{same}");
-    second.told(&["blocklist", "add", "second", &url]);
-    let other = second.told(&["blocklist", "add", "second", &url.replace(PASSWORD, "pass-4712")]);
-    assert!(other.contains("ann:…@") && other.contains("has another password"), "{other}");
-
-    // With a new key it is sealed again, and the old key goes.
-    let before = stored(&first);
-    first.told(&["keys", "rotate"]);
-    assert!(stored(&first) != before && stored(&first).contains("sealed:"));
-    let same = first.told(&["blocklist", "add", "second", &url.replace(PASSWORD, "pass-4712")]);
-    assert!(same.contains("nothing has changed"), "{same}");
-    first.terminate();
-    second.terminate();
-}
-
-#[test]
 fn without_a_key_a_url_stays_and_the_command_says_so() {
     let scene = Scene::new();
     let mut node = scene.node("n1");

@@ -1,4 +1,4 @@
-//! Local names and the names of devices, as clients get them.
+//! Local names, as clients get them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -242,52 +242,6 @@ fn local_names_need_no_upstream_and_reach_only_clients_that_may_resolve() {
 }
 
 #[test]
-fn devices_get_their_names_on_all_nodes_until_their_leases_end() {
-    let scene = Scene::new();
-    let (leases, config) = (scene.path("leases"), scene.path("grapevine.toml"));
-    let lease = |hosts: &[(u8, &str)]| {
-        let lines = hosts.iter().map(|(last, host)| format!("0 00:00:5e:00:53:0{last} 10.0.0.{last} {host} *\n"));
-        fs::write(&leases, lines.collect::<String>()).expect("the directory is ours");
-    };
-    lease(&[(2, "Laptop"), (3, "wpad"), (4, "nas"), (5, "*"), (6, "www")]);
-    fs::write(&config, format!("[devices]\nleases = [\"{}\"]\n", text(&leases))).expect("the directory is ours");
-    let mut node = scene.serving_node("one");
-    let mut dhcp = scene.node("two").joining(&node).flag("--config", text(&config));
-    dhcp.start();
-    until("the cluster", || node.sees_alive(2));
-    command(
-        &node,
-        "local domain add lan\nlocal add nas.lan A 10.0.0.9\ndevice set 00:00:5e:00:53:05 tv\nsettings set devices.domain lan",
-    );
-    let names = [
-        ("laptop.lan", "10.0.0.2"),
-        ("wpad.lan", "NXDomain"),
-        ("nas.lan", "10.0.0.9"),
-        ("5.0.0.10.in-addr.arpa PTR", "tv.lan."),
-    ];
-    expect(&node, &names);
-    lease(&[(1, "laptop"), (2, "laptop"), (5, "*"), (6, "www")]);
-    until("the second claim", || command(&node, "local list").contains("in use by another device"));
-    dhcp.kill();
-    node.kill();
-    node.start();
-    expect(&node, &names);
-    lease(&[(1, "laptop"), (6, "www")]);
-    dhcp.start();
-    expect(&node, &[("laptop.lan", "10.0.0.1")]);
-    assert!(!command(&node, "change list").contains("lease"));
-    command(&node, "settings set devices.domain example.test");
-    expect(
-        &dhcp,
-        &[("laptop.example.test", "10.0.0.1"), ("www.example.test", "192.0.2.80"), ("laptop.lan", "NXDomain")],
-    );
-    expect(&node, &[("laptop.example.test", "10.0.0.1")]);
-    dhcp.terminate();
-    until("the removal of the member", || node.ctl(&["member", "remove", "two"]).status.success());
-    expect(&node, &[("laptop.example.test", "NXDomain")]);
-}
-
-#[test]
 fn the_closest_rewrite_of_adguard_home_wins_and_a_later_import_replaces_it() {
     let scene = Scene::new();
     let (outside, node, file) = (outsider(&scene), scene.serving_node("one"), scene.path("AdGuardHome.yaml"));
@@ -318,21 +272,4 @@ fn the_closest_rewrite_of_adguard_home_wins_and_a_later_import_replaces_it() {
             ("nas.lan", "0.0.0.0"),
         ],
     );
-}
-
-#[test]
-fn an_undo_restores_no_record_beside_its_later_replacement() {
-    let scene = Scene::new();
-    let node = scene.serving_node("one");
-    for (name, undone, later) in
-        [("a.lan", "set a.lan A 10.0.0.2", "A 10.0.0.3"), ("b.lan", "remove b.lan", "CNAME a.lan")]
-    {
-        command(&node, &format!("local add {name} A 10.0.0.1"));
-        let changed: serde_json::Value =
-            serde_json::from_str(&command(&node, &format!("local {undone} --json"))).expect("JSON");
-        command(&node, &format!("local set {name} {later}"));
-        let refused = said(&node.ctl(&["undo", "--set", &word(&changed["set"]), "--yes"]));
-        assert!(refused.contains("has changed since"), "{refused}");
-        assert!(!answer(&node, name).contains("10.0.0.1"));
-    }
 }

@@ -93,20 +93,6 @@ fn an_alias_has_the_addresses_of_its_target_and_people_see_only_the_alias() {
     });
 }
 
-#[test]
-fn the_address_follows_its_target_although_a_node_dies() {
-    let scene = Scene::new();
-    let (outside, mut nodes, _) = shop(&scene);
-    outside.told(&["record", "replace", "corp.example", "www 1 A 192.0.2.200"]);
-    nodes[0].told(&["record", "add", SHOP, "@", "ALIAS", "www.corp.example."]);
-    until("the address", || addresses(&nodes[1], "A") == ["192.0.2.200"]);
-    outside.told(&["record", "replace", "corp.example", "www 1 A 192.0.2.201"]);
-    until_within_a_minute("the new address", || nodes.iter().all(|node| addresses(node, "A") == ["192.0.2.201"]));
-    nodes.remove(0).kill();
-    outside.told(&["record", "replace", "corp.example", "www 1 A 192.0.2.202"]);
-    until_within_a_minute("the next one", || addresses(&nodes[0], "A") == ["192.0.2.202"]);
-}
-
 /// Each name has at most one edit a minute, and caches hold the former address.
 fn until_within_a_minute(what: &str, mut look: impl FnMut() -> bool) {
     wait_within(Duration::from_secs(180), what, || if look() { Ok(()) } else { Err("not so") });
@@ -143,32 +129,6 @@ fn clients_of_powerdns_make_and_keep_aliases() {
     let gone = json!({"rrsets": [{"name": "shop.test.", "type": "ALIAS", "changetype": "DELETE"}]});
     assert_eq!(send("PATCH", &gone).0, "204");
     until("no address", || nodes.iter().all(|node| addresses(node, "A").is_empty()));
-}
-
-#[test]
-fn an_alias_has_the_real_addresses_whatever_clients_get() {
-    let scene = Scene::new();
-    let (outside, nodes, _) = shop(&scene);
-    let records = "inner A 10.1.2.3\nsix AAAA 2001:db8::1\nback CNAME lb.shop.test.\nloop CNAME shop.test.";
-    outside.told(&["record", "add", "corp.example", records]);
-    nodes[0].told(&["record", "add", SHOP, "lb A 192.0.2.7"]);
-    let alias = |label: &str| said(&nodes[0].ctl(&["record", "set", SHOP, &format!("@ ALIAS {label}.corp.example.")]));
-    nodes[0].told(&["settings", "set", "resolver.dns64", "2001:db8:64::/96"]);
-    nodes[0].told(&["settings", "set", "resolver.no-rebinding", "true"]);
-    for (label, address) in [("www", "192.0.2.80"), ("inner", "10.1.2.3"), ("back", "192.0.2.7")] {
-        alias(label);
-        await_address(&nodes, &[address]);
-        assert!(addresses(&nodes[0], "AAAA").is_empty(), "{label}");
-    }
-    assert!(nodes.iter().all(|node| !dig(node.dns, &["+rec", "+short", "inner.corp.example"]).contains("10.1.2.3")));
-    alias("loop");
-    until("the notice", || nodes[0].status()["overview"]["notices"].to_string().contains("forms a loop"));
-    nodes[0].told(&["settings", "reset", "resolver.dns64"]);
-    nodes[0].told(&["settings", "set", "resolver.no-ipv6", "true"]);
-    alias("six");
-    until("the IPv6 address", || addresses(&nodes[0], "AAAA") == ["2001:db8::1"]);
-    let without_dot = said(&nodes[0].ctl(&["record", "set", SHOP, "@ ALIAS www.corp.example"]));
-    assert!(without_dot.contains("if a final dot is missing, write www.corp.example."), "{without_dot}");
 }
 
 #[test]

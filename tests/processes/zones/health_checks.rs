@@ -94,42 +94,6 @@ fn a_dead_address_leaves_signed_answers_and_secondaries_but_not_the_written_zone
 }
 
 #[test]
-fn the_survivor_of_two_machines_removes_the_address_of_the_other() {
-    let (mut cluster, port) = (Cluster::start(2), free_address().port());
-    let [one, two] = [ONE, TWO].map(|it| WebServer::start(it, port, Behaviour::Status(200)));
-    check(&cluster.nodes[0], &[ONE, TWO], &format!("tcp:{port}"));
-    await_states(&cluster.nodes[0], &["up"; 2]);
-    cluster.nodes[1].kill();
-    drop(two);
-    cluster.await_answer(WWW, RecordType::A, &[ONE]);
-    drop(one);
-    until("the warning", || said(&cluster.nodes[0].ctl(&["status"])).contains("health checks find no address dead"));
-    assert_eq!(lookup(cluster.nodes[0].dns, WWW, RecordType::A), [ONE]);
-}
-
-#[test]
-fn a_restart_forgets_no_dead_address() {
-    for count in [1, 3] {
-        let (mut cluster, port) = (Cluster::start(count), free_address().port());
-        let server = WebServer::start(TWO, port, Behaviour::Status(200));
-        check(&cluster.nodes[0], &[ONE, TWO], &format!("tcp:{port}"));
-        cluster.await_answer(WWW, RecordType::A, &[TWO]);
-        until("the check in the file", || cluster.nodes[0].read_file(ORIGIN).contains("CHECK"));
-        let file = cluster.nodes[0].read_file(ORIGIN);
-        cluster.nodes.iter_mut().for_each(Node::kill);
-        let probes = server.requests().len();
-        cluster.nodes.iter_mut().for_each(Node::launch);
-        until("several rounds of probes", || {
-            assert!(cluster.nodes.iter().all(|node| !lookup(node.dns, WWW, RecordType::A).contains(&ONE.to_owned())));
-            server.requests().len() > probes + 3 * count
-        });
-        assert_eq!(cluster.nodes[0].read_file(ORIGIN), file);
-        let _recovered = WebServer::start(ONE, port, Behaviour::Status(200));
-        cluster.await_answer(WWW, RecordType::A, &[ONE, TWO]);
-    }
-}
-
-#[test]
 fn each_misbehaving_server_gets_its_reason_and_no_response_is_shown() {
     let (cluster, port) = (Cluster::start(1), free_address().port());
     let cases = [
@@ -263,18 +227,4 @@ fn dynamic_updates_see_the_addresses_of_aliases_and_no_checks() {
     assert!(!node.told(&["metrics"]).contains("check_name_up{"), "a check without effect raises no alert");
     assert_eq!(update(&format!("prereq nxdomain {WWW}\nupdate add {WWW} 30 A {TWO}")), "");
     assert!(node.told(&["check", "show", WWW]).contains(TWO));
-}
-
-#[test]
-fn a_deployment_that_restores_the_probe_keeps_a_maintenance() {
-    let cluster = Cluster::start(1);
-    let (node, file) = (&cluster.nodes[0], cluster.scene.path("example.test.zone"));
-    fs::write(&file, format!("{ZONE}app A {ONE}\napp A {TWO}\napp CHECK tcp:1\n")).expect("the directory is ours");
-    node.told(&["apply", text(&file)]);
-    node.told(&["check", "maintenance", "app.example.test", ONE]);
-    node.told(&["check", "set", "app.example.test", "tcp:2"]);
-    node.told(&["apply", text(&file)]);
-    let zone = node.told(&["zone", "show", ORIGIN]);
-    assert!(zone.contains("maintenance=") && zone.contains("tcp:1") && !zone.contains("tcp:2"), "{zone}");
-    cluster.await_answer("app.example.test.", RecordType::A, &[TWO]);
 }

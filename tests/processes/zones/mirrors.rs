@@ -2,15 +2,9 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::io::Write;
-use std::net::{SocketAddr, TcpListener, TcpStream};
-use std::thread;
+use std::net::SocketAddr;
 
-use hickory_server::proto::op::{Message, MessageType, OpCode};
-use hickory_server::proto::rr::rdata::{A, NS, SOA};
-use hickory_server::proto::rr::{Name, RData, Record};
-
-use crate::support::client::{dig, read_message};
+use crate::support::client::dig;
 use crate::support::cluster::Cluster;
 use crate::support::harness::*;
 use crate::support::stock::{NameServer, Role, StockProgram};
@@ -143,90 +137,6 @@ fn a_mirrored_zone_can_be_deleted_before_its_first_transfer_too() {
 }
 
 #[test]
-fn a_mirrored_zone_expires_and_returns_with_its_primary() {
-    let zone = "old.example";
-    let cluster = Cluster::start(2);
-    let primary = || {
-        let scene = Scene::new();
-        let node = scene.node("primary").flag("--cluster", "primary");
-        node.save(zone, "@ 60 SOA ns1 host 7 2 2 12 60\n@ NS ns1\nns1 A 192.0.2.1\n");
-        (node, scene)
-    };
-    let (mut first, _scene) = primary();
-    first.start();
-    cluster.nodes[0].told(&["zone", "mirror", zone, &first.dns.to_string()]);
-    let all = |wanted: &str| cluster.nodes.iter().all(|node| dig(node.dns, &[zone, "SOA"]).contains(wanted));
-    until("the zone", || all("NOERROR"));
-    first.kill();
-    until("its end", || all("SERVFAIL"));
-    for node in &cluster.nodes {
-        let transfer = dig(node.dns, &[zone, "AXFR"]);
-        assert!(transfer.contains("Transfer failed") && !transfer.contains("192.0.2.1"), "{transfer}");
-    }
-    first.start();
-    until("its return", || all("NOERROR"));
-}
-
-#[test]
-fn a_mirrored_zone_expires_although_its_nodes_restart() {
-    let zone = "old.example";
-    let mut cluster = Cluster::start(2);
-    let scene = Scene::new();
-    let mut primary = scene.node("primary").flag("--cluster", "primary");
-    primary.save(zone, "@ 60 SOA ns1 host 7 2 2 12 60\n@ NS ns1\nns1 A 192.0.2.1\n");
-    primary.start();
-    cluster.nodes[0].told(&["zone", "mirror", zone, &primary.dns.to_string()]);
-    let all = |cluster: &Cluster, wanted: &str| {
-        cluster.nodes.iter().all(|node| dig(node.dns, &[zone, "SOA"]).contains(wanted))
-    };
-    until("the zone", || all(&cluster, "NOERROR"));
-    primary.kill();
-    // Each node runs only for a part of the time after which the zone expires.
-    until("its end", || {
-        for node in &mut cluster.nodes {
-            node.kill();
-            node.start();
-        }
-        until("an attempt", || cluster.nodes[0].told(&["zone", "mirror"]).contains("refused"));
-        all(&cluster, "SERVFAIL")
-    });
-}
-
-#[test]
-fn an_expired_zone_begins_anew_with_a_lower_serial() {
-    let (zone, scene) = ("old.example", Scene::new());
-    let mut node = scene.node("one");
-    node.start();
-    let primary = |name: &str, serial: u32| {
-        let mut primary = scene.node(name).flag("--cluster", "primary");
-        primary.save(zone, &format!("@ 60 SOA ns1 host {serial} 2 2 12 60\n@ NS ns1\nns1 A 192.0.2.{serial}\n"));
-        primary.start();
-        primary
-    };
-    let mut first = primary("first", 7);
-    node.told(&["zone", "mirror", zone, &first.dns.to_string()]);
-    until("the zone", || serial(node.dns, zone) == "7");
-    // It is set up again on the same address, and counts from the start.
-    first.kill();
-    let mut second = scene.node("second").flag("--cluster", "rebuilt");
-    second.dns = first.dns;
-    second.save(zone, "@ 60 SOA ns1 host 3 2 2 12 60\n@ NS ns1\nns1 A 192.0.2.3\n");
-    second.start();
-    until("the reason in the status", || {
-        let notices = node.status()["overview"]["notices"].to_string();
-        notices.contains("serial 3 is lower than 7") && notices.contains("mirror it again")
-    });
-    assert_eq!(serial(node.dns, zone), "7", "the last version is served until it expires");
-    until("the new version", || dig(node.dns, &["+short", &format!("ns1.{zone}")]).trim() == "192.0.2.3");
-    assert_eq!(serial(node.dns, zone), "3");
-    // Somebody who does not want to wait deletes the zone and mirrors it again.
-    node.told(&["zone", "delete", zone, "--yes"]);
-    let third = primary("third", 1);
-    node.told(&["zone", "mirror", zone, &third.dns.to_string()]);
-    until("the other primary's version", || serial(node.dns, zone) == "1");
-}
-
-#[test]
 fn secondary_zones_of_a_bind_server_follow_their_own_primaries() {
     let scene = Scene::new();
     let node = scene.node("one");
@@ -329,81 +239,6 @@ fn mirrored_zones_follow_the_changes_of_stock_primaries() {
                 assert_eq!(records(node.dns), records(server.at), "{} has the zone of {}", node.name, server.name);
             }
         }
-    }
-}
-
-/// Reads a request for a transfer, and returns its id. `None` if the other side gives up.
-fn request(stream: &mut TcpStream) -> Option<u16> {
-    let query = read_message(stream).ok()?;
-    Some(u16::from_be_bytes([query[0], query[1]]))
-}
-
-/// One message of a transfer, with these records: a serial stands for the SOA, `None` for a host, which is
-/// also the name server.
-fn message(id: u16, zone: &str, records: &[Option<u32>]) -> Vec<u8> {
-    let mut message = Message::new(id, MessageType::Response, OpCode::Query);
-    let name = |text: &str| Name::from_ascii(text).expect("a name");
-    for record in records {
-        let (owner, data) = match record {
-            Some(serial) => (zone.to_owned(), RData::SOA(SOA::new(name(zone), name(zone), *serial, 5, 5, 86_400, 60))),
-            None => {
-                let server = RData::NS(NS(name(&format!("host.{zone}"))));
-                message.add_answer(Record::from_rdata(name(zone), 60, server));
-                (format!("host.{zone}"), RData::A(A::new(192, 0, 2, 7)))
-            }
-        };
-        message.add_answer(Record::from_rdata(name(&owner), 60, data));
-    }
-    let message = message.to_vec().expect("a message");
-    [&(message.len() as u16).to_be_bytes()[..], &message].concat()
-}
-
-/// Makes the response to a request with this id for this zone.
-type Respond = fn(u16, &str) -> Vec<u8>;
-
-#[test]
-fn what_a_broken_primary_sends_changes_nothing() {
-    let cluster = Cluster::start(2);
-    let responses: [(&str, &str, Respond); 6] = [
-        ("half.example.", "unexpected end of file", |id, zone| message(id, zone, &[Some(8), None])),
-        ("other.example.", "is not in the zone", |id, _| message(id, "elsewhere.example.", &[Some(8), None, Some(8)])),
-        ("lower.example.", "serial 6 is lower than 7", |id, zone| message(id, zone, &[Some(6), None, Some(6)])),
-        ("garbage.example.", "malformed", |_, _| [&[0, 100][..], &[0xa5; 100]].concat()),
-        ("closed.example.", "unexpected end of file", |_, _| Vec::new()),
-        ("silent.example.", "no answer within 15 s", |_, _| Vec::new()),
-    ];
-    for (zone, _, respond) in responses {
-        let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
-        let at = listener.local_addr().expect("an address");
-        thread::spawn(move || {
-            let (mut is_first, mut open) = (true, Vec::new());
-            for mut stream in listener.incoming().flatten() {
-                let Some(id) = request(&mut stream) else { continue };
-                let response = if is_first { message(id, zone, &[Some(7), None, Some(7)]) } else { respond(id, zone) };
-                // The node may have given up.
-                is_first &= stream.write_all(&response).is_err();
-                if zone.starts_with("silent") {
-                    open.push(stream);
-                }
-            }
-        });
-        cluster.nodes[0].told(&["zone", "mirror", zone, &at.to_string()]);
-    }
-    for (zone, reason, _) in responses {
-        for node in &cluster.nodes {
-            wait_for("the reason in the status", || {
-                let status = node.status()["not_refreshed"].to_string();
-                let shown = node.told(&["zone", "mirror"]);
-                let line = shown.lines().find(|line| line.starts_with(zone)).unwrap_or_default().to_owned();
-                if status.contains(zone) && line.contains(reason) { Ok(()) } else { Err((zone, status, line)) }
-            });
-            assert_eq!(serial(node.dns, zone), "7", "{zone}");
-            assert_eq!(dig(node.dns, &["+short", &format!("host.{zone}")]).trim(), "192.0.2.7");
-        }
-    }
-    let status = cluster.nodes[1].told(&["status"]);
-    for (zone, ..) in responses {
-        assert!(status.contains(zone), "{zone} is not in {status}");
     }
 }
 

@@ -141,27 +141,6 @@ fn edits_that_break_a_view_are_reported() {
     }
 }
 
-#[test]
-fn derived_records_follow_the_addresses_of_the_view() {
-    let scene = Scene::new();
-    let node = scene.serving_node("one");
-    command(&node, &format!("{ADD_INSIDE}\nlocal add p.lan A 10.0.0.1\nlocal add p.lan A 10.0.0.2 --view inside"));
-    expect(node.dns, OUTSIDE, "+rec -x 10.0.0.1", "p.lan.");
-    expect(node.dns, INSIDE, "+rec -x 10.0.0.1", "");
-    command(&node, "zone add 10.in-addr.arpa");
-    expect(node.dns, INSIDE, "+rec -x 10.0.0.2", "p.lan.");
-    assert!(command(&node, "record add 10.in-addr.arpa 2.0.0 HIDE --view inside").contains("arpa.@inside. 300"));
-    expect(node.dns, INSIDE, "+rec -x 10.0.0.2", "");
-    command(&node, "settings set checks.networks 127.0.0.0/8");
-    for record in ["m MX 1 m1", "m MX 2 www", "m1 A 127.0.0.1", "m1 CHECK tcp:1", "m1 A 10.0.0.1 --view inside"] {
-        command(&node, &format!("record add {ORIGIN} {record}"));
-    }
-    expect(node.dns, OUTSIDE, "m.example.test MX", "2 www.example.test.");
-    expect(node.dns, INSIDE, "m.example.test MX", "1 m1.example.test. 2 www.example.test.");
-    command(&node, "undo --yes");
-    expect(node.dns, INSIDE, "m.example.test MX", "2 www.example.test.");
-}
-
 /// The oracle is an ordinary zone with the same records. Each name gets one random update.
 #[test]
 fn an_update_of_inherited_records_has_its_usual_effect_and_leaves_no_needless_copy() {

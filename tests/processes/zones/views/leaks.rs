@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::clients::*;
 use crate::operation::http::{curl, with_http};
@@ -91,48 +91,6 @@ fn no_query_and_no_transfer_from_outside_finds_the_marker() {
 }
 
 #[test]
-fn no_http_route_shows_the_marker_without_the_scope_read() {
-    let scene = Scene::new();
-    let (mut node, url) = with_http(&scene, "one");
-    node.save(ORIGIN, ZONE);
-    node.start();
-    command(&node, PLANT);
-    for file in ["inside/secret.held", "inside/secret.1"] {
-        fs::write(node.file(file), "secret A 10.66.66.66.\n").expect("the directory is ours");
-    }
-    until("the held files", || node.status()["held"].as_array().is_some_and(|held| held.len() == 2));
-    let bearer =
-        |scope: &str| format!("Authorization: Bearer {}", node.told(&["token", "add", scope, "--scope", scope]).trim());
-    assert!(curl(&url, "/v1/zones/example.test.@inside/records", &["-H", &bearer("read")]).1.contains(MARKERS[1]));
-
-    let document: Value = serde_json::from_str(&curl(&url, "/v1/openapi.json", &[]).1).expect("JSON");
-    let routes = document["paths"]
-        .as_object()
-        .expect("routes")
-        .iter()
-        .filter(|(path, route)| route["get"].is_object() && !path.contains("openapi"));
-    let others = [
-        "/metrics",
-        "/v1/events",
-        "/api/v1/servers/localhost/zones",
-        "/api/v1/servers/localhost/zones/{id}",
-        "/api/v1/servers/localhost/search-data",
-    ];
-    let weak = bearer("records");
-    for route in routes.map(|(path, _)| path.as_str()).chain(others) {
-        let names =
-            [ORIGIN, "example.test.@inside", "ns2.example.test", "ns2.example.test.@inside", "www.corp.example"];
-        let parameter = route.split('/').find(|part| part.starts_with('{'));
-        let paths = parameter.map_or(vec![route.to_owned(), format!("{route}?text=sec&q=*")], |it| {
-            names.map(|name| route.replace(it, name)).into()
-        });
-        for (path, header) in paths.iter().flat_map(|path| [(path, "X-None: 1"), (path, &weak)]) {
-            assert_no_marker(path, &curl(&url, path, &["-g", "--max-time", "3", "-H", header]).1);
-        }
-    }
-}
-
-#[test]
 fn a_secondary_gets_a_valid_zone_and_the_catalog_of_its_view_and_no_difference_to_another() {
     let scene = Scene::new();
     let node = scene.serving_node("one");
@@ -164,22 +122,6 @@ fn an_alias_in_the_base_ignores_an_upstream_that_returns_the_addresses_of_a_view
     command(&node, "local add both.corp.example A 10.66.66.66 --view inside");
     command(&node, "record add example.test public ALIAS both.corp.example.");
     expect(node.dns, OUTSIDE, "public.example.test", "10.0.0.1");
-}
-
-#[test]
-fn a_token_for_one_type_cannot_displace_a_cname() {
-    let scene = Scene::new();
-    let (mut node, url) = with_http(&scene, "one");
-    node.save(ORIGIN, ZONE);
-    node.start();
-    command(&node, "view add inside\nrecord add example.test c CNAME www");
-    let token = command(&node, "token add acme --scope records:example.test.@inside:*.example.test.@inside:TXT");
-    let header = format!("Authorization: Bearer {}", token.trim());
-    for (name, status) in [("www", "200"), ("c", "403")] {
-        let body = format!(r#"{{"verb": "add", "lines": "{name} TXT x"}}"#);
-        let response = curl(&url, "/v1/zones/example.test.@inside/records", &["-H", &header, "--json", &body]);
-        assert_eq!(response.0, status, "{response:?}");
-    }
 }
 
 /// A node with an HTTP listener, [`ZONE`] and the view `inside`.
@@ -240,20 +182,6 @@ fn the_export_of_a_view_never_becomes_a_zone_for_all_clients() {
     assert!(!curl(&url, "/v1/status", &[]).1.contains("inside"));
     expect(node.dns, OUTSIDE, "db.lab.test", "");
     expect(node.dns, INSIDE, "db.lab.test", MARKERS[1]);
-}
-
-#[test]
-fn no_refusal_of_an_undo_names_a_view_to_a_token_for_records() {
-    let scene = Scene::new();
-    let (node, url) = with_view(&scene);
-    command(&node, "zone add secret.test --view inside\nrecord add example.test db A 10.0.0.9 --view inside");
-    let bearer = format!("Authorization: Bearer {}", node.told(&["token", "add", "acme", "--scope", "records"]).trim());
-    let changes: Value = serde_json::from_str(&node.told(&["change", "list", "--json"])).expect("JSON");
-    for number in 1..=changes[0]["number"].as_u64().expect("a number") {
-        let body = json!({"number": number, "dry_run": true}).to_string();
-        let (status, refusal) = curl(&url, "/v1/undo", &["-H", &bearer, "-d", &body]);
-        assert!(status != "200" && !refusal.contains("inside") && !refusal.contains("secret"), "{refusal}");
-    }
 }
 
 #[test]

@@ -1,11 +1,12 @@
-//! Undo in situations that the model test does not generate.
+//! Undo in situations that the generated sequences do not have.
 
-use crate::support::client::dig;
-use crate::support::cluster::Cluster;
-use crate::support::harness::{Node, ORIGIN, Scene, said, text, until};
+use std::fs;
+
+use super::fixture::*;
+use crate::world::Node;
 
 fn address(node: &Node, name: &str) -> String {
-    dig(node.dns, &["+short", name]).trim().to_owned()
+    node.lookup(name, "A").join(" ")
 }
 
 #[test]
@@ -15,7 +16,7 @@ fn a_note_selects_only_the_last_deployment_of_each_zone() {
     let deploy = |zones: &[&str], host: u8, note: &str| {
         let files: Vec<_> = zones.iter().map(|zone| scene.path(&format!("{zone}.zone"))).collect();
         let content = format!("$TTL 60\n@ SOA ns host 1 1h 1h 1d 60\n@ NS ns.example.net.\nwww A 192.0.2.{host}\n");
-        files.iter().for_each(|file| std::fs::write(file, &content).expect("the directory is ours"));
+        files.iter().for_each(|file| fs::write(file, &content).expect("the directory is ours"));
         node.told(&[&["apply", "--note", note][..], &Vec::from_iter(files.iter().map(|file| text(file)))].concat());
     };
     deploy(&["one.test", "two.test"], 1, "first");
@@ -42,13 +43,13 @@ fn a_client_cannot_add_its_edit_to_the_change_of_another() {
 
 #[test]
 fn undo_does_not_skip_a_forgotten_member() {
-    let mut cluster = Cluster::start(2);
+    let cluster = Cluster::start(2);
     cluster.nodes[1].terminate();
     let node = &cluster.nodes[0];
     node.told(&["record", "add", ORIGIN, "app", "A", "192.0.2.7"]);
-    until("the member to be forgotten", || node.ctl(&["members", "forget", "node2"]).status.success());
+    until("the member to be forgotten", || node.ctl(&["members", "forget", "node2"]).is_ok());
     let refused = node.ctl(&["undo"]);
-    assert!(!refused.status.success() && said(&refused).contains("cannot be undone"), "{refused:?}");
+    assert!(!refused.is_ok() && refused.said().contains("cannot be undone"), "{refused:?}");
     assert_eq!(address(node, "app.example.test"), "192.0.2.7");
 }
 
@@ -57,10 +58,10 @@ fn the_rules_of_a_list_come_and_go_with_its_subscription() {
     let scene = Scene::new();
     let node = scene.serving_node("node");
     let file = scene.path("list.txt");
-    std::fs::write(&file, "ads.example\n").expect("the directory is ours");
+    fs::write(&file, "ads.example\n").expect("the directory is ours");
     node.told(&["blocklist", "add", "ads", text(&file)]);
     until("the list to be read", || node.zone("ads.list").is_some());
-    std::fs::remove_file(&file).expect("the directory is ours");
+    fs::remove_file(&file).expect("the directory is ours");
     node.told(&["undo"]);
     assert!(node.zone("ads.list").is_none());
     node.told(&["undo"]);
@@ -78,22 +79,22 @@ fn a_group_that_has_rules_by_now_is_not_removed() {
     let changes = node.told(&["changes"]);
     node.told(&["block", "--group", "kids", "games.example"]);
     let refused = node.ctl(&["undo", changes.split(' ').next().expect("a number")]);
-    assert!(said(&refused).contains("the group kids has rules"), "{refused:?}");
+    assert!(refused.said().contains("the group kids has rules"), "{refused:?}");
     assert!(node.told(&["block", "--group", "kids"]).contains("games.example"));
 }
 
 #[test]
 fn a_zone_that_arrives_with_an_edit_is_no_rival_for_its_serial() {
-    let mut cluster = Cluster::start(2);
+    let cluster = Cluster::start(2);
     cluster.nodes[1].terminate();
     cluster.nodes[0].told(&["zone", "create", "new.test", "--ns", "ns.example.net."]);
     cluster.nodes[0].told(&["record", "add", "new.test", "app", "A", "192.0.2.7"]);
     cluster.nodes[1].start();
     let [author, late] = &cluster.nodes[..] else { unreachable!("there are two") };
     until("the zone to arrive", || address(late, "app.new.test") == "192.0.2.7");
-    let soa = dig(author.dns, &["+short", "new.test", "SOA"]);
-    let undo = ["zone", "undo", "new.test", soa.split(' ').nth(2).expect("a serial")];
-    until("the late node to name the other one", || said(&late.ctl(&undo)).contains("run the command on node1"));
+    let serial = author.serial("new.test").expect("the zone").to_string();
+    let undo = ["zone", "undo", "new.test", &serial];
+    until("the late node to name the other one", || late.ctl(&undo).said().contains("run the command on node1"));
     author.told(&undo);
     assert_eq!(address(author, "app.new.test"), "");
 }

@@ -1,0 +1,53 @@
+//! Zones that `grapevine apply` deploys, as from a Git checkout, Ansible or a pipeline.
+
+use std::fs;
+use std::path::Path;
+use std::path::PathBuf;
+
+use grapevine::cli::Exit;
+
+use super::fixture::*;
+use crate::world::Node;
+
+/// A zone file with this text outside all zone directories.
+fn file(directory: &Path, content: &str) -> PathBuf {
+    fs::create_dir_all(directory).expect("the directory is ours");
+    let path = directory.join(format!("{ORIGIN}.zone"));
+    fs::write(&path, content).expect("the directory is ours");
+    path
+}
+
+fn apply(node: &Node, path: &Path, flags: &[&str]) -> String {
+    node.told(&[&["apply", text(path)], flags].concat())
+}
+
+#[test]
+fn nothing_is_deployed_if_one_file_is_wrong_or_a_zone_would_lose_much() {
+    let cluster = Cluster::start(1);
+    let node = &cluster.nodes[0];
+    let directory = node.home.join("checkout");
+    let hosts: String = (0..40).map(|i| format!("h{i} IN A 192.0.2.{i}\n")).collect();
+    let path = file(&directory, &format!("{ZONE}$INCLUDE {}\n", text(&directory.join("hosts"))));
+    fs::write(directory.join("hosts"), &hosts).expect("the directory is ours");
+    let other = directory.join("other.test.zone");
+    fs::write(&other, "@ 60 SOA ns hm 1 2 3 4 5\n@ 60 NS ns\nns 60 A 192.0.2\n").expect("the directory is ours");
+    let wrong = node.ctl(&["apply", text(&directory)]);
+    assert_eq!(wrong.exit, Exit::No, "{}", wrong.said());
+    assert!(wrong.said().contains("other.test.zone:3:9: error:"), "{}", wrong.said());
+    assert!(node.zone("other.test").is_none());
+    cluster.await_answer("h1.example.test.", "A", &[]);
+
+    fs::write(&other, "@ 60 SOA ns hm 1 2 3 4 5\n@ 60 NS ns\nns 60 A 192.0.2.1\n").expect("the directory is ours");
+    let told = apply(node, &directory, &[]);
+    assert!(told.contains("other.test.: created with serial 1"), "{told}");
+    cluster.await_answer("h1.example.test.", "A", &["192.0.2.1"]);
+
+    fs::write(directory.join("hosts"), "").expect("the directory is ours");
+    let refused = node.ctl(&["apply", text(&directory)]);
+    assert_eq!(refused.exit, Exit::Refused, "{}", refused.said());
+    assert!(refused.said().contains("40 of the zone's") && refused.said().contains("--force"));
+    assert!(refused.said().contains("other.test.: no change needed"), "{}", refused.said());
+    cluster.await_answer("h1.example.test.", "A", &["192.0.2.1"]);
+    apply(node, &path, &["--force"]);
+    cluster.await_answer("h1.example.test.", "A", &[]);
+}

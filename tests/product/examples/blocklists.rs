@@ -1,0 +1,53 @@
+//! Subscriptions to blocklists, and the passwords in their URLs.
+
+use super::fixture::*;
+use crate::world::Node;
+
+/// A secret that must not appear anywhere.
+const PASSWORD: &str = "pass-4711";
+
+#[test]
+fn urls_are_sealed_at_once_also_while_a_member_is_down() {
+    let scene = Scene::new();
+    let first = scene.node("n1");
+    first.start();
+    let second = scene.node("n2");
+    second.start();
+    until("the cluster", || first.sees_alive(2) && second.sees_alive(2));
+    second.kill();
+    until("the failure to be noticed", || first.sees_alive(1));
+    let url = format!("http://ann:{PASSWORD}@lists.example/hosts");
+    first.told(&["block", "ads.example"]);
+    let added = first.ctl(&["record", "add", "rpz", &format!("paid.rpz-list TXT {url}")]).said();
+    assert!(!added.contains("unencrypted"), "{added}");
+    let stored = |node: &Node| node.told(&["zone", "show", "rpz"]);
+    assert!(!stored(&first).contains(PASSWORD));
+    second.start();
+    until("the zone", || second.ctl(&["zone", "show", "rpz"]).is_ok());
+    until("the URL to be sealed", || {
+        [&first, &second].iter().all(|node| stored(node).contains("sealed:") && !stored(node).contains(PASSWORD))
+    });
+
+    // The nodes and the commands on their machines can read it.
+    let same = second.told(&["blocklist", "add", "paid", &url]);
+    assert!(same.contains("nothing has changed"), "{same}");
+    second.told(&["blocklist", "add", "second", &url]);
+    let other = second.told(&["blocklist", "add", "second", &url.replace(PASSWORD, "pass-4712")]);
+    assert!(other.contains("ann:…@") && other.contains("has another password"), "{other}");
+
+    // With a new key it is sealed again, and the old key goes.
+    let before = stored(&first);
+    first.told(&["keys", "rotate"]);
+    assert!(stored(&first) != before && stored(&first).contains("sealed:"));
+    let same = first.told(&["blocklist", "add", "second", &url.replace(PASSWORD, "pass-4712")]);
+    assert!(same.contains("nothing has changed"), "{same}");
+    first.terminate();
+    second.terminate();
+}
+
+#[test]
+fn a_refresh_says_that_no_list_is_enabled() {
+    let node = Scene::new().serving_node("one");
+    node.run_all("blocklist add ads http://lists.example/ads\nblocklist disable ads");
+    assert!(node.run("blocklist refresh").starts_with("no enabled lists"));
+}

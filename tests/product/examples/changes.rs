@@ -1,0 +1,146 @@
+//! Everything that users change is in one list, and one command reverts any of it.
+
+use std::fs;
+
+use super::fixture::*;
+use crate::world::Node;
+
+const SHOP: &str = "shop.test";
+
+/// The lines of the list about changes that people made, without numbers and times.
+fn listed(node: &Node) -> Vec<String> {
+    let list = node.told(&["changes"]);
+    list.lines().map(|line| line.splitn(3, "  ").last().expect("three columns").to_owned()).collect()
+}
+
+fn number(node: &Node, part: &str) -> String {
+    let list = node.told(&["changes"]);
+    let line = list.lines().find(|line| line.contains(part)).unwrap_or_else(|| panic!("{part}: {list}"));
+    line.split("  ").next().expect("a number").to_owned()
+}
+
+#[test]
+fn a_change_of_any_kind_is_listed_and_taken_back() {
+    let cluster = Cluster::start(2);
+    let [one, two] = &cluster.nodes[..] else { panic!("two nodes") };
+    one.told(&["zone", "create", SHOP, "--ns", "ns.test"]);
+    until("the new zone on the other node", || !two.lookup("shop.test.", "SOA").is_empty());
+
+    // A deployment of two zones, made on one node and taken back on the other one.
+    for zone in [ORIGIN, SHOP] {
+        one.told(&["record", "add", zone, "new 60 A 192.0.2.7", "--note", "release 7", "--wait", "all"]);
+    }
+    one.told(&["record", "add", SHOP, "later 60 A 192.0.2.8", "--wait", "all"]);
+    until("the notes on the other node", || listed(two).iter().filter(|line| line.contains("release 7")).count() == 2);
+    let planned = two.told(&["undo", "--note", "release 7", "--dry-run"]);
+    assert_eq!(planned.matches("- new.").count(), 2, "{planned}");
+    two.told(&["undo", "--note", "release 7"]);
+    let addresses = |name: &str| one.lookup(name, "A");
+    until("both records to be gone", || {
+        addresses("new.example.test.").is_empty() && addresses("new.shop.test.").is_empty()
+    });
+    assert_eq!(addresses("later.shop.test."), ["192.0.2.8"]);
+
+    // A deleted zone exists again.
+    one.told(&["zone", "delete", SHOP, "--yes"]);
+    until("the deletion on the other node", || listed(two)[0].contains("deleted"));
+    let restored = two.told(&["undo"]);
+    assert!(restored.contains("taken back: zone shop.test. deleted"), "{restored}");
+    until("the zone again", || addresses("later.shop.test.") == ["192.0.2.8"]);
+
+    // Decisions about the cluster.
+    one.told(&["access", "add", "192.0.2.0/24 transfer all"]);
+    one.told(&["settings", "set", "dns.rotate", "true"]);
+    one.told(&["token", "add", "ci", "--scope", "read"]);
+    until("the decisions on the other node", || listed(two)[0].contains("token ci added: read"));
+    assert!(listed(two)[1].starts_with("the cluster") && listed(two)[1].contains("dns.rotate = true"));
+    let undone = two.told(&["undo", &number(two, "rule added")]);
+    assert_eq!(undone, "taken back: rule added: 192.0.2.0/24 transfer all\n");
+    assert_eq!(two.told(&["undo", &number(two, "dns.rotate = true")]), "taken back: dns.rotate = true\n");
+    until("no rule and no setting", || {
+        !one.told(&["access", "list"]).contains("192.0.2.0/24")
+            && one.told(&["settings"]).contains("dns.rotate = false")
+    });
+    assert!(one.told(&["token", "list"]).contains("ci"), "later changes stay");
+    one.told(&["token", "remove", "ci"]);
+    one.told(&["undo"]);
+    until("the token again", || two.told(&["token", "list"]).contains("ci"));
+
+    let refused = one.ctl(&["undo", &number(one, "created")]);
+    assert!(refused.said().contains("deletes zone shop.test.; confirm it with --yes"), "{refused:?}");
+    assert!(one.ctl(&["undo", "999999"]).said().contains("no such change"));
+}
+
+#[test]
+fn several_zones_change_as_one_and_one_undo_takes_all_of_it_back() {
+    let cluster = Cluster::start(2);
+    let [one, two] = &cluster.nodes[..] else { panic!("two nodes") };
+    let file = |zone: &str, last: u8| {
+        let path = one.home.join(format!("{zone}.zone"));
+        let records = format!("$TTL 60\n@ SOA ns h 1 60 60 600 60\n@ NS ns\nns A 192.0.2.1\nwww A 192.0.2.{last}\n");
+        fs::write(&path, records).expect("the directory is ours");
+        path
+    };
+    let zones = ["a.test", "b.test", "c.test"];
+    let deploy = |node: &Node, last: u8, more: &[&str]| {
+        let files = zones.map(|zone| file(zone, last));
+        let files: Vec<&str> = files.iter().map(|file| text(file)).collect();
+        node.ctl(&[&["apply", "--together"], &files[..], more].concat())
+    };
+    let addresses = |node: &Node| zones.map(|zone| node.lookup(&format!("www.{zone}."), "A").join(" "));
+    let await_all = |last: u8| {
+        let wanted = if last == 0 { String::new() } else { format!("192.0.2.{last}") };
+        until("the zones on both nodes", || {
+            [one, two].iter().all(|node| addresses(node).iter().all(|is| *is == wanted))
+        });
+    };
+    let made = deploy(one, 7, &["--note", "three shops"]);
+    assert!(made.said().contains("c.test.: created with serial 1"), "{made:?}");
+    await_all(7);
+
+    // A zone that would lose much holds back the others.
+    let text_of_c = one.home.join("c.test.zone");
+    let many: String = (0..50).map(|host| format!("host{host} A 192.0.2.{host}\n")).collect();
+    one.told(&[
+        "record",
+        "add",
+        "c.test",
+        "--file",
+        text(&{
+            let path = one.home.join("more");
+            fs::write(&path, many).expect("the directory is ours");
+            path
+        }),
+        "--wait",
+        "all",
+    ]);
+    let refused = deploy(two, 8, &["--prune"]);
+    assert!(refused.said().contains("nothing was changed, because of c.test.") && refused.said().contains("--force"));
+    assert!(text_of_c.exists() && addresses(two) == [(); 3].map(|()| "192.0.2.7"));
+
+    let planned = deploy(two, 8, &["--dry-run"]);
+    assert_eq!(planned.said().matches("+ www.").count(), 3, "{planned:?}");
+    let made = deploy(two, 8, &["--wait", "all", "--note", "new address"]);
+    assert_eq!(made.said().matches("stored on 2 of 2 members").count(), 3, "{made:?}");
+    await_all(8);
+    one.told(&["record", "add", "b.test", "later", "A", "192.0.2.9", "--wait", "all"]);
+
+    // Any of its lines stands for all of it, on every node.
+    until("the changes on the first node", || {
+        listed(one).iter().filter(|line| line.contains("new address")).count() == 3
+    });
+    let undone = one.told(&["undo", &number(one, "new address")]);
+    assert_eq!(undone.matches("+ www.").count(), 3, "{undone}");
+    await_all(7);
+    assert_eq!(two.lookup("later.b.test.", "A"), ["192.0.2.9"]);
+    until("the undo on the other node", || listed(two)[0].contains("taken back: new address"));
+    two.told(&["undo"]);
+    await_all(8);
+
+    // The zones were created together, and one was edited since.
+    let kept = two.ctl(&["undo", "--note", "three shops"]);
+    assert!(kept.said().contains("was edited since") && !kept.is_ok(), "{kept:?}");
+    let gone = two.told(&["undo", "--note", "three shops", "--yes"]);
+    assert_eq!(gone.matches("deleted").count(), 3, "{gone}");
+    await_all(0);
+}

@@ -1,0 +1,159 @@
+//! The history, undo and merge of groups, lists and pauses.
+
+use grapevine::cli::Exit;
+use serde_json::Value;
+
+use super::fixture::*;
+use crate::world::Node;
+
+/// Nodes that resolve.
+fn start(count: usize) -> Cluster {
+    Cluster::start_each(count, |_| forwarding())
+}
+
+/// Whether the rule of a group blocks `games.example` for the client 127.0.0.`client`.
+fn is_blocked(node: &Node, client: u8) -> bool {
+    node.blocks(&format!("127.0.0.{client}"), "games.example", &[])
+}
+
+fn newest(node: &Node) -> Value {
+    serde_json::from_str::<Value>(&node.run("changes --json")).expect("JSON")[0].clone()
+}
+
+#[test]
+fn a_change_of_a_group_is_one_entry_in_the_history_of_rpz_which_zone_undo_and_rollback_revert() {
+    let cluster = start(1);
+    let node = &cluster.nodes[0];
+    node.run("group add kids 127.0.0.2");
+    let first = newest(node);
+    node.run("block games.example --group kids");
+    node.run("group add kids 127.0.0.3");
+    let second = newest(node);
+    assert_eq!((&second["origin"], &second["note"]), (&"rpz.".into(), &"group kids".into()));
+    assert_eq!(second["changes"], serde_json::json!(["+group kids: clients 127.0.0.3/32"]));
+    assert_eq!(node.run("changes").matches("group kids").count(), 2);
+    assert!(!node.run("zone show rpz").contains("kids") && is_blocked(node, 3));
+
+    assert_eq!(
+        node.run(&format!("zone diff rpz {}", first["serial"])).lines().last(),
+        Some("+group kids: clients 127.0.0.3/32")
+    );
+    node.run("group add kids 127.0.0.4");
+    assert!(node.run(&format!("zone undo rpz {}", second["serial"])).contains("~ group kids changed"));
+    assert!(!is_blocked(node, 3) && is_blocked(node, 4));
+    for line in ["pause 1h --group kids", "group add guests 127.0.0.9", "group remove guests"] {
+        node.run(line);
+    }
+    node.run(&format!("zone rollback rpz {} --yes", first["serial"]));
+    assert!(is_blocked(node, 2) && !is_blocked(node, 4));
+    node.run("undo");
+    assert!(!is_blocked(node, 2) && node.run("group list").contains("127.0.0.4"));
+
+    // A rollback leaves the zone with the rules of a group, and they do not prevent the undo of a new group.
+    node.run("zone rollback rpz 1 --yes");
+    assert!(node.run("group add kids 127.0.0.2").contains("it keeps 1 rule of an earlier group"));
+    node.run("undo");
+}
+
+#[test]
+fn an_undo_returns_a_moved_group_to_the_zone_and_refuses_an_edit_of_its_former_records() {
+    let cluster = start(1);
+    let node = &cluster.nodes[0];
+    node.run("block ads.example");
+    node.run("record add rpz kids.rpz-group TXT 127.0.0.2");
+    node.run("block games.example --group kids");
+    node.run("group remove kids");
+    node.run("undo");
+    assert!(is_blocked(node, 2));
+    node.run("record add rpz kids.rpz-group TXT 127.0.0.3");
+    let by_hand = newest(node);
+    node.run("group add kids 127.0.0.4");
+    let moved = newest(node);
+    assert!(!node.run("zone show rpz").contains("kids"));
+
+    let refused = node.ctl(&["undo", &by_hand["number"].to_string()]);
+    assert!(!refused.is_ok() && is_blocked(node, 3), "{}", refused.said());
+    assert!(node.run(&format!("zone undo rpz {}", by_hand["serial"])).contains("= group kids was changed later"));
+    node.run("group add kids 127.0.0.5");
+    let later = newest(node);
+    assert!(!node.ctl(&["undo", &moved["number"].to_string()]).is_ok() && is_blocked(node, 5));
+    node.run(&format!("undo {}", later["number"]));
+    node.run(&format!("undo {}", moved["number"]));
+    node.run(&format!("undo {}", by_hand["number"]));
+    assert!(is_blocked(node, 2) && node.run("zone show rpz").contains("kids.rpz-group"));
+    assert!(!node.run("group list").contains("127.0.0.3") && !node.run("group list").contains("127.0.0.4"));
+}
+
+#[test]
+fn clients_merge_and_two_sources_of_a_list_are_a_conflict_after_a_partition() {
+    let cluster = start(2);
+    for line in ["group add kids 127.0.0.2 127.0.0.3", "block games.example --group kids", "group add guests 127.0.0.9"]
+    {
+        cluster.nodes[0].run(line);
+    }
+    let first = ["group remove kids 127.0.0.2", "group remove guests", "blocklist add ads http://127.0.0.1:9/a"];
+    let second = ["group add kids 127.0.0.4", "group add guests 127.0.0.8", "blocklist add ads http://127.0.0.1:9/b"];
+    cluster.partition([&first, &second]);
+    for node in &cluster.nodes {
+        let groups = node.run("group list");
+        assert!(
+            is_blocked(node, 3) && is_blocked(node, 4) && !groups.contains("127.0.0.2") && !groups.contains("guests"),
+            "{groups}"
+        );
+        assert!(node.run("conflicts").contains("blocklist ads: changed concurrently"));
+    }
+}
+
+#[test]
+fn groups_go_and_return_with_the_zone_rpz_and_an_undo_leaves_no_group_without_its_device() {
+    let cluster = start(1);
+    let node = &cluster.nodes[0];
+    node.run("device name 127.0.0.2 tablet");
+    let named = newest(node);
+    node.run("group add kids tablet");
+    node.run("block games.example --group kids");
+    let refused = node.ctl(&["undo", &named["number"].to_string()]).said();
+    assert!(refused.contains("a later change depends on it") && is_blocked(node, 2), "{refused}");
+
+    for line in ["group remove kids", "undo", "undo --yes"] {
+        node.run(line);
+    }
+    assert!(!node.run("group list").contains("kids"));
+    node.run("undo");
+    node.run("zone delete rpz --yes");
+    assert!(!node.run("group list").contains("kids") && !node.ctl(&["group", "remove", "kids"]).is_ok());
+    node.run("undo");
+    assert!(is_blocked(node, 2));
+}
+
+#[test]
+fn an_undo_keeps_the_clients_that_another_node_has_added_concurrently() {
+    let cluster = start(2);
+    for line in ["block ads.example", "record add rpz kids.rpz-group TXT 127.0.0.2", "block games.example --group kids"]
+    {
+        cluster.nodes[0].run(line);
+    }
+    cluster.partition([&["group add kids 127.0.0.3", "undo"], &["group add kids 127.0.0.4"]]);
+    assert!(cluster.running().all(|node| is_blocked(node, 4) && !node.run("group list").contains("127.0.0.3")));
+
+    cluster.nodes[0].run("group add kids 127.0.0.5");
+    cluster.partition([&["zone delete rpz --yes"], &["group add kids 127.0.0.6"]]);
+    let changes: Value = serde_json::from_str(&cluster.nodes[0].run("changes --json")).expect("JSON");
+    let deletion = changes.as_array().and_then(|all| all.iter().find(|change| change["what"] == "deleted"));
+    cluster.nodes[0].run(&format!("undo {}", deletion.expect("it is listed")["number"]));
+    assert!([2, 5, 6].into_iter().all(|client| is_blocked(&cluster.nodes[0], client)));
+}
+
+#[test]
+fn removing_a_group_without_naming_a_client_says_so_and_how_to_undo_it() {
+    let cluster = start(1);
+    let node = &cluster.nodes[0];
+    node.run("group add kids 127.0.0.2 127.0.0.3");
+    node.run("block games.example --group kids");
+    assert!(!node.run("group remove kids 127.0.0.3").contains("whole group"));
+    let said = node.run("group remove kids");
+    assert!(said.contains("the whole group was removed; `grapevine undo` restores it"), "{said}");
+    assert_eq!(node.ctl(&["group", "show", "kids"]).exit, Exit::No);
+    node.run("undo");
+    assert!(node.run("group show kids").contains("127.0.0.2") && is_blocked(node, 2));
+}

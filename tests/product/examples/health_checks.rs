@@ -1,0 +1,86 @@
+//! Health checks while nodes fail and restart, and during a maintenance.
+
+use std::fs;
+
+use serde_json::Value;
+
+use super::fixture::*;
+use crate::world::Node;
+
+const WWW: &str = "www.example.test.";
+
+const ONE: &str = "127.0.68.1";
+
+const TWO: &str = "127.0.68.2";
+
+/// Gives `www` these addresses and a check with the shortest interval, and permits its probes.
+fn check(node: &Node, addresses: &[&str], probe: &str) {
+    node.told(&[&["record", "set", ORIGIN, "www", "30", "A"], addresses].concat());
+    node.told(&["check", "set", WWW, probe, "--interval", "1s", "--yes", "--wait", "all"]);
+}
+
+/// Waits until the addresses of `www` have these reasons, or without one these states.
+fn await_states(node: &Node, expected: &[&str]) {
+    wait_for(&format!("{expected:?}"), || {
+        let report: Value = serde_json::from_str(&node.told(&["check", "show", WWW, "--json"])).expect("JSON");
+        let state = |it: &Value| word(&it[if it["reason"].is_null() { "state" } else { "reason" }]);
+        let found: Vec<String> = report["addresses"].as_array().expect("a list").iter().map(state).collect();
+        if found == expected { Ok(()) } else { Err(report) }
+    });
+}
+
+fn set_dead(cluster: &Cluster, addresses: &[&str]) {
+    cluster.scene.world.outside().dead = addresses.iter().map(|it| it.parse().expect("an address")).collect();
+}
+
+#[test]
+fn the_survivor_of_two_machines_removes_the_address_of_the_other() {
+    let cluster = Cluster::start(2);
+    check(&cluster.nodes[0], &[ONE, TWO], "tcp:80");
+    await_states(&cluster.nodes[0], &["up"; 2]);
+    cluster.nodes[1].kill();
+    set_dead(&cluster, &[TWO]);
+    cluster.await_answer(WWW, "A", &[ONE]);
+    set_dead(&cluster, &[ONE, TWO]);
+    until("the warning", || cluster.nodes[0].ctl(&["status"]).said().contains("health checks find no address dead"));
+    assert_eq!(cluster.nodes[0].lookup(WWW, "A"), [ONE]);
+}
+
+#[test]
+fn a_restart_forgets_no_dead_address() {
+    for count in [1, 3] {
+        let cluster = Cluster::start(count);
+        set_dead(&cluster, &[ONE]);
+        let connections = || cluster.scene.world.outside().connections[&TWO.parse().expect("an address")];
+        check(&cluster.nodes[0], &[ONE, TWO], "tcp:80");
+        cluster.await_answer(WWW, "A", &[TWO]);
+        until("the check in the file", || cluster.nodes[0].read_file(ORIGIN).contains("CHECK"));
+        let file = cluster.nodes[0].read_file(ORIGIN);
+        cluster.nodes.iter().for_each(Node::kill);
+        let probes = connections();
+        cluster.nodes.iter().for_each(Node::launch);
+        until("several rounds of probes", || {
+            let mut serving = cluster.nodes.iter().filter(|node| node.is_serving());
+            assert!(serving.all(|node| !node.lookup(WWW, "A").contains(&ONE.to_owned())));
+            connections() > probes + 3 * count
+        });
+        assert_eq!(cluster.nodes[0].read_file(ORIGIN), file);
+        set_dead(&cluster, &[]);
+        cluster.await_answer(WWW, "A", &[ONE, TWO]);
+    }
+}
+
+#[test]
+fn a_deployment_that_restores_the_probe_keeps_a_maintenance() {
+    let cluster = Cluster::start(1);
+    set_dead(&cluster, &[ONE, TWO]);
+    let (node, file) = (&cluster.nodes[0], cluster.scene.path("example.test.zone"));
+    fs::write(&file, format!("{ZONE}app A {ONE}\napp A {TWO}\napp CHECK tcp:1\n")).expect("the directory is ours");
+    node.told(&["apply", text(&file)]);
+    node.told(&["check", "maintenance", "app.example.test", ONE]);
+    node.told(&["check", "set", "app.example.test", "tcp:2"]);
+    node.told(&["apply", text(&file)]);
+    let zone = node.told(&["zone", "show", ORIGIN]);
+    assert!(zone.contains("maintenance=") && zone.contains("tcp:1") && !zone.contains("tcp:2"), "{zone}");
+    cluster.await_answer("app.example.test.", "A", &[TWO]);
+}

@@ -1,0 +1,52 @@
+//! Input that is valid but cannot work gets a warning, and its advice helps.
+
+use std::fs;
+
+use super::fixture::*;
+use crate::world::Node;
+
+fn output(node: &Node, line: &str) -> String {
+    Vec::from_iter(node.ctl(&Vec::from_iter(line.split(' '))).said().split_whitespace()).join(" ")
+}
+
+#[test]
+fn names_that_never_match_get_a_warning() {
+    let scene = Scene::new();
+    let node = scene.serving_node("one");
+    for (line, warning) in [
+        (
+            "token add a --scope records:example.test:_acme-challenge.www:TXT",
+            "such as _acme-challenge.www.example.test.",
+        ),
+        ("token add b --scope records:example.test:*.dev", "such as *.dev.example.test."),
+        ("token add c --scope records:example.test:a.example.test,b.example.test", "not a list"),
+        ("token add e --scope records:www.example.test", "write records:example.test.:www.example.test."),
+        ("record add example.test mx MX 10 mail.@", "so write mail"),
+        ("settings add resolver.private-networks ::ffff:10.0.0.0/104", "matches no A record"),
+        ("settings set resolver.dns64 ::ffff:0:0/96", "has no effect"),
+        ("access add 192.0.2.1 update example.test @ A", "such as example.test."),
+        ("record add example.test _sip._tls.@ TXT a", "literal @"),
+        ("settings add queries.ignore-clients nobody", "no device has that name"),
+        ("settings add resolver.private-domains a*.example", "has no effect"),
+    ] {
+        let output = output(&node, line);
+        assert!(output.contains(warning), "{line}: {output}");
+    }
+    let file = scene.path("new.test.zone");
+    fs::write(&file, "$TTL 60\n@ SOA a. b. 1 1 1 1 1\n@ NS a.\nwww.@ A 192.0.2.1\n").expect("ours");
+    assert!(output(&node, &format!("apply {}", text(&file))).contains("literal @"));
+    assert!(!output(&node, "token add d --scope records:example.test:*.dev.example.test").contains("warning"));
+}
+
+#[test]
+fn an_ordinary_zone_is_neither_taken_over_nor_removed_as_a_catalog() {
+    let scene = Scene::new();
+    let node = scene.serving_node("one");
+    node.told(&["record", "add", ORIGIN, "eu.zones A 192.0.2.7"]);
+    for line in ["zone catalog example.test", "zone catalog example.test --remove"] {
+        assert!(output(&node, line).contains("is an ordinary zone"), "{line}");
+    }
+    assert!(node.lookup("eu.zones.example.test", "A") == ["192.0.2.7"]);
+    node.told(&["zone", "add", "cat.test"]);
+    node.told(&["zone", "catalog", "cat.test"]);
+}

@@ -1,0 +1,50 @@
+//! The records that a view derives from its addresses.
+
+use std::collections::BTreeSet;
+
+use super::fixture::*;
+use crate::world::Node;
+
+const INSIDE: &str = "127.1.0.1";
+const OUTSIDE: &str = "127.9.0.1";
+
+/// Waits until a client gets this sorted data. The query is `NAME TYPE`.
+fn expect(node: &Node, client: &str, query: &str, data: &str) {
+    let (name, rtype) = query.split_once(' ').expect("a type");
+    wait_for(&format!("{data:?} for {query} from {client}"), || {
+        let answer = node.ask(client, name, rtype);
+        let found = BTreeSet::from_iter(answer.records.iter().filter_map(|record| Some(record.split_once(' ')?.1)));
+        if Vec::from_iter(found).join(" ") == data { Ok(()) } else { Err(answer) }
+    });
+}
+
+#[test]
+fn derived_records_follow_the_addresses_of_the_view() {
+    let scene = Scene::new();
+    scene.world.outside().dead.insert([127, 0, 0, 1].into());
+    let node = scene.serving_node("one");
+    node.run_all("view add inside 127.1.0.0/16\nlocal add p.lan A 10.0.0.1\nlocal add p.lan A 10.0.0.2 --view inside");
+    expect(&node, OUTSIDE, "1.0.0.10.in-addr.arpa PTR", "p.lan.");
+    expect(&node, INSIDE, "1.0.0.10.in-addr.arpa PTR", "");
+    node.run_all("zone add 10.in-addr.arpa");
+    expect(&node, INSIDE, "2.0.0.10.in-addr.arpa PTR", "p.lan.");
+    assert!(node.run_all("record add 10.in-addr.arpa 2.0.0 HIDE --view inside").contains("arpa.@inside. 300"));
+    expect(&node, INSIDE, "2.0.0.10.in-addr.arpa PTR", "");
+    node.run_all("settings set checks.networks 127.0.0.0/8");
+    for record in ["m MX 1 m1", "m MX 2 www", "m1 A 127.0.0.1", "m1 CHECK tcp:1", "m1 A 10.0.0.1 --view inside"] {
+        node.run_all(&format!("record add {ORIGIN} {record}"));
+    }
+    expect(&node, OUTSIDE, "m.example.test MX", "2 www.example.test.");
+    expect(&node, INSIDE, "m.example.test MX", "1 m1.example.test. 2 www.example.test.");
+    node.run_all("undo --yes");
+    expect(&node, INSIDE, "m.example.test MX", "2 www.example.test.");
+}
+
+#[test]
+fn an_overlay_without_records_has_no_authors() {
+    let node = Scene::new().serving_node("one");
+    node.run("view add inside 127.1.0.0/16");
+    node.run("record add example.test www A 10.0.0.1 --view inside");
+    node.run("record remove example.test www --view inside");
+    assert_eq!(node.get("/v1/zones/example.test.@inside./blame")["records"], serde_json::json!([]));
+}

@@ -1,0 +1,263 @@
+//! Law 1: success means the whole effect, a refusal none, and a dry run predicts both.
+
+use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
+use std::time::Duration;
+
+use super::entrances::{Outcome, Verdict};
+use super::facts::{Fact, Facts};
+use super::model::{Prediction, absolute, orphans, zone_file_records};
+use super::run::Run;
+use super::step::{Action, node_index};
+
+/// How long a job may take to complete a change, for example in a catalog zone.
+const UPKEEP_TIME: Duration = Duration::from_secs(3);
+
+/// An action that was not refused.
+pub(super) struct Change {
+    pub(super) node: usize,
+    pub(super) command: String,
+    pub(super) verb: String,
+    /// The time of the action, in milliseconds since 1970.
+    pub(super) time_ms: RangeInclusive<u64>,
+    /// The earlier changes that its node had.
+    pub(super) seen: BTreeSet<usize>,
+    pub(super) added: Facts,
+    pub(super) removed: Facts,
+    pub(super) intent: Prediction,
+    /// The zone that it deployed, with the records of the deployment before.
+    pub(super) deployed: Option<(String, Option<Facts>)>,
+}
+
+impl Change {
+    pub(super) fn has_effect(&self) -> bool {
+        !self.added.0.is_empty() || !self.removed.0.is_empty()
+    }
+}
+
+/// The outcomes of which the laws allow one, and the name of the law.
+pub(super) struct Expectation {
+    pub(super) law: String,
+    pub(super) predictions: Vec<Prediction>,
+    /// The change that an undo reverts.
+    pub(super) undoes: Option<usize>,
+}
+
+impl Run {
+    /// Performs an action and checks its effect. That is observed at the `next` node that acts, if the two are connected.
+    pub(super) fn act(&mut self, action: &Action<'_>, next: Option<usize>) {
+        let node = action.node;
+        if !self.nodes[node].is_running() {
+            return;
+        }
+        if action.remark("setup").is_some() {
+            self.perform(action, action.command);
+            self.is_stale = true;
+            return;
+        }
+        if self.is_stale {
+            self.observe_sides();
+        }
+        if let Some(caller) = action.command.strip_prefix("crawl ") {
+            return self.crawl(node, caller);
+        }
+        let Some((command, target)) = self.fill_in_variables(action) else { return };
+        let (before, began_ms) = (self.states[node].clone(), self.world.unix_time().as_millis() as u64);
+        let expectation = self.expectation(action, &command, target);
+        let (outcome, has_fault) = self.perform_with_remarks(action, &command);
+        let time_ms = began_ms..=self.world.unix_time().as_millis() as u64 + 1;
+
+        let side = self.side(node);
+        let peer = side.iter().rfind(|other| **other != node).filter(|_| outcome.is_everywhere && !has_fault);
+        let early = Vec::from_iter([&node].into_iter().chain(peer).map(|it| self.probes.ask(*it, &self.nodes)));
+        self.check_credentials(action, &outcome, has_fault);
+        self.synchronise(node);
+        let observer = next.filter(|next| side.contains(next)).unwrap_or(node);
+        let (after, is_predicted) = self.check_effect(observer, action, &expectation, &outcome, has_fault);
+        self.note_state(node, &after);
+        // The responses of the PowerDNS API have no place for a warning.
+        if outcome.verdict == Verdict::Done && !outcome.said.contains("warning") && !command.contains(" /api/") {
+            self.check_new_orphans(&expectation.law, &before, &after);
+        }
+        self.check_permission(action, &outcome, &before, &after);
+        if is_predicted {
+            early.iter().for_each(|responses| self.check_answers(responses, Some((&expectation.law, &before))));
+        }
+
+        if outcome.verdict != Verdict::Refused || after.without(&before) != before.without(&after) {
+            let (added, removed, seen) = (after.without(&before), before.without(&after), self.seen[node].clone());
+            let deployed = self.note_deployment(action, &outcome, expectation.undoes);
+            let intent = expectation.predictions.into_iter().next().unwrap_or_default();
+            side.iter().for_each(|other| self.seen[*other].extend([self.changes.len()]));
+            self.changes.push(Change {
+                node,
+                command,
+                verb: action.verb(),
+                time_ms,
+                seen,
+                added,
+                removed,
+                intent,
+                deployed,
+            });
+            if !self.is_whole() {
+                (self.sequential, self.has_diverged) = (self.changes.len(), true);
+            }
+        }
+    }
+
+    fn expectation(&mut self, action: &Action<'_>, command: &str, target: Option<usize>) -> Expectation {
+        let (meaning, mut prediction) = (action.meaning(), Prediction::of(&self.states[action.node]));
+        if let Some(expectation) = self.expect_undo(action, command, target).or_else(|| self.expect_retry(action)) {
+            return expectation;
+        }
+        for words in &meaning {
+            if let ["apply", origin, file] = words.plain[..]
+                && let Some(declared) = self.declared.get(&absolute(origin))
+            {
+                let omitted = declared.without(&zone_file_records(file, origin));
+                prediction.drop_all(|fact| omitted.0.contains(fact));
+            }
+            prediction.apply(words);
+        }
+        // After concurrent edits, nodes can have reached a serial in different ways.
+        prediction.must_succeed &=
+            action.remark("like").is_none() && !(self.has_diverged && command.contains("--expect"));
+        prediction.leave_open(&["ttl"], "");
+        let law = format!("law 1: {}{}", action.verb(), self.circumstance(action));
+        Expectation { law, predictions: vec![prediction], undoes: None }
+    }
+
+    /// What distinguishes an action from others with its verb, so that an expected failure does not cover them all.
+    fn circumstance(&self, action: &Action<'_>) -> &'static str {
+        let is_new_machine = self.replaced_at[action.node] > 0;
+        let has_alias =
+            |it: &Fact| it.key.ends_with(" ALIAS") && action.command.contains(it.scope.trim_end_matches('.'));
+        match action.verb().as_str() {
+            _ if action.command.contains("--expect") && is_new_machine => " --expect at a new machine",
+            _ if action.command.contains("--view") => " in a view",
+            "apply" if self.changes.iter().any(|it| it.verb.contains("undo")) => " after an undo",
+            "zone adopt" if self.states[action.node].table("fetched").any(has_alias) => " with an alias",
+            "dnssec sign" if self.states[action.node].has_any("view") => " beside a view",
+            _ => "",
+        }
+    }
+
+    /// Returns the outcome, and whether a fault has struck meanwhile. Such faults need a whole cluster.
+    fn perform_with_remarks(&mut self, action: &Action<'_>, command: &str) -> (Outcome, bool) {
+        let node = self.nodes[action.node].clone();
+        let law = format!("law 1: {}{}", action.verb(), self.circumstance(action));
+        let full = action.remark("with a full disk on").filter(|_| self.is_whole()).map(node_index);
+        let crash = action.remark("with a crash after").filter(|_| self.is_whole());
+        let dry_run = action.remark("after a dry run").map(|_| {
+            let (history, outcome) =
+                (self.newest_entry(action.node), self.perform(action, &format!("{command} --dry-run")));
+            if self.newest_entry(action.node) != history {
+                self.violate(format!("{law}: a dry run has an effect"), outcome.said.clone());
+            }
+            outcome
+        });
+        full.iter().for_each(|full| self.nodes[*full].set_disk_full(true));
+        let delay = crash.map(|time| Duration::from_millis(time.trim_end_matches(" ms").parse().expect("a time")));
+        delay.iter().for_each(|delay| node.kill_after(*delay));
+        let outcome = self.perform(action, command);
+        full.iter().for_each(|full| self.nodes[*full].set_disk_full(false));
+        if let Some(delay) = delay {
+            self.world.run_for(delay);
+            node.kill();
+            node.start();
+        }
+        if full.is_some() || crash.is_some() {
+            (0..3).for_each(|node| self.synchronise(node));
+        }
+        match dry_run {
+            Some(dry) if dry.verdict != outcome.verdict => {
+                self.violate(format!("{law}: a dry run has another result"), format!("{dry:?}, then {outcome:?}"))
+            }
+            Some(dry) if dry.warnings().len() != outcome.warnings().len() => {
+                self.violate(format!("{law}: a dry run has other warnings"), format!("{dry:?}, then {outcome:?}"))
+            }
+            _ => {}
+        }
+        (outcome, full.is_some() || crash.is_some())
+    }
+
+    /// Returns the facts after an action, and whether they are as predicted.
+    fn check_effect(
+        &mut self,
+        observer: usize,
+        action: &Action<'_>,
+        Expectation { law: expected_law, predictions, .. }: &Expectation,
+        outcome: &Outcome,
+        has_fault: bool,
+    ) -> (Facts, bool) {
+        let unchanged = [Prediction::of(&self.states[observer])];
+        let (allowed, law) = match outcome.verdict {
+            Verdict::Done if predictions.is_empty() => {
+                self.violate(format!("{expected_law}: not refused"), outcome.said.clone());
+                return (self.listings.read(&self.nodes[observer]), false);
+            }
+            Verdict::Done => (predictions.clone(), expected_law.clone()),
+            Verdict::Refused => (unchanged.to_vec(), format!("law 1: refused {}", action.verb())),
+            Verdict::Unknown => {
+                ([&predictions[..], &unchanged].concat(), format!("law 1: interrupted {}", action.verb()))
+            }
+        };
+        let is_file = action.command.contains(".zone") || action.command.starts_with("edit");
+        if outcome.verdict == Verdict::Unknown && !has_fault && !is_file {
+            self.violate(format!("law 1: {}: no response", action.verb()), outcome.said.clone());
+        }
+        let must_succeed =
+            predictions.first().is_some_and(|it| it.must_succeed) && action.token.is_none() && !has_fault;
+        if outcome.verdict == Verdict::Refused && must_succeed {
+            self.violate(format!("{expected_law}: refused without a reason"), outcome.said.clone());
+        }
+        let checked = self.world.clone().eventually(UPKEEP_TIME, || {
+            let facts = self.listings.read(&self.nodes[observer]);
+            match allowed.iter().map(|it| it.errors(&facts)).min_by_key(Vec::len).filter(|errors| !errors.is_empty()) {
+                None => Ok((facts, true)),
+                Some(errors) => Err((facts, errors)),
+            }
+        });
+        checked.unwrap_or_else(|(facts, errors)| {
+            let kinds = BTreeSet::from_iter(errors.iter().map(|(how, fact)| format!("{how} {}", fact.table)));
+            self.violate(
+                format!("{law}: {}", Vec::from_iter(kinds).join(", ")),
+                format!("{errors:?} after {:?}", outcome.said),
+            );
+            (facts, false)
+        })
+    }
+
+    /// A success without a warning leaves nothing without effect that had one, and adds nothing without effect.
+    fn check_new_orphans(&mut self, law: &str, before: &Facts, after: &Facts) {
+        let known = orphans(before);
+        for (problem, fact) in orphans(after).into_iter().filter(|(problem, _)| known.iter().all(|it| it.0 != *problem))
+        {
+            self.violate(format!("{law}: no warning: {problem}"), format!("{fact:?}"));
+        }
+    }
+
+    /// Follows the declared records. Whatever else replaces a zone makes them unknown.
+    fn note_deployment(
+        &mut self,
+        action: &Action<'_>,
+        outcome: &Outcome,
+        undoes: Option<usize>,
+    ) -> Option<(String, Option<Facts>)> {
+        let is_sure = outcome.verdict == Verdict::Done && self.is_whole();
+        match (&action.meaning()[0].plain[..], undoes.and_then(|index| self.changes[index].deployed.clone())) {
+            (["apply", origin, file], _) if is_sure => {
+                Some((absolute(origin), self.declared.insert(absolute(origin), zone_file_records(file, origin))))
+            }
+            (_, Some((origin, Some(earlier)))) if is_sure && undoes == Some(self.changes.len() - 1) => {
+                Some((origin.clone(), self.declared.insert(origin, earlier)))
+            }
+            (["apply" | "save" | "undo" | "zone", ..], _) => {
+                self.declared.clear();
+                None
+            }
+            _ => None,
+        }
+    }
+}

@@ -1,0 +1,197 @@
+//! Law 2: after healing, all nodes agree, and no acknowledged change is lost silently. Law 6: a clean status hides nothing.
+
+use std::time::Duration;
+
+use serde_json::Value;
+
+use super::changes::Change;
+use super::facts::{Fact, Facts, POLICY, fact};
+use super::listings::items;
+use super::model::orphans;
+use super::run::Run;
+
+/// How long jobs may take after a merge, for example to apply the edits of a restored zone.
+const UPKEEP_TIME: Duration = Duration::from_secs(10);
+
+/// Whether a fact ends with another one: a record with its zone, or a member with its group.
+pub(super) fn depends_on(fact: &Fact, owner: &Fact) -> bool {
+    let is_named = [&fact.scope, &fact.value].iter().any(|text| text.contains(&owner.scope));
+    match owner.table {
+        "zone" | "secondary" | "device" | "key" | "token" | "catalog" => is_named || fact.table == "property",
+        "view" | "group" | "user" => is_named && owner.key.is_empty(),
+        "signed" => fact.table == "signed" && owner.key.is_empty(),
+        "list" => is_named && owner.key == "source",
+        _ => false,
+    }
+}
+
+/// Whether `conflict list` has the zone, RRset or name of a fact.
+fn is_listed(conflicts: &Value, fact: &Fact) -> bool {
+    let zone = match fact.table {
+        "rule" if !fact.scope.is_empty() => format!("{}.group.", fact.scope),
+        table if POLICY.contains(&table) => "rpz.".to_owned(),
+        _ => fact.scope.clone(),
+    };
+    let name = if fact.scope.is_empty() { fact.key.split(' ').next().unwrap_or_default() } else { &fact.scope };
+    items(&conflicts["zones"]).any(|it| it["origin"] == zone || zone.starts_with(it["origin"].as_str().unwrap_or("-")))
+        || !name.is_empty()
+            && items(&conflicts["configuration"]).any(|it| it.to_string().contains(name.trim_end_matches('.')))
+}
+
+impl Run {
+    /// Checks a cluster whose nodes all run and reach each other.
+    pub(super) fn check_whole_cluster(&mut self) {
+        (0..3).for_each(|node| self.synchronise(node));
+        let problems = self.world.clone().eventually(UPKEEP_TIME, || {
+            self.states = [0, 1, 2].map(|node| self.listings.read(&self.nodes[node]));
+            let problems = [self.differences(), self.losses()].concat();
+            if problems.is_empty() { Ok(()) } else { Err(problems) }
+        });
+        problems.err().into_iter().flatten().for_each(|(kind, detail)| self.violate(format!("law 2: {kind}"), detail));
+        (self.unmerged, self.is_stale) = (self.changes.len(), false);
+        for node in 0..3 {
+            let responses = self.probes.ask(node, &self.nodes);
+            self.check_answers(&responses, None);
+        }
+        self.check_status();
+    }
+
+    fn differences(&self) -> Vec<(String, String)> {
+        let unequal = [1, 2].into_iter().flat_map(|node| self.states[0].0.symmetric_difference(&self.states[node].0));
+        let mut all =
+            Vec::from_iter(unequal.map(|it| (format!("the nodes list different {}s", it.table), format!("{it:?}"))));
+        // An interrupted rotation can leave several keys. The first one encrypts.
+        let keys = Vec::from_iter(self.nodes.iter().map(|node| node.cluster_key()));
+        let first_keys = keys.iter().filter_map(|file| file.lines().find(|line| !line.starts_with('#')));
+        if first_keys.into_iter().any(|key| keys.iter().any(|file| !file.contains(key))) {
+            all.push(("a node lacks the cluster key of another".to_owned(), String::new()));
+        }
+        all
+    }
+
+    /// The changes since the last check that have lost their effect without a reason.
+    fn losses(&self) -> Vec<(String, String)> {
+        let (facts, mut losses) = (&self.states[0], Vec::new());
+        if self.sequential <= self.unmerged {
+            return losses;
+        }
+        let conflicts = self.nodes[0].get("/v1/conflicts");
+        for (index, change) in self.changes.iter().enumerate().skip(self.unmerged) {
+            let others =
+                self.changes.iter().enumerate().filter(|(other, _)| *other != index && !change.seen.contains(other));
+            let (later, concurrent): (Vec<_>, Vec<_>) =
+                others.map(|(_, it)| it).partition(|it| it.seen.contains(&index));
+            let mut report = |what: &str, fact: &Fact| {
+                if !is_listed(&conflicts, fact) {
+                    let rivals = Vec::from_iter(concurrent.iter().map(|it| &it.command));
+                    let detail = format!("{fact:?} of `{}`, concurrent with {rivals:?}", change.command);
+                    losses.push((format!("{}: {what} {}", change.verb, fact.table), detail));
+                }
+            };
+            let lost = change.added.without(facts);
+            lost.0.iter().filter(|it| !may_be_lost(it, &later, &concurrent)).for_each(|it| report("lost", it));
+            let removed = change.removed.0.iter().chain(change.intent.dropped.table("composed"));
+            let returned = removed.filter(|it| facts.0.contains(it) && !may_return(it, &later, &concurrent));
+            returned.for_each(|it| report("returned", it));
+            united(change, facts, &later, &concurrent).for_each(|it| report("two values of", it));
+            left_behind(change, facts, &later, &concurrent).for_each(|it| report("a concurrent rename strands", it));
+        }
+        losses
+    }
+
+    fn check_status(&mut self) {
+        let orphans = orphans(&self.states[0]);
+        if !orphans.is_empty() {
+            let is_reported = || if self.nodes[0].ctl(&["status", "--check"]).is_ok() { Err(()) } else { Ok(()) };
+            if self.world.eventually(Duration::from_secs(3), is_reported).is_err() {
+                orphans
+                    .iter()
+                    .for_each(|(problem, fact)| self.violate(format!("law 6: {problem}"), format!("{fact:?}")));
+            }
+        }
+    }
+}
+
+/// A later change has overwritten it, or a concurrent one has removed it or what it belongs to.
+fn may_be_lost(fact: &Fact, later: &[&Change], concurrent: &[&Change]) -> bool {
+    let removes_owner = |it: &&Change| {
+        it.removed.0.iter().any(|owner| depends_on(fact, owner))
+            || POLICY.contains(&fact.table) && it.command.contains("remove rpz")
+    };
+    let writes_key = |it: &&Change| it.removed.0.iter().chain(&it.added.0).any(|other| other.has_key_of(fact));
+    let overwrites = |it: &&Change| it.removed.0.contains(fact) || it.intent.is_replacement && writes_key(it);
+    if fact.table == "ttl" && later.iter().chain(concurrent).any(writes_key) {
+        return true;
+    }
+    // Records survive a removal that had not seen them. In the configuration, the removal wins.
+    let removes = |it: &&Change| match fact.table {
+        "record" => false,
+        "access" | "member" => it.removed.0.contains(fact),
+        _ => it.removed.0.iter().any(|other| other.has_key_of(fact)),
+    };
+    later.iter().any(overwrites) || later.iter().chain(concurrent).any(removes_owner) || concurrent.iter().any(removes)
+}
+
+/// Another change has added it again, or has restored what it belongs to.
+fn may_return(fact: &Fact, later: &[&Change], concurrent: &[&Change]) -> bool {
+    later.iter().chain(concurrent).any(|it| match fact.table {
+        "composed" => {
+            it.verb != "nsupdate" && it.has_effect()
+                || it.command.contains(" add ")
+                || later.iter().any(|it| it.has_effect())
+        }
+        _ => it
+            .added
+            .0
+            .iter()
+            .chain(&it.intent.stated.0)
+            .any(|other| other == fact || depends_on(fact, other) && it.added.0.contains(other)),
+    })
+}
+
+/// The members and rules that have not followed a device to its new name, if nothing else has happened to them.
+fn left_behind<'c>(
+    change: &'c Change,
+    facts: &Facts,
+    later: &[&Change],
+    concurrent: &[&Change],
+) -> impl Iterator<Item = &'c Fact> {
+    let others = Vec::from_iter(later.iter().chain(concurrent).filter(|it| it.has_effect()));
+    let names = match others[..] {
+        [other] if later.is_empty() => other.command.strip_prefix("grapevine device set dev").map(|it| it.split_at(1)),
+        _ => None,
+    };
+    let is_stranded = |it: &&Fact| {
+        let Some((old, new)) = names.map(|(old, new)| (format!("dev{old}"), new.trim())) else { return false };
+        let renamed = fact(it.table, &it.scope.replace(&old, new), &it.key, &it.value.replace(&old, new));
+        it.table != "device" && renamed != **it && !facts.0.contains(&renamed)
+    };
+    Vec::from_iter(change.added.0.iter().filter(is_stranded)).into_iter()
+}
+
+/// The values of concurrent replacements that stand beside those of this one.
+fn united<'c>(
+    change: &'c Change,
+    facts: &'c Facts,
+    later: &[&Change],
+    concurrent: &[&'c Change],
+) -> impl Iterator<Item = &'c Fact> {
+    let is_replacement =
+        |it: &Change| it.intent.is_replacement && it.command.starts_with("grapevine") && it.has_effect();
+    let stands = |it: &Change, fact: &Fact| it.added.0.contains(fact) && facts.0.contains(fact);
+    let is_settled = |fact: &Fact| {
+        later.iter().any(|it| {
+            it.intent.stated.0.iter().chain(&it.removed.0).chain(&it.added.0).any(|other| other.has_key_of(fact))
+        })
+    };
+    let rivals = concurrent.iter().filter(|it| is_replacement(change) && is_replacement(it));
+    let values = rivals.flat_map(|rival| rival.added.0.iter().filter(move |fact| stands(rival, fact)));
+    let is_beside = |fact: &&Fact| {
+        change
+            .added
+            .0
+            .iter()
+            .any(|own| own.has_key_of(fact) && own.table == fact.table && own != *fact && stands(change, own))
+    };
+    Vec::from_iter(values.filter(is_beside).filter(|fact| !is_settled(fact))).into_iter()
+}

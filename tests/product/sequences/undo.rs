@@ -1,0 +1,175 @@
+//! Law 3: an undo restores everything or changes nothing, and a retried request has no further effect.
+
+use serde_json::Value;
+
+use super::changes::{Change, Expectation};
+use super::facts::{Fact, OF_ZONE, POLICY};
+use super::listings::{items, text};
+use super::merges::depends_on;
+use super::model::Prediction;
+use super::run::Run;
+use super::step::Action;
+
+/// The kinds of changes whose undo the manual refuses, at least sometimes.
+const IRREVERSIBLE: &str = "dnssec, zone mirror, zone adopt, zone incarnation, key rotate, member remove, save";
+/// All tables that an undo can change.
+const OTHER_TABLES: &[&str] = &["view", "local", "domain", "setting", "key", "access", "token", "user"];
+
+impl Change {
+    fn is_undo(&self) -> bool {
+        self.verb.contains("undo") || self.verb.contains("rollback")
+    }
+
+    fn is_reversible(&self) -> bool {
+        let is_named = IRREVERSIBLE.split(", ").any(|verb| self.verb.starts_with(verb));
+        !is_named && !self.added.has_any("secondary") && !self.added.has_any("signed")
+    }
+
+    fn touches(&self, fact: &Fact) -> bool {
+        let mut named = [&self.added, &self.removed, &self.intent.stated].into_iter().flat_map(|facts| &facts.0);
+        named.any(|it| it.has_key_of(fact)) || self.removed.0.iter().any(|owner| depends_on(fact, owner))
+    }
+}
+
+impl Run {
+    /// A node's history, the newest entry first.
+    fn history(&self, node: usize, limit: usize) -> Vec<Value> {
+        items(&self.nodes[node].get(&format!("/v1/changes?limit={limit}"))).cloned().collect()
+    }
+
+    /// The entries in it that users made.
+    fn entries(&self, node: usize, limit: usize) -> Vec<Value> {
+        let entries = self.history(node, limit).into_iter();
+        entries.filter(|it| !["", "system", "transfer"].contains(&text(&it["via"]))).collect()
+    }
+
+    pub(super) fn newest_entry(&self, node: usize) -> Option<u64> {
+        self.entries(node, 10).first().and_then(|entry| entry["number"].as_u64())
+    }
+
+    /// Replaces `$ID`, `$SET`, `$ZONE`, `$SERIAL`, `$ACTOR` and `$COUNT` by the values of the change that the remark "of
+    /// change -N" selects. Returns that change too. `None` if there is none.
+    pub(super) fn fill_in_variables(&mut self, action: &Action<'_>) -> Option<(String, Option<usize>)> {
+        if action.command.contains("$INCARNATION") {
+            let conflicts = self.nodes[action.node].get("/v1/conflicts");
+            let (zone, other) =
+                items(&conflicts["zones"]).find_map(|it| Some((&it["origin"], it["others"].get(0)?)))?;
+            let command =
+                action.command.replace("$ZONE", text(zone)).replace("$INCARNATION", text(&other["incarnation"]));
+            return Some((command, None));
+        }
+        if action.command.contains("$WRITTEN") {
+            let logs = self.side(action.node).into_iter().flat_map(|node| self.history(node, 100));
+            let edits = logs.filter(|it| it["origin"] == "z0.example." && it["made_ms"].is_u64());
+            let newest = edits.max_by_key(|it| it["made_ms"].as_u64())?;
+            return Some((action.command.replace("$WRITTEN", &newest["serial"].to_string()), None));
+        }
+        let Some(age) = action.remark("of change -") else { return Some((action.command.to_owned(), None)) };
+        let mut known = self.seen[action.node].iter().rev().filter(|index| self.changes[**index].has_effect());
+        let index = *known.nth(age.parse::<usize>().expect("a number") - 1)?;
+        let change = &self.changes[index];
+        let next_ms = self.changes.get(index + 1).map_or(u64::MAX, |next| *next.time_ms.start());
+        let is_of_change =
+            |it: &Value| it["made_ms"].as_u64().is_some_and(|ms| change.time_ms.contains(&ms) && ms < next_ms);
+        let sources = [action.node, change.node].into_iter().filter(|node| self.nodes[*node].is_running());
+        let Some(entry) = sources.flat_map(|node| self.entries(node, 100)).find(is_of_change) else {
+            if index >= self.sequential && self.is_whole() && change.is_reversible() {
+                self.violate(format!("law 3: {} is not in the history", change.verb), change.command.clone());
+            }
+            return None;
+        };
+        // An actor and a count identify a change of the configuration. Each zone counts its own edits.
+        if action.command.contains("$ACTOR") && !entry["serial"].is_null() {
+            return None;
+        }
+        let mut command = action.command.to_owned();
+        for (variable, field) in [
+            ("$ID", "id"),
+            ("$SET", "set"),
+            ("$ZONE", "origin"),
+            ("$SERIAL", "serial"),
+            ("$ACTOR", "actor"),
+            ("$COUNT", "count"),
+        ] {
+            if command.contains(variable) && entry[field].is_null() {
+                return None;
+            }
+            command = command.replace(variable, entry[field].to_string().trim_matches('"'));
+        }
+        Some((command, Some(index)))
+    }
+
+    /// The effects of an undo, if the action is one. After concurrent changes, the model does not predict them.
+    pub(super) fn expect_undo(&self, action: &Action<'_>, command: &str, target: Option<usize>) -> Option<Expectation> {
+        let (verb, mut any) = (action.verb(), Prediction::of(&self.states[action.node]));
+        if !["undo", "curl undo", "zone undo", "curl zone restore"].contains(&verb.as_str()) {
+            return None;
+        }
+        [OF_ZONE, POLICY, OTHER_TABLES].iter().for_each(|tables| any.leave_open(tables, ""));
+        let newest = self.changes.iter().rposition(Change::has_effect);
+        let Some(index) =
+            target.or(newest).filter(|it| *it >= self.sequential && self.is_whole() && !verb.contains("restore"))
+        else {
+            return Some(Expectation { law: format!("law 3: {verb}"), predictions: vec![any], undoes: None });
+        };
+        let (change, later) = (&self.changes[index], &self.changes[index + 1..]);
+        let law = format!("law 3: {verb} of {}", change.verb);
+        let is_reverted = |fact: &Fact| later.iter().any(|it| it.removed.0.contains(fact));
+        if verb == "zone undo" {
+            // It reverts what remains of the edit.
+            let is_part = |it: &Fact| {
+                it.table == "member" || it.table == "record" && command.contains(&format!(" {} ", it.scope))
+            };
+            let is_restated = |fact: &Fact| later.iter().any(|it| it.intent.stated.0.contains(fact) || it.is_undo());
+            let is_addition = change.removed.0.is_empty() && change.added.0.iter().all(is_part);
+            any.drop_all(|it| is_addition && change.added.0.contains(it) && !is_reverted(it) && !is_restated(it));
+            return Some(Expectation { law, predictions: vec![any], undoes: None });
+        }
+        let records = || change.added.table("record");
+        if !change.added.has_any("zone") && records().any(is_reverted) && !later.iter().any(Change::is_undo) {
+            return Some(Expectation {
+                law: format!("law 3: {verb} of a reverted change"),
+                predictions: Vec::new(),
+                undoes: None,
+            });
+        }
+        let mut predictions = vec![self.inverse(action.node, index)];
+        if target.is_none() && !later.is_empty() {
+            // The newest change may be one that no listing shows.
+            predictions.push(Prediction::of(&self.states[action.node]));
+        }
+        predictions[0].must_succeed = verb == "undo" && later.is_empty() && change.is_reversible();
+        Some(Expectation { law, predictions, undoes: Some(index) })
+    }
+
+    fn inverse(&self, node: usize, index: usize) -> Prediction {
+        let (change, later) = (&self.changes[index], &self.changes[index + 1..]);
+        let mut inverse = Prediction::of(&self.states[node]);
+        change.added.table("zone").for_each(|zone| inverse.remove_zone(&zone.scope));
+        let is_untouched = |fact: &Fact| !later.iter().any(|it| it.touches(fact));
+        inverse.drop_all(|fact| change.added.0.contains(fact) && is_untouched(fact));
+        change.removed.0.iter().filter(|fact| is_untouched(fact)).for_each(|fact| inverse.state(fact.clone()));
+        for fact in change.added.0.iter().chain(&change.removed.0).filter(|fact| !is_untouched(fact)) {
+            inverse.leave_open(&[fact.table], &fact.scope);
+        }
+        inverse
+    }
+
+    /// No effect, if the node knows the action's request ID, and the zone is still the same.
+    pub(super) fn expect_retry(&self, action: &Action<'_>) -> Option<Expectation> {
+        let is_same = |index: &&usize| self.changes[**index].command == action.command;
+        let first = *self.seen[action.node].iter().find(is_same).filter(|_| action.command.contains("request"))?;
+        let mut prediction = Prediction::of(&self.states[action.node]);
+        let replaces_zones =
+            |it: &Change| ["zone", "view"].iter().any(|table| it.added.has_any(table) || it.removed.has_any(table));
+        let place = if first < self.replaced_at[action.node] { " at a new machine" } else { "" };
+        if !self.changes[first].has_effect() || self.changes[first..].iter().any(replaces_zones) {
+            [OF_ZONE, POLICY, OTHER_TABLES].iter().for_each(|tables| prediction.leave_open(tables, ""));
+        }
+        Some(Expectation {
+            law: format!("law 3: retry{place} of {}", action.verb()),
+            predictions: vec![prediction],
+            undoes: None,
+        })
+    }
+}
