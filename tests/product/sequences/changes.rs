@@ -47,7 +47,11 @@ impl Run {
     /// Performs an action and checks its effect. That is observed at the `next` node that acts, if the two are connected.
     pub(super) fn act(&mut self, action: &Action<'_>, next: Option<usize>) {
         let node = action.node;
-        if !self.nodes[node].is_running() {
+        // A rotation locks out a removed member, as it should, and the sequence would let that member return.
+        let locks_out = action.verb() == "key rotate"
+            && !self.is_whole()
+            && self.changes.iter().any(|it| it.verb == "member remove");
+        if !self.nodes[node].is_running() || locks_out {
             return;
         }
         if action.remark("setup").is_some() {
@@ -100,8 +104,9 @@ impl Run {
                 intent,
                 deployed,
             });
-            if !self.is_whole() {
-                (self.sequential, self.has_diverged) = (self.changes.len(), true);
+            self.has_diverged |= !self.is_whole();
+            if !self.is_whole() || !is_predicted {
+                self.sequential = self.changes.len();
             }
         }
     }
@@ -210,7 +215,9 @@ impl Run {
         let must_succeed =
             predictions.first().is_some_and(|it| it.must_succeed) && action.token.is_none() && !has_fault;
         if outcome.verdict == Verdict::Refused && must_succeed {
-            self.violate(format!("{expected_law}: refused without a reason"), outcome.said.clone());
+            let reason =
+                if outcome.said.contains("grapevine change list") { "for its history" } else { "without a reason" };
+            self.violate(format!("{expected_law}: refused {reason}"), outcome.said.clone());
         }
         let checked = self.world.clone().eventually(UPKEEP_TIME, || {
             let facts = self.listings.read(&self.nodes[observer]);

@@ -144,6 +144,10 @@ fn save(node: &Node, origin: &str, edit: &[&str]) -> Outcome {
         None => fs::remove_file(node.home.join(file)).expect("it was read"),
     }
     let output = node.ctl(&["zone", "wait", origin, "--converged", "--timeout", "2s"]);
+    if !output.is_ok() {
+        // The command ends at once if another node holds a save of the zone.
+        node.world.run_for(2 * WRITE_TIME);
+    }
     let verdict = if output.is_ok() { Verdict::Done } else { Verdict::Unknown };
     Outcome { verdict, is_everywhere: output.is_ok(), said: output.said() }
 }

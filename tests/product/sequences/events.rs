@@ -3,6 +3,7 @@
 use std::net::IpAddr;
 use std::time::Duration;
 
+use super::facts::{Fact, Facts};
 use super::model::Lease;
 use super::run::{Run, SYNC_TIME};
 use super::step::node_index;
@@ -103,7 +104,7 @@ impl Run {
         self.expect_restored("a restore", &facts, &[0, 1, 2]);
     }
 
-    fn expect_restored(&mut self, cause: &str, expected: &super::facts::Facts, replaced: &[usize]) {
+    fn expect_restored(&mut self, cause: &str, expected: &Facts, replaced: &[usize]) {
         for node in replaced {
             self.probes.forget_serials(*node);
             self.replaced_at[*node] = self.changes.len();
@@ -151,8 +152,9 @@ impl Run {
         self.world.outside().dead.retain(|it| it.to_string() != PRIMARY);
         for node in 0..3 {
             let (machine, facts) = (&self.nodes[node], &self.states[node]);
-            let Some(zone) = facts.table("secondary").find(|it| machine.is_running() && it.scope != "member.example.")
-            else {
+            // A zone that is a primary one too has been reported as such.
+            let follows = |it: &&Fact| it.scope != "member.example." && !facts.has("zone", &it.scope);
+            let Some(zone) = facts.table("secondary").find(follows).filter(|_| machine.is_running()) else {
                 continue;
             };
             let followed = self.world.eventually(SYNC_TIME, || {

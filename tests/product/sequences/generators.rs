@@ -166,18 +166,25 @@ impl Generator {
                 self.push(&format!("member remove n{victim}"), (victim + 1) % 3);
             }
         }
+        let mut previous: Option<&str> = None;
         for turn in 0..*[2, 2, 3, 5].choose(&mut self.rng).expect("a number") {
             let is_victim = turn % 2 == 1 && fault.contains("isolate");
             let other = (victim + self.rng.random_range(1..3)) % 3;
-            self.act(if is_victim { victim } else { other }, undo);
+            // The two sides often do the same kind of thing.
+            match previous.filter(|_| is_victim && self.rng.random_bool(0.4)) {
+                Some(template) => self.push(template, victim),
+                None => previous = self.act(if is_victim { victim } else { other }, undo),
+            }
         }
         self.push("! recover", 0);
     }
 
-    fn act(&mut self, node: usize, undo: &Theme) {
+    /// Adds an action, and returns its template, unless it is a retry.
+    fn act(&mut self, node: usize, undo: &Theme) -> Option<&'static str> {
         let retries = Vec::from_iter(self.lines.iter().filter(|line| line.contains("request")));
         if let Some(line) = retries.choose(&mut self.rng).filter(|_| self.rng.random_bool(0.25)) {
-            return self.lines.push(format!("n{node}{}", &line[2..]));
+            self.lines.push(format!("n{node}{}", &line[2..]));
+            return None;
         }
         let undos = Vec::from_iter(undo.templates.iter().filter(|template| template.contains("undo")).copied());
         let templates = match self.rng.random_bool(self.undo) {
@@ -201,5 +208,6 @@ impl Generator {
                 false => format!(" # with a crash after {} ms", rng.random_range(1..12)),
             });
         }
+        Some(template)
     }
 }

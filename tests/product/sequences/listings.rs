@@ -19,6 +19,8 @@ pub(super) struct Listings {
     /// Whether a client of the PowerDNS API can have left comments and metadata.
     pub(super) has_powerdns: bool,
     pub(super) has_dnssec: bool,
+    /// Whether groups and devices can exist without the zone `rpz`.
+    pub(super) removes_policy_zone: bool,
     /// Every token that was issued, with its name.
     pub(super) tokens: Vec<(String, String)>,
     /// The records of each version of a zone as `OWNER TYPE`, TTL and data, without the view in the owner.
@@ -56,7 +58,7 @@ impl Listings {
         if self.has_dnssec {
             items(&node.get("/v1/signed")).for_each(|zone| signing(zone, &mut facts));
         }
-        if items(&zones).any(|zone| zone["origin"] == "rpz.") {
+        if self.removes_policy_zone || items(&zones).any(|zone| zone["origin"] == "rpz.") {
             blocking(node, &mut facts);
         }
         views_and_local_names(node, &mut facts);

@@ -19,6 +19,7 @@ pub(super) fn depends_on(fact: &Fact, owner: &Fact) -> bool {
     match owner.table {
         "zone" | "secondary" | "device" | "key" | "token" | "catalog" => is_named || fact.table == "property",
         "view" | "group" | "user" => is_named && owner.key.is_empty(),
+        "record" => fact.table == "comment" && (&fact.scope, &fact.key) == (&owner.scope, &owner.key),
         "signed" => fact.table == "signed" && owner.key.is_empty(),
         "list" => is_named && owner.key == "source",
         _ => false,
@@ -88,7 +89,9 @@ impl Run {
                     losses.push((format!("{}: {what} {}", change.verb, fact.table), detail));
                 }
             };
-            let lost = change.added.without(facts);
+            // A restored zone also gets the edits that were concurrent with its removal.
+            let is_restore = change.verb.contains("undo") && change.added.has_any("zone");
+            let lost = if is_restore { Facts::default() } else { change.added.without(facts) };
             lost.0.iter().filter(|it| !may_be_lost(it, &later, &concurrent)).for_each(|it| report("lost", it));
             let removed = change.removed.0.iter().chain(change.intent.dropped.table("composed"));
             let returned = removed.filter(|it| facts.0.contains(it) && !may_return(it, &later, &concurrent));
@@ -117,6 +120,7 @@ fn may_be_lost(fact: &Fact, later: &[&Change], concurrent: &[&Change]) -> bool {
     let removes_owner = |it: &&Change| {
         it.removed.0.iter().any(|owner| depends_on(fact, owner))
             || POLICY.contains(&fact.table) && it.command.contains("remove rpz")
+            || fact.scope.contains('@') && it.verb == "zone remove" && it.command.contains("--view")
     };
     let writes_key = |it: &&Change| it.removed.0.iter().chain(&it.added.0).any(|other| other.has_key_of(fact));
     let overwrites = |it: &&Change| it.removed.0.contains(fact) || it.intent.is_replacement && writes_key(it);

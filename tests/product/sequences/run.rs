@@ -112,6 +112,7 @@ impl Run {
         };
         (run.listings.has_powerdns, run.listings.has_dnssec) =
             (sequence.contains("/api/"), sequence.contains("dnssec"));
+        run.listings.removes_policy_zone = sequence.contains("remove rpz");
         run.synchronise(0);
         run
     }

@@ -22,7 +22,9 @@ impl Change {
 
     fn is_reversible(&self) -> bool {
         let is_named = IRREVERSIBLE.split(", ").any(|verb| self.verb.starts_with(verb));
-        !is_named && !self.added.has_any("secondary") && !self.added.has_any("signed")
+        let is_signing =
+            self.added.has_any("signed") || self.removed.has_any("signed") && !self.removed.has_any("zone");
+        !is_named && !is_signing && !self.added.has_any("secondary")
     }
 
     fn touches(&self, fact: &Fact) -> bool {
@@ -60,7 +62,8 @@ impl Run {
         }
         if action.command.contains("$WRITTEN") {
             let logs = self.side(action.node).into_iter().flat_map(|node| self.history(node, 100));
-            let edits = logs.filter(|it| it["origin"] == "z0.example." && it["made_ms"].is_u64());
+            let edits =
+                logs.filter(|it| it["origin"] == "z0.example." && it["made_ms"].is_u64() && it["serial"].is_u64());
             let newest = edits.max_by_key(|it| it["made_ms"].as_u64())?;
             return Some((action.command.replace("$WRITTEN", &newest["serial"].to_string()), None));
         }
@@ -113,7 +116,8 @@ impl Run {
             return Some(Expectation { law: format!("law 3: {verb}"), predictions: vec![any], undoes: None });
         };
         let (change, later) = (&self.changes[index], &self.changes[index + 1..]);
-        let law = format!("law 3: {verb} of {}", change.verb);
+        let kind = if change.removed.has("zone", "p0.example.") { " of a pre-signed zone" } else { "" };
+        let law = format!("law 3: {verb} of {}{kind}", change.verb);
         let is_reverted = |fact: &Fact| later.iter().any(|it| it.removed.0.contains(fact));
         if verb == "zone undo" {
             // It reverts what remains of the edit.
@@ -138,7 +142,10 @@ impl Run {
             // The newest change may be one that no listing shows.
             predictions.push(Prediction::of(&self.states[action.node]));
         }
-        predictions[0].must_succeed = verb == "undo" && later.is_empty() && change.is_reversible();
+        let lacks_base =
+            |it: &Fact| it.scope.split_once('@').is_some_and(|(base, _)| !self.states[action.node].has("zone", base));
+        predictions[0].must_succeed =
+            verb == "undo" && later.is_empty() && change.is_reversible() && !change.removed.0.iter().any(lacks_base);
         Some(Expectation { law, predictions, undoes: Some(index) })
     }
 

@@ -197,6 +197,7 @@ impl<'f> Lookup<'f> {
             _ if is_device => self.answer("device name", Some(Lease::ADDRESS).filter(|_| self.rtype == "A")),
             _ if records.is_empty() => self.fail(cause, "NXDOMAIN"),
             _ if records.keys().all(|rtype| *rtype == "CHECK") => None,
+            "A" if is_secondary && !records.contains_key("A") && records.contains_key("ALIAS") => None,
             "A" if !is_secondary => {
                 let (_, addresses) = self.addresses(origin, name, self.view.is_some())?;
                 self.answer(cause, addresses)
@@ -266,11 +267,11 @@ impl<'f> Lookup<'f> {
 
     /// The names of the leased device, the given one first.
     fn device_names(&mut self) -> Vec<String> {
+        self.is_observed |= self.around.lease != Lease::None;
         let Some(domain) = self.setting("devices.domain") else { return Vec::new() };
         if self.around.lease == Lease::Expired {
             self.causes.push("expired lease");
         }
-        self.is_observed |= self.around.lease != Lease::None;
         let is_answered = self.around.lease == Lease::Valid && !self.facts.has("signed", domain) && self.may_resolve();
         let hosts = self.device().into_iter().chain(["tv"]).filter(|_| is_answered);
         hosts.map(|host| format!("{host}.{domain}")).collect()

@@ -51,7 +51,13 @@ impl Prediction {
     pub(crate) fn errors(&self, observed: &Facts) -> Vec<(&'static str, Fact)> {
         let is_open =
             |it: &Fact| self.open.iter().any(|(table, scope)| it.table == *table && it.scope.starts_with(scope));
-        let differences = self.facts.0.symmetric_difference(&observed.0).filter(|it| it.table != "fetched");
+        // A comment is listed only with its RRset, and returns with it.
+        let is_hidden = |it: &Fact| match observed.0.contains(it) {
+            true => !self.dropped.0.contains(it) && !self.stated.values("record", &it.scope, &it.key).is_empty(),
+            false => observed.values("record", &it.scope, &it.key).is_empty(),
+        };
+        let differences = self.facts.0.symmetric_difference(&observed.0);
+        let differences = differences.filter(|it| it.table != "fetched" && !(it.table == "comment" && is_hidden(it)));
         let errors = differences.filter(|it| !is_open(it) || self.stated.0.contains(it) || self.dropped.0.contains(it));
         errors.map(|it| (if observed.0.contains(it) { "unexpected" } else { "missing" }, it.clone())).collect()
     }
