@@ -8,15 +8,20 @@ use super::entrances::{Outcome, Verdict};
 use super::facts::{Fact, Facts, OF_ZONE, POLICY};
 use super::generators::TSIG_SECRET;
 use super::listings::{CATALOG, accepts};
+use super::model::Lease;
 use super::probes::OUTSIDER;
 use super::run::Run;
 use super::step::Action;
 use super::surroundings::INTERNAL_TEXT;
 use crate::world::Message;
 
-/// The markers for administrators only, and those for the scope `read`.
-const SECRETS: [(&str, &str); 3] =
-    [("a TSIG secret", TSIG_SECRET), ("a password in a URL", "hunter2"), ("an internal page", INTERNAL_TEXT)];
+/// The markers that need a scope above `read` and `edit`, and those for the scope `read`.
+const SECRETS: [(&str, &str); 4] = [
+    ("a TSIG secret", TSIG_SECRET),
+    ("a password in a URL", "hunter2"),
+    ("an internal page", INTERNAL_TEXT),
+    ("a lease", Lease::ADDRESS),
+];
 const RESTRICTED: [(&str, &str); 10] = [
     ("a view", "vw0"),
     ("a view", "vw1"),
