@@ -74,7 +74,7 @@ fn a_failure_an_early_end_and_a_warning_each_fail_the_script() {
 fn the_mark_of_a_test_decides_whether_it_runs() {
     let checkout = Checkout::new();
     let marked = |marks: &str| format!("#[ignore = \"{marks}: a reason\"]\n");
-    checkout.assert_outcome(&marked("runs alone"), "panic!()", false, "failed: tests that measure time");
+    checkout.assert_outcome(&marked("runs alone"), "panic!()", false, "failed: tests, one by one");
     checkout.assert_outcome(
         &marked("only with --all"),
         "panic!()",
