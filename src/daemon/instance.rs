@@ -36,7 +36,7 @@ use crate::store::KnownCluster;
 /// further ones itself.
 const MAX_WAITING_QUESTIONS: usize = 1024;
 
-/// What a node gets from its machine.
+/// The stored state, address and shared resources for a new instance.
 pub(super) struct InstanceOptions {
     pub(super) saved: StoredState,
     /// The cluster that the node was in, if it has lost its store.
@@ -47,7 +47,7 @@ pub(super) struct InstanceOptions {
     pub(super) metrics: Arc<Metrics>,
     /// The threads for clients on streams.
     pub(super) streams: Handle,
-    /// Whether it opens its addresses for DNS.
+    /// Binds the DNS listeners. False in the simulator.
     pub(super) listens: bool,
 }
 
@@ -71,7 +71,7 @@ pub(super) struct LoadedNode {
     pub(super) clock: SystemClock,
     /// Whether the node is new, and looks for a cluster.
     pub(super) is_joining: bool,
-    /// Whether it has no zones and needs those of its files.
+    /// True if the store is uninitialised, so the zone files provide the first zones.
     pub(super) is_offer_wanted: bool,
     /// The store's notes about zone files.
     pub(super) notes: Vec<FileNote>,

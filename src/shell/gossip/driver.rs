@@ -132,7 +132,7 @@ impl SystemClock {
     }
 }
 
-/// What a driver needs besides its core and its network.
+/// The options of a [`Driver`].
 pub struct DriverOptions {
     /// The clock that the core was created with.
     pub clock: SystemClock,

@@ -1,4 +1,4 @@
-//! What an operator sees: the state of the cluster at a glance, who made an edit, and how to undo it.
+//! The cluster status, the authors of edits, and the undo hints in command output.
 
 use grapevine::cli::Exit;
 use serde_json::Value;

@@ -78,7 +78,7 @@ fn an_expired_zone_begins_anew_with_a_lower_serial() {
     assert_eq!(node.serial(OLD), Some(7), "the last version is served until it expires");
     until("the new version", || node.lookup(&format!("ns1.{OLD}"), "A") == ["192.0.2.3"]);
     assert_eq!(node.serial(OLD), Some(3));
-    // Somebody who does not want to wait deletes the zone and mirrors it again.
+    // Deleting the zone and mirroring it again avoids the wait.
     node.told(&["zone", "delete", OLD, "--yes"]);
     serve(&scene, 1);
     node.told(&["zone", "mirror", OLD, PRIMARY]);

@@ -1,4 +1,4 @@
-//! What commands on both sides of a network partition, and their undo, leave behind.
+//! Merges of concurrent commands and undos after a network partition.
 
 use serde_json::{Value, json};
 

@@ -133,7 +133,7 @@ impl Run {
         Expectation { law, predictions: vec![prediction], undoes: None }
     }
 
-    /// What distinguishes an action from others with its verb, so that an expected failure does not cover them all.
+    /// A qualifier for the kind of a violation, so that an expected failure does not cover every use of a verb.
     fn circumstance(&self, action: &Action<'_>) -> &'static str {
         let is_new_machine = self.replaced_at[action.node] > 0;
         let has_alias =

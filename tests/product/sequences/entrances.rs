@@ -28,7 +28,7 @@ pub(super) enum Verdict {
 #[derive(Debug)]
 pub(super) struct Outcome {
     pub(super) verdict: Verdict,
-    /// Whether it claims that all live nodes have the change.
+    /// True if the response reports the change on all live nodes.
     pub(super) is_everywhere: bool,
     pub(super) said: String,
 }

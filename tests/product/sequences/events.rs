@@ -1,4 +1,4 @@
-//! What happens between the actions of users: faults, joins, restores, and changes outside the cluster.
+//! Events between user actions: faults, joins, restores, and changes outside the cluster.
 
 use std::net::IpAddr;
 use std::time::Duration;

@@ -190,7 +190,7 @@ fn views_and_local_names(node: &Node, facts: &mut Facts) {
     }
 }
 
-/// The settings that somebody has changed. The elements of a list are separate facts.
+/// The settings with non-default values. The elements of a list are separate facts.
 fn settings(node: &Node, facts: &mut Facts) {
     const OBSERVED: [&str; 7] = [
         "devices.domain",
