@@ -127,7 +127,7 @@ impl Primary {
         let answer = exchange(any, self.address, &query).await.ok()?;
         let mut answer = Message::from_octets(answer).ok()?;
         if let Some(mut signature) = signature {
-            signature.answer(&mut answer, Time48::from_u64(unix_time().as_secs())).ok()?;
+            signature.answer(&mut answer, tsig_time()).ok()?;
         }
         serial_in(answer.as_slice())
     }
@@ -151,10 +151,7 @@ impl Primary {
             let message = timeout(wait, read_message(&mut stream)).await.map_err(|_| TransferError::Silent)??;
             let mut message = Message::from_octets(message).map_err(|_| TransferError::Malformed)?;
             let code = message.header().rcode();
-            match signature
-                .as_mut()
-                .map(|signature| signature.answer(&mut message, Time48::from_u64(unix_time().as_secs())))
-            {
+            match signature.as_mut().map(|signature| signature.answer(&mut message, tsig_time())) {
                 // A server that does not know the key cannot sign its refusal.
                 Some(Err(ValidationError::ServerUnsigned)) if code != Rcode::NOERROR => {}
                 Some(Err(error)) => return Err(TransferError::Signature(error)),
@@ -206,9 +203,7 @@ impl Primary {
         }
         let mut query = query.additional();
         let signature = match self.key.as_ref().and_then(TsigKey::to_key) {
-            Some(key) => Some(
-                ClientSequence::request(key, &mut query, Time48::from_u64(unix_time().as_secs())).map_err(malformed)?,
-            ),
+            Some(key) => Some(ClientSequence::request(key, &mut query, tsig_time()).map_err(malformed)?),
             None => None,
         };
         Ok((query.finish(), signature))
@@ -235,4 +230,8 @@ async fn read_message(stream: &mut impl AnyStream) -> io::Result<Vec<u8>> {
     let mut message = vec![0; stream.read_u16().await?.into()];
     stream.read_exact(&mut message).await?;
     Ok(message)
+}
+
+fn tsig_time() -> Time48 {
+    Time48::from_u64(unix_time().as_secs())
 }

@@ -16,7 +16,7 @@ use tokio_util::sync::CancellationToken;
 use super::inbound::InboundRequest;
 use super::inquiries::InquiryChannels;
 use super::membership_thread::{MAX_DATAGRAMS, MembershipThread, UrgentWork};
-use super::network::{Network, Sockets};
+use super::network::{Network, Sockets, Transport};
 use crate::clock::Now;
 use crate::host::{spawn_blocking_in, wall_ms};
 use crate::metrics::Metrics;
@@ -192,9 +192,7 @@ pub struct Driver {
     clock: SystemClock,
     shutdown: CancellationToken,
     metrics: Arc<Metrics>,
-    /// The driver has one of these two.
-    sockets: Option<Sockets>,
-    simulated: Option<mpsc::UnboundedSender<Effect>>,
+    transport: Transport,
     /// Events from the [`MembershipThread`].
     passed_on: mpsc::Receiver<Event>,
     /// Requests to peers that have no response yet.
@@ -279,9 +277,9 @@ impl Driver {
         let node_status = watch::Sender::new(Arc::new(core.node_status(options.clock.now())));
         let (requests_in, inbound) = mpsc::channel(MAX_WAITING_REQUESTS);
         let mut services = JoinSet::new();
-        let (metrics, sockets, simulated) = match network {
-            Network::Real(it) => (it.metrics.clone(), Some(Sockets::start(it, requests_in, &mut services)), None),
-            Network::Simulated(sent, metrics) => (metrics, None, Some(sent)),
+        let (metrics, transport) = match network {
+            Network::Real(it) => (it.metrics.clone(), Transport::Real(Sockets::start(it, requests_in, &mut services))),
+            Network::Simulated(sent, metrics) => (metrics, Transport::Simulated(sent)),
         };
         let ports = Ports {
             commands: commands_in,
@@ -302,8 +300,7 @@ impl Driver {
             clock: options.clock,
             shutdown: options.shutdown,
             metrics,
-            sockets,
-            simulated,
+            transport,
             passed_on: mpsc::channel(1).1,
             requests: JoinSet::new(),
             searches: JoinSet::new(),
@@ -386,7 +383,7 @@ impl Driver {
             }
             if self.drained() {
                 self.publish_status();
-                if let Some(sockets) = &self.sockets {
+                if let Transport::Real(sockets) = &self.transport {
                     sockets.tunnel.flush().await;
                 }
                 return Ok(());
@@ -396,7 +393,7 @@ impl Driver {
 
     fn start_membership_thread(&mut self) -> Result<Option<MembershipThread>, DriverError> {
         let Some((membership, urgent)) = self.core.membership().zip(self.urgent.take()) else { return Ok(None) };
-        let Some(Sockets { datagrams, tunnel, .. }) = &self.sockets else { return Ok(None) };
+        let Transport::Real(Sockets { datagrams, tunnel, .. }) = &self.transport else { return Ok(None) };
         let (events, clock);
         ((events, self.passed_on), clock) = (mpsc::channel(MAX_DATAGRAMS), self.clock);
         let thread = MembershipThread::start(
@@ -426,7 +423,8 @@ impl Driver {
 
     fn ready_datagram(&mut self) -> Option<Wake> {
         let passed_on = self.passed_on.try_recv().ok().map(Wake::Event);
-        passed_on.or_else(|| self.sockets.as_mut()?.datagrams.try_receive().ok().map(Wake::datagram))
+        let Transport::Real(sockets) = &mut self.transport else { return passed_on };
+        passed_on.or_else(|| sockets.datagrams.try_receive().ok().map(Wake::datagram))
     }
 
     fn ready_command(&mut self) -> Option<Wake> {
@@ -452,7 +450,7 @@ impl Driver {
             () = at(ending) => Wake::Nothing,
             () = at(tick) => Wake::Event(Event::Tick),
             () = at(node_status) => Wake::StatusStale,
-            received = Sockets::receive(self.sockets.as_mut()) => Wake::datagram(received),
+            received = self.transport.receive() => Wake::datagram(received),
             Some(event) = self.passed_on.recv() => Wake::Event(event),
             Some(request) = self.inbound.recv(), if keeps_up => Wake::Inbound(request),
             Some(done) = self.requests.join_next(), if keeps_up => match done {
@@ -579,8 +577,9 @@ impl Driver {
 
     /// Carries out an effect for other nodes.
     fn send(&mut self, effect: Effect) {
-        let Some(Sockets { datagrams, tunnel, peers }) = &mut self.sockets else {
-            return drop(self.simulated.as_ref().map(|network| network.send(effect)));
+        let Sockets { datagrams, tunnel, peers } = match &mut self.transport {
+            Transport::Real(sockets) => sockets,
+            Transport::Simulated(network) => return drop(network.send(effect)),
         };
         match effect {
             Effect::SendDatagram { to, payload } => datagrams.send(to, &payload),

@@ -24,6 +24,23 @@ pub enum Network {
     Simulated(mpsc::UnboundedSender<Effect>, Arc<Metrics>),
 }
 
+/// The network of a running driver.
+pub(super) enum Transport {
+    Real(Sockets),
+    Simulated(mpsc::UnboundedSender<Effect>),
+}
+
+impl Transport {
+    /// Waits for a datagram, also through the tunnel. `None` if one was dropped.
+    pub(super) async fn receive(&mut self) -> Option<(SocketAddr, Vec<u8>)> {
+        let Transport::Real(Sockets { datagrams, tunnel, .. }) = self else { return pending().await };
+        tokio::select! {
+            received = datagrams.receive() => received,
+            received = tunnel.receive() => Some(received),
+        }
+    }
+}
+
 /// The sockets in use.
 pub(super) struct Sockets {
     pub(super) datagrams: Datagrams,
@@ -55,14 +72,5 @@ impl Sockets {
             "the gossip stream server"
         });
         Sockets { datagrams, tunnel, peers }
-    }
-
-    /// Waits for a datagram, also through the tunnel. `None` if one was dropped.
-    pub(super) async fn receive(sockets: Option<&mut Sockets>) -> Option<(SocketAddr, Vec<u8>)> {
-        let Some(Sockets { datagrams, tunnel, .. }) = sockets else { return pending().await };
-        tokio::select! {
-            received = datagrams.receive() => received,
-            received = tunnel.receive() => Some(received),
-        }
     }
 }
