@@ -5,7 +5,8 @@
 #   tests/product/mutants.sh NAME...    only these
 #
 # The mutations are made in a copy under target/product-mutants, which is built once. The script prints the seed that detected
-# each of them and the violation. It fails if one is not detected.
+# each of them and the violation. It fails if one is not detected. To save time, the search starts at the seed that ends the
+# mutation's description, and wraps around.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 # shellcheck source=tests/runner/mutations.sh
@@ -34,7 +35,9 @@ export GRAPEVINE_SIM_SEQUENCES=$batch GRAPEVINE_SIM_FAILURES=0
 survivors=0
 for name in "${names[@]}"; do
     caught=SURVIVED
-    for ((first = 0; first < seeds; first += batch)); do
+    start=$(sed -n '2s/.* Seed \([0-9]*\)\.$/\1/p' "tests/product/mutants/$name")
+    for ((tried = 0; tried < seeds; tried += batch)); do
+        first=$(((start / batch * batch + tried) % seeds))
         if ! MUTANT=$name GRAPEVINE_SIM_FIRST=$first run_sequences -- generated_sequences --ignored >"$copy/$name.log" 2>&1; then
             caught=$(grep -m1 '^seed [0-9]*, ' "$copy/$name.log") || caught=SURVIVED
             break

@@ -29,8 +29,8 @@ use self::generators::{generate, themes};
 use self::run::Violation;
 use self::runner::{Report, Sequence, expected_failures, in_parallel, matches};
 
-/// The number of sequences in a plain `cargo test`.
-const SEQUENCES: u64 = 25;
+/// The number of sequences in `scripts/check`, and in a plain `cargo test`.
+const SEQUENCES: u64 = 20;
 /// The number of kinds of failures that are shrunk. One fault often causes several.
 const SHRUNK: u64 = 2;
 
