@@ -81,7 +81,7 @@ fn edit(genesis: &ZoneState, actor: u8) -> (ZoneReplica, Vec<Arc<Batch>>) {
         let rdata = Rdata::new([10, 9, actor, number].as_slice());
         let changes = [Change::Add(Record { owner, rtype: RecordType::A, ttl: 60, rdata })];
         let source = EditSource::new(EditOrigin::Api);
-        let request = EditRequest { mode: EditMode::Together, changes: &changes, serial: None, source: &source };
+        let request = EditRequest { mode: EditMode::Unordered, changes: &changes, serial: None, source: &source };
         let dot = replica.next_dot(ActorId([actor; 16]));
         let batch = replica.state().prepare(&request, dot, Hlc(u64::from(number))).expect("a right edit");
         let batch = Arc::new(batch.expect("it changes something"));

@@ -159,7 +159,7 @@ fn play(steps: &[Step]) -> (Vec<ZoneReplica>, Vec<Arc<Batch>>) {
                 };
                 let changes = change(request);
                 let request = EditRequest {
-                    mode: EditMode::Together,
+                    mode: EditMode::Unordered,
                     changes: &changes,
                     serial,
                     source: &EditSource::new(EditOrigin::Api),
@@ -383,7 +383,7 @@ proptest! {
                 last = wanted;
             } else {
                 let source = EditSource::new(EditOrigin::Api);
-                let request = EditRequest { mode: EditMode::Together, changes: &[change], serial: None, source: &source };
+                let request = EditRequest { mode: EditMode::Unordered, changes: &[change], serial: None, source: &source };
                 let hlc = replica.state().newest_hlc().next(0);
                 let dot = replica.next_dot(ActorId([0; 16]));
                 if let Some(batch) = replica.state().prepare(&request, dot, hlc).expect("a legal edit") {
@@ -409,7 +409,7 @@ proptest! {
             Change::Add(Record { owner: key.owner, rtype: key.rtype, ttl: 7, rdata: key.rdata })
         }).collect();
         let source = EditSource::new(EditOrigin::Api);
-        let request = EditRequest { mode: EditMode::Together, changes: &changes, serial: None, source: &source };
+        let request = EditRequest { mode: EditMode::Unordered, changes: &changes, serial: None, source: &source };
         let dot = replicas[0].next_dot(ActorId([0; 16]));
         if let Some(batch) = replicas[0].state().prepare(&request, dot, Hlc(2)).expect("a legal edit") {
             let position = replicas[0].take_position();

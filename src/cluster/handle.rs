@@ -14,7 +14,7 @@ use crate::admin::{ApiError, Caller, Remedy};
 use crate::cluster_state::{Decisions, EntryChange};
 use crate::host::wall_ms;
 use crate::inquiry::ServedZone;
-use crate::node::{Applied, Command, CommandError, Decide, Edit, Inspection, InspectionResult, NodeStatus};
+use crate::node::{Applied, Command, CommandError, ConfigChange, Edit, Inspection, InspectionResult, NodeStatus};
 use crate::ports::{CommandRequest, HistoryRequest, InspectionRequest, Published, StatusHandle};
 use crate::replica::{EditSource, HistoryEntry, HistoryPage, HistoryQuery};
 use crate::tables::{Irreversible, RowChange};
@@ -85,8 +85,8 @@ impl Cluster {
     /// Changes the cluster's configuration.
     pub(crate) async fn decide_for_all(&self, change: EntryChange, caller: &Caller) -> Result<(), ApiError> {
         let source = source_of(caller);
-        let decide = Decide { change: change.into(), wait: None, source };
-        self.carry_out(Command::Decide(decide), Duration::ZERO).await.map(drop)
+        let decide = ConfigChange { change: change.into(), wait: None, source };
+        self.carry_out(Command::Config(decide), Duration::ZERO).await.map(drop)
     }
 
     /// Records a completed command that cannot be undone in the history.

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use grapevine::cluster_state::{ClusterSnapshot, EntryChange};
-use grapevine::node::{Command, Decide};
+use grapevine::node::{Command, ConfigChange};
 
 use grapevine::settings::{ClusterSetting, ListEdit};
 use rand::RngExt;
@@ -35,8 +35,8 @@ impl Run {
         };
         self.world.report.count("settings of the cluster changed");
         let change = EntryChange::Set { change, edit: ListEdit::default(), default: None }.into();
-        let decide = Decide { change, wait: None, source };
-        self.world.command(index, ticket, Command::Decide(decide));
+        let decide = ConfigChange { change, wait: None, source };
+        self.world.command(index, ticket, Command::Config(decide));
     }
 
     /// The settings that a machine serves.

@@ -1,7 +1,7 @@
 //! The edits of people: all kinds of edits on any node, and zones that are created and deleted.
 
 use grapevine::cluster_state::EntryChange;
-use grapevine::node::{Command, Declare, DirectEdit, Edit, Part, Ticket, Together};
+use grapevine::node::{Command, Declare, DirectEdit, Edit, Part, Ticket, Transaction};
 use grapevine::zone::{Change, Name, Rdata, Record, RecordKey, RecordType, Soa, Zone, ZoneContent};
 use rand::RngExt;
 use rand::rngs::StdRng;
@@ -128,9 +128,9 @@ impl Run {
         let mut parts: Vec<Part> =
             served.iter().filter(|zone| !zone.is_hidden()).map(|zone| edit(zone.origin())).collect();
         let rule = format!("10.0.0.{} transfer all", ticket.0 % 256).parse().expect("a rule");
-        parts.push(Part::Decide(EntryChange::add_rule(&rule).into()));
+        parts.push(Part::Config(EntryChange::add_rule(&rule).into()));
         self.world.report.count("changes of several zones as one");
-        self.world.command(index, ticket, Command::Together(Together { parts, dry_run: false, source }));
+        self.world.command(index, ticket, Command::Commit(Transaction { parts, dry_run: false, source }));
     }
 
     /// Sends an edit to a machine.

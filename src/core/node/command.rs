@@ -20,9 +20,9 @@ pub enum Command {
     /// Change records of a zone that exists, as a client asked. The changes apply one after another.
     Direct(DirectEdit),
     /// Change something that the cluster has decided.
-    Decide(Decide),
+    Config(ConfigChange),
     /// Make several changes, also of several zones, as one.
-    Together(Together),
+    Commit(Transaction),
     /// Create a zone with this content. It begins with the serial in the SOA.
     Create {
         /// The first content.
@@ -133,7 +133,7 @@ pub struct Annotate {
 }
 
 /// A change of entries of the catalog that nodes make for themselves: notes, and edits that they have to repeat. What people decide
-/// changes with [`Decide`].
+/// changes with [`ConfigChange`].
 #[derive(Clone, Debug)]
 pub struct Configure {
     /// The changes.
@@ -144,7 +144,7 @@ pub struct Configure {
 
 /// Several changes as one: all are made, or none.
 #[derive(Clone, Debug)]
-pub struct Together {
+pub struct Transaction {
     /// The changes. Decisions of the cluster apply one after another. Any other change is the only one of its zone.
     pub parts: Vec<Part>,
     /// Whether to report what would change, and to change nothing.
@@ -176,14 +176,14 @@ pub enum Part {
     /// Deletes a zone on every node.
     Delete(Name),
     /// Changes something that the cluster has decided.
-    Decide(ClusterChange),
+    Config(ClusterChange),
 }
 
 impl Command {
     /// A change of the tables that the node makes by itself.
     pub fn system(change: EntryChange, note: String) -> Command {
         let source = EditSource { note, ..EditSource::new(EditOrigin::System) };
-        Command::Decide(Decide { change: change.into(), wait: None, source })
+        Command::Config(ConfigChange { change: change.into(), wait: None, source })
     }
 }
 
@@ -194,7 +194,7 @@ impl Part {
             Part::Records { zone, .. } | Part::Delete(zone) => zone.clone(),
             Part::Declare(declare) => declare.content.origin().clone(),
             Part::Create(content) | Part::Restore(content) => content.origin().clone(),
-            Part::Decide(change) => change.zone(),
+            Part::Config(change) => change.zone(),
         }
     }
 }
@@ -204,8 +204,8 @@ impl Command {
     pub fn zone(&self) -> Name {
         match self {
             Command::Edit(edit) | Command::Direct(DirectEdit { edit, .. }) => edit.zone.clone(),
-            Command::Decide(decide) => decide.change.zone(),
-            Command::Together(together) => together.parts.first().map_or_else(catalog_name, Part::zone),
+            Command::Config(decide) => decide.change.zone(),
+            Command::Commit(transaction) => transaction.parts.first().map_or_else(catalog_name, Part::zone),
             Command::Create { content, .. } => content.origin().clone(),
             Command::Import(contents) => contents.first().map_or_else(catalog_name, |content| content.origin().clone()),
             Command::Declare(Declare { content, .. }) | Command::Replace { content, .. } => content.origin().clone(),
@@ -281,10 +281,10 @@ pub struct DirectEdit {
 
 /// A typed change, which is checked and turned into records when its edit is made.
 #[derive(Clone, Debug)]
-pub struct Decide {
+pub struct ConfigChange {
     /// The change.
     pub change: ClusterChange,
-    /// Which members to wait for before the answer. A change of blocking with rows is answered like [`Together`], without a wait.
+    /// Which members to wait for before the answer. A change of blocking with rows is answered like [`Transaction`], without a wait.
     pub wait: Option<Wait>,
     /// Where it comes from. Without a note, the change has one of its own.
     pub source: EditSource,

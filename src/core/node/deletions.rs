@@ -130,7 +130,7 @@ impl NodeState {
         let mut changes: Vec<Change> = missed.iter().cloned().map(Change::from).collect();
         let mut commands = Vec::new();
         if (generation..served).all(is_restored) {
-            let request = EditRequest { changes: &changes, mode: EditMode::Together, serial: None, source: &source };
+            let request = EditRequest { changes: &changes, mode: EditMode::Unordered, serial: None, source: &source };
             if self.replica.preview(&origin, &request).is_err() {
                 // Together with later edits, the removals would take the zone's last NS record.
                 changes.retain(|change| !matches!(change, Change::Remove(_)));

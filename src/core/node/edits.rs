@@ -12,7 +12,7 @@ mod overlays;
 mod queue;
 mod records;
 mod stage;
-mod together;
+mod transaction;
 mod waiter;
 mod whole;
 
@@ -21,7 +21,7 @@ use std::sync::Arc;
 
 use self::confirmation::Confirmations;
 use self::file_notes::FileNotes;
-use self::together::PartResult;
+use self::transaction::PartResult;
 use self::waiter::Waiter;
 use super::outbox::Timer;
 use super::state::NodeState;
@@ -29,7 +29,7 @@ use super::wait::Wait;
 use super::{Applied, Command, CommandError, Detail, Effect, PersistId, Severity, Ticket};
 use crate::blocking::{BlockingReader, ChangeOutcome};
 use crate::cluster_state::ClusterChange;
-use crate::node::{Decide, Part, Together};
+use crate::node::{ConfigChange, Part, Transaction};
 use crate::replica::{Batch, Changed, EditError, FileNote, StageError, Staged, Stated, Write};
 use crate::report::WriteFailure;
 use crate::zone::{Name, catalog_name};
@@ -93,10 +93,10 @@ impl Edits {
                 *command
             }
             // The catalog and the policy zone change together.
-            (_, Command::Decide(Decide { change: ClusterChange::Blocking(change), source, .. }))
+            (_, Command::Config(ConfigChange { change: ClusterChange::Blocking(change), source, .. }))
                 if change.has_rows() =>
             {
-                Command::Together(Together { parts: vec![Part::Decide(change.into())], dry_run: false, source })
+                Command::Commit(Transaction { parts: vec![Part::Config(change.into())], dry_run: false, source })
             }
             (_, command) => command,
         };

@@ -59,7 +59,7 @@ mod wire;
 use std::time::Duration;
 
 pub use command::{
-    Annotate, Applied, Command, CommandError, Configure, Decide, Declare, Detail, DirectEdit, Edit, Part, Together,
+    Annotate, Applied, Command, CommandError, Configure, ConfigChange, Declare, Detail, DirectEdit, Edit, Part, Transaction,
 };
 pub use event::{Effect, Event, InboundId, PersistId, RequestId, SearchId, Severity, Ticket};
 pub use inspect::{Incarnation, Inspection, InspectionResult, ZoneConflicts};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Command, Decide, Declare, DirectEdit, Part};
+use super::{Command, ConfigChange, Declare, DirectEdit, Part};
 use crate::blocking::{
     BlockingChange, Group, POLICY_ZONE, Subscription, file_of, group_origin, list_origin, zone_of_removed,
 };
@@ -29,16 +29,16 @@ impl Command {
         let policy_zone: Name = POLICY_ZONE.parse().expect("a name");
         let mut reach = PolicyReach::default();
         match self {
-            Command::Together(together) => {
-                let mut parts = together.parts.iter().filter(|part| part.zone() == policy_zone).peekable();
+            Command::Commit(transaction) => {
+                let mut parts = transaction.parts.iter().filter(|part| part.zone() == policy_zone).peekable();
                 parts.peek()?;
                 parts.for_each(|part| reach.add_part(part));
-                for part in &together.parts {
-                    if let Part::Decide(ClusterChange::Entry(change)) = part {
+                for part in &transaction.parts {
+                    if let Part::Config(ClusterChange::Entry(change)) = part {
                         reach.add_rows(change, tables);
                     }
                 }
-                reach.is_dry_run = together.dry_run;
+                reach.is_dry_run = transaction.dry_run;
             }
             _ if self.zone() != policy_zone => return None,
             Command::Edit(edit) => reach.add_changes(&edit.changes),
@@ -51,7 +51,7 @@ impl Command {
                 reach.is_dry_run = *dry_run;
             }
             Command::Create { content, .. } => reach.add_zone(content),
-            Command::Decide(Decide { change, .. }) => reach.add_decision(change),
+            Command::Config(ConfigChange { change, .. }) => reach.add_decision(change),
             _ => {}
         }
         Some(reach)
@@ -65,7 +65,7 @@ impl PolicyReach {
             Part::Declare(Declare { content, .. }) | Part::Create(content) | Part::Restore(content) => {
                 self.add_zone(content)
             }
-            Part::Decide(change) => self.add_decision(change),
+            Part::Config(change) => self.add_decision(change),
             Part::Delete(_) => {}
         }
     }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::state::NodeState;
-use super::{Command, Part, Together};
+use super::{Command, Part, Transaction};
 use crate::blocking::{BlockingChange, policy_zone};
 use crate::cluster_state::{EntryChange, EntryDraft};
 use crate::rendezvous::choose_member;
@@ -49,8 +49,8 @@ impl NodeState {
                 serial: None,
                 terms: EditTerms::default(),
             });
-            let parts = records.into_iter().chain([Part::Decide(EntryChange::DropAliasNotes(notes).into())]).collect();
-            commands.push(Command::Together(Together { parts, dry_run: false, source }));
+            let parts = records.into_iter().chain([Part::Config(EntryChange::DropAliasNotes(notes).into())]).collect();
+            commands.push(Command::Commit(Transaction { parts, dry_run: false, source }));
         }
         commands
     }
@@ -97,8 +97,8 @@ impl TableUpkeep {
             ..EditSource::new(EditOrigin::System)
         };
         let parts =
-            vec![Part::Decide(EntryChange::Rows(Vec::new()).into()), Part::Decide(BlockingChange::Rewrite.into())];
-        (self.merged.replace(versions) != Some(versions)).then_some(Command::Together(Together {
+            vec![Part::Config(EntryChange::Rows(Vec::new()).into()), Part::Config(BlockingChange::Rewrite.into())];
+        (self.merged.replace(versions) != Some(versions)).then_some(Command::Commit(Transaction {
             parts,
             dry_run: false,
             source,

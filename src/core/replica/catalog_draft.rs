@@ -140,7 +140,7 @@ impl Replica {
             note: if notes.is_empty() { source.note.clone() } else { notes.join(", ") },
             ..source.clone()
         };
-        let request = EditRequest { changes: &changes, mode: EditMode::Together, serial: None, source: &source };
+        let request = EditRequest { changes: &changes, mode: EditMode::Unordered, serial: None, source: &source };
         let mut staged = self.stage_catalog(&request, actor, wall_ms)?;
         staged.writes.extend(created.iter_mut().map(|zone| zone.checkpoint(None)));
         staged.created = created;

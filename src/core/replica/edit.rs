@@ -26,7 +26,7 @@ pub struct EditTerms {
 #[derive(Clone, Copy, Debug)]
 pub enum EditMode<'a> {
     /// All of them are relative to the present zone, and name single records.
-    Together,
+    Unordered,
     /// One after another. The edit is refused if the zone could not have all records.
     InOrder,
     /// Like `InOrder`, on a client's terms.
@@ -60,12 +60,12 @@ impl ZoneState {
                 self.check_seen(&terms.seen)?;
                 Stating::Whole(&terms.whole)
             }
-            (EditMode::Together, EditOrigin::File) => Stating::Replacements,
-            (EditMode::Together, EditOrigin::System) => Stating::ContestedReplacements,
+            (EditMode::Unordered, EditOrigin::File) => Stating::Replacements,
+            (EditMode::Unordered, EditOrigin::System) => Stating::ContestedReplacements,
             _ => Stating::Nothing,
         };
         let resolved = match edit.mode {
-            EditMode::Together => None,
+            EditMode::Unordered => None,
             EditMode::InOrder | EditMode::OnTerms(_) => Some(self.resolve(edit.changes)?),
             EditMode::Update(prerequisites) => Some(self.resolve_update(prerequisites, edit.changes)?),
         };

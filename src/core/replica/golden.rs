@@ -100,7 +100,7 @@ fn replica() -> Replica {
         Change::Add(alias),
     ];
     for change in changes {
-        let request = EditRequest { changes: &[change], mode: EditMode::Together, serial: None, source: &source() };
+        let request = EditRequest { changes: &[change], mode: EditMode::Unordered, serial: None, source: &source() };
         let group = replica.stage_edits(&origin, &[request], ACTOR, 1_700_000_000_000).expect("there is a zone");
         replica.commit(group.staged.expect("it changes something"));
     }

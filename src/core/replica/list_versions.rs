@@ -66,7 +66,7 @@ impl Replica {
         let mut changes = Catalog::list(&listed);
         changes.push(Catalog::list_as_deployed(&listed));
         changes.extend(self.catalog().of(origin).filter(goes).flat_map(|member| self.catalog().remove(member)));
-        let request = EditRequest { changes: &changes, mode: EditMode::Together, serial: None, source };
+        let request = EditRequest { changes: &changes, mode: EditMode::Unordered, serial: None, source };
         self.stage_incarnation(state, &request, actor, wall_ms)
     }
 

@@ -175,7 +175,7 @@ impl Replica {
         changes.extend(self.end_yielding(origin));
         let note = format!("incarnation {incarnation} of zone {origin} dropped");
         let source = EditSource { note, ..source.clone() };
-        let request = EditRequest { changes: &changes, mode: EditMode::Together, serial: None, source: &source };
+        let request = EditRequest { changes: &changes, mode: EditMode::Unordered, serial: None, source: &source };
         self.stage_catalog(&request, actor, wall_ms)
     }
 
@@ -193,7 +193,7 @@ impl Replica {
         }
         let changes = self.catalog().delist(origin, self.stub_at(origin, serial));
         let source = EditSource { note: format!("serial of deleted zone {origin}"), ..source.clone() };
-        let request = EditRequest { changes: &changes, serial: None, source: &source, mode: EditMode::Together };
+        let request = EditRequest { changes: &changes, serial: None, source: &source, mode: EditMode::Unordered };
         self.stage_catalog(&request, actor, wall_ms)
     }
 
@@ -211,7 +211,7 @@ impl Replica {
             return Err(StageError::Edit(EditError::Invalid(format!("there is no zone {origin}"))));
         }
         let changes = change_notes(origin, remove, add);
-        let request = EditRequest { changes: &changes, mode: EditMode::Together, serial: None, source };
+        let request = EditRequest { changes: &changes, mode: EditMode::Unordered, serial: None, source };
         self.stage_catalog(&request, actor, wall_ms)
     }
 

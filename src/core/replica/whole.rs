@@ -88,7 +88,7 @@ impl Replica {
     ) -> Result<Staged, StageError> {
         let changes = self.catalog().unmirror(origin);
         let source = EditSource { note: format!("zone {origin} follows no primary any more"), ..source.clone() };
-        let request = EditRequest { changes: &changes, mode: EditMode::Together, serial: None, source: &source };
+        let request = EditRequest { changes: &changes, mode: EditMode::Unordered, serial: None, source: &source };
         self.stage_catalog(&request, actor, wall_ms)
     }
 
@@ -122,7 +122,7 @@ impl Replica {
             None => format!("zone {origin} created as a whole"),
         };
         let source = EditSource { note, ..source.clone() };
-        let request = EditRequest { changes: &changes, mode: EditMode::Together, serial: None, source: &source };
+        let request = EditRequest { changes: &changes, mode: EditMode::Unordered, serial: None, source: &source };
         let staged = self.stage_incarnation(state, &request, actor, wall_ms)?;
         Ok(Replacement { staged: Some(staged), same_serial })
     }
@@ -180,7 +180,7 @@ impl Replica {
             return Ok(None);
         }
         let source = EditSource { note: format!("older versions of zone {origin} dropped"), ..source.clone() };
-        let request = EditRequest { changes: &changes, mode: EditMode::Together, serial: None, source: &source };
+        let request = EditRequest { changes: &changes, mode: EditMode::Unordered, serial: None, source: &source };
         self.stage_catalog(&request, actor, wall_ms).map(Some)
     }
 

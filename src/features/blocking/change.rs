@@ -29,7 +29,7 @@ use crate::admin::Remedy;
 use crate::admin::api_request::{ApiRequest, post_body};
 use crate::blocking::{BlockingRefusal, Hours, POLICY_ZONE, Schedule, group_of};
 use crate::devices::DeviceIndex;
-use crate::node::{Command, CommandError, Decide, Declare, Part, Together, Wait, WaitFor};
+use crate::node::{Command, CommandError, ConfigChange, Declare, Part, Transaction, Wait, WaitFor};
 use crate::replica::{EditOrigin, EditSource};
 use crate::tables::ChangeRefused;
 use crate::zone::Name;
@@ -459,7 +459,7 @@ impl BlockingFeature {
         };
         leftover.iter().try_for_each(|zone| self.guard.check_leftover(caller, zone))?;
         let saves = Saves::apply(&self.zones, [zone.clone()], wait).await?;
-        let command = || Command::Decide(Decide { change: change.clone().into(), wait, source: source.clone() });
+        let command = || Command::Config(ConfigChange { change: change.clone().into(), wait, source: source.clone() });
         let patience = wait.map_or(Duration::ZERO, |wait| wait.timeout);
         let applied = match self.guard.submit(caller, command(), patience).await? {
             Err(CommandError::NoSuchZone(_)) => {
@@ -518,7 +518,7 @@ impl BlockingFeature {
         };
         let parts = zones.into_iter().map(declare).collect();
         self.cluster
-            .carry_out(Command::Together(Together { parts, dry_run: false, source }), Duration::ZERO)
+            .carry_out(Command::Commit(Transaction { parts, dry_run: false, source }), Duration::ZERO)
             .await
             .map(drop)
     }

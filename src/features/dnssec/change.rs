@@ -12,7 +12,7 @@ use crate::cluster_state::EntryChange;
 use crate::dnssec::{ClosedPlan, SigningKeys, SigningPlan};
 use crate::features::zones::nesting::denied_zones;
 use crate::features::zones::take_over;
-use crate::node::{Command, Decide, DirectEdit, Edit, Wait, WaitFor};
+use crate::node::{Command, ConfigChange, DirectEdit, Edit, Wait, WaitFor};
 use crate::replica::{EditOrigin, EditSource, EditTerms, signing_plans};
 use crate::tables::{Kind, RowChange};
 use crate::zone::{Change, Name, serial_gt, served_serial};
@@ -119,8 +119,8 @@ impl DnssecFeature {
             Vec::from_iter(known.iter().take(surplus).map(|(_, key)| RowChange::discard::<SigningKeys>(key)));
         rows.push(RowChange::put(&SigningKeys { plan: plan.to_string() }));
         self.in_zone(&plan)?;
-        let decide = Decide { change: EntryChange::Rows(rows).into(), wait: None, source };
-        self.cluster.carry_out(Command::Decide(decide), Duration::ZERO).await?;
+        let decide = ConfigChange { change: EntryChange::Rows(rows).into(), wait: None, source };
+        self.cluster.carry_out(Command::Config(decide), Duration::ZERO).await?;
         self.cluster.await_catalog(SPREAD_TIME).await;
         Ok(plan)
     }

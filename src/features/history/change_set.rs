@@ -30,7 +30,7 @@ use crate::blocking::{
 use crate::cluster_state::{ClusterChange, EntryChange};
 use crate::features::blocking::result_message;
 use crate::features::local::LocalRequest;
-use crate::node::{Applied, Command, Declare, Part, Together, Wait, WaitFor};
+use crate::node::{Applied, Command, Declare, Part, Transaction, Wait, WaitFor};
 use crate::replica::{EditOrigin, EditSource, EditTerms};
 use crate::zone::{Name, RecordType, ViewName, catalog_name};
 
@@ -236,12 +236,12 @@ impl HistoryFeature {
         for (key, changes) in draft.settings {
             let checked = self.settings.check_changes(&key, &changes, caller).await?;
             warnings.extend(checked.warning);
-            parts.extend(checked.entry.map(|change| Part::Decide(change.into())));
+            parts.extend(checked.entry.map(|change| Part::Config(change.into())));
         }
         let settings = Vec::from_iter(
             parts.iter().filter_map(setting_of).filter(|_| !request.dry_run && request.wait == WaitFor::All),
         );
-        let together = Together { parts, dry_run: request.dry_run, source };
+        let together = Transaction { parts, dry_run: request.dry_run, source };
         let mut changed = self.make_together(caller, together, wait, guard).await?;
         changed.warnings.extend(warnings);
         changed.warnings.extend(self.settings.await_use(settings).await);
@@ -309,14 +309,14 @@ impl HistoryFeature {
             OneChange::Local(request) => {
                 self.permissions.check_right(caller, Needs::Admin, None)?;
                 let edit = self.local.edit(request, warnings).await?;
-                return Ok(vec![Part::Decide(EntryChange::Local(edit).into())]);
+                return Ok(vec![Part::Config(EntryChange::Local(edit).into())]);
             }
             OneChange::Rule(rule) => {
                 self.permissions.check_right(caller, Needs::Admin, None)?;
                 let wrong = |error| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, format!("{error}"));
                 let rule: AccessRule = rule.parse().map_err(wrong)?;
                 warnings.extend(rule.warning(&[]));
-                return Ok(vec![Part::Decide(EntryChange::add_rule(&rule).into())]);
+                return Ok(vec![Part::Config(EntryChange::add_rule(&rule).into())]);
             }
             OneChange::Filter(request) => {
                 return Ok(self.with_deletions(self.blocking.filter_changes(&request, &mut draft.lists)?));
@@ -334,7 +334,7 @@ impl HistoryFeature {
             OneChange::Device(request) => self.devices.device_name(&request, caller)?,
         };
         self.permissions.check_right(caller, Needs::Editor, Some(&change.zone()))?;
-        Ok(vec![Part::Decide(change.into())])
+        Ok(vec![Part::Config(change.into())])
     }
 
     /// The zone of a removed list or group is deleted with it.
@@ -343,7 +343,7 @@ impl HistoryFeature {
         let is_left_over = |zone: &Name| zones.get(zone).is_some_and(|zone| is_generated(zone));
         let deletions =
             Vec::from_iter(changes.iter().filter_map(zone_of_removed).filter(is_left_over).map(Part::Delete));
-        changes.into_iter().map(|change| Part::Decide(change.into())).chain(deletions).collect()
+        changes.into_iter().map(|change| Part::Config(change.into())).chain(deletions).collect()
     }
 
     async fn records_part(&self, edit: EditOne, caller: &Caller, warnings: &mut Vec<String>) -> Result<Part, ApiError> {
@@ -392,7 +392,7 @@ impl HistoryFeature {
     pub(super) async fn make_together(
         &self,
         caller: &Caller,
-        together: Together,
+        together: Transaction,
         wait: Option<Wait>,
         settings_guard: Option<MutexGuard<'_, ()>>,
     ) -> Result<ChangedSet, ApiError> {
@@ -400,8 +400,8 @@ impl HistoryFeature {
         let missing = self.missing_policies(&together.parts);
         if !dry_run && !missing.is_empty() {
             // Changes that are refused leave no new zone behind.
-            let trial = Together { dry_run: true, ..together.clone() };
-            self.guard.submit(caller, Command::Together(trial), Duration::ZERO).await?.map_err(refusal)?;
+            let trial = Transaction { dry_run: true, ..together.clone() };
+            self.guard.submit(caller, Command::Commit(trial), Duration::ZERO).await?.map_err(refusal)?;
             self.blocking.make_policy_zones(&missing, &source).await?;
         }
         let deleted: BTreeSet<Name> = together.parts.iter().filter_map(deleted).collect();
@@ -411,7 +411,7 @@ impl HistoryFeature {
             Some(_) => Saves::postponed(edited, wait.filter(|_| !dry_run)),
             None => Saves::apply(&self.zones, edited, wait.filter(|_| !dry_run)).await?,
         };
-        let made = self.guard.submit(caller, Command::Together(together), Duration::ZERO).await?.map_err(refusal)?;
+        let made = self.guard.submit(caller, Command::Commit(together), Duration::ZERO).await?.map_err(refusal)?;
         drop(settings_guard);
         let detail = made.detail.as_deref().cloned().unwrap_or_default();
         let wait = wait.filter(|_| made.changed && !dry_run);
@@ -447,7 +447,7 @@ impl HistoryFeature {
     /// The policy zones that changes of blocking need, and that do not exist yet.
     fn missing_policies(&self, parts: &[Part]) -> BTreeSet<Name> {
         let policy = |part: &Part| match part {
-            Part::Decide(ClusterChange::Blocking(change)) => Some(change.zone()),
+            Part::Config(ClusterChange::Blocking(change)) => Some(change.zone()),
             _ => None,
         };
         let zones = self.cluster.zones.load();
@@ -460,6 +460,6 @@ fn deleted(part: &Part) -> Option<Name> {
 }
 
 fn setting_of(part: &Part) -> Option<ClusterSetting> {
-    let Part::Decide(ClusterChange::Entry(entry)) = part else { return None };
+    let Part::Config(ClusterChange::Entry(entry)) = part else { return None };
     if let EntryChange::Set { change, .. } = &**entry { Some(change.clone()) } else { None }
 }

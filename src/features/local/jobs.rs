@@ -14,7 +14,7 @@ use crate::cluster_state::{ClusterSnapshot, EntryChange};
 use crate::devices::DeviceIndex;
 use crate::host::wall_ms;
 use crate::local::{Lease, assign_device_names, device_zone, lease_changes};
-use crate::node::{Command, Decide, NodeStatus};
+use crate::node::{Command, ConfigChange, NodeStatus};
 use crate::pace::pause_after;
 use crate::replica::{EditOrigin, EditSource};
 use crate::tables::RowChange;
@@ -51,7 +51,7 @@ impl Job for LeaseJob {
         let pause = pause_after(began.elapsed(), PAUSE);
         for rows in changes.chunks(LEASES_PER_EDIT) {
             let (change, source) = (EntryChange::Rows(rows.to_vec()).into(), EditSource::new(EditOrigin::System));
-            self.0.cluster.carry_out(Command::Decide(Decide { change, wait: None, source }), Duration::ZERO).await?;
+            self.0.cluster.carry_out(Command::Config(ConfigChange { change, wait: None, source }), Duration::ZERO).await?;
         }
         Ok(pause)
     }

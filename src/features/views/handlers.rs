@@ -151,13 +151,13 @@ impl ViewsFeature {
                     zones.iter().map(|zone| zone.origin().clone()).filter(|it| it.view().as_ref() == Some(&name));
                 return Ok(overlays
                     .map(Part::Delete)
-                    .chain([Part::Decide(EntryChange::RemoveView(name.clone()).into())])
+                    .chain([Part::Config(EntryChange::RemoveView(name.clone()).into())])
                     .collect());
             }
         };
         warnings
             .extend(is_empty.then(|| format!("the view {name} has no network, so only access rules can select it")));
-        Ok(vec![Part::Decide(EntryChange::View(edit).into())])
+        Ok(vec![Part::Config(EntryChange::View(edit).into())])
     }
 }
 

@@ -23,7 +23,7 @@ use crate::cluster_state::EntryChange;
 use crate::features::local::hidden_by;
 use crate::master::{ZoneFile, all_doubts, record_to_text, signature_doubts};
 use crate::node::{
-    Applied, Command, CommandError, Decide, Declare, DirectEdit, Edit, NodeStatus, Spread, Wait, WaitFor,
+    Applied, Command, CommandError, ConfigChange, Declare, DirectEdit, Edit, NodeStatus, Spread, Wait, WaitFor,
 };
 use crate::replica::{EditSource, EditTerms, WholeSource};
 use crate::zone::{Name, RecordType, ViewName, Zone};
@@ -265,9 +265,9 @@ impl ZonesFeature {
     pub(crate) async fn spread_of_zone(&self, zone: Name, source: &EditSource, wait: Option<Wait>) -> Option<Spread> {
         let (timeout, source) = (wait?.timeout, EditSource { request: None, ..source.clone() });
         let spread = |waited: Result<Applied, ApiError>| waited.ok()?.detail.as_ref()?.spread;
-        let nothing = Decide { change: EntryChange::Rows(Vec::new()).into(), wait, source: source.clone() };
+        let nothing = ConfigChange { change: EntryChange::Rows(Vec::new()).into(), wait, source: source.clone() };
         let of_tables = OptionFuture::from(
-            (zone == policy_zone()).then(|| self.cluster.carry_out(Command::Decide(nothing), timeout)),
+            (zone == policy_zone()).then(|| self.cluster.carry_out(Command::Config(nothing), timeout)),
         );
         let (of_zone, of_tables) = tokio::join!(self.await_members(zone, source, wait), of_tables);
         spread(of_zone).into_iter().chain(of_tables.and_then(spread)).min_by_key(|spread| spread.seen)

@@ -5,7 +5,7 @@ use std::time::Duration;
 use crate::cluster_state::EntryChange;
 use crate::node::tests::kept::Kept;
 use crate::node::tests::world::{World, ZONE, a, content, direct, name};
-use crate::node::{Command, CommandError, Decide, Event, Ticket};
+use crate::node::{Command, CommandError, ConfigChange, Event, Ticket};
 use crate::replica::{EditOrigin, EditSource};
 use crate::settings::{ClusterSetting, ListEdit, SettingLog};
 use crate::zone::Change;
@@ -161,7 +161,7 @@ fn a_machine_that_is_reverted_with_its_memory_loses_no_zone_and_no_setting() {
         let edit = ListEdit::between(None, value.as_deref());
         let change = ClusterSetting { key, value, before: None, changed_ms: 1, who, node, unites: false };
         let change = EntryChange::Set { change, edit, default: None }.into();
-        Command::Decide(Decide { change, wait: None, source: source.clone() })
+        Command::Config(ConfigChange { change, wait: None, source: source.clone() })
     };
     let mut world = World::new(2);
     ask(&mut world, set("metrics.answers"));

@@ -24,8 +24,8 @@ impl NodeState {
             {
                 [command.zone()].into()
             }
-            Command::Together(together) if !together.dry_run => {
-                together.parts.iter().filter(|part| matches!(part, Part::Records { .. })).map(Part::zone).collect()
+            Command::Commit(transaction) if !transaction.dry_run => {
+                transaction.parts.iter().filter(|part| matches!(part, Part::Records { .. })).map(Part::zone).collect()
             }
             _ => return Vec::new(),
         };

@@ -11,7 +11,7 @@ use super::{Edits, applied};
 use crate::cluster_state::ClusterChange;
 use crate::node::command::Applied;
 use crate::node::state::NodeState;
-use crate::node::{Command, CommandError, Decide, Declare, DirectEdit, Edit, Part, Ticket, Together};
+use crate::node::{Command, CommandError, ConfigChange, Declare, DirectEdit, Edit, Part, Ticket, Transaction};
 use crate::replica::{EditMode, EditSource, EditTerms};
 use crate::zone::{Name, Prerequisite, Zone, catalog_name};
 
@@ -29,7 +29,7 @@ pub(super) struct QueuedEdit {
 
 /// How the changes of a waiting edit will be carried out; see [`EditMode`].
 pub(super) enum QueuedMode {
-    Together,
+    Unordered,
     InOrder,
     OnTerms(EditTerms),
     Update(Vec<Prerequisite>),
@@ -42,7 +42,7 @@ impl QueuedMode {
 
     pub(super) fn as_mode(&self) -> EditMode<'_> {
         match self {
-            QueuedMode::Together => EditMode::Together,
+            QueuedMode::Unordered => EditMode::Unordered,
             QueuedMode::InOrder => EditMode::InOrder,
             QueuedMode::OnTerms(terms) => EditMode::OnTerms(terms),
             QueuedMode::Update(prerequisites) => EditMode::Update(prerequisites),
@@ -69,7 +69,7 @@ struct Sorted {
     /// An import, a deletion or another change of the catalog alone.
     catalog: Option<(Option<Ticket>, Command)>,
     /// Several changes as one. Nothing else is staged in that round.
-    together: Option<(Option<Ticket>, Together)>,
+    transaction: Option<(Option<Ticket>, Transaction)>,
     must_wait: VecDeque<(Option<Ticket>, Command)>,
     /// Zones with a command that must wait.
     blocked: BTreeSet<Name>,
@@ -108,7 +108,7 @@ impl Edits {
             self.sort(state, ticket, command, &mut sorted);
         }
         self.waiting = std::mem::take(&mut sorted.must_wait);
-        let (has_staged, was_alone) = (self.waiting.len() < count, sorted.together.is_some());
+        let (has_staged, was_alone) = (self.waiting.len() < count, sorted.transaction.is_some());
         self.stage_sorted(state, sorted);
         // All of them may have been refused or changed nothing. Then no write comes back to stage the others.
         if has_staged && !self.waiting.is_empty() && (self.staged.is_empty() || was_alone) {
@@ -117,9 +117,9 @@ impl Edits {
     }
 
     fn stage_sorted(&mut self, state: &mut NodeState, sorted: Sorted) {
-        let Sorted { edits, creations, declarations, notes, catalog, together, .. } = sorted;
-        if let Some((ticket, together)) = together {
-            self.stage_together(state, ticket, together);
+        let Sorted { edits, creations, declarations, notes, catalog, transaction, .. } = sorted;
+        if let Some((ticket, transaction)) = transaction {
+            self.stage_transaction(state, ticket, transaction);
         }
         if !notes.is_empty() {
             self.finish_unchanged(state, notes);
@@ -141,8 +141,8 @@ impl Edits {
     fn sort(&mut self, state: &mut NodeState, ticket: Option<Ticket>, command: Command, sorted: &mut Sorted) {
         let zone = command.zone();
         if !may_be_staged(state, &command, &zone, sorted) {
-            if let Command::Together(together) = &command {
-                sorted.blocked.extend(together.parts.iter().map(Part::zone).chain([catalog_name()]));
+            if let Command::Commit(transaction) = &command {
+                sorted.blocked.extend(transaction.parts.iter().map(Part::zone).chain([catalog_name()]));
             }
             sorted.blocked.insert(zone);
             sorted.must_wait.push_back((ticket, command));
@@ -153,7 +153,7 @@ impl Edits {
         }
         match command {
             Command::Edit(edit) => {
-                sorted.edits.entry(zone).or_default().push(QueuedEdit { ticket, edit, mode: QueuedMode::Together });
+                sorted.edits.entry(zone).or_default().push(QueuedEdit { ticket, edit, mode: QueuedMode::Unordered });
             }
             Command::Direct(direct) if direct.dry_run && state.is_new_overlay(&zone) => {
                 let detail = first_edit(&direct.edit.changes);
@@ -175,7 +175,7 @@ impl Edits {
                 let edit = state.withdrawal(&zone);
                 // Later edits may add the same records for another reason.
                 sorted.blocked.insert(zone.clone());
-                sorted.edits.entry(zone).or_default().push(QueuedEdit { ticket, edit, mode: QueuedMode::Together });
+                sorted.edits.entry(zone).or_default().push(QueuedEdit { ticket, edit, mode: QueuedMode::Unordered });
             }
             Command::Adopt { source, .. } => match state.adoption(&zone, &source) {
                 Ok(Some(edit)) => {
@@ -208,8 +208,8 @@ impl Edits {
                 }
                 None => {}
             },
-            Command::Together(together) => sorted.together = Some((ticket, together)),
-            Command::Decide(Decide { change: ClusterChange::Blocking(change), wait, source }) => {
+            Command::Commit(transaction) => sorted.transaction = Some((ticket, transaction)),
+            Command::Config(ConfigChange { change: ClusterChange::Blocking(change), wait, source }) => {
                 // The next change of the zone is based on this one.
                 sorted.blocked.insert(zone.clone());
                 let queued = self.decide(state, ticket, &change, wait, source);
@@ -232,7 +232,7 @@ fn may_be_staged(state: &NodeState, command: &Command, zone: &Name, sorted: &Sor
     // A zone that is being imported is answered from its file already, and accepts edits once the import is stored.
     let is_imported =
         (state.replica.is_catalog_staged() || sorted.catalog.is_some()) && state.bootstrap.is_provisional(zone);
-    if !is_admitted || is_imported || sorted.together.is_some() || sorted.blocked.contains(zone) {
+    if !is_admitted || is_imported || sorted.transaction.is_some() || sorted.blocked.contains(zone) {
         return false;
     }
     let is_edited = sorted.edits.contains_key(zone);
@@ -263,10 +263,10 @@ fn may_be_staged(state: &NodeState, command: &Command, zone: &Name, sorted: &Sor
         Command::Note(_) => !is_edited && !is_created && sorted.catalog.is_none(),
         Command::FromFile { .. } | Command::Forget { .. } | Command::NewCluster => true,
         Command::Adopt { .. } | Command::Withdraw { .. } => !is_edited && is_zone_free,
-        Command::Decide(Decide { change: ClusterChange::Blocking(_), .. }) => !is_edited && !is_created && is_zone_free,
-        Command::Together(together) => {
+        Command::Config(ConfigChange { change: ClusterChange::Blocking(_), .. }) => !is_edited && !is_created && is_zone_free,
+        Command::Commit(transaction) => {
             let is_free = |zone: &Name| state.durability.admits(zone) && !state.replica.is_staged(zone);
-            let zones = || together.parts.iter().map(Part::zone);
+            let zones = || transaction.parts.iter().map(Part::zone);
             sorted.is_empty()
                 && is_catalog_free
                 && zones().all(|zone| is_free(&zone) && !sorted.blocked.contains(&zone))
@@ -276,7 +276,7 @@ fn may_be_staged(state: &NodeState, command: &Command, zone: &Name, sorted: &Sor
         | Command::Delete { .. }
         | Command::Drop { .. }
         | Command::Remember { .. }
-        | Command::Decide(_)
+        | Command::Config(_)
         | Command::Configure(_)
         | Command::Annotate(_)
         | Command::Unmirror { .. }

@@ -7,7 +7,7 @@ use super::{Edits, Waiter, refusal};
 use crate::blocking::policy_zone;
 use crate::cluster_state::ClusterChange;
 use crate::node::state::NodeState;
-use crate::node::{Annotate, Command, CommandError, Decide, Detail, Edit, Ticket};
+use crate::node::{Annotate, Command, CommandError, ConfigChange, Detail, Edit, Ticket};
 use crate::replica::{CatalogDraft, ClientRequest, EditOrigin, EditRequest, EditSource, Wanted};
 use crate::zone::Name;
 
@@ -125,7 +125,7 @@ impl Edits {
                 let source = state.signed(&configure.source);
                 state.replica.stage_draft(configure.edit.clone(), &source, actor, now)
             }
-            Command::Decide(Decide { change: ClusterChange::Entry(change), source, wait }) => {
+            Command::Config(ConfigChange { change: ClusterChange::Entry(change), source, wait }) => {
                 if wait.is_some() {
                     self.expect(ticket, *wait, Some(Detail::default()));
                 }
@@ -163,8 +163,8 @@ impl Edits {
             }
             Command::Edit(_)
             | Command::Direct(_)
-            | Command::Decide(_)
-            | Command::Together(_)
+            | Command::Config(_)
+            | Command::Commit(_)
             | Command::Create { .. }
             | Command::Adopt { .. }
             | Command::Withdraw { .. }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::{applied, refusal};
 use crate::cluster_state::ClusterChange;
 use crate::node::state::NodeState;
-use crate::node::{Applied, Command, CommandError, Decide, Detail, DirectEdit, Edit, Severity};
+use crate::node::{Applied, Command, CommandError, ConfigChange, Detail, DirectEdit, Edit, Severity};
 use crate::replica::{EditOrigin, EditSource, Replacement, Staged, WholeSource};
 use crate::view::ViewRefusal;
 use crate::zone::{Change, Name, Record, RecordKey, RecordType, Zone};
@@ -24,7 +24,7 @@ impl NodeState {
             {
                 None
             }
-            Command::Declare(_) | Command::Decide(Decide { change: ClusterChange::Blocking(_), .. }) => {
+            Command::Declare(_) | Command::Config(ConfigChange { change: ClusterChange::Blocking(_), .. }) => {
                 self.refuses_edit(command.zone(), &[])
             }
             Command::FromFile { command, .. } => self.refuses(command),

@@ -27,8 +27,8 @@ impl World {
     fn decide(&mut self, at: usize, change: &ClusterChange) -> Result<Applied, CommandError> {
         self.tickets += 1;
         let ticket = Ticket(10_000 + self.tickets);
-        let decide = Decide { change: change.clone(), wait: None, source: EditSource::new(EditOrigin::Api) };
-        self.tell(at, Event::Command { ticket, command: Command::Decide(decide) });
+        let decide = ConfigChange { change: change.clone(), wait: None, source: EditSource::new(EditOrigin::Api) };
+        self.tell(at, Event::Command { ticket, command: Command::Config(decide) });
         self.done.remove(&ticket).expect("it is answered at once")
     }
 
@@ -290,8 +290,8 @@ fn changes_that_arrive_together_are_based_on_each_other() {
     let changes = (1..=5)
         .map(|number| set(GroupClients::But { add: vec![GroupMember::Network(client(number))], remove: Vec::new() }));
     for (number, change) in changes.enumerate() {
-        let decide = Decide { change: change.into(), wait: None, source: EditSource::new(EditOrigin::Api) };
-        world.tell(0, Event::Command { ticket: Ticket(number as u64), command: Command::Decide(decide) });
+        let decide = ConfigChange { change: change.into(), wait: None, source: EditSource::new(EditOrigin::Api) };
+        world.tell(0, Event::Command { ticket: Ticket(number as u64), command: Command::Config(decide) });
     }
     for _ in 0..10 {
         world.release_disk(0);

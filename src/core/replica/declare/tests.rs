@@ -293,7 +293,7 @@ fn nobody_writes_records_of_the_reserved_type() {
     let mut record = record(A1);
     record.rtype = RecordType::RESERVED;
     let source = EditSource::new(EditOrigin::Api);
-    for mode in [EditMode::Together, EditMode::InOrder] {
+    for mode in [EditMode::Unordered, EditMode::InOrder] {
         let changes = [Change::Add(record.clone())];
         let request = EditRequest { changes: &changes, mode, serial: None, source: &source };
         assert!(site.state.prepare(&request, site.dot(), Hlc(2)).is_err());

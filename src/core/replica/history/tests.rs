@@ -122,7 +122,7 @@ impl Bench {
 
     fn stage(&mut self, changes: &[Change]) -> Staged {
         let source = EditSource { who: "alice".to_owned(), ..EditSource::new(EditOrigin::Api) };
-        let request = EditRequest { changes, mode: EditMode::Together, serial: None, source: &source };
+        let request = EditRequest { changes, mode: EditMode::Unordered, serial: None, source: &source };
         let group = self.replica.stage_edits(&origin(), &[request], self.actor, 2_000).expect("there is a zone");
         let staged = group.staged.expect("it changes something");
         self.disk.keep(staged.writes.clone());

@@ -81,7 +81,7 @@ impl Site {
         let removals = removed.iter().map(|last| Change::Remove(record(last).key()));
         let changes = Vec::from_iter(removals.chain(added.iter().map(record).map(Change::Add)));
         let (dot, source) = (self.dot(), EditSource::new(EditOrigin::File));
-        let request = EditRequest { changes: &changes, mode: EditMode::Together, serial: None, source: &source };
+        let request = EditRequest { changes: &changes, mode: EditMode::Unordered, serial: None, source: &source };
         let batch = self.state.prepare(&request, dot, Hlc::default().next(self.clock)).expect("a legal edit");
         self.apply(batch)
     }

@@ -19,7 +19,7 @@ use crate::cluster_state::{ClusterSnapshot, EntryChange};
 use crate::encryption::KeySealer;
 use crate::host::wall_ms;
 use crate::jobs::{Backoff, Limits};
-use crate::node::{Command, Decide};
+use crate::node::{Command, ConfigChange};
 use crate::replica::{EditOrigin, EditSource};
 use crate::secret_files::SecretFiles;
 use crate::tables::RowChange;
@@ -233,7 +233,7 @@ impl Job for ApproveFilesJob {
         if !rows.is_empty() {
             let source = EditSource { who: "blocklist".to_owned(), ..EditSource::new(EditOrigin::System) };
             self.cluster
-                .execute(Command::Decide(Decide { change: EntryChange::Rows(rows).into(), wait: None, source }))
+                .execute(Command::Config(ConfigChange { change: EntryChange::Rows(rows).into(), wait: None, source }))
                 .await?;
             tracing::info!("the local files of blocklists from an earlier release are approved for the cluster");
         }

@@ -20,7 +20,7 @@ use crate::zone::served_serial;
 use crate::access::Revocations;
 use crate::admin::api_request::{ApiRequest, post, post_body};
 use crate::features::history::state::{Ctx, HistoryFeature};
-use crate::node::Together;
+use crate::node::Transaction;
 use crate::replica::{EditOrigin, EditSource};
 use crate::secondary::MirroredZone;
 use crate::tables::Tables;
@@ -215,7 +215,7 @@ impl HistoryFeature {
         };
         let before = self.cluster.zones.load().state().tables().clone();
         let mut result =
-            self.make_together(caller, Together { parts, dry_run, source }, None, Some(settings_guard)).await?;
+            self.make_together(caller, Transaction { parts, dry_run, source }, None, Some(settings_guard)).await?;
         result.warnings.extend(warnings);
         let revocations =
             self.cluster.zones.load().get(&catalog_name()).map(|after| Revocations::until(&before, after));

@@ -46,7 +46,7 @@ impl Planner<'_> {
             self.plan.warnings.push(format!("this undo restores the earlier access of {}", restored.join(", ")));
         }
         if !reversals.is_empty() {
-            self.plan.parts.push(Part::Decide(EntryChange::Undo { rows, what }.into()));
+            self.plan.parts.push(Part::Config(EntryChange::Undo { rows, what }.into()));
         }
         Ok(secondaries)
     }
@@ -102,7 +102,7 @@ impl Planner<'_> {
             self.plan.warnings.extend(checked.losses.into_iter().chain(checked.warning));
             let Some(entry) = checked.entry else { continue };
             self.plan.warnings.extend(self.shared.settings.restored_access(&checked.change));
-            self.plan.parts.push(Part::Decide(entry.into()));
+            self.plan.parts.push(Part::Config(entry.into()));
             self.plan.settings.push(checked.change);
         }
         Ok(())

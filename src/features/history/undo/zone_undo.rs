@@ -12,7 +12,7 @@ use crate::cluster_state::EntryChange;
 use crate::encryption::KeySealer;
 use crate::features::blocking::{broken_warning, stale_warning};
 use crate::features::history::state::HistoryFeature;
-use crate::node::{Applied, Command, DirectEdit, Edit, Part, Together};
+use crate::node::{Applied, Command, DirectEdit, Edit, Part, Transaction};
 use crate::replica::{Cause, EditSource, EditTerms, HistoryEntry};
 use crate::tables::{Kind, PolicyRecord, RowChange, RowDelta, RowId, RowReversals, TableError};
 use crate::zone::{Change, Name, catalog_name, served_serial};
@@ -166,10 +166,10 @@ impl HistoryFeature {
             return Ok(self.guard.submit(caller, command, Duration::ZERO).await??);
         }
         let parts =
-            vec![Part::Records { zone, changes, serial: None, terms }, Part::Decide(EntryChange::Rows(rows).into())];
+            vec![Part::Records { zone, changes, serial: None, terms }, Part::Config(EntryChange::Rows(rows).into())];
         let source = EditSource { note, ..source_of(&caller.in_one_change()) };
         let applied =
-            self.guard.submit(caller, Command::Together(Together { parts, dry_run, source }), Duration::ZERO).await??;
+            self.guard.submit(caller, Command::Commit(Transaction { parts, dry_run, source }), Duration::ZERO).await??;
         Ok(applied.detail.as_ref().and_then(|detail| detail.parts.first()).map_or(&applied, |(_, part)| part).clone())
     }
 }

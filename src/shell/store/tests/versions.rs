@@ -75,7 +75,7 @@ impl Node {
 
     fn edit(&mut self, changes: &[Change]) {
         let source = EditSource::new(EditOrigin::Api);
-        let request = EditRequest { changes, mode: EditMode::Together, serial: None, source: &source };
+        let request = EditRequest { changes, mode: EditMode::Unordered, serial: None, source: &source };
         let group = self.replica.stage_edits(&origin(), &[request], ActorId([1; 16]), 2).expect("there is a zone");
         self.take(group.staged.expect("it changes something"));
     }

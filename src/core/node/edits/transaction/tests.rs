@@ -4,7 +4,7 @@ use crate::access::TsigKey;
 use crate::blocking::{BlockingChange, ForWhom, ListPurpose, POLICY_ZONE, Subject, new_policy_zone};
 use crate::cluster_state::{ClusterSnapshot, EntryChange};
 use crate::node::tests::world::{World, ZONE, a, content, name, sealer};
-use crate::node::{Applied, Command, CommandError, Declare, Event, Part, Ticket, Together};
+use crate::node::{Applied, Command, CommandError, Declare, Event, Part, Ticket, Transaction};
 use crate::replica::{ClientRequest, EditOrigin, EditSource, EditTerms};
 use crate::tables::RowChange;
 use crate::zone::{Change, Name, ZoneContent};
@@ -28,16 +28,16 @@ fn declared(zone: &str) -> Part {
 fn block(text: &str) -> Part {
     let names = vec![Subject::read(text).expect("a name")];
     let (place, action) = (ForWhom::Everybody, Some(ListPurpose::Block));
-    Part::Decide(BlockingChange::Names { place, names, action, hours: None }.into())
+    Part::Config(BlockingChange::Names { place, names, action, hours: None }.into())
 }
 
 fn rule(text: &str) -> Part {
-    Part::Decide(EntryChange::add_rule(&text.parse().expect("a rule")).into())
+    Part::Config(EntryChange::add_rule(&text.parse().expect("a rule")).into())
 }
 
-fn together(parts: Vec<Part>, id: &str) -> Together {
+fn transaction(parts: Vec<Part>, id: &str) -> Transaction {
     let request = Some(ClientRequest { id: id.to_owned(), hash: [7; 8] });
-    Together { parts, dry_run: false, source: EditSource { request, ..EditSource::new(EditOrigin::Api) } }
+    Transaction { parts, dry_run: false, source: EditSource { request, ..EditSource::new(EditOrigin::Api) } }
 }
 
 impl World {
@@ -49,8 +49,8 @@ impl World {
         ticket
     }
 
-    fn make(&mut self, at: usize, together: Together) -> Result<Applied, CommandError> {
-        let ticket = self.submit(at, Command::Together(together));
+    fn make(&mut self, at: usize, transaction: Transaction) -> Result<Applied, CommandError> {
+        let ticket = self.submit(at, Command::Commit(transaction));
         self.done.remove(&ticket).expect("it is answered at once")
     }
 
@@ -114,10 +114,10 @@ fn changes_of_several_zones_are_made_at_one_moment_and_reach_all_nodes() {
     let again = world.make(0, together(all_kinds(), "a")).expect("the same request");
     assert!(!again.changed && again.detail.is_some_and(|detail| detail.repeated));
     let other =
-        Together { source: EditSource { request: None, ..together(Vec::new(), "").source }, ..together(vec![], "") };
-    let reused = Together { parts: vec![records(ZONE, "sets", 9)], ..together(Vec::new(), "a") };
+        Transaction { source: EditSource { request: None, ..together(Vec::new(), "").source }, ..together(vec![], "") };
+    let reused = Transaction { parts: vec![records(ZONE, "sets", 9)], ..together(Vec::new(), "a") };
     let hash = Some(ClientRequest { id: "a".to_owned(), hash: [8; 8] });
-    let reused = Together { source: EditSource { request: hash, ..other.source }, ..reused };
+    let reused = Transaction { source: EditSource { request: hash, ..other.source }, ..reused };
     assert!(matches!(world.make(0, reused), Err(CommandError::RequestReused { .. })));
 }
 
@@ -130,8 +130,8 @@ fn if_one_change_is_refused_none_is_made() {
         (records(ZONE, "sets", 1), "stands in two of these changes"),
         (Part::Create(Box::new(content(OTHER).into())), "stands in two of these changes"),
         (Part::Delete(name("missing.example.")), "this node has no zone missing.example."),
-        (Part::Decide(EntryChange::from(RowChange::remove::<TsigKey>("k.")).into()), "there is no key k."),
-        (Part::Decide(BlockingChange::RemoveList("none".to_owned()).into()), "none"),
+        (Part::Config(EntryChange::from(RowChange::remove::<TsigKey>("k.")).into()), "there is no key k."),
+        (Part::Config(BlockingChange::RemoveList("none".to_owned()).into()), "none"),
     ];
     for (part, why) in refused {
         let mut parts = all_kinds();
@@ -140,7 +140,7 @@ fn if_one_change_is_refused_none_is_made() {
         assert!(error.to_string().contains(why), "{error}");
         assert_eq!(world.found(0), before);
     }
-    let trial = Together { dry_run: true, ..together(all_kinds(), "c") };
+    let trial = Transaction { dry_run: true, ..together(all_kinds(), "c") };
     let tried = world.make(0, trial).expect("it would fit");
     assert!(tried.changed && world.found(0) == before);
     world.make(0, together(all_kinds(), "c")).expect("nothing is left of the earlier attempts");
@@ -158,10 +158,10 @@ fn a_disk_that_fails_or_a_crash_leaves_all_of_it_or_nothing() {
 
     // Others wait until the disk has stored it, and are based on it.
     world.hung.insert(0, Vec::new());
-    let first = world.submit(0, Command::Together(together(all_kinds(), "e")));
-    let second = world.submit(0, Command::Together(together(vec![records(ZONE, "set-later", 3)], "f")));
+    let first = world.submit(0, Command::Commit(together(all_kinds(), "e")));
+    let second = world.submit(0, Command::Commit(together(vec![records(ZONE, "set-later", 3)], "f")));
     let third =
-        world.submit(0, Command::Together(together(vec![records(OTHER, "set-last", 3), block("ads.org")], "g")));
+        world.submit(0, Command::Commit(together(vec![records(OTHER, "set-last", 3), block("ads.org")], "g")));
     assert!(!world.done.contains_key(&first));
     let crashed = world.disks[0].clone();
     for _ in 0..10 {

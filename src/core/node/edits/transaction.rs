@@ -10,7 +10,7 @@ use super::{Edits, Expected, applied, refusal};
 use crate::blocking::{BlockingChange, BlockingDraft, ChangeOutcome, CheckedChange, policy_zone};
 use crate::cluster_state::ClusterChange;
 use crate::node::state::NodeState;
-use crate::node::{Applied, CommandError, Declare, Detail, Part, Ticket, Together};
+use crate::node::{Applied, CommandError, Declare, Detail, Part, Ticket, Transaction};
 use crate::replica::{Batch, CatalogDraft, EditMode, EditRequest, EditSource, Staged, ZoneReplica};
 use crate::zone::{Change, Name, Zone, catalog_name, served_serial};
 
@@ -33,15 +33,15 @@ struct Draft<'s> {
 
 impl Edits {
     /// Stages several changes. No zone of them has an edit under way, and neither has the catalog.
-    pub(super) fn stage_together(&mut self, state: &mut NodeState, ticket: Option<Ticket>, together: Together) {
-        if let Some(answer) = state.earlier_set(&together) {
+    pub(super) fn stage_transaction(&mut self, state: &mut NodeState, ticket: Option<Ticket>, transaction: Transaction) {
+        if let Some(answer) = state.earlier_set(&transaction) {
             return self.done(state, ticket, answer);
         }
-        let (source, policies) = (state.signed(&together.source), self.blocking_draft(state));
-        let mut draft = Draft { state, dry_run: together.dry_run, source, staged: Vec::new(), results: Vec::new() };
-        let outcome = draft.stage(&together.parts, policies);
+        let (source, policies) = (state.signed(&transaction.source), self.blocking_draft(state));
+        let mut draft = Draft { state, dry_run: transaction.dry_run, source, staged: Vec::new(), results: Vec::new() };
+        let outcome = draft.stage(&transaction.parts, policies);
         let Draft { mut staged, results, .. } = draft;
-        if outcome.is_err() || together.dry_run {
+        if outcome.is_err() || transaction.dry_run {
             staged.drain(..).for_each(|staged| state.replica.abandon(&staged));
         }
         match outcome {
@@ -76,9 +76,9 @@ impl Edits {
 
 impl NodeState {
     /// The answer if the same request was carried out before.
-    fn earlier_set(&self, together: &Together) -> Option<Result<Applied, CommandError>> {
-        let request = together.source.request.as_ref()?;
-        let zones: BTreeSet<Name> = together.parts.iter().map(Part::zone).chain([catalog_name()]).collect();
+    fn earlier_set(&self, transaction: &Transaction) -> Option<Result<Applied, CommandError>> {
+        let request = transaction.source.request.as_ref()?;
+        let zones: BTreeSet<Name> = transaction.parts.iter().map(Part::zone).chain([catalog_name()]).collect();
         let replica = |zone: &Name| -> Option<&ZoneReplica> {
             if *zone == catalog_name() {
                 self.replica.get(self.replica.catalog_id())
@@ -133,12 +133,12 @@ impl Draft<'_> {
         for part in parts {
             let zone = part.zone();
             let staged = match part {
-                Part::Decide(ClusterChange::Entry(change)) => entries.apply(change).map_err(CommandError::Decision),
-                Part::Decide(ClusterChange::Blocking(change)) if !seen.contains(&zone) => {
+                Part::Config(ClusterChange::Entry(change)) => entries.apply(change).map_err(CommandError::Decision),
+                Part::Config(ClusterChange::Blocking(change)) if !seen.contains(&zone) => {
                     self.decide(change, &zone, &mut policies)
                 }
                 _ if policies.edits(&zone) || !seen.insert(zone.clone()) => Err(CommandError::Twice(zone.clone())),
-                Part::Decide(_) => Err(CommandError::Twice(zone.clone())),
+                Part::Config(_) => Err(CommandError::Twice(zone.clone())),
                 Part::Records { changes, serial, terms, .. } => {
                     let mode = EditMode::OnTerms(terms);
                     self.edit(&zone, changes, mode, *serial, &self.source.clone())
@@ -179,7 +179,7 @@ impl Draft<'_> {
         let (edits, note) =
             entries.finish().map_err(|refused| named(&catalog_name(), CommandError::Decision(refused)))?;
         let is_requested =
-            !edits.is_empty() && parts.iter().any(|part| matches!(part, Part::Decide(ClusterChange::Entry(_))));
+            !edits.is_empty() && parts.iter().any(|part| matches!(part, Part::Config(ClusterChange::Entry(_))));
         catalog.extend(edits);
         if is_requested {
             let detail = Detail { said: vec![ChangeOutcome::Done(format!("{note}\n"))], ..Detail::default() };
