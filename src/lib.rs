@@ -20,3 +20,5 @@ pub mod cluster;
 pub mod config;
 pub mod daemon;
 pub mod features;
+pub mod program;
+pub mod transaction;

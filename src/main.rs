@@ -7,5 +7,5 @@ use std::process::ExitCode;
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
-    grapevine::cli::run(std::env::args_os().collect::<Vec<_>>()).into()
+    grapevine::program::run(std::env::args_os().collect::<Vec<_>>()).into()
 }

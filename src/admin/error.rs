@@ -5,10 +5,12 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use serde::{Deserialize, Serialize};
 
+use super::error_code::ErrorCode;
 use super::remedy::Remedy;
 use crate::node::CommandError;
 use crate::replica::HistoryError;
 use crate::tables::{ChangeRefused, TableError};
+use crate::zone::Name;
 
 /// The error of every release for a route that it does not have. Clients recognise it, so it must not change.
 pub(crate) const UNKNOWN_ROUTE: &str = "no such request; the interface begins at /v1/status";
@@ -18,19 +20,42 @@ pub(crate) const UNKNOWN_ROUTE: &str = "no such request; the interface begins at
 pub(crate) struct ErrorBody {
     /// The problem and its solution.
     pub(crate) error: String,
+    /// The kind of the error, which later releases keep.
+    #[serde(default)]
+    pub(crate) code: ErrorCode,
+    /// The zone or the name that it concerns.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) subject: Option<Name>,
 }
 
-/// An API error.
+/// An API error. Its audience is the caller.
 #[derive(Debug, thiserror::Error)]
 #[error("{message}")]
 pub(crate) struct ApiError {
     status: StatusCode,
+    code: ErrorCode,
+    subject: Option<Name>,
     message: String,
 }
 
 impl ApiError {
+    /// An error with the general code of its status.
     pub(crate) fn new(status: StatusCode, message: impl Into<String>) -> ApiError {
-        ApiError { status, message: message.into() }
+        ApiError { status, code: ErrorCode::of_status(status), subject: None, message: message.into() }
+    }
+
+    pub(crate) fn code(&self) -> ErrorCode {
+        self.code
+    }
+
+    /// The zone or the name that it concerns.
+    pub(crate) fn subject(&self) -> Option<&Name> {
+        self.subject.as_ref()
+    }
+
+    /// The same error with another message.
+    pub(crate) fn saying(self, message: String) -> ApiError {
+        ApiError { message, ..self }
     }
 
     /// The problem and its solution.
@@ -59,6 +84,11 @@ impl ApiError {
     }
 }
 
+/// The refusal of an undo.
+pub(crate) fn not_undone(reason: impl std::fmt::Display) -> ApiError {
+    ApiError::new(StatusCode::CONFLICT, format!("nothing was undone: {reason}"))
+}
+
 impl From<HistoryError> for ApiError {
     fn from(error: HistoryError) -> ApiError {
         match error {
@@ -70,7 +100,11 @@ impl From<HistoryError> for ApiError {
 
 impl From<CommandError> for ApiError {
     fn from(error: CommandError) -> ApiError {
-        ApiError::new(status_of(&error), error.with_remedy())
+        let general = ApiError::new(status_of(&error), error.with_remedy());
+        match ErrorCode::of_refusal(error) {
+            Some((code, subject)) => ApiError { code, subject, ..general },
+            None => general,
+        }
     }
 }
 
@@ -78,6 +112,7 @@ fn status_of(error: &CommandError) -> StatusCode {
     match error {
         CommandError::NoSuchZone(_) | CommandError::NoSuchMember(_) => StatusCode::NOT_FOUND,
         CommandError::ZoneExists(_)
+        | CommandError::SecondaryExists(_)
         | CommandError::HasCluster
         | CommandError::Replaced(_)
         | CommandError::RequestReused { .. }
@@ -113,6 +148,6 @@ fn status_of_change(refused: &ChangeRefused) -> StatusCode {
 
 impl IntoResponse for ApiError {
     fn into_response(self) -> Response {
-        (self.status, Json(ErrorBody { error: self.message })).into_response()
+        (self.status, Json(ErrorBody { error: self.message, code: self.code, subject: self.subject })).into_response()
     }
 }

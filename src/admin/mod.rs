@@ -4,12 +4,15 @@
 //! every user who can open it can do everything. `curl --unix-socket data/grapevine.sock http://localhost/v1/status` uses it.
 //!
 //! An [`ApiRequest`] declares the path and the types of a request once, for the server and for commands. `routes` adds its handler and
-//! the scope that it requires. An error is `{"error": "…"}` with a matching status.
+//! the scope that it requires. An error is `{"error": "…", "code": "…"}` with a matching status.
 
 pub(crate) mod api_request;
+mod assets;
+mod body;
 mod caller;
 pub(crate) mod document;
 mod error;
+mod error_code;
 mod login;
 mod needs;
 mod path_names;
@@ -21,9 +24,12 @@ mod streamed;
 
 pub(crate) use api_request::TIMEOUT;
 pub use api_request::{ApiCall, ApiRequest};
+pub(crate) use assets::{Assets, ConsoleFile, console_file};
+pub(crate) use body::read;
 pub(crate) use caller::{CHANGE_HEADER, Caller, RecordRights};
 pub(crate) use document::openapi_route;
-pub(crate) use error::{ApiError, ErrorBody, UNKNOWN_ROUTE};
+pub(crate) use error::{ApiError, ErrorBody, UNKNOWN_ROUTE, not_undone};
+pub(crate) use error_code::ErrorCode;
 pub(crate) use login::sessions::Sessions;
 pub use login::{Logins, misnamed};
 pub(crate) use needs::Needs;

@@ -1,5 +1,7 @@
 //! The commands that resolve the errors of the core. The core states the fact, and does not know the command line.
 
+use crate::blocking::BlockingRefusal;
+use crate::encryption::LockedUrl;
 use crate::node::CommandError;
 use crate::replica::DropRefused;
 use crate::tables::{ChangeRefused, TableError};
@@ -24,6 +26,12 @@ impl Remedy for CommandError {
                  silent one counts as down after some seconds"
                     .to_owned()
             }
+            CommandError::Shrinks { .. } => {
+                "; if that is meant, repeat it with `--force` (in a request: \"may_shrink\": true)".to_owned()
+            }
+            CommandError::SecondaryExists(zone) => {
+                format!("; `grapevine zone mirror` shows why, and `grapevine zone remove {zone}` removes it")
+            }
             CommandError::HasCluster => "; see `grapevine status`".to_owned(),
             CommandError::Outdated { zone, expected, .. } => format!(
                 ": `grapevine zone log {zone}` shows who changed it, and `grapevine zone diff {zone} {expected}` what; check \
@@ -44,6 +52,33 @@ impl Remedy for CommandError {
             CommandError::Part { reason, .. } => reason.remedy()?,
             _ => return None,
         })
+    }
+}
+
+impl Remedy for BlockingRefusal {
+    fn remedy(&self) -> Option<String> {
+        use BlockingRefusal as Refusal;
+        Some(match self {
+            Refusal::OtherDevice { before, .. } => format!("; first run `grapevine device remove {before}`"),
+            Refusal::NoDevice(_) | Refusal::NoDeviceToForget(_) => "; `grapevine device list` lists all".to_owned(),
+            Refusal::InOtherGroup { group, client } => format!("; first run `grapevine group remove {group} {client}`"),
+            Refusal::NoGroupToRemove(_) => "; `grapevine group list` shows all".to_owned(),
+            Refusal::NoGroup(group) => format!("; make it with `grapevine group set {group} ADDRESS...`"),
+            Refusal::GroupInUse { group, .. } => {
+                format!("; `grapevine group remove {group} --with-lists` removes both")
+            }
+            Refusal::PauseTooShort => "; `grapevine pause --end` ends one".to_owned(),
+            Refusal::NoList(_) => "; `grapevine blocklist list` shows all".to_owned(),
+            Refusal::ListIsOff(list) => format!("; `grapevine blocklist enable {list}` enables it"),
+            Refusal::LockedList(url) => url.remedy()?,
+            _ => return None,
+        })
+    }
+}
+
+impl Remedy for LockedUrl {
+    fn remedy(&self) -> Option<String> {
+        Some(format!(": `grapevine blocklist add {} URL` stores it again", self.list))
     }
 }
 
@@ -72,13 +107,13 @@ impl Remedy for ViewRefusal {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::blocking::BlockingRefusal;
 
     #[test]
     fn a_refused_part_of_a_change_set_keeps_its_remedy() {
-        let reason = Box::new(CommandError::Decision(BlockingRefusal::EmptyGroup("kids".to_owned()).into()));
+        let reason = Box::new(CommandError::Decision(BlockingRefusal::NoList("ads".to_owned()).into()));
         let error = CommandError::Part { zone: "rpz.".parse().expect("a name"), reason };
-        let message = "nothing was changed, because of rpz.: a group needs at least one client; `grapevine group remove kids` removes it";
+        let message =
+            "nothing was changed, because of rpz.: there is no list ads; `grapevine blocklist list` shows all";
         assert_eq!(error.with_remedy(), message);
     }
 }

@@ -30,7 +30,7 @@ pub enum Exit {
 
 impl Exit {
     /// The table for `--help`.
-    pub(super) const HELP: &str = "\
+    pub(crate) const HELP: &str = "\
 Exit codes:
    0  success
    1  failure, such as a failed check or a timeout

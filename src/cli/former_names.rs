@@ -41,7 +41,7 @@ const FORMER_NAMES: &[(&str, &str)] = &[
 const LAST: usize = 1000;
 
 /// Replaces a former name at the start of the arguments, which follow the program's name.
-pub(super) fn translate(args: &[OsString]) -> Vec<OsString> {
+pub(crate) fn translate(args: &[OsString]) -> Vec<OsString> {
     // The table is sorted, so a verb is tried before its noun.
     let translated = FORMER_NAMES.iter().rev().find_map(|(former, current)| {
         let (is_help, rest) = strip_name(args, former)?;
@@ -73,7 +73,7 @@ fn strip_name<'a>(mut args: &'a [OsString], name: &str) -> Option<(bool, &'a [Os
 }
 
 /// Adds a hidden copy of each renamed command, for completions and for the tips after a typing error.
-pub(super) fn add_hidden_copies(root: Command) -> Command {
+pub(crate) fn add_hidden_copies(root: Command) -> Command {
     FORMER_NAMES.iter().fold(root, |root, (former, current)| {
         let command = current.split(' ').try_fold(&root, |noun, word| noun.find_subcommand(word)).cloned();
         let (noun, name) = split_path(former);
@@ -84,7 +84,7 @@ pub(super) fn add_hidden_copies(root: Command) -> Command {
 /// The former names that these arguments list, with their descriptions. Only `[NOUN] --help` lists any.
 ///
 /// Tools that compare releases find all commands that way.
-pub(super) fn listed_by(args: &[OsString]) -> Vec<(&'static str, String)> {
+pub(crate) fn listed_by(args: &[OsString]) -> Vec<(&'static str, String)> {
     let listed = |(former, current): &(&'static str, &str)| {
         let (noun, name) = split_path(former);
         let is_listed = noun.split_whitespace().chain(["--help"]).eq(args.iter().map(OsString::as_os_str));
@@ -94,7 +94,7 @@ pub(super) fn listed_by(args: &[OsString]) -> Vec<(&'static str, String)> {
 }
 
 /// Adds the former verbs to the help that `NOUN --help` is about to print. The entries never run.
-pub(super) fn add_to_help(root: Command, args: &[OsString]) -> Command {
+pub(crate) fn add_to_help(root: Command, args: &[OsString]) -> Command {
     let verbs = listed_by(args);
     let translated = translate(args);
     match &translated[..] {
@@ -108,8 +108,8 @@ pub(super) fn add_to_help(root: Command, args: &[OsString]) -> Command {
 
 #[cfg(test)]
 mod tests {
-    use super::super::args::command;
     use super::*;
+    use crate::program::command;
 
     #[test]
     fn only_the_leading_words_are_translated() {

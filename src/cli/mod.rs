@@ -1,32 +1,34 @@
-//! The command line: argument parsing, exit codes and output. Most commands are in the folders of their features.
+//! The parts that commands share: their definitions, options, exit codes and output. The commands are in the folders of their features.
 //!
 //! Commands print their result to standard output, and everything else to standard error.
 
 mod age;
-mod args;
-mod config;
+mod changes;
 mod confirm;
 mod control;
 mod exit;
-mod former_names;
-mod help;
-mod manual;
+pub(crate) mod former_names;
+pub(crate) mod held;
+mod outcome;
 mod output;
-mod serve;
-mod settings;
+pub(crate) mod settings;
 mod show;
-mod spec;
+pub(crate) mod spec;
 mod table;
-mod version;
 mod zone_arg;
 
 pub(crate) use age::{ago, span};
-pub use args::{parse_and_run, run};
+pub(crate) use changes::{ask_policy, change_policy, change_set, level, parse_timeout, person};
 pub(crate) use confirm::ConfirmArgs;
 pub(crate) use control::{ControlArgs, JsonArgs, ask};
 pub use exit::Exit;
 pub(crate) use exit::{CommandFailure, OrExit};
 pub(crate) use former_names::with_current_name;
+pub(crate) use held::save_is_held;
+pub(crate) use outcome::{
+    exit_of, exit_of_set, outcome, print_edit, print_policy_change, print_set, render_changes, show_policy_change,
+    summary, unsettled, warn_of_missing,
+};
 pub(crate) use output::{Colour, WIDTH, eprint, paint, print, print_json, warn, wrap};
 pub(crate) use show::ShowArgs;
 pub(crate) use spec::{CommandSpec, HelpGroup};

@@ -55,11 +55,11 @@ impl FromArgMatches for Overrides {
 }
 
 /// Reads the configuration.
-pub(super) fn load(overrides: &Overrides) -> Result<Config, CommandFailure> {
+pub(crate) fn load(overrides: &Overrides) -> Result<Config, CommandFailure> {
     Config::load(overrides).map_err(wrong)
 }
 
-pub(super) fn wrong(errors: ConfigErrors) -> CommandFailure {
+pub(crate) fn wrong(errors: ConfigErrors) -> CommandFailure {
     let list: String = errors.0.iter().map(|error| format!("\n  {error}")).collect();
     CommandFailure::say(Exit::Usage, format_args!("the configuration is wrong:{list}"))
 }

@@ -82,19 +82,19 @@ impl CommandSpec {
 }
 
 /// All commands. Nothing depends on the order in which the specs were registered.
-pub(super) struct CommandSet {
+pub(crate) struct CommandSet {
     /// Sorted by path, so a noun precedes its verbs.
     specs: Vec<CommandSpec>,
 }
 
 impl CommandSet {
-    pub(super) fn new(mut specs: Vec<CommandSpec>) -> CommandSet {
+    pub(crate) fn new(mut specs: Vec<CommandSpec>) -> CommandSet {
         specs.sort_by_key(|spec| spec.path);
         CommandSet { specs }
     }
 
     /// Keeps only the top-level command `word` and its verbs, if there is one. Defining all commands takes longer than most run.
-    pub(super) fn narrowed_to(mut self, word: &str) -> CommandSet {
+    pub(crate) fn narrowed_to(mut self, word: &str) -> CommandSet {
         if self.specs.iter().any(|spec| spec.path == word) {
             self.specs.retain(|spec| spec.path.split(' ').next() == Some(word));
         }
@@ -102,7 +102,7 @@ impl CommandSet {
     }
 
     /// Adds all commands to `root`. Panics if a verb's noun is not declared.
-    pub(super) fn attach_to(&self, root: Command) -> Command {
+    pub(crate) fn attach_to(&self, root: Command) -> Command {
         let attach = |root, spec: &CommandSpec| {
             let (noun, name) = split_path(spec.path);
             edit_at(root, noun, |noun| noun.subcommand(spec.command(name)))
@@ -111,7 +111,7 @@ impl CommandSet {
     }
 
     /// The listed top-level commands, in the order of the help.
-    pub(super) fn listed(&self) -> Vec<(HelpGroup, &'static str)> {
+    pub(crate) fn listed(&self) -> Vec<(HelpGroup, &'static str)> {
         let mut specs: Vec<&CommandSpec> = self.specs.iter().filter(|spec| !spec.path.contains(' ')).collect();
         specs.sort_by_key(|spec| (spec.group, !spec.is_leading));
         let grouped = specs.iter().filter_map(|spec| Some((spec.group?, spec.path)));
@@ -119,7 +119,7 @@ impl CommandSet {
     }
 
     /// Runs the spec with the longest path that the command line begins with.
-    pub(super) fn run(&self, matches: &ArgMatches) -> Result<Outcome, clap::Error> {
+    pub(crate) fn run(&self, matches: &ArgMatches) -> Result<Outcome, clap::Error> {
         let selected = self.specs.iter().rev().find_map(|spec| {
             let own = spec.path.split(' ').try_fold(matches, |matches, word| {
                 matches.subcommand().and_then(|(name, below)| (name == word).then_some(below))
@@ -132,12 +132,12 @@ impl CommandSet {
 }
 
 /// Splits a path into its noun, which is empty at the top level, and its last word.
-pub(super) fn split_path(path: &str) -> (&str, &str) {
+pub(crate) fn split_path(path: &str) -> (&str, &str) {
     path.rsplit_once(' ').unwrap_or(("", path))
 }
 
 /// Edits the subcommand at `path`, which must exist.
-pub(super) fn edit_at(command: Command, path: &str, edit: impl FnOnce(Command) -> Command) -> Command {
+pub(crate) fn edit_at(command: Command, path: &str, edit: impl FnOnce(Command) -> Command) -> Command {
     if path.is_empty() {
         return edit(command);
     }
@@ -146,7 +146,7 @@ pub(super) fn edit_at(command: Command, path: &str, edit: impl FnOnce(Command) -
 }
 
 /// Makes a command print its help and fail if no subcommand follows.
-pub(super) fn require_verb(command: Command) -> Command {
+pub(crate) fn require_verb(command: Command) -> Command {
     command.subcommand_required(true).arg_required_else_help(true)
 }
 

@@ -12,8 +12,8 @@ use serde::de::DeserializeOwned;
 
 use super::node_address::{NodeAddress, RemoteServer};
 use crate::admin::{ApiCall, CHANGE_HEADER, ErrorBody, TIMEOUT, UNKNOWN_ROUTE};
-use crate::features::access::Confirmation;
 use crate::host::random;
+use crate::transaction::Confirmation;
 
 /// The maximum response size: a list of a few hundred thousand zones.
 const MAX_ANSWER: usize = 256 << 20;
@@ -162,11 +162,11 @@ impl ControlClient {
 
     fn refusal(&self, status: StatusCode, body: &[u8]) -> ClientError {
         match serde_json::from_slice(body) {
-            Ok(ErrorBody { error }) if error == UNKNOWN_ROUTE => ClientError::Refused {
+            Ok(ErrorBody { error, .. }) if error == UNKNOWN_ROUTE => ClientError::Refused {
                 status: status.as_u16(),
                 message: "the node runs an earlier release without this command; upgrade and restart it".to_owned(),
             },
-            Ok(ErrorBody { error }) => ClientError::Refused { status: status.as_u16(), message: error },
+            Ok(ErrorBody { error, .. }) => ClientError::Refused { status: status.as_u16(), message: error },
             Err(_) => self.broken(format!("status {status}")),
         }
     }

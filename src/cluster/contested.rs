@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::authorship::by;
 use super::edit_index::EditIndex;
-use crate::features::history::{ContestedReport, StatedValue};
+use crate::cluster::{ContestedReport, StatedValue};
 use crate::inquiry::By;
 use crate::master::{rdata_to_text, record_to_text};
 use crate::replica::{LiveStatement, Rival, Standing, StatedRrset};

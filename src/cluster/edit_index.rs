@@ -7,7 +7,7 @@ use super::authorship::by;
 use super::handle::{Cluster, STRIDE};
 use super::members::Answers;
 use crate::admin::ApiError;
-use crate::features::history::BlamedRecord;
+use crate::cluster::BlamedRecord;
 use crate::inquiry::{By, EditId, FindEdits, KnownEdit};
 use crate::master::record_to_text;
 use crate::replica::{ActorId, Authorship, Cause, Dot, HistoryEntry, Standing, VersionVector};

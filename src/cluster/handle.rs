@@ -5,20 +5,16 @@ use std::time::Duration;
 
 use axum::http::StatusCode;
 use tokio::sync::{mpsc, oneshot};
-use tokio::time::{Instant, sleep};
 
-use super::authorship::source_of;
 use super::members::MemberClient;
 use super::served::served;
-use crate::admin::{ApiError, Caller, Remedy};
-use crate::cluster_state::{Decisions, EntryChange};
-use crate::host::wall_ms;
+use crate::admin::{ApiError, Remedy};
+use crate::cluster_state::Decisions;
 use crate::inquiry::ServedZone;
-use crate::node::{Applied, Command, CommandError, ConfigChange, Edit, Inspection, InspectionResult, NodeStatus};
+use crate::node::{Applied, Command, CommandError, Edit, Inspection, InspectionResult, NodeStatus};
 use crate::ports::{CommandRequest, HistoryRequest, InspectionRequest, Published, StatusHandle};
 use crate::replica::{EditSource, HistoryEntry, HistoryPage, HistoryQuery};
-use crate::tables::{Irreversible, RowChange};
-use crate::zone::{Change, Name, catalog_name};
+use crate::zone::{Change, Name};
 
 /// This node's access to the cluster.
 #[derive(Clone, Debug)]
@@ -67,32 +63,11 @@ impl Cluster {
         Arc::clone(self.zones.load().state().decisions())
     }
 
-    /// Submits a command to the node, with this much extra time.
-    pub(crate) async fn carry_out(&self, command: Command, patience: Duration) -> Result<Applied, ApiError> {
-        Ok(self.command(command, patience).await??)
-    }
-
-    /// Submits a command, for a caller that distinguishes the node's errors.
-    pub(crate) async fn command(
-        &self,
-        command: Command,
-        patience: Duration,
-    ) -> Result<Result<Applied, CommandError>, ApiError> {
-        let (reply, result) = oneshot::channel();
-        ask_within(patience, self.commands.send((command, reply)), result).await
-    }
-
-    /// Changes the cluster's configuration.
-    pub(crate) async fn decide_for_all(&self, change: EntryChange, caller: &Caller) -> Result<(), ApiError> {
-        let source = source_of(caller);
-        let decide = ConfigChange { change: change.into(), wait: None, source };
-        self.carry_out(Command::Config(decide), Duration::ZERO).await.map(drop)
-    }
-
-    /// Records a completed command that cannot be undone in the history.
-    pub(crate) async fn record_irreversible(&self, what: String, caller: &Caller) -> Result<(), ApiError> {
-        let change = RowChange::put(&Irreversible { what: what.clone(), at_ms: wall_ms() }).into();
-        self.decide_for_all(change, caller).await.map_err(|error| error.after(&what))
+    /// Submits a command for a client, who does not wait for ever. Changes that clients request go through `crate::transaction`.
+    pub(crate) async fn submit(&self, command: Command) -> Result<Applied, ApiError> {
+        let ((reply, result), longer) =
+            (oneshot::channel(), command.wait().map_or(Duration::ZERO, |wait| wait.timeout));
+        Ok(ask_within(longer, self.commands.send((command, reply)), result).await??)
     }
 
     /// Sends an inspection request to the node.
@@ -160,28 +135,8 @@ impl Cluster {
         *silent = answers.silent;
         silent.is_empty() && answers.replies.iter().all(|(_, there)| *there == Some(version))
     }
-
-    /// Waits until every live member has this node's configuration and list of zones. Returns those that lack them at the end.
-    pub(crate) async fn await_catalog(&self, limit: Duration) -> Vec<String> {
-        let (catalog, end) = (catalog_name(), Instant::now() + limit);
-        loop {
-            let version = served(&self.zones, &catalog);
-            let (status, left) = (self.node_status().await, end.saturating_duration_since(Instant::now()));
-            let replies =
-                self.members.ask_each(&status, |_| ServedZone(catalog.clone()), left.max(LAST_ANSWER_TIME)).await;
-            let behind = replies.into_iter().filter(|it| !it.reply.as_ref().is_ok_and(|there| *there == version));
-            let lagging = Vec::from_iter(behind.map(|it| it.node));
-            if lagging.is_empty() || Instant::now() >= end {
-                return lagging;
-            }
-            sleep(LOOK_AGAIN).await;
-        }
-    }
 }
 
-/// The pause between two requests for the versions of members, and the time that the last one gets.
-const LOOK_AGAIN: Duration = Duration::from_millis(20);
-const LAST_ANSWER_TIME: Duration = Duration::from_millis(200);
 /// How long the node may take for a command. No disk should need as long.
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(30);
 

@@ -4,6 +4,7 @@ use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
 
+use crate::admin::Caller;
 use crate::zone::Name;
 
 /// A problem of the cluster.
@@ -13,6 +14,24 @@ pub struct Notice {
     pub text: String,
     /// The same as data.
     pub problem: Problem,
+}
+
+/// The callers that may see a problem or a warning.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Audience {
+    /// Every caller.
+    #[default]
+    Public,
+    /// Callers with the scope `read`.
+    #[serde(other)]
+    Read,
+}
+
+impl Audience {
+    pub(crate) fn includes(self, caller: &Caller) -> bool {
+        self == Audience::Public || !caller.is_public_reader()
+    }
 }
 
 /// The kind of a problem, with its subject. Times are in milliseconds since 1970.

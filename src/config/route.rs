@@ -21,7 +21,7 @@ pub(super) struct NamedRoute {
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 enum RoutePart {
-    /// The domain and everything below it.
+    /// The domain and its subdomains.
     Domain(Name),
     /// The reverse names of these addresses.
     Network(IpNet),
@@ -55,7 +55,7 @@ impl SettingValue for NamedRoute {
                 .or(Some(format!("write {domain}={upstreams}")));
         };
         if let Some(domain) = part.trim().strip_prefix('.') {
-            return Some(format!("write {domain}={upstreams} for the domain and everything below it"));
+            return Some(format!("write {domain}={upstreams} for the domain and its subdomains"));
         }
         if matches!(upstreams.trim(), "" | "#") {
             return Some(format!("to except {part} from another route, write {part}={DEFAULT}"));
@@ -122,7 +122,7 @@ impl NamedRoute {
                 let text = domain.to_string();
                 if let Some(parent) = text.strip_prefix("*.").and_then(|parent| parent.parse().ok()) {
                     let right = instead(RoutePart::Domain(parent));
-                    return Some(format!("{text} is one name: write {right} for the domain and everything below it"));
+                    return Some(format!("{text} is one name: write {right} for the domain and its subdomains"));
                 }
                 let last = text.trim_end_matches('.').rsplit('.').next().unwrap_or_default();
                 let is_number = !last.is_empty() && last.bytes().all(|byte| byte.is_ascii_digit());

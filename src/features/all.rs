@@ -3,11 +3,11 @@
 use std::sync::{Arc, Weak};
 
 use super::feature::Feature;
-use crate::admin::{ApiRoute, RouteTable, openapi_route};
+use crate::admin::{ApiRoute, Assets, ConsoleFile, RouteTable, openapi_route};
 use crate::cli::CommandSpec;
 use crate::cluster::{Parts, ReportSource, Reports, Responder, Responders, Tasks};
 use crate::config::Config;
-use crate::features::console::{Assets, ConsoleFile};
+use crate::transaction::{Transactions, Validator};
 
 /// One line for each feature.
 const ALL: &[Registration] = &[
@@ -47,7 +47,7 @@ struct Registration {
     create: fn(&mut Parts) -> Created,
 }
 
-type Created = (Arc<dyn Feature>, Weak<dyn ReportSource>);
+type Created = (Arc<dyn Feature>, Weak<dyn ReportSource>, Weak<dyn Validator>);
 
 const fn register<F: Feature>() -> Registration {
     Registration {
@@ -57,8 +57,8 @@ const fn register<F: Feature>() -> Registration {
         responders: |all| F::responders(&mut Responders::new(all)),
         create: |parts| {
             let feature = parts.component::<F>();
-            let source = Arc::downgrade(&feature);
-            (feature, source)
+            let weak = Arc::downgrade(&feature);
+            (feature, weak.clone(), weak)
         },
     }
 }
@@ -70,8 +70,9 @@ impl Features {
     /// Creates all features, and adds them to the parts. No task runs yet.
     pub fn new(parts: &mut Parts) -> Features {
         parts.provide(RouteTable(routes)).provide(Arc::new(Assets::new(console_files())));
-        let (features, sources) = ALL.iter().map(|feature| (feature.create)(parts)).unzip();
+        let (features, sources, validators) = ALL.iter().map(|feature| (feature.create)(parts)).collect();
         parts.component::<Reports>().set_sources(sources);
+        parts.component::<Transactions>().set_validators(validators);
         Features(features)
     }
 

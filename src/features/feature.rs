@@ -1,13 +1,14 @@
 //! The interface through which a feature registers everything that it has.
 
 use std::sync::Arc;
+use std::time::Duration;
 
-use crate::admin::{ApiRoute, Caller};
+use crate::admin::{ApiRoute, Caller, ConsoleFile};
 use crate::cli::CommandSpec;
 use crate::cluster::{ClusterFacts, Component, Gauge, Notices, Parts, ReportSource, Responders, Status, Tasks};
 use crate::config::Config;
-use crate::features::console::ConsoleFile;
 use crate::report::{NodeDetails, NodeReport};
+use crate::transaction::{Diagnostic, Effect, Observed, Validator};
 
 /// One feature. Its state is a [`Component`], which its handlers extract.
 pub(crate) trait Feature: Component {
@@ -48,6 +49,16 @@ pub(crate) trait Feature: Component {
     /// Applies the settings after a reload, or after a change of the cluster's settings.
     fn reconfigure(&self, _config: &Config) {}
 
+    /// Its warnings about a client's change, whichever request has made it. A dry run must have the same.
+    fn warnings(&self, _effect: &Effect<'_>) -> Vec<Diagnostic> {
+        Vec::new()
+    }
+
+    /// Its warnings that need a lookup or another task. `limit` is the rest of the client's wait.
+    fn observed_warnings<'a>(&'a self, _effect: &'a Effect<'a>, _limit: Option<Duration>) -> Observed<'a> {
+        None
+    }
+
     /// Adds its state and its warnings to this node's report, which all members receive.
     fn report(&self, _report: &mut NodeReport, _details: &mut NodeDetails) {}
 
@@ -71,5 +82,15 @@ impl<F: Feature> ReportSource for F {
 
     fn gauges(&self, caller: &Caller) -> Vec<Gauge> {
         Feature::gauges(self, caller)
+    }
+}
+
+impl<F: Feature> Validator for F {
+    fn warnings(&self, effect: &Effect<'_>) -> Vec<Diagnostic> {
+        Feature::warnings(self, effect)
+    }
+
+    fn observed_warnings<'a>(&'a self, effect: &'a Effect<'a>, limit: Option<Duration>) -> Observed<'a> {
+        Feature::observed_warnings(self, effect, limit)
     }
 }

@@ -17,9 +17,11 @@ use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
 use crate::bench::{Ends, admin, answer_all, held, name, node_status, release_barriers, zone};
-use grapevine::features::history::{BLAME, CONFLICTS, ZONE_LOG};
-use grapevine::features::status::STATUS;
-use grapevine::features::zones::{DELETE_ZONE, ZONE, decision_request};
+use grapevine::cluster::BLAME;
+use grapevine::cluster::DELETE_ZONE;
+use grapevine::cluster::STATUS;
+use grapevine::features::history::{CONFLICTS, ZONE_LOG};
+use grapevine::features::zones::{ZONE, decision_request};
 use grapevine::replica::{Cause, HistoryEntry, HistoryPage};
 use grapevine::working_copy::{Decision, HeldFile, HeldOn};
 

@@ -4,8 +4,8 @@ use std::net::IpAddr;
 
 use super::name_buf::NameBuf;
 use super::policies::{Consulted, Policies};
-use super::policy::{NamedRule, PolicyAction, consulted, find, named_rule};
-use crate::blocking::Hours;
+use super::policy::{NamedRule, PolicyAction, consulted, find, named_rule, rule_for_name};
+use crate::blocking::{Hours, PatternAction, PolicyZone};
 use crate::cluster_state::ClusterSnapshot;
 use crate::devices::ClientDevice;
 use crate::zone::{Name, PackedRule};
@@ -46,6 +46,19 @@ impl From<PolicyAction<'_>> for PolicyEffect {
             PolicyAction::Data(_) => PolicyEffect::Replaced,
             PolicyAction::Canary => PolicyEffect::Canary,
         }
+    }
+}
+
+impl PolicyZone {
+    /// The effect of this zone's own rule for a name, whatever the time and the other zones.
+    pub fn effect_on(&self, zones: &ClusterSnapshot, name: &Name) -> Option<PolicyEffect> {
+        let name = NameBuf::of_question(name.as_wire());
+        let by_pattern = || match self.expressions.as_ref()?.find(name.lower())?.action {
+            PatternAction::Allow => Some(PolicyEffect::Allowed),
+            _ => Some(PolicyEffect::Blocked),
+        };
+        let by_name = rule_for_name(zones.get(&self.name)?, &self.part, name.lower());
+        by_name.map(|rule| rule.action().into()).or_else(by_pattern)
     }
 }
 

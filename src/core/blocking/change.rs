@@ -69,6 +69,8 @@ pub enum BlockingChange {
         clients: GroupClients,
         /// Whether the group is exempt from the rules for all clients. `None` leaves it unchanged.
         exempt: Option<bool>,
+        /// Whether clients of other groups move to this one. Otherwise the change is refused.
+        moves_clients: bool,
     },
     /// Removes a group.
     RemoveGroup(String),
@@ -137,6 +139,8 @@ pub struct CheckedChange {
 /// A result of a change. The program adds the command that a user needs next.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ChangeOutcome {
+    /// A sentence to which the program adds the nodes that have the change.
+    Applied(String),
     /// A result that needs no further command, as complete lines.
     Done(String),
     /// This list is new, and not downloaded yet.

@@ -23,7 +23,7 @@ impl BlockingDraft {
         }
         let index = self.clients();
         let (before, shown) = (index.device_name(mark).cloned(), index.shown(mark));
-        let (mut marks, mut said) = match (&before, index.device(name)) {
+        let (mut marks, sentence) = match (&before, index.device(name)) {
             (Some(before), _) if before == name => {
                 return Ok(ChangeTexts::done(String::new(), format!("{name} has that name already\n")));
             }
@@ -35,12 +35,12 @@ impl BlockingDraft {
                 });
             }
             (Some(before), None) => {
-                (index.device(before).unwrap_or_default().to_vec(), format!("{before} is {name} now on all nodes\n"))
+                (index.device(before).unwrap_or_default().to_vec(), format!("{before} is {name} now"))
             }
             (None, Some(known)) => {
-                ([known, std::slice::from_ref(mark)].concat(), format!("{name} is also {shown} now on all nodes\n"))
+                ([known, std::slice::from_ref(mark)].concat(), format!("{name} is also {shown} now"))
             }
-            (None, None) => (vec![mark.clone()], format!("{shown} is {name} on all nodes\n")),
+            (None, None) => (vec![mark.clone()], format!("{shown} is {name}")),
         };
         // The first ones are the oldest.
         marks.drain(..marks.len().saturating_sub(MAX_MARKS));
@@ -54,10 +54,9 @@ impl BlockingDraft {
         index.set_device(name, marks);
         self.move_device_rules(&old, &[GroupMember::Device(name.to_owned())]);
 
-        if !groups.is_empty() {
-            said.push_str(&format!("it stays in the group {}, whatever address it gets\n", groups.join(", ")));
-        }
-        Ok(ChangeTexts::done(format!("device {name}"), said))
+        let stays = format!("it stays in the group {}, whatever address it gets\n", groups.join(", "));
+        let lines = if groups.is_empty() { String::new() } else { stays };
+        Ok(ChangeTexts::applied(format!("device {name}"), sentence, lines))
     }
 
     pub(super) fn forget_device(&mut self, name: &str) -> DraftResult {

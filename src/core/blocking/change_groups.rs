@@ -18,9 +18,16 @@ use crate::text::plural;
 const MAX_PAUSE_S: u64 = 366 * 24 * 3600;
 
 impl BlockingDraft {
-    pub(super) fn set_group(&mut self, name: &str, clients: &GroupClients, exempt: Option<bool>) -> DraftResult {
+    pub(super) fn set_group(
+        &mut self,
+        name: &str,
+        clients: &GroupClients,
+        exempt: Option<bool>,
+        moves_clients: bool,
+    ) -> DraftResult {
         let name = &short_name(name)?[..];
-        if matches!(clients, GroupClients::But { add, .. } if add.is_empty()) {
+        if matches!(clients, GroupClients::But { add, remove } if add.is_empty() && (!remove.is_empty() || exempt.is_some()))
+        {
             self.known_group(name)?;
         }
         if !self.has_group(name) {
@@ -43,26 +50,30 @@ impl BlockingDraft {
         }
         gone.retain(|client| !index.has_client(name, client));
         let count = index.client_count(name);
-        if count == 0 {
-            return refuse(BlockingRefusal::EmptyGroup(name.to_owned()));
-        }
-        let mut kept = added.iter().filter(|client| index.has_client(name, client));
-        if let Some((other, client)) = kept.find_map(|client| index.other_group(name, client)) {
-            let client = index.shown(&client);
-            return refuse(BlockingRefusal::InOtherGroup { group: other.to_string(), client });
+        let mut moved = String::new();
+        for client in &added {
+            while let Some((other, member)) = index.other_group(name, client).filter(|_| index.has_client(name, client))
+            {
+                let (group, client) = (other.clone(), index.shown(&member));
+                if !moves_clients {
+                    return refuse(BlockingRefusal::InOtherGroup { group, client });
+                }
+                index.remove(&group, &member);
+                moved += &format!("{client} has left the group {group}\n");
+            }
         }
         let is_exempt = exempt.unwrap_or(was_exempt);
         index.set_exempt(name, is_exempt);
         let is_new = !existed && matches!(clients, GroupClients::But { .. });
         let has = if is_new { "is new and has" } else { "has" };
-        let lost = losses(&gone, was_exempt && !is_exempt);
-        let mut said = format!("group {name} {has} {} on all nodes\n{lost}", plural(count, "client"));
+        let sentence = format!("group {name} {has} {}", plural(count, "client"));
+        let mut said = moved + &losses(&gone, was_exempt && !is_exempt);
         if existed && is_exempt && !was_exempt {
             said += "it is exempt now, so the rules for all clients do not apply to it\n";
         }
         let zone = group_origin(name).filter(|_| !existed);
         let rules = zone.and_then(|zone| self.zones.get(&zone)).map_or(0, |zone| listed_names(zone).count());
-        let mut texts = ChangeTexts::done(format!("group {name}"), said);
+        let mut texts = ChangeTexts::applied(format!("group {name}"), sentence, said);
         texts.said.extend((rules > 0).then(|| ChangeOutcome::KeptRules(name.to_owned(), rules)));
         Ok(texts)
     }

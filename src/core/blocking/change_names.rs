@@ -78,15 +78,21 @@ impl BlockingDraft {
                 return refuse(BlockingRefusal::NoRule { name: name.clone(), group });
             }
         }
-        let below = if has_domain { ", and everything below" } else { "" };
-        let when = hours.map_or(String::new(), |hours| format!(" {hours}"));
-        let done = match action {
-            Some(ListPurpose::Block) => format!("blocked{whom}{when} on all nodes{below}"),
-            Some(ListPurpose::Allow) => format!("allowed{whom}{when} on all nodes{below}"),
-            None => format!("removed{whom}; the lists decide about them again"),
+        let subdomains = match (has_domain && action.is_some(), names.len()) {
+            (false, _) => "",
+            (true, 1) => " and its subdomains",
+            (true, _) => " and their subdomains",
         };
-        let said = format!("{} {done}\n", plural(names.len(), "name"));
-        Ok(ChangeTexts::done(String::new(), said))
+        let (names, when) = (plural(names.len(), "name"), hours.map_or(String::new(), |hours| format!(" {hours}")));
+        let verb = match action {
+            Some(ListPurpose::Block) => "blocked",
+            Some(ListPurpose::Allow) => "allowed",
+            None => {
+                let lines = format!("{names} removed{whom}; the lists decide about them again\n");
+                return Ok(ChangeTexts::done(String::new(), lines));
+            }
+        };
+        Ok(ChangeTexts::applied(String::new(), format!("{names}{subdomains} {verb}{whom}{when}"), String::new()))
     }
 
     /// Registers a schedule in a policy zone, so that nodes look up its names.

@@ -71,7 +71,7 @@ impl ClientIndex {
         self.memberships.get(member).is_some_and(|groups| groups.contains_key(group))
     }
 
-    /// Another group that has an address of this client, directly or through a named device, and that address.
+    /// Another group that has an address of this client, directly or through a named device, and that member of it.
     pub(super) fn other_group(&self, group: &str, client: &GroupMember) -> Option<(&String, GroupMember)> {
         let marks = match client {
             GroupMember::Device(name) => self.device(name).unwrap_or_default(),
@@ -79,11 +79,8 @@ impl ClientIndex {
         };
         marks.iter().find_map(|mark| {
             let members = [Some(mark.clone()), self.as_device(mark)];
-            let others = members
-                .iter()
-                .flatten()
-                .filter_map(|member| self.memberships.get(member)?.keys().find(|other| *other != group));
-            Some((others.min()?, mark.clone()))
+            let other = |member| Some((self.memberships.get(&member)?.keys().find(|other| *other != group)?, member));
+            members.into_iter().flatten().filter_map(other).min()
         })
     }
 

@@ -166,6 +166,11 @@ impl ClientRules {
         rules
     }
 
+    /// The zones with the rules of groups, and their parts.
+    pub fn group_zones(&self) -> impl Iterator<Item = &PolicyZone> {
+        self.groups.iter().flat_map(|group| &group.own)
+    }
+
     /// Whether there are groups or device rules, so that clients must be identified.
     pub fn differ_by_client(&self) -> bool {
         !self.groups.is_empty() || !self.device_rules.is_empty()

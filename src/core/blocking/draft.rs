@@ -73,6 +73,12 @@ impl ChangeTexts {
     pub(super) fn done(note: String, lines: String) -> ChangeTexts {
         ChangeTexts { note, said: vec![ChangeOutcome::Done(lines)] }
     }
+
+    /// The messages for a change whose result is a [`ChangeOutcome::Applied`], and then these complete lines.
+    pub(super) fn applied(note: String, sentence: String, lines: String) -> ChangeTexts {
+        let lines = (!lines.is_empty()).then_some(ChangeOutcome::Done(lines));
+        ChangeTexts { note, said: [ChangeOutcome::Applied(sentence)].into_iter().chain(lines).collect() }
+    }
 }
 
 pub(super) type DraftResult = Result<ChangeTexts, ChangeRefused>;
@@ -115,7 +121,9 @@ impl BlockingDraft {
             BlockingChange::SwitchList { name, is_off } => self.switch_list(name, *is_off),
             BlockingChange::RefreshLists(names) => self.refresh_lists(names),
             BlockingChange::RemoveList(name) => self.remove_list(name),
-            BlockingChange::SetGroup { name, clients, exempt } => self.set_group(name, clients, *exempt),
+            BlockingChange::SetGroup { name, clients, exempt, moves_clients } => {
+                self.set_group(name, clients, *exempt, *moves_clients)
+            }
             BlockingChange::RemoveGroup(name) => self.remove_group(name),
             BlockingChange::NameDevice { mark, addresses, name } => self.name_device(mark, addresses, name),
             BlockingChange::ForgetDevice(name) => self.forget_device(name),

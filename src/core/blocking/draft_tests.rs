@@ -34,11 +34,24 @@ fn random_change(rng: &mut StdRng) -> BlockingChange {
     match rng.random_range(0..14) {
         0 | 1 => BlockingChange::Names { place, names, action: Some(purpose), hours },
         2 => BlockingChange::Names { place, names, action: None, hours },
-        3 => BlockingChange::SetGroup { name: group, clients: GroupClients::All([add, remove].concat()), exempt },
-        4 | 5 => {
-            BlockingChange::SetGroup { name: group, clients: GroupClients::But { add, remove: Vec::new() }, exempt }
-        }
-        6 => BlockingChange::SetGroup { name: group, clients: GroupClients::But { add, remove }, exempt },
+        3 => BlockingChange::SetGroup {
+            name: group,
+            clients: GroupClients::All([add, remove].concat()),
+            exempt,
+            moves_clients: false,
+        },
+        4 | 5 => BlockingChange::SetGroup {
+            name: group,
+            clients: GroupClients::But { add, remove: Vec::new() },
+            exempt,
+            moves_clients: false,
+        },
+        6 => BlockingChange::SetGroup {
+            name: group,
+            clients: GroupClients::But { add, remove },
+            exempt,
+            moves_clients: false,
+        },
         7 => BlockingChange::RemoveGroup(group),
         8 | 9 => BlockingChange::NameDevice { mark, addresses, name: device },
         10 => BlockingChange::ForgetDevice(device),

@@ -38,6 +38,7 @@ fn kids(add: &[&str], remove: &[&str], exempt: Option<bool>) -> BlockingChange {
         name: "kids".to_owned(),
         clients: GroupClients::But { add: read(add), remove: read(remove) },
         exempt,
+        moves_clients: false,
     }
 }
 

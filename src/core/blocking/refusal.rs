@@ -102,9 +102,6 @@ pub enum BlockingRefusal {
     /// A group would list this unknown device.
     #[error("there is no device {0}")]
     NoDevice(String),
-    /// This group would have no clients.
-    #[error("a group needs at least one client")]
-    EmptyGroup(String),
     /// A client is in another group.
     #[error("the group {group} has {client} already")]
     InOtherGroup {

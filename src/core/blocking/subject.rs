@@ -12,7 +12,7 @@ use crate::zone::{Name, NameError};
 /// A set of names.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Subject {
-    /// This name and everything below it.
+    /// This name and its subdomains.
     Domain(Name),
     /// All names that match a regular expression.
     Matching(String),
@@ -30,7 +30,7 @@ pub enum SubjectError {
         options: String,
     },
     /// It is a wildcard below this name.
-    #[error("write {0}; everything below it is included")]
+    #[error("write {0}; its subdomains are included")]
     Wildcard(String),
     /// Its wildcards are misplaced, or cover a top-level domain.
     #[error("a name with wildcards is like ads-*.example.net, and no whole top-level domain")]
@@ -154,7 +154,7 @@ mod tests {
         let matching = |expression: &str| Ok(Subject::Matching(expression.to_owned()));
         assert_eq!(Subject::read("ads-*.example.net"), matching(r"(^|\.)ads-.*\.example\.net$"));
         assert_eq!(Subject::read("/^ads[0-9]+/"), matching("^ads[0-9]+"));
-        let advice = "write example.net; everything below it is included".to_owned();
+        let advice = "write example.net; its subdomains are included".to_owned();
         assert_eq!(Subject::read("*.example.net").map_err(|error| error.to_string()), Err(advice));
         assert_eq!(Subject::read(r"(\.|^)ads\.example$"), matching(r"(\.|^)ads\.example$"));
         assert_eq!(Subject::read(r"ads\.example"), matching(r"ads\.example"));

@@ -73,6 +73,7 @@ impl Decisions {
         changes.iter().try_for_each(|change| draft.apply(change, zones.get(&change.zone())))?;
         let checked = draft.finish(&mut entries)?;
         let text = |outcome: &ChangeOutcome| match outcome {
+            ChangeOutcome::Applied(sentence) => format!("{sentence}\n"),
             ChangeOutcome::Done(lines) => lines.clone(),
             fact => format!("{fact:?}"),
         };
@@ -130,7 +131,12 @@ fn names(place: ForWhom, names: &[&str], action: Option<ListPurpose>) -> Blockin
 
 pub(crate) fn group(name: &str, clients: &[&str]) -> BlockingChange {
     let clients = clients.iter().map(|client| GroupMember::read(client).expect("a client")).collect();
-    BlockingChange::SetGroup { name: name.to_owned(), clients: GroupClients::All(clients), exempt: None }
+    BlockingChange::SetGroup {
+        name: name.to_owned(),
+        clients: GroupClients::All(clients),
+        exempt: None,
+        moves_clients: false,
+    }
 }
 
 pub(crate) fn list(name: &str, groups: &[&str]) -> BlockingChange {
@@ -216,7 +222,7 @@ fn names_are_blocked_allowed_and_left_to_the_lists_again() {
     let mut decided = Decisions::with("nas.example A 192.0.2.1\n");
     let all = ["ads.example", "ads-*.example.net", "/^x[0-9]/"];
     let block = |action| names(ForWhom::Everybody, &all, action);
-    let blocked = "3 names blocked on all nodes, and everything below\n";
+    let blocked = "3 names and their subdomains blocked\n";
     assert_eq!(decided.make(block(Some(ListPurpose::Block))), blocked);
     assert_eq!(decided.check(&block(Some(ListPurpose::Block))).map(|same| same.0), Ok(Vec::new()));
     let listed = |decided: &Decisions| -> Vec<String> {
@@ -277,25 +283,35 @@ fn a_policy_zone_can_have_any_name() {
 }
 
 #[test]
+fn the_only_client_of_a_group_moves_to_another_and_leaves_it_empty() {
+    let mut decided = Decisions::default();
+    decided.make(group("kids", &["192.0.2.17"]));
+    let clients = GroupClients::But { add: Vec::from_iter(GroupMember::read("192.0.2.17")), remove: Vec::new() };
+    let said = decided.make(BlockingChange::SetGroup { name: "adults".to_owned(), clients, exempt: None, moves_clients: true });
+    assert_eq!(said, "group adults is new and has 1 client\n192.0.2.17 has left the group kids\n");
+    let count = |group| decided.snapshot().state().blocking().group(group).map(|it| it.clients.len());
+    assert_eq!([count("kids"), count("adults")], [Some(0), Some(1)]);
+}
+
+#[test]
 fn groups_have_one_name_in_any_letters() {
     let mut decided = Decisions::default();
-    assert_eq!(decided.make(group("Kids", &["192.0.2.17", "192.0.2.18"])), "group kids has 2 clients on all nodes\n");
+    assert_eq!(decided.make(group("Kids", &["192.0.2.17", "192.0.2.18"])), "group kids has 2 clients\n");
     let said = decided.make(group("kids", &["192.0.2.17"]));
-    assert_eq!(said, "group kids has 1 client on all nodes\nit no longer has 192.0.2.18/32\n");
+    assert_eq!(said, "group kids has 1 client\nit no longer has 192.0.2.18/32\n");
     let of_group = ForWhom::Group("KIDS".to_owned());
     let said = decided.make(names(of_group.clone(), &["games.example"], Some(ListPurpose::Block)));
-    assert_eq!(said, "1 name blocked for the group kids on all nodes, and everything below\n");
+    assert_eq!(said, "1 name and its subdomains blocked for the group kids\n");
     assert!(decided.zones.contains_key(&name("kids.group.")));
 
     let more = |add: &[&str], remove: &[&str]| {
         let read = |all: &[&str]| all.iter().map(|client| GroupMember::read(client).expect("a client")).collect();
         let clients = GroupClients::But { add: read(add), remove: read(remove) };
-        BlockingChange::SetGroup { name: "Kids".to_owned(), clients, exempt: Some(true) }
+        BlockingChange::SetGroup { name: "Kids".to_owned(), clients, exempt: Some(true), moves_clients: false }
     };
     decided.make(more(&["2001:db8::1", "192.0.2.17"], &[]));
     let kids = decided.snapshot().state().blocking().group("kids").cloned().expect("the group");
     assert_eq!((kids.clients.len(), kids.is_exempt), (2, true));
-    assert!(decided.refusal(more(&[], &["2001:db8::1", "192.0.2.17"])).contains("a group needs at least one client"));
     assert_eq!(decided.refusal(more(&[], &["192.0.2.9"])), "192.0.2.9 is not in the group kids");
     decided.make(more(&["198.51.100.0/24"], &[]));
     let part = decided.refusal(more(&[], &["198.51.100.7"]));
@@ -448,7 +464,7 @@ fn a_device_stays_in_its_groups_whatever_it_is_called() {
     let mut decided = Decisions::default();
     decided.make(group("kids", &["192.0.2.17", "198.51.100.0/24"]));
     let said = decided.make(device("00:00:5e:00:53:01", "Kitchen-Tablet", &["192.0.2.17"]));
-    assert!(said.contains("is kitchen-tablet on all nodes\nit stays in the group kids"), "{said}");
+    assert!(said.contains("is kitchen-tablet\nit stays in the group kids"), "{said}");
     assert_eq!(members(&decided, "kids"), ["198.51.100.0/24", "kitchen-tablet"]);
     assert_eq!(
         decided.make(device("00:00:5e:00:53:01", "kitchen-tablet", &[])),
@@ -489,7 +505,7 @@ fn names_and_lists_count_in_some_hours_until_they_are_left_to_the_lists() {
         other => other,
     };
     let said = decided.make(block(&["games.example"], hours));
-    assert_eq!(said, "1 name blocked from 20:00 to 07:00 on weekdays on all nodes, and everything below\n");
+    assert_eq!(said, "1 name and its subdomains blocked from 20:00 to 07:00 on weekdays\n");
     decided.make(block(&["games.example"], None));
     assert!(decided.refusal(block(&["/^x/"], hours)).contains("only names and lists can have hours"));
     let listed = |decided: &Decisions| -> Vec<Option<String>> {

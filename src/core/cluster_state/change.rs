@@ -26,6 +26,11 @@ impl From<EntryChange> for ClusterChange {
 }
 
 impl ClusterChange {
+    /// Whether it can edit both the catalog and the policy zone.
+    pub fn edits_two_zones(&self) -> bool {
+        matches!(self, ClusterChange::Blocking(change) if change.has_rows())
+    }
+
     /// The zone that the change edits.
     pub fn zone(&self) -> Name {
         match self {

@@ -2,12 +2,13 @@
 
 use std::sync::Arc;
 
+use super::transaction::{Part, Transaction};
 use super::wait::{Spread, Wait};
 use crate::blocking::ChangeOutcome;
 use crate::cluster_state::{ClusterChange, EntryChange};
 use crate::replica::{
     CatalogDraft, DropRefused, EditOrigin, EditSource, EditTerms, FileNote, IncarnationId, Rival, VersionHash,
-    WholeSource, ZoneNote,
+    WholeSource,
 };
 use crate::tables::ChangeRefused;
 use crate::zone::{Change, Name, Prerequisite, RecordType, Zone, catalog_name};
@@ -19,10 +20,19 @@ pub enum Command {
     Edit(Edit),
     /// Change records of a zone that exists, as a client asked. The changes apply one after another.
     Direct(DirectEdit),
-    /// Change something that the cluster has decided.
+    /// Change the cluster's configuration.
     Config(ConfigChange),
-    /// Make several changes, also of several zones, as one.
+    /// Make several changes atomically, also of several zones.
     Commit(Transaction),
+    /// Wait until members have stored a zone, or the catalog, as it is on this node.
+    Await {
+        /// The zone's origin.
+        zone: Name,
+        /// Whether the client has just created the zone. Then a concurrent creation is reported.
+        is_created: bool,
+        /// The members to wait for.
+        wait: Wait,
+    },
     /// Create a zone with this content. It begins with the serial in the SOA.
     Create {
         /// The first content.
@@ -113,23 +123,6 @@ pub enum Command {
     },
     /// Change what the nodes themselves note for the whole cluster.
     Configure(Configure),
-    /// Change the notes of outside tools about a zone.
-    Annotate(Annotate),
-}
-
-/// A change of the notes about a zone that exists.
-#[derive(Clone, Debug)]
-pub struct Annotate {
-    /// The zone's origin.
-    pub zone: Name,
-    /// The notes that go.
-    pub remove: Vec<ZoneNote>,
-    /// The notes that are added.
-    pub add: Vec<ZoneNote>,
-    /// Which members to wait for before the answer.
-    pub wait: Option<Wait>,
-    /// Where the request comes from.
-    pub source: EditSource,
 }
 
 /// A change of entries of the catalog that nodes make for themselves: notes, and edits that they have to repeat. What people decide
@@ -142,64 +135,25 @@ pub struct Configure {
     pub source: EditSource,
 }
 
-/// Several changes as one: all are made, or none.
-#[derive(Clone, Debug)]
-pub struct Transaction {
-    /// The changes. Decisions of the cluster apply one after another. Any other change is the only one of its zone.
-    pub parts: Vec<Part>,
-    /// Whether to report what would change, and to change nothing.
-    pub dry_run: bool,
-    /// Where they come from. The request in it identifies the set in the history of each zone.
-    pub source: EditSource,
-}
-
-/// One of several changes.
-#[derive(Clone, Debug)]
-pub enum Part {
-    /// Changes records of a zone that exists.
-    Records {
-        /// The zone.
-        zone: Name,
-        /// The changes, which apply one after another.
-        changes: Vec<Change>,
-        /// A serial that a person wrote.
-        serial: Option<u32>,
-        /// Which RRsets the edit states as a whole, and which serial it expects.
-        terms: EditTerms,
-    },
-    /// Deploys a zone.
-    Declare(Declare),
-    /// Creates a zone.
-    Create(Box<Zone>),
-    /// Undoes the last deletion of a zone. Edits that were concurrent with the deletion follow.
-    Restore(Box<Zone>),
-    /// Deletes a zone on every node.
-    Delete(Name),
-    /// Changes something that the cluster has decided.
-    Config(ClusterChange),
-}
-
 impl Command {
     /// A change of the tables that the node makes by itself.
     pub fn system(change: EntryChange, note: String) -> Command {
         let source = EditSource { note, ..EditSource::new(EditOrigin::System) };
         Command::Config(ConfigChange { change: change.into(), wait: None, source })
     }
-}
 
-impl Part {
-    /// The zone that it changes.
-    pub fn zone(&self) -> Name {
+    /// The members that the answer waits for.
+    pub fn wait(&self) -> Option<Wait> {
         match self {
-            Part::Records { zone, .. } | Part::Delete(zone) => zone.clone(),
-            Part::Declare(declare) => declare.content.origin().clone(),
-            Part::Create(content) | Part::Restore(content) => content.origin().clone(),
-            Part::Config(change) => change.zone(),
+            Command::Direct(DirectEdit { wait, .. })
+            | Command::Config(ConfigChange { wait, .. })
+            | Command::Declare(Declare { wait, .. })
+            | Command::Replace { wait, .. } => *wait,
+            Command::Await { wait, .. } => Some(*wait),
+            _ => None,
         }
     }
-}
 
-impl Command {
     /// The zone that the command concerns. For an import, the first one.
     pub fn zone(&self) -> Name {
         match self {
@@ -211,10 +165,9 @@ impl Command {
             Command::Declare(Declare { content, .. }) | Command::Replace { content, .. } => content.origin().clone(),
             Command::FromFile { command, .. } => command.zone(),
             Command::Note(note) => note.zone.clone(),
-            Command::Configure(_) | Command::Annotate(_) | Command::Forget { .. } | Command::NewCluster => {
-                catalog_name()
-            }
+            Command::Configure(_) | Command::Forget { .. } | Command::NewCluster => catalog_name(),
             Command::Delete { zone, .. }
+            | Command::Await { zone, .. }
             | Command::Drop { zone, .. }
             | Command::Remember { zone, .. }
             | Command::DropOutdated { zone }
@@ -248,6 +201,23 @@ pub struct Declare {
     pub expect: Option<u32>,
     /// Where it comes from.
     pub source: EditSource,
+}
+
+impl Declare {
+    /// A deployment without options, as a part of a transaction.
+    pub fn of(content: Zone) -> Declare {
+        Declare {
+            content: Box::new(content),
+            previous: None,
+            prune: false,
+            may_shrink: false,
+            dry_run: false,
+            wait: None,
+            compared_with: None,
+            expect: None,
+            source: EditSource::new(EditOrigin::Api),
+        }
+    }
 }
 
 /// One atomic edit of one zone.
@@ -295,7 +265,7 @@ pub struct ConfigChange {
 pub struct Detail {
     /// Whether the same request was carried out before. Then nothing was done now.
     pub repeated: bool,
-    /// Whether a declaration created the zone. Then no record is listed.
+    /// Whether the command created the zone. Then no record is listed.
     pub created: bool,
     /// The changes, record by record.
     pub changes: Vec<Change>,
@@ -309,7 +279,7 @@ pub struct Detail {
     pub is_overtaken: bool,
     /// What a typed change has done.
     pub said: Vec<ChangeOutcome>,
-    /// The results of several changes that were made as one, in their order.
+    /// The results of the parts of a transaction, by zone.
     pub parts: Vec<(Name, Applied)>,
 }
 
@@ -346,6 +316,9 @@ pub enum CommandError {
     /// A zone of that name exists already.
     #[error("zone {0} exists already")]
     ZoneExists(Name),
+    /// A secondary zone of that name waits for its first transfer.
+    #[error("{0} is a secondary zone that was not transferred yet")]
+    SecondaryExists(Name),
     /// The node has not read its zone files or not reached its cluster yet.
     #[error("this node is still reading its zone files or looking for its cluster, and takes no edits until then")]
     NotInitialised,
@@ -393,10 +366,8 @@ pub enum CommandError {
         /// The serial served.
         served: u32,
     },
-    /// Somebody has changed a record that the client has seen.
-    #[error(
-        "somebody has changed the {rtype} record of {owner} since you saw it, so nothing was changed: look at it again"
-    )]
+    /// A record that the client has seen was changed.
+    #[error("the {rtype} record of {owner} was changed since you saw it, so nothing was changed: look at it again")]
     Changed {
         /// Its owner.
         owner: Name,
@@ -445,7 +416,7 @@ pub enum CommandError {
     #[error("zone {0} has just changed, so nothing was done; try again")]
     HasChanged(Name),
     /// A set of changes has two of one zone.
-    #[error("zone {0} stands in two of these changes: make them one")]
+    #[error("the request has two changes of zone {0}; combine them")]
     Twice(Name),
     /// One of several changes is refused, so none is made.
     #[error("nothing was changed, because of {zone}: {reason}")]

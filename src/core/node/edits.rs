@@ -28,7 +28,6 @@ use super::state::NodeState;
 use super::wait::Wait;
 use super::{Applied, Command, CommandError, Detail, Effect, PersistId, Severity, Ticket};
 use crate::blocking::{BlockingReader, ChangeOutcome};
-use crate::cluster_state::ClusterChange;
 use crate::node::{ConfigChange, Part, Transaction};
 use crate::replica::{Batch, Changed, EditError, FileNote, StageError, Staged, Stated, Write};
 use crate::report::WriteFailure;
@@ -48,7 +47,7 @@ struct Expected {
     stated: Stated,
     /// What has happened, in words.
     said: Vec<ChangeOutcome>,
-    /// The results of several changes that are made as one.
+    /// The results of the parts of a transaction.
     parts: Vec<PartResult>,
 }
 
@@ -92,11 +91,13 @@ impl Edits {
                 self.file_notes.hold(ticket, note);
                 *command
             }
-            // The catalog and the policy zone change together.
-            (_, Command::Config(ConfigChange { change: ClusterChange::Blocking(change), source, .. }))
-                if change.has_rows() =>
-            {
-                Command::Commit(Transaction { parts: vec![Part::Config(change.into())], dry_run: false, source })
+            (_, Command::Config(ConfigChange { change, source, .. })) if change.edits_two_zones() => {
+                Command::Commit(Transaction::new(vec![Part::Config(change)], source))
+            }
+            (Some(ticket), Command::Await { zone, is_created, wait }) => {
+                let detail = Some(Detail { created: is_created, ..Detail::default() });
+                let expected = Expected { wait: Some(wait), detail, ..Expected::default() };
+                return self.answer_in_detail(state, ticket, &zone, None, expected);
             }
             (_, command) => command,
         };

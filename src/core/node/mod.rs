@@ -50,6 +50,7 @@ mod status;
 mod sync;
 #[cfg(test)]
 pub(crate) mod tests;
+mod transaction;
 mod upkeep;
 mod version_search;
 mod versions;
@@ -58,9 +59,7 @@ mod wire;
 
 use std::time::Duration;
 
-pub use command::{
-    Annotate, Applied, Command, CommandError, Configure, ConfigChange, Declare, Detail, DirectEdit, Edit, Part, Transaction,
-};
+pub use command::{Applied, Command, CommandError, ConfigChange, Configure, Declare, Detail, DirectEdit, Edit};
 pub use event::{Effect, Event, InboundId, PersistId, RequestId, SearchId, Severity, Ticket};
 pub use inspect::{Incarnation, Inspection, InspectionResult, ZoneConflicts};
 pub use no_version::NoVersion;
@@ -69,6 +68,7 @@ pub use node_config::NodeConfig;
 pub use policy_reach::PolicyReach;
 pub use shared_membership::SharedMembership;
 pub use status::{MemberStatus, NodeStatus, ZoneStatus};
+pub use transaction::{Part, Transaction};
 pub use version_search::{SearchResult, VersionSearch};
 pub use wait::{Spread, Wait, WaitFor};
 pub use wire::PROTOCOL;

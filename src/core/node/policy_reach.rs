@@ -1,10 +1,10 @@
-//! The local files and the other zones that a command names in the policy zone. They take rights of their own.
+//! The local files and the other zones that a transaction names in the policy zone. They take rights of their own.
 
 use std::collections::BTreeSet;
 
-use super::{Command, ConfigChange, Declare, DirectEdit, Part};
+use super::{Declare, Part, Transaction};
 use crate::blocking::{
-    BlockingChange, Group, POLICY_ZONE, Subscription, file_of, group_origin, list_origin, zone_of_removed,
+    BlockingChange, Group, Subscription, file_of, group_origin, list_origin, policy_zone, zone_of_removed,
 };
 use crate::cluster_state::{ClusterChange, EntryChange};
 use crate::tables::{PolicyRecord, Tables};
@@ -19,41 +19,17 @@ pub struct PolicyReach {
     pub subscribed: BTreeSet<String>,
     /// The zones of the groups and lists that it names.
     pub zones: BTreeSet<Name>,
-    /// Whether the command only reports its changes.
-    pub is_dry_run: bool,
 }
 
-impl Command {
-    /// `None` if the command does not edit the policy zone.
+impl Transaction {
+    /// `None` if it does not edit the policy zone.
     pub fn policy_reach(&self, tables: &Tables) -> Option<PolicyReach> {
-        let policy_zone: Name = POLICY_ZONE.parse().expect("a name");
+        let is_edit = |part: &&Part| part.zone() == policy_zone() && !matches!(part, Part::Delete(_));
+        let mut parts = self.parts.iter().filter(is_edit).peekable();
+        parts.peek()?;
         let mut reach = PolicyReach::default();
-        match self {
-            Command::Commit(transaction) => {
-                let mut parts = transaction.parts.iter().filter(|part| part.zone() == policy_zone).peekable();
-                parts.peek()?;
-                parts.for_each(|part| reach.add_part(part));
-                for part in &transaction.parts {
-                    if let Part::Config(ClusterChange::Entry(change)) = part {
-                        reach.add_rows(change, tables);
-                    }
-                }
-                reach.is_dry_run = transaction.dry_run;
-            }
-            _ if self.zone() != policy_zone => return None,
-            Command::Edit(edit) => reach.add_changes(&edit.changes),
-            Command::Direct(DirectEdit { edit, dry_run, .. }) => {
-                reach.add_changes(&edit.changes);
-                reach.is_dry_run = *dry_run;
-            }
-            Command::Declare(Declare { content, dry_run, .. }) | Command::Replace { content, dry_run, .. } => {
-                reach.add_zone(content);
-                reach.is_dry_run = *dry_run;
-            }
-            Command::Create { content, .. } => reach.add_zone(content),
-            Command::Config(ConfigChange { change, .. }) => reach.add_decision(change),
-            _ => {}
-        }
+        parts.for_each(|part| reach.add_part(part));
+        self.parts.iter().filter_map(Part::entry_change).for_each(|change| reach.add_rows(change, tables));
         Some(reach)
     }
 }
@@ -62,11 +38,12 @@ impl PolicyReach {
     fn add_part(&mut self, part: &Part) {
         match part {
             Part::Records { changes, .. } => self.add_changes(changes),
+            Part::Update(update) => self.add_changes(&update.changes),
             Part::Declare(Declare { content, .. }) | Part::Create(content) | Part::Restore(content) => {
                 self.add_zone(content)
             }
             Part::Config(change) => self.add_decision(change),
-            Part::Delete(_) => {}
+            Part::Delete(_) | Part::Notes { .. } => {}
         }
     }
 

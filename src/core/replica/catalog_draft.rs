@@ -4,11 +4,12 @@
 use std::collections::BTreeSet;
 
 use super::catalog::change_catalog_notes;
-use super::notes::remove_notes;
+use super::notes::{change_notes, remove_notes};
 use super::state::ZoneState;
 use super::zone_replica::ZoneReplica;
 use super::{
     ActorId, Catalog, EditMode, EditRequest, EditSource, ListedZone, NoteKind, Replica, StageError, Staged, Stub,
+    ZoneNote,
 };
 use crate::zone::{Change, Name, Zone};
 
@@ -59,6 +60,11 @@ impl CatalogDraft {
     /// Adds changes of rows or observations.
     pub fn extend(&mut self, changes: Vec<Change>) {
         self.changes.extend(changes);
+    }
+
+    /// Adds a change of the notes of external tools about a zone.
+    pub fn change_notes(&mut self, origin: &Name, remove: &[ZoneNote], add: &[ZoneNote]) {
+        self.changes.extend(change_notes(origin, remove, add));
     }
 
     /// Says in the history what the changes do.

@@ -43,6 +43,8 @@ pub struct Stated {
     pub rrsets: BTreeMap<(Name, RecordType), StatedRrset>,
     /// All RRsets of a declared zone.
     pub zone: Option<Zone>,
+    /// Whether the edit is the retry of an earlier one. Then edits that had seen it are no rivals.
+    pub is_retry: bool,
 }
 
 impl Stated {
@@ -100,7 +102,7 @@ impl ZoneState {
             let statement = StatedRrset::new(&owner, rtype, Some(ttl), rdatas.into_iter());
             ((owner, rtype), statement)
         });
-        Stated { version: self.version().clone(), rrsets: rrsets.collect(), zone: None }
+        Stated { version: self.version().clone(), rrsets: rrsets.collect(), ..Stated::default() }
     }
 }
 
@@ -145,7 +147,7 @@ impl ZoneReplica {
     pub fn rivals(&self, stated: &Stated) -> Vec<Rival> {
         let since = self.delta(&stated.version).unwrap_or_default();
         let mut found: BTreeMap<(Name, RecordType), Rival> = BTreeMap::new();
-        for batch in since {
+        for batch in since.into_iter().filter(|batch| !stated.is_retry || !batch.deps.includes(&stated.version)) {
             for other in batch.statements() {
                 if let Some(own) = stated.contradicted_by(&other) {
                     let made = Authorship::by(&batch);

@@ -7,14 +7,12 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::notes::change_notes;
 use super::replica::{check_content, check_receivable};
 use super::scratch::Scratch;
 use super::state::ZoneState;
 use super::zone_replica::ZoneReplica;
 use super::{
     ActorId, Batch, Changed, EditError, EditMode, EditRequest, EditSource, EditTerms, IncarnationId, Replica, Write,
-    ZoneNote,
 };
 use crate::zone::{Name, Zone, serial_gt, served_serial};
 
@@ -194,24 +192,6 @@ impl Replica {
         let changes = self.catalog().delist(origin, self.stub_at(origin, serial));
         let source = EditSource { note: format!("serial of deleted zone {origin}"), ..source.clone() };
         let request = EditRequest { changes: &changes, serial: None, source: &source, mode: EditMode::Unordered };
-        self.stage_catalog(&request, actor, wall_ms)
-    }
-
-    /// Stages a change of the notes of outside tools about a zone.
-    pub fn stage_notes(
-        &mut self,
-        origin: &Name,
-        remove: &[ZoneNote],
-        add: &[ZoneNote],
-        source: &EditSource,
-        actor: ActorId,
-        wall_ms: u64,
-    ) -> Result<Staged, StageError> {
-        if self.catalog().of(origin).next().is_none() {
-            return Err(StageError::Edit(EditError::Invalid(format!("there is no zone {origin}"))));
-        }
-        let changes = change_notes(origin, remove, add);
-        let request = EditRequest { changes: &changes, mode: EditMode::Unordered, serial: None, source };
         self.stage_catalog(&request, actor, wall_ms)
     }
 

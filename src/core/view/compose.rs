@@ -11,6 +11,12 @@ use crate::zone::{
     ADDRESS_FAMILY, Name, NameEntry, Rdata, RecordType, Rrset, RrsetBuf, Soa, Zone, serial_gt, type_bitmap,
 };
 
+/// The unsigned zone that a view would have with this overlay.
+pub fn preview(base: Option<&Arc<Zone>>, overlay: &Arc<Zone>) -> Arc<Zone> {
+    let soa = base.filter(|_| overlay.inherits_soa()).unwrap_or(overlay).soa().clone();
+    Composition::new(base.map(Base::new).as_ref(), overlay, (soa, overlay.serial()), None).zone
+}
+
 /// A derived base zone, with a scan that its views share.
 pub(super) struct Base {
     pub(super) zone: Arc<Zone>,

@@ -15,7 +15,7 @@ mod table;
 mod tests;
 mod update;
 
-pub use compose::differences;
+pub use compose::{differences, preview};
 pub use negative_ttl::negative_ttl_changes;
 pub use networks::Views;
 pub use prerequisites::overlay_prerequisites;

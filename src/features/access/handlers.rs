@@ -4,17 +4,16 @@ use axum::Json;
 use axum::body::Bytes;
 use axum::extract::State;
 use axum::http::StatusCode;
-use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use super::revocation::Confirmation;
 use super::state::Ctx;
 use crate::access::{AccessRule, Rule, RuleError, TsigKey};
 use crate::admin::api_request::{ApiRequest, get, post_body};
-use crate::admin::{ApiError, Caller};
+use crate::admin::{ApiError, Caller, read};
 use crate::cluster_state::EntryChange;
 use crate::host::random;
 use crate::tables::RowChange;
+use crate::transaction::{ALL_MEMBERS, Confirmation};
 use crate::zone::Name;
 
 /// A TSIG key with its secret.
@@ -75,7 +74,7 @@ pub(crate) async fn add_keys(
     State(shared): Ctx,
     caller: Caller,
     body: Bytes,
-) -> Result<Json<Vec<SharedKey>>, ApiError> {
+) -> Result<(Confirmation, Json<Vec<SharedKey>>), ApiError> {
     let request: AddKeys = read(&body)?;
     let bad = |message: String| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message);
     let mut keys = Vec::new();
@@ -90,8 +89,7 @@ pub(crate) async fn add_keys(
         keys.push(TsigKey::generate(name, algorithm.transpose()?, random()));
     }
     let added = keys.iter().map(SharedKey::from).collect();
-    shared.cluster.decide_for_all(EntryChange::AddKeys(keys), &caller).await?;
-    Ok(Json(added))
+    Ok((shared.transactions.commit_config(&caller, EntryChange::AddKeys(keys), ALL_MEMBERS).await?, Json(added)))
 }
 
 pub(crate) const REMOVE_TSIG_KEY: ApiRequest<Name, ()> = post_body("/v1/tsig/remove", "Remove a TSIG key");
@@ -115,20 +113,21 @@ pub(crate) async fn rules(State(shared): Ctx) -> Json<Vec<String>> {
 
 pub(crate) const ADD_RULE: ApiRequest<String, AddedRule> = post_body("/v1/access/add", "Add a rule");
 
-pub(crate) async fn add_rule(State(shared): Ctx, caller: Caller, body: Bytes) -> Result<Json<AddedRule>, ApiError> {
+pub(crate) async fn add_rule(
+    State(shared): Ctx,
+    caller: Caller,
+    body: Bytes,
+) -> Result<(Confirmation, Json<AddedRule>), ApiError> {
     let rule = parse_rule(&read::<String>(&body)?)?;
-    shared.cluster.decide_for_all(EntryChange::add_rule(&rule), &caller).await?;
+    let members = shared.transactions.commit_config(&caller, EntryChange::add_rule(&rule), ALL_MEMBERS).await?;
     let key = rule.key().filter(|name| shared.cluster.decisions().key(name).is_none());
     let zones = shared.cluster.zones.load();
     let exists = |zone: &Name| zones.get(zone).is_some();
     let zone = rule.zone().filter(|zone| !exists(zone) && !zone.in_view(rule.view()).is_ok_and(|it| exists(&it)));
     let view = rule.view().filter(|view| zones.views().position(view).is_none()).map(|view| format!("view {view}"));
     let missing = key.map(|key| format!("key {key}")).into_iter().chain(zone.map(|zone| format!("zone {zone}")));
-    Ok(Json(AddedRule {
-        rule: rule.to_string(),
-        missing: missing.chain(view).collect(),
-        warning: rule.warning(&zones.ordinary_origins()),
-    }))
+    let (missing, warning) = (missing.chain(view).collect(), rule.warning(&zones.ordinary_origins()));
+    Ok((members, Json(AddedRule { rule: rule.to_string(), missing, warning })))
 }
 
 pub(crate) const REMOVE_RULE: ApiRequest<String, String> = post_body("/v1/access/remove", "Remove a rule");
@@ -140,18 +139,6 @@ pub(crate) async fn remove_rule(
 ) -> Result<(Confirmation, Json<String>), ApiError> {
     let rule = parse_rule(&read::<String>(&body)?)?;
     Ok((shared.revoke(RowChange::remove::<Rule>(&rule.to_string()).into(), &caller).await?, Json(rule.to_string())))
-}
-
-/// Parses a JSON request body.
-pub(crate) fn read<T: DeserializeOwned>(body: &[u8]) -> Result<T, ApiError> {
-    // An optional body may be left out. For a required one, the error below describes the empty body.
-    if body.trim_ascii().is_empty()
-        && let Ok(absent) = serde_json::from_str("null")
-    {
-        return Ok(absent);
-    }
-    serde_json::from_slice(body)
-        .map_err(|error| ApiError::new(StatusCode::BAD_REQUEST, format!("malformed request: {error}")))
 }
 
 fn parse_rule(text: &str) -> Result<AccessRule, ApiError> {

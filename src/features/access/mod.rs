@@ -9,7 +9,6 @@ mod state;
 
 pub(crate) use commands::revocation::{report_unconfirmed, revoke};
 pub use credentials::{CredentialsReport, LastUse, MadeBy, RefusedReport, SilentMember};
-pub(crate) use handlers::{ADD_RULE, ADD_TSIG_KEYS, REMOVE_RULE, REMOVE_TSIG_KEY, RULES, TSIG_KEYS, read};
+pub(crate) use handlers::{ADD_RULE, ADD_TSIG_KEYS, REMOVE_RULE, REMOVE_TSIG_KEY, RULES, TSIG_KEYS};
 pub use handlers::{AddKeys, AddedRule, SharedKey};
-pub use revocation::Confirmation;
 pub(crate) use state::AccessFeature;

@@ -5,13 +5,11 @@
 //! notified directly, and then refuses the credential from memory.
 
 use std::collections::BTreeSet;
-use std::convert::Infallible;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
-use axum::response::{IntoResponseParts, ResponseParts};
+use axum::http::StatusCode;
 use futures_util::future::join_all;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -26,6 +24,7 @@ use crate::inquiry::{ApplyRevocations, StoreRemoval};
 use crate::node::{Command, CommandError, ConfigChange, MemberStatus, NodeStatus};
 use crate::replica::{EditOrigin, EditSource};
 use crate::tables::{ChangeRefused, TableError};
+use crate::transaction::Confirmation;
 
 /// How long this node's disk may take before another member is asked to store a revocation.
 const DISK_TIME: Duration = Duration::from_secs(10);
@@ -38,75 +37,26 @@ const AGAIN: Duration = Duration::from_millis(20);
 /// The pause between two attempts to store logouts.
 const LOGOUT_PAUSE: Duration = Duration::from_secs(5);
 
-/// The response headers with comma-separated member names.
-const CONFIRMED: HeaderName = HeaderName::from_static("x-grapevine-confirmed");
-const PENDING: HeaderName = HeaderName::from_static("x-grapevine-pending");
-const DOWN: HeaderName = HeaderName::from_static("x-grapevine-down");
-
-/// The members that have and have not confirmed a revocation. All lists are empty if nothing was revoked.
-///
-/// It is sent in headers, because released clients expect the bodies of these responses to be `null` or a string.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Confirmation {
-    /// The number of members that refuse the credential, including this one.
-    pub confirmed: usize,
-    /// The live members that did not confirm in time, or cannot store the revocation.
-    pub pending: Vec<String>,
-    /// The members that are down or stopped.
-    pub down: Vec<String>,
-}
-
-impl Confirmation {
-    /// Reads the headers of a response.
-    pub(crate) fn read(headers: &HeaderMap) -> Confirmation {
-        let text = |name| headers.get(name).and_then(|value| value.to_str().ok());
-        let names = |name| text(name).into_iter().flat_map(|names| names.split(", ")).map(str::to_owned).collect();
-        let confirmed = text(CONFIRMED).and_then(|count| count.parse().ok()).unwrap_or_default();
-        Confirmation { confirmed, pending: names(PENDING), down: names(DOWN) }
-    }
-
-    /// The members that may still accept the credential.
-    pub fn unconfirmed(&self) -> Option<String> {
-        let names = [&self.pending[..], &self.down].concat().join(", ");
-        (!names.is_empty()).then_some(names)
-    }
-}
-
-impl IntoResponseParts for Confirmation {
-    type Error = Infallible;
-
-    fn into_response_parts(self, mut parts: ResponseParts) -> Result<ResponseParts, Infallible> {
-        if self.confirmed > 0 {
-            parts.headers_mut().insert(CONFIRMED, self.confirmed.into());
-        }
-        for (header, names) in [(PENDING, self.pending), (DOWN, self.down)] {
-            let names = HeaderValue::try_from(names.join(", ")).ok().filter(|names| !names.is_empty());
-            parts.headers_mut().extend(names.map(|names| (header, names)));
-        }
-        Ok(parts)
-    }
-}
-
 impl AccessFeature {
     /// Makes a change that can revoke credentials or sessions.
     pub(crate) async fn revoke(&self, change: EntryChange, caller: &Caller) -> Result<Confirmation, ApiError> {
         let mut revocations = change.revocations(&self.cluster.zones.load());
         let Some(removal) = change.as_removal() else {
-            self.cluster.decide_for_all(change, caller).await?;
+            self.transactions.commit_config(caller, change, None).await?;
             return Ok(self.confirm(revocations).await);
         };
         // This node's disk may be slow. But a user with a new entry should not lack one meanwhile.
         if !matches!(removal, Removal::UserEntry { .. }) {
             self.cluster.zones.revoke(&revocations);
         }
-        let mut storing = pin!(timeout(DISK_TIME, self.cluster.decide_for_all(change, caller)));
+        let mut storing = pin!(timeout(DISK_TIME, self.transactions.commit_config(caller, change, None)));
         let stored = match timeout(STORE_TIME, &mut storing).await {
             Ok(stored) => stored,
             // The other members must not wait for a slow disk or a long edit either.
             Err(_) => tokio::join!(storing, self.confirm(revocations.clone())).0,
         };
         let refusal = match stored {
-            Ok(Ok(())) => return Ok(self.confirm(revocations).await),
+            Ok(Ok(_)) => return Ok(self.confirm(revocations).await),
             Ok(Err(refusal)) => refusal,
             Err(_) => {
                 let message = format!("this node has not stored the revocation within {} s", DISK_TIME.as_secs());

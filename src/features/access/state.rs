@@ -6,9 +6,11 @@ use axum::extract::State;
 
 use crate::audit::AuditJournal;
 use crate::cluster::{Cluster, Component, Parts};
+use crate::transaction::Transactions;
 
 pub(crate) struct AccessFeature {
     pub(super) cluster: Cluster,
+    pub(super) transactions: Arc<Transactions>,
     pub(super) audit: Arc<AuditJournal>,
 }
 
@@ -16,6 +18,6 @@ pub(super) type Ctx = State<Arc<AccessFeature>>;
 
 impl Component for AccessFeature {
     fn new(parts: &mut Parts) -> AccessFeature {
-        AccessFeature { cluster: parts.get(), audit: parts.get() }
+        AccessFeature { cluster: parts.get(), transactions: parts.component(), audit: parts.get() }
     }
 }

@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
-use std::time::Duration;
 
 use super::notices::{MAX_TOLD, zone_remarks};
 use crate::admin::ApiError;
@@ -45,7 +44,7 @@ pub(crate) async fn adopt_aliases(cluster: &Cluster, origin: &Name) -> Result<Ve
     let edits = [(observations, EditSource::observation()), (changes, EditSource::adopted_aliases())];
     for (changes, source) in edits.into_iter().filter(|(changes, _)| !changes.is_empty()) {
         let edit = Edit { zone: origin.clone(), changes, serial: None, source };
-        cluster.carry_out(Command::Edit(edit), Duration::ZERO).await?;
+        cluster.submit(Command::Edit(edit)).await?;
     }
     warnings.extend(flattened(cluster, &zone).await?);
     let zones = cluster.zones.load();

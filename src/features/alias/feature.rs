@@ -1,6 +1,10 @@
 //! Registers ALIAS records.
 
 use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::FutureExt;
+use futures_util::future::join_all;
 
 use super::jobs::{AliasCleanupJob, AliasJob};
 use super::state::AliasFeature;
@@ -9,6 +13,7 @@ use crate::admin::Caller;
 use crate::cluster::{ClusterFacts, Gauge, Notices, Parts, Problem, Status, Tasks};
 use crate::config::Config;
 use crate::features::Feature;
+use crate::transaction::{Effect, Observed};
 
 impl Feature for AliasFeature {
     fn start(self: Arc<Self>, _: &Config, _: &mut Parts, tasks: &mut Tasks) {
@@ -19,6 +24,15 @@ impl Feature for AliasFeature {
 
     fn gauges(&self, caller: &Caller) -> Vec<Gauge> {
         vec![self.alias_gauge(caller)]
+    }
+
+    fn observed_warnings<'a>(&'a self, effect: &'a Effect<'a>, limit: Option<Duration>) -> Observed<'a> {
+        // A client that does not wait may have many zones to deploy.
+        let edits = effect
+            .edits
+            .iter()
+            .filter(|edit| !effect.dry_run && edit.zone.has_aliases() && (limit.is_some() || !edit.is_deployed));
+        Some(Box::pin(join_all(edits.map(|edit| self.await_aliases(edit, limit))).map(|all| all.concat())))
     }
 
     fn notices(&self, _: &Status, _: &ClusterFacts, notices: &mut Notices) {

@@ -11,11 +11,11 @@ use crate::admin::Caller;
 use crate::cluster::Gauge;
 use crate::cluster_state::ClusterSnapshot;
 use crate::host::unix_time;
-use crate::node::Applied;
 use crate::observation::{AliasObservation, AliasTarget, NameAddresses};
 use crate::replica::following_zones;
 use crate::text::span;
-use crate::zone::{Alias, Change, Name, RecordType, Zone, ZoneSet, lua_warning};
+use crate::transaction::{Diagnostic, WarningCode, ZoneEffect};
+use crate::zone::{Alias, Name, RecordType, Zone, ZoneSet, lua_warning};
 
 /// The maximum number of names reported per zone.
 pub(super) const MAX_TOLD: usize = 20;
@@ -146,19 +146,11 @@ impl AliasFeature {
     }
 
     /// Waits until the aliases that an edit has added have their addresses. Returns the problems of the others.
-    pub(crate) async fn await_aliases(&self, origin: &Name, applied: &Applied, is_dry_run: bool) -> Vec<String> {
-        let changes = applied.detail.iter().filter(|_| !is_dry_run).flat_map(|detail| &detail.changes);
-        let owner = |change: &Change| match change {
-            Change::Add(record) if record.rtype == RecordType::ALIAS => Some(record.owner.clone()),
-            _ => None,
-        };
-        let mut added: BTreeSet<Name> = changes.filter_map(owner).collect();
-        if !is_dry_run && applied.detail.as_ref().is_some_and(|detail| detail.created) {
-            added.extend(
-                self.cluster.zones.load().get(origin).iter().flat_map(|zone| zone.aliases()).map(|it| it.owner),
-            );
-        }
-        let began = Instant::now();
+    pub(super) async fn await_aliases(&self, edit: &ZoneEffect<'_>, limit: Option<Duration>) -> Vec<Diagnostic> {
+        let added = edit.added().into_iter().filter(|record| record.rtype == RecordType::ALIAS).map(|it| it.owner);
+        let of_new_zone = edit.is_created.then(|| edit.zone.aliases()).into_iter().flatten().map(|it| it.owner);
+        let (origin, added) = (edit.zone.origin(), BTreeSet::from_iter(added.chain(of_new_zone)));
+        let end = Instant::now() + limit.map_or(LOOK_TIME, |limit| limit.min(LOOK_TIME));
         loop {
             let zones = self.cluster.zones.load().zones().clone();
             let Some(zone) = zones.get(origin).filter(|zone| !added.is_empty() && !zone.is_signed()) else {
@@ -170,7 +162,7 @@ impl AliasFeature {
                 let observation = zone.alias_observation(&alias).filter(|it| it.target == alias.target);
                 observation.is_none_or(|it| it.state == AliasTarget::Answers && !has_address(zone, owner))
             };
-            if began.elapsed() < LOOK_TIME && added.iter().any(|owner| is_open(&owner)) {
+            if Instant::now() < end && added.iter().any(|owner| is_open(&owner)) {
                 sleep(LOOK_AGAIN).await;
                 continue;
             }
@@ -179,7 +171,7 @@ impl AliasFeature {
                     alias_at(owner).and_then(|it| self.alias_problem(&zones, zone, &it, &zone.alias_observation(&it)?));
                 problem.unwrap_or_else(|| format!("{owner} has no address yet; `grapevine status` warns if that lasts"))
             });
-            return told.take(MAX_TOLD).collect();
+            return WarningCode::UnresolvedAlias.about(origin, told.take(MAX_TOLD));
         }
     }
 }

@@ -1,52 +1,27 @@
 //! Handlers that change blocking: names, lists, groups and pauses.
 //!
-//! The node validates each change when it makes the edit. This module converts requests to typed changes, and adds to
-//! the responses what only this layer knows.
+//! They translate requests into typed changes, which the node validates when it makes the edit.
 
-use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr};
-use std::time::Duration;
 
-use axum::Json;
 use axum::body::Bytes;
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
 
-use crate::admin::{ApiError, Caller, parse_origin};
-use crate::blocking::{
-    BlockingChange, ForWhom, GroupClients, ListPurpose, Subject, checked_source, device_rules, new_policy_zone,
-    policy_zone, zone_of_removed,
-};
-use crate::cluster::{blocking, source_of};
-use crate::features::access::read;
-use crate::features::explain::reason;
-use crate::features::zones::{Edited, Saves, answer, parse_wait, report, who};
-
-use super::messages::result_message;
+use super::messages::reason;
 use super::state::{BlockingFeature, Ctx};
-use crate::admin::Remedy;
 use crate::admin::api_request::{ApiRequest, post_body};
-use crate::blocking::{BlockingRefusal, Hours, POLICY_ZONE, Schedule, group_of};
+use crate::admin::{ApiError, Caller, ErrorCode, Remedy, parse_origin, read};
+use crate::blocking::{
+    BlockingChange, BlockingRefusal, ForWhom, GroupClients, Hours, ListPurpose, POLICY_ZONE, Schedule, Subject,
+    checked_source, group_of, group_origin, is_generated,
+};
+use crate::cluster::blocking;
 use crate::devices::DeviceIndex;
-use crate::node::{Command, CommandError, ConfigChange, Declare, Part, Transaction, Wait, WaitFor};
-use crate::replica::{EditOrigin, EditSource};
-use crate::tables::ChangeRefused;
+use crate::node::Part;
+use crate::transaction::{ChangeOptions, Edited, EditedResponse, respond};
 use crate::zone::Name;
-
-/// The options of a change.
-#[derive(Clone, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
-#[serde(default, deny_unknown_fields)]
-pub(crate) struct ChangeOptions {
-    /// The members to wait for: `local`, `quorum` or `all`.
-    pub wait: Option<String>,
-    /// How long to wait, as `10s` or `2m`.
-    pub timeout: Option<String>,
-    /// The author, for the zone's history.
-    pub who: Option<String>,
-    /// The reason, for the zone's history.
-    pub note: Option<String>,
-}
 
 /// Names to block, allow or unblock.
 #[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
@@ -132,8 +107,6 @@ pub struct PauseRequest {
     pub group: Option<String>,
 }
 
-pub(crate) type ChangeAnswer = Result<(StatusCode, Json<Edited>), ApiError>;
-
 pub(crate) const BLOCK: ApiRequest<NamesRequest, Edited> = post_body(
     "/v1/zones/{origin}/block",
     "Block names: for all clients in the zone rpz, and for those of a group in GROUP.group",
@@ -145,7 +118,7 @@ pub(crate) async fn block(
     Path(origin): Path<String>,
     Query(options): Query<ChangeOptions>,
     body: Bytes,
-) -> ChangeAnswer {
+) -> EditedResponse {
     let request: NamesRequest = read(&body)?;
     shared.change_names(&origin, request, Some(ListPurpose::Block), options, &caller).await
 }
@@ -159,7 +132,7 @@ pub(crate) async fn allow(
     Path(origin): Path<String>,
     Query(options): Query<ChangeOptions>,
     body: Bytes,
-) -> ChangeAnswer {
+) -> EditedResponse {
     let request: NamesRequest = read(&body)?;
     shared.change_names(&origin, request, Some(ListPurpose::Allow), options, &caller).await
 }
@@ -173,7 +146,7 @@ pub(crate) async fn unblock(
     Path(origin): Path<String>,
     Query(options): Query<ChangeOptions>,
     body: Bytes,
-) -> ChangeAnswer {
+) -> EditedResponse {
     let request: NamesRequest = read(&body)?;
     shared.change_names(&origin, request, None, options, &caller).await
 }
@@ -186,11 +159,8 @@ pub(crate) async fn set_list(
     caller: Caller,
     Query(options): Query<ChangeOptions>,
     body: Bytes,
-) -> ChangeAnswer {
-    let (change, readable) = shared.list_change(read(&body)?)?;
-    let (_, Json(mut edited)) = shared.change_blocking(change, options, &caller).await?;
-    edited.warnings.extend(readable);
-    Ok(answer(edited))
+) -> EditedResponse {
+    shared.change_blocking(read::<ListRequest>(&body)?.change()?, options, &caller).await
 }
 
 pub(crate) const SET_LIST_GROUPS: ApiRequest<ListGroupsRequest, Edited> =
@@ -201,7 +171,7 @@ pub(crate) async fn set_list_groups(
     caller: Caller,
     Query(options): Query<ChangeOptions>,
     body: Bytes,
-) -> ChangeAnswer {
+) -> EditedResponse {
     let ListGroupsRequest { name, groups } = read(&body)?;
     shared.change_blocking(BlockingChange::SetListGroups { name, groups }, options, &caller).await
 }
@@ -214,7 +184,7 @@ pub(crate) async fn switch_list(
     caller: Caller,
     Query(options): Query<ChangeOptions>,
     body: Bytes,
-) -> ChangeAnswer {
+) -> EditedResponse {
     let SwitchList { name, enabled } = read(&body)?;
     shared.change_blocking(BlockingChange::SwitchList { name, is_off: !enabled }, options, &caller).await
 }
@@ -227,7 +197,7 @@ pub(crate) async fn refresh_lists(
     caller: Caller,
     Query(options): Query<ChangeOptions>,
     body: Bytes,
-) -> ChangeAnswer {
+) -> EditedResponse {
     let names: Vec<String> = read(&body)?;
     shared.change_blocking(BlockingChange::RefreshLists(names), options, &caller).await
 }
@@ -240,7 +210,7 @@ pub(crate) async fn remove_list(
     caller: Caller,
     Query(options): Query<ChangeOptions>,
     body: Bytes,
-) -> ChangeAnswer {
+) -> EditedResponse {
     let name: String = read(&body)?;
     shared.change_blocking(BlockingChange::RemoveList(name), options, &caller).await
 }
@@ -253,8 +223,8 @@ pub(crate) async fn set_group(
     caller: Caller,
     Query(options): Query<ChangeOptions>,
     body: Bytes,
-) -> ChangeAnswer {
-    let change = shared.group_change(read(&body)?)?;
+) -> EditedResponse {
+    let change = shared.group_change(read(&body)?, true)?;
     shared.change_blocking(change, options, &caller).await
 }
 
@@ -266,9 +236,13 @@ pub(crate) async fn remove_group(
     caller: Caller,
     Query(options): Query<ChangeOptions>,
     body: Bytes,
-) -> ChangeAnswer {
+) -> EditedResponse {
     let name: String = read(&body)?;
-    shared.change_blocking(BlockingChange::RemoveGroup(name), options, &caller).await
+    // The zone of the group goes with it. If a user has written that zone, this needs the permission to delete it.
+    let is_written = |zone: &Name| shared.cluster.zones.load().get(zone).is_some_and(|zone| !is_generated(zone));
+    let written = group_origin(&name.to_ascii_lowercase()).filter(is_written).map(Part::Delete);
+    let change = BlockingChange::RemoveGroup(name);
+    respond(shared.transactions.commit_blocking(&caller, change, Vec::from_iter(written), options).await?)
 }
 
 pub(crate) const PAUSE: ApiRequest<PauseRequest, Edited> =
@@ -279,7 +253,7 @@ pub(crate) async fn pause(
     caller: Caller,
     Query(options): Query<ChangeOptions>,
     body: Bytes,
-) -> ChangeAnswer {
+) -> EditedResponse {
     let PauseRequest { time, group } = read(&body)?;
     let change = match time {
         Some(time) => {
@@ -293,7 +267,8 @@ pub(crate) async fn pause(
 }
 
 impl BlockingFeature {
-    pub(crate) fn group_change(&self, request: GroupRequest) -> Result<BlockingChange, ApiError> {
+    /// The change of a group. Without `moves_clients`, a client of another group is refused.
+    pub(crate) fn group_change(&self, request: GroupRequest, moves_clients: bool) -> Result<BlockingChange, ApiError> {
         let GroupRequest { name, clients, add, remove, exempt } = request;
         let zones = self.cluster.zones.load();
         let present = zones.state().blocking().group(&name.to_ascii_lowercase());
@@ -307,7 +282,16 @@ impl BlockingFeature {
                 remove: self.devices.members(&remove, present)?,
             },
         };
-        Ok(BlockingChange::SetGroup { name, clients, exempt })
+        Ok(BlockingChange::SetGroup { name, clients, exempt, moves_clients })
+    }
+}
+
+impl ListRequest {
+    pub(crate) fn change(self) -> Result<BlockingChange, ApiError> {
+        let ListRequest { name, source, allow, groups, hours } = self;
+        let hours = hours.as_ref().map(Schedule::read).transpose().map_err(bad)?;
+        let purpose = if allow { ListPurpose::Allow } else { ListPurpose::Block };
+        Ok(BlockingChange::SetList { name, source: checked_source(&source).map_err(bad)?, purpose, groups, hours })
     }
 }
 
@@ -320,15 +304,6 @@ impl NamesRequest {
         let read = |text: &String| Subject::read(text).map_err(|advice| bad(format!("{text:?}: {advice}")));
         // Each expression takes time.
         blocking(move || self.names.iter().map(read).collect()).await?
-    }
-}
-
-impl ChangeOptions {
-    fn wait(&self) -> Result<Option<Wait>, ApiError> {
-        let level = self.wait.as_ref().map(|level| serde_json::from_value(level.clone().into()));
-        let wrong = |_| bad("wait is local, quorum or all");
-        let level: WaitFor = level.transpose().map_err(wrong)?.unwrap_or_default();
-        parse_wait(level, self.timeout.as_deref()).map_err(bad)
     }
 }
 
@@ -372,16 +347,6 @@ impl BlockingFeature {
         Ok(change.zone())
     }
 
-    /// The change of a list. If others can read a secret in its URL, there is a warning.
-    pub(crate) fn list_change(&self, request: ListRequest) -> Result<(BlockingChange, Option<String>), ApiError> {
-        let ListRequest { name, source, allow, groups, hours } = request;
-        let hours = hours.as_ref().map(Schedule::read).transpose().map_err(bad)?;
-        let source = checked_source(&source).map_err(bad)?;
-        let readable = self.urls.readable_url(&source);
-        let purpose = if allow { ListPurpose::Allow } else { ListPurpose::Block };
-        Ok((BlockingChange::SetList { name, source, purpose, groups, hours }, readable))
-    }
-
     async fn change_names(
         &self,
         origin: &str,
@@ -389,31 +354,13 @@ impl BlockingFeature {
         action: Option<ListPurpose>,
         options: ChangeOptions,
         caller: &Caller,
-    ) -> ChangeAnswer {
+    ) -> EditedResponse {
         let place = self.narrowed(self.place(parse_origin(origin)?), request.device.as_deref())?;
         let hours = request.hours()?;
         let names = request.subjects().await?;
-        let overridden = action.filter(|_| place == ForWhom::Everybody).and_then(|it| self.device_warning(&names, it));
         let change = BlockingChange::Names { place: place.clone(), names, action, hours };
-        let (_, Json(mut edited)) = self.change_blocking(change, options, caller).await?;
-        edited.warnings.extend(overridden);
-        let zone = &edited.origin;
-        if !matches!(place, ForWhom::Group(_) | ForWhom::Device(_)) && !self.answers.is_configured_policy(zone) {
-            let warning =
-                format!("the setting resolver.policies of this node does not have {zone}, so that has no effect");
-            edited.warnings.push(warning);
-        }
-        Ok(answer(edited))
-    }
-
-    /// The warning for a rule that a device's own rule overrides.
-    fn device_warning(&self, names: &[Subject], action: ListPurpose) -> Option<String> {
-        let mut rules = device_rules(self.cluster.zones.load().get(&policy_zone())?);
-        rules.retain(|rule| rule.is_allowed != (action == ListPurpose::Allow));
-        let names = BTreeSet::from_iter(names.iter().filter(|_| !rules.is_empty()).map(Subject::to_text));
-        let rule = rules.iter().find(|rule| names.contains(&rule.subject.to_text()))?;
-        let (device, name) = (rule.client.short_text(), rule.subject.to_text());
-        Some(format!("the rule of {device} for {name} comes first; `grapevine unblock --device` removes it"))
+        let outcome = self.change_blocking(change, options, caller).await;
+        outcome.map_err(|error| if action.is_none() { self.with_advice(error, &place) } else { error })
     }
 
     /// The address of a client of a group.
@@ -421,105 +368,19 @@ impl BlockingFeature {
         self.cluster.zones.load().state().client_of(group, |hardware| self.devices.known.addresses_of(hardware))
     }
 
-    /// The refusal of a change. If a name to remove has no rule, it reports what else blocks the name.
-    fn with_advice(&self, error: CommandError, change: &BlockingChange) -> ApiError {
-        let refused = ApiError::from(error.clone());
-        let BlockingChange::Names { place, action: None, .. } = change else { return refused };
+    /// The refusal to remove a rule. If the name has none, it reports what else blocks the name.
+    fn with_advice(&self, refused: ApiError, place: &ForWhom) -> ApiError {
         if refused.status() != StatusCode::CONFLICT {
             return refused;
         }
-        let client = match place {
-            ForWhom::Group(group) => self.client_of_group(group),
-            _ => None,
-        };
+        let client = if let ForWhom::Group(group) = place { self.client_of_group(group) } else { None };
         let client = client.unwrap_or(IpAddr::V4(Ipv4Addr::LOCALHOST));
-        if let CommandError::Decision(ChangeRefused::Blocking(refusal)) = error
-            && let BlockingRefusal::NoRule { name: Subject::Domain(name), .. } = *refusal
-            && let Some(rule) = self.answers.policy_rule(&name, false, client)
-        {
-            return refused.and(&reason(&name, &rule));
-        }
-        refused.and("`grapevine block` lists all")
+        let name = refused.subject().filter(|_| refused.code() == ErrorCode::NoSuchRule);
+        let other = name.and_then(|name| Some(reason(name, &self.answers.policy_rule(name, false, client)?)));
+        refused.and(other.as_deref().unwrap_or("`grapevine block` lists all"))
     }
 
-    /// Applies a change, and creates the policy zone if it is missing.
-    pub(crate) async fn change_blocking(
-        &self,
-        change: BlockingChange,
-        options: ChangeOptions,
-        caller: &Caller,
-    ) -> ChangeAnswer {
-        let wait = options.wait()?;
-        let (zone, leftover) = (change.zone(), zone_of_removed(&change));
-        let caller = &if change.has_rows() { caller.in_one_change() } else { caller.clone() };
-        let source = EditSource {
-            who: who(options.who.as_deref(), caller.who()),
-            note: options.note.unwrap_or_default(),
-            ..source_of(caller)
-        };
-        leftover.iter().try_for_each(|zone| self.guard.check_leftover(caller, zone))?;
-        let saves = Saves::apply(&self.zones, [zone.clone()], wait).await?;
-        let command = || Command::Config(ConfigChange { change: change.clone().into(), wait, source: source.clone() });
-        let patience = wait.map_or(Duration::ZERO, |wait| wait.timeout);
-        let applied = match self.guard.submit(caller, command(), patience).await? {
-            Err(CommandError::NoSuchZone(_)) => {
-                self.make_policy_zones([&zone], &source).await?;
-                self.guard.submit(caller, command(), patience).await?
-            }
-            applied => applied,
-        }
-        .map_err(|error| self.with_advice(error, &change))?;
-        let applied =
-            applied.detail.as_ref().and_then(|detail| detail.parts.first()).map_or(&applied, |(_, part)| part);
-        if let Some(zone) = leftover.filter(|zone| self.cluster.zones.load().get(zone).is_some()) {
-            match self.cluster.command(Command::Delete { zone, source: source.clone() }, Duration::ZERO).await? {
-                Ok(_) | Err(CommandError::NoSuchZone(_)) => {}
-                Err(error) => return Err(ApiError::from(error).after("it was removed")),
-            }
-        }
-        let message = result_message(applied);
-        let mut edited = Edited { message, ..report(&zone, applied, false) };
-        saves.report(&self.zones, std::slice::from_mut(&mut edited)).await?;
-        if change.has_rows() {
-            edited.spread = self.zones.spread_of_zone(zone.clone(), &source, wait).await;
-        }
-        let missing =
-            Vec::from_iter(self.cluster.status_handle.last_members().missing().map(|member| member.name.clone()))
-                .join(", ");
-        if edited.changed && !missing.is_empty() {
-            edited.warnings.push(format!("members that are down get the change when they return: {missing}"));
-        }
-        if edited.changed {
-            tracing::info!(zone = %zone, serial = edited.serial, changes = edited.changes.len(), "what is blocked was changed");
-        }
-        Ok(answer(edited))
-    }
-
-    /// Creates policy zones without rules. Each is the same on every node, so two nodes can create it at once.
-    pub(crate) async fn make_policy_zones(
-        &self,
-        zones: impl IntoIterator<Item = &Name>,
-        source: &EditSource,
-    ) -> Result<(), ApiError> {
-        // An empty policy zone is no part of the client's change, and stays after its undo.
-        let source = EditSource { origin: EditOrigin::System, note: String::new(), request: None, ..source.clone() };
-        let declare = |zone| {
-            Part::Declare(Declare {
-                content: Box::new(new_policy_zone(zone)),
-                previous: None,
-                prune: false,
-                may_shrink: false,
-                dry_run: false,
-                wait: None,
-                compared_with: None,
-                expect: None,
-                source: source.clone(),
-            })
-        };
-        let parts = zones.into_iter().map(declare).collect();
-        self.cluster
-            .carry_out(Command::Commit(Transaction { parts, dry_run: false, source }), Duration::ZERO)
-            .await
-            .map(drop)
+    async fn change_blocking(&self, change: BlockingChange, options: ChangeOptions, caller: &Caller) -> EditedResponse {
+        respond(self.transactions.commit_blocking(caller, change, Vec::new(), options).await?)
     }
 }

@@ -2,21 +2,21 @@
 
 use std::sync::{Arc, PoisonError};
 
-use super::change::{self, ChangeOptions};
 use super::lists::inherited_files::InheritedFiles;
 use super::lists::packing::UnpackJob;
 use super::lists::refresh::{ApproveFilesJob, ListJob};
 use super::state::BlockingFeature;
-use super::{commands, filters, list_states, report};
+use super::{change, commands, filters, list_states, report};
 use crate::admin::Needs::{Admin, Editor, PolicyEditor, PolicyReader, Reader};
 use crate::admin::routes::{ApiRoute, on};
+use crate::admin::{ConsoleFile, console_file};
 use crate::cli::{CommandSpec, HelpGroup};
 use crate::cluster::{ClusterFacts, Notices, Parts, Reports, Responders, Status, Tasks};
 use crate::config::Config;
 use crate::features::Feature;
-use crate::features::console::{ConsoleFile, console_file};
 use crate::inquiry::ListStates;
 use crate::report::{NodeDetails, NodeReport};
+use crate::transaction::{ChangeOptions, Diagnostic, Effect};
 
 impl Feature for BlockingFeature {
     fn routes() -> Vec<ApiRoute> {
@@ -94,6 +94,10 @@ impl Feature for BlockingFeature {
 
     fn reconfigure(&self, config: &Config) {
         self.filter_source.lock().unwrap_or_else(PoisonError::into_inner).clone_from(&config.filter_source);
+    }
+
+    fn warnings(&self, effect: &Effect<'_>) -> Vec<Diagnostic> {
+        self.overridden(effect)
     }
 
     fn report(&self, _: &mut NodeReport, details: &mut NodeDetails) {

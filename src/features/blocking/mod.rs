@@ -1,6 +1,6 @@
 //! Blocking: blocked and allowed names, blocklist subscriptions, client groups and pauses.
 //!
-//! `lists` downloads and converts blocklists. `sources` checks who may use a local file as a list.
+//! `lists` downloads and converts blocklists.
 
 pub(crate) mod change;
 pub(crate) mod commands;
@@ -10,14 +10,12 @@ pub(crate) mod list_states;
 pub(crate) mod lists;
 mod messages;
 pub(crate) mod report;
-mod sources;
 mod state;
+mod warnings;
 
-pub(crate) use change::{ChangeAnswer, ChangeOptions};
 pub use change::{GroupRequest, ListGroupsRequest, ListRequest, NamesRequest, PauseRequest};
-pub(crate) use commands::policy_zone::{client_of_group, told};
+pub(crate) use commands::policy_zone::client_of_group;
 pub use filters::FilterRequest;
-pub(crate) use messages::{broken_warning, result_message, stale_warning};
+pub(crate) use messages::{broken_warning, reason, stale_warning};
 pub use report::{BlockingReport, PauseReport};
-pub(crate) use sources::EditGuard;
 pub(crate) use state::BlockingFeature;

@@ -10,7 +10,7 @@ use axum::response::Response;
 use ipnet::IpNet;
 use serde::{Deserialize, Serialize, Serializer};
 
-use super::messages::{pauses_message, with_remedy};
+use super::messages::with_remedy;
 use super::state::{BlockingFeature, Ctx};
 use crate::admin::api_request::{ApiRequest, get};
 use crate::admin::{ApiError, Caller, JSON, parse_origin, streamed};
@@ -19,6 +19,7 @@ use crate::blocking::{
     policy_zone, rule_count,
 };
 use crate::cluster::versions;
+use crate::transaction::pauses_message;
 
 use crate::host::wall_ms;
 use crate::tables::IgnoredRecord;

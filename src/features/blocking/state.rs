@@ -6,23 +6,19 @@ use axum::extract::State;
 use tokio::sync::watch;
 
 use super::filters::CachedFilters;
-use super::sources::EditGuard;
 use crate::blocking::{FILTER_SOURCE, ListState};
 use crate::cluster::{Cluster, Component, Parts};
 use crate::encryption::KeySealer;
 use crate::features::devices::DevicesFeature;
-use crate::features::encryption::UrlSealer;
-use crate::features::zones::ZonesFeature;
 use crate::serve::ClientAnswers;
+use crate::transaction::Transactions;
 
 pub(crate) struct BlockingFeature {
     pub(super) cluster: Cluster,
+    pub(super) transactions: Arc<Transactions>,
     pub(super) answers: ClientAnswers,
     pub(super) sealer: Arc<KeySealer>,
-    pub(super) urls: Arc<UrlSealer>,
-    pub(super) guard: Arc<EditGuard>,
     pub(super) devices: Arc<DevicesFeature>,
-    pub(super) zones: Arc<ZonesFeature>,
     /// The states of the blocklists that this node refreshes.
     pub(super) lists: watch::Sender<Vec<ListState>>,
     /// The setting `resolver.filter-source`.
@@ -36,12 +32,12 @@ impl Component for BlockingFeature {
     fn new(parts: &mut Parts) -> BlockingFeature {
         BlockingFeature {
             cluster: parts.get(),
+            transactions: parts.component(),
             answers: parts.get(),
             sealer: parts.get(),
-            urls: parts.component(),
-            guard: parts.component(),
+
             devices: parts.component(),
-            zones: parts.component(),
+
             lists: Default::default(),
             filter_source: Mutex::new(FILTER_SOURCE.to_owned()),
             available: Arc::default(),

@@ -8,16 +8,16 @@ use super::probing::run_probes;
 use super::state::ChecksFeature;
 use super::upkeep::CheckUpkeepJob;
 use super::votes::AskVotes;
-use crate::admin::Caller;
 use crate::admin::Needs::Reader;
 use crate::admin::routes::{ApiRoute, on};
+use crate::admin::{Caller, ConsoleFile, console_file};
 use crate::checks::ProbeNetworks;
 use crate::cli::{CommandSpec, HelpGroup};
 use crate::cluster::{ClusterFacts, Gauge, Notices, Parts, Responders, Status, Tasks};
 use crate::config::Config;
 use crate::features::Feature;
-use crate::features::console::{ConsoleFile, console_file};
 use crate::report::{NodeDetails, NodeReport};
+use crate::transaction::{Diagnostic, Effect, WarningCode, ZoneEffect};
 
 impl Feature for ChecksFeature {
     fn routes() -> Vec<ApiRoute> {
@@ -61,6 +61,13 @@ impl Feature for ChecksFeature {
 
     fn report(&self, _: &mut NodeReport, details: &mut NodeDetails) {
         details.warnings.extend(self.faults().warnings());
+    }
+
+    fn warnings(&self, effect: &Effect<'_>) -> Vec<Diagnostic> {
+        let unprobed = |edit: &ZoneEffect<'_>| {
+            WarningCode::NoEffect.about(edit.zone.origin(), self.unprobed(&edit.zone, &edit.added()))
+        };
+        effect.edits.iter().filter(|edit| edit.zone.has_checks()).flat_map(unprobed).collect()
     }
 
     fn notices(&self, status: &Status, _: &ClusterFacts, notices: &mut Notices) {

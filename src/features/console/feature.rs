@@ -4,8 +4,8 @@ use super::state::ConsoleFeature;
 use super::{find, page};
 use crate::admin::Needs::{Nobody, Reader};
 use crate::admin::routes::{ApiRoute, get, on};
+use crate::admin::{ConsoleFile, console_file};
 use crate::features::Feature;
-use crate::features::console::{ConsoleFile, console_file};
 
 impl Feature for ConsoleFeature {
     fn routes() -> Vec<ApiRoute> {

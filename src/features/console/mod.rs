@@ -3,7 +3,6 @@
 //! Each feature has its views in its own `console/` folder. All are served from one directory, and `jsconfig.json` lists the folders for the
 //! type checker. `frame/words.js` has all texts.
 
-mod assets;
 mod feature;
 pub(crate) mod find;
 pub(crate) mod page;
@@ -11,6 +10,5 @@ mod state;
 #[cfg(test)]
 mod types;
 
-pub(crate) use assets::{Assets, ConsoleFile, console_file};
 pub use find::{FoundReport, ZonesPage};
 pub(crate) use state::ConsoleFeature;

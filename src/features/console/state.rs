@@ -6,7 +6,7 @@ use axum::extract::State;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
-use super::assets::Assets;
+use crate::admin::Assets;
 use crate::cluster::{Cluster, Component, Parts};
 use crate::features::devices::DevicesFeature;
 use crate::features::dnssec::DnssecFeature;

@@ -4,10 +4,9 @@ use std::net::IpAddr;
 
 use super::handlers::{DEVICES, DeviceReport, FORGET_DEVICE, NAME_DEVICE, NameDevice};
 use crate::cli::{
-    Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, ShowArgs, TextTable, ago, ask, print, print_json, wrap,
+    Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, ShowArgs, TextTable, ago, ask, change_policy, print,
+    print_json, print_policy_change, wrap,
 };
-use crate::features::blocking::commands::policy_zone::change;
-use crate::features::blocking::told;
 use crate::host::wall_ms;
 
 /// The most addresses that a line of the table shows. Phones have many.
@@ -79,9 +78,11 @@ pub(crate) fn run(args: &DeviceArgs) -> Result<Exit, CommandFailure> {
         }
         Some(DeviceCommand::Set(args)) => {
             let request = NameDevice { device: args.device.clone(), name: args.name.clone() };
-            told(&change(&args.control.client()?, NAME_DEVICE.with(&request))?)
+            print_policy_change(&change_policy(&args.control.client()?, NAME_DEVICE.with(&request))?)
         }
-        Some(DeviceCommand::Remove(args)) => told(&change(&args.control.client()?, FORGET_DEVICE.with(&args.name))?),
+        Some(DeviceCommand::Remove(args)) => {
+            print_policy_change(&change_policy(&args.control.client()?, FORGET_DEVICE.with(&args.name))?)
+        }
     }
 }
 

@@ -15,9 +15,9 @@ use crate::cluster::{ClusterFacts, Notices, Parts, Problem, Responders, Status, 
 use crate::config::Config;
 use crate::devices::DeviceIndex;
 use crate::features::Feature;
-use crate::features::blocking::ChangeOptions;
 use crate::inquiry::{ListDevices, ShareDevices};
 use crate::ports::publish;
+use crate::transaction::ChangeOptions;
 
 impl Feature for DevicesFeature {
     fn routes() -> Vec<ApiRoute> {

@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::net::IpAddr;
-use std::sync::Arc;
 
 use axum::Json;
 use axum::body::Bytes;
@@ -14,21 +13,19 @@ use serde::{Deserialize, Serialize};
 use super::known_devices::KnownDevices;
 use super::state::{Ctx, DevicesFeature};
 use crate::admin::api_request::{ApiRequest, get, post_body};
-use crate::admin::{ApiError, Caller, Needs};
+use crate::admin::{ApiError, Caller, Needs, read};
 use crate::answer::FindsDevices;
 use crate::blocking::{BlockingChange, ClientGroup, GroupMember, NamedDevice};
 use crate::cluster::Answers;
 use crate::cluster_state::ClusterSnapshot;
 use crate::devices::{DeviceIndex, Sighting};
-use crate::features::access::read;
-use crate::features::blocking::{BlockingFeature, ChangeAnswer, ChangeOptions};
-use crate::features::zones::Edited;
 use crate::inquiry::ListDevices;
 use crate::local::Lease;
 use crate::net::{HardwareAddress, reverse_zones};
 use crate::netlink::gateways;
 use crate::ports::DeviceLookup;
 use crate::querylog::{AskingClient, WantedClients};
+use crate::transaction::{ChangeOptions, Edited, EditedResponse, WarningCode, respond};
 use crate::zone::{Name, RecordType};
 
 /// The devices, and the problems that limit their discovery.
@@ -96,18 +93,17 @@ pub(crate) const NAME_DEVICE: ApiRequest<NameDevice, Edited> =
 
 pub(crate) async fn name(
     State(shared): Ctx,
-    State(blocking): State<Arc<BlockingFeature>>,
     caller: Caller,
     Query(options): Query<ChangeOptions>,
     body: Bytes,
-) -> ChangeAnswer {
+) -> EditedResponse {
     let request: NameDevice = read(&body)?;
     shared.find_devices(vec![&request]).await;
     let change = shared.device_name(&request, &caller)?;
     let warning = shared.merge_warning(&change);
-    let mut answer = blocking.change_blocking(change, options, &caller).await?;
-    answer.1.warnings.extend(warning);
-    Ok(answer)
+    let mut edited = shared.transactions.commit_blocking(&caller, change, Vec::new(), options).await?;
+    edited.warn(WarningCode::AffectsClients.all(warning));
+    respond(edited)
 }
 
 pub(crate) const FORGET_DEVICE: ApiRequest<String, Edited> =
@@ -115,14 +111,15 @@ pub(crate) const FORGET_DEVICE: ApiRequest<String, Edited> =
 
 pub(crate) async fn forget(
     State(shared): Ctx,
-    State(blocking): State<Arc<BlockingFeature>>,
     caller: Caller,
     Query(options): Query<ChangeOptions>,
     body: Bytes,
-) -> ChangeAnswer {
+) -> EditedResponse {
     let name: String = read(&body)?;
     shared.marks_of(&name).first().map(|mark| shared.check_unlogged(mark, "")).transpose()?;
-    blocking.change_blocking(BlockingChange::ForgetDevice(name), options, &caller).await
+    respond(
+        shared.transactions.commit_blocking(&caller, BlockingChange::ForgetDevice(name), Vec::new(), options).await?,
+    )
 }
 
 impl DevicesFeature {

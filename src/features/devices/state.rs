@@ -10,9 +10,11 @@ use tokio::sync::watch;
 use super::known_devices::KnownDevices;
 use crate::blocking::GroupMember;
 use crate::cluster::{Cluster, Component, Parts};
+use crate::transaction::Transactions;
 
 pub(crate) struct DevicesFeature {
     pub(super) cluster: Cluster,
+    pub(super) transactions: Arc<Transactions>,
     pub(crate) known: Arc<KnownDevices>,
     /// The configured lease files.
     pub(super) leases: watch::Sender<Vec<PathBuf>>,
@@ -28,6 +30,7 @@ impl Component for DevicesFeature {
     fn new(parts: &mut Parts) -> DevicesFeature {
         DevicesFeature {
             cluster: parts.get(),
+            transactions: parts.component(),
             known: parts.get(),
             leases: Default::default(),
             unlogged: Default::default(),

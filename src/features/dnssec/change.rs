@@ -5,13 +5,12 @@ use std::time::Duration;
 use axum::http::StatusCode;
 
 use super::handlers::{refused, unusable};
+use super::nesting::denied_zones;
 use super::state::{DnssecFeature, now_s};
 use crate::admin::{ApiError, Caller};
 use crate::cluster::{SIGNED, TAKEN_OVER, UNSIGNED};
 use crate::cluster_state::EntryChange;
 use crate::dnssec::{ClosedPlan, SigningKeys, SigningPlan};
-use crate::features::zones::nesting::denied_zones;
-use crate::features::zones::take_over;
 use crate::node::{Command, ConfigChange, DirectEdit, Edit, Wait, WaitFor};
 use crate::replica::{EditOrigin, EditSource, EditTerms, signing_plans};
 use crate::tables::{Kind, RowChange};
@@ -73,7 +72,7 @@ impl DnssecFeature {
         let source = source_of(&plan, step, caller);
         let plan = self.publish_plan(plan, source.clone()).await?;
         let record_warnings = match step == TAKEN_OVER {
-            true => take_over(&self.cluster, plan.origin.clone(), caller).await?.record_warnings,
+            true => self.secondary.take_over(plan.origin.clone(), caller).await?.record_warnings,
             false => Vec::new(),
         };
         let plan = self.activate_plan(plan, source).await?;
@@ -119,9 +118,10 @@ impl DnssecFeature {
             Vec::from_iter(known.iter().take(surplus).map(|(_, key)| RowChange::discard::<SigningKeys>(key)));
         rows.push(RowChange::put(&SigningKeys { plan: plan.to_string() }));
         self.in_zone(&plan)?;
-        let decide = ConfigChange { change: EntryChange::Rows(rows).into(), wait: None, source };
-        self.cluster.carry_out(Command::Config(decide), Duration::ZERO).await?;
-        self.cluster.await_catalog(SPREAD_TIME).await;
+        let wait = Some(Wait { level: WaitFor::All, timeout: SPREAD_TIME });
+        self.cluster
+            .submit(Command::Config(ConfigChange { change: EntryChange::Rows(rows).into(), wait, source }))
+            .await?;
         Ok(plan)
     }
 
@@ -145,7 +145,7 @@ impl DnssecFeature {
             prerequisites: None,
             terms: EditTerms::default(),
         });
-        let touched = self.cluster.carry_out(touch, SPREAD_TIME).await;
+        let touched = self.cluster.submit(touch).await;
         // The answer can be late although the edit was made.
         let has_plan = self.cluster.zones.load().get(origin).is_some_and(|zone| signing_plans(zone).contains(&in_zone));
         if has_plan { Ok(plan) } else { touched.map(|_| plan) }

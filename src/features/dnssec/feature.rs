@@ -4,13 +4,14 @@ use std::sync::Arc;
 
 use super::renewal::RenewalJob;
 use super::state::DnssecFeature;
-use super::{commands, handlers, signed_zones};
+use super::{commands, handlers, nesting, signed_zones};
 use crate::admin::Needs::{Admin, Reader};
 use crate::admin::routes::{ApiRoute, on};
 use crate::cli::{CommandSpec, HelpGroup};
 use crate::cluster::{ClusterFacts, Notices, Parts, Status, Tasks};
 use crate::config::Config;
 use crate::features::Feature;
+use crate::transaction::{Diagnostic, Effect};
 
 impl Feature for DnssecFeature {
     fn routes() -> Vec<ApiRoute> {
@@ -31,7 +32,12 @@ impl Feature for DnssecFeature {
         tasks.spawn_job(RenewalJob(self));
     }
 
+    fn warnings(&self, effect: &Effect<'_>) -> Vec<Diagnostic> {
+        effect.edits.iter().flat_map(|edit| self.of_change(edit)).collect()
+    }
+
     fn notices(&self, _: &Status, _: &ClusterFacts, notices: &mut Notices) {
         notices.public.extend(self.late_renewals());
+        notices.public.extend(nesting::denied_zones(&self.served.0.load(), nesting::is_signed));
     }
 }

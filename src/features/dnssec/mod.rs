@@ -8,6 +8,7 @@ mod feature;
 pub(crate) mod handlers;
 mod import;
 mod key_files;
+mod nesting;
 mod parent;
 mod renewal;
 mod report;
@@ -15,6 +16,7 @@ pub(crate) mod signed_zones;
 mod state;
 mod step;
 mod undo;
+mod warnings;
 
 pub use handlers::{RollKey, SignZone, UnsignZone};
 pub use report::SignedZone;

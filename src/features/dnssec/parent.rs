@@ -100,7 +100,7 @@ impl DnssecFeature {
         let source = EditSource::new(EditOrigin::System);
         let configure =
             Command::Configure(Configure { edit: EntryEdit { kind: NoteKind::Parent, remove, add }.into(), source });
-        if let Err(error) = self.cluster.carry_out(configure, Duration::ZERO).await {
+        if let Err(error) = self.cluster.submit(configure).await {
             tracing::warn!(error = error.message(), "the DS records of parent zones are not noted");
         }
     }

@@ -6,15 +6,18 @@ use std::sync::{Arc, Mutex};
 use tokio::time::Instant;
 
 use crate::clock::Now;
-use crate::cluster::{Cluster, Component, Parts};
+use crate::cluster::{Cluster, Component, Parts, ServedZones};
 use crate::dnssec::{ChangeTimer, Signer};
 use crate::encryption::KeySealer;
+use crate::features::secondary::SecondaryFeature;
 use crate::host::wall_ms;
 use crate::resolver::ResolverSlot;
 use crate::zone::Name;
 
 pub(crate) struct DnssecFeature {
     pub(super) cluster: Cluster,
+    pub(super) served: ServedZones,
+    pub(super) secondary: Arc<SecondaryFeature>,
     pub(crate) signing: Arc<Signer>,
     pub(super) resolver: Arc<ResolverSlot>,
     pub(super) sealer: Arc<KeySealer>,
@@ -27,6 +30,9 @@ impl Component for DnssecFeature {
     fn new(parts: &mut Parts) -> DnssecFeature {
         DnssecFeature {
             cluster: parts.get(),
+            served: parts.get(),
+            secondary: parts.component(),
+            
             signing: parts.get(),
             resolver: parts.get(),
             sealer: parts.get(),

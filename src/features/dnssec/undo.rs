@@ -2,9 +2,8 @@
 
 use super::change::KEPT;
 use super::state::{DnssecFeature, now_s};
-use crate::admin::{ApiError, Caller};
+use crate::admin::{ApiError, Caller, not_undone};
 use crate::dnssec::SigningPlan;
-use crate::features::history::refused;
 use crate::replica::HistoryEntry;
 use crate::zone::{Name, RecordType, ZoneDelta, serial_gt};
 
@@ -41,7 +40,7 @@ impl DnssecFeature {
 
     async fn plan_before(&self, zone: &Name, serial: u32, at_ms: u64) -> Result<SigningPlan, ApiError> {
         let refuse = |why: &str| {
-            refused(format_args!(
+            not_undone(format_args!(
                 "the change is a DNSSEC step for {zone}, and {why}; `grapevine dnssec list` shows the state, and `grapevine \
                  dnssec sign`, `roll` and `unsign` change it safely"
             ))

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::cluster_keys::{ClusterKeys, ClusterKeysError};
+use crate::cluster::{ClusterKeys, ClusterKeysError};
 use crate::config::Config;
 use crate::encryption::{KeyChange, KeySealer, KeyStep};
 use crate::gossip::{ClusterKey, InheritedSettings, Keyring, Secrets};

@@ -3,7 +3,6 @@
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use super::sealed_urls::{UrlSealer, readable, readable_setting};
 use crate::blocking::{POLICY_ZONE, policy_zone};
 use crate::cluster::jobs::{Job, Owner};
 use crate::cluster::{Cluster, CommandFailed};
@@ -11,6 +10,7 @@ use crate::cluster_state::{ClusterSnapshot, EntryChange};
 use crate::node::{Command, ConfigChange, Edit};
 use crate::replica::{EditOrigin, EditSource};
 use crate::tables::Trouble;
+use crate::transaction::{UrlSealer, readable, readable_setting};
 use crate::zone::Zone;
 
 /// The wait before the first attempt, in which the members receive the key or the edit.

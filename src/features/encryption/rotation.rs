@@ -12,13 +12,11 @@ use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep, sleep_until};
 
-use super::cluster_keys::ClusterKeysError;
 use super::state::{Ctx, EncryptionFeature};
 use crate::admin::api_request::{ApiRequest, post, post_body};
-use crate::admin::{ApiError, Caller};
-use crate::cluster::others;
+use crate::admin::{ApiError, Caller, read};
+use crate::cluster::{ClusterKeysError, others};
 use crate::encryption::{KeyChange, KeyStep, KeyText};
-use crate::features::access::read;
 use crate::features::settings::service_addresses_wanted;
 use crate::gossip::ClusterKey;
 use crate::host::spawn_blocking;
@@ -116,7 +114,7 @@ pub(crate) async fn rotate(State(shared): Ctx, caller: Caller) -> Result<Json<Ke
     sleep_until(began + JOIN_TIME).await;
     shared.change_keys(&change(KeyStep::SealWith)).await.map_err(unfinished)?;
     let members = shared.change_keys(&change(KeyStep::AcceptOnly)).await.map_err(unfinished)?;
-    shared.cluster.record_irreversible("cluster key rotated".to_owned(), &caller).await?;
+    shared.transactions.record_irreversible(&caller, "cluster key rotated".to_owned()).await?;
     Ok(Json(KeyRotation { members }))
 }
 

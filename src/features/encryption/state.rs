@@ -4,13 +4,13 @@ use std::sync::Arc;
 
 use axum::extract::State;
 
-use super::cluster_keys::ClusterKeys;
-use super::sealed_urls::UrlSealer;
-use crate::cluster::{Cluster, Component, Parts};
+use crate::cluster::{Cluster, ClusterKeys, Component, Parts};
 use crate::features::service_address::ServiceAddressFeature;
+use crate::transaction::{Transactions, UrlSealer};
 
 pub(crate) struct EncryptionFeature {
     pub(super) cluster: Cluster,
+    pub(super) transactions: Arc<Transactions>,
     pub(super) keys: Arc<dyn ClusterKeys>,
     pub(super) urls: Arc<UrlSealer>,
     pub(super) service_address: Arc<ServiceAddressFeature>,
@@ -22,6 +22,7 @@ impl Component for EncryptionFeature {
     fn new(parts: &mut Parts) -> EncryptionFeature {
         EncryptionFeature {
             cluster: parts.get(),
+            transactions: parts.component(),
             keys: parts.get(),
             urls: parts.component(),
             service_address: parts.component(),

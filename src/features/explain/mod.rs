@@ -12,4 +12,3 @@ pub use ask::AskReport;
 pub(crate) use state::ExplainFeature;
 pub use steps::ExplainReport;
 pub(crate) use steps::UPSTREAMS_QUERIED;
-pub(crate) use steps::reason;

@@ -12,11 +12,11 @@ use super::state::{Ctx, ExplainFeature};
 use crate::admin::api_request::{ApiRequest, get};
 use crate::admin::{ApiError, Caller, parse_question};
 use crate::answer::{Deferred, Match, PolicyEffect, PolicyRule, TraceStep, trace};
-use crate::blocking::{Hours, POLICY_ZONE, Schedule, group_of, list_of};
-use crate::cluster::{EditIndex, edits_of};
+use crate::blocking::{Hours, Schedule, group_of, list_of};
+use crate::cluster::{BlamedRecord, EditIndex, edits_of};
 use crate::features::alias::alias_addresses;
+use crate::features::blocking::reason;
 use crate::features::checks::CheckReport;
-use crate::features::history::BlamedRecord;
 use crate::local::{LocalMatch, LocalSource};
 use crate::node::{Inspection, InspectionResult};
 use crate::observation::{checked_end, next_name};
@@ -200,48 +200,6 @@ fn local_reason(name: &Name, rtype: RecordType, found: &LocalMatch<'_>) -> Optio
         Some((LocalSource::Imported, entry)) => format!("the record {} answers it as a local name", entry.name()),
         None => format!("{} is a local-only domain", Name::from_valid_wire(&name.as_wire()[found.only_from?..])),
     })
-}
-
-/// The reason for a decision about a name, and the remedy if it is blocked.
-pub(crate) fn reason(name: &Name, rule: &PolicyRule) -> String {
-    let PolicyRule { zone, rule, effect, hours, device } = rule;
-    let shown = hours.map_or_else(|| rule.clone(), |hours| format!("{rule} {hours}"));
-    let (list, group) = (list_of(zone), group_of(zone));
-    let who = match (device, &list, &group) {
-        (Some(device), ..) => format!("a rule for the device {device}"),
-        (None, Some(list), _) => format!("the blocklist {list}"),
-        (None, None, Some(group)) => format!("the group {group}"),
-        (None, None, None) => format!("the policy zone {zone}"),
-    };
-    let is_about_clients = rule.ends_with(".rpz-client-ip");
-    let place = match (device, group) {
-        (Some(device), _) => format!(" --device {device}"),
-        (None, Some(group)) => format!(" --group {group}"),
-        (None, None) if zone.to_string() == POLICY_ZONE => String::new(),
-        (None, None) => format!(" --zone {zone}"),
-    };
-    match effect {
-        PolicyEffect::Allowed => format!("{who} allows it: {shown}"),
-        PolicyEffect::Canary => {
-            let place = if list.is_some() { "" } else { &place };
-            format!(
-                "{who} blocks names: applications query {rule} to find out whether they may bypass this server, and \
-                 may not if it does not exist; `grapevine allow {rule}{place}` lets them"
-            )
-        }
-        PolicyEffect::Replaced => format!("{who} has another answer: {shown}"),
-        PolicyEffect::Blocked if is_about_clients => format!("{who} blocks everything for this client: {rule}"),
-        PolicyEffect::Blocked if list.is_some() => {
-            let name = name.to_string();
-            format!("{who} blocks it: {shown}; `grapevine allow {}` overrides that", name.trim_end_matches('.'))
-        }
-        PolicyEffect::Blocked => {
-            let blocked = rule.trim_start_matches("*.");
-            let is_name = blocked.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte));
-            let blocked = if is_name { blocked.to_owned() } else { format!("'{blocked}'") };
-            format!("{who} blocks it: {shown}; `grapevine unblock {blocked}{place}` ends that")
-        }
-    }
 }
 
 impl ExplainFeature {

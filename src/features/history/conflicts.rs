@@ -1,7 +1,6 @@
 //! The requests about conflicts that a user must resolve: shadowed records, and incarnations that are not served.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use axum::Json;
 use axum::extract::{Path, Query, State};
@@ -11,8 +10,7 @@ use super::reports::{ConflictsReport, Dropped, IncarnationReport, ShadowedReport
 use super::state::{Ctx, HistoryFeature};
 use crate::admin::api_request::{ApiRequest, get, post};
 use crate::admin::{ApiError, Caller, parse_origin};
-use crate::cluster::zone_argument;
-use crate::cluster::{EditIndex, contested_report, edits_of, standing};
+use crate::cluster::{EditIndex, contested_report, edits_of, standing, zone_argument};
 use crate::master::rdata_to_text;
 use crate::node::{Command, Incarnation, Inspection, InspectionResult, ZoneConflicts};
 use crate::replica::{EditOrigin, EditSource, ShadowRule, Shadowed, Standing};
@@ -112,8 +110,8 @@ pub(crate) async fn drop_incarnation(
     };
     let source = EditSource { who: caller.who().to_owned(), ..EditSource::new(EditOrigin::Api) };
     let command = Command::Drop { zone: origin.clone(), incarnation: id, source };
-    shared.cluster.carry_out(command, Duration::ZERO).await?;
+    shared.cluster.submit(command).await?;
     tracing::info!(zone = %origin, incarnation = %id, "incarnation dropped by command");
-    shared.cluster.record_irreversible(format!("an incarnation of {origin} dropped"), &caller).await?;
+    shared.transactions.record_irreversible(&caller, format!("an incarnation of {origin} dropped")).await?;
     Ok(Json(Dropped { origin, incarnation: id.to_string() }))
 }

@@ -4,10 +4,10 @@ use super::state::HistoryFeature;
 use super::{change_set, commands, conflicts, log, tables, undo};
 use crate::admin::Needs::{Admin, AnyEditor, Editor, PolicyReader, Reader, RecordEditor};
 use crate::admin::routes::{ApiRoute, on};
+use crate::admin::{ConsoleFile, console_file};
 use crate::cli::{CommandSpec, HelpGroup};
-use crate::cluster::Responders;
+use crate::cluster::{BLAME, Responders};
 use crate::features::Feature;
-use crate::features::console::{ConsoleFile, console_file};
 use crate::features::zones::declare::MAX_BODY;
 use crate::inquiry::{FetchChange, FindEdits, FindSerial, OutlineChange};
 
@@ -18,7 +18,7 @@ impl Feature for HistoryFeature {
             on(log::ZONE_LOG, Reader, log::log).query::<log::LogQuery>(),
             on(log::DIFF, Reader, log::diff).query::<log::DiffQuery>(),
             on(log::SHOW, Reader, log::show).query::<log::ShowQuery>(),
-            on(log::BLAME, Reader, log::blame).query::<log::BlameQuery>(),
+            on(BLAME, Reader, log::blame).query::<log::BlameQuery>(),
             on(log::ROLL_BACK, RecordEditor, log::rollback).query::<log::RollbackQuery>(),
             on(undo::zone_edit::UNDO, RecordEditor, undo::zone_edit::undo).query::<undo::zone_edit::UndoQuery>(),
             on(conflicts::DROP_INCARNATION, Editor, conflicts::drop_incarnation).query::<conflicts::DropQuery>(),

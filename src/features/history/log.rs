@@ -6,21 +6,21 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use serde::Deserialize;
 
-use crate::cluster::{EditIndex, by, change_id, edits_of, set_of};
+use crate::cluster::{
+    BlameReport, EditIndex, LogEntry, blocking, by, change_id, delta_lines, difference, edits_of, set_of, versions,
+};
 use crate::features::alias::alias_comments;
 
-use super::reports::{BlameReport, DiffReport, LogEntry, LogReport, RollbackReport, VersionReport};
+use super::reports::{DiffReport, LogReport, RollbackReport, VersionReport};
 use super::undo::zone_undo::ZoneUndo;
 use crate::admin::{ApiError, Caller, JSON, parse_origin, streamed};
-use crate::cluster::{blocking, delta_lines, difference, versions};
 use crate::master::{record_to_text, render, view_comment};
 use crate::node::{CommandError, Inspection, InspectionResult};
 use crate::replica::{HistoryEntry, HistoryPage};
-use crate::zone::catalog_name;
+use crate::zone::{Name, NameEntry, Rdata, Record, RecordType, Rrset, Zone, catalog_name, served_serial};
 
 use super::state::{Ctx, HistoryFeature};
 use crate::admin::api_request::{ApiRequest, get, post};
-use crate::zone::{Name, NameEntry, Rdata, Record, RecordType, Rrset, Zone, served_serial};
 
 /// The maximum number of entries per response. A client continues from the number of the last one.
 const MAX_LOG: usize = 1000;
@@ -232,14 +232,13 @@ pub(crate) async fn rollback(
     shared.roll_back_policy_rows(&mut undo, &caller, query.serial).await?;
     let lines = lines.into_iter().filter(|line| undo.includes(line));
     let (changes, warnings) = (lines.chain(undo.report.changes.clone()).collect(), undo.report.warnings.clone());
-    let mut report = RollbackReport { origin: origin.clone(), to: query.serial, from, changes, serial: None, warnings };
-    if query.dry_run.is_some_and(|value| value != "false") || undo.is_empty() {
+    let report = RollbackReport { origin, to: query.serial, from, changes, serial: None, warnings };
+    if undo.is_empty() {
         return Ok(Json(report));
     }
-    let serial = served_serial(shared.apply_zone_undo(undo, &caller, false).await?.serial);
-    tracing::info!(zone = %origin, to = query.serial, serial, "zone rolled back by command");
-    report.serial = Some(serial);
-    Ok(Json(report))
+    let dry_run = query.dry_run.is_some_and(|value| value != "false");
+    let edited = shared.apply_zone_undo(undo, &caller, dry_run).await?;
+    Ok(Json(RollbackReport { serial: (!dry_run).then_some(edited.serial), warnings: edited.warnings, ..report }))
 }
 
 #[derive(Debug, Deserialize, schemars::JsonSchema)]
@@ -247,9 +246,6 @@ pub(crate) struct BlameQuery {
     /// Only the records of this name.
     name: Option<String>,
 }
-
-/// The record authors.
-pub const BLAME: ApiRequest<(), BlameReport> = get("/v1/zones/{origin}/blame", "The record authors");
 
 pub(crate) async fn blame(
     State(shared): Ctx,

@@ -3,11 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::log::log_entry;
-use super::reports::LogEntry;
 use super::state::HistoryFeature;
 use crate::admin::ApiError;
 use crate::blocking::{changed_rules, group_of, policy_zone};
-use crate::cluster::set_id;
+use crate::cluster::{LogEntry, set_id};
 use crate::replica::HistoryEntry;
 use crate::tables::{Tables, is_policy_cell};
 use crate::zone::{Name, Record, ZoneDelta, catalog_name};

@@ -7,15 +7,14 @@ use axum::extract::State;
 
 use super::resolvers::upload;
 use super::{named_conf, publish, resolvers};
-use crate::admin::ApiError;
 use crate::admin::Needs::Admin;
 use crate::admin::routes::{ApiRoute, on};
+use crate::admin::{ApiError, ConsoleFile, console_file};
 use crate::cli::{CommandSpec, HelpGroup};
 use crate::client::ControlClient;
 use crate::cluster::{Component, Parts, Tasks};
 use crate::config::Config;
 use crate::features::Feature;
-use crate::features::console::{ConsoleFile, console_file};
 use crate::features::history::HistoryFeature;
 
 pub(crate) struct ImportFeature {

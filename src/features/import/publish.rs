@@ -5,16 +5,16 @@ use std::net::SocketAddr;
 
 use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, ask, print};
 use crate::client::ControlClient;
+use crate::cluster::STATUS;
 use crate::features::access::{
-    ADD_RULE, ADD_TSIG_KEYS, AddKeys, Confirmation, REMOVE_RULE, REMOVE_TSIG_KEY, RULES, SharedKey, TSIG_KEYS,
-    report_unconfirmed,
+    ADD_RULE, ADD_TSIG_KEYS, AddKeys, REMOVE_RULE, REMOVE_TSIG_KEY, RULES, SharedKey, TSIG_KEYS, report_unconfirmed,
 };
 use crate::features::secondary::commands::catalog;
 use crate::features::secondary::{KEEP_CATALOG, MIRROR, MirrorRequest};
 use crate::features::settings::{CHANGE_SETTING, ChangeSetting, SETTINGS, change_as};
-use crate::features::status::STATUS;
 use crate::features::zones::ZONE;
 use crate::settings::strings;
+use crate::transaction::Confirmation;
 use crate::zone::Name;
 
 /// The setting with the servers that are notified of changes.

@@ -1,11 +1,13 @@
 //! `grapevine local`.
 
 use super::handlers::{LOCAL, LocalReport, LocalRequest};
-use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, NameArg, TextTable, print, print_json, warn};
-use crate::features::history::commands::change_set;
-use crate::features::history::{CHANGE_TOGETHER, ChangeSet, OneChange};
-use crate::features::zones::{RecordVerb, compose, person};
+use crate::cli::{
+    Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, NameArg, TextTable, change_set, print, print_json,
+    print_set, warn,
+};
+use crate::features::zones::{RecordVerb, compose};
 use crate::local::{DEFAULT_TTL, DomainMode, LocalDomain};
+use crate::node::WaitFor;
 use crate::zone::{Name, RecordType, ViewName};
 
 /// Manages local names: records for names outside the cluster's zones
@@ -140,9 +142,8 @@ impl RecordArgs {
 
 impl OutputArgs {
     fn send(&self, request: LocalRequest) -> Result<Exit, CommandFailure> {
-        let set = ChangeSet { changes: vec![OneChange::Local(request)], who: person(), ..ChangeSet::default() };
-        let changed = self.control.ask(CHANGE_TOGETHER.with(&set))?;
-        if self.json.json { print_json(&changed).map(|()| Exit::Ok) } else { change_set::show(&changed) }
+        let changed = self.control.ask(change_set("local", &[request], WaitFor::Local))?;
+        if self.json.json { print_json(&changed).map(|()| Exit::Ok) } else { print_set(&changed) }
     }
 
     fn print(&self, report: &LocalReport) -> Result<Exit, CommandFailure> {

@@ -7,11 +7,12 @@ use super::state::LocalFeature;
 use super::{commands, handlers};
 use crate::admin::Needs::PolicyReader;
 use crate::admin::routes::{ApiRoute, on};
+use crate::admin::{ConsoleFile, console_file};
 use crate::cli::{CommandSpec, HelpGroup};
 use crate::cluster::{ClusterFacts, Notices, Parts, Status, Tasks};
 use crate::config::Config;
 use crate::features::Feature;
-use crate::features::console::{ConsoleFile, console_file};
+use crate::transaction::{Diagnostic, Effect, WarningCode};
 
 impl Feature for LocalFeature {
     fn routes() -> Vec<ApiRoute> {
@@ -38,7 +39,15 @@ impl Feature for LocalFeature {
         self.domain.send_replace(config.device_domain.clone());
     }
 
+    fn warnings(&self, effect: &Effect<'_>) -> Vec<Diagnostic> {
+        WarningCode::HiddenLocalName
+            .all(handlers::newly_hidden(effect))
+            .into_iter()
+            .map(Diagnostic::restricted)
+            .collect()
+    }
+
     fn notices(&self, _: &Status, _: &ClusterFacts, notices: &mut Notices) {
-        notices.restricted.extend(self.warnings());
+        notices.restricted.extend(self.problems());
     }
 }

@@ -12,10 +12,12 @@ use super::state::{Ctx, LocalFeature};
 use crate::admin::api_request::{ApiRequest, get};
 use crate::admin::{ApiError, Caller, Needs};
 use crate::cluster::{Notice, Problem, blocking};
-use crate::cluster_state::ClusterSnapshot;
+use crate::cluster_state::EntryChange;
 use crate::features::zones::{RecordVerb, RecordsRequest};
 use crate::local::{DeviceName, LocalDomain, LocalEdit, LocalRecord, NameRefusal};
+use crate::node::Part;
 use crate::tables::Tables;
+use crate::transaction::Effect;
 
 use crate::observation::OwnName;
 use crate::zone::{Name, ZoneSet};
@@ -94,7 +96,7 @@ pub(super) async fn list(
             device_domain: assigned.map(|(domain, _)| domain),
             more,
             old_member: None,
-            warnings: shared.warnings().into_iter().map(|it| it.text).collect(),
+            warnings: shared.problems().into_iter().map(|it| it.text).collect(),
         })
     })
     .await
@@ -106,27 +108,26 @@ fn first<'a, T: Clone + 'a>(mut all: impl Iterator<Item = &'a T>, limit: usize, 
     first
 }
 
-impl LocalFeature {
-    /// Parses a change, and adds the warnings about it.
-    pub(crate) async fn edit(&self, request: LocalRequest, warnings: &mut Vec<String>) -> Result<LocalEdit, ApiError> {
-        let LocalRequest { verb, lines, ttl, domains, remove_domains: removed_domains } = request;
+impl LocalRequest {
+    pub(crate) async fn edit(self) -> Result<LocalEdit, ApiError> {
+        let LocalRequest { verb, lines, ttl, domains, remove_domains: removed_domains } = self;
         let lines = RecordsRequest { verb, lines, ttl, source: Some("local".to_owned()), ..RecordsRequest::default() };
         let records = match lines.lines.is_empty() {
             true => Vec::new(),
-            false => blocking(move || lines.edit(&Name::root(), "")).await??.0.changes,
+            false => blocking(move || lines.parse(&Name::root())).await??.changes,
         };
         let edit = LocalEdit { records, domains, removed_domains };
-        let added = Vec::from_iter(edit.added_names());
-        if added.len() > MAX_RECORDS {
+        if edit.added_names().count() > MAX_RECORDS {
             let message = format!("one change adds at most {MAX_RECORDS} local names; split it, or use a zone");
             return Err(ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message));
         }
-        warnings.extend(hidden(&self.cluster.zones.load(), added.into_iter()));
         Ok(edit)
     }
+}
 
+impl LocalFeature {
     /// The local names that are not answered as written.
-    pub(super) fn warnings(&self) -> Vec<Notice> {
+    pub(super) fn problems(&self) -> Vec<Notice> {
         let (zones, decisions) = (self.cluster.zones.load(), self.cluster.decisions());
         let names = local_names(decisions.tables());
         let conflicts = decisions.local().conflicts().take(MAX_WARNINGS).map(|name| {
@@ -151,13 +152,26 @@ pub(crate) fn local_names(tables: &Tables) -> impl Iterator<Item = &Name> {
     of_records.chain(tables.all::<LocalDomain>().map(|row| &row.value.name))
 }
 
-/// A warning if a new zone hides local names.
-pub(crate) fn hidden_by(zones: &ClusterSnapshot, origin: &Name) -> Vec<String> {
-    let plain = origin.without_view();
-    let mut names = local_names(zones.state().tables())
-        .filter(|it| it.is_at_or_below(origin) || it.is_at_or_below(&plain))
-        .peekable();
-    if names.peek().is_some() { hidden(zones, names) } else { Vec::new() }
+/// The warnings about the local names that a change adds within a zone, or that its new zones hide.
+pub(super) fn newly_hidden(Effect { parts, zones, edits, .. }: &Effect<'_>) -> Vec<String> {
+    let (tables, mut names) = (zones.state().tables(), Vec::new());
+    for change in parts.iter().filter_map(Part::entry_change) {
+        match change {
+            EntryChange::Local(edit) => names.extend(edit.added_names().cloned()),
+            EntryChange::Undo { rows, .. } => {
+                let restored = rows.removed(tables);
+                names.extend(local_names(&restored).cloned());
+            }
+            _ => {}
+        }
+    }
+    let created = edits.iter().filter(|edit| edit.is_created).map(|edit| edit.zone.origin());
+    let created = BTreeSet::from_iter(created.flat_map(|origin| [origin.clone(), origin.without_view()]));
+    if !created.is_empty() {
+        let is_below = |name: &&Name| successors(Some((*name).clone()), Name::parent).any(|it| created.contains(&it));
+        names.extend(local_names(tables).filter(is_below).cloned());
+    }
+    if names.is_empty() { Vec::new() } else { hidden(zones, names.iter()) }
 }
 
 /// One warning for each zone of the cluster that hides some of these local names.

@@ -51,7 +51,7 @@ impl Job for LeaseJob {
         let pause = pause_after(began.elapsed(), PAUSE);
         for rows in changes.chunks(LEASES_PER_EDIT) {
             let (change, source) = (EntryChange::Rows(rows.to_vec()).into(), EditSource::new(EditOrigin::System));
-            self.0.cluster.carry_out(Command::Config(ConfigChange { change, wait: None, source }), Duration::ZERO).await?;
+            self.0.cluster.submit(Command::Config(ConfigChange { change, wait: None, source })).await?;
         }
         Ok(pause)
     }

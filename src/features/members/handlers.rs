@@ -1,7 +1,5 @@
 //! The HTTP handlers for the members and their events.
 
-use std::time::Duration;
-
 use axum::Json;
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
@@ -66,8 +64,8 @@ pub(crate) async fn forget(
     caller: Caller,
     Path(member): Path<String>,
 ) -> Result<Json<()>, ApiError> {
-    shared.cluster.carry_out(Command::Forget { member: member.clone() }, Duration::ZERO).await?;
-    shared.cluster.record_irreversible(format!("member {member} forgotten"), &caller).await?;
+    shared.cluster.submit(Command::Forget { member: member.clone() }).await?;
+    shared.transactions.record_irreversible(&caller, format!("member {member} forgotten")).await?;
     Ok(Json(()))
 }
 
@@ -76,6 +74,6 @@ pub(crate) const NEW_CLUSTER: ApiRequest<(), ()> =
 
 /// Starts a cluster from the zone files of a node that waits for one.
 pub(crate) async fn new_cluster(State(shared): Ctx) -> Result<Json<()>, ApiError> {
-    shared.cluster.carry_out(Command::NewCluster, Duration::ZERO).await?;
+    shared.cluster.submit(Command::NewCluster).await?;
     Ok(Json(()))
 }

@@ -5,9 +5,11 @@ use std::sync::Arc;
 use axum::extract::State;
 
 use crate::cluster::{Cluster, Component, Parts, Reports};
+use crate::transaction::Transactions;
 
 pub(crate) struct MembersFeature {
     pub(super) cluster: Cluster,
+    pub(super) transactions: Arc<Transactions>,
     pub(super) reports: Arc<Reports>,
 }
 
@@ -15,6 +17,6 @@ pub(super) type Ctx = State<Arc<MembersFeature>>;
 
 impl Component for MembersFeature {
     fn new(parts: &mut Parts) -> MembersFeature {
-        MembersFeature { cluster: parts.get(), reports: parts.component() }
+        MembersFeature { cluster: parts.get(), transactions: parts.component(), reports: parts.component() }
     }
 }

@@ -1,7 +1,6 @@
 //! Atomic RRset changes.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use axum::body::Bytes;
 use axum::extract::{Path, State};
@@ -11,13 +10,12 @@ use serde::Deserialize;
 use super::apex::keep_server;
 use super::comments::Comments;
 use super::content::read_content;
-use super::deadline::{Deadline, pending, pending_header, source};
+use super::deadline::Deadline;
 use super::forms::{PowerRecord, PowerRrset, refusal};
-use super::state::{Ctx, PowerDnsFeature};
-use crate::admin::{ApiError, Caller};
-use crate::features::access::read;
+use super::state::Ctx;
+use crate::admin::{ApiError, Caller, read};
 use crate::master::{EditLines, Verb, rdata_to_text};
-use crate::node::{Annotate, Command, DirectEdit, Edit};
+use crate::node::Part;
 use crate::replica::{EditTerms, ZoneNote};
 use crate::zone::{Change, Name, RecordType, Zone};
 
@@ -50,58 +48,23 @@ pub(crate) async fn patch(
     let named =
         request.rrsets.iter().map(|rrset| Ok(Change::RemoveRrset { owner: owner_of(rrset)?, rtype: type_of(rrset)? }));
     shared.permissions.permitted(&caller, zone.origin(), named.collect::<Result<_, ApiError>>()?)?;
-    changes = shared.permissions.permitted(&caller, zone.origin(), changes)?;
     keep_server(&zone, &mut changes);
-    let edit = Edit { zone: zone.origin().clone(), changes, serial, source: source(&caller) };
-    let headers = shared.change_records(edit, (before.notes(), after.notes()), &caller, deadline).await?;
-    Ok((StatusCode::NO_CONTENT, headers))
+    let parts = parts_of(zone.origin(), changes, serial, (before.notes(), after.notes()));
+    Ok((StatusCode::NO_CONTENT, shared.commit(&caller, zone.origin(), parts, deadline).await?))
 }
 
-impl PowerDnsFeature {
-    /// Makes an edit, then changes the zone notes, and waits for the other members.
-    pub(super) async fn change_records(
-        &self,
-        edit: Edit,
-        notes: (Vec<ZoneNote>, Vec<ZoneNote>),
-        caller: &Caller,
-        deadline: Deadline,
-    ) -> Result<HeaderMap, ApiError> {
-        let zone = edit.zone.clone();
-        let has_changes = !edit.changes.is_empty();
-        if has_changes {
-            let direct =
-                DirectEdit { edit, wait: None, dry_run: false, prerequisites: None, terms: EditTerms::default() };
-            let stored = async { Ok(self.guard.submit(caller, Command::Direct(direct), Duration::ZERO).await??) };
-            deadline.meet("the records are not stored", stored).await?;
-        }
-        let notes = self.change_notes(&zone, notes, caller, deadline);
-        let (mut members, noted) = tokio::join!(deadline.spread(self, &zone, caller), notes);
-        members.extend(noted.map_err(|error| if has_changes { error.after("the records are stored") } else { error })?);
-        Ok(pending_header(&zone, members))
-    }
-
-    /// Changes the notes about a zone. Returns the members that have not stored them in time.
-    pub(super) async fn change_notes(
-        &self,
-        zone: &Name,
-        (before, after): (Vec<ZoneNote>, Vec<ZoneNote>),
-        caller: &Caller,
-        deadline: Deadline,
-    ) -> Result<Vec<String>, ApiError> {
-        let [old, new]: [BTreeSet<ZoneNote>; 2] = [before, after].map(BTreeSet::from_iter);
-        if old == new {
-            return Ok(Vec::new());
-        }
-        let annotate = Annotate {
-            zone: zone.clone(),
-            remove: old.difference(&new).cloned().collect(),
-            add: new.difference(&old).cloned().collect(),
-            wait: Some(deadline.wait()),
-            source: source(caller),
-        };
-        let stored = self.cluster.carry_out(Command::Annotate(annotate), deadline.wait().timeout);
-        Ok(pending(&deadline.meet("comments and settings are not stored", stored).await?))
-    }
+/// The parts for changes of records, and for the notes about the zone before and after the request.
+pub(super) fn parts_of(
+    zone: &Name,
+    changes: Vec<Change>,
+    serial: Option<u32>,
+    notes: (Vec<ZoneNote>, Vec<ZoneNote>),
+) -> Vec<Part> {
+    let terms = EditTerms::default();
+    let records = (!changes.is_empty()).then(|| Part::Records { zone: zone.clone(), changes, serial, terms });
+    let [old, new]: [BTreeSet<ZoneNote>; 2] = [notes.0, notes.1].map(BTreeSet::from_iter);
+    let (remove, add) = (Vec::from_iter(&old - &new), Vec::from_iter(&new - &old));
+    records.into_iter().chain((old != new).then(|| Part::Notes { zone: zone.clone(), remove, add })).collect()
 }
 
 /// The changes in a request, and the comments after it.

@@ -1,4 +1,4 @@
-//! The deadline of a request. octoDNS times out after 5 s, and would not learn what was stored.
+//! Commits a request within its deadline. octoDNS times out after 5 s, and would not learn what was stored.
 
 use std::time::Duration;
 
@@ -7,8 +7,9 @@ use tokio::time::{Instant, timeout_at};
 
 use super::state::PowerDnsFeature;
 use crate::admin::{ApiError, Caller};
-use crate::node::{Applied, Command, Detail, DirectEdit, Edit, Wait, WaitFor};
-use crate::replica::{EditOrigin, EditSource, EditTerms};
+use crate::node::{Part, Transaction, Wait, WaitFor};
+use crate::replica::{EditOrigin, EditSource};
+use crate::transaction::CommitOptions;
 use crate::zone::Name;
 
 /// The time limit of a request.
@@ -17,6 +18,11 @@ const LIMIT: Duration = Duration::from_millis(4500);
 const FOR_ANSWER: Duration = Duration::from_millis(500);
 /// The header with the members that have not stored an edit yet.
 const PENDING: &str = "x-grapevine-pending";
+
+/// The header with one warning. Their number and length are limited, because proxies accept only 4 kB of headers.
+const WARNING: &str = "x-grapevine-warning";
+const MAX_WARNINGS: usize = 8;
+const MAX_WARNING_LENGTH: usize = 400;
 
 /// The time by which a request must be answered.
 #[derive(Clone, Copy, Debug)]
@@ -44,49 +50,49 @@ impl Deadline {
     }
 
     /// Waits for all members until the deadline, because tools may query any node next.
-    pub(super) fn wait(self) -> Wait {
+    fn wait(self) -> Wait {
         let timeout = self.0.saturating_duration_since(Instant::now()).saturating_sub(FOR_ANSWER);
         Wait { level: WaitFor::All, timeout }
     }
+}
 
-    /// Waits until the other members have stored the zone as it is here. Returns those that have not.
-    pub(super) async fn spread(self, shared: &PowerDnsFeature, zone: &Name, caller: &Caller) -> Vec<String> {
-        // An edit without changes waits for all those before it.
-        let edit = Edit { zone: zone.clone(), changes: Vec::new(), serial: None, source: source(caller) };
-        let wait = Some(self.wait());
-        let nothing = Command::Direct(DirectEdit {
-            edit,
-            wait,
-            dry_run: false,
-            prerequisites: None,
-            terms: EditTerms::default(),
-        });
-        // A secondary zone takes no edits, and a zone may be deleted meanwhile. What is stored here stays stored.
-        let waited = timeout_at(self.0, shared.cluster.carry_out(nothing, LIMIT)).await;
-        waited.ok().and_then(Result::ok).map(|applied| pending(&applied)).unwrap_or_default()
+impl PowerDnsFeature {
+    /// Commits the parts of a request about a zone. Returns the headers with the outcome, for which the API has no fields.
+    pub(super) async fn commit(
+        &self,
+        caller: &Caller,
+        zone: &Name,
+        parts: Vec<Part>,
+        deadline: Deadline,
+    ) -> Result<HeaderMap, ApiError> {
+        if parts.is_empty() {
+            return Ok(self.await_members(zone.clone(), deadline).await);
+        }
+        let source = EditSource { who: caller.who().to_owned(), ..EditSource::new(EditOrigin::Api) };
+        let options = CommitOptions { wait: Some(deadline.wait()), is_deadline: true, ..CommitOptions::default() };
+        let commit = self.transactions.commit_with(caller, Transaction::new(parts, source), options);
+        let edited = deadline.meet("the change is not stored", commit).await?.into_zone(zone);
+        Ok(headers(zone, &edited.members.unwrap_or_default().pending, &edited.warnings))
+    }
+
+    /// Waits until the other members have a zone, or the catalog, as it is here.
+    pub(super) async fn await_members(&self, zone: Name, deadline: Deadline) -> HeaderMap {
+        headers(&zone, &self.transactions.await_members(zone.clone(), deadline.wait()).await.pending, &[])
     }
 }
 
-/// The members that an edit has not reached in time.
-pub(super) fn pending(applied: &Applied) -> Vec<String> {
-    let is_incomplete = |detail: &&Detail| detail.spread.is_some_and(|spread| !spread.reached);
-    applied.detail.as_deref().filter(is_incomplete).map(|detail| detail.lagging.clone()).unwrap_or_default()
-}
-
-/// The header that lists the members that have not stored an edit. Every running member receives it later.
-pub(super) fn pending_header(zone: &Name, mut members: Vec<String>) -> HeaderMap {
-    members.sort();
-    members.dedup();
-    let names = members.join(", ");
-    if names.is_empty() {
-        return HeaderMap::new();
+/// The headers with the members that have not stored a change yet, and with its warnings.
+fn headers(zone: &Name, pending: &[String], warnings: &[String]) -> HeaderMap {
+    let pending = Some(pending.join(", ")).filter(|names| !names.is_empty());
+    if pending.is_some() {
+        tracing::info!(%zone, members = pending, "an edit over PowerDNS' API is stored, but not on all members yet");
     }
-    tracing::info!(%zone, members = names, "an edit over PowerDNS' API is stored, but not on all members yet");
-    HeaderValue::from_str(&names)
-        .map(|value| HeaderMap::from_iter([(HeaderName::from_static(PENDING), value)]))
-        .unwrap_or_default()
-}
-
-pub(super) fn source(caller: &Caller) -> EditSource {
-    EditSource { who: caller.who().to_owned(), ..EditSource::new(EditOrigin::Api) }
+    let warnings = &warnings[..warnings.len().min(MAX_WARNINGS)];
+    // Most tools do not show headers.
+    warnings.iter().for_each(|warning| tracing::warn!(%zone, warning, "a change over PowerDNS' API has a warning"));
+    let printable = |c: char| if c.is_ascii_graphic() { c } else { ' ' };
+    let warnings =
+        warnings.iter().map(|text| (WARNING, text.chars().take(MAX_WARNING_LENGTH).map(printable).collect()));
+    let all = pending.map(|names| (PENDING, names)).into_iter().chain(warnings);
+    all.filter_map(|(name, text)| Some((HeaderName::from_static(name), HeaderValue::try_from(text).ok()?))).collect()
 }

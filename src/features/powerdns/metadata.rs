@@ -9,13 +9,13 @@ use axum::http::StatusCode;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
+use super::change::parts_of;
 use super::deadline::Deadline;
 use super::forms::refusal;
 use super::rules::{RULE_KINDS, RuleChanges};
 use super::settings::KeptSettings;
 use super::state::{Ctx, PowerDnsFeature};
-use crate::admin::{ApiError, Caller};
-use crate::features::access::read;
+use crate::admin::{ApiError, Caller, read};
 use crate::replica::zone_notes;
 use crate::zone::Name;
 
@@ -111,7 +111,8 @@ impl PowerDnsFeature {
             None if kind.starts_with("X-") => kept.set_metadata(kind, &values).map(|()| RuleChanges::default())?,
             None => return Err(refusal(format!("Unsupported metadata kind '{kind}': {}", remedy(kind)))),
         };
-        self.change_notes(&zone, (zone_notes(&zones, &zone), vec![kept.note()]), caller, Deadline::start()).await?;
+        let parts = parts_of(&zone, Vec::new(), None, (zone_notes(&zones, &zone), vec![kept.note()]));
+        self.commit(caller, &zone, parts, Deadline::start()).await?;
         self.change_rules(rules, caller).await?;
         Ok(Json(describe(kind, &values)))
     }

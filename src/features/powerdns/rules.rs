@@ -97,7 +97,7 @@ impl PowerDnsFeature {
     pub(super) async fn change_rules(&self, changes: RuleChanges, caller: &Caller) -> Result<(), ApiError> {
         let caller = &caller.in_one_change();
         for rule in &changes.added {
-            self.cluster.decide_for_all(EntryChange::add_rule(rule), caller).await?;
+            self.transactions.commit_config(caller, EntryChange::add_rule(rule), None).await?;
         }
         for rule in &changes.removed {
             self.access.revoke(RowChange::remove::<Rule>(rule).into(), caller).await?;

@@ -6,15 +6,15 @@ use axum::extract::State;
 
 use crate::cluster::{Cluster, Component, Parts, Permissions};
 use crate::features::access::AccessFeature;
-use crate::features::blocking::EditGuard;
 use crate::features::dnssec::DnssecFeature;
 use crate::features::zones::ZonesFeature;
 use crate::metrics::Metrics;
+use crate::transaction::Transactions;
 
 pub(crate) struct PowerDnsFeature {
     pub(super) cluster: Cluster,
+    pub(super) transactions: Arc<Transactions>,
     pub(super) metrics: Arc<Metrics>,
-    pub(super) guard: Arc<EditGuard>,
     pub(super) permissions: Arc<Permissions>,
     pub(super) zones: Arc<ZonesFeature>,
     pub(super) dnssec: Arc<DnssecFeature>,
@@ -29,8 +29,9 @@ impl Component for PowerDnsFeature {
     fn new(parts: &mut Parts) -> PowerDnsFeature {
         PowerDnsFeature {
             cluster: parts.get(),
+            transactions: parts.component(),
             metrics: parts.get(),
-            guard: parts.component(),
+
             permissions: parts.component(),
             zones: parts.component(),
             dnssec: parts.component(),

@@ -11,11 +11,11 @@ use super::describe::{id_of, name_of};
 use super::forms::{or_default, refusal};
 use super::state::{Ctx, PowerDnsFeature};
 use crate::access::TsigKey;
-use crate::admin::{ApiError, Caller};
+use crate::admin::{ApiError, Caller, read};
 use crate::cluster_state::EntryChange;
-use crate::features::access::{Confirmation, read};
 use crate::host::random;
 use crate::tables::RowChange;
+use crate::transaction::Confirmation;
 use crate::zone::Name;
 
 #[derive(Deserialize)]
@@ -51,7 +51,7 @@ pub(super) async fn add(
     };
     let key = TsigKey::new(&name.to_string(), &algorithm, &secret).map_err(|error| refusal(error.to_string()))?;
     let described = describe(&key, &secret);
-    shared.cluster.decide_for_all(EntryChange::AddKeys(vec![key]), &caller).await?;
+    shared.transactions.commit_config(&caller, EntryChange::AddKeys(vec![key]), None).await?;
     Ok((StatusCode::CREATED, Json(described)))
 }
 

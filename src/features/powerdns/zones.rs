@@ -1,7 +1,6 @@
 //! Creates, configures and deletes zones.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use axum::Json;
 use axum::body::Bytes;
@@ -12,22 +11,21 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::apex::NO_SERVER_TTL;
-use super::change::{lines_of, owner_of, type_of, whole_name};
+use super::change::{lines_of, owner_of, parts_of, type_of, whole_name};
 use super::comments::Comments;
-use super::deadline::{Deadline, pending_header, source};
+use super::deadline::Deadline;
 use super::describe::{ZoneQuery, id_of, is_id_of, mirrors};
 use super::forms::{PowerRrset, or_default, refusal};
 use super::rules::TRANSFER_KEYS;
 use super::settings::{KeptSettings, PowerSettings};
 use super::state::Ctx;
-use crate::admin::{ApiError, Caller, Needs};
-use crate::features::access::read;
+use crate::admin::{ApiError, Caller, Needs, read};
 use crate::features::zones::handlers;
 use crate::master::ZoneFile;
-use crate::node::{Command, Edit};
+use crate::node::Part;
 use crate::replica::{NO_SERVER, rrset_notes, zone_notes};
 use crate::secondary::all_mirrored_zones;
-use crate::zone::{Name, RecordType, Zone};
+use crate::zone::{Name, RecordType, Zone, catalog_name};
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
@@ -76,13 +74,8 @@ pub(crate) async fn create(
     // A node of an earlier release leaves the notes about a zone that it deletes.
     let old = [zone_notes(&zones, &origin), rrset_notes(&zones, &origin)].concat();
 
-    let create = Command::Create { content: Box::new(content), source: source(&caller) };
-    let stored = async { Ok(shared.guard.submit(&caller, create, Duration::ZERO).await??) };
-    deadline.meet("the zone is not stored", stored).await?;
-    tracing::info!(zone = %origin, "zone created over PowerDNS' API");
-    let edit = Edit { zone: origin.clone(), changes: Vec::new(), serial: None, source: source(&caller) };
-    let spread = shared.change_records(edit, (old, notes), &caller, deadline).await;
-    let headers = spread.map_err(|error| error.after("the zone is created"))?;
+    let parts = [vec![Part::Create(Box::new(content))], parts_of(&origin, Vec::new(), None, (old, notes))].concat();
+    let headers = shared.commit(&caller, &origin, parts, deadline).await?;
     shared
         .change_rules(rules.unwrap_or_default(), &caller)
         .await
@@ -192,21 +185,20 @@ pub(crate) async fn configure(
     let rules = keys.map(|keys| shared.plan_rules(TRANSFER_KEYS, origin, keys, &mut kept, &caller)).transpose()?;
     let mut notes =
         if kept == old { (Vec::new(), Vec::new()) } else { (zone_notes(&zones, origin), vec![kept.note()]) };
-    let mut edit = Edit { zone: origin.clone(), changes: Vec::new(), serial: None, source: source(&caller) };
+    let (mut changes, mut serial) = (Vec::new(), None);
     if let Some(rrsets) = &request.rrsets {
         if !has(origin, rrsets, RecordType::SOA) {
             return Err(refusal("Must give SOA record for zone when replacing all RR sets".to_owned()));
         }
         let new = parse(origin, &records_text(origin, rrsets, true)?, false)?;
-        edit.changes = zone.diff(&new);
-        edit.serial = Some(new.soa().serial);
+        (changes, serial) = (zone.diff(&new), Some(new.soa().serial));
         let before = Comments::read(&zones, origin);
         let mut after = comments_of(rrsets, before.clone())?;
         after.retain(|owner, rtype| new.get(owner.as_wire()).is_some_and(|entry| entry.get(rtype).is_some()));
         notes.0.extend(before.notes());
         notes.1.extend(after.notes());
     }
-    let headers = shared.change_records(edit, notes, &caller, deadline).await?;
+    let headers = shared.commit(&caller, origin, parts_of(origin, changes, serial, notes), deadline).await?;
     shared.change_rules(rules.unwrap_or_default(), &caller).await?;
     Ok((StatusCode::NO_CONTENT, headers))
 }
@@ -232,8 +224,7 @@ pub(crate) async fn delete(
     if caller.may(Needs::Admin, None) {
         shared.change_rules(rules, &caller).await.map_err(|error| error.after("the zone is deleted"))?;
     }
-    let pending = shared.cluster.await_catalog(deadline.wait().timeout).await;
-    Ok((StatusCode::NO_CONTENT, pending_header(&origin, pending)))
+    Ok((StatusCode::NO_CONTENT, shared.await_members(catalog_name(), deadline).await))
 }
 
 /// Does nothing: only PowerDNS itself needs to rectify zones.

@@ -8,11 +8,11 @@ use super::state::QueryLogFeature;
 use super::{commands, handlers};
 use crate::admin::Needs::QueryReader;
 use crate::admin::routes::{ApiRoute, on};
+use crate::admin::{ConsoleFile, console_file};
 use crate::cli::{CommandSpec, HelpGroup};
 use crate::cluster::{Parts, Responders, Tasks};
 use crate::config::Config;
 use crate::features::Feature;
-use crate::features::console::{ConsoleFile, console_file};
 use crate::inquiry::{QueryStatistics, SearchQueries};
 use crate::query_store::write_at_end;
 

@@ -1,7 +1,5 @@
 //! Handlers for secondary zones, whose primary is outside the cluster.
 
-use std::sync::Arc;
-
 use axum::Json;
 use axum::body::Bytes;
 use axum::extract::{Path, State};
@@ -11,17 +9,14 @@ use serde::{Deserialize, Serialize};
 use super::notices::long_silent;
 use super::state::{Ctx, SecondaryFeature};
 use crate::admin::api_request::{ApiRequest, get, post_body};
-use crate::admin::{ApiError, Caller, parse_base_origin};
-use crate::cluster::Cluster;
+use crate::admin::{ApiError, Caller, parse_base_origin, read};
 use crate::cluster_state::EntryChange;
-use crate::features::access::read;
 use crate::features::alias::zone_remarks;
 use crate::host::unix_time;
 use crate::inquiry::FailingSecondaries;
 use crate::node::NodeStatus;
-use crate::replica::following_zones;
 use crate::secondary::{CatalogZone, MirrorState, MirroredZone, MirroredZoneError, all_mirrored_zones, member_owner};
-use crate::tables::{Kind, RowChange, Trouble};
+use crate::tables::{Kind, RowChange};
 use crate::zone::{Name, RecordType, Zone};
 
 /// The most failing zones in a node report.
@@ -71,7 +66,7 @@ pub(crate) async fn mirror(
     let mirror: MirroredZone = text
         .parse()
         .map_err(|error: MirroredZoneError| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, error.to_string()))?;
-    shared.cluster.decide_for_all(EntryChange::Follow(mirror), &caller).await.map(Json)
+    shared.transactions.commit_config(&caller, EntryChange::Follow(mirror), None).await.map(|_| Json(()))
 }
 
 pub(crate) const KEEP_CATALOG: ApiRequest<bool, ()> =
@@ -103,7 +98,7 @@ pub(crate) async fn catalog(
     }
     let zone = CatalogZone { origin };
     let change = if is_kept { RowChange::put(&zone) } else { RowChange::discard::<CatalogZone>(&zone.key()) };
-    shared.cluster.decide_for_all(change.into(), &caller).await.map(Json)
+    shared.transactions.commit_config(&caller, change.into(), None).await.map(|_| Json(()))
 }
 
 /// A name that shows that a zone is no catalog, and was not just created for one.
@@ -164,20 +159,4 @@ impl SecondaryFeature {
         states.dedup_by(|a, b| a.origin == b.origin);
         states
     }
-}
-
-/// Removes a zone's secondary configuration. Returns whether it had one.
-pub(crate) async fn stop_following(cluster: &Cluster, origin: &Name, caller: &Caller) -> Result<bool, ApiError> {
-    let zones = Arc::clone(&cluster.zones.load());
-    let known = zones.state().decisions();
-    let is_noted = known.silent().contains_key(origin) || known.expired().contains(origin);
-    if is_noted
-        || known.mirror(origin).is_some()
-        || known.tables().has_trouble::<MirroredZone>(&origin.to_string(), Trouble::Invalid)
-    {
-        cluster.decide_for_all(EntryChange::StopFollowing(origin.clone()), caller).await?;
-    }
-    // A zone that has left its catalog follows no primary, but still has the form of one that does.
-    let is_listed = || all_mirrored_zones(&zones).iter().any(|mirror| mirror.origin == *origin);
-    Ok(following_zones(&zones).contains(origin) || is_listed())
 }

@@ -2,6 +2,7 @@
 //!
 //! [`crate::answer`] writes outgoing transfers, and [`crate::serve`] sends them.
 
+mod adoption;
 mod catalogs;
 pub(crate) mod commands;
 mod feature;
@@ -16,7 +17,8 @@ mod refresh;
 mod refresh_job;
 mod state;
 
-pub(crate) use handlers::{KEEP_CATALOG, MIRROR, follow_command, stop_following};
+pub use adoption::Adopted;
+pub(crate) use handlers::{KEEP_CATALOG, MIRROR, follow_command};
 pub use handlers::{MirrorReport, MirrorRequest};
 pub use notifier::Notifier;
 pub(crate) use state::{NotifiedZones, SecondaryFeature};

@@ -7,10 +7,12 @@ use tokio::sync::{mpsc, watch};
 
 use crate::cluster::{Cluster, Component, Parts};
 use crate::secondary::{MirrorState, SecondarySettings};
+use crate::transaction::Transactions;
 use crate::zone::Name;
 
 pub(crate) struct SecondaryFeature {
     pub(super) cluster: Cluster,
+    pub(super) transactions: Arc<Transactions>,
     /// The states of the secondary zones that this node refreshes.
     pub(super) mirrors: watch::Sender<Arc<Vec<MirrorState>>>,
     /// The settings for outgoing NOTIFY.
@@ -21,7 +23,12 @@ pub(super) type Ctx = State<Arc<SecondaryFeature>>;
 
 impl Component for SecondaryFeature {
     fn new(parts: &mut Parts) -> SecondaryFeature {
-        SecondaryFeature { cluster: parts.get(), mirrors: Default::default(), settings: Default::default() }
+        SecondaryFeature {
+            cluster: parts.get(),
+            transactions: parts.component(),
+            mirrors: Default::default(),
+            settings: Default::default(),
+        }
     }
 }
 

@@ -12,6 +12,7 @@ use crate::cli::{CommandSpec, HelpGroup};
 use crate::cluster::{Parts, Responders, Tasks};
 use crate::config::Config;
 use crate::features::Feature;
+use crate::features::settings::SettingsFeature;
 use crate::inquiry::{KeepAnnouncing, KeepAnnouncingFor, ServiceStates, SetDrained, StartDrain, ValidateAddresses};
 use crate::ports::publish;
 use crate::report::{NodeDetails, NodeReport};
@@ -53,6 +54,7 @@ impl Feature for ServiceAddressFeature {
 
     fn start(self: Arc<Self>, config: &Config, parts: &mut Parts, tasks: &mut Tasks) {
         self.reconfigure(config);
+        parts.component::<SettingsFeature>().validator.get_or_init(|| Arc::downgrade(&self) as _);
         let part = ServicePart::new(&self, config, parts);
         tasks.spawn_named("the service addresses", part.run(parts.take(), tasks.stop()));
         tasks.before_stop.push(Box::pin(control::leave(self.service.clone())));

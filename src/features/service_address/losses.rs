@@ -5,18 +5,38 @@ use std::net::IpAddr;
 
 use ipnet::IpNet;
 
+use futures_util::future::BoxFuture;
+
 use super::state::ServiceAddressFeature;
 use crate::cluster::Refresh;
+use crate::features::settings::{SERVICE, SettingValidator, addresses};
 use crate::report::NodeReport;
 use crate::service_address::{RouterState, ServicePlan, SiteLimit};
-use crate::settings::strings;
+use crate::settings::{ClusterSetting, strings};
 
 const SITES: &str = "dns.service-sites";
 const PREFIXES: &str = "bgp.prefixes";
 
+impl SettingValidator for ServiceAddressFeature {
+    fn losses<'a>(&'a self, key: &'a str, value: &'a str) -> BoxFuture<'a, Vec<String>> {
+        Box::pin(self.service_losses(key, value))
+    }
+
+    fn refusal<'a>(
+        &'a self,
+        ClusterSetting { key, value, before, .. }: &'a ClusterSetting,
+    ) -> BoxFuture<'a, Option<String>> {
+        Box::pin(async move {
+            let old = (key == SERVICE).then(|| addresses(before.as_deref()))?;
+            let new = addresses(value.as_deref()).into_iter().filter(|address| !old.contains(address)).collect();
+            self.try_service_addresses(new).await.err().map(|error| error.to_string())
+        })
+    }
+}
+
 impl ServiceAddressFeature {
     /// The losses that a new value of any setting would cause.
-    pub(crate) async fn service_losses(&self, key: &str, value: &str) -> Vec<String> {
+    async fn service_losses(&self, key: &str, value: &str) -> Vec<String> {
         let old = self.service.plan.borrow().clone();
         let texts = strings(Some(value));
         let new = match key {

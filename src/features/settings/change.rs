@@ -1,6 +1,7 @@
 //! Changes of cluster-wide settings: each is validated, stored, and tracked until the nodes apply it.
 
 use std::collections::HashSet;
+use std::sync::Weak;
 use std::time::Duration;
 
 use axum::Json;
@@ -13,18 +14,18 @@ use tokio::time::{Instant, sleep};
 
 use super::doubts::without_effect;
 use super::draft::{SettingDraft, unprocessable};
-use super::report::{SettingOnNode, SettingsOfNodes, addresses, describe, on_node};
+use super::report::{SettingOnNode, SettingsOfNodes, describe, on_node};
 use super::state::{Ctx, SettingsFeature};
 use crate::admin::api_request::{ApiRequest, post_body};
-use crate::admin::{ApiError, Caller};
+use crate::admin::{ApiError, Caller, read};
 use crate::cluster_state::EntryChange;
 use crate::encryption::HIDDEN;
-use crate::features::access::read;
 use crate::host::wall_ms;
 use crate::settings::{
     ClusterSetting, ListEdit, RivalSettings, Setting, SettingChange, SettingLog, ValueSource, elements, list,
 };
 use crate::tables::OrderedSet;
+use crate::transaction::{Diagnostic, WarningCode};
 
 /// The status with which a change that takes something from clients is refused until the user confirms it.
 pub(crate) const WOULD_LOSE: u16 = StatusCode::PRECONDITION_REQUIRED.as_u16();
@@ -101,7 +102,7 @@ pub(crate) struct CheckedSetting {
     /// The entry to write. There is none if nothing is new.
     pub(crate) entry: Option<EntryChange>,
     /// Why a secret in it stays readable for others, or why a part has no effect.
-    pub(crate) warning: Option<String>,
+    pub(crate) warning: Option<Diagnostic>,
     /// The losses that it causes for clients.
     pub(crate) losses: Vec<String>,
 }
@@ -114,7 +115,7 @@ pub(crate) async fn change(State(shared): Ctx, caller: Caller, body: Bytes) -> R
     let wanted = || shared.edit(shared.draft(&request.key), &request);
     if request.dry_run {
         let CheckedSetting { change, losses, warning, .. } = shared.check_setting(wanted()?, true, &caller).await?;
-        let warnings = losses.into_iter().chain(warning).collect();
+        let warnings = losses.into_iter().chain(warning.map(|it| it.text)).collect();
         return Ok(Json(ChangedSetting {
             change,
             used_by: Vec::new(),
@@ -205,10 +206,10 @@ impl SettingsFeature {
         let guard = self.lock.lock().await;
         let CheckedSetting { change, entry, warning, .. } = self.check_setting(wanted()?, accept_loss, caller).await?;
         if let Some(entry) = entry {
-            self.cluster.decide_for_all(entry, caller).await?;
+            self.transactions.commit_config(caller, entry, None).await?;
         }
         drop(guard);
-        Ok(ChangedSetting { warnings: warning.into_iter().collect(), ..self.spread_of(change).await })
+        Ok(ChangedSetting { warnings: Vec::from_iter(warning.map(|it| it.text)), ..self.spread_of(change).await })
     }
 
     /// Checks the changes of one setting in a change set, in their order. A loss must be accepted by each that removes something.
@@ -250,11 +251,13 @@ impl SettingsFeature {
         let log = decisions.settings();
         let last = log.last(key);
         let is_known = self.settings.known().iter().any(|(known, _)| *known == key);
-        let (mut value, mut losses) = (None, Vec::new());
+        let (validator, mut value, mut losses) = (self.validator.get().and_then(Weak::upgrade), None, Vec::new());
         // A setting of a later release can only be taken away.
         if is_known || words.is_some() || last.is_none() {
             let mut checked = self.settings.check(key, words, used.as_deref()).map_err(unprocessable)?;
-            checked.losses.extend(self.service_address.service_losses(key, &checked.value).await);
+            if let Some(validator) = &validator {
+                checked.losses.extend(validator.losses(key, &checked.value).await);
+            }
             if !accept_loss && !checked.losses.is_empty() {
                 let message = format!("nothing was changed, because {}", checked.losses.join("; "));
                 let status = StatusCode::from_u16(WOULD_LOSE).expect("a valid status");
@@ -272,25 +275,19 @@ impl SettingsFeature {
             // A note about nothing would be undone instead of the last change.
             return Ok(CheckedSetting { change: last.unwrap_or(change), entry: None, warning: None, losses });
         }
-        self.try_value(&change).await?;
+        if let Some(validator) = &validator
+            && let Some(reason) = validator.refusal(&change).await
+        {
+            return Err(unprocessable(reason));
+        }
 
-        let warning = self.urls.readable_secret(&change);
+        let readable = WarningCode::UnencryptedSecret.all(self.urls.readable_secret(&change)).pop();
         let [seen, wanted] = [&stored, &change.value].map(|value| value.as_deref().or(default.as_deref()));
         let edit = ListEdit::between(seen, wanted);
         let entry = Some(EntryChange::Set { change: change.clone(), edit, default });
-        let warning = warning
-            .or_else(|| without_effect(key, change.value.as_deref(), self.cluster.zones.load().state().blocking()));
+        let void = without_effect(key, change.value.as_deref(), self.cluster.zones.load().state().blocking());
+        let warning = readable.or(WarningCode::NoEffect.all(void).pop());
         Ok(CheckedSetting { change, entry, warning, losses })
-    }
-
-    /// Refuses a value that a member cannot use.
-    async fn try_value(&self, ClusterSetting { key, value, before, .. }: &ClusterSetting) -> Result<(), ApiError> {
-        if key == SERVICE {
-            let old = addresses(before.as_deref());
-            let new = addresses(value.as_deref()).into_iter().filter(|address| !old.contains(address)).collect();
-            self.service_address.try_service_addresses(new).await.map_err(unprocessable)?;
-        }
-        Ok(())
     }
 
     /// Waits for the settings of a change set. Returns a warning for each node that does not use one.

@@ -10,12 +10,17 @@ mod feature;
 pub(crate) mod report;
 mod shared;
 mod state;
+mod table_conflicts;
+mod validator;
 
 pub(crate) use change::{CHANGE_SETTING, SERVICE};
 pub use change::{ChangeSetting, ChangedSetting, UndoSetting};
 pub(crate) use commands::{change_as, confirmed};
 
 pub use report::SettingsReport;
-pub(crate) use report::{SETTINGS, SETTINGS_LOG, service_addresses_wanted};
+pub(crate) use report::{SETTINGS, SETTINGS_LOG, addresses, service_addresses_wanted};
 pub use shared::SharedSettings;
 pub(crate) use state::SettingsFeature;
+pub use table_conflicts::ConfigurationConflict;
+pub(crate) use table_conflicts::TableConflicts;
+pub(crate) use validator::SettingValidator;

@@ -149,7 +149,7 @@ impl SettingsFeature {
 }
 
 /// The addresses in the value of a setting.
-pub(super) fn addresses(value: Option<&str>) -> Vec<IpAddr> {
+pub(crate) fn addresses(value: Option<&str>) -> Vec<IpAddr> {
     strings(value).filter_map(|text| text.parse().ok()).collect()
 }
 

@@ -15,17 +15,16 @@ use tokio::time::{Instant, sleep};
 
 use super::cached::CachedStatusJson;
 use super::state::{Ctx, StatusFeature};
-use crate::admin::api_request::{ApiRequest, get};
 use crate::admin::{ApiError, Caller};
 use crate::blocking::{group_of, list_of};
 use crate::cluster::{Overview, Refresh};
 use crate::features::blocking::PauseReport;
-use crate::features::history::LogEntry;
+use crate::features::history::ZoneChange;
 use crate::host::wall_ms;
 use crate::membership::{MemberEvent, MemberEventKind};
 use crate::node::{Inspection, InspectionResult, MemberStatus, ZoneStatus};
 use crate::working_copy::HeldOn;
-use crate::zone::{Name, catalog_name};
+use crate::zone::Name;
 
 /// The minimum interval between two snapshots.
 const PERIOD: Duration = Duration::from_secs(1);
@@ -60,26 +59,6 @@ struct PageState<'s> {
     member_events: &'s [MemberEvent],
     held: Vec<HeldOn>,
     changes: &'s [ZoneChange],
-}
-
-/// One change in the history of any zone. The catalog stands for the cluster's configuration, and has no serials.
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
-pub struct ZoneChange {
-    /// The zone.
-    pub origin: Name,
-    /// Whether the zone has the rules of blocking, of a group or of a list.
-    #[serde(default)]
-    pub is_policy: bool,
-    /// The change.
-    #[serde(flatten)]
-    pub entry: LogEntry,
-}
-
-impl ZoneChange {
-    /// Whether it is a change of the cluster's configuration, such as a setting.
-    pub fn is_about_cluster(&self) -> bool {
-        self.origin == catalog_name()
-    }
 }
 
 /// Streams the states until the client disconnects or the node stops.
@@ -145,9 +124,6 @@ impl ChangesQuery {
         self.who.is_none() && self.text.is_none() && self.until.is_none()
     }
 }
-
-pub(crate) const CHANGES: ApiRequest<(), Vec<ZoneChange>> =
-    get("/v1/changes", "The changes of all zones, the newest first");
 
 /// The changes of all zones, the newest first.
 pub(crate) async fn changes(

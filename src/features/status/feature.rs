@@ -4,16 +4,18 @@ use super::state::StatusFeature;
 use super::{commands, events, handlers};
 use crate::admin::Needs::{Nobody, Reader};
 use crate::admin::routes::{ApiRoute, get, on};
+use crate::admin::{ConsoleFile, console_file};
 use crate::cli::{CommandSpec, HelpGroup};
+use crate::cluster::STATUS;
 use crate::features::Feature;
-use crate::features::console::{ConsoleFile, console_file};
+use crate::features::history::CHANGES;
 use crate::report::{NodeDetails, NodeReport};
 
 impl Feature for StatusFeature {
     fn routes() -> Vec<ApiRoute> {
         vec![
-            on(handlers::STATUS, Reader, handlers::status).query::<handlers::StatusQuery>(),
-            on(events::CHANGES, Reader, events::changes).query::<events::ChangesQuery>(),
+            on(STATUS, Reader, handlers::status).query::<handlers::StatusQuery>(),
+            on(CHANGES, Reader, events::changes).query::<events::ChangesQuery>(),
             get("/v1/events", Reader, events::events)
                 .about("The state of the cluster as server-sent events")
                 .sends("text/event-stream"),

@@ -11,7 +11,6 @@ use serde::Deserialize;
 use super::exposition;
 use super::state::{Ctx, StatusFeature};
 use crate::admin::Caller;
-use crate::admin::api_request::{ApiRequest, get};
 use crate::cluster::{Overview, Refresh, Status, others};
 use crate::readiness::ReadinessState;
 use crate::working_copy::{HeldFile, HeldOn};
@@ -23,9 +22,6 @@ pub(crate) struct StatusQuery {
     #[schemars(with = "Option<bool>")]
     live: Option<String>,
 }
-
-/// The node, the cluster, and what needs attention.
-pub const STATUS: ApiRequest<(), Status> = get("/v1/status", "The node, the cluster, and what needs attention");
 
 pub(crate) async fn status(State(shared): Ctx, caller: Caller, Query(query): Query<StatusQuery>) -> Json<Status> {
     let refresh = if query.live.is_some_and(|value| value != "false") { Refresh::Live } else { Refresh::Differing };

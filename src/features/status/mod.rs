@@ -10,8 +10,4 @@ mod health;
 mod overview;
 mod state;
 
-pub(crate) use commands::held::save_is_held;
-pub(crate) use events::CHANGES;
-pub use events::ZoneChange;
-pub use handlers::STATUS;
 pub(crate) use state::StatusFeature;

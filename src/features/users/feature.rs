@@ -4,10 +4,10 @@ use super::state::UsersFeature;
 use super::{certificate, commands, handlers, session, token};
 use crate::admin::Needs::{Admin, Nobody};
 use crate::admin::routes::{ApiRoute, on};
+use crate::admin::{ConsoleFile, console_file};
 use crate::cli::{CommandSpec, HelpGroup};
 use crate::cluster::Responders;
 use crate::features::Feature;
-use crate::features::console::{ConsoleFile, console_file};
 use crate::host::wall_ms;
 use crate::inquiry::{ConsoleHostNames, LoginFailures};
 

@@ -10,11 +10,12 @@ use super::password::{hash_password, hash_within_limits};
 use super::state::{Ctx, UsersFeature};
 use crate::access::{CredentialKind, Removal};
 use crate::admin::api_request::{ApiRequest, get, post_body};
-use crate::admin::{ApiError, Caller};
+use crate::admin::{ApiError, Caller, read};
 use crate::cluster_state::EntryChange;
-use crate::features::access::{Confirmation, LastUse, MadeBy, SilentMember, read};
+use crate::features::access::{LastUse, MadeBy, SilentMember};
 use crate::host::spawn_blocking;
 use crate::tables::{Kind, Row, RowChange, Trouble};
+use crate::transaction::Confirmation;
 use crate::users::{ScopeError, User, UserScope};
 
 /// A user who may log in.
@@ -131,11 +132,7 @@ impl UsersFeature {
         if is_new {
             let rights = rights.map_or_else(|| "admin".parse(), Ok).map_err(invalid_scope)?;
             let user = User { name, rights, hash: hash.unwrap_or_default() };
-            return self
-                .cluster
-                .decide_for_all(RowChange::insert(&user).into(), caller)
-                .await
-                .map(|()| Confirmation::default());
+            return self.transactions.commit_config(caller, RowChange::insert(&user).into(), None).await;
         }
         if self.cluster.decisions().user(&name).is_none() {
             let unknown = ApiError::new(StatusCode::NOT_FOUND, format!("there is no user {name}"));

@@ -13,12 +13,12 @@ use super::password::{hash_password, is_right};
 use super::state::{Ctx, UsersFeature};
 use crate::access::{CredentialKind, RefusalReason};
 use crate::admin::api_request::{ApiRequest, get, post, post_body};
-use crate::admin::{ApiError, Caller, Needs, Sessions};
+use crate::admin::{ApiError, Caller, Needs, Sessions, read};
 use crate::audit::RefusedClient;
 use crate::cluster_state::EntryChange;
-use crate::features::access::{Confirmation, read};
 use crate::host::{spawn_blocking, wall_ms};
 use crate::inquiry::LoginFailures;
+use crate::transaction::Confirmation;
 use crate::users::{FailedLogins, User};
 use crate::zone::Name;
 

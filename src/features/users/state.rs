@@ -4,16 +4,16 @@ use std::sync::Arc;
 
 use axum::extract::State;
 
-use crate::admin::{Logins, WebCertificates};
+use crate::admin::{Assets, Logins, WebCertificates};
 use crate::audit::AuditJournal;
-use crate::cluster::{Cluster, Component, Parts, Process};
+use crate::cluster::{Cluster, ClusterKeys, Component, Parts, Process};
 use crate::features::access::AccessFeature;
-use crate::features::console::Assets;
-use crate::features::encryption::ClusterKeys;
 use crate::features::settings::SharedSettings;
+use crate::transaction::Transactions;
 
 pub(crate) struct UsersFeature {
     pub(super) cluster: Cluster,
+    pub(super) transactions: Arc<Transactions>,
     pub(super) assets: Arc<Assets>,
     pub(super) audit: Arc<AuditJournal>,
     pub(super) certificates: Arc<WebCertificates>,
@@ -30,6 +30,7 @@ impl Component for UsersFeature {
     fn new(parts: &mut Parts) -> UsersFeature {
         UsersFeature {
             cluster: parts.get(),
+            transactions: parts.component(),
             assets: parts.get(),
             audit: parts.get(),
             certificates: parts.get(),

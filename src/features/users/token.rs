@@ -10,10 +10,11 @@ use serde::{Deserialize, Serialize};
 use super::state::Ctx;
 use crate::access::CredentialKind;
 use crate::admin::api_request::{ApiRequest, get, post_body};
-use crate::admin::{ApiError, Caller};
-use crate::features::access::{Confirmation, LastUse, MadeBy, SilentMember, read};
+use crate::admin::{ApiError, Caller, read};
+use crate::features::access::{LastUse, MadeBy, SilentMember};
 use crate::host::random;
 use crate::tables::{Row, RowChange};
+use crate::transaction::Confirmation;
 use crate::users::{Token, TokenScope};
 
 /// Every token begins with this, so that scanners find tokens that were published by mistake.
@@ -73,7 +74,7 @@ pub(crate) async fn add(State(shared): Ctx, caller: Caller, body: Bytes) -> Resu
     }
     let secret = PREFIX.to_owned() + &BASE64URL_NOPAD.encode(&random::<[u8; 32]>());
     let token = Token::new(name, scope, &secret);
-    shared.cluster.decide_for_all(RowChange::insert(&token).into(), &caller).await?;
+    shared.transactions.commit_config(&caller, RowChange::insert(&token).into(), None).await?;
     let made = shared.cluster.decisions().tables().find::<Token>(&token.hash).and_then(|row| MadeBy::of(&row));
     let Token { name, scope, .. } = token;
     let warning = scope.warning(&shared.cluster.zones.load().ordinary_origins());

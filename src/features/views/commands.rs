@@ -4,13 +4,12 @@ use std::collections::BTreeSet;
 
 use super::handlers::{LIST_VIEWS, ViewReport, ViewRequest, ViewVerb};
 use crate::cli::{
-    Alignment, CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, TextTable, ask, print, print_json, warn,
+    Alignment, CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, TextTable, ask, change_set, print, print_json,
+    print_set, warn,
 };
 use crate::client::{ClientError, ControlClient};
-use crate::features::history::commands::change_set;
-use crate::features::history::{CHANGE_TOGETHER, ChangeSet, OneChange};
-use crate::features::zones::ZONES;
-use crate::features::zones::person;
+use crate::cluster::ZONES;
+use crate::node::WaitFor;
 use crate::text::plural;
 use crate::zone::ViewName;
 
@@ -101,10 +100,9 @@ pub(crate) fn known_views(
 
 impl ViewArgs {
     fn send(&self, verb: ViewVerb) -> Result<Exit, CommandFailure> {
-        let change = OneChange::View(ViewRequest { verb, name: self.name.clone(), networks: self.networks.clone() });
-        let set = ChangeSet { changes: vec![change], who: person(), ..ChangeSet::default() };
-        let changed = self.output.control.ask(CHANGE_TOGETHER.with(&set))?;
-        if self.output.json.json { print_json(&changed).map(|()| Exit::Ok) } else { change_set::show(&changed) }
+        let request = ViewRequest { verb, name: self.name.clone(), networks: self.networks.clone() };
+        let changed = self.output.control.ask(change_set("view", &[request], WaitFor::Local))?;
+        if self.output.json.json { print_json(&changed).map(|()| Exit::Ok) } else { print_set(&changed) }
     }
 }
 

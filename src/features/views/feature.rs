@@ -7,11 +7,12 @@ use super::state::ViewsFeature;
 use super::{commands, handlers};
 use crate::admin::Needs::PolicyReader;
 use crate::admin::routes::{ApiRoute, on};
+use crate::admin::{ConsoleFile, console_file};
 use crate::cli::{CommandSpec, HelpGroup};
 use crate::cluster::{ClusterFacts, Notices, Parts, Status, Tasks};
 use crate::config::Config;
 use crate::features::Feature;
-use crate::features::console::{ConsoleFile, console_file};
+use crate::transaction::{Diagnostic, Effect};
 
 impl Feature for ViewsFeature {
     fn routes() -> Vec<ApiRoute> {
@@ -30,7 +31,11 @@ impl Feature for ViewsFeature {
         tasks.spawn_job(NegativeTtlJob { cluster: parts.get(), signer: parts.get() });
     }
 
+    fn warnings(&self, effect: &Effect<'_>) -> Vec<Diagnostic> {
+        self.of_change(effect)
+    }
+
     fn notices(&self, _: &Status, _: &ClusterFacts, notices: &mut Notices) {
-        notices.restricted.extend(self.warnings());
+        notices.restricted.extend(self.problems());
     }
 }

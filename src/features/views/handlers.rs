@@ -17,6 +17,7 @@ use crate::cluster_state::EntryChange;
 use crate::features::local::local_names;
 use crate::net::network;
 use crate::node::Part;
+use crate::transaction::{Diagnostic, WarningCode};
 use crate::view::{View, ViewEdit};
 use crate::zone::{Name, ViewName};
 
@@ -88,7 +89,7 @@ pub(super) async fn list(State(shared): State<Arc<ViewsFeature>>) -> Result<Json
     blocking(move || {
         Json(ViewsReport {
             views: shared.reports(),
-            warnings: shared.warnings().into_iter().map(|it| it.text).collect(),
+            warnings: shared.problems().into_iter().map(|it| it.text).collect(),
         })
     })
     .await
@@ -121,52 +122,58 @@ impl ViewsFeature {
         &self,
         ViewRequest { verb, name, networks }: ViewRequest,
         added: &mut BTreeSet<ViewName>,
-        warnings: &mut Vec<String>,
+        warnings: &mut Vec<Diagnostic>,
     ) -> Result<Vec<Part>, ApiError> {
         let networks = networks.iter().map(|text| parse_network(text, warnings)).collect::<Result<_, _>>()?;
         let view = View { name: name.clone(), networks };
         let decisions = self.cluster.decisions();
         let before = decisions.tables().get::<View>(name.as_str()).map_or(0, |row| row.networks.len());
         if verb == ViewVerb::Add && added.insert(name.clone()) && self.leftovers().contains(&name) {
-            warnings.push(format!(
-                "the view gets records of an earlier view {name}; `grapevine view show {name}` lists them"
-            ));
+            let text =
+                format!("the view gets records of an earlier view {name}; `grapevine view show {name}` lists them");
+            warnings.extend(WarningCode::ConcurrentChange.all([text]));
         }
-        let (is_empty, edit) = match verb {
-            ViewVerb::Add => (before + view.networks.len() == 0, ViewEdit::Add(view)),
-            ViewVerb::Set => (view.networks.is_empty(), ViewEdit::Set(view)),
-            ViewVerb::Remove => (before == view.networks.len(), ViewEdit::Remove(view)),
-            ViewVerb::Delete if !view.networks.is_empty() => {
-                return Err(ApiError::new(
-                    StatusCode::UNPROCESSABLE_ENTITY,
-                    "`delete` takes no networks; `remove` does",
-                ));
-            }
-            ViewVerb::Delete => {
-                let rules = decisions.rules().into_iter().filter(|rule| rule.ends_with(&format!(" view={name}")));
-                warnings
-                    .extend(rules.map(|rule| format!("the client of the access rule `{rule}` is refused from now on")));
-                let zones = self.cluster.zones.load();
-                let overlays =
-                    zones.iter().map(|zone| zone.origin().clone()).filter(|it| it.view().as_ref() == Some(&name));
-                return Ok(overlays
-                    .map(Part::Delete)
-                    .chain([Part::Config(EntryChange::RemoveView(name.clone()).into())])
-                    .collect());
-            }
-        };
-        warnings
-            .extend(is_empty.then(|| format!("the view {name} has no network, so only access rules can select it")));
+        let (is_empty, edit) =
+            match verb {
+                ViewVerb::Add => (before + view.networks.len() == 0, ViewEdit::Add(view)),
+                ViewVerb::Set => (view.networks.is_empty(), ViewEdit::Set(view)),
+                ViewVerb::Remove => (before == view.networks.len(), ViewEdit::Remove(view)),
+                ViewVerb::Delete if !view.networks.is_empty() => {
+                    return Err(ApiError::new(
+                        StatusCode::UNPROCESSABLE_ENTITY,
+                        "`delete` takes no networks; `remove` does",
+                    ));
+                }
+                ViewVerb::Delete => {
+                    let rules = decisions.rules().into_iter().filter(|rule| rule.ends_with(&format!(" view={name}")));
+                    warnings.extend(WarningCode::AffectsClients.all(
+                        rules.map(|rule| format!("the client of the access rule `{rule}` is refused from now on")),
+                    ));
+                    let zones = self.cluster.zones.load();
+                    let overlays =
+                        zones.iter().map(|zone| zone.origin().clone()).filter(|it| it.view().as_ref() == Some(&name));
+                    return Ok(overlays
+                        .map(Part::Delete)
+                        .chain([Part::Config(EntryChange::RemoveView(name.clone()).into())])
+                        .collect());
+                }
+            };
+        warnings.extend(
+            WarningCode::NoEffect
+                .all(is_empty.then(|| format!("the view {name} has no network, so only access rules can select it"))),
+        );
         Ok(vec![Part::Config(EntryChange::View(edit).into())])
     }
 }
 
-fn parse_network(text: &str, warnings: &mut Vec<String>) -> Result<IpNet, ApiError> {
+fn parse_network(text: &str, warnings: &mut Vec<Diagnostic>) -> Result<IpNet, ApiError> {
     let Some(given) = network(text).filter(|it| it.addr() == it.addr().to_canonical()) else {
         let message = format!("{text:?} is not a network; write it like 10.0.0.0/8, fd00::/8 or 192.0.2.7");
         return Err(ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message));
     };
-    warnings
-        .extend((given != given.trunc()).then(|| format!("{given} stands for the whole network {}", given.trunc())));
+    warnings.extend(
+        WarningCode::IgnoredInput
+            .all((given != given.trunc()).then(|| format!("{given} stands for the whole network {}", given.trunc()))),
+    );
     Ok(given.trunc())
 }

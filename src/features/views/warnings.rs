@@ -5,13 +5,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::state::ViewsFeature;
 use crate::admin::Remedy;
 use crate::cluster::{Notice, Problem};
+use crate::cluster_state::ClusterSnapshot;
 use crate::features::local::local_names;
 use crate::local::has_addresses;
 use crate::master::doubts;
+use crate::node::Part;
 use crate::replica::following_zones;
-use crate::view::overlay_obstacle;
+use crate::transaction::{Diagnostic, Effect, WarningCode, ZoneEffect};
+use crate::view::{overlay_obstacle, preview};
 use crate::zone::{
-    ADDRESS_FAMILY, Change, Name, NameEntry, Rdata, Record, RecordType, Rrset, ViewName, Zone, is_wire_occluded,
+    ADDRESS_FAMILY, Change, Name, NameEntry, Rdata, Record, RecordType, Rrset, ViewName, Zone, ZoneSet,
+    is_wire_occluded,
 };
 
 /// The most warnings of one kind.
@@ -19,7 +23,7 @@ const MAX_WARNINGS: usize = 10;
 
 impl ViewsFeature {
     /// The views that do not apply as written.
-    pub(super) fn warnings(&self) -> Vec<Notice> {
+    pub(super) fn problems(&self) -> Vec<Notice> {
         let zones = self.cluster.zones.load();
         let overlays = Vec::from_iter(zones.iter().filter(|zone| zone.is_overlay() && zone.written_count() > 0));
         let orphans = local_names(zones.state().tables())
@@ -30,7 +34,8 @@ impl ViewsFeature {
         if overlays.is_empty() && zones.views().names().is_empty() {
             return Problem::Views.says_all(orphans).collect();
         }
-        let flaws = BTreeSet::from_iter(overlays.iter().flat_map(|overlay| self.flaws(overlay.origin())));
+        let of_overlay = |overlay: &Name| Some(self.flaws(overlay, &*self.served_zone(overlay)?));
+        let flaws = BTreeSet::from_iter(overlays.iter().filter_map(|overlay| of_overlay(overlay.origin())).flatten());
         let conflicts = zones.views().conflicts().take(MAX_WARNINGS).map(|(network, [first, other])| {
             let text = format!(
                 "{network} is in the views {first} and {other}, and {first} applies; run `grapevine view remove VIEW \
@@ -62,9 +67,9 @@ impl ViewsFeature {
     }
 
     /// The reasons why secondaries or validating resolvers reject the whole zone of an overlay's view.
-    pub(crate) fn flaws(&self, overlay: &Name) -> Vec<String> {
+    fn flaws(&self, overlay: &Name, zone: &Zone) -> Vec<String> {
         let (all, origin) = (self.served.0.load(), overlay.without_view());
-        let Some((view, zone)) = overlay.view().zip(all.served_zone(overlay)) else { return Vec::new() };
+        let Some(view) = overlay.view() else { return Vec::new() };
         if let Some(base) = all.get(&origin) {
             let of_base = name_server_doubts(base);
             let own = name_server_doubts(zone).into_iter().filter(|it| !of_base.contains(it));
@@ -84,29 +89,40 @@ impl ViewsFeature {
         }))
     }
 
-    /// A warning if the deletion of a base zone leaves overlays.
-    pub(crate) fn remaining_overlays(&self, origin: &Name) -> Option<String> {
-        let zones = self.cluster.zones.load();
-        let overlays = zones.views().names().iter().filter_map(|view| zones.get(&origin.in_view(Some(view)).ok()?));
-        let names =
-            Vec::from_iter(overlays.filter(|it| it.written_count() > 0).map(|it| it.origin().to_string())).join(", ");
-        (!names.is_empty())
-            .then(|| format!("the records of {names} are kept, and are served only if they include an SOA record"))
+    /// The warnings about the overlays that a change edits, or leaves without their base.
+    pub(super) fn of_change(&self, effect: &Effect<'_>) -> Vec<Diagnostic> {
+        let mut found = Vec::new();
+        for edit in effect.edits.iter().filter(|edit| edit.zone.is_overlay()) {
+            let (origin, zones) = (edit.zone.origin(), &effect.zones);
+            let previewed = || Some(preview(zones.get(&origin.without_view()), &edit.zone));
+            let Some(served) = (if effect.dry_run { previewed() } else { self.served_zone(origin) }) else { continue };
+            found.extend(WarningCode::ViewMismatch.about(origin, self.mismatches(zones, edit, &served)));
+        }
+        let changed =
+            BTreeSet::from_iter(effect.edits.iter().filter(|it| !it.changes.is_empty()).map(|it| it.zone.origin()));
+        for part in effect.parts {
+            if let Part::Records { zone, changes, .. } = part
+                && zone.has_view()
+                && !changed.contains(zone)
+            {
+                found.extend(WarningCode::NoEffect.about(zone, self.still_inherited(zone, changes)));
+            }
+        }
+        let orphans = |zone| WarningCode::NoEffect.about(zone, remaining_overlays(&effect.zones, zone));
+        found.into_iter().chain(effect.deleted().flat_map(orphans).map(Diagnostic::restricted)).collect()
     }
 
     /// Likely mistakes in records that were added to an overlay, judged by the view's whole zone.
-    pub(crate) fn doubts(&self, overlay: &Zone, added: &[Record]) -> Vec<String> {
-        let Some(served) = self.served_zone(overlay.origin()).filter(|_| overlay.is_overlay()) else {
-            return Vec::new();
-        };
-        let (zones, mut found) = (self.cluster.zones.load(), BTreeSet::from_iter(self.flaws(overlay.origin())));
+    fn mismatches(&self, zones: &ZoneSet, edit: &ZoneEffect<'_>, served: &Zone) -> Vec<String> {
+        let (overlay, added) = (&*edit.zone, &edit.added());
+        let mut found = BTreeSet::from_iter(self.flaws(overlay.origin(), served));
         let base = zones.get(served.origin());
         for Record { owner, rtype, .. } in added {
             let (name, own) = (owner.without_view(), overlay.get(owner.as_wire()));
             let in_base = base.and_then(|base| base.get(name.as_wire()));
             let is_unchecked =
                 in_base.is_some_and(|it| it.check().is_some()) && own.is_none_or(|it| it.check().is_none());
-            let is_occluded = is_wire_occluded(&served, name.as_wire()) && !is_wire_occluded(overlay, owner.as_wire());
+            let is_occluded = is_wire_occluded(served, name.as_wire()) && !is_wire_occluded(overlay, owner.as_wire());
             found.extend(match *rtype {
                 RecordType::CHECK => own.and_then(|own| Some(own.check_flaws().first()?.to_string())),
                 RecordType::HIDE if in_base.is_none() => Some(format!("the base has no records at {name} to hide")),
@@ -130,13 +146,13 @@ impl ViewsFeature {
             });
         }
         let added = Vec::from_iter(added.iter().map(|it| Record { owner: it.owner.without_view(), ..it.clone() }));
-        found.into_iter().take(MAX_WARNINGS).chain(doubts(&served, &Vec::from_iter(&added))).collect()
+        found.into_iter().take(MAX_WARNINGS).chain(doubts(served, &Vec::from_iter(&added))).collect()
     }
 
     /// A warning if a removal from an overlay had no effect because the records are in the base.
-    pub(crate) fn still_inherited(&self, origin: &Name, removals: &[Change]) -> Option<String> {
+    fn still_inherited(&self, origin: &Name, changes: &[Change]) -> Option<String> {
         let served = self.served_zone(origin)?;
-        removals.iter().find_map(|change| {
+        changes.iter().filter(|it| !matches!(it, Change::Add(_) | Change::AddDefault(_))).find_map(|change| {
 let (owner, overlay) = (change.owner()?, served.overlay()?);
 let (name, own) = (owner.without_view(), overlay.get(owner.as_wire()));
 let mut types = served.get(name.as_wire())?.rrsets().map(|rrset| rrset.rtype);
@@ -144,6 +160,15 @@ types.find(|it| change.rtype().is_none_or(|rtype| rtype == *it) && own.is_none_o
 let rtype = change.rtype().map(|rtype| format!(" {rtype}")).unwrap_or_default();
 Some(format!("the view inherits {name}{rtype} from the base; `grapevine record add {origin} '{name}' HIDE{rtype}` hides it")) })
     }
+}
+
+/// A warning if the deletion of a base zone leaves overlays.
+fn remaining_overlays(zones: &ClusterSnapshot, origin: &Name) -> Option<String> {
+    let overlays = zones.views().names().iter().filter_map(|view| zones.get(&origin.in_view(Some(view)).ok()?));
+    let names =
+        Vec::from_iter(overlays.filter(|it| it.written_count() > 0).map(|it| it.origin().to_string())).join(", ");
+    (!names.is_empty())
+        .then(|| format!("the records of {names} are kept, and are served only if they include an SOA record"))
 }
 
 fn name_server_doubts(zone: &Zone) -> Vec<String> {

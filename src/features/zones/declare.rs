@@ -1,32 +1,23 @@
-//! Deploys a zone: parses a zone file, applies the declaration, and reports the changes.
+//! Deploys a zone: translates the text of a zone file into a declaration or a creation.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::Json;
 use axum::body::Bytes;
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
-use futures_util::future::OptionFuture;
 use serde::{Deserialize, Serialize};
 use tokio::sync::oneshot;
 
-use super::nesting;
-use super::records::{Edited, answer, parse_wait, report, who};
-use super::saves::Saves;
+use super::records::syntax_errors;
 use super::state::{Ctx, ZonesFeature};
 use crate::admin::api_request::{ApiRequest, post_body};
-use crate::admin::{ApiError, Caller, parse_origin};
-use crate::blocking::policy_zone;
-use crate::cluster::{blocking, source_of};
-use crate::cluster_state::EntryChange;
-use crate::features::local::hidden_by;
-use crate::master::{ZoneFile, all_doubts, record_to_text, signature_doubts};
-use crate::node::{
-    Applied, Command, CommandError, ConfigChange, Declare, DirectEdit, Edit, NodeStatus, Spread, Wait, WaitFor,
-};
-use crate::replica::{EditSource, EditTerms, WholeSource};
-use crate::zone::{Name, RecordType, ViewName, Zone};
+use crate::admin::{ApiError, Caller, parse_origin, read};
+use crate::cluster::blocking;
+use crate::master::{ZoneFile, record_to_text, signature_doubts};
+use crate::node::{Declare, Part, Transaction, WaitFor};
+use crate::transaction::{Diagnostic, Edited, EditedResponse, WarningCode, authored, parse_wait, respond};
+use crate::zone::{Name, ViewName, Zone};
 
 /// The maximum size of a request: the text of a zone with a few million records.
 pub(crate) const MAX_BODY: usize = 256 << 20;
@@ -79,7 +70,7 @@ pub(crate) async fn declare(
     Path(origin): Path<String>,
     Query(DeclareQuery { directory }): Query<DeclareQuery>,
     body: Bytes,
-) -> Result<(StatusCode, Json<Edited>), ApiError> {
+) -> EditedResponse {
     let origin = parse_origin(&origin)?;
     // The node checks the directory, because a client without the scope `read` cannot list the views.
     if let Some(view) =
@@ -92,73 +83,31 @@ pub(crate) async fn declare(
         return Err(ApiError::new(StatusCode::CONFLICT, message));
     }
     let zone = origin.clone();
-    let (request, mut content, unfit) = blocking(move || read(&zone, &body)).await??;
+    let (request, content, unfit) = blocking(move || parse_request(&zone, &body)).await??;
+    let DeclareRequest { only_create, prune, may_shrink, dry_run, expect, .. } = request;
     let wait = parse_wait(request.wait, request.timeout.as_deref())?;
-    let source = EditSource {
-        who: who(request.who.as_deref(), caller.who()),
-        note: request.note.unwrap_or_default(),
-        ..source_of(&caller)
-    };
-    let readable = shared.urls.seal_zone(&mut content);
-    if request.only_create && !request.dry_run {
+    let preview = (only_create && dry_run).then(|| {
+        Vec::from_iter(content.to_content().records().take(MAX_PREVIEW).map(|it| format!("+ {}", record_to_text(&it))))
+    });
+    // The dry run of a creation shows how an existing zone differs.
+    let is_creation = only_create && !dry_run;
+    let part = if is_creation {
         shared.permissions.refuse_mere_editor(&caller, &origin, "the creation")?;
         // The new file keeps the comments of the text.
         shared.first_text(&origin, Some(request.content.into_bytes().into())).await;
-        let warnings = all_doubts(&content).into_iter().chain(readable);
-        let created = shared.create_zone(&caller, content, source, wait).await.map(|created| Edited {
-            warnings: warnings.chain(shared.side_effects(&caller, &origin)).collect(),
-            ..created
-        });
-        if created.is_err() {
-            shared.first_text(&origin, None).await;
-        }
-        return created.map(answer);
-    }
-    shared.catch_up(&origin, request.expect, wait).await?;
-    let unused = shared.permissions.unused_serial(&caller, &content);
-    let of_new = if shared.cluster.zones.load().get(&origin).is_none() { all_doubts(&content) } else { Vec::new() };
-    let preview = request.only_create.then(|| {
-        Vec::from_iter(content.to_content().records().take(MAX_PREVIEW).map(|it| format!("+ {}", record_to_text(&it))))
-    });
-    let content = Box::new(content);
-    let (prune, may_shrink, dry_run, expect) = (request.prune, request.may_shrink, request.dry_run, request.expect);
-    // Another program makes a signed zone as a whole. Merging it with other records would break its signatures.
-    let command = if content.apex().get(RecordType::RRSIG).is_some() {
-        shared.check_serial(&origin, expect)?;
-        Command::Replace { content, from: WholeSource::Signer, dry_run, wait, source }
+        Part::Create(Box::new(content))
     } else {
-        Command::Declare(Declare {
-            content,
-            previous: None,
-            prune,
-            may_shrink,
-            dry_run,
-            wait,
-            compared_with: None,
-            expect,
-            source,
-        })
+        Part::Declare(Declare { prune, may_shrink, expect, ..Declare::of(content) })
     };
-    let saves = Saves::apply(&shared, [origin.clone()], wait.filter(|_| !dry_run)).await?;
-    let patience = wait.map_or(Duration::ZERO, |wait| wait.timeout);
-    let applied = shared.deploy(&caller, command, patience).await?.map_err(refusal)?;
-    // A client that does not wait may have many zones to deploy.
-    let aliases =
-        if wait.is_some() { shared.alias.await_aliases(&origin, &applied, dry_run).await } else { Vec::new() };
-    let doubts = if of_new.is_empty() { shared.doubts(&origin, &applied, dry_run) } else { of_new };
-    let warnings = [unfit, doubts, aliases, nesting::of_new_zone(&shared.served.0.load(), &origin)]
-        .into_iter()
-        .flatten()
-        .chain(readable)
-        .chain(unused)
-        .collect();
-    let mut edited = Edited { warnings, ..report(&origin, &applied, dry_run) };
-    saves.report(&shared, std::slice::from_mut(&mut edited)).await?;
-    edited.changes = preview.filter(|_| edited.created).unwrap_or(edited.changes);
-    if edited.changed && !edited.dry_run {
-        tracing::info!(zone = %origin, serial = edited.serial, changes = edited.changes.len(), "zone deployed");
+    let transaction = Transaction { parts: vec![part], dry_run, source: authored(&caller, request.who, request.note) };
+    let outcome = shared.transactions.commit(&caller, transaction, wait).await;
+    if is_creation && outcome.is_err() {
+        shared.first_text(&origin, None).await;
     }
-    Ok(answer(edited))
+    let mut edited = outcome?.into_zone(&origin);
+    edited.warn(unfit);
+    edited.changes = preview.filter(|_| edited.created).unwrap_or(edited.changes);
+    respond(edited)
 }
 
 /// How long a request may wait for the task of the zone files. Without its text, a new file only lacks comments.
@@ -178,98 +127,24 @@ impl ZonesFeature {
             tracing::warn!(zone = %origin, "the task of the zone files is busy: a new file has no comments");
         }
     }
-
-    /// Warnings about the effects of a new zone on local names, views and its parent zone.
-    fn side_effects(&self, caller: &Caller, origin: &Name) -> Vec<String> {
-        if caller.is_public_reader() {
-            return Vec::new();
-        }
-        [
-            hidden_by(&self.cluster.zones.load(), origin),
-            self.views.flaws(origin),
-            nesting::of_new_zone(&self.served.0.load(), origin),
-        ]
-        .concat()
-    }
-
-    /// Creates a zone, and waits for other members.
-    pub(crate) async fn create_zone(
-        &self,
-        caller: &Caller,
-        content: Zone,
-        source: EditSource,
-        wait: Option<Wait>,
-    ) -> Result<Edited, ApiError> {
-        let zone = content.origin().clone();
-        let create = Command::Create { content: Box::new(content), source: source.clone() };
-        let created = self.guard.submit(caller, create, Duration::ZERO).await??;
-        let waited = self.await_members(zone.clone(), source, wait).await?;
-        tracing::info!(%zone, serial = created.serial, "zone created");
-        // Another incarnation can only come from a node that created the zone at the same time.
-        let is_twice = |node_status: &NodeStatus| {
-            node_status.zones.iter().any(|known| known.origin == zone && known.conflicts > 0)
-        };
-        let overtaken = wait.is_some() && is_twice(&*self.cluster.node_status().await);
-        Ok(Edited { changed: true, created: true, overtaken, ..report(&zone, &waited, false) })
-    }
-
-    /// Waits until other members have a zone as it is on this node. An edit without changes does that.
-    pub(crate) async fn await_members(
-        &self,
-        zone: Name,
-        source: EditSource,
-        wait: Option<Wait>,
-    ) -> Result<Applied, ApiError> {
-        let edit = Edit { zone, changes: Vec::new(), serial: None, source };
-        let terms = EditTerms::default();
-        let nothing = DirectEdit { edit, wait, dry_run: false, prerequisites: None, terms };
-        self.cluster.carry_out(Command::Direct(nothing), wait.map_or(Duration::ZERO, |wait| wait.timeout)).await
-    }
 }
 
-/// The request, the zone in it, and warnings about skipped records and wrong signatures.
-fn read(origin: &Name, body: &[u8]) -> Result<(DeclareRequest, Zone, Vec<String>), ApiError> {
-    let request: DeclareRequest = serde_json::from_slice(body)
-        .map_err(|error| ApiError::new(StatusCode::BAD_REQUEST, format!("malformed request: {error}")))?;
+/// The request, the zone in it, and the warnings about its text.
+fn parse_request(origin: &Name, body: &[u8]) -> Result<(DeclareRequest, Zone, Vec<Diagnostic>), ApiError> {
+    let request: DeclareRequest = read(body)?;
     let (content, unfit) = parse_zone(origin, request.source.as_deref().unwrap_or("content"), &request.content)?;
     Ok((request, content, unfit))
 }
 
-/// Parses a zone, and returns the records that do not match its signatures.
-pub(crate) fn parse_zone(origin: &Name, path: &str, text: &str) -> Result<(Zone, Vec<String>), ApiError> {
+/// Parses a zone. The warnings name skipped records, and those that do not match its signatures.
+pub(crate) fn parse_zone(origin: &Name, path: &str, text: &str) -> Result<(Zone, Vec<Diagnostic>), ApiError> {
     let mut include = |_: &str| Err("files cannot be included here; send the whole zone as one text".to_owned());
-    let file = ZoneFile::parse(path, text.as_bytes(), origin, &mut include).map_err(|found| {
-        let found: Vec<String> = found.iter().map(|diagnostic| diagnostic.with_source()).collect();
-        ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, format!("nothing was changed:\n{}", found.join("\n")))
-    })?;
+    let file = ZoneFile::parse(path, text.as_bytes(), origin, &mut include).map_err(|found| syntax_errors(&found))?;
     let content = file.zone().clone();
-    let mut warnings = if file.warnings().is_empty() { Vec::new() } else { signature_doubts(&content) };
+    let unsigned = if file.warnings().is_empty() { Vec::new() } else { signature_doubts(&content) };
     let skipped = file.warnings().iter().filter(|found| found.is_out_of_zone);
-    warnings.extend(skipped.map(|found| format!("line {}: {}", found.line, found.message)));
-    Ok((content, warnings))
-}
-
-pub(crate) fn refusal(error: CommandError) -> ApiError {
-    let reason = if let CommandError::Part { reason, .. } = &error { reason } else { &error };
-    let message = match reason {
-        CommandError::Shrinks { .. } => {
-            format!("{error}; if that is meant, repeat it with `--force` (in a request: \"may_shrink\": true)")
-        }
-        _ => return error.into(),
-    };
-    ApiError::new(StatusCode::CONFLICT, message)
-}
-
-impl ZonesFeature {
-    /// Waits until enough members have the current version of a zone. For `rpz`, that includes the tables.
-    pub(crate) async fn spread_of_zone(&self, zone: Name, source: &EditSource, wait: Option<Wait>) -> Option<Spread> {
-        let (timeout, source) = (wait?.timeout, EditSource { request: None, ..source.clone() });
-        let spread = |waited: Result<Applied, ApiError>| waited.ok()?.detail.as_ref()?.spread;
-        let nothing = ConfigChange { change: EntryChange::Rows(Vec::new()).into(), wait, source: source.clone() };
-        let of_tables = OptionFuture::from(
-            (zone == policy_zone()).then(|| self.cluster.carry_out(Command::Config(nothing), timeout)),
-        );
-        let (of_zone, of_tables) = tokio::join!(self.await_members(zone, source, wait), of_tables);
-        spread(of_zone).into_iter().chain(of_tables.and_then(spread)).min_by_key(|spread| spread.seen)
-    }
+    let skipped = skipped.map(|found| format!("line {}: {}", found.line, found.message));
+    let warnings =
+        [WarningCode::SuspiciousRecord.about(origin, unsigned), WarningCode::IgnoredInput.about(origin, skipped)];
+    Ok((content, warnings.concat()))
 }

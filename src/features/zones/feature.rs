@@ -1,25 +1,27 @@
 //! Registers zones and records.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use super::held_report::{cut, reported};
 use super::state::ZonesFeature;
-use super::{adopt, commands, decide, declare, handlers, nesting, record_pages, records, text_edit, wait};
+use super::{adopt, commands, decide, declare, handlers, record_pages, records, text_edit, wait, warnings};
 use crate::admin::Needs::{Admin, Editor, Reader, RecordEditor};
 use crate::admin::routes::{ApiRoute, on};
+use crate::admin::{ConsoleFile, console_file};
 use crate::cli::{CommandSpec, HelpGroup};
-use crate::cluster::{ClusterFacts, Notices, Parts, Responders, Status, Tasks, served};
+use crate::cluster::{ClusterFacts, DELETE_ZONE, Notices, Parts, Responders, Status, Tasks, ZONES, served};
 use crate::config::Config;
 use crate::features::Feature;
-use crate::features::console::{ConsoleFile, console_file};
 use crate::inquiry::{ApproveFile, ListHeldFiles, RejectFile, ServedZone, SettleFile};
 use crate::report::{NodeDetails, NodeReport};
+use crate::transaction::{Diagnostic, Effect, Observed};
 use crate::working_copy::Decision;
 
 impl Feature for ZonesFeature {
     fn routes() -> Vec<ApiRoute> {
         vec![
-            on(handlers::ZONES, Reader, handlers::zones),
+            on(ZONES, Reader, handlers::zones),
             on(handlers::ZONE, Reader, handlers::zone),
             on(record_pages::RECORDS, Reader, record_pages::records).query::<record_pages::RecordsQuery>(),
             on(wait::WAIT, Reader, wait::wait).query::<wait::WaitQuery>(),
@@ -31,7 +33,7 @@ impl Feature for ZonesFeature {
             on(text_edit::EDIT_TEXT, RecordEditor, text_edit::edit_text)
                 .takes_up_to(2 * records::MAX_BODY)
                 .may_be_pending(),
-            on(handlers::DELETE_ZONE, Editor, handlers::delete),
+            on(DELETE_ZONE, Editor, handlers::delete),
             on(adopt::ADOPT_ZONE, Admin, adopt::adopt),
             on(decide::APPROVE_FILE, Editor, decide::approve).query::<decide::DecideQuery>(),
             on(decide::REJECT_FILE, Editor, decide::reject).query::<decide::DecideQuery>(),
@@ -95,6 +97,14 @@ impl Feature for ZonesFeature {
         self.reports.follow(self.files.held.clone(), tasks);
     }
 
+    fn warnings(&self, effect: &Effect<'_>) -> Vec<Diagnostic> {
+        effect.edits.iter().flat_map(warnings::of_records).collect()
+    }
+
+    fn observed_warnings<'a>(&'a self, effect: &'a Effect<'a>, _: Option<Duration>) -> Observed<'a> {
+        Some(Box::pin(self.unwritten(effect)))
+    }
+
     fn report(&self, _: &mut NodeReport, details: &mut NodeDetails) {
         details.files = reported(&self.files);
     }
@@ -102,6 +112,5 @@ impl Feature for ZonesFeature {
     fn notices(&self, _: &Status, _: &ClusterFacts, notices: &mut Notices) {
         notices.public.extend(self.without_servers());
         notices.public.extend(self.expiring_signatures());
-        notices.public.extend(nesting::denied_zones(&self.served.0.load(), nesting::is_signed));
     }
 }

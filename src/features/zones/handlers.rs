@@ -1,24 +1,21 @@
 //! The requests about zones as a whole: their list, one of them, and its deletion.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use axum::Json;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
 
 use super::state::Ctx;
-use crate::admin::api_request::{ApiRequest, get, post};
-use crate::admin::{ApiError, Caller, parse_origin};
+use crate::admin::api_request::{ApiRequest, get};
+use crate::admin::{ApiError, Caller, ErrorCode, parse_origin};
 use crate::blocking::policy_zone;
 use crate::cluster::{Deleted, SoaReport, ZoneReport, source_of};
-use crate::features::secondary::{follow_command, stop_following};
-use crate::node::{Command, CommandError, ZoneStatus};
+use crate::features::secondary::follow_command;
+use crate::node::{CommandError, Part, Transaction, ZoneStatus};
 use crate::secondary::{all_mirrored_zones, mirrored_catalog_of};
 use crate::working_copy::HeldOn;
-use crate::zone::{NameEntry, RecordType, served_serial};
-
-pub(crate) const ZONES: ApiRequest<(), Vec<ZoneStatus>> = get("/v1/zones", "The zones");
+use crate::zone::{NameEntry, RecordType};
 
 pub(crate) async fn zones(State(shared): Ctx, caller: Caller) -> Json<Vec<ZoneStatus>> {
     Json(
@@ -61,9 +58,6 @@ pub(crate) async fn zone(State(shared): Ctx, Path(origin): Path<String>) -> Resu
     Ok(Json(ZoneReport { zone: summary, names: plain.name_count() + packed, types, soa, held }))
 }
 
-/// Delete the zone on every node.
-pub const DELETE_ZONE: ApiRequest<(), Deleted> = post("/v1/zones/{origin}/delete", "Delete the zone on every node");
-
 pub(crate) async fn delete(
     State(shared): Ctx,
     caller: Caller,
@@ -81,24 +75,19 @@ pub(crate) async fn delete(
         if shared.dnssec.has_signatures(&origin) { shared.dnssec.reason_to_stay_signed(&origin).await } else { None };
     let followed = all_mirrored_zones(&shared.cluster.zones.load()).into_iter().find(|mirror| mirror.origin == origin);
     let caller = if followed.is_some() { caller.in_one_change() } else { caller };
-    stop_following(&shared.cluster, &origin, &caller).await?;
-    let source = source_of(&caller);
-    let command = Command::Delete { zone: origin.clone(), source };
-    let (serial, still_served) = match shared.cluster.command(command, Duration::ZERO).await? {
+    shared.secondary.stop_following(&origin, &caller).await?;
+    let transaction = Transaction::new(vec![Part::Delete(origin.clone())], source_of(&caller));
+    let (serial, still_served, warnings) = match shared.transactions.commit(&caller, transaction, None).await {
         // No version has arrived from the primary.
-        Err(CommandError::NoSuchZone(_)) if followed.is_some() => (0, false),
-        applied => applied.map(|applied| (served_serial(applied.serial), !applied.is_served))?,
+        Err(error) if error.code() == ErrorCode::NoSuchZone && followed.is_some() => (0, false, Vec::new()),
+        outcome => outcome.map(|it| it.into_zone(&origin)).map(|it| (it.serial, !it.served, it.warnings))?,
     };
-    tracing::info!(zone = %origin, serial, "zone deleted by command");
     let restore = match followed {
         Some(mirror) => follow_command(&mirror),
         // Its groups, devices, lists and pauses are not records.
         None if origin == policy_zone() => "grapevine undo".to_owned(),
         None => format!("grapevine zone show {origin} --at {serial} | grapevine apply {origin} -"),
     };
-    let warning = expected
-        .into_iter()
-        .chain(shared.views.remaining_overlays(&origin))
-        .reduce(|one, other| format!("{one}; {other}"));
+    let warning = expected.into_iter().chain(warnings).reduce(|one, other| format!("{one}; {other}"));
     Ok(Json(Deleted { origin, serial, still_served, restore: Some(restore), warning }))
 }

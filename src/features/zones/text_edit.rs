@@ -3,21 +3,18 @@
 
 use std::collections::BTreeSet;
 
-use axum::Json;
 use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
 
 use super::declare::parse_zone;
-use super::records::{Edited, answer, parse_wait, submit};
 use super::state::Ctx;
 use crate::admin::api_request::{ApiRequest, post_body};
-use crate::admin::{ApiError, Caller, parse_origin};
+use crate::admin::{ApiError, Caller, parse_origin, read};
 use crate::cluster::{blocking, source_of};
-use crate::features::access::read;
-use crate::node::{CommandError, DirectEdit, Edit, WaitFor};
-use crate::replica::EditTerms;
+use crate::node::{CommandError, Part, Transaction, WaitFor};
+use crate::transaction::{Edited, EditedResponse, WarningCode, parse_wait, respond};
 use crate::zone::{Change, Name, RecordType};
 
 /// The most RRsets that a refusal names.
@@ -47,7 +44,7 @@ pub(super) async fn edit_text(
     caller: Caller,
     Path(origin): Path<String>,
     body: Bytes,
-) -> Result<(StatusCode, Json<Edited>), ApiError> {
+) -> EditedResponse {
     let (origin, zones) = (parse_origin(&origin)?, std::sync::Arc::clone(&shared.cluster.zones.load()));
     let served = zones.get(&origin).filter(|_| caller.may_read(&zones, &origin)).cloned();
     let served = served.ok_or_else(|| CommandError::NoSuchZone(origin.clone()))?;
@@ -68,13 +65,14 @@ pub(super) async fn edit_text(
         );
         return Err(ApiError::new(StatusCode::CONFLICT, message));
     }
-    let edit = Edit { zone: origin, changes, serial: None, source: source_of(&caller) };
-    let (wait, terms) = (parse_wait(wait, None)?, EditTerms::default());
-    let mut edited = submit(&shared, &caller, DirectEdit { edit, wait, dry_run, prerequisites: None, terms }).await?;
-    edited.warnings.extend(skipped);
-    let kept = "somebody else has changed other records since you opened the text; those changes stay";
-    edited.warnings.extend((!theirs.is_empty()).then(|| kept.to_owned()));
-    Ok(answer(edited))
+    let parts = vec![Part::records(origin.clone(), changes)];
+    let transaction = Transaction { parts, dry_run, source: source_of(&caller) };
+    let mut edited =
+        shared.transactions.commit(&caller, transaction, parse_wait(wait, None)?).await?.into_zone(&origin);
+    let kept = "other records were changed since you opened the text; those changes stay";
+    edited.warn(skipped);
+    edited.warn(WarningCode::ConcurrentChange.about(&origin, (!theirs.is_empty()).then(|| kept.to_owned())));
+    respond(edited)
 }
 
 fn rrsets(origin: &Name, changes: &[Change]) -> BTreeSet<(Name, RecordType)> {

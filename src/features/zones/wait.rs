@@ -18,11 +18,9 @@ use crate::admin::{ApiCall, ApiError, parse_origin};
 use crate::cluster::WaitReport;
 use crate::node::{NodeStatus, ZoneStatus};
 use crate::ports::Stopped;
+use crate::transaction::MAX_WAIT;
 use crate::working_copy::HeldOn;
 use crate::zone::{Name, serial_gt};
-
-/// The maximum timeout. A script without a timeout must not keep a connection for ever.
-pub(crate) const MAX_WAIT: Duration = Duration::from_secs(3600);
 
 /// The default timeout of a wait.
 const DEFAULT_WAIT: Duration = Duration::from_secs(60);
@@ -44,7 +42,7 @@ pub struct Condition {
 
 impl Condition {
     /// Whether the condition holds, as far as this node knows. A missing zone may still arrive.
-    pub(super) fn holds(self, node_status: &NodeStatus, origin: &Name) -> bool {
+    fn holds(self, node_status: &NodeStatus, origin: &Name) -> bool {
         node_status
             .zones
             .iter()
@@ -124,7 +122,7 @@ async fn until(
             tokio::select! {
                 biased;
                 () = reached() => return Ok(None),
-                held = shared.settle_everywhere(origin, silent) => if let Some(held) = held? {
+                held = shared.transactions.settle_everywhere(origin, silent) => if let Some(held) = held? {
                     return Ok(Some(held));
                 },
             }
@@ -132,7 +130,7 @@ async fn until(
         reached().await;
         return Ok(None);
     }
-    if let Some(held) = shared.settle_everywhere(origin, silent).await? {
+    if let Some(held) = shared.transactions.settle_everywhere(origin, silent).await? {
         return Ok(Some(held));
     }
     let mut pause = FIRST_PAUSE;

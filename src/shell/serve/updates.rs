@@ -14,9 +14,9 @@ use tokio::time::Instant;
 use crate::access::{Access, ClientAction, CredentialKind, PermittedUpdate, RefusalReason, Requester};
 use crate::audit::{AuditJournal, RefusedClient};
 use crate::metrics::Metrics;
-use crate::node::{Applied, Command, CommandError, DirectEdit, Edit, Wait};
+use crate::node::{Applied, CommandError, Part, Transaction, Wait};
 use crate::ports::{CommandRequest, Published};
-use crate::replica::{ClientRequest, EditOrigin, EditSource, EditTerms};
+use crate::replica::{ClientRequest, EditOrigin, EditSource};
 use crate::secondary::all_mirrored_zones;
 use crate::text::shell_words;
 use crate::update::{ZoneUpdate, ZoneUpdateError};
@@ -169,7 +169,7 @@ impl Updates {
     }
 
     async fn edit(&self, update: ZoneUpdate, requester: &Requester, id: String) -> Result<(), (Rcode, String)> {
-        let ZoneUpdate { zone, prerequisites, changes, serial } = self.authorize(update, requester)?;
+        let update = self.authorize(update, requester)?;
         let source = EditSource {
             who: requester.to_string(),
             // The node fills in the hash.
@@ -177,25 +177,18 @@ impl Updates {
             ..EditSource::new(EditOrigin::Update)
         };
         let wait = **self.wait.load();
-        let edit = Edit { zone: zone.clone(), changes, serial, source };
-        let command = Command::Direct(DirectEdit {
-            edit,
-            wait,
-            dry_run: false,
-            prerequisites: Some(prerequisites),
-            terms: EditTerms::default(),
-        });
+        let (zone, transaction) = (update.zone.clone(), Transaction::new(vec![Part::Update(update)], source));
         let is_ordinary = |origin: &Name| {
             let zones = self.zones.load();
             zones.get(origin).is_some_and(|zone| !zones.state().is_restricted(zone))
         };
-        let reach = command.policy_reach(self.zones.load().state().tables());
+        let reach = transaction.policy_reach(self.zones.load().state().tables());
         if let Some(other) = reach.into_iter().flat_map(|reach| reach.zones).find(is_ordinary) {
             return Err((Rcode::REFUSED, format!("the zone {other} would become a policy zone; use another name")));
         }
         let (reply, result) = oneshot::channel();
         let exchange = async {
-            self.commands.send((command, reply)).await.ok()?;
+            self.commands.send((transaction.into_command(wait), reply)).await.ok()?;
             result.await.ok()
         };
         let limit = EDIT_TIME + wait.map_or(Duration::ZERO, |wait| wait.timeout);

@@ -56,7 +56,7 @@ fn programs_block_names_and_keep_lists_groups_and_pauses() {
     let names = |names: &[&str]| json!({ "names": names });
     let block = "/v1/zones/rpz/block?wait=all&note=because";
     let blocked = api.change(block, &names(&["ads.example.net", "/^track[0-9]+\\./"]));
-    assert_eq!(blocked, ok("2 names blocked on all nodes, and everything below"));
+    assert_eq!(blocked, ok("2 names and their subdomains blocked on all nodes"));
     assert!(is_blocked(&one, "x.ads.example.net") && is_blocked(&two, "track7.example.org"));
     // The other node may have received the new zone together with this edit.
     until("the note in the history", || two.told(&["zone", "log", "rpz"]).contains("because"));
@@ -70,7 +70,7 @@ fn programs_block_names_and_keep_lists_groups_and_pauses() {
     let added = api.change("/v1/groups?wait=all", &json!({ "name": "kids", "add": ["127.0.0.3"] }));
     assert_eq!(added, ok("group kids has 2 clients on all nodes"));
     let games = api.change("/v1/zones/kids.group/block?wait=all", &names(&["games.example"]));
-    assert_eq!(games, ok("1 name blocked for the group kids on all nodes, and everything below"));
+    assert_eq!(games, ok("1 name and its subdomains blocked for the group kids on all nodes"));
     assert!(one.told(&["block", "--group", "KIDS"]).contains("games.example"));
 
     let pause = json!({ "time": "10m", "group": "kids" });

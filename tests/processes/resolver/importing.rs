@@ -36,7 +36,7 @@ fn a_configuration_of_adguard_home_moves_here_in_one_change_and_goes_again() {
     assert_eq!(ask("nas.lan"), "");
 
     let done = import(&[]);
-    assert!(done.contains("made as one change"), "{done}");
+    assert!(done.contains("saved as change set"), "{done}");
     let expect = |name: &str, address: &str| {
         let wanted = format!("{address}\n{address}\n");
         wait_for(name, || if ask(name) == wanted { Ok(()) } else { Err(ask(name)) });
@@ -165,7 +165,7 @@ fn clients_of_dnsmasq_and_unbound_get_the_same_answers_after_the_move() {
         net.place(&mut node, 1, 53);
         node.start();
         let told = node.told(&["import", text(&file)]);
-        assert!(told.contains("made as one change"), "{told}");
+        assert!(told.contains("saved as change set"), "{told}");
         let new = address(1, 53).ip().to_string();
         let differing = || {
             let after = answers(&net, &new, &questions);

@@ -8,6 +8,7 @@ use crate::node::state::NodeState;
 use crate::node::wait::Wait;
 use crate::node::{Applied, CommandError, Declare, Detail, Ticket};
 use crate::replica::{ActorId, Declaration, Declared, EditOrigin, Staged, Stated};
+use crate::secondary::MirroredZone;
 use crate::zone::{
     Change, NO_NAME, Name, Rdata, Record, RecordKey, RecordType, Rrset, Zone, catalog_name, is_cut_short, records_lost,
 };
@@ -38,14 +39,9 @@ impl Edits {
         Some(declare)
     }
 
-    /// Notes that a declaration creates its zone.
+    /// Notes that a command creates its zone.
     pub(super) fn expect_creation(&mut self, ticket: Option<Ticket>, wait: Option<Wait>) {
         self.expect(ticket, wait, Some(created()));
-    }
-
-    /// Whether this command creates its zone by a declaration.
-    pub(super) fn is_declaration(&self, ticket: Ticket) -> bool {
-        self.expected.get(&ticket).is_some_and(|expected| expected.detail.is_some())
     }
 
     /// Stages a declaration of a zone that exists and has no edit under way.
@@ -81,7 +77,16 @@ impl NodeState {
     /// Checks that a zone could be created with this content.
     pub(super) fn may_create(&self, content: &Zone) -> Result<(), CommandError> {
         self.replica.may_create(content).map_err(|error| refusal(error, content.origin()))?;
+        self.refuse_secondary(content.origin())?;
         self.refuses_new_zone(content).or_else(|| self.refuses_new_overlay(content)).map_or(Ok(()), Err)
+    }
+
+    /// Refuses a new zone with the name of a secondary zone that waits for its first transfer.
+    pub(super) fn refuse_secondary(&self, origin: &Name) -> Result<(), CommandError> {
+        let mut tables = self.tables.clone();
+        tables.advance(Some(self.replica.catalog_snapshot()));
+        let is_waiting = self.is_new(origin) && tables.get::<MirroredZone>(&origin.to_string()).is_some();
+        if is_waiting { Err(CommandError::SecondaryExists(origin.clone())) } else { Ok(()) }
     }
 
     /// Whether a declaration replaces a packed list with a new incarnation, instead of editing it.

@@ -3,9 +3,8 @@
 use std::collections::BTreeSet;
 
 use crate::blocking::{is_generated, policy_zone};
-use crate::node::command::{Command, CommandError, Detail, Part};
 use crate::node::state::NodeState;
-use crate::node::{DirectEdit, Edit};
+use crate::node::{Command, CommandError, Detail, DirectEdit, Edit, Part};
 use crate::replica::{EditOrigin, EditSource};
 use crate::view::{SERIAL_OFFSET, View, ViewRefusal, overlay_changes};
 use crate::zone::{Change, Name, Record, RecordKey, Soa, Zone, catalog_name, serial_gt};

@@ -55,6 +55,8 @@ pub(super) struct Creation {
     pub(super) ticket: Option<Ticket>,
     pub(super) content: Box<Zone>,
     pub(super) source: EditSource,
+    /// Whether a deployment creates it.
+    pub(super) is_declared: bool,
 }
 
 /// The commands that can be staged now, by what has to be done, and those that must wait.
@@ -68,7 +70,7 @@ struct Sorted {
     notes: Vec<Waiter>,
     /// An import, a deletion or another change of the catalog alone.
     catalog: Option<(Option<Ticket>, Command)>,
-    /// Several changes as one. Nothing else is staged in that round.
+    /// A transaction. Nothing else is staged in that round.
     transaction: Option<(Option<Ticket>, Transaction)>,
     must_wait: VecDeque<(Option<Ticket>, Command)>,
     /// Zones with a command that must wait.
@@ -165,7 +167,8 @@ impl Edits {
                 sorted.edits.entry(zone).or_default().extend(queued);
             }
             Command::Create { content, source } => {
-                sorted.creations.insert(zone, Creation { ticket, content, source });
+                self.expect_creation(ticket, None);
+                sorted.creations.insert(zone, Creation { ticket, content, source, is_declared: false });
             }
             Command::Replace { content, from, dry_run: true, .. } => {
                 let result = state.try_replace(&content, from);
@@ -196,7 +199,7 @@ impl Edits {
                 }
                 Some(Declare { content, source, wait, .. }) if state.is_new(&zone) => {
                     self.expect_creation(ticket, wait);
-                    sorted.creations.insert(zone, Creation { ticket, content, source });
+                    sorted.creations.insert(zone, Creation { ticket, content, source, is_declared: true });
                 }
                 Some(declare) if state.replaces_list(&declare) => {
                     sorted.blocked.insert(zone);
@@ -261,9 +264,11 @@ fn may_be_staged(state: &NodeState, command: &Command, zone: &Name, sorted: &Sor
             sorted.creations.len() < MAX_GROUP && !is_created && !is_edited && is_catalog_free
         }
         Command::Note(_) => !is_edited && !is_created && sorted.catalog.is_none(),
-        Command::FromFile { .. } | Command::Forget { .. } | Command::NewCluster => true,
+        Command::FromFile { .. } | Command::Await { .. } | Command::Forget { .. } | Command::NewCluster => true,
         Command::Adopt { .. } | Command::Withdraw { .. } => !is_edited && is_zone_free,
-        Command::Config(ConfigChange { change: ClusterChange::Blocking(_), .. }) => !is_edited && !is_created && is_zone_free,
+        Command::Config(ConfigChange { change: ClusterChange::Blocking(_), .. }) => {
+            !is_edited && !is_created && is_zone_free
+        }
         Command::Commit(transaction) => {
             let is_free = |zone: &Name| state.durability.admits(zone) && !state.replica.is_staged(zone);
             let zones = || transaction.parts.iter().map(Part::zone);
@@ -278,7 +283,6 @@ fn may_be_staged(state: &NodeState, command: &Command, zone: &Name, sorted: &Sor
         | Command::Remember { .. }
         | Command::Config(_)
         | Command::Configure(_)
-        | Command::Annotate(_)
         | Command::Unmirror { .. }
         | Command::DropOutdated { .. } => is_catalog_free && sorted.creations.is_empty() && !is_edited,
     }

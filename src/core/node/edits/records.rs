@@ -38,7 +38,8 @@ impl Edits {
                 let detail = Detail { repeated: true, changes: state.changes(&batch), ..Detail::default() };
                 let applied =
                     Applied { serial, version, changed: false, is_served: true, detail: Some(Arc::new(detail)) };
-                let version = Some((version_with(&batch), Stated::default().after(&batch)));
+                let version =
+                    Some((version_with(&batch), Stated { is_retry: true, ..Stated::default() }.after(&batch)));
                 self.answer_or_wait(state, ticket, &edit.zone, applied, version, wait);
             } else {
                 let id = request.id.clone();

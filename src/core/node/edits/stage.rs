@@ -7,7 +7,7 @@ use super::{Edits, Waiter, refusal};
 use crate::blocking::policy_zone;
 use crate::cluster_state::ClusterChange;
 use crate::node::state::NodeState;
-use crate::node::{Annotate, Command, CommandError, ConfigChange, Detail, Edit, Ticket};
+use crate::node::{Command, CommandError, ConfigChange, Detail, Edit, Ticket};
 use crate::replica::{CatalogDraft, ClientRequest, EditOrigin, EditRequest, EditSource, Wanted};
 use crate::zone::Name;
 
@@ -47,20 +47,19 @@ impl Edits {
 
     pub(super) fn stage_creations(&mut self, state: &mut NodeState, creations: BTreeMap<Name, Creation>) {
         let actor = state.actor();
-        let (mut waiters, mut contents, mut common) = (Vec::new(), Vec::new(), None);
-        for (zone, Creation { ticket, content, source }) in creations {
+        let (mut waiters, mut contents, mut declared, mut common) = (Vec::new(), Vec::new(), BTreeSet::new(), None);
+        for (zone, Creation { ticket, content, source, is_declared }) in creations {
             match state.may_create(&content) {
                 Ok(()) => {
                     common.get_or_insert(source);
                     contents.push(*content);
+                    declared.extend(is_declared.then(|| zone.clone()));
                     waiters.push(Waiter { ticket, zone, changed: true });
                 }
                 Err(error) => self.done(state, ticket, Err(error)),
             }
         }
         let Some(source) = common.map(|source| state.signed(&source)) else { return };
-        let is_declared = |waiter: &&Waiter| waiter.ticket.is_some_and(|ticket| self.is_declaration(ticket));
-        let declared = waiters.iter().filter(is_declared).map(|waiter| waiter.zone.clone()).collect();
         let now = state.out.now().wall_ms;
         // The files of a view are imported only once it exists.
         let imported = contents.iter().filter(|zone| source.origin == EditOrigin::File && zone.is_overlay());
@@ -141,11 +140,6 @@ impl Edits {
                 let source = state.signed(source).or_noted(note);
                 state.replica.stage_draft(CatalogDraft::of_entries(edits), &source, actor, now)
             }
-            Command::Annotate(Annotate { zone, remove, add, wait, source }) => {
-                let source = state.signed(source);
-                self.expect(ticket, *wait, Some(Detail::default()));
-                state.replica.stage_notes(zone, remove, add, &source, actor, now)
-            }
             Command::Unmirror { zone, source } => {
                 let source = state.signed(source);
                 state.replica.stage_unmirror(zone, &source, actor, now)
@@ -165,6 +159,7 @@ impl Edits {
             | Command::Direct(_)
             | Command::Config(_)
             | Command::Commit(_)
+            | Command::Await { .. }
             | Command::Create { .. }
             | Command::Adopt { .. }
             | Command::Withdraw { .. }

@@ -1,4 +1,4 @@
-//! Several changes as one. They are staged one after another and stored with one write, so a crash leaves all of them or none. Other
+//! Stages the parts of a transaction in order, and stores them with one write, so a crash leaves all of them or none. Other
 //! nodes get them zone by zone.
 
 use std::collections::BTreeSet;
@@ -8,7 +8,7 @@ use super::overlays::first_edit;
 use super::waiter::Waiter;
 use super::{Edits, Expected, applied, refusal};
 use crate::blocking::{BlockingChange, BlockingDraft, ChangeOutcome, CheckedChange, policy_zone};
-use crate::cluster_state::ClusterChange;
+use crate::cluster_state::{ClusterChange, EntryDraft};
 use crate::node::state::NodeState;
 use crate::node::{Applied, CommandError, Declare, Detail, Part, Ticket, Transaction};
 use crate::replica::{Batch, CatalogDraft, EditMode, EditRequest, EditSource, Staged, ZoneReplica};
@@ -32,8 +32,13 @@ struct Draft<'s> {
 }
 
 impl Edits {
-    /// Stages several changes. No zone of them has an edit under way, and neither has the catalog.
-    pub(super) fn stage_transaction(&mut self, state: &mut NodeState, ticket: Option<Ticket>, transaction: Transaction) {
+    /// Stages a transaction. None of its zones has an edit under way, and neither has the catalog.
+    pub(super) fn stage_transaction(
+        &mut self,
+        state: &mut NodeState,
+        ticket: Option<Ticket>,
+        transaction: Transaction,
+    ) {
         if let Some(answer) = state.earlier_set(&transaction) {
             return self.done(state, ticket, answer);
         }
@@ -59,7 +64,7 @@ impl Edits {
         }
     }
 
-    /// Whether a command makes several changes as one.
+    /// Whether a command is a transaction.
     pub(super) fn is_set(&self, ticket: Ticket) -> bool {
         self.expected.get(&ticket).is_some_and(|expected| !expected.parts.is_empty())
     }
@@ -120,12 +125,6 @@ impl NodeState {
 
 impl Draft<'_> {
     fn stage(&mut self, parts: &[Part], mut policies: BlockingDraft) -> Result<(), CommandError> {
-        let is_single = parts.len() == 1;
-        let named = |zone: &Name, reason: CommandError| match reason {
-            reason if is_single => reason,
-            CommandError::Twice(zone) => CommandError::Twice(zone),
-            reason => CommandError::Part { zone: zone.clone(), reason: Box::new(reason) },
-        };
         let mut catalog = CatalogDraft::default();
         let zones = self.state.served();
 
@@ -137,7 +136,16 @@ impl Draft<'_> {
                 Part::Config(ClusterChange::Blocking(change)) if !seen.contains(&zone) => {
                     self.decide(change, &zone, &mut policies)
                 }
+                Part::Notes { zone, .. } if self.state.is_new(zone) && !seen.contains(zone) => {
+                    Err(CommandError::NoSuchZone(zone.clone()))
+                }
+                Part::Notes { zone, remove, add } => {
+                    catalog.change_notes(zone, remove, add);
+                    self.results.push(PartResult { zone: catalog_name(), changed: true, detail: Detail::default() });
+                    Ok(())
+                }
                 _ if policies.edits(&zone) || !seen.insert(zone.clone()) => Err(CommandError::Twice(zone.clone())),
+                Part::Update(_) => Err(CommandError::Invalid("a dynamic update must be the only part".to_owned())),
                 Part::Config(_) => Err(CommandError::Twice(zone.clone())),
                 Part::Records { changes, serial, terms, .. } => {
                     let mode = EditMode::OnTerms(terms);
@@ -157,27 +165,32 @@ impl Draft<'_> {
                 }
                 Part::Delete(_) => {
                     entries.apply(&self.state.deletion(&zone)).map_err(CommandError::Decision)?;
-                    let drafted = self.state.replica.draft_deletion(&mut catalog, &zone);
-                    let detail = Detail {
-                        said: vec![ChangeOutcome::Done(format!("zone {zone} deleted\n"))],
-                        ..Detail::default()
-                    };
-                    self.results.push(PartResult { zone: zone.clone(), changed: true, detail });
-                    drafted.map_err(|error| refusal(error, &zone))
+                    self.delete(&mut catalog, &zone)
                 }
             };
-            staged.map_err(|reason| named(&zone, reason))?;
+            staged.map_err(|reason| in_part(parts, &zone, reason))?;
         }
+        self.finish(parts, catalog, entries, policies)
+    }
+
+    /// Stages the changes of the policy zones and of the catalog that the parts have drafted.
+    fn finish(
+        &mut self,
+        parts: &[Part],
+        mut catalog: CatalogDraft,
+        mut entries: EntryDraft<'_>,
+        policies: BlockingDraft,
+    ) -> Result<(), CommandError> {
         let policy_edits = policies.finish(&mut entries).map_err(CommandError::Decision)?;
         let policy_note = policy_edits.get(&policy_zone()).map(|edit| edit.note.clone()).unwrap_or_default();
         for (zone, edit) in policy_edits {
-            self.edit_policy(&zone, edit).map_err(|reason| named(&zone, reason))?;
+            self.edit_policy(&zone, edit).map_err(|reason| in_part(parts, &zone, reason))?;
         }
         if entries.changes_policy() {
             self.log_in_policy_zone(policy_note.clone())?;
         }
         let (edits, note) =
-            entries.finish().map_err(|refused| named(&catalog_name(), CommandError::Decision(refused)))?;
+            entries.finish().map_err(|refused| in_part(parts, &catalog_name(), CommandError::Decision(refused)))?;
         let is_requested =
             !edits.is_empty() && parts.iter().any(|part| matches!(part, Part::Config(ClusterChange::Entry(_))));
         catalog.extend(edits);
@@ -237,10 +250,18 @@ impl Draft<'_> {
     ) -> Result<(), CommandError> {
         let zone = content.origin().clone();
         self.state.refuses_new_zone(content).map_or(Ok(()), Err)?;
+        self.state.refuse_secondary(&zone)?;
         let drafted = self.state.replica.draft_creation(catalog, std::slice::from_ref(content), deployed);
         drafted.map_err(|error| refusal(error, &zone))?;
         let detail = Detail { created: true, ..Detail::default() };
         self.results.push(PartResult { zone, changed: true, detail });
+        Ok(())
+    }
+
+    fn delete(&mut self, catalog: &mut CatalogDraft, zone: &Name) -> Result<(), CommandError> {
+        self.state.replica.draft_deletion(catalog, zone).map_err(|error| refusal(error, zone))?;
+        let detail = Detail { said: vec![ChangeOutcome::Done(format!("zone {zone} deleted\n"))], ..Detail::default() };
+        self.results.push(PartResult { zone: zone.clone(), changed: true, detail });
         Ok(())
     }
 
@@ -297,6 +318,12 @@ impl Draft<'_> {
         policies.apply(change, edited).map_err(CommandError::Decision)?;
         if edited.is_none() && !self.dry_run { Err(CommandError::NoSuchZone(zone.clone())) } else { Ok(()) }
     }
+}
+
+/// Names the zone of a refused part, unless it is the only one.
+fn in_part(parts: &[Part], zone: &Name, reason: CommandError) -> CommandError {
+    let is_clear = parts.len() == 1 || matches!(reason, CommandError::Twice(_));
+    if is_clear { reason } else { CommandError::Part { zone: zone.clone(), reason: Box::new(reason) } }
 }
 
 #[cfg(test)]

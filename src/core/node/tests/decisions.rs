@@ -134,7 +134,8 @@ fn addition(rng: &mut StdRng, number: u32) -> (AnyChange, String) {
         1 => {
             let group = GROUPS[rng.random_range(0..2)];
             let clients = GroupClients::But { add: vec![GroupMember::Network(client(number))], remove: Vec::new() };
-            let change = BlockingChange::SetGroup { name: group.to_owned(), clients, exempt: None };
+            let change =
+                BlockingChange::SetGroup { name: group.to_owned(), clients, exempt: None, moves_clients: false };
             (change, format!("{} has {}", group.to_lowercase(), client(number)))
         }
         2 | 3 => {
@@ -177,7 +178,7 @@ fn removal(rng: &mut StdRng, known: &BTreeSet<String>) -> Option<(AnyChange, Str
         (_, Some((group, client)), ..) => {
             let clients =
                 GroupClients::But { add: Vec::new(), remove: vec![GroupMember::read(client).expect("a client")] };
-            BlockingChange::SetGroup { name: group.to_owned(), clients, exempt: None }
+            BlockingChange::SetGroup { name: group.to_owned(), clients, exempt: None, moves_clients: false }
         }
         (_, _, Some(address), _) => {
             return Some((AnyChange::Element { add: None, remove: Some(address.to_owned()) }, one));
@@ -286,7 +287,12 @@ fn changes_that_arrive_together_are_based_on_each_other() {
 
     // The disk holds the first one while the others wait.
     world.hung.insert(0, Vec::new());
-    let set = |clients: GroupClients| BlockingChange::SetGroup { name: "kids".to_owned(), clients, exempt: None };
+    let set = |clients: GroupClients| BlockingChange::SetGroup {
+        name: "kids".to_owned(),
+        clients,
+        exempt: None,
+        moves_clients: false,
+    };
     let changes = (1..=5)
         .map(|number| set(GroupClients::But { add: vec![GroupMember::Network(client(number))], remove: Vec::new() }));
     for (number, change) in changes.enumerate() {

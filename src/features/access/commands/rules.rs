@@ -3,7 +3,7 @@
 use super::credentials::{self, LongArgs, unknown};
 use super::revocation::revoke;
 use crate::access::{CredentialKind, RefusalReason, RefusedAttempts};
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ago, print, print_json, warn};
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ago, ask, print, print_json, warn, warn_of_missing};
 use crate::features::access::credentials::{REFUSED, RefusedOn};
 use crate::features::access::handlers::{ADD_RULE, AddedRule, REMOVE_RULE, RULES};
 use crate::host::wall_ms;
@@ -70,8 +70,10 @@ impl RuleArgs {
 pub(crate) fn run(command: &AccessCommand) -> Result<Exit, CommandFailure> {
     match command {
         AccessCommand::Add(args) => {
-            let AddedRule { rule, missing, warning } = args.control.ask(ADD_RULE.with(&args.text()))?;
-            print(&format!("added on all nodes: {rule}\n"))?;
+            let (added, members) = ask(args.control.client()?.send_confirmed(ADD_RULE.with(&args.text())))?;
+            let AddedRule { rule, missing, warning } = added;
+            print(&format!("added on {}: {rule}\n", members.nodes()))?;
+            warn_of_missing(&members);
             warning.iter().for_each(warn);
             if !missing.is_empty() {
                 print(&format!("it has no effect yet: there is no {}\n", missing.join(", and no ")))?;

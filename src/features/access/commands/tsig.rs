@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use super::credentials::{self, LongArgs};
 use super::revocation::revoke;
 use crate::access::CredentialKind;
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, print, print_json};
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ask, print, print_json, warn_of_missing};
 use crate::features::access::handlers::{ADD_TSIG_KEYS, AddKeys, REMOVE_TSIG_KEY, SharedKey, TSIG_KEYS};
 use crate::files::MAX_FILE_BYTES;
 use crate::named_conf::read_keys;
@@ -107,10 +107,11 @@ fn add(args: &TsigAddArgs) -> Result<Exit, CommandFailure> {
         (None, name, None) => (request.new, request.algorithm) = (name.clone(), args.algorithm.clone()),
         (None, None, Some(_)) => {}
     }
-    let keys = args.control.ask(ADD_TSIG_KEYS.with(&request))?;
+    let (keys, members) = ask(args.control.client()?.send_confirmed(ADD_TSIG_KEYS.with(&request)))?;
+    warn_of_missing(&members);
     match &keys[..] {
         [key] => print(&snippets(key))?,
-        keys => print(&format!("{} added on all nodes\n", plural(keys.len(), "key")))?,
+        keys => print(&format!("{} added on {}\n", plural(keys.len(), "key"), members.nodes()))?,
     }
     Ok(exit)
 }

@@ -1,15 +1,17 @@
 //! `grapevine block`, `allow` and `unblock`: say what clients get about names of other zones.
 
 use super::hours::HoursArgs;
-use super::policy_zone::{GroupArg, answer, change, read, show_change, zone_of_group};
+use super::policy_zone::{GroupArg, read, zone_of_group};
 use crate::admin::ApiRequest;
-use crate::blocking::Schedule;
-use crate::blocking::{GroupMember, POLICY_ZONE, Subject};
-use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, print, print_json};
+use crate::blocking::{GroupMember, POLICY_ZONE, Schedule, Subject};
+use crate::cli::{
+    Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, ask_policy, change_policy, print, print_json,
+    show_policy_change,
+};
 use crate::client::ControlClient;
 use crate::features::blocking::change::{ALLOW, BLOCK, NamesRequest, UNBLOCK};
 use crate::features::blocking::report::{DeviceRuleReport, POLICY_NAMES};
-use crate::features::zones::Edited;
+use crate::transaction::Edited;
 use crate::zone::Name;
 
 #[derive(clap::Args, Debug)]
@@ -87,8 +89,8 @@ fn send(
     let (client, origin) = (place.control.client()?, place.origin()?);
     let request =
         NamesRequest { names: names.iter().map(Subject::to_text).collect(), hours, device: place.device.clone() };
-    let edited = change(&client, verb.with(&request).of(&origin).maybe("note", place.note.as_deref()))?;
-    show_change(&edited, &place.json)
+    let edited = change_policy(&client, verb.with(&request).of(&origin).maybe("note", place.note.as_deref()))?;
+    show_policy_change(&edited, &place.json)
 }
 
 fn list(place: &PolicyPlace) -> Result<Exit, CommandFailure> {
@@ -103,7 +105,7 @@ fn list(place: &PolicyPlace) -> Result<Exit, CommandFailure> {
         }
         return Ok(Exit::Ok);
     }
-    let names = answer(client.send(POLICY_NAMES.of(&place.origin()?)))?;
+    let names = ask_policy(client.send(POLICY_NAMES.of(&place.origin()?)))?;
     if place.json.json {
         print_json(&names)?;
         return Ok(Exit::Ok);

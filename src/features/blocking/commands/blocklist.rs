@@ -3,18 +3,19 @@
 use std::path::Path;
 
 use super::hours::HoursArgs;
-use super::policy_zone::{change, read, told};
+use super::policy_zone::read;
 use crate::blocking::checked_source;
 use crate::cli::{
-    Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, ShowArgs, TextTable, ago, ask, print, print_json,
+    Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, ShowArgs, TextTable, ago, ask, change_policy, print,
+    print_json, print_policy_change,
 };
 use crate::client::ControlClient;
+use crate::cluster::STATUS;
 use crate::encryption::without_secrets;
 use crate::features::blocking::change::{ListRequest, REFRESH_LISTS, REMOVE_LIST, SET_LIST, SWITCH_LIST, SwitchList};
 use crate::features::blocking::list_states::LIST_URL;
 use crate::features::blocking::lists::trial::{ListTrial, try_list};
 use crate::features::blocking::report::{BlockingReport, ListReport};
-use crate::features::status::STATUS;
 use crate::host::wall_ms;
 use crate::tables::IgnoredRecord;
 use crate::text::plural;
@@ -129,23 +130,26 @@ fn add(args: &AddArgs) -> Result<Exit, CommandFailure> {
     let (client, hours) = (args.control.client()?, args.hours.request()?);
     let (name, groups) = (args.name.clone(), args.group.clone());
     let request = ListRequest { name, source: source_of(&args.source, &client)?, allow: args.allow, groups, hours };
-    told(&change(&client, SET_LIST.with(&request))?)?;
+    print_policy_change(&change_policy(&client, SET_LIST.with(&request))?)?;
     Ok(Exit::Ok)
 }
 
 fn refresh(args: &RefreshArgs) -> Result<Exit, CommandFailure> {
     let client = args.control.client()?;
-    told(&change(&client, REFRESH_LISTS.with(&args.names))?)?;
+    print_policy_change(&change_policy(&client, REFRESH_LISTS.with(&args.names))?)?;
     Ok(Exit::Ok)
 }
 
 fn switch(args: &NameArgs, enabled: bool) -> Result<Exit, CommandFailure> {
-    told(&change(&args.control.client()?, SWITCH_LIST.with(&SwitchList { name: args.name.clone(), enabled }))?)
+    print_policy_change(&change_policy(
+        &args.control.client()?,
+        SWITCH_LIST.with(&SwitchList { name: args.name.clone(), enabled }),
+    )?)
 }
 
 fn remove(args: &NameArgs) -> Result<Exit, CommandFailure> {
     let client = args.control.client()?;
-    told(&change(&client, REMOVE_LIST.with(&args.name))?)?;
+    print_policy_change(&change_policy(&client, REMOVE_LIST.with(&args.name))?)?;
     Ok(Exit::Ok)
 }
 

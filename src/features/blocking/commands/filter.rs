@@ -1,15 +1,16 @@
 //! `grapevine filter`: safe search and blocked services.
 
 use super::hours::HoursArgs;
-use super::policy_zone::{GroupArg, answer, read};
+use super::policy_zone::{GroupArg, read};
 use crate::blocking::Schedule;
-use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, ask, print, print_json, warn};
+use crate::cli::{
+    Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, ask, ask_policy, change_set, exit_of_set, print,
+    print_json, warn, warn_of_missing,
+};
 use crate::client::ControlClient;
 use crate::features::blocking::FilterRequest;
 use crate::features::blocking::filters::AVAILABLE_FILTERS;
 use crate::features::blocking::report::ListReport;
-use crate::features::history::commands::change_set;
-use crate::features::history::{CHANGE_TOGETHER, ChangeSet, OneChange};
 use crate::node::WaitFor;
 
 /// Manages content filters: safe search, and blocked services such as YouTube or TikTok
@@ -119,12 +120,11 @@ impl FilterArgs {
             format!("{} is {state} for {}{}\n", it.name, self.whom(), periods.join(" and"))
         };
         let text: String = requests.iter().map(line).collect();
-        let changes = requests.into_iter().map(OneChange::Filter).collect();
-        let request = ChangeSet { changes, wait: WaitFor::All, ..ChangeSet::default() };
-        let changed = answer(client.send(CHANGE_TOGETHER.with(&request)))?;
+        let changed = ask_policy(client.send(change_set("filter", &requests, WaitFor::All)))?;
         changed.warnings.iter().for_each(warn);
         print(&text)?;
-        Ok(change_set::exit(&changed))
+        changed.zones.iter().find_map(|zone| zone.members.as_ref()).into_iter().for_each(warn_of_missing);
+        Ok(exit_of_set(&changed))
     }
 }
 

@@ -3,18 +3,21 @@
 use anyhow::anyhow;
 use ipnet::IpNet;
 
-use super::policy_zone::{change, read, told};
+use super::policy_zone::read;
 use crate::blocking::GroupMember;
-use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, ShowArgs, TextTable, print, print_json};
-use crate::features::blocking::change::{GroupRequest, REMOVE_GROUP, SET_GROUP};
-use crate::features::blocking::report::GroupReport;
+use crate::cli::{
+    Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, ShowArgs, TextTable, change_policy, print, print_json,
+    print_policy_change,
+};
+use crate::features::blocking::change::{GroupRequest, REMOVE_GROUP, REMOVE_LIST, SET_GROUP};
+use crate::features::blocking::report::{GroupReport, ListReport};
 
 /// Manages client groups, each with its own blocklists and blocked names
 #[derive(clap::Subcommand, Debug)]
 pub(crate) enum GroupCommand {
     /// Creates a group, or replaces its clients
     Set(GroupSetArgs),
-    /// Adds clients to a group
+    /// Creates a group, or adds clients to it; they leave their former groups
     Add(GroupAddArgs),
     /// Removes clients from a group, or the whole group with its block and allow rules
     Remove(GroupRemoveArgs),
@@ -44,7 +47,7 @@ pub(crate) struct GroupAddArgs {
     /// The name of the group
     name: String,
     /// Devices, addresses and networks
-    #[arg(required = true, value_name = "CLIENT", value_parser = read_client)]
+    #[arg(value_name = "CLIENT", value_parser = read_client)]
     clients: Vec<String>,
     #[command(flatten)]
     control: ControlArgs,
@@ -57,6 +60,9 @@ pub(crate) struct GroupRemoveArgs {
     /// Remove only these clients, written as in `grapevine group list`
     #[arg(value_name = "CLIENT", value_parser = read_client)]
     clients: Vec<String>,
+    /// Also remove the blocklists that apply to this group only
+    #[arg(long, conflicts_with = "clients")]
+    with_lists: bool,
     #[command(flatten)]
     control: ControlArgs,
 }
@@ -100,7 +106,7 @@ fn set(args: &GroupSetArgs) -> Result<Exit, CommandFailure> {
         remove: Vec::new(),
         exempt: Some(args.exempt),
     };
-    told(&change(&client, SET_GROUP.with(&request))?)
+    print_policy_change(&change_policy(&client, SET_GROUP.with(&request))?)
 }
 
 fn change_clients(
@@ -111,12 +117,18 @@ fn change_clients(
 ) -> Result<Exit, CommandFailure> {
     let (add, remove) = (add.to_vec(), remove.to_vec());
     let request = GroupRequest { name: name.to_owned(), clients: None, add, remove, exempt: None };
-    told(&change(&control.client()?, SET_GROUP.with(&request))?)
+    print_policy_change(&change_policy(&control.client()?, SET_GROUP.with(&request))?)
 }
 
 fn remove(args: &GroupRemoveArgs) -> Result<Exit, CommandFailure> {
-    let client = args.control.client()?;
-    let exit = told(&change(&client, REMOVE_GROUP.with(&args.name))?)?;
+    let client = args.control.client()?.in_one_change();
+    if args.with_lists {
+        let is_own = |list: &&ListReport| matches!(&list.groups[..], [only] if only.eq_ignore_ascii_case(&args.name));
+        for list in read(&client)?.lists.iter().filter(is_own) {
+            print_policy_change(&change_policy(&client, REMOVE_LIST.with(&list.name))?)?;
+        }
+    }
+    let exit = print_policy_change(&change_policy(&client, REMOVE_GROUP.with(&args.name))?)?;
     print("no client was given, so the whole group was removed; `grapevine undo` restores it\n")?;
     Ok(exit)
 }

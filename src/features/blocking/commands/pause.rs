@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use anyhow::bail;
 
-use super::policy_zone::{GroupArg, change, read, show_change, zone_of_group};
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, print, print_json};
+use super::policy_zone::{GroupArg, read, zone_of_group};
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, change_policy, print, print_json, show_policy_change};
 use crate::features::blocking::change::{PAUSE, PauseRequest};
 
 #[derive(clap::Args, Debug)]
@@ -55,7 +55,7 @@ pub(crate) fn run(args: &PauseArgs) -> Result<Exit, CommandFailure> {
         return Ok(Exit::Ok);
     }
     let time = args.time.map(|time| format!("{}s", time.as_secs()));
-    show_change(&change(&client, PAUSE.with(&PauseRequest { time, group }))?, &args.json)
+    show_policy_change(&change_policy(&client, PAUSE.with(&PauseRequest { time, group }))?, &args.json)
 }
 
 #[cfg(test)]

@@ -3,14 +3,18 @@
 use std::net::IpAddr;
 use std::time::Duration;
 
-use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, NameArg, OrExit, ask, eprint, warn};
+use crate::cli::{
+    CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, NameArg, OrExit, ask, eprint, level, parse_timeout,
+    person, print_edit, warn,
+};
 use crate::client::ControlClient;
 use crate::features::checks::handlers::CHECK;
 use crate::features::checks::report::CheckReport;
 use crate::features::settings::{CHANGE_SETTING, ChangeSetting};
+use crate::features::zones::RecordsRequest;
 use crate::features::zones::records::EDIT_RECORDS;
-use crate::features::zones::{Edited, RecordsRequest, level, parse_timeout, person, print_edit};
 use crate::node::WaitFor;
+use crate::transaction::Edited;
 use crate::zone::CheckRecord;
 
 /// With a higher TTL, in seconds, caches delay a failover far longer than the probes do.

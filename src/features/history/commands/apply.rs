@@ -7,17 +7,17 @@ use std::time::Duration;
 use anyhow::{Context, anyhow, bail};
 use serde::Serialize;
 
-use super::change_set;
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ask, print, print_json, warn};
+use crate::cli::{
+    CommandFailure, ControlArgs, Exit, JsonArgs, ask, exit_of, level, outcome, parse_timeout, person, print,
+    print_json, print_set, render_changes, unsettled, warn,
+};
 use crate::client::ControlClient;
 use crate::features::history::change_set::{CHANGE_TOGETHER, ChangeSet, DeclareOne, OneChange};
 use crate::features::views::known_views;
-use crate::features::zones::{
-    DECLARE_ZONE, DeclareRequest, Edited, ZoneFileArgs, exit_of, include, level, outcome, parse_timeout, person,
-    possible_view, read, render_changes, unsettled,
-};
+use crate::features::zones::{DECLARE_ZONE, DeclareRequest, ZoneFileArgs, include, possible_view, read};
 use crate::master::{Level, ZoneFile, render};
 use crate::node::WaitFor;
+use crate::transaction::Edited;
 use crate::zone::{Name, ViewName};
 
 /// Deploys zone files declaratively
@@ -160,7 +160,7 @@ impl ApplyArgs {
             print_json(&changed)?;
             return Ok(if changed.is_complete() { Exit::Ok } else { Exit::Pending });
         }
-        change_set::show(&changed)
+        print_set(&changed)
     }
 
     fn deploy(&self, client: &ControlClient, deployment: &Deployment, dry_run: bool) -> Result<Edited, CommandFailure> {

@@ -4,8 +4,7 @@ use std::fmt::Write;
 
 use super::log::{by, moment};
 use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg, print, print_json};
-use crate::features::history::log::BLAME;
-use crate::features::history::reports::BlamedRecord;
+use crate::cluster::{BLAME, BlamedRecord};
 use crate::features::zones::in_zone;
 
 /// How many characters of an author's id are shown. They are enough to distinguish authors.

@@ -3,7 +3,7 @@
 use super::log;
 use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ask, print, print_json};
 use crate::client::ControlClient;
-use crate::features::status::{CHANGES, ZoneChange};
+use crate::features::history::{CHANGES, ZoneChange};
 
 /// How many changes are asked for at once.
 const PAGE: usize = 200;
@@ -66,7 +66,7 @@ fn line(change: &ZoneChange) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::features::history::reports::LogEntry;
+    use crate::cluster::LogEntry;
     use crate::inquiry::By;
 
     #[test]

@@ -4,13 +4,11 @@ use std::fmt::Write;
 
 use super::blame::origin_of;
 use super::log::{by, moment};
-use crate::cli::with_current_name;
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, print, print_json};
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, print, print_json, with_current_name};
+use crate::cluster::{ContestedReport, StatedValue};
 use crate::features::history::conflicts::CONFLICTS;
-use crate::features::history::reports::{
-    ConfigurationConflict, ConflictsReport, ContestedReport, IncarnationReport, ShadowedReport, StatedValue,
-    ZoneConflictsReport,
-};
+use crate::features::history::reports::{ConflictsReport, IncarnationReport, ShadowedReport, ZoneConflictsReport};
+use crate::features::settings::ConfigurationConflict;
 use crate::inquiry::By;
 
 /// Lists conflicts from concurrent changes of zones and of the configuration, and how to resolve each
@@ -116,7 +114,7 @@ fn edited_by(edit: Option<&By>, written_ms: u64) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::features::history::reports::BlamedRecord;
+    use crate::cluster::BlamedRecord;
 
     fn contested() -> ContestedReport {
         let value = |last: u8| StatedValue {

@@ -5,8 +5,9 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg, ask, print, print_json};
 use crate::client::{ClientError, ControlClient};
+use crate::cluster::LogEntry;
 use crate::features::history::log::ZONE_LOG;
-use crate::features::history::reports::{LogEntry, LogReport};
+use crate::features::history::reports::LogReport;
 use crate::inquiry::By;
 use crate::zone::Name;
 

@@ -2,7 +2,6 @@
 
 pub(crate) mod apply;
 pub(crate) mod blame;
-pub(crate) mod change_set;
 pub(crate) mod changes;
 pub(crate) mod conflicts;
 pub(crate) mod diff;

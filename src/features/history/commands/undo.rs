@@ -4,15 +4,14 @@ use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::changes::walk;
-use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, ask, print, print_json, warn};
+use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, ask, print, print_json, summary, warn};
 use crate::client::{ClientError, ControlClient};
-use crate::features::access::{Confirmation, report_unconfirmed};
-use crate::features::history::change_set::ChangedSet;
+use crate::features::access::report_unconfirmed;
+use crate::features::history::ZoneChange;
 use crate::features::history::undo::routes::{UNDO_CHANGE, UndoRequest, UndoneChange};
 use crate::features::history::undo::zone_edit::UNDO;
 use crate::features::settings::confirmed;
-use crate::features::status::ZoneChange;
-use crate::features::zones::{outcome, render_changes};
+use crate::transaction::{ChangedSet, Confirmation};
 use crate::zone::Name;
 
 /// The HTTP status for a change that the history does not have.
@@ -152,8 +151,7 @@ fn show(
     confirmation: &Confirmation,
 ) -> Result<(), CommandFailure> {
     for edited in result.zones.iter().filter(|edited| edited.changed && !edited.is_about_cluster()) {
-        let summary = if edited.message.is_empty() { format!("{}\n", outcome(edited)) } else { edited.message.clone() };
-        print(&format!("{}{summary}", render_changes(edited)))?;
+        print(&summary(edited))?;
     }
     let warnings = result.zones.iter().flat_map(|edited| &edited.warnings).chain(&result.warnings);
     warnings.for_each(warn);

@@ -1,8 +1,8 @@
 //! `grapevine zone undo`: undoes one edit.
 
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg, print, print_json, warn};
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg, print, print_json, summary, warn};
 use crate::features::history::undo::zone_edit::UNDO;
-use crate::features::zones::{Edited, outcome, render_changes};
+use crate::transaction::Edited;
 
 /// Undoes one edit of a zone, and keeps later edits
 ///
@@ -43,6 +43,5 @@ pub(crate) fn run(args: &ZoneUndoArgs) -> Result<Exit, CommandFailure> {
 /// Prints what was taken back.
 fn show(edited: &Edited) -> Result<(), CommandFailure> {
     edited.warnings.iter().for_each(warn);
-    let stays = edited.stays.iter().map(|records| format!("= {records} was changed later, and stays as it is\n"));
-    print(&format!("{}{}{}\n", render_changes(edited), stays.collect::<String>(), outcome(edited)))
+    print(&summary(edited))
 }

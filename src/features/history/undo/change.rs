@@ -6,7 +6,7 @@ use std::sync::Arc;
 use axum::http::StatusCode;
 
 use super::fetch::FetchedVersions;
-use crate::admin::{ApiError, Caller};
+use crate::admin::{ApiError, Caller, not_undone};
 use crate::blocking::{list_of, policy_zone};
 use crate::cluster::{by, change_id, is_dnssec_command, set_of};
 use crate::features::history::state::HistoryFeature;
@@ -130,10 +130,6 @@ fn not_found(selector: &Selector) -> ApiError {
     ApiError::new(StatusCode::NOT_FOUND, message)
 }
 
-pub(crate) fn refused(message: impl std::fmt::Display) -> ApiError {
-    ApiError::new(StatusCode::CONFLICT, format!("nothing was undone: {message}"))
-}
-
 impl HistoryFeature {
     /// One entry of the selected change.
     async fn find_entry(&self, selector: &Selector) -> Result<HistoryEntry, ApiError> {
@@ -162,7 +158,7 @@ impl HistoryFeature {
     pub(super) async fn find_change(&self, selector: &Selector) -> Result<RecordedChange, ApiError> {
         let entry = self.find_entry(selector).await?;
         let (Some(id), Some(made)) = (change_id(&entry), entry.cause.made().cloned()) else {
-            return Err(refused(format_args!(
+            return Err(not_undone(format_args!(
                 "this node got {} in bulk, so its history does not have the single changes; use `grapevine change list` on a node \
                  that was up at the time, or `grapevine zone rollback`",
                 if entry.zone == catalog_name() {
@@ -234,14 +230,14 @@ impl HistoryFeature {
     /// Refuses if this node or another member has a later change by a user. An undo without a number must not skip that one.
     pub(super) async fn check_is_newest(&self, change: &RecordedChange) -> Result<(), ApiError> {
         if let Some(number) = self.made_after(change).await? {
-            return Err(refused(format_args!(
+            return Err(not_undone(format_args!(
                 "change {number} was made after the one that arrived here last; give the command a number from `grapevine change list`"
             )));
         }
         let is_later = |other: &ChangeOutline| other.id != change.id && other.made_ms > change.made.hlc.wall_ms();
         match self.outlines(None).await.into_iter().find(|(_, other)| is_later(other)) {
             None => Ok(()),
-            Some((node, ChangeOutline { id, .. })) => Err(refused(format_args!(
+            Some((node, ChangeOutline { id, .. })) => Err(not_undone(format_args!(
                 "the newest change on {node} is not the newest one here; give the command `--id {id}` for that one, or a number from \
                  `grapevine change list`"
             ))),
@@ -276,7 +272,7 @@ impl HistoryFeature {
         }
         let (own, others) = (change.outline(), self.outlines(Some(change.id.clone())).await);
         let incomplete = |node: &str| {
-            refused(format_args!("this node's history has only a part of the change; run the command on {node}"))
+            not_undone(format_args!("this node's history has only a part of the change; run the command on {node}"))
         };
         match others.iter().find(|(node, _)| node == author) {
             Some((_, outline)) if outline.digest == own.digest => Ok(None),

@@ -4,15 +4,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::slice;
 use std::sync::Arc;
 
-use super::change::{RecordedChange, refused};
+use super::change::RecordedChange;
 use super::fetch::FetchedVersions;
 
-use crate::admin::{ApiError, Caller, Needs};
-use crate::blocking::{BlockingUndo, ClientGroup, is_generated, listed_names};
+use crate::admin::{ApiError, Caller, Needs, Remedy, not_undone};
+use crate::blocking::{
+    BlockingUndo, ClientGroup, Group, Subscription, group_origin, is_generated, list_of, list_origin, listed_names,
+    policy_zone,
+};
 use crate::cluster::{is_dnssec_command, versions};
 
-use crate::admin::Remedy;
-use crate::blocking::{Group, Subscription, group_origin, list_of, list_origin, policy_zone};
 use crate::encryption::KeySealer;
 use crate::features::blocking::{broken_warning, stale_warning};
 use crate::features::history::state::HistoryFeature;
@@ -113,7 +114,7 @@ impl Planner<'_> {
         accept_loss: bool,
     ) -> Result<Plan, ApiError> {
         if change.entries.iter().any(|entry| entry.zone == catalog_name() && entry.delta.is_none()) {
-            return Err(refused("the history has only the size of this change, because the disk was full"));
+            return Err(not_undone("the history has only the size of this change, because the disk was full"));
         }
         let rows = rows_of(&change.entries);
         let mut planner = Planner {
@@ -159,7 +160,7 @@ impl Planner<'_> {
             if zones.get(zone).is_some_and(keeps_rules)
                 && self.shared.cluster.search_history(Some(zone), None, is_older).await? != Some(true)
             {
-                return Err(refused(format_args!(
+                return Err(not_undone(format_args!(
                     "the group {name} has rules by now; `grapevine group remove {name}` removes both"
                 )));
             }
@@ -172,9 +173,9 @@ impl Planner<'_> {
         let serial_now = self.shared.cluster.zones.load().get(zone).map(|zone| zone.serial());
         match (&entry.cause, entry.before, entry.after) {
             (Cause::Edit(_), ..) if serial_now.is_none() => {
-                Err(refused(format_args!("zone {zone} has been deleted since; undo its deletion first")))
+                Err(not_undone(format_args!("zone {zone} has been deleted since; undo its deletion first")))
             }
-            (Cause::Edit(_), ..) if !self.is_same_zone(entry).await => Err(refused(format_args!(
+            (Cause::Edit(_), ..) if !self.is_same_zone(entry).await => Err(not_undone(format_args!(
                 "zone {zone} has been replaced by another zone with its name since; `grapevine zone log {zone}` shows the edit"
             ))),
             (Cause::Edit(made), Some(before), Some(after)) => {
@@ -191,7 +192,7 @@ impl Planner<'_> {
                 let incarnation = entry.incarnation.map(|id| id.to_string());
                 let is_other = |it: &ZoneStatus| it.conflicts > 0 || Some(&it.incarnation) != incarnation.as_ref();
                 if node_status.zones.iter().any(|it| it.origin == *zone && is_other(it)) {
-                    return Err(refused(format_args!(
+                    return Err(not_undone(format_args!(
                         "zone {zone} has also been created by another change; `grapevine zone remove {zone}` removes the zone"
                     )));
                 }
@@ -205,17 +206,17 @@ impl Planner<'_> {
                 }
                 Ok(())
             }
-            (Cause::Created(_), ..) if zone.has_view() => Err(refused(format_args!(
+            (Cause::Created(_), ..) if zone.has_view() => Err(not_undone(format_args!(
                 "the change created the overlay {zone}; `grapevine zone remove {zone}` deletes it"
             ))),
-            (Cause::Created(_), ..) => Err(refused(format_args!(
+            (Cause::Created(_), ..) => Err(not_undone(format_args!(
                 "the change created zone {zone} from a file or a transfer; `grapevine zone remove {zone}` deletes it"
             ))),
-            (Cause::Deleted(_), ..) if serial_now.is_some() => Err(refused(format_args!(
+            (Cause::Deleted(_), ..) if serial_now.is_some() => Err(not_undone(format_args!(
                 "zone {zone} exists again; `grapevine zone rollback` restores an earlier version of it"
             ))),
             (Cause::Deleted(_), Some(before), _) => self.deletion(entry, served_serial(before)).await,
-            _ => Err(refused(format_args!(
+            _ => Err(not_undone(format_args!(
                 "the change replaced zone {zone} as a whole; `grapevine zone show {zone} --at SERIAL` prints an earlier version"
             ))),
         }
@@ -238,7 +239,7 @@ impl Planner<'_> {
         if let Some(first) = edited_since.first() {
             let others =
                 if edited_since.len() > 1 { format!(" and {} more", edited_since.len() - 1) } else { String::new() };
-            return Err(refused(format_args!(
+            return Err(not_undone(format_args!(
                 "a later edit has changed {first}{others}; undo that edit first, or run `grapevine zone undo {zone} {after}` to \
                  revert only the other records"
             )));
@@ -254,7 +255,7 @@ impl Planner<'_> {
     /// Refuses to restore the URL of a list that the cluster cannot decrypt.
     fn check_urls(&self, changes: &[Change]) -> Result<(), ApiError> {
         if changes.iter().any(|change| has_locked_url(change, &self.shared.sealer)) {
-            return Err(refused(
+            return Err(not_undone(
                 "the URL of the list is encrypted with a cluster key that has since been rotated; use `grapevine blocklist add`",
             ));
         }
@@ -268,17 +269,17 @@ impl Planner<'_> {
         let Some(zone) = zones.get(&policy_zone()) else { return Ok(()) };
         let (now, undo) = (zones.state().blocking(), BlockingUndo { rows: self.rows, edit, revert });
         if let Some(row) = zones.state().moved_rows(zone, undo).first() {
-            return Err(refused(format_args!(
+            return Err(not_undone(format_args!(
                 "{row} has moved between the zone rpz and the configuration since; undo the later change first, or make the opposite change"
             )));
         }
-        let reversals = self.rows.clone().of_policy().inverse(zones.state().tables()).map_err(refused)?;
+        let reversals = self.rows.clone().of_policy().inverse(zones.state().tables()).map_err(not_undone)?;
         let rows = Vec::from_iter(reversals.into_iter().map(|reversal| reversal.change));
-        let after = zones.state().blocking_after(&rows, revert).map_err(|error| refused(error.with_remedy()))?;
+        let after = zones.state().blocking_after(&rows, revert).map_err(|error| not_undone(error.with_remedy()))?;
         if let Some(problem) =
             after.broken_since(now).next().map(broken_warning).filter(|_| zone.soa().serial != serial)
         {
-            return Err(refused(format_args!(
+            return Err(not_undone(format_args!(
                 "a later change depends on it, so undo that one first; the result would be {problem}"
             )));
         }
@@ -307,7 +308,7 @@ impl Planner<'_> {
     async fn versions(&self, zone: &Name, serials: [u32; 2]) -> Result<[Zone; 2], ApiError> {
         match self.fetched {
             Some(Some(FetchedVersions { before, after })) => Ok([before.clone(), after.clone()]),
-            Some(None) => Err(refused(format_args!("the history has only the size of the change of {zone}"))),
+            Some(None) => Err(not_undone(format_args!("the history has only the size of the change of {zone}"))),
             None => Ok(versions(&self.shared.cluster, zone, &serials.map(Some))
                 .await?
                 .try_into()
@@ -319,7 +320,7 @@ impl Planner<'_> {
         let zone = &entry.zone;
         let [content, _] = self.versions(zone, [serial; 2]).await?;
         if content.is_signed() {
-            return Err(refused(format_args!(
+            return Err(not_undone(format_args!(
                 "zone {zone} was signed elsewhere; add it as a secondary zone again, or import it from there"
             )));
         }

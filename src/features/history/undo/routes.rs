@@ -6,25 +6,22 @@ use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
 
-use super::change::{RecordedChange, Selector, refused};
+use super::change::{RecordedChange, Selector};
 use super::plan::{Plan, Planner, check_rights, rows_of};
-use crate::admin::{ApiError, Caller, Needs, parse_origin};
+use crate::admin::{ApiError, Caller, Needs, not_undone, parse_origin, read};
 use crate::blocking::policy_zone;
 use crate::cluster::{TAKEN_OVER, is_atomic, is_dnssec_command, request_of};
-use crate::features::access::{Confirmation, read};
-use crate::features::history::change_set::ChangedSet;
 use crate::features::history::policy_log::has_only_policy_rows;
-use crate::replica::HistoryEntry;
-use crate::zone::served_serial;
+use crate::replica::{EditOrigin, EditSource, HistoryEntry};
+use crate::transaction::{ChangedSet, CommitOptions, Confirmation, WarningCode};
+use crate::zone::{Name, catalog_name, served_serial};
 
 use crate::access::Revocations;
 use crate::admin::api_request::{ApiRequest, post, post_body};
 use crate::features::history::state::{Ctx, HistoryFeature};
 use crate::node::Transaction;
-use crate::replica::{EditOrigin, EditSource};
 use crate::secondary::MirroredZone;
 use crate::tables::Tables;
-use crate::zone::{Name, catalog_name};
 
 /// The history's notes of an undo, and of the undo of an undo, begin with these.
 const UNDONE: &str = "taken back: ";
@@ -119,9 +116,9 @@ pub(crate) async fn undo_set(
     Query(options): Query<UndoOptions>,
 ) -> Answer<ChangedSet> {
     let (confirmation, UndoneChange { mut result, .. }) = shared.undo(&Selector::Set(id), options, &caller).await?;
-    result.warnings.extend(
-        confirmation.unconfirmed().map(|members| format!("the removal of rules is not confirmed by {members}")),
-    );
+    let unconfirmed =
+        confirmation.unconfirmed().map(|names| format!("the removal of rules is not confirmed by {names}"));
+    result.warn(WarningCode::Unconfirmed.all(unconfirmed));
     Ok((confirmation, Json(result)))
 }
 
@@ -179,7 +176,7 @@ impl HistoryFeature {
             && is_dnssec_command(&change.made.source)
         {
             if change.made.source.note.ends_with(TAKEN_OVER) {
-                return Err(refused(format_args!(
+                return Err(not_undone(format_args!(
                     "{zone} was a secondary zone or signed elsewhere, and cannot return to that; delete it, and add it again"
                 )));
             }
@@ -200,10 +197,12 @@ impl HistoryFeature {
             None => {}
         }
         let Plan { parts, settings, warnings, .. } = plan;
+        let warnings = WarningCode::UndoConsequence.all(warnings);
         let (id, description) = (change.id.clone(), change.description());
         let note = note_of(&description);
         if parts.is_empty() {
-            let result = ChangedSet { dry_run, warnings, ..ChangedSet::default() };
+            let mut result = ChangedSet { dry_run, ..ChangedSet::default() };
+            result.warn(warnings);
             return Ok((Confirmation::default(), UndoneChange { id, description, note, result }));
         }
         let request = Some(request_of(None, id.as_bytes())?);
@@ -214,9 +213,9 @@ impl HistoryFeature {
             ..EditSource::new(EditOrigin::Api)
         };
         let before = self.cluster.zones.load().state().tables().clone();
-        let mut result =
-            self.make_together(caller, Transaction { parts, dry_run, source }, None, Some(settings_guard)).await?;
-        result.warnings.extend(warnings);
+        let options = CommitOptions { is_undo: true, lock: Some(settings_guard), ..CommitOptions::default() };
+        let mut result = self.transactions.commit_with(caller, Transaction { parts, dry_run, source }, options).await?;
+        result.warn(warnings);
         let revocations =
             self.cluster.zones.load().get(&catalog_name()).map(|after| Revocations::until(&before, after));
         let confirmation = self.access.confirm(revocations.unwrap_or_default()).await;
@@ -230,7 +229,7 @@ impl HistoryFeature {
 /// Reduces a change to the deletion of one zone, which must have been a primary zone.
 fn keep_deletion(change: &mut RecordedChange, zone: &Name, tables: &Tables) -> Result<(), ApiError> {
     if rows_of(&change.entries).removed(tables).get::<MirroredZone>(&zone.to_string()).is_some() {
-        return Err(refused(format_args!(
+        return Err(not_undone(format_args!(
             "{zone} was a secondary zone; `grapevine undo --id {}` restores it as one",
             change.id
         )));

@@ -2,9 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use super::change::refused;
 use super::plan::Planner;
-use crate::admin::ApiError;
+use crate::admin::{ApiError, not_undone};
 use crate::blocking::ListRefresh;
 use crate::cluster_state::EntryChange;
 use crate::node::Part;
@@ -20,11 +19,11 @@ impl Planner<'_> {
     pub(super) async fn rows(&mut self, rows: RowDelta, what: String) -> Result<Vec<Name>, ApiError> {
         let tables = self.shared.cluster.zones.load().state().tables().clone();
         if rows.writes::<Irreversible>(&tables) {
-            return Err(refused("key rotations, forgotten members and dropped incarnations cannot be undone"));
+            return Err(not_undone("key rotations, forgotten members and dropped incarnations cannot be undone"));
         }
-        let reversals = rows.inverse(&tables).map_err(refused)?;
+        let reversals = rows.inverse(&tables).map_err(not_undone)?;
         if !reversals.is_empty() && reversals.iter().all(|reversal| reversal.rows::<ListRefresh>().is_some()) {
-            return Err(refused(
+            return Err(not_undone(
                 "a refresh of blocklists cannot be undone; `grapevine allow` overrules a rule, and `grapevine blocklist disable` \
                  a whole list",
             ));
@@ -56,7 +55,7 @@ impl Planner<'_> {
         for rows in reversals.iter().filter_map(Reversal::rows::<MirroredZone>) {
             match rows {
                 (Some(MirroredZone { origin, .. }), None) => {
-                    return Err(refused(format_args!(
+                    return Err(not_undone(format_args!(
                         "the change added the secondary zone {origin}; `grapevine zone remove` deletes it, and `grapevine zone \
                          adopt` makes it a primary zone"
                     )));
@@ -64,7 +63,7 @@ impl Planner<'_> {
                 (None, Some(MirroredZone { origin, .. }))
                     if self.shared.cluster.zones.load().get(&origin).is_some() =>
                 {
-                    return Err(refused(format_args!(
+                    return Err(not_undone(format_args!(
                         "zone {origin} exists, and cannot become a secondary zone again; delete it, and use `grapevine zone mirror`"
                     )));
                 }
@@ -78,7 +77,7 @@ impl Planner<'_> {
     /// `added` has the entries that the change added to the log of settings.
     async fn settings(&mut self, added: &Tables) -> Result<(), ApiError> {
         if added.with_trouble(Trouble::Locked).any(|id| id.schema().role == Role::Managed) {
-            return Err(refused(
+            return Err(not_undone(
                 "the setting is encrypted with a cluster key that has since been rotated; use `grapevine settings set`",
             ));
         }
@@ -91,7 +90,7 @@ impl Planner<'_> {
                 (draft, value)
             });
             *value = self.shared.settings.undone(entry, value.as_ref()).ok_or_else(|| {
-                refused(format_args!(
+                not_undone(format_args!(
                     "{key} was changed again since, or concurrently; `grapevine settings log` lists the changes"
                 ))
             })?;
@@ -99,7 +98,7 @@ impl Planner<'_> {
         for (draft, value) in values.into_values() {
             let wanted = draft.with_value(value);
             let checked = self.shared.settings.check_setting(wanted, self.accept_loss, self.caller).await?;
-            self.plan.warnings.extend(checked.losses.into_iter().chain(checked.warning));
+            self.plan.warnings.extend(checked.losses.into_iter().chain(checked.warning.map(|it| it.text)));
             let Some(entry) = checked.entry else { continue };
             self.plan.warnings.extend(self.shared.settings.restored_access(&checked.change));
             self.plan.parts.push(Part::Config(entry.into()));

@@ -5,13 +5,12 @@ use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use serde::Deserialize;
 
-use super::change::refused;
 use super::zone_undo::ZoneUndo;
-use crate::admin::{ApiError, Caller, parse_origin};
+use crate::admin::{ApiError, Caller, not_undone, parse_origin};
 use crate::cluster::{blocking, by, id_of, versions};
-use crate::features::zones::{Edited, report};
 use crate::node::CommandError;
 use crate::replica::{HistoryEntry, without_alias_addresses};
+use crate::transaction::Edited;
 
 use crate::admin::api_request::{ApiRequest, post};
 use crate::blocking::policy_zone;
@@ -47,10 +46,9 @@ pub(crate) async fn undo(
     let (changes, stays) = shared.way_back(found.remove(0), found.remove(0), &caller).await?;
     let mut undo = ZoneUndo::new(origin.clone(), changes, format!("undo of serial {after}"));
     shared.undo_policy_rows(&mut undo, &caller, after, &edit).await?;
-    let (dry_run, rows) = (query.dry_run.is_some_and(|value| value != "false"), undo.report.clone());
-    let mut edited = report(&origin, &shared.apply_zone_undo(undo, &caller, dry_run).await?, dry_run);
-    edited.changes.extend(rows.changes);
-    Ok(Json(Edited { stays: [stays, rows.stays].concat(), warnings: rows.warnings, ..edited }))
+    let mut edited = shared.apply_zone_undo(undo, &caller, query.dry_run.is_some_and(|value| value != "false")).await?;
+    edited.stays.splice(..0, stays);
+    Ok(Json(edited))
 }
 
 impl HistoryFeature {
@@ -63,7 +61,7 @@ impl HistoryFeature {
     ) -> Result<(Vec<Change>, Vec<String>), ApiError> {
         let zone = &before.origin().clone();
         if !before.has_same_name_set(&after) {
-            return Err(refused(format!(
+            return Err(not_undone(format!(
                 "that edit changed the packed rules of {zone}; `grapevine allow` and `grapevine block` overrule single names"
             )));
         }

@@ -1,20 +1,20 @@
 //! Reverts edits of one zone, for `zone undo` and `zone rollback`. An edit of `rpz` includes its groups, devices, lists and pauses.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
-use super::change::{CLOCK_OFFSET_MS, refused};
+use super::change::CLOCK_OFFSET_MS;
 use super::plan::{has_locked_url, rows_of};
-use crate::admin::{ApiError, Caller, Needs, Remedy};
+use crate::admin::{ApiError, Caller, Needs, Remedy, not_undone};
 use crate::blocking::{Blocking, BlockingUndo, Subscription, policy_zone, row_of};
 use crate::cluster::{change_id, set_id, source_of};
 use crate::cluster_state::EntryChange;
 use crate::encryption::KeySealer;
 use crate::features::blocking::{broken_warning, stale_warning};
 use crate::features::history::state::HistoryFeature;
-use crate::node::{Applied, Command, DirectEdit, Edit, Part, Transaction};
-use crate::replica::{Cause, EditSource, EditTerms, HistoryEntry};
+use crate::node::{Part, Transaction};
+use crate::replica::{Cause, EditSource, HistoryEntry};
 use crate::tables::{Kind, PolicyRecord, RowChange, RowDelta, RowId, RowReversals, TableError};
+use crate::transaction::{Edited, WarningCode};
 use crate::zone::{Change, Name, catalog_name, served_serial};
 
 const NOT_IN_HISTORY: &str = "the history of this node lacks a change of groups, devices, lists or pauses; run the command on \
@@ -88,7 +88,7 @@ impl HistoryFeature {
     ) -> Result<(), ApiError> {
         let zones = self.cluster.zones.load();
         let Some(zone) = zones.get(&undo.zone).filter(|_| undo.zone == policy_zone()) else { return Ok(()) };
-        let rows = self.rows_of_edit(serial).await?.ok_or_else(|| refused(NOT_IN_HISTORY))?;
+        let rows = self.rows_of_edit(serial).await?.ok_or_else(|| not_undone(NOT_IN_HISTORY))?;
         let mut reversals = rows.inverse_by_row(zones.state().tables());
         let moved = zones.state().moved_rows(zone, BlockingUndo { rows: &rows, edit, revert: &undo.records });
         reversals.extend(moved.into_iter().map(|id: RowId| (id.clone(), Err(TableError::ChangedSince(id)))));
@@ -108,7 +108,7 @@ impl HistoryFeature {
         }
         let rows = self.rows_since(serial).await?;
         undo.add(
-            rows.ok_or_else(|| refused(NOT_IN_HISTORY))?.rollback(self.cluster.zones.load().state().tables()),
+            rows.ok_or_else(|| not_undone(NOT_IN_HISTORY))?.rollback(self.cluster.zones.load().state().tables()),
             &self.sealer,
         );
         self.check_rows(undo, caller).await
@@ -133,7 +133,7 @@ impl HistoryFeature {
         let zones = self.cluster.zones.load();
         let now: &Blocking = zones.state().blocking();
         let after =
-            zones.state().blocking_after(&undo.rows, &undo.records).map_err(|error| refused(error.with_remedy()))?;
+            zones.state().blocking_after(&undo.rows, &undo.records).map_err(|error| not_undone(error.with_remedy()))?;
         undo.report.warnings.extend(after.broken_since(now).map(broken_warning));
         undo.report.warnings.extend(after.stale_since(now).map(stale_warning));
         for group in
@@ -157,20 +157,16 @@ impl HistoryFeature {
         undo: ZoneUndo,
         caller: &Caller,
         dry_run: bool,
-    ) -> Result<Applied, ApiError> {
-        let ZoneUndo { zone, records: changes, note, rows, .. } = undo;
-        let terms = EditTerms::default();
-        if rows.is_empty() {
-            let edit = Edit { zone, changes, serial: None, source: EditSource { note, ..source_of(caller) } };
-            let command = Command::Direct(DirectEdit { edit, wait: None, dry_run, prerequisites: None, terms });
-            return Ok(self.guard.submit(caller, command, Duration::ZERO).await??);
-        }
-        let parts =
-            vec![Part::Records { zone, changes, serial: None, terms }, Part::Config(EntryChange::Rows(rows).into())];
-        let source = EditSource { note, ..source_of(&caller.in_one_change()) };
-        let applied =
-            self.guard.submit(caller, Command::Commit(Transaction { parts, dry_run, source }), Duration::ZERO).await??;
-        Ok(applied.detail.as_ref().and_then(|detail| detail.parts.first()).map_or(&applied, |(_, part)| part).clone())
+    ) -> Result<Edited, ApiError> {
+        let ZoneUndo { zone, records, note, rows, report, .. } = undo;
+        let caller = &if rows.is_empty() { caller.clone() } else { caller.in_one_change() };
+        let rows = (!rows.is_empty()).then(|| Part::Config(EntryChange::Rows(rows).into()));
+        let parts = [Part::records(zone.clone(), records)].into_iter().chain(rows).collect();
+        let transaction = Transaction { parts, dry_run, source: EditSource { note, ..source_of(caller) } };
+        let mut edited = self.transactions.commit(caller, transaction, None).await?.into_zone(&zone);
+        edited.changes.extend(report.changes);
+        edited.warn(WarningCode::UndoConsequence.about(&zone, report.warnings));
+        Ok(Edited { stays: report.stays, ..edited })
     }
 }
 

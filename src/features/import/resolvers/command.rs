@@ -6,10 +6,10 @@ use serde_json::json;
 
 use super::detect::{self, Place};
 use super::prepare::{PATIENCE, Prepared, silent_upstreams};
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ask, print, print_json};
-use crate::features::history::commands::change_set;
-use crate::features::history::{CHANGE_TOGETHER, ChangedSet};
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ask, exit_of_set, print, print_json, print_set};
+use crate::features::history::CHANGE_TOGETHER;
 use crate::features::zones::read;
+use crate::transaction::ChangedSet;
 
 /// Imports the configuration of Pi-hole, AdGuard Home, dnsmasq, Unbound or Technitium
 ///
@@ -48,11 +48,11 @@ pub(crate) fn run(args: &ImportArgs) -> Result<Exit, CommandFailure> {
     if args.json.json {
         print_json(&json!({ "change": changed, "options": options }))?;
     } else {
-        change_set::show(&changed)?;
+        print_set(&changed)?;
         if changed.set.is_some() && !args.dry_run {
             print("add --yes to that command if clients would lose their resolver\n")?;
         }
         print(&options.render())?;
     }
-    Ok(if prepared.is_refused { Exit::No } else { change_set::exit(&changed) })
+    Ok(if prepared.is_refused { Exit::No } else { exit_of_set(&changed) })
 }

@@ -7,13 +7,14 @@ use super::imported::{Imported, ZONE};
 use super::plan::Existing;
 use super::salvage;
 use crate::client::{ClientError, ControlClient};
+use crate::cluster::ZONES;
 use crate::features::blocking::report::BLOCKING;
 use crate::features::devices::DEVICES;
 use crate::features::history::{CHANGE_TOGETHER, ChangeSet, OneChange, SHOW};
 use crate::features::local::LOCAL;
 use crate::features::resolver::SILENT_UPSTREAMS;
 use crate::features::settings::SETTINGS;
-use crate::features::zones::{ZONES, parse_zone};
+use crate::features::zones::parse_zone;
 use crate::node::WaitFor;
 use crate::zone::Zone;
 

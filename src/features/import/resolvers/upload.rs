@@ -14,13 +14,12 @@ use super::detect::{self, Place};
 use super::prepare::{Prepared, silent_upstreams};
 use super::report::Lists;
 use crate::admin::api_request::{ApiRequest, post_body};
-use crate::admin::{ApiError, Caller};
+use crate::admin::{ApiError, Caller, read};
 use crate::client::ClientError;
 use crate::cluster::blocking;
-use crate::features::access::read;
-use crate::features::history::ChangedSet;
 use crate::features::import::feature::Ctx;
 use crate::host::block_on;
+use crate::transaction::ChangedSet;
 
 /// The maximum size of a request: a file of 48 MiB.
 pub(crate) const MAX_BODY: usize = 64 << 20;

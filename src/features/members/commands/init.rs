@@ -14,12 +14,11 @@ use super::suggestions::{Suggestion, confirm};
 use crate::account::ids_of;
 use crate::admin::misnamed;
 use crate::blocking::TimeZone;
-use crate::cli::{CommandFailure, ControlArgs, Exit, OrExit, ask, print};
+use crate::cli::{CommandFailure, ControlArgs, Exit, OrExit, ask, parse_timeout, print};
 use crate::config::{Config, FIRST_PERSON, FIRST_SETTINGS, GOSSIP_PORT, Overrides, query_age};
 use crate::features::encryption::INVITE;
 use crate::features::service_address::{allow_service, has_service};
 use crate::features::users::{ask_new, hashed, page_url};
-use crate::features::zones::parse_timeout;
 use crate::gossip::{AddressChoice, ClusterKey, InheritedSettings, Keyring, OwnAddress, accept_invitation};
 
 /// The user of the package's service.

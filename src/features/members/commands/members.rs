@@ -5,9 +5,8 @@ use std::collections::BTreeMap;
 use crate::cli::{
     Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, ShowArgs, TextTable, ago, ask, print, print_json,
 };
-use crate::cluster::HealthReport;
+use crate::cluster::{HealthReport, STATUS};
 use crate::features::members::handlers::{FORGET_MEMBER, MEMBER_EVENTS, MEMBERS, NEW_CLUSTER};
-use crate::features::status::STATUS;
 use crate::host::wall_ms;
 use crate::membership::{MemberEvent, MemberState};
 use crate::node::MemberStatus;

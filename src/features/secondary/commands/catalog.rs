@@ -2,8 +2,8 @@
 
 use crate::cli::{CommandFailure, ControlArgs, Exit, ask, print};
 use crate::client::ControlClient;
+use crate::cluster::DELETE_ZONE;
 use crate::features::secondary::handlers::KEEP_CATALOG;
-use crate::features::zones::DELETE_ZONE;
 use crate::zone::Name;
 
 /// Maintains a catalog zone (RFC 9432), from which BIND, Knot, NSD and PowerDNS provision zones automatically

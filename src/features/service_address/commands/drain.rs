@@ -6,8 +6,8 @@ use tokio::time::Instant;
 
 use crate::cli::{CommandFailure, ControlArgs, Exit, ask, print};
 use crate::client::ControlClient;
+use crate::cluster::STATUS;
 use crate::features::service_address::handlers::{DRAIN, DRAIN_WITH, SERVICE_ADDRESSES};
-use crate::features::status::STATUS;
 use crate::host::sleep;
 use crate::service_address::{Drain, ServiceAddress};
 

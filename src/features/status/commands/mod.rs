@@ -1,6 +1,5 @@
 //! The commands of this feature.
 
-pub(crate) mod held;
 pub(crate) mod metrics;
 pub(crate) mod status;
 pub(crate) mod top;

@@ -2,11 +2,11 @@
 
 use std::fmt::Write;
 
-use super::held;
-use crate::cli::{Colour, CommandFailure, ControlArgs, Exit, JsonArgs, ask, paint, print, print_json, span, wrap};
-use crate::cluster::Status;
+use crate::cli::{
+    Colour, CommandFailure, ControlArgs, Exit, JsonArgs, ask, held, paint, print, print_json, span, wrap,
+};
+use crate::cluster::{STATUS, Status};
 use crate::features::members::commands::members;
-use crate::features::status::handlers::STATUS;
 use crate::features::zones::commands::list;
 use crate::host::wall_ms;
 use crate::service_address::ServiceAddress;

@@ -6,12 +6,10 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use super::status::glance;
-use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, TextTable, ago, ask, print, wrap};
-use crate::cluster::{HealthReport, Status};
+use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, TextTable, ago, ask, parse_timeout, print, wrap};
+use crate::cluster::{HealthReport, STATUS, Status};
 use crate::features::querylog::commands::traffic;
 use crate::features::querylog::{FIGURES, SpanArgs};
-use crate::features::status::handlers::STATUS;
-use crate::features::zones::parse_timeout;
 use crate::host::wall_ms;
 
 /// The control sequences that begin at the upper left corner, and that remove the rest of the screen.

@@ -1,7 +1,7 @@
 //! `grapevine ca`: the certificate authority of the web console.
 
 use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, print, print_json, warn};
-use crate::features::status::STATUS;
+use crate::cluster::STATUS;
 use crate::features::users::certificate::CERTIFICATE;
 
 /// Exports the certificate authority (CA) of the web console

@@ -6,8 +6,8 @@ use super::password::{ask_new, hashed};
 use crate::cli::{
     Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, ShowArgs, TextTable, ago, print, print_json, warn,
 };
+use crate::cluster::STATUS;
 use crate::features::access::revoke;
-use crate::features::status::STATUS;
 use crate::features::users::handlers::{ADD_USER, CHANGE_USER, REMOVE_USER, SetUser, USERS, UserReport};
 use crate::host::wall_ms;
 use crate::users::UserScope;

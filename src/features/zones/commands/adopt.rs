@@ -1,7 +1,8 @@
 //! `grapevine zone adopt`: turns a zone that was made elsewhere into one that is edited here.
 
 use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, print, print_json, warn, wrap};
-use crate::features::zones::adopt::{ADOPT_ZONE, AdoptZone, Adopted};
+use crate::features::secondary::Adopted;
+use crate::features::zones::adopt::{ADOPT_ZONE, AdoptZone};
 use crate::zone::Name;
 
 /// Makes a secondary or pre-signed zone editable in this cluster

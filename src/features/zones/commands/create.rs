@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use ipnet::IpNet;
 
-use super::record::{exit_of, outcome, person, unsettled};
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg, ask, print, print_json, warn};
-use crate::cluster::Status;
-use crate::features::status::STATUS;
+use crate::cli::{
+    CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg, ask, exit_of, outcome, person, print, print_json, unsettled,
+    warn,
+};
+use crate::cluster::{STATUS, Status, ZONES};
 use crate::features::zones::declare::{DECLARE_ZONE, DeclareRequest};
-use crate::features::zones::handlers::ZONES;
 use crate::net::{network, reverse_zones};
 use crate::node::WaitFor;
 use crate::text::name_within;

@@ -1,8 +1,8 @@
 //! `grapevine zone remove`: deletes a zone on every node.
 
 use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, ZoneArg, ask, print, print_json, wrap};
-use crate::cluster::{Deleted, ZoneReport};
-use crate::features::zones::handlers::{DELETE_ZONE, ZONE};
+use crate::cluster::{DELETE_ZONE, Deleted, ZoneReport};
+use crate::features::zones::handlers::ZONE;
 
 /// Removes a zone from every node
 ///

@@ -2,10 +2,11 @@
 
 use std::fmt::Write;
 
-use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, ask, print, print_json, wrap};
-use crate::cluster::ZoneReport;
-use crate::features::status::commands::held;
-use crate::features::zones::handlers::{ZONE, ZONES};
+use crate::cli::{
+    Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, ask, held, print, print_json, wrap,
+};
+use crate::cluster::{ZONES, ZoneReport};
+use crate::features::zones::handlers::ZONE;
 use crate::host::wall_ms;
 use crate::node::ZoneStatus;
 use crate::text::plural;

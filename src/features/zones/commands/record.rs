@@ -1,18 +1,17 @@
 //! `grapevine record`: changes records of a zone on any running node, without a file.
 
-use std::fmt::Write;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::Context;
-use clap::builder::{PossibleValuesParser, TypedValueParser};
+use clap::builder::TypedValueParser;
 
-use super::wait::parse_timeout;
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, OrExit, ZoneArg, print, print_json, warn};
-use crate::features::history::BLAME;
-use crate::features::status::save_is_held;
-use crate::features::zones::records::{EDIT_RECORDS, Edited, RecordVerb, RecordsRequest};
-use crate::inquiry::By;
+use crate::cli::{
+    CommandFailure, ControlArgs, Exit, JsonArgs, OrExit, ZoneArg, level, parse_timeout, person, print, print_edit,
+    print_json,
+};
+use crate::cluster::BLAME;
+use crate::features::zones::records::{EDIT_RECORDS, RecordVerb, RecordsRequest};
 use crate::master::parse_ttl;
 use crate::named_file;
 use crate::node::WaitFor;
@@ -22,9 +21,6 @@ use crate::zone::{Name, RecordType};
 
 /// The most bytes of lines. The node takes fewer, and says how many.
 const MAX_LINES: u64 = 64 << 20;
-/// How many changed records are shown. JSON lists all of them.
-const SHOWN: usize = 20;
-
 /// Lists, adds, sets or removes records
 ///
 /// Each command is one atomic edit: if any record is invalid, nothing changes.
@@ -118,28 +114,6 @@ pub(crate) fn run(command: &RecordCommand) -> Result<Exit, CommandFailure> {
     let edited = args.control.ask(EDIT_RECORDS.with(&request).of(&args.origin).longer_by(args.timeout))?;
     let is_missing = verb == RecordVerb::Delete && !edited.changed && !edited.repeated && !edited.dry_run;
     print_edit(&edited, &args.json, args.timeout, if is_missing { "; it has no such record" } else { "" })
-}
-
-/// Prints the result of an edit, and returns its exit code. `remark` ends the last line.
-pub(crate) fn print_edit(
-    edited: &Edited,
-    json: &JsonArgs,
-    waited: Duration,
-    remark: &str,
-) -> Result<Exit, CommandFailure> {
-    if json.json {
-        print_json(edited)?;
-        return Ok(exit_of(edited));
-    }
-    if !edited.repeated {
-        print(&render_changes(edited))?;
-    }
-    edited.warnings.iter().for_each(warn);
-    if exit_of(edited) != Exit::Ok {
-        return Err(CommandFailure::say(exit_of(edited), unsettled(edited, waited)));
-    }
-    print(&format!("{}{remark}\n", outcome(edited)))?;
-    Ok(Exit::Ok)
 }
 
 fn list(args: &RecordListArgs) -> Result<Exit, CommandFailure> {
@@ -236,123 +210,9 @@ fn quoted(word: &str) -> String {
     format!("\"{}\"", word.replace('\\', "\\\\").replace('"', "\\\""))
 }
 
-/// The user who runs this, for the zone's history.
-pub(crate) fn person() -> Option<String> {
-    ["SUDO_USER", "USER", "LOGNAME"].iter().find_map(|name| std::env::var(name).ok()).filter(|name| !name.is_empty())
-}
-
-pub(crate) fn render_changes(edited: &Edited) -> String {
-    let mut text: String = edited.changes.iter().take(SHOWN).map(|change| format!("{change}\n")).collect();
-    if edited.changes.len() > SHOWN {
-        writeln!(text, "… and {} more", edited.changes.len() - SHOWN).expect("writing to a string does not fail");
-    }
-    text
-}
-
-pub(crate) fn outcome(edited: &Edited) -> String {
-    let Edited { origin, serial, .. } = edited;
-    let state = match (edited.dry_run, edited.repeated, edited.changed) {
-        (_, true, _) => format!("already done as serial {serial}"),
-        (true, _, true) if edited.created => return format!("{origin}: would be created; this is a dry run"),
-        (true, _, true) => {
-            return format!("{origin}: nothing was changed, because this is a dry run (serial {serial})");
-        }
-        (_, _, false) => format!("no change needed (serial {serial})"),
-        (false, false, true) if edited.created => format!("created with serial {serial}"),
-        (false, false, true) => format!("serial {serial}"),
-    };
-    match &edited.spread {
-        _ if edited.changed && !edited.served => {
-            format!("{origin}: {state}, stored here, but not served here yet: `grapevine status` shows the reason")
-        }
-        Some(spread) => format!("{origin}: {state}, stored on {spread}"),
-        None if edited.changed => format!("{origin}: {state}, stored here; the other members follow"),
-        None => format!("{origin}: {state}"),
-    }
-}
-
-/// The exit code of an edit that was made.
-pub(crate) fn exit_of(edited: &Edited) -> Exit {
-    match (edited.is_contested(), edited.is_complete()) {
-        (true, _) => Exit::Contested,
-        (false, false) => Exit::Pending,
-        (false, true) => Exit::Ok,
-    }
-}
-
-/// Explains what is not as the client wanted it, although the edit was made.
-pub(crate) fn unsettled(edited: &Edited, waited: Duration) -> String {
-    if !edited.is_contested() {
-        return incomplete(edited, waited);
-    }
-    let mut text = if edited.is_complete() { outcome(edited) } else { incomplete(edited, waited) };
-    if edited.overtaken {
-        text.push_str(
-            "
-another node stored the whole zone with other content at the same time, and one of the two is served",
-        );
-    }
-    let side = |records: &[String]| if records.is_empty() { "no record".to_owned() } else { records.join("\n    ") };
-    for found in edited.contested.iter().take(SHOWN) {
-        let By { who, node, .. } = &found.by;
-        let who = if who.is_empty() { "somebody" } else { who };
-        write!(
-            text,
-            "\n{} was changed at the same time by {who} on {node}:\n    {}\n  yours:\n    {}",
-            found.rrset,
-            side(&found.other),
-            side(&found.own)
-        )
-        .expect("writing to a string does not fail");
-    }
-    if edited.contested.len() > SHOWN {
-        write!(text, "\n… and {} more", edited.contested.len() - SHOWN).expect("writing to a string does not fail");
-    }
-    text + "\n`grapevine conflict list` shows how to settle it, and `grapevine zone log` what is served now"
-}
-
-/// Explains why a save of the zone's file may be missing in the zone, if so.
-pub(crate) fn saves_note(Edited { origin, held, unsettled, .. }: &Edited) -> Option<String> {
-    let late = || {
-        let members = unsettled.join(", ");
-        format!(
-            "a save of its file may still be waiting on {members}; `grapevine zone wait {origin} --converged` waits for it"
-        )
-    };
-    held.as_ref().map(|held| save_is_held(origin, held)).or_else(|| (!unsettled.is_empty()).then(late))
-}
-
-/// Explains why a wait timed out.
-fn incomplete(edited: &Edited, waited: Duration) -> String {
-    let Edited { origin, serial, .. } = edited;
-    if edited.spread.is_none_or(|spread| spread.reached)
-        && let Some(note) = saves_note(edited)
-    {
-        return format!("{}, but {note}", outcome(edited));
-    }
-    let spread = edited.spread.map(|spread| spread.to_string()).unwrap_or_default();
-    let waited = humantime::format_duration(waited);
-    let silent = match &edited.unsettled[..] {
-        [] => String::new(),
-        members => format!(" (no answer from {})", members.join(", ")),
-    };
-    format!(
-        "{origin}: serial {serial} is stored here, seen on {spread} after {waited}{silent}; the others get it as soon as they \
-         can, so there is no need to repeat the edit"
-    )
-}
-
 fn ttl(text: &str) -> anyhow::Result<u32> {
     let ttl = parse_ttl(text.as_bytes()).filter(|ttl| *ttl <= crate::master::MAX_TTL);
     ttl.context("a TTL is a number of seconds, or like 1h30m")
-}
-
-pub(crate) fn level() -> impl TypedValueParser<Value = WaitFor> {
-    PossibleValuesParser::new(["local", "quorum", "all"]).map(|level| match level.as_str() {
-        "quorum" => WaitFor::Quorum,
-        "all" => WaitFor::All,
-        _ => WaitFor::Local,
-    })
 }
 
 #[cfg(test)]

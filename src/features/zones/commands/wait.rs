@@ -2,12 +2,11 @@
 
 use std::time::Duration;
 
-use anyhow::{anyhow, ensure};
-
 use super::list::same_on;
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg, print, print_json};
-use crate::features::status::save_is_held;
-use crate::features::zones::wait::{Condition, MAX_WAIT};
+use crate::cli::{
+    CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg, parse_timeout, print, print_json, save_is_held,
+};
+use crate::features::zones::wait::Condition;
 
 /// Waits until a zone meets all given conditions at once
 ///
@@ -64,10 +63,4 @@ pub(crate) fn run(args: &ZoneWaitArgs) -> Result<Exit, CommandFailure> {
     }
     print(&format!("{}: {state}\n", args.origin))?;
     Ok(Exit::Ok)
-}
-
-pub(crate) fn parse_timeout(text: &str) -> anyhow::Result<Duration> {
-    let timeout = humantime::parse_duration(text).map_err(|error| anyhow!("{error}; write it as 30s or 2m"))?;
-    ensure!(timeout <= MAX_WAIT, "at most {}", humantime::format_duration(MAX_WAIT));
-    Ok(timeout)
 }

@@ -102,7 +102,7 @@ fn changes_of_several_zones_are_made_at_one_moment_and_reach_all_nodes() {
     let mut world = world();
     let before = world.found(0);
     let publications = world.nodes[0].state.durability.publications();
-    let made = world.make(0, together(all_kinds(), "a")).expect("all fit");
+    let made = world.make(0, transaction(all_kinds(), "a")).expect("all fit");
     let parts = &made.detail.as_ref().expect("details").parts;
     assert!(made.changed && parts.len() == 5 && parts.iter().all(|(_, part)| part.changed), "{parts:?}");
     let after = world.found(0);
@@ -111,11 +111,11 @@ fn changes_of_several_zones_are_made_at_one_moment_and_reach_all_nodes() {
     world.run_until(World::is_equal);
     assert_eq!(world.found(1), after);
 
-    let again = world.make(0, together(all_kinds(), "a")).expect("the same request");
+    let again = world.make(0, transaction(all_kinds(), "a")).expect("the same request");
     assert!(!again.changed && again.detail.is_some_and(|detail| detail.repeated));
     let other =
-        Transaction { source: EditSource { request: None, ..together(Vec::new(), "").source }, ..together(vec![], "") };
-    let reused = Transaction { parts: vec![records(ZONE, "sets", 9)], ..together(Vec::new(), "a") };
+        Transaction { source: EditSource { request: None, ..transaction(Vec::new(), "").source }, ..transaction(vec![], "") };
+    let reused = Transaction { parts: vec![records(ZONE, "sets", 9)], ..transaction(Vec::new(), "a") };
     let hash = Some(ClientRequest { id: "a".to_owned(), hash: [8; 8] });
     let reused = Transaction { source: EditSource { request: hash, ..other.source }, ..reused };
     assert!(matches!(world.make(0, reused), Err(CommandError::RequestReused { .. })));
@@ -127,8 +127,8 @@ fn if_one_change_is_refused_none_is_made() {
     let before = world.found(0);
     let refused: [(Part, &str); 6] = [
         (records("missing.example.", "set", 1), "this node has no zone missing.example."),
-        (records(ZONE, "sets", 1), "stands in two of these changes"),
-        (Part::Create(Box::new(content(OTHER).into())), "stands in two of these changes"),
+        (records(ZONE, "sets", 1), "has two changes of zone"),
+        (Part::Create(Box::new(content(OTHER).into())), "has two changes of zone"),
         (Part::Delete(name("missing.example.")), "this node has no zone missing.example."),
         (Part::Config(EntryChange::from(RowChange::remove::<TsigKey>("k.")).into()), "there is no key k."),
         (Part::Config(BlockingChange::RemoveList("none".to_owned()).into()), "none"),
@@ -136,14 +136,14 @@ fn if_one_change_is_refused_none_is_made() {
     for (part, why) in refused {
         let mut parts = all_kinds();
         parts.push(part);
-        let error = world.make(0, together(parts, "b")).expect_err(why);
+        let error = world.make(0, transaction(parts, "b")).expect_err(why);
         assert!(error.to_string().contains(why), "{error}");
         assert_eq!(world.found(0), before);
     }
-    let trial = Transaction { dry_run: true, ..together(all_kinds(), "c") };
+    let trial = Transaction { dry_run: true, ..transaction(all_kinds(), "c") };
     let tried = world.make(0, trial).expect("it would fit");
     assert!(tried.changed && world.found(0) == before);
-    world.make(0, together(all_kinds(), "c")).expect("nothing is left of the earlier attempts");
+    world.make(0, transaction(all_kinds(), "c")).expect("nothing is left of the earlier attempts");
 }
 
 #[test]
@@ -151,17 +151,16 @@ fn a_disk_that_fails_or_a_crash_leaves_all_of_it_or_nothing() {
     let mut world = world();
     let before = world.found(0);
     world.full.insert(0);
-    assert!(matches!(world.make(0, together(all_kinds(), "d")), Err(CommandError::NotStored(_))));
+    assert!(matches!(world.make(0, transaction(all_kinds(), "d")), Err(CommandError::NotStored(_))));
     world.full.clear();
     world.pass(5_000);
     assert_eq!(world.found(0), before);
 
     // Others wait until the disk has stored it, and are based on it.
     world.hung.insert(0, Vec::new());
-    let first = world.submit(0, Command::Commit(together(all_kinds(), "e")));
-    let second = world.submit(0, Command::Commit(together(vec![records(ZONE, "set-later", 3)], "f")));
-    let third =
-        world.submit(0, Command::Commit(together(vec![records(OTHER, "set-last", 3), block("ads.org")], "g")));
+    let first = world.submit(0, Command::Commit(transaction(all_kinds(), "e")));
+    let second = world.submit(0, Command::Commit(transaction(vec![records(ZONE, "set-later", 3)], "f")));
+    let third = world.submit(0, Command::Commit(transaction(vec![records(OTHER, "set-last", 3), block("ads.org")], "g")));
     assert!(!world.done.contains_key(&first));
     let crashed = world.disks[0].clone();
     for _ in 0..10 {

@@ -57,6 +57,8 @@ impl<'d> PolicyWriter<'d> {
                 Some((old, new)) if old.is_subset(new) => {
                     &present | &new.difference(old).map(|it| txt(&[it])).collect()
                 }
+                // A group without clients needs a record too.
+                Some((_, new)) if new.is_empty() => BTreeSet::from([txt(&[""])]),
                 Some((_, new)) => new.iter().map(|word| txt(&[word])).collect(),
                 None => BTreeSet::new(),
             };

@@ -1,7 +1,6 @@
 //! `grapevine serve`: runs a node until it is told to stop.
 
-use super::exit::{CommandFailure, Exit};
-use super::settings;
+use crate::cli::{CommandFailure, Exit, settings};
 use crate::config::Overrides;
 
 /// Runs a node

@@ -13,7 +13,7 @@ const MAX_WARNINGS: usize = 10;
 const OF_DELEGATION: [RecordType; 4] = [RecordType::NS, RecordType::DS, RecordType::A, RecordType::AAAA];
 
 /// The warnings for the zones whose parent is signed, and so proves that they do not exist.
-pub(crate) fn denied_zones(zones: &ClusterSnapshot, is_signed: impl Fn(&Zone) -> bool) -> Vec<Notice> {
+pub(super) fn denied_zones(zones: &ClusterSnapshot, is_signed: impl Fn(&Zone) -> bool) -> Vec<Notice> {
     let denied = |origin| Some(denial(origin, undelegating_parent(zones, origin).filter(|parent| is_signed(parent))?));
     zones.ordinary_origins().into_iter().filter_map(denied).take(MAX_WARNINGS).collect()
 }

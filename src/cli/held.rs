@@ -42,7 +42,7 @@ pub(crate) fn save_is_held(origin: &Name, HeldOn { node, held }: &HeldOn) -> Str
 }
 
 /// The reason why a file is held, and the errors in it.
-pub(super) fn reasons(held: &HeldFile) -> String {
+pub(crate) fn reasons(held: &HeldFile) -> String {
     let mut text = wrap(&held.reason, INDENT);
     for found in &held.diagnostics {
         let line = format!("{}:{}:{}: {}: {}", found.path, found.line, found.column, found.level, found.message);

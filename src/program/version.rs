@@ -2,9 +2,7 @@
 
 use serde::Serialize;
 
-use super::control::JsonArgs;
-use super::exit::{CommandFailure, Exit};
-use super::output::{print, print_json};
+use crate::cli::{CommandFailure, Exit, JsonArgs, print, print_json};
 
 /// Shows the version of this program
 #[derive(clap::Args, Debug)]

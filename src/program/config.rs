@@ -1,9 +1,6 @@
 //! `grapevine local-config show`: the configuration that `serve` would run with.
 
-use super::control::JsonArgs;
-use super::exit::{CommandFailure, Exit};
-use super::output::{print, print_json};
-use super::settings;
+use crate::cli::{CommandFailure, Exit, JsonArgs, print, print_json, settings};
 use crate::config::Overrides;
 
 /// Shows the configuration that `serve` would use, with the source of each value

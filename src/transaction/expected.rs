@@ -2,23 +2,37 @@
 
 use axum::http::StatusCode;
 
-use super::records::DEFAULT_WAIT;
-use super::state::ZonesFeature;
-use super::wait::Condition;
+use super::commit::Transactions;
+use super::options::DEFAULT_WAIT;
 use crate::admin::ApiError;
-use crate::node::{CommandError, Wait};
+use crate::node::{CommandError, NodeStatus, Part, Wait};
 use crate::zone::{Name, serial_gt};
 
-impl ZonesFeature {
-    /// Waits until this node has the serial that a client has seen at another one. The edit would not be based on it
-    /// otherwise.
-    pub(super) async fn catch_up(&self, zone: &Name, expect: Option<u32>, wait: Option<Wait>) -> Result<(), ApiError> {
+impl Transactions {
+    /// Waits until this node has the serials that a client has seen at another one. The edit would not be based on them otherwise.
+    pub(super) async fn await_expected(&self, parts: &[Part], wait: Option<Wait>) -> Result<(), ApiError> {
+        for part in parts {
+            match part {
+                Part::Records { zone, terms, .. } => self.catch_up(zone, terms.expect, wait).await?,
+                Part::Declare(declare) => {
+                    self.catch_up(declare.content.origin(), declare.expect, wait).await?;
+                    // The node does not check it for a zone that is replaced as a whole.
+                    self.check_serial(declare.content.origin(), declare.expect.filter(|_| declare.is_signed()))?;
+                }
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+
+    async fn catch_up(&self, zone: &Name, expect: Option<u32>, wait: Option<Wait>) -> Result<(), ApiError> {
         let served = || self.cluster.zones.load().get(zone).map(|zone| zone.soa().serial);
         let is_behind = |expected: &u32| served().is_some_and(|served| serial_gt(*expected, served));
         let Some(serial) = expect.filter(is_behind) else { return Ok(()) };
-        let condition = Condition { serial: Some(serial), ..Condition::default() };
+        let has_serial =
+            |it: &NodeStatus| it.zones.iter().any(|it| it.origin == *zone && !serial_gt(serial, it.serial));
         let limit = wait.map_or(DEFAULT_WAIT, |wait| wait.timeout);
-        let arrived = self.cluster.status_handle.wait_for(|node_status| condition.holds(node_status, zone));
+        let arrived = self.cluster.status_handle.wait_for(has_serial);
         if tokio::time::timeout(limit, arrived).await.is_ok() {
             return Ok(());
         }
@@ -32,7 +46,7 @@ impl ZonesFeature {
     }
 
     /// Refuses an edit if the zone was edited after the expected serial.
-    pub(super) fn check_serial(&self, zone: &Name, expect: Option<u32>) -> Result<(), CommandError> {
+    fn check_serial(&self, zone: &Name, expect: Option<u32>) -> Result<(), CommandError> {
         let Some(expected) = expect else { return Ok(()) };
         match self.cluster.zones.load().get(zone) {
             None => Err(CommandError::NoSuchZone(zone.clone())),

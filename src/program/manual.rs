@@ -11,10 +11,9 @@ use clap_complete::env::{CompleteEnv, Shells};
 use tokio::time::timeout;
 
 use super::args::command;
-use super::control::{ControlArgs, ask};
-use super::exit::{CommandFailure, Exit, OrExit};
-use super::former_names::add_hidden_copies;
-use crate::features::zones::ZONES;
+use crate::cli::former_names::add_hidden_copies;
+use crate::cli::{CommandFailure, ControlArgs, Exit, OrExit, ask};
+use crate::cluster::ZONES;
 
 /// The environment variable by which a shell asks for completions.
 const VARIABLE: &str = "GRAPEVINE_COMPLETE";
@@ -43,7 +42,7 @@ pub(super) fn completions(args: &CompletionsArgs) -> Result<Exit, CommandFailure
     let shells = Shells::builtins();
     let shell = shells.completer(&shell).expect("the library has the same shells here and there");
     shell.write_registration(VARIABLE, "grapevine", "grapevine", "grapevine", &mut text).or_exit(Exit::Internal)?;
-    super::output::print(&String::from_utf8_lossy(&text))?;
+    crate::cli::print(&String::from_utf8_lossy(&text))?;
     Ok(Exit::Ok)
 }
 

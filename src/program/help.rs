@@ -4,8 +4,8 @@ use clap::Command;
 use clap::builder::StyledStr;
 use clap::builder::styling::Styles;
 
-use super::output::wrap;
-use super::spec::HelpGroup;
+use crate::cli::spec::HelpGroup;
+use crate::cli::wrap;
 
 /// The width of the names, with the space around them.
 const NAMES: usize = 16;

@@ -30,7 +30,7 @@ macro_rules! console_file {
         console_file!("console/", $name)
     };
     ($folder:literal, $name:literal) => {
-        $crate::features::console::ConsoleFile::new($name, include_str!(concat!($folder, $name)))
+        $crate::admin::ConsoleFile::new($name, include_str!(concat!($folder, $name)))
     };
 }
 pub(crate) use console_file;
@@ -57,7 +57,7 @@ impl ConsoleFile {
 pub(crate) struct Assets {
     files: Vec<ConsoleFile>,
     /// The page without the state and the session.
-    pub(super) page: String,
+    pub(crate) page: String,
     /// A hash of the files, by which an open console notices an upgrade.
     pub(crate) release: String,
 }
@@ -79,7 +79,7 @@ impl Assets {
         Assets { files, page, release: data_encoding::HEXLOWER.encode(&hasher.finalize().as_bytes()[..8]) }
     }
 
-    pub(super) fn text_of(&self, name: &str) -> Option<&'static str> {
+    pub(crate) fn text_of(&self, name: &str) -> Option<&'static str> {
         self.files.iter().find(|file| file.name == name).map(|file| file.text)
     }
 }

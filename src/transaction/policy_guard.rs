@@ -6,49 +6,34 @@
 
 use std::collections::BTreeSet;
 use std::path::Path;
-use std::sync::Arc;
-use std::time::Duration;
 
 use axum::http::StatusCode;
 
+use super::commit::Transactions;
 use crate::admin::{ApiError, Caller, Needs};
-use crate::blocking::{ListFile, file_of, group_of, is_generated};
-use crate::cluster::{Cluster, Component, Parts, Permissions};
+use crate::blocking::{ListFile, file_of};
+use crate::cluster::source_of;
 use crate::cluster_state::EntryChange;
-use crate::node::{Applied, Command, CommandError, PolicyReach};
-use crate::secret_files::{SecretFiles, file_id};
+use crate::node::{Applied, Part, PolicyReach, Transaction, Wait};
+use crate::secret_files::file_id;
 use crate::tables::RowChange;
 use crate::zone::Name;
 
-/// Checks every edit that can change the policy zone.
-pub(crate) struct EditGuard {
-    cluster: Cluster,
-    permissions: Arc<Permissions>,
-    secret_files: SecretFiles,
-}
-
-impl Component for EditGuard {
-    fn new(parts: &mut Parts) -> EditGuard {
-        EditGuard { cluster: parts.get(), permissions: parts.component(), secret_files: parts.get() }
-    }
-}
-
-impl EditGuard {
-    /// Submits a client's command that can change the policy zone. It may take `patience` longer than usual.
-    pub(crate) async fn submit(
+impl Transactions {
+    /// Submits a transaction to the node, with the approvals of the files that it names.
+    pub(super) async fn submit_guarded(
         &self,
         caller: &Caller,
-        command: Command,
-        patience: Duration,
-    ) -> Result<Result<Applied, CommandError>, ApiError> {
-        let reach = command.policy_reach(self.cluster.zones.load().state().tables());
-        let Some(PolicyReach { files, subscribed, zones, is_dry_run }) = reach else {
-            return self.cluster.command(command, patience).await;
-        };
+        transaction: Transaction,
+        wait: Option<Wait>,
+    ) -> Result<Applied, ApiError> {
+        let reach = transaction.policy_reach(self.cluster.zones.load().state().tables());
+        let (is_dry_run, command) = (transaction.dry_run, transaction.into_command(wait));
+        let Some(PolicyReach { files, subscribed, zones }) = reach else { return self.cluster.submit(command).await };
         zones.iter().try_for_each(|zone| self.check_takeover(caller, zone))?;
         let named = self.newly_approved(caller, files, &subscribed).await?;
         if is_dry_run {
-            return self.cluster.command(command, patience).await;
+            return self.cluster.submit(command).await;
         }
         let sources = || -> BTreeSet<String> {
             self.cluster.zones.load().state().blocking().lists.iter().map(|list| list.source.clone()).collect()
@@ -57,21 +42,27 @@ impl EditGuard {
         if !named.is_empty() {
             candidates.extend(named.iter().cloned());
             let approvals = named.into_iter().map(|source| RowChange::put(&ListFile { source }));
-            self.cluster.decide_for_all(EntryChange::Rows(approvals.collect()), caller).await?;
+            self.store_approvals(caller, approvals.collect()).await?;
         }
-        let result = self.cluster.command(command, patience).await?;
-        if result.as_ref().is_ok_and(|applied| !applied.is_served) {
-            return Ok(result);
+        let result = self.cluster.submit(command).await;
+        // After a timeout, the change may still be stored.
+        if result.as_ref().map_or_else(|error| error.status() == StatusCode::GATEWAY_TIMEOUT, |it| !it.is_served) {
+            return result;
         }
         let (in_use, decisions) = (sources(), self.cluster.decisions());
         let unused = candidates.difference(&in_use).filter(|source| decisions.is_approved_file(source));
         let remove: Vec<RowChange> = unused.map(|source| RowChange::discard::<ListFile>(source)).collect();
         if !remove.is_empty()
-            && let Err(error) = self.cluster.decide_for_all(EntryChange::Rows(remove), caller).await
+            && let Err(error) = self.store_approvals(caller, remove).await
         {
             tracing::warn!(error = error.message(), "the file of a removed blocklist stays approved");
         }
-        Ok(result)
+        result
+    }
+
+    async fn store_approvals(&self, caller: &Caller, rows: Vec<RowChange>) -> Result<Applied, ApiError> {
+        let parts = vec![Part::Config(EntryChange::Rows(rows).into())];
+        self.cluster.submit(Transaction::new(parts, source_of(caller)).into_command(None)).await
     }
 
     /// The zone of a group or a list is hidden from clients, overwritten, and deleted with its owner. An ordinary zone
@@ -80,16 +71,6 @@ impl EditGuard {
         let zones = self.cluster.zones.load();
         match zones.get(origin) {
             Some(zone) if !zones.state().is_restricted(zone) => {
-                self.permissions.check_right(caller, Needs::Editor, Some(origin))
-            }
-            _ => Ok(()),
-        }
-    }
-
-    /// The zone of a removed group is deleted. If a user has written it, this requires the permission to delete it.
-    pub(super) fn check_leftover(&self, caller: &Caller, origin: &Name) -> Result<(), ApiError> {
-        match self.cluster.zones.load().get(origin) {
-            Some(zone) if group_of(origin).is_some() && !is_generated(zone) => {
                 self.permissions.check_right(caller, Needs::Editor, Some(origin))
             }
             _ => Ok(()),

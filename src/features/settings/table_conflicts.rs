@@ -3,17 +3,29 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::reports::ConfigurationConflict;
+use serde::{Deserialize, Serialize};
+
+use super::shared::SharedSettings;
 use crate::admin::{Caller, Needs};
 use crate::blocking::Subscription;
 use crate::cluster::{Cluster, Component, Parts};
 use crate::dnssec::SigningKeys;
 use crate::encryption::without_secrets;
-use crate::features::settings::SharedSettings;
 use crate::secondary::MirroredZone;
 use crate::settings::{RivalSettings, Setting, SettingChange, SettingHead, SettingLog};
 use crate::tables::{Kind, Role, RowId, Tables, Trouble};
 use crate::users::User;
+
+/// Concurrent changes of the cluster's configuration that disagree.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct ConfigurationConflict {
+    /// The kind of configuration, such as `user` or `setting`.
+    pub kind: String,
+    /// Its name. Only administrators get those of users, tokens, keys and rules.
+    pub name: Option<String>,
+    /// The conflict, its effect, and how to resolve it.
+    pub why: String,
+}
 
 /// Finds the conflicts and problems in the cluster's configuration.
 pub(crate) struct TableConflicts {
@@ -29,7 +41,7 @@ impl Component for TableConflicts {
 
 impl TableConflicts {
     /// All conflicts in the tables.
-    pub(super) fn configuration_conflicts(&self, caller: &Caller) -> Vec<ConfigurationConflict> {
+    pub(crate) fn configuration_conflicts(&self, caller: &Caller) -> Vec<ConfigurationConflict> {
         let decisions = self.cluster.decisions();
         let of_row = |(trouble, id): (Trouble, &RowId)| ConfigurationConflict {
             kind: id.schema().noun.to_owned(),

@@ -2,9 +2,8 @@
 
 use std::sync::Arc;
 
-use super::cluster_keys::ClusterKeys;
 use crate::blocking::POLICY_ZONE;
-use crate::cluster::{Cluster, Component, Parts};
+use crate::cluster::{Cluster, ClusterKeys, Component, Parts};
 use crate::encryption::{KeySealer, without_secrets};
 use crate::settings::ClusterSetting;
 use crate::zone::{Change, Name, Record, RecordKey, Zone};
@@ -13,9 +12,9 @@ const NO_KEY: &str = "this cluster has no key to encrypt it with; `grapevine key
 
 /// Encrypts the secrets in URLs.
 pub(crate) struct UrlSealer {
-    pub(super) cluster: Cluster,
-    pub(super) sealer: Arc<KeySealer>,
-    pub(super) keys: Arc<dyn ClusterKeys>,
+    pub(crate) cluster: Cluster,
+    pub(crate) sealer: Arc<KeySealer>,
+    pub(crate) keys: Arc<dyn ClusterKeys>,
 }
 
 impl Component for UrlSealer {
@@ -25,12 +24,12 @@ impl Component for UrlSealer {
 }
 
 /// The warning about URLs that are not encrypted.
-pub(super) fn readable() -> String {
+pub(crate) fn readable() -> String {
     format!("a password or a token in the URL of a list is stored unencrypted: {NO_KEY}")
 }
 
 /// The warning about an unencrypted secret in a row of the tables.
-pub(super) fn readable_setting() -> String {
+pub(crate) fn readable_setting() -> String {
     format!("a password or a token in the cluster's configuration is stored unencrypted: {NO_KEY}")
 }
 
@@ -41,7 +40,7 @@ impl UrlSealer {
     }
 
     /// A warning if the URL of a new list has a secret that cannot be encrypted.
-    pub(crate) fn readable_url(&self, url: &str) -> Option<String> {
+    pub(super) fn readable_url(&self, url: &str) -> Option<String> {
         (!self.keys.is_secret() && without_secrets(url) != url).then(readable)
     }
 
@@ -52,7 +51,7 @@ impl UrlSealer {
     }
 
     /// Encrypts the URLs in an edit, to keep their secrets out of the history. Returns a warning if they stay readable.
-    pub(crate) fn seal_urls(&self, zone: &Name, changes: &mut [Change]) -> Option<String> {
+    pub(super) fn seal_urls(&self, zone: &Name, changes: &mut [Change]) -> Option<String> {
         if zone.to_string() != POLICY_ZONE || changes.iter().all(|change| self.sealed(zone, change).is_none()) {
             return None;
         }
@@ -68,7 +67,7 @@ impl UrlSealer {
     }
 
     /// Encrypts the URLs in a whole zone that is deployed.
-    pub(crate) fn seal_zone(&self, content: &mut Zone) -> Option<String> {
+    pub(super) fn seal_zone(&self, content: &mut Zone) -> Option<String> {
         if content.origin().to_string() != POLICY_ZONE {
             return None;
         }

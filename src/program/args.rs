@@ -7,10 +7,10 @@ use std::panic::{self, UnwindSafe};
 use clap::Command;
 use clap::error::ErrorKind;
 
-use super::exit::Exit;
 use super::help::grouped;
-use super::spec::{CommandSet, CommandSpec, HelpGroup, require_verb};
-use super::{config, former_names, manual, serve, version};
+use super::{config, manual, serve, version};
+use crate::cli::spec::{CommandSet, CommandSpec, HelpGroup, require_verb};
+use crate::cli::{Exit, former_names};
 
 const ABOUT: &str = "A clustered DNS server without a primary: edit a zone on any node, and query any node";
 
@@ -31,7 +31,7 @@ pub fn run(args: impl IntoIterator<Item = OsString> + UnwindSafe) -> Exit {
 }
 
 /// The definitions of all commands, under their current names.
-pub(super) fn command() -> Command {
+pub(crate) fn command() -> Command {
     root(&commands(), &[])
 }
 

@@ -1,0 +1,66 @@
+//! Sends changes to the node: their author, their options, and the requests that several features share.
+
+use std::time::Duration;
+
+use anyhow::{anyhow, ensure};
+use clap::builder::{PossibleValuesParser, TypedValueParser};
+use serde::Serialize;
+use serde_json::{Value, json};
+
+use super::control::ask;
+use super::exit::{CommandFailure, Exit};
+use crate::admin::ApiCall;
+use crate::admin::api_request::post_body;
+use crate::client::{ClientError, ControlClient};
+use crate::node::WaitFor;
+use crate::transaction::{CHANGES_PATH, ChangedSet, Edited, MAX_WAIT};
+
+/// How long to wait for the other nodes.
+pub(super) const SPREAD_TIME: Duration = Duration::from_secs(10);
+/// The statuses of a change that is wrong, and of one that does not fit what is decided now.
+const WRONG: u16 = 400;
+const UNFITTING: u16 = 409;
+
+/// The user who runs this, for the zone's history.
+pub(crate) fn person() -> Option<String> {
+    ["SUDO_USER", "USER", "LOGNAME"].iter().find_map(|name| std::env::var(name).ok()).filter(|name| !name.is_empty())
+}
+
+/// The call for a change set whose changes are all of one kind, such as `local`.
+pub(crate) fn change_set(kind: &str, changes: &[impl Serialize], wait: WaitFor) -> ApiCall<ChangedSet> {
+    let changes = Vec::from_iter(changes.iter().map(|change| json!({ kind: change })));
+    post_body::<Value, _>(CHANGES_PATH, "").with(&json!({ "changes": changes, "wait": wait, "who": person() }))
+}
+
+/// Sends a change of blocking, and waits for all nodes.
+pub(crate) fn change_policy(client: &ControlClient, call: ApiCall<Edited>) -> Result<Edited, CommandFailure> {
+    let call = call.query("wait", "all").query("timeout", format!("{}s", SPREAD_TIME.as_secs()));
+    ask_policy(client.send(call.longer_by(SPREAD_TIME)))
+}
+
+/// Waits for the answer to a request about blocking. Its refusals have the exit codes of usage errors and failures.
+pub(crate) fn ask_policy<T>(request: impl Future<Output = Result<T, ClientError>>) -> Result<T, CommandFailure> {
+    ask(async {
+        request.await.map_err(|error| match &error {
+            ClientError::Refused { status: WRONG, .. } => CommandFailure::new(Exit::Usage, error),
+            ClientError::Refused { status: UNFITTING, .. } => CommandFailure::new(Exit::No, error),
+            _ => error.into(),
+        })
+    })
+}
+
+/// Parses the value of `--wait`.
+pub(crate) fn level() -> impl TypedValueParser<Value = WaitFor> {
+    PossibleValuesParser::new(["local", "quorum", "all"]).map(|level| match level.as_str() {
+        "quorum" => WaitFor::Quorum,
+        "all" => WaitFor::All,
+        _ => WaitFor::Local,
+    })
+}
+
+/// Parses the value of `--timeout`.
+pub(crate) fn parse_timeout(text: &str) -> anyhow::Result<Duration> {
+    let timeout = humantime::parse_duration(text).map_err(|error| anyhow!("{error}; write it as 30s or 2m"))?;
+    ensure!(timeout <= MAX_WAIT, "at most {}", humantime::format_duration(MAX_WAIT));
+    Ok(timeout)
+}

@@ -1,0 +1,191 @@
+//! The text and the exit code for the outcome of a change. No command words them itself.
+
+use std::fmt::Write;
+use std::time::Duration;
+
+use super::changes::SPREAD_TIME;
+use super::control::JsonArgs;
+use super::exit::{CommandFailure, Exit};
+use super::held::save_is_held;
+use super::output::{eprint, print, print_json, warn};
+use crate::inquiry::By;
+use crate::transaction::{ChangedSet, Confirmation, Edited};
+
+/// How many changed records are shown. JSON lists all of them.
+const SHOWN: usize = 20;
+
+/// Prints the result of an edit, and returns its exit code. `remark` ends the last line.
+pub(crate) fn print_edit(
+    edited: &Edited,
+    json: &JsonArgs,
+    waited: Duration,
+    remark: &str,
+) -> Result<Exit, CommandFailure> {
+    if json.json {
+        print_json(edited)?;
+        return Ok(exit_of(edited));
+    }
+    if !edited.repeated {
+        print(&render_changes(edited))?;
+    }
+    edited.warnings.iter().for_each(warn);
+    if exit_of(edited) != Exit::Ok {
+        return Err(CommandFailure::say(exit_of(edited), unsettled(edited, waited)));
+    }
+    print(&format!("{}{remark}\n", outcome(edited)))?;
+    Ok(Exit::Ok)
+}
+
+/// Prints the result of a change of blocking, without its records.
+pub(crate) fn print_policy_change(edited: &Edited) -> Result<Exit, CommandFailure> {
+    edited.warnings.iter().for_each(warn);
+    print(&edited.message)?;
+    edited.members.iter().filter(|_| edited.changed).for_each(warn_of_missing);
+    match exit_of(edited) {
+        Exit::Ok => Ok(Exit::Ok),
+        exit => Err(CommandFailure::say(exit, unsettled(edited, SPREAD_TIME))),
+    }
+}
+
+/// The same, or JSON if the user asked for it.
+pub(crate) fn show_policy_change(edited: &Edited, json: &JsonArgs) -> Result<Exit, CommandFailure> {
+    if json.json { print_json(edited).map(|()| exit_of(edited)) } else { print_policy_change(edited) }
+}
+
+/// Prints the result of a change set for each zone, and how to undo it.
+pub(crate) fn print_set(changed: &ChangedSet) -> Result<Exit, CommandFailure> {
+    for edited in &changed.zones {
+        print(&summary(edited))?;
+        edited.warnings.iter().for_each(warn);
+        saves_note(edited).iter().for_each(|note| eprint(&format!("{}: {note}\n", edited.origin)));
+    }
+    changed.warnings.iter().for_each(warn);
+    match &changed.set {
+        _ if changed.dry_run => print("this is a dry run: nothing was changed\n")?,
+        Some(set) if changed.repeated => print(&format!("already saved as change set {set}\n"))?,
+        Some(set) => print(&format!("saved as change set {set}; `grapevine undo --set {set}` reverts it\n"))?,
+        None => print("nothing had to change\n")?,
+    }
+    Ok(exit_of_set(changed))
+}
+
+/// The exit code of the first zone that is not complete.
+pub(crate) fn exit_of_set(changed: &ChangedSet) -> Exit {
+    changed.zones.iter().map(exit_of).find(|exit| *exit != Exit::Ok).unwrap_or(Exit::Ok)
+}
+
+/// Names the members that lack a change.
+pub(crate) fn warn_of_missing(members: &Confirmation) {
+    members
+        .missing()
+        .iter()
+        .for_each(|names| warn(format_args!("not confirmed by {names}; a member gets the change when it returns")));
+}
+
+/// The changed records of a zone, those that stay, and the result, as complete lines.
+pub(crate) fn summary(edited: &Edited) -> String {
+    let stays = edited.stays.iter().map(|records| format!("= {records} was changed later, and stays as it is\n"));
+    let result = if edited.message.is_empty() { format!("{}\n", outcome(edited)) } else { edited.message.clone() };
+    format!("{}{}{result}", render_changes(edited), String::from_iter(stays))
+}
+
+pub(crate) fn render_changes(edited: &Edited) -> String {
+    let mut text: String = edited.changes.iter().take(SHOWN).map(|change| format!("{change}\n")).collect();
+    if edited.changes.len() > SHOWN {
+        writeln!(text, "… and {} more", edited.changes.len() - SHOWN).expect("writing to a string does not fail");
+    }
+    text
+}
+
+pub(crate) fn outcome(edited: &Edited) -> String {
+    let Edited { origin, serial, .. } = edited;
+    let state = match (edited.dry_run, edited.repeated, edited.changed) {
+        (_, true, _) => format!("already done as serial {serial}"),
+        (true, _, true) if edited.created => return format!("{origin}: would be created; this is a dry run"),
+        (true, _, true) => {
+            return format!("{origin}: nothing was changed, because this is a dry run (serial {serial})");
+        }
+        (_, _, false) => format!("no change needed (serial {serial})"),
+        (false, false, true) if edited.created => format!("created with serial {serial}"),
+        (false, false, true) => format!("serial {serial}"),
+    };
+    match &edited.spread {
+        _ if edited.changed && !edited.served => {
+            format!("{origin}: {state}, stored here, but not served here yet: `grapevine status` shows the reason")
+        }
+        Some(spread) => format!("{origin}: {state}, stored on {spread}"),
+        None if edited.changed => format!("{origin}: {state}, stored here; the other members follow"),
+        None => format!("{origin}: {state}"),
+    }
+}
+
+/// The exit code of an edit that was made.
+pub(crate) fn exit_of(edited: &Edited) -> Exit {
+    match (edited.is_contested(), edited.is_complete()) {
+        (true, _) => Exit::Contested,
+        (false, false) => Exit::Pending,
+        (false, true) => Exit::Ok,
+    }
+}
+
+/// Explains what is not as the client wanted it, although the edit was made.
+pub(crate) fn unsettled(edited: &Edited, waited: Duration) -> String {
+    if !edited.is_contested() {
+        return incomplete(edited, waited);
+    }
+    let mut text = if edited.is_complete() { outcome(edited) } else { incomplete(edited, waited) };
+    if edited.overtaken {
+        text.push_str(
+            "
+another node stored the whole zone with other content at the same time, and one of the two is served",
+        );
+    }
+    let side = |records: &[String]| if records.is_empty() { "no record".to_owned() } else { records.join("\n    ") };
+    for found in edited.contested.iter().take(SHOWN) {
+        let By { who, node, .. } = &found.by;
+        let who = if who.is_empty() { "another client" } else { who };
+        write!(
+            text,
+            "\n{} was changed at the same time by {who} on {node}:\n    {}\n  yours:\n    {}",
+            found.rrset,
+            side(&found.other),
+            side(&found.own)
+        )
+        .expect("writing to a string does not fail");
+    }
+    if edited.contested.len() > SHOWN {
+        write!(text, "\n… and {} more", edited.contested.len() - SHOWN).expect("writing to a string does not fail");
+    }
+    text + "\n`grapevine conflict list` shows how to settle it, and `grapevine zone log` what is served now"
+}
+
+/// Explains why a save of the zone's file may be missing in the zone, if so.
+fn saves_note(Edited { origin, held, unsettled, .. }: &Edited) -> Option<String> {
+    let late = || {
+        let members = unsettled.join(", ");
+        format!(
+            "a save of its file may still be waiting on {members}; `grapevine zone wait {origin} --converged` waits for it"
+        )
+    };
+    held.as_ref().map(|held| save_is_held(origin, held)).or_else(|| (!unsettled.is_empty()).then(late))
+}
+
+/// Explains why a wait timed out.
+fn incomplete(edited: &Edited, waited: Duration) -> String {
+    let Edited { origin, serial, .. } = edited;
+    if edited.spread.is_none_or(|spread| spread.reached)
+        && let Some(note) = saves_note(edited)
+    {
+        return format!("{}, but {note}", outcome(edited));
+    }
+    let spread = edited.spread.map(|spread| spread.to_string()).unwrap_or_default();
+    let waited = humantime::format_duration(waited);
+    let silent = match &edited.unsettled[..] {
+        [] => String::new(),
+        members => format!(" (no answer from {})", members.join(", ")),
+    };
+    format!(
+        "{origin}: serial {serial} is stored here, seen on {spread} after {waited}{silent}; the others get it as soon as they \
+         can, so there is no need to repeat the edit"
+    )
+}

@@ -1,0 +1,112 @@
+//! The warnings about rules and pauses that are accepted, although something else still decides.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::iter::successors;
+
+use super::state::BlockingFeature;
+use crate::answer::PolicyEffect;
+use crate::blocking::{
+    BlockingChange, DeviceRule, ForWhom, ListPurpose, PolicyZone, Subject, device_rules, group_of, policy_zone,
+};
+use crate::cluster_state::ClusterSnapshot;
+use crate::host::unix_time;
+use crate::node::Part;
+use crate::transaction::{Diagnostic, Effect, WarningCode, pauses_message};
+use crate::zone::Name;
+
+/// The most overriding rules that an outcome names.
+const MAX_WARNINGS: usize = 10;
+
+/// The most lookups of new rules in the zones of groups. Further names are not compared, so that the node does not stall.
+const MAX_LOOKUPS: usize = 1_000_000;
+
+impl BlockingFeature {
+    pub(super) fn overridden(&self, Effect { parts, zones, .. }: &Effect<'_>) -> Vec<Diagnostic> {
+        let (mut rules, mut unused, mut paused) = (Vec::new(), BTreeSet::new(), BTreeSet::new());
+        for change in parts.iter().filter_map(Part::blocking_change) {
+            match change {
+                BlockingChange::Names { place, names, action, .. } => {
+                    rules.extend(action.iter().flat_map(|action| names.iter().map(|name| (place, name, *action))));
+                    let group = if let ForWhom::Group(group) = place { Some(group.to_ascii_lowercase()) } else { None };
+                    paused.extend((*action == Some(ListPurpose::Block)).then_some(group));
+                    let is_for_all = matches!(place, ForWhom::Everybody | ForWhom::Zone(_));
+                    unused
+                        .extend(Some(change.zone()).filter(|it| is_for_all && !self.answers.is_configured_policy(it)));
+                }
+                BlockingChange::Resume(group) => drop(paused.insert(group.as_deref().map(str::to_ascii_lowercase))),
+                _ => {}
+            }
+        }
+        let unused = unused.iter().flat_map(|zone| {
+            let text =
+                format!("the setting resolver.policies of this node does not have {zone}, so that has no effect");
+            WarningCode::NoEffect.about(zone, [text])
+        });
+        if rules.is_empty() && paused.is_empty() {
+            return unused.collect();
+        }
+        let overriding = of_devices(zones, &rules).into_iter().chain(of_groups(zones, &rules)).take(MAX_WARNINGS);
+        unused.chain(WarningCode::Overridden.about(&policy_zone(), overriding.chain(pauses(zones, &paused)))).collect()
+    }
+}
+
+/// A rule that a change sets.
+type NewRule<'a> = (&'a ForWhom, &'a Subject, ListPurpose);
+
+/// The rules of devices that contradict those for all clients, or for their group.
+fn of_devices(zones: &ClusterSnapshot, rules: &[NewRule<'_>]) -> Vec<String> {
+    let zone = zones.get(&policy_zone()).filter(|_| !zones.state().clients().device_rules.is_empty());
+    let mut by_subject = BTreeMap::<String, Vec<DeviceRule>>::new();
+    for rule in zone.into_iter().flat_map(|zone| device_rules(zone)) {
+        by_subject.entry(rule.subject.to_text()).or_default().push(rule);
+    }
+    let overriding = |&(place, subject, action): &NewRule<'_>| {
+        let mut covering = successors(Some(subject.clone()), |it| match it {
+            Subject::Domain(name) => name.parent().map(Subject::Domain),
+            Subject::Matching(_) => None,
+        });
+        let is_affected = |rule: &&DeviceRule| match place {
+            ForWhom::Group(group) => {
+                zones.state().blocking().group(&group.to_ascii_lowercase()).is_some_and(|it| it.has(&rule.client))
+            }
+            _ => *place == ForWhom::Everybody,
+        };
+        let contradicts = |rule: &&DeviceRule| rule.is_allowed != (action == ListPurpose::Allow);
+        let rule =
+            covering.find_map(|it| by_subject.get(&it.to_text())?.iter().filter(contradicts).find(is_affected))?;
+        let (device, name) = (rule.client.short_text(), rule.subject.to_text());
+        Some(format!("the rule of {device} for {name} comes first; `grapevine unblock --device` removes it"))
+    };
+    rules.iter().filter(|_| !by_subject.is_empty()).filter_map(overriding).take(MAX_WARNINGS).collect()
+}
+
+/// The rules of groups that contradict those for all clients.
+fn of_groups(zones: &ClusterSnapshot, rules: &[NewRule<'_>]) -> Vec<String> {
+    let groups = Vec::from_iter(zones.state().clients().group_zones().filter(|it| zones.get(&it.name).is_some()));
+    let names = rules.iter().filter_map(|rule| match rule {
+        (ForWhom::Everybody, Subject::Domain(name), action) => Some((name, *action == ListPurpose::Allow)),
+        _ => None,
+    });
+    let overriding = |(name, is_allowed): (&Name, bool), zone: &PolicyZone| {
+        zone.effect_on(zones, name).filter(|effect| (*effect == PolicyEffect::Allowed) != is_allowed)?;
+        let (group, name) = (group_of(&zone.name)?, Subject::Domain(name.clone()).to_text());
+        let (verb, command) = if is_allowed { ("blocks", "allow") } else { ("allows", "block") };
+        let when = zone.hours.map(|hours| format!(" {hours}")).unwrap_or_default();
+        Some(format!(
+            "the group {group} still {verb} {name}{when}, because its own rules come first; `grapevine {command} {name} --group \
+             {group}` changes that"
+        ))
+    };
+    let pairs = names.flat_map(|name| groups.iter().map(move |zone| (name, *zone))).take(MAX_LOOKUPS);
+    pairs.filter_map(|(name, zone)| overriding(name, zone)).take(MAX_WARNINGS).collect()
+}
+
+/// The pauses that still apply to these groups. `None` stands for all clients.
+fn pauses(zones: &ClusterSnapshot, groups: &BTreeSet<Option<String>>) -> Vec<String> {
+    let applies = |group: Option<&str>| match group {
+        None => !groups.is_empty(),
+        Some(group) => groups.contains(&None) || groups.contains(&Some(group.to_owned())),
+    };
+    let active = zones.state().blocking().active_pauses(unix_time().as_secs()).filter(|(group, _)| applies(*group));
+    active.take(MAX_WARNINGS).map(|pause| pauses_message([pause].into_iter()).trim_end().to_owned()).collect()
+}

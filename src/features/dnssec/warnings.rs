@@ -1,0 +1,40 @@
+//! The warnings about changes that do not fit the signatures of a zone, or of its parent.
+
+use super::nesting;
+use super::state::DnssecFeature;
+use crate::dnssec::{SigningPlan, Unserved};
+use crate::transaction::{Diagnostic, WarningCode, ZoneEffect};
+use crate::zone::{Record, Zone};
+
+impl DnssecFeature {
+    pub(super) fn of_change(&self, edit: &ZoneEffect<'_>) -> Vec<Diagnostic> {
+        let (origin, served) = (edit.zone.origin(), self.served.0.load());
+        let nested = match edit.is_created {
+            true => nesting::of_new_zone(&served, origin),
+            false => nesting::of_edit(&served, &edit.zone, edit.changes),
+        };
+        let mut of_signing = edit.added().into_iter().filter(|record| record.rtype.belongs_to_signing());
+        let unserved = of_signing.find_map(|record| unserved(&self.present_plan(origin).ok()??, &edit.zone, &record));
+        [WarningCode::NestedZone.about(origin, nested), WarningCode::NoEffect.about(origin, unserved)].concat()
+    }
+}
+
+/// Explains why a DNSSEC record is not served, unless it is another provider's.
+fn unserved(plan: &SigningPlan, zone: &Zone, record: &Record) -> Option<String> {
+    let (origin, rtype) = (zone.origin(), record.rtype);
+    let why = match plan.unserved(zone, &record.owner, rtype, record.rdata.as_wire())? {
+        Unserved::OwnWork => format!("the cluster signs {origin}, and makes such records itself"),
+        Unserved::Former => format!(
+            "{origin} has signatures that another program made, so the record counts as a remainder of that; remove them with \
+             `grapevine record remove {origin} @ RRSIG`"
+        ),
+        Unserved::OtherAlgorithm(number) => format!(
+            "it is for algorithm {number}, and the cluster signs {origin} with another one; providers that sign a zone together \
+             need the same (RFC 8901)"
+        ),
+        Unserved::NoOtherKey => format!(
+            "the cluster signs {origin}, and makes such records itself; those of another provider need its DNSKEY records, too"
+        ),
+    };
+    Some(format!("the {rtype} record is not served: {why}"))
+}

@@ -1,0 +1,12 @@
+//! The program's entry point: it collects the commands of all features, parses the arguments, and runs one.
+
+mod args;
+mod config;
+mod help;
+mod manual;
+mod serve;
+mod version;
+
+#[cfg(test)]
+pub(crate) use args::command;
+pub use args::{parse_and_run, run};

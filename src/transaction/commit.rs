@@ -1,0 +1,172 @@
+//! Commits a client's transaction: plans it, has the node store it, waits for members, and collects the warnings.
+
+use std::collections::BTreeSet;
+use std::sync::{Arc, OnceLock, Weak};
+
+use tokio::sync::MutexGuard;
+use tokio::time::Instant;
+
+use super::confirmation::{Confirmation, remaining};
+use super::outcome::{ChangedSet, Edited};
+use super::saves::Saves;
+use super::secrets::UrlSealer;
+use super::validator::Validator;
+use crate::admin::{ApiError, Caller};
+use crate::blocking::{BlockingChange, new_policy_zone};
+use crate::cluster::{Cluster, Component, Parts, Permissions, set_of, source_of};
+use crate::cluster_state::EntryChange;
+use crate::host::wall_ms;
+use crate::node::{Applied, Declare, Part, Transaction, Wait};
+use crate::ports::FilesHandle;
+use crate::replica::{EditOrigin, EditSource};
+use crate::secret_files::SecretFiles;
+use crate::tables::{Irreversible, RowChange};
+use crate::zone::{Name, catalog_name};
+
+/// See the module.
+pub(crate) struct Transactions {
+    pub(super) cluster: Cluster,
+    pub(super) files: FilesHandle,
+    pub(super) permissions: Arc<Permissions>,
+    pub(super) secret_files: SecretFiles,
+    pub(super) urls: Arc<UrlSealer>,
+    /// They are weak, because features hold this state too.
+    pub(super) validators: OnceLock<Vec<Weak<dyn Validator>>>,
+}
+
+/// The options that few callers need.
+#[derive(Default)]
+pub(crate) struct CommitOptions<'a> {
+    /// The members to wait for.
+    pub(crate) wait: Option<Wait>,
+    /// Whether the wait's timeout includes the time for storing. Then the wait does not cover saved files.
+    pub(crate) is_deadline: bool,
+    /// Whether it reverts a change, whose permissions the caller has checked instead of those of the parts.
+    pub(crate) is_undo: bool,
+    /// A lock that is released as soon as the transaction is stored.
+    pub(crate) lock: Option<MutexGuard<'a, ()>>,
+}
+
+impl Component for Transactions {
+    fn new(parts: &mut Parts) -> Transactions {
+        Transactions {
+            cluster: parts.get(),
+            files: parts.get(),
+            permissions: parts.component(),
+            secret_files: parts.get(),
+            urls: parts.component(),
+            validators: OnceLock::new(),
+        }
+    }
+}
+
+impl Transactions {
+    /// Stores a transaction, or only reports it if it is a dry run. After an error nothing is changed, unless it is a timeout.
+    pub(crate) async fn commit(
+        &self,
+        caller: &Caller,
+        transaction: Transaction,
+        wait: Option<Wait>,
+    ) -> Result<ChangedSet, ApiError> {
+        self.commit_with(caller, transaction, CommitOptions { wait, ..CommitOptions::default() }).await
+    }
+
+    /// Commits one change of the configuration. The route has checked the permission.
+    pub(crate) async fn commit_config(
+        &self,
+        caller: &Caller,
+        change: EntryChange,
+        wait: Option<Wait>,
+    ) -> Result<Confirmation, ApiError> {
+        let transaction = Transaction::new(vec![Part::Config(change.into())], source_of(caller));
+        Ok(self.commit(caller, transaction, wait).await?.into_zone(&catalog_name()).members.unwrap_or_default())
+    }
+
+    /// Records a completed command that cannot be undone in the history.
+    pub(crate) async fn record_irreversible(&self, caller: &Caller, what: String) -> Result<(), ApiError> {
+        let change = RowChange::put(&Irreversible { what: what.clone(), at_ms: wall_ms() }).into();
+        self.commit_config(caller, change, None).await.map(drop).map_err(|error| error.after(&what))
+    }
+
+    /// Like [`Transactions::commit`], with further options.
+    pub(crate) async fn commit_with(
+        &self,
+        caller: &Caller,
+        mut transaction: Transaction,
+        CommitOptions { wait, is_deadline, is_undo, lock }: CommitOptions<'_>,
+    ) -> Result<ChangedSet, ApiError> {
+        let (dry_run, began) = (transaction.dry_run, Instant::now());
+        let mut warnings = self.plan(caller, &mut transaction, is_undo)?;
+        self.await_expected(&transaction.parts, wait).await?;
+        let (wait, parts) = (wait.filter(|_| !dry_run), transaction.parts.clone());
+        let set = set_of(&transaction.source).map(str::to_owned);
+
+        let full_wait = wait.filter(|_| !is_deadline);
+        let mut saves = Saves::new(&parts, full_wait);
+        if lock.is_none() {
+            saves.apply_before_edit(self).await?;
+        }
+        let results = self.store(caller, transaction, full_wait).await?;
+        drop(lock);
+
+        let deadline = wait.map(|wait| if is_deadline { began } else { Instant::now() } + wait.timeout);
+        let (results, (found, observed)) = {
+            let effect = self.effect(&parts, &results, dry_run);
+            let limit = deadline.map(remaining);
+            tokio::join!(self.confirm(&parts, &results, wait.zip(deadline)), async {
+                (self.warnings(&effect), self.observed_warnings(&effect, limit).await)
+            })
+        };
+        let members = self.cluster.status_handle.last_members();
+        let zones = results.iter().map(|(origin, applied)| Edited::new(origin, applied, dry_run, &members));
+        let mut outcome = ChangedSet::new(zones.collect(), set, dry_run);
+        saves.report(self, &mut outcome.zones).await?;
+        warnings.extend(found.into_iter().chain(observed));
+        outcome.warn(warnings.into_iter().filter(|warning| warning.audience.includes(caller)));
+        for Edited { origin, serial, changes, .. } in outcome.zones.iter().filter(|zone| zone.changed && !dry_run) {
+            tracing::info!(zone = %origin, serial, changes = changes.len(), set = outcome.set, "change stored");
+        }
+        Ok(outcome)
+    }
+
+    /// Has the node store a planned transaction. Returns the result for each zone.
+    async fn store(
+        &self,
+        caller: &Caller,
+        transaction: Transaction,
+        wait: Option<Wait>,
+    ) -> Result<Vec<(Name, Applied)>, ApiError> {
+        let single = transaction.parts.first().filter(|_| !transaction.is_set()).map(Part::zone);
+        self.create_policy_zones(caller, &transaction).await?;
+        let applied = match caller.record_rights() {
+            Some(rights) if is_single_deployment(&transaction) => {
+                self.deploy_in_scope(caller, rights, transaction, wait).await?
+            }
+            _ => self.submit_guarded(caller, transaction, wait).await?,
+        };
+        Ok(match applied.detail.as_deref().filter(|detail| !detail.parts.is_empty()) {
+            Some(detail) => detail.parts.clone(),
+            None => Vec::from_iter(single.map(|zone| (zone, applied))),
+        })
+    }
+
+    /// Creates the policy zones that changes of blocking need. Each is the same on every node, so two nodes can create it at once.
+    async fn create_policy_zones(&self, caller: &Caller, transaction: &Transaction) -> Result<(), ApiError> {
+        let edited = transaction.parts.iter().filter_map(Part::blocking_change).map(BlockingChange::zone);
+        let missing = BTreeSet::from_iter(edited.filter(|zone| self.cluster.zones.load().get(zone).is_none()));
+        if transaction.dry_run || missing.is_empty() {
+            return Ok(());
+        }
+        // A transaction that is refused leaves no new zone behind.
+        self.submit_guarded(caller, Transaction { dry_run: true, ..transaction.clone() }, None).await?;
+        // An empty policy zone is no part of the client's change, and stays after its undo.
+        let source = EditSource { who: transaction.source.who.clone(), ..EditSource::new(EditOrigin::System) };
+        let parts = missing.iter().map(|zone| Part::Declare(Declare::of(new_policy_zone(zone)))).collect();
+        self.cluster.submit(Transaction::new(parts, source).into_command(None)).await.map(drop)
+    }
+}
+
+/// Whether a transaction deploys one zone, and is no change set.
+pub(super) fn is_single_deployment(transaction: &Transaction) -> bool {
+    matches!(transaction.parts[..], [Part::Declare(_)]) && !transaction.is_set()
+}

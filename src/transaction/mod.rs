@@ -1,0 +1,36 @@
+//! The one write path for clients. Handlers translate their requests into a [`Transaction`](crate::node::Transaction), and
+//! [`Transactions::commit`] does the rest. It must not name a feature. See `docs/internals/transactions.md`.
+//!
+//! ```text
+//! commit        the steps, in their order
+//! plan          permissions, secrets and implied parts; `policy_guard` and `scoped_deployment` need the disk or the node
+//! confirmation  the wait for other members; `saves` covers their zone files, and `expected` a serial that a client has seen
+//! validator     the interface for the warnings of features
+//! outcome       the result, with its `diagnostic`s and `messages`
+//! options       the options that requests share
+//! ```
+
+mod commit;
+mod confirmation;
+mod diagnostic;
+mod expected;
+mod messages;
+mod options;
+mod outcome;
+mod plan;
+mod policy_guard;
+mod saves;
+mod scoped_deployment;
+mod secrets;
+mod validator;
+
+pub(crate) use commit::{CommitOptions, Transactions};
+pub(crate) use confirmation::ALL_MEMBERS;
+pub use confirmation::Confirmation;
+pub use diagnostic::{Diagnostic, WarningCode};
+pub(crate) use messages::pauses_message;
+pub(crate) use options::{CHANGES_PATH, ChangeOptions, MAX_WAIT, authored, parse_wait};
+pub use outcome::{ChangedSet, Edited};
+pub(crate) use outcome::{EditedResponse, respond};
+pub(crate) use secrets::{UrlSealer, readable, readable_setting};
+pub(crate) use validator::{Effect, Observed, Validator, ZoneEffect};

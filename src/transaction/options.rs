@@ -1,0 +1,74 @@
+//! The options that the requests for changes share: the members to wait for, and the author.
+
+use std::time::Duration;
+
+use axum::http::StatusCode;
+use serde::{Deserialize, Serialize};
+
+use super::commit::Transactions;
+use super::outcome::Edited;
+use crate::admin::{ApiError, Caller};
+use crate::blocking::BlockingChange;
+use crate::cluster::source_of;
+use crate::node::{Part, Transaction, Wait, WaitFor};
+use crate::replica::EditSource;
+
+/// The route for change sets.
+pub(crate) const CHANGES_PATH: &str = "/v1/changes";
+
+/// The default timeout of a wait for other members.
+pub(super) const DEFAULT_WAIT: Duration = Duration::from_secs(10);
+
+/// The maximum timeout. A script without a timeout must not keep a connection for ever.
+pub(crate) const MAX_WAIT: Duration = Duration::from_secs(3600);
+
+/// The options of a change.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct ChangeOptions {
+    /// The members to wait for: `local`, `quorum` or `all`.
+    pub wait: Option<String>,
+    /// How long to wait, as `10s` or `2m`.
+    pub timeout: Option<String>,
+    /// The author, for the zone's history.
+    pub who: Option<String>,
+    /// The reason, for the zone's history.
+    pub note: Option<String>,
+}
+
+impl Transactions {
+    /// Commits a change of blocking with the options in a request's query. `more` are further parts.
+    pub(crate) async fn commit_blocking(
+        &self,
+        caller: &Caller,
+        change: BlockingChange,
+        more: Vec<Part>,
+        ChangeOptions { wait, timeout, who, note }: ChangeOptions,
+    ) -> Result<Edited, ApiError> {
+        let level = wait.map(|level| serde_json::from_value(level.into())).transpose();
+        let level = level.map_err(|_| ApiError::new(StatusCode::BAD_REQUEST, "wait is local, quorum or all"))?;
+        let wait = parse_wait(level.unwrap_or_default(), timeout.as_deref())?;
+        let caller = &if change.has_rows() { caller.in_one_change() } else { caller.clone() };
+        let (zone, parts) = (change.zone(), [Part::Config(change.into())].into_iter().chain(more).collect());
+        Ok(self.commit(caller, Transaction::new(parts, authored(caller, who, note)), wait).await?.into_zone(&zone))
+    }
+}
+
+/// The members to wait for, and the time limit.
+pub(crate) fn parse_wait(level: WaitFor, timeout: Option<&str>) -> Result<Option<Wait>, ApiError> {
+    if level == WaitFor::Local {
+        return Ok(None);
+    }
+    let parse = |text| {
+        let message = |error| format!("timeout {text:?}: {error}; write it as 30s or 2m");
+        humantime::parse_duration(text).map_err(|error| ApiError::new(StatusCode::BAD_REQUEST, message(error)))
+    };
+    Ok(Some(Wait { level, timeout: timeout.map_or(Ok(DEFAULT_WAIT), parse)?.min(MAX_WAIT) }))
+}
+
+/// The source of a client's edit, with the author and the note in its request. The history also has the user that it runs as.
+pub(crate) fn authored(caller: &Caller, who: Option<String>, note: Option<String>) -> EditSource {
+    let user = caller.who();
+    let who = who.filter(|who| who != user).map_or_else(|| user.to_owned(), |who| format!("{who} (as {user})"));
+    EditSource { who, note: note.unwrap_or_default(), ..source_of(caller) }
+}

@@ -1,0 +1,82 @@
+//! Plans a transaction without I/O: checks the caller's permissions, encrypts secrets, and adds the parts that others imply.
+
+use axum::http::StatusCode;
+
+use super::commit::{Transactions, is_single_deployment};
+use super::diagnostic::{Diagnostic, WarningCode};
+use crate::admin::{ApiError, Caller, Needs};
+use crate::blocking::{BlockingChange, is_generated, list_of, zone_of_removed};
+use crate::cluster_state::ClusterChange;
+use crate::node::{Part, Transaction};
+use crate::zone::Name;
+
+impl Transactions {
+    /// Completes a transaction, or refuses it. Returns the warnings that do not depend on its effect.
+    pub(super) fn plan(
+        &self,
+        caller: &Caller,
+        transaction: &mut Transaction,
+        is_undo: bool,
+    ) -> Result<Vec<Diagnostic>, ApiError> {
+        let (is_single, mut warnings) = (is_single_deployment(transaction), Vec::new());
+        for part in &mut transaction.parts {
+            if !is_undo {
+                self.authorise(caller, part, is_single)?;
+            }
+            let zone = part.zone();
+            let readable = match part {
+                Part::Records { changes, .. } => self.urls.seal_urls(&zone, changes),
+                Part::Declare(declare) if declare.is_signed() && !is_single => {
+                    let message =
+                        format!("zone {zone} is signed elsewhere, and cannot be deployed with others: deploy it alone");
+                    return Err(ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message));
+                }
+                Part::Declare(declare) => {
+                    let unused = self.permissions.unused_serial(caller, &declare.content);
+                    warnings.extend(WarningCode::IgnoredInput.about(&zone, unused));
+                    self.urls.seal_zone(&mut declare.content)
+                }
+                Part::Create(content) => self.urls.seal_zone(content),
+                Part::Config(ClusterChange::Blocking(BlockingChange::SetList { source, .. })) => {
+                    self.urls.readable_url(source)
+                }
+                _ => None,
+            };
+            warnings.extend(WarningCode::UnencryptedSecret.about(&zone, readable));
+        }
+        let leftovers = Vec::from_iter(transaction.parts.iter().filter_map(|part| self.leftover(part)));
+        transaction.parts.extend(leftovers.into_iter().map(Part::Delete));
+        Ok(warnings)
+    }
+
+    /// Refuses a part that the caller may not make. The routes check the changes of tables other than those of blocking.
+    fn authorise(&self, caller: &Caller, part: &mut Part, is_single_deployment: bool) -> Result<(), ApiError> {
+        let require = |needs, zone: &Name| self.permissions.check_right(caller, needs, Some(zone));
+        let origin = part.zone();
+        match part {
+            Part::Records { changes, .. } => {
+                require(Needs::RecordEditor, &origin)?;
+                *changes = self.permissions.permitted(caller, &origin, std::mem::take(changes))?;
+                Ok(())
+            }
+            Part::Notes { zone, .. } => require(Needs::RecordEditor, zone),
+            // Its changes are checked once they are known.
+            Part::Declare(_) if is_single_deployment => require(Needs::RecordEditor, &origin),
+            Part::Create(_) | Part::Restore(_) => {
+                self.permissions.refuse_mere_editor(caller, &origin, "the creation")?;
+                require(Needs::Editor, &origin)
+            }
+            Part::Declare(_) | Part::Delete(_) | Part::Config(ClusterChange::Blocking(_)) => {
+                require(Needs::Editor, &origin)
+            }
+            // Access rules decide about a dynamic update.
+            Part::Config(ClusterChange::Entry(_)) | Part::Update(_) => Ok(()),
+        }
+    }
+
+    /// The zone that is deleted with a list or a group, unless a user has written it.
+    fn leftover(&self, part: &Part) -> Option<Name> {
+        let (origin, zones) = (zone_of_removed(part.blocking_change()?)?, self.cluster.zones.load());
+        zones.get(&origin).is_some_and(|zone| is_generated(zone) || list_of(&origin).is_some()).then_some(origin)
+    }
+}

@@ -1,0 +1,139 @@
+//! A wait for all members also covers the saved files of the edited zones.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use futures_util::{StreamExt, TryStreamExt, stream};
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep, timeout_at};
+
+use super::commit::Transactions;
+use super::outcome::Edited;
+use crate::admin::ApiError;
+use crate::cluster::others;
+use crate::inquiry::SettleFile;
+use crate::node::{Part, REQUEST_TIMEOUT, Wait, WaitFor};
+use crate::ports::Stopped;
+use crate::working_copy::HeldOn;
+use crate::zone::{Name, catalog_name};
+
+/// How soon a member that did not answer is queried again.
+const ASK_AGAIN: Duration = Duration::from_millis(200);
+
+/// The most zones whose files are settled at once.
+const AT_ONCE: usize = 16;
+/// The least time for the second attempt, after the edit.
+const MIN_RETRY: Duration = Duration::from_millis(250);
+
+/// The saves of the zones of an edit.
+#[derive(Default)]
+pub(super) struct Saves {
+    /// `None` if a save may still be waiting.
+    zones: BTreeMap<Name, Option<ZoneSaves>>,
+    /// When the client's timeout ends.
+    deadline: Option<Instant>,
+}
+
+#[derive(Default)]
+struct ZoneSaves {
+    held: Option<HeldOn>,
+    /// The members on which a save may still be waiting.
+    unsettled: Vec<String>,
+}
+
+impl Saves {
+    /// The saves of the zones that these parts edit, if the client waits for all members.
+    pub(super) fn new(parts: &[Part], wait: Option<Wait>) -> Saves {
+        let Some(Wait { level: WaitFor::All, timeout }) = wait else { return Saves::default() };
+        let edits =
+            parts.iter().filter(|part| matches!(part, Part::Records { .. } | Part::Declare(_) | Part::Config(_)));
+        let zones = edits.map(Part::zone).filter(|zone| *zone != catalog_name()).map(|zone| (zone, None));
+        Saves { zones: zones.collect(), deadline: Some(Instant::now() + timeout) }
+    }
+
+    /// Applies the saves, so that the edit follows them. That gets half of the time.
+    pub(super) async fn apply_before_edit(&mut self, shared: &Transactions) -> Result<(), ApiError> {
+        let Some(deadline) = self.deadline else { return Ok(()) };
+        let half = Instant::now() + deadline.saturating_duration_since(Instant::now()) / 2;
+        let settled = settle(shared, self.zones.keys().cloned().collect(), half).await?;
+        self.zones.extend(settled.into_iter().map(|(zone, saves)| (zone, saves.unsettled.is_empty().then_some(saves))));
+        Ok(())
+    }
+
+    /// Adds the state of the saves to the results of the edit. Those that were not applied in time get the rest of it.
+    pub(super) async fn report(mut self, shared: &Transactions, results: &mut [Edited]) -> Result<(), ApiError> {
+        let Some(deadline) = self.deadline else { return Ok(()) };
+        let late = self.zones.iter().filter(|(_, saves)| saves.is_none()).map(|(zone, _)| zone.clone());
+        let again = settle(shared, late.collect(), deadline.max(Instant::now() + MIN_RETRY)).await?;
+        self.zones.extend(again.into_iter().map(|(zone, saves)| (zone, Some(saves))));
+        for edited in results {
+            let ZoneSaves { held, unsettled } = self.zones.remove(&edited.origin).flatten().unwrap_or_default();
+            (edited.held, edited.unsettled) = (held, unsettled);
+        }
+        Ok(())
+    }
+}
+
+impl Transactions {
+    /// Waits until all complete saves of the zone's file are applied on every live member, or until one member holds
+    /// the file. `silent` keeps the members that have not answered.
+    pub(crate) async fn settle_everywhere(
+        &self,
+        zone: &Name,
+        silent: &mut Vec<String>,
+    ) -> Result<Option<HeldOn>, Stopped> {
+        let node_status = self.cluster.node_status().await;
+        let mut settling = JoinSet::new();
+        let (files, here, origin) = (self.files.clone(), node_status.name.clone(), zone.clone());
+        settling.spawn(async move { files.await_saves(&origin).await.map(|held| (here, held)) });
+        for member in others(&node_status) {
+            silent.push(member.name.clone());
+            let (members, status_handle, zone) =
+                (self.cluster.members.clone(), self.cluster.status_handle.clone(), zone.clone());
+            let (name, to) = (member.name.clone(), member.gossip);
+            settling.spawn(async move {
+                loop {
+                    if let Ok(held) = members.ask(to, SettleFile(zone.clone()), REQUEST_TIMEOUT).await {
+                        return Ok((name, held));
+                    }
+                    // It may be busy with a large file, or be down without this node having noticed yet.
+                    sleep(ASK_AGAIN).await;
+                    let node_status = status_handle.now().await;
+                    if !others(&node_status).any(|member| member.gossip == to) {
+                        return Ok((name, None));
+                    }
+                }
+            });
+        }
+        while let Some(settled) = settling.join_next().await {
+            // A task of this set neither panics nor is cancelled while the set is here.
+            let (node, held) = settled.unwrap_or(Err(Stopped))?;
+            silent.retain(|name| *name != node);
+            if let Some(held) = held {
+                return Ok(Some(HeldOn { node, held }));
+            }
+        }
+        Ok(None)
+    }
+}
+
+async fn settle(
+    shared: &Transactions,
+    zones: BTreeSet<Name>,
+    deadline: Instant,
+) -> Result<BTreeMap<Name, ZoneSaves>, ApiError> {
+    let settled = stream::iter(zones).map(|zone| settle_one(shared, zone, deadline)).buffer_unordered(AT_ONCE);
+    settled.try_collect().await.map_err(|Stopped| ApiError::stopping())
+}
+
+async fn settle_one(shared: &Transactions, zone: Name, deadline: Instant) -> Result<(Name, ZoneSaves), Stopped> {
+    let mut silent = Vec::new();
+    let saves = match timeout_at(deadline, shared.settle_everywhere(&zone, &mut silent)).await {
+        Ok(held) => ZoneSaves { held: held?, unsettled: Vec::new() },
+        Err(_) if silent.is_empty() => {
+            ZoneSaves { held: None, unsettled: vec![shared.cluster.status_handle.last_members().name.clone()] }
+        }
+        Err(_) => ZoneSaves { held: None, unsettled: silent },
+    };
+    Ok((zone, saves))
+}

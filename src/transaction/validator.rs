@@ -1,0 +1,119 @@
+//! The interface through which features warn about the effect of a transaction, whichever request has made it.
+
+use std::collections::BTreeSet;
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use futures_util::future::{BoxFuture, join_all};
+
+use super::commit::Transactions;
+use super::diagnostic::Diagnostic;
+use crate::cluster_state::ClusterSnapshot;
+use crate::node::{Applied, Declare, Part};
+use crate::zone::{Change, Name, Record, Zone, ZoneSet};
+
+/// The methods of `Feature` that warn about changes. Each method is called once for a transaction.
+pub(crate) trait Validator: Send + Sync {
+    fn warnings(&self, effect: &Effect<'_>) -> Vec<Diagnostic>;
+    fn observed_warnings<'a>(&'a self, effect: &'a Effect<'a>, limit: Option<Duration>) -> Observed<'a>;
+}
+
+/// The result of [`Validator::observed_warnings`]. `None` if there is nothing to wait for.
+pub(crate) type Observed<'a> = Option<BoxFuture<'a, Vec<Diagnostic>>>;
+
+/// The effect of a transaction, or that which a dry run would have.
+pub(crate) struct Effect<'a> {
+    pub(crate) parts: &'a [Part],
+    /// The written zones after it. In a dry run, the configuration is that before it.
+    pub(crate) zones: ClusterSnapshot,
+    /// The zones that it has created or edited, also without a change.
+    pub(crate) edits: Vec<ZoneEffect<'a>>,
+    pub(crate) dry_run: bool,
+}
+
+/// The effect on one zone.
+pub(crate) struct ZoneEffect<'a> {
+    /// The written zone afterwards.
+    pub(crate) zone: Arc<Zone>,
+    /// The records that have really changed. Empty for a new zone.
+    pub(crate) changes: &'a [Change],
+    pub(crate) is_created: bool,
+    /// Whether the client has sent the whole zone.
+    pub(crate) is_deployed: bool,
+}
+
+impl ZoneEffect<'_> {
+    /// The records that were added to a zone that existed.
+    pub(crate) fn added(&self) -> Vec<Record> {
+        let added = |change: &Change| if let Change::Add(record) = change { Some(record.clone()) } else { None };
+        self.changes.iter().filter_map(added).collect()
+    }
+}
+
+impl Effect<'_> {
+    /// The zones that it has deleted.
+    pub(crate) fn deleted(&self) -> impl Iterator<Item = &Name> {
+        self.parts.iter().filter_map(|part| if let Part::Delete(zone) = part { Some(zone) } else { None })
+    }
+}
+
+impl Transactions {
+    /// Only the first call has an effect.
+    pub(crate) fn set_validators(&self, validators: Vec<Weak<dyn Validator>>) {
+        self.validators.get_or_init(|| validators);
+    }
+
+    fn validators(&self) -> impl Iterator<Item = Arc<dyn Validator>> {
+        self.validators.get().into_iter().flatten().filter_map(Weak::upgrade)
+    }
+
+    pub(super) fn effect<'a>(
+        &self,
+        parts: &'a [Part],
+        results: &'a [(Name, Applied)],
+        dry_run: bool,
+    ) -> Effect<'a> {
+        let mut zones = ClusterSnapshot::clone(&self.cluster.zones.load());
+        let changes = |applied: &'a Applied| applied.detail.as_deref().map_or(&[][..], |detail| &detail.changes);
+        if dry_run {
+            zones = zones.with_zones(Arc::new(preview(&zones, parts, results)));
+        }
+        let deployed = BTreeSet::from_iter(parts.iter().filter(|it| matches!(it, Part::Declare(_))).map(Part::zone));
+        let edits = results.iter().filter_map(|(origin, applied)| {
+            let is_created = applied.detail.as_ref().is_some_and(|detail| detail.created);
+            let is_deployed = is_created || deployed.contains(origin);
+            Some(ZoneEffect { zone: zones.get(origin)?.clone(), changes: changes(applied), is_created, is_deployed })
+        });
+        Effect { parts, edits: edits.collect(), zones, dry_run }
+    }
+
+    pub(super) fn warnings(&self, effect: &Effect<'_>) -> Vec<Diagnostic> {
+        self.validators().flat_map(|validator| validator.warnings(effect)).collect()
+    }
+
+    pub(super) async fn observed_warnings(&self, effect: &Effect<'_>, limit: Option<Duration>) -> Vec<Diagnostic> {
+        let validators = Vec::from_iter(self.validators());
+        let waits = Vec::from_iter(validators.iter().filter_map(|it| it.observed_warnings(effect, limit)));
+        join_all(waits).await.concat()
+    }
+}
+
+/// The zones as they would be after a dry run.
+fn preview(before: &ZoneSet, parts: &[Part], results: &[(Name, Applied)]) -> ZoneSet {
+    let deleted = BTreeSet::from_iter(parts.iter().filter(|part| matches!(part, Part::Delete(_))).map(Part::zone));
+    let mut after = ZoneSet::new(before.iter().filter(|zone| !deleted.contains(zone.origin())).cloned());
+    for (origin, detail) in results.iter().filter_map(|(origin, it)| Some((origin, it.detail.as_deref()?))) {
+        let new_overlay = || origin.has_view().then(|| Arc::new(Zone::empty_overlay(origin.clone())));
+        if let Some(zone) = before.get(origin).cloned().or_else(new_overlay).filter(|_| !detail.changes.is_empty()) {
+            after.insert(Arc::new(zone.preview(&detail.changes)));
+        }
+    }
+    for part in parts {
+        if let Part::Declare(Declare { content, .. }) | Part::Create(content) | Part::Restore(content) = part
+            && before.get(content.origin()).is_none()
+        {
+            after.insert(Arc::new(Zone::clone(content)));
+        }
+    }
+    after
+}
