@@ -13,7 +13,7 @@ use super::error::ApiError;
 use super::needs::Needs;
 use crate::access::NotCovered;
 use crate::account;
-use crate::blocking::{group_of, list_of, mentions_group_filter, policy_zone};
+use crate::blocking::{group_of, is_group_filter, list_of, policy_zone};
 use crate::cluster::LogEntry;
 use crate::cluster_state::ClusterSnapshot;
 use crate::host::random;
@@ -272,8 +272,7 @@ impl Caller {
     /// Whether the client may know that a zone exists. An overlay or a group's filter needs the scope `read`, or one that names it.
     pub(crate) fn may_list(&self, zone: &Name) -> bool {
         let names_it = |rights: &Arc<RecordRights>| rights.scope.zones().contains(zone);
-        let is_reserved = || zone.has_view() || list_of(zone).is_some() && mentions_group_filter(&zone.to_string());
-        !self.is_public_reader || !is_reserved() || self.records.as_ref().is_some_and(names_it)
+        !self.is_public_reader || !is_reserved(zone) || self.records.as_ref().is_some_and(names_it)
     }
 
     /// A change of a zone as the client may see it.
@@ -286,6 +285,11 @@ impl Caller {
         change.rows.retain(|row| row.read_by.is_some_and(|permission| self.has(permission)));
         change
     }
+}
+
+/// Whether a name reveals the configuration: it is in a view, or is the zone of a group's filter.
+pub(crate) fn is_reserved(name: &Name) -> bool {
+    name.has_view() || is_group_filter(name)
 }
 
 impl<S: Send + Sync> FromRequestParts<S> for Caller {

@@ -1,6 +1,6 @@
 //! The command names of earlier releases, which keep working.
 //!
-//! The arguments are translated before clap parses them, so man pages and `-h` know only the current names.
+//! The arguments are translated before clap parses them, so the help and the man pages know only the current names.
 //! No option can stand between a noun and its verb, so only the leading words are compared.
 
 use std::ffi::OsString;
@@ -36,9 +36,6 @@ const FORMER_NAMES: &[(&str, &str)] = &[
     ("zone drop", "zone incarnation remove"),
     ("zones", "zone list"),
 ];
-
-/// The display order of former names: after clap's `help` command, which has 999.
-const LAST: usize = 1000;
 
 /// Replaces a former name at the start of the arguments, which follow the program's name.
 pub(crate) fn translate(args: &[OsString]) -> Vec<OsString> {
@@ -81,31 +78,6 @@ pub(crate) fn add_hidden_copies(root: Command) -> Command {
     })
 }
 
-/// The former names that these arguments list, with their descriptions. Only `[NOUN] --help` lists any.
-///
-/// Tools that compare releases find all commands that way.
-pub(crate) fn listed_by(args: &[OsString]) -> Vec<(&'static str, String)> {
-    let listed = |(former, current): &(&'static str, &str)| {
-        let (noun, name) = split_path(former);
-        let is_listed = noun.split_whitespace().chain(["--help"]).eq(args.iter().map(OsString::as_os_str));
-        is_listed.then(|| (name, format!("Former name of `{current}`")))
-    };
-    FORMER_NAMES.iter().filter_map(listed).collect()
-}
-
-/// Adds the former verbs to the help that `NOUN --help` is about to print. The entries never run.
-pub(crate) fn add_to_help(root: Command, args: &[OsString]) -> Command {
-    let verbs = listed_by(args);
-    let translated = translate(args);
-    match &translated[..] {
-        [noun, _] if !verbs.is_empty() => {
-            let entries = verbs.into_iter().map(|(name, about)| Command::new(name).about(about).display_order(LAST));
-            edit_at(root, &noun.to_string_lossy(), |noun| noun.subcommands(entries))
-        }
-        _ => root,
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -131,6 +103,14 @@ mod tests {
         ] {
             assert_eq!(translate(&words(typed)), words(meant), "{typed}");
         }
+    }
+
+    #[test]
+    fn the_command_reference_lists_all_former_names() {
+        let page = include_str!("../../docs/reference/commands.md");
+        let rows = page.lines().skip_while(|line| *line != "## Former names");
+        let listed = rows.filter_map(|line| line.strip_prefix("| `")?.strip_suffix("` |")?.split_once("` | `"));
+        assert_eq!(std::collections::BTreeSet::from_iter(listed), FORMER_NAMES.iter().copied().collect());
     }
 
     #[test]

@@ -57,7 +57,7 @@ pub(crate) use reports::gauge::{Gauge, label};
 pub(crate) use reports::lag::Lag;
 pub use reports::own_report::OwnReport;
 pub(crate) use reports::publish::publish_reports;
-pub(crate) use reports::state::{Notices, ReportSource, Reports};
+pub(crate) use reports::state::{ReportSource, Reports};
 pub(crate) use reports::watch::watch_members;
 pub(crate) use requests::ZONES;
 pub use requests::{BLAME, DELETE_ZONE, STATUS};

@@ -4,7 +4,7 @@ use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
 
-use crate::admin::Caller;
+use crate::admin::{Caller, is_reserved};
 use crate::zone::Name;
 
 /// A problem of the cluster.
@@ -12,17 +12,38 @@ use crate::zone::Name;
 pub struct Notice {
     /// The problem and its remedy, as `status` prints them.
     pub text: String,
-    /// The same as data.
+    /// The same as data. Its kind is a code that later releases keep.
     pub problem: Problem,
+    /// The zone or the name that it concerns.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub subject: Option<Name>,
+    /// The callers that see it. The others see only the number of such problems.
+    #[serde(default)]
+    pub audience: Audience,
+}
+
+impl Notice {
+    /// The same notice for callers with the scope `read` only.
+    pub(crate) fn restricted(self) -> Notice {
+        Notice { audience: Audience::Read, ..self }
+    }
+
+    /// The same notice about a zone or a name. Those of a view or of a group's filter reveal the configuration.
+    pub(crate) fn about(self, subject: &Name) -> Notice {
+        let audience = if is_reserved(subject) { Audience::Read } else { self.audience };
+        Notice { subject: Some(subject.clone()), audience, ..self }
+    }
 }
 
 /// The callers that may see a problem or a warning.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Audience {
     /// Every caller.
     #[default]
     Public,
+    /// Callers that may read the zone that is its subject.
+    Zone,
     /// Callers with the scope `read`.
     #[serde(other)]
     Read,
@@ -105,7 +126,27 @@ pub enum Problem {
 impl Problem {
     /// The notice with this text.
     pub(crate) fn says(self, text: String) -> Notice {
-        Notice { text, problem: self }
+        let subject = self.subject().cloned();
+        let notice = Notice { text, problem: self, subject: None, audience: Audience::Public };
+        subject.iter().fold(notice, Notice::about)
+    }
+
+    fn subject(&self) -> Option<&Name> {
+        match self {
+            Problem::Lag { zone, .. }
+            | Problem::Conflicts { zone }
+            | Problem::Drift { zone, .. }
+            | Problem::Quarantined { zone, .. }
+            | Problem::Stale { zone }
+            | Problem::NoNameServer { zone }
+            | Problem::MissingDelegation { zone, .. }
+            | Problem::SignaturesExpire { zone, .. }
+            | Problem::ViewUnserved { zone, .. } => Some(zone),
+            Problem::AddressDown { name, .. } | Problem::NameDown { name, .. } | Problem::LocalConflict { name } => {
+                Some(name)
+            }
+            _ => None,
+        }
     }
 
     /// One notice for each text.

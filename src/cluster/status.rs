@@ -3,7 +3,7 @@
 //! Scripts read them, so fields are only ever added.
 
 use std::collections::BTreeMap;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
@@ -65,6 +65,9 @@ pub struct Process {
     /// The addresses of its web console.
     #[serde(default)]
     pub http: Vec<SocketAddr>,
+    /// Its advertised address, if the machine does not have it, as behind NAT.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub nat_address: Option<IpAddr>,
 }
 
 /// One zone in detail.
@@ -142,6 +145,9 @@ pub struct DecisionReport {
     pub node: String,
     /// A description of the result.
     pub outcome: String,
+    /// The warnings about the deletion of the zone.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
 }
 
 /// The state of the cluster for users.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ipnet::IpNet;
 
-use super::file::{ConfigText, unknown};
+use super::file::{ConfigText, unknown_setting};
 use super::settings::SETTINGS;
 use super::{Config, ConfigErrors, Overrides, Setting, SettingPlace};
 use crate::net::allowed_networks;
@@ -20,7 +20,7 @@ pub type RefusedValues = BTreeMap<String, String>;
 #[derive(Debug, thiserror::Error)]
 pub enum SettingError {
     /// No setting has this key.
-    #[error("{}", unknown(.0))]
+    #[error("{}", unknown_setting(.0))]
     Unknown(String),
     /// The cluster has a setting that this release lacks.
     #[error("this version of Grapevine does not know it")]

@@ -138,7 +138,7 @@ impl<'s> Document<'s> {
                 }
             } else {
                 let place = self.source.place(span);
-                self.errors.push(ConfigError { place, message: unknown(&path) });
+                self.errors.push(ConfigError { place, message: unknown_setting(&path) });
             }
         }
     }
@@ -161,8 +161,13 @@ pub(super) fn article(kind: &str) -> String {
     }
 }
 
+/// Whether a key is that of a setting.
+pub(crate) fn is_setting(key: &str) -> bool {
+    SETTINGS.iter().any(|setting| setting.key == key)
+}
+
 /// Reports an unknown setting, and suggests a similar one.
-pub(super) fn unknown(path: &str) -> String {
+pub(crate) fn unknown_setting(path: &str) -> String {
     let last = |key: &str| key.rsplit('.').next().unwrap_or(key).to_owned();
     let (_, best) = SETTINGS
         .iter()

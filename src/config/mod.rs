@@ -26,6 +26,7 @@ mod tests;
 pub use cluster::{ClusterValues, RefusedValues, SettingError};
 pub use effective::SettingChange;
 pub use error::{ConfigError, ConfigErrors, SettingPlace};
+pub(crate) use file::{is_setting, unknown_setting};
 pub use gossip::{GOSSIP_PORT, GossipConfig, Seed};
 pub use layers::Overrides;
 pub use load::{

@@ -19,7 +19,7 @@ use crate::features::devices::KnownDevices;
 use crate::features::dnssec::signed_zones;
 use crate::features::encryption::NodeKeys;
 use crate::features::settings::SharedSettings;
-use crate::gossip::{Secrets, SystemClock};
+use crate::gossip::{OwnAddress, Secrets, SystemClock};
 use crate::host::{random, wall_ms};
 use crate::membership::{Settings, process_id};
 use crate::metrics::Metrics;
@@ -148,6 +148,8 @@ fn provide_credentials(config: &Config, cookies: Arc<CookieRoots>, parts: &mut P
 
 /// The version, the addresses and other facts about this process, for the status.
 fn process(config: &Config, dns: &[SocketAddr]) -> Process {
+    let advertised =
+        if let Some((OwnAddress::Literal(address), _)) = config.gossip.advertise { Some(address) } else { None };
     Process {
         version: env!("CARGO_PKG_VERSION").to_owned(),
         pid: std::process::id(),
@@ -158,6 +160,7 @@ fn process(config: &Config, dns: &[SocketAddr]) -> Process {
         data_dir: config.data.clone(),
         certificate: config.dns.tls.as_ref().map(|tls| tls.certificate.clone()),
         http: config.http.listen.clone(),
+        nat_address: advertised.filter(|address| std::net::UdpSocket::bind((*address, 0)).is_err()),
     }
 }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use crate::admin::{ApiRoute, Caller, ConsoleFile};
 use crate::cli::CommandSpec;
-use crate::cluster::{ClusterFacts, Component, Gauge, Notices, Parts, ReportSource, Responders, Status, Tasks};
+use crate::cluster::{ClusterFacts, Component, Gauge, Notice, Parts, ReportSource, Responders, Status, Tasks};
 use crate::config::Config;
 use crate::report::{NodeDetails, NodeReport};
 use crate::transaction::{Diagnostic, Effect, Observed, Validator};
@@ -63,7 +63,7 @@ pub(crate) trait Feature: Component {
     fn report(&self, _report: &mut NodeReport, _details: &mut NodeDetails) {}
 
     /// Adds its problems to `status`.
-    fn notices(&self, _status: &Status, _facts: &ClusterFacts, _notices: &mut Notices) {}
+    fn notices(&self, _status: &Status, _facts: &ClusterFacts, _notices: &mut Vec<Notice>) {}
 
     /// Its gauges for the metrics, as far as the caller may see them.
     fn gauges(&self, _caller: &Caller) -> Vec<Gauge> {
@@ -76,7 +76,7 @@ impl<F: Feature> ReportSource for F {
         Feature::report(self, report, details);
     }
 
-    fn notices(&self, status: &Status, facts: &ClusterFacts, notices: &mut Notices) {
+    fn notices(&self, status: &Status, facts: &ClusterFacts, notices: &mut Vec<Notice>) {
         Feature::notices(self, status, facts, notices);
     }
 

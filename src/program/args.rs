@@ -32,7 +32,7 @@ pub fn run(args: impl IntoIterator<Item = OsString> + UnwindSafe) -> Exit {
 
 /// The definitions of all commands, under their current names.
 pub(crate) fn command() -> Command {
-    root(&commands(), &[])
+    root(&commands())
 }
 
 /// Runs the command in the arguments. The error is a usage error, or the help that was requested.
@@ -44,7 +44,7 @@ pub fn parse_and_run(args: &[OsString]) -> Result<Exit, clap::Error> {
     let args = [program, &former_names::translate(typed)].concat();
     let commands = commands().narrowed_to(args.get(1).and_then(|word| word.to_str()).unwrap_or_default());
     // The definitions are dropped here, because `serve` runs for a long time.
-    let matches = root(&commands, typed).try_get_matches_from(&args).map_err(|error| match error.kind() {
+    let matches = root(&commands).try_get_matches_from(&args).map_err(|error| match error.kind() {
         // A mistyped former name gets its tip too.
         ErrorKind::InvalidSubcommand => {
             former_names::add_hidden_copies(command()).try_get_matches_from(&args).err().unwrap_or(error)
@@ -55,11 +55,10 @@ pub fn parse_and_run(args: &[OsString]) -> Result<Exit, clap::Error> {
     Ok(outcome.unwrap_or_else(|failure| failure.report()))
 }
 
-/// The top-level command. Its help lists former names if the `typed` arguments ask for them.
-fn root(commands: &CommandSet, typed: &[OsString]) -> Command {
+/// The top-level command.
+fn root(commands: &CommandSet) -> Command {
     let root = Command::new("grapevine").version(env!("CARGO_PKG_VERSION")).about(ABOUT).after_help(Exit::HELP);
-    let root = former_names::add_to_help(commands.attach_to(require_verb(root)), typed);
-    grouped(root, &commands.listed(), &former_names::listed_by(typed))
+    grouped(commands.attach_to(require_verb(root)), &commands.listed())
 }
 
 /// The commands of the program itself, and those of all features.

@@ -10,10 +10,10 @@ use crate::cli::wrap;
 /// The width of the names, with the space around them.
 const NAMES: usize = 16;
 
-/// Replaces the list of commands in the help by one in groups, followed by the `former` names with their descriptions.
+/// Replaces the list of commands in the help by one in groups.
 ///
 /// Programs read the list: only the name of a command comes after two spaces.
-pub(super) fn grouped(root: Command, listed: &[(HelpGroup, &str)], former: &[(&str, String)]) -> Command {
+pub(super) fn grouped(root: Command, listed: &[(HelpGroup, &str)]) -> Command {
     let styles = Styles::styled();
     let header = styles.get_header();
     let mut list = format!("{header}Commands:{header:#}\n");
@@ -21,9 +21,6 @@ pub(super) fn grouped(root: Command, listed: &[(HelpGroup, &str)], former: &[(&s
         let about = |name| root.find_subcommand(name).and_then(Command::get_about).map(StyledStr::to_string);
         let entries: Vec<_> = group.iter().map(|(_, name)| (*name, about(*name).unwrap_or_default())).collect();
         list.push_str(&section(title(group[0].0), &entries));
-    }
-    if !former.is_empty() {
-        list.push_str(&section("Former names", former));
     }
     let options = format!("{header}Options:{header:#}");
     root.help_template(format!(

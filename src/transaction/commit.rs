@@ -41,10 +41,22 @@ pub(crate) struct CommitOptions<'a> {
     pub(crate) wait: Option<Wait>,
     /// Whether the wait's timeout includes the time for storing. Then the wait does not cover saved files.
     pub(crate) is_deadline: bool,
-    /// Whether it reverts a change, whose permissions the caller has checked instead of those of the parts.
-    pub(crate) is_undo: bool,
+    /// Where the parts come from.
+    pub(crate) origin: PartsOrigin,
     /// A lock that is released as soon as the transaction is stored.
     pub(crate) lock: Option<MutexGuard<'a, ()>>,
+}
+
+/// Where the parts of a transaction come from.
+#[derive(Clone, Copy, PartialEq, Eq, Default)]
+pub(crate) enum PartsOrigin {
+    /// A client has written them.
+    #[default]
+    Request,
+    /// They revert edits of one zone. They are checked like a request, but not translated.
+    ZoneUndo,
+    /// They revert a whole change, whose permissions the caller has checked instead of theirs.
+    Undo,
 }
 
 impl Component for Transactions {
@@ -93,10 +105,10 @@ impl Transactions {
         &self,
         caller: &Caller,
         mut transaction: Transaction,
-        CommitOptions { wait, is_deadline, is_undo, lock }: CommitOptions<'_>,
+        CommitOptions { wait, is_deadline, origin, lock }: CommitOptions<'_>,
     ) -> Result<ChangedSet, ApiError> {
         let (dry_run, began) = (transaction.dry_run, Instant::now());
-        let mut warnings = self.plan(caller, &mut transaction, is_undo)?;
+        let mut warnings = self.plan(caller, &mut transaction, origin)?;
         self.await_expected(&transaction.parts, wait).await?;
         let (wait, parts) = (wait.filter(|_| !dry_run), transaction.parts.clone());
         let set = set_of(&transaction.source).map(str::to_owned);
@@ -118,7 +130,7 @@ impl Transactions {
             })
         };
         let members = self.cluster.status_handle.last_members();
-        let zones = results.iter().map(|(origin, applied)| Edited::new(origin, applied, dry_run, &members));
+        let zones = results.iter().map(|(origin, applied)| Edited::new(origin, applied, dry_run, Some(&members)));
         let mut outcome = ChangedSet::new(zones.collect(), set, dry_run);
         saves.report(self, &mut outcome.zones).await?;
         warnings.extend(found.into_iter().chain(observed));

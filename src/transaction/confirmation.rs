@@ -25,7 +25,7 @@ const DOWN: HeaderName = HeaderName::from_static("x-grapevine-down");
 const AT_ONCE: usize = 128;
 
 /// The wait of a command without such an option, so that the next command can go to any node. It does not affect the exit code.
-pub(crate) const ALL_MEMBERS: Option<Wait> = Some(Wait { level: WaitFor::All, timeout: Duration::from_secs(3) });
+pub(crate) const ALL_MEMBERS: Wait = Wait { level: WaitFor::All, timeout: Duration::from_secs(3) };
 
 /// The members that have and have not confirmed a change. It is empty if the client did not wait.
 ///

@@ -26,6 +26,8 @@ pub enum WarningCode {
     SuspiciousRecord,
     /// A part of the request was skipped, or was read in another way.
     IgnoredInput,
+    /// An edit of records was applied to the configuration that has replaced them.
+    Translated,
     /// Something is stored, but has no effect.
     NoEffect,
     /// Something is stored, but another rule decides for some clients.

@@ -4,6 +4,7 @@
 //! ```text
 //! commit        the steps, in their order
 //! plan          permissions, secrets and implied parts; `policy_guard` and `scoped_deployment` need the disk or the node
+//! old_forms     edits of records whose content has moved into tables
 //! confirmation  the wait for other members; `saves` covers their zone files, and `expected` a serial that a client has seen
 //! validator     the interface for the warnings of features
 //! outcome       the result, with its `diagnostic`s and `messages`
@@ -15,6 +16,7 @@ mod confirmation;
 mod diagnostic;
 mod expected;
 mod messages;
+mod old_forms;
 mod options;
 mod outcome;
 mod plan;
@@ -24,11 +26,12 @@ mod scoped_deployment;
 mod secrets;
 mod validator;
 
-pub(crate) use commit::{CommitOptions, Transactions};
+pub(crate) use commit::{CommitOptions, PartsOrigin, Transactions};
 pub(crate) use confirmation::ALL_MEMBERS;
 pub use confirmation::Confirmation;
 pub use diagnostic::{Diagnostic, WarningCode};
 pub(crate) use messages::pauses_message;
+pub(crate) use old_forms::IMPORTED_ZONE;
 pub(crate) use options::{CHANGES_PATH, ChangeOptions, MAX_WAIT, authored, parse_wait};
 pub use outcome::{ChangedSet, Edited};
 pub(crate) use outcome::{EditedResponse, respond};

@@ -57,12 +57,14 @@ impl ChangedSet {
         }
     }
 
-    /// The outcome for one of its zones, with all warnings. It must be no change set, which can have no zone.
+    /// The outcome for the zone that a request has named, with all warnings.
     pub(crate) fn into_zone(mut self, origin: &Name) -> Edited {
         let position = self.zones.iter().position(|zone| zone.origin == *origin);
-        let mut edited = self.zones.remove(position.unwrap_or(0));
+        let position = position.or((!self.zones.is_empty()).then_some(0));
+        let unchanged = || Edited::new(origin, &Applied::default(), self.dry_run, None);
+        let mut edited = position.map_or_else(unchanged, |position| self.zones.remove(position));
         edited.warn(self.zones.into_iter().flat_map(|zone| zone.diagnostics).chain(self.diagnostics));
-        edited
+        Edited { origin: origin.clone(), changed: self.changed, ..edited }
     }
 
     /// Whether everything that the client waited for has happened.
@@ -128,10 +130,10 @@ fn yes() -> bool {
 }
 
 impl Edited {
-    pub(super) fn new(origin: &Name, applied: &Applied, dry_run: bool, members: &NodeStatus) -> Edited {
+    pub(super) fn new(origin: &Name, applied: &Applied, dry_run: bool, members: Option<&NodeStatus>) -> Edited {
         let none = Detail::default();
         let detail = applied.detail.as_deref().unwrap_or(&none);
-        let members = Confirmation::of(detail, members);
+        let members = members.and_then(|members| Confirmation::of(detail, members));
         Edited {
             origin: origin.clone(),
             serial: served_serial(applied.serial),

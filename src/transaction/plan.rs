@@ -1,8 +1,9 @@
-//! Plans a transaction without I/O: checks the caller's permissions, encrypts secrets, and adds the parts that others imply.
+//! Plans a transaction without I/O: checks the caller's permissions, translates old forms, encrypts secrets, and adds
+//! the parts that others imply.
 
 use axum::http::StatusCode;
 
-use super::commit::{Transactions, is_single_deployment};
+use super::commit::{PartsOrigin, Transactions, is_single_deployment};
 use super::diagnostic::{Diagnostic, WarningCode};
 use crate::admin::{ApiError, Caller, Needs};
 use crate::blocking::{BlockingChange, is_generated, list_of, zone_of_removed};
@@ -16,13 +17,16 @@ impl Transactions {
         &self,
         caller: &Caller,
         transaction: &mut Transaction,
-        is_undo: bool,
+        origin: PartsOrigin,
     ) -> Result<Vec<Diagnostic>, ApiError> {
         let (is_single, mut warnings) = (is_single_deployment(transaction), Vec::new());
+        if origin != PartsOrigin::Undo {
+            transaction.parts.iter_mut().try_for_each(|part| self.authorise(caller, part, is_single))?;
+        }
+        if origin == PartsOrigin::Request {
+            warnings = self.translate(caller, transaction)?;
+        }
         for part in &mut transaction.parts {
-            if !is_undo {
-                self.authorise(caller, part, is_single)?;
-            }
             let zone = part.zone();
             let readable = match part {
                 Part::Records { changes, .. } => self.urls.seal_urls(&zone, changes),

@@ -8,6 +8,7 @@ use futures_util::future::{BoxFuture, join_all};
 
 use super::commit::Transactions;
 use super::diagnostic::Diagnostic;
+use crate::admin::Caller;
 use crate::cluster_state::ClusterSnapshot;
 use crate::node::{Applied, Declare, Part};
 use crate::zone::{Change, Name, Record, Zone, ZoneSet};
@@ -63,16 +64,17 @@ impl Transactions {
         self.validators.get_or_init(|| validators);
     }
 
+    /// The warnings about a zone that the approval of its missing file has deleted.
+    pub(crate) fn deletion_warnings(&self, caller: &Caller, zone: Name) -> Vec<String> {
+        let warnings = self.warnings(&self.effect(&[Part::Delete(zone)], &[], false));
+        warnings.into_iter().filter(|warning| warning.audience.includes(caller)).map(|warning| warning.text).collect()
+    }
+
     fn validators(&self) -> impl Iterator<Item = Arc<dyn Validator>> {
         self.validators.get().into_iter().flatten().filter_map(Weak::upgrade)
     }
 
-    pub(super) fn effect<'a>(
-        &self,
-        parts: &'a [Part],
-        results: &'a [(Name, Applied)],
-        dry_run: bool,
-    ) -> Effect<'a> {
+    pub(super) fn effect<'a>(&self, parts: &'a [Part], results: &'a [(Name, Applied)], dry_run: bool) -> Effect<'a> {
         let mut zones = ClusterSnapshot::clone(&self.cluster.zones.load());
         let changes = |applied: &'a Applied| applied.detail.as_deref().map_or(&[][..], |detail| &detail.changes);
         if dry_run {

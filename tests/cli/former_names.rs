@@ -1,4 +1,4 @@
-//! The command names of earlier releases keep working, and only `--help` lists them.
+//! The command names of earlier releases keep working, and the help hides them.
 
 use crate::bench::{Bench, zone};
 
@@ -16,34 +16,25 @@ fn entries(help: &str) -> Vec<(&str, &str)> {
     entries.filter(|(name, _)| !["", "help"].contains(name)).map(|(name, about)| (name, about.trim())).collect()
 }
 
-/// Each former name with its current one.
-fn former_names(bench: &Bench) -> Vec<(String, String)> {
-    let (mut names, mut open) = (Vec::new(), vec![String::new()]);
-    while let Some(noun) = open.pop() {
-        for (name, about) in entries(&output(bench, &format!("{noun} --help"))) {
-            let path = format!("{noun} {name}").trim().to_owned();
-            if let Some(current) = about.strip_prefix("Former name of ") {
-                names.push((path.clone(), current.trim_matches('`').to_owned()));
-            }
-            open.push(path);
-        }
-    }
-    names
+/// Each former name with its current one, from the command reference.
+fn former_names() -> Vec<(&'static str, &'static str)> {
+    let rows = include_str!("../../docs/reference/commands.md").lines().skip_while(|line| *line != "## Former names");
+    rows.filter_map(|line| line.strip_prefix("| `")?.strip_suffix("` |")?.split_once("` | `")).collect()
 }
 
 #[test]
-fn each_former_name_has_the_help_of_its_current_name_and_is_hidden_from_the_short_help() {
+fn each_former_name_has_the_help_of_its_current_name_and_is_hidden_from_the_help() {
     let bench = Bench::new();
-    let names = former_names(&bench);
-    assert!(names.contains(&("person certificate".to_owned(), "ca show".to_owned())), "{names:?}");
+    let names = former_names();
+    assert!(names.contains(&("person certificate", "ca show")), "{names:?}");
     for (former, current) in &names {
         let (noun, name) = former.rsplit_once(' ').unwrap_or(("", former));
         assert_eq!(output(&bench, &format!("{former} -h")), output(&bench, &format!("{current} -h")), "{former}");
         let help = output(&bench, &format!("help {current}"));
         assert_eq!(output(&bench, &format!("help {former}")), help, "{former}");
         assert_eq!(output(&bench, &format!("{noun} help {name}")), help, "{former}");
-        let short = output(&bench, &format!("{noun} -h"));
-        assert!(entries(&short).iter().all(|(listed, _)| *listed != name), "{former}: {short}");
+        let listing = output(&bench, &format!("{noun} --help"));
+        assert!(entries(&listing).iter().all(|(listed, _)| *listed != name), "{former}: {listing}");
     }
 }
 
@@ -61,8 +52,8 @@ fn manual_pages_exist_only_for_current_names() {
     let bench = Bench::new();
     output(&bench, "man pages");
     let has_page = |name: &str| bench.path(&format!("pages/grapevine-{}.1", name.replace(' ', "-"))).exists();
-    for (former, current) in former_names(&bench) {
-        assert!(has_page(&current) && !has_page(&former), "`{former}` is now `{current}`");
+    for (former, current) in former_names() {
+        assert!(has_page(current) && !has_page(former), "`{former}` is now `{current}`");
     }
 }
 

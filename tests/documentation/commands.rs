@@ -1,4 +1,4 @@
-//! The command reference lists every command and former name, and says correctly which commands have `--json` and `--server`.
+//! The command reference lists every command, and says correctly which commands have `--json` and `--server`.
 
 use std::collections::BTreeMap;
 use std::process::Command;
@@ -12,16 +12,11 @@ struct Options {
     has_server: bool,
 }
 
-/// The commands and the former names, as `--help` or the page has them.
-#[derive(Default)]
-struct Reference {
-    commands: BTreeMap<String, Options>,
-    /// The current name for each former one.
-    former: BTreeMap<String, String>,
-}
+/// The commands, as `--help` or the page has them.
+type Reference = BTreeMap<String, Options>;
 
 /// Collects the command `path` and its subcommands from `--help`. A noun, such as `zone`, is no command.
-fn collect(path: &[&str], is_current: bool, into: &mut Reference) {
+fn collect(path: &[&str], into: &mut Reference) {
     let mut program = Command::new(env!("CARGO_BIN_EXE_grapevine"));
     let help = program.args(path).arg("--help").env("COLUMNS", "4000").output().expect("it runs").stdout;
     let help = String::from_utf8(help).expect("UTF-8");
@@ -30,21 +25,16 @@ fn collect(path: &[&str], is_current: bool, into: &mut Reference) {
     };
     let listed = help.lines().skip_while(|line| *line != "Commands:").skip(1).take_while(|line| *line != "Options:");
     let named = listed.filter_map(|line| line.strip_prefix("  ")?.split_once(' '));
-    for (name, about) in named.filter(|(name, _)| !["", "help"].contains(name)) {
-        let path = [path, &[name]].concat();
-        let current = about.trim().strip_prefix("Former name of ");
-        into.former.extend(current.map(|current| (path.join(" "), current.trim_matches('`').to_owned())));
-        collect(&path, is_current && current.is_none(), into);
+    for (name, _) in named.filter(|(name, _)| !["", "help"].contains(name)) {
+        collect(&[path, &[name]].concat(), into);
     }
-    if is_current {
-        let options = Options { has_json: has("--json"), has_server: has("--server") };
-        let mut usage = help.lines().skip_while(|line| !line.starts_with("Usage:"));
-        if !help.lines().any(|line| line == "Commands:") {
-            into.commands.insert(path.join(" "), options);
-        } else if !usage.next().expect("a usage line").ends_with("<COMMAND>") {
-            let list = format!("{} list", path.join(" "));
-            assert_eq!(into.commands.get(&list), Some(&options), "a noun that runs without a verb means `{list}`");
-        }
+    let options = Options { has_json: has("--json"), has_server: has("--server") };
+    let mut usage = help.lines().skip_while(|line| !line.starts_with("Usage:"));
+    if !help.lines().any(|line| line == "Commands:") {
+        into.insert(path.join(" "), options);
+    } else if !usage.next().expect("a usage line").ends_with("<COMMAND>") {
+        let list = format!("{} list", path.join(" "));
+        assert_eq!(into.get(&list), Some(&options), "a noun that runs without a verb means `{list}`");
     }
 }
 
@@ -63,21 +53,13 @@ fn documented() -> Reference {
             Options { has_json: json.contains('✓'), has_server: server.contains('✓') },
         ))
     };
-    let former_row = |line: &str| {
-        let (former, current) = line.strip_prefix("| `")?.strip_suffix("` |")?.split_once("` | `")?;
-        Some((former.to_owned(), current.to_owned()))
-    };
-    let former = page.lines().skip_while(|line| *line != "## Former names").filter_map(former_row).collect();
-    Reference { commands: page.lines().filter_map(row).collect(), former }
+    page.lines().filter_map(row).collect()
 }
 
 #[test]
-fn the_command_reference_has_every_command_with_its_output_options_and_every_former_name() {
+fn the_command_reference_has_every_command_with_its_output_options() {
     let (mut actual, documented) = (Reference::default(), documented());
-    collect(&[], true, &mut actual);
-    assert_eq!(documented.former, actual.former, "former names: the page (left) and the program (right)");
-    assert!(actual.former.contains_key("members forget"), "former names were not found: {:?}", actual.former);
-    let (actual, documented) = (actual.commands, documented.commands);
+    collect(&[], &mut actual);
     for command in actual.keys().chain(documented.keys()) {
         assert_eq!(
             documented.get(command),

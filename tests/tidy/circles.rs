@@ -32,13 +32,30 @@ pub(crate) fn large_circles<'s>(files: &'s [FileNames<'s>], crates: &[&'s str]) 
             (file.path, found.filter(|found| *found != file.path).collect())
         })
         .collect();
-    let reached: BTreeMap<&str, BTreeSet<&str>> =
-        needs.keys().map(|file| (*file, reached_from(file, &needs))).collect();
-    let circle = |file: &&str| -> Vec<&str> {
-        reached[file].iter().copied().filter(|other| reached[other].contains(file)).collect()
-    };
-    let circles: BTreeSet<Vec<&str>> = needs.keys().map(circle).filter(|files| files.len() > MOST).collect();
-    circles.into_iter().collect()
+    BTreeSet::from_iter(circles(&needs).filter(|files| files.len() > MOST)).into_iter().collect()
+}
+
+/// The features that need each other in a circle. Each group has their names in order.
+pub(crate) fn feature_circles<'s>(files: &[FileNames<'s>]) -> BTreeSet<Vec<&'s str>> {
+    let mut needs = BTreeMap::<&str, BTreeSet<&str>>::new();
+    for file in files {
+        let Some((feature, _)) = file.path.strip_prefix("src/features/").and_then(|path| path.split_once('/')) else {
+            continue;
+        };
+        let named =
+            file.names.iter().filter_map(|(name, _)| name.strip_prefix("crate::features::")?.split("::").next());
+        for other in named.filter(|other| *other != feature) {
+            needs.entry(other).or_default();
+            needs.entry(feature).or_default().insert(other);
+        }
+    }
+    circles(&needs).filter(|features| features.len() > 1).collect()
+}
+
+/// For each key, the keys that it needs and that need it.
+fn circles<'s>(needs: &BTreeMap<&'s str, BTreeSet<&'s str>>) -> impl Iterator<Item = Vec<&'s str>> {
+    let reached = BTreeMap::from_iter(needs.keys().map(|key| (*key, reached_from(key, needs))));
+    needs.keys().map(move |key| reached[key].iter().copied().filter(|other| reached[other].contains(key)).collect())
 }
 
 /// The module of a file: `src/core/zone/mod.rs` is `zone` in `src/core/`.
@@ -104,4 +121,16 @@ fn a_circle_is_found_also_through_names_that_a_module_passes_on() {
     let found = large_circles(&files, &["src/core/"]);
     assert_eq!(found, [["src/core/a/one.rs", "src/core/a/three.rs", "src/core/a/two.rs", "src/core/four.rs"]]);
     assert!(large_circles(&files[..3], &["src/core/"]).is_empty());
+}
+
+#[test]
+fn features_may_not_need_each_other_even_through_different_files() {
+    let file = |path, name| FileNames { path, names: vec![(name, false)] };
+    let files = [
+        file("src/features/zones/records.rs", "crate::features::views::ViewsFeature"),
+        file("src/features/views/state.rs", "crate::features::local::names"),
+        file("src/features/local/commands.rs", "crate::features::zones::compose"),
+    ];
+    assert_eq!(feature_circles(&files), BTreeSet::from([vec!["local", "views", "zones"]]));
+    assert!(feature_circles(&files[..2]).is_empty());
 }

@@ -245,7 +245,15 @@ fn check(sources: &[Source]) -> Vec<Complaint> {
         let names = used.flat_map(|(paths, offers)| paths.iter().map(move |(_, path)| (&**path, offers))).collect();
         FileNames { path: &source.path, names }
     });
-    for circle in circles::large_circles(&files.collect::<Vec<_>>(), &CRATES) {
+    let files = Vec::from_iter(files);
+    for circle in circles::feature_circles(&files) {
+        let advice = format!(
+            "the features {} need each other: register a validator, or move the shared part below them",
+            circle.join(", ")
+        );
+        complaints.push(Complaint { file: format!("src/features/{}/mod.rs", circle[0]), line: 1, advice });
+    }
+    for circle in circles::large_circles(&files, &CRATES) {
         let (first, others) = (circle[0], circle[1..].join(", "));
         let advice = format!("needs {others}, and they need it: move what several of them need to a file of its own");
         complaints.push(Complaint { file: first.to_owned(), line: 1, advice });

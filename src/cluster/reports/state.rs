@@ -16,23 +16,12 @@ use crate::cluster::status::{Process, Status};
 use crate::cluster::tasks::Tasks;
 use crate::metrics::Metrics;
 use crate::report::{NodeDetails, NodeReport};
-use crate::zone::Name;
 
 /// A feature that adds to this node's report or to the status of the cluster.
 pub(crate) trait ReportSource: Send + Sync {
     fn report(&self, report: &mut NodeReport, details: &mut NodeDetails);
-    fn notices(&self, status: &Status, facts: &ClusterFacts, notices: &mut Notices);
+    fn notices(&self, status: &Status, facts: &ClusterFacts, notices: &mut Vec<Notice>);
     fn gauges(&self, caller: &Caller) -> Vec<Gauge>;
-}
-
-/// The problems that `status` shows, each with its remedy.
-#[derive(Default)]
-pub(crate) struct Notices {
-    pub(crate) public: Vec<Notice>,
-    /// Callers without the scope `read` see only their number.
-    pub(crate) restricted: Vec<Notice>,
-    /// Callers who may not read the zone see only their number.
-    pub(crate) of_zones: Vec<(Name, Notice)>,
 }
 
 /// This node's report, and its observations of the members.
@@ -82,9 +71,10 @@ impl Reports {
     }
 
     /// The notices of all features.
-    pub(crate) fn notices(&self, status: &Status, facts: &ClusterFacts) -> Notices {
-        let mut notices = Notices::default();
+    pub(crate) fn notices(&self, status: &Status, facts: &ClusterFacts) -> Vec<Notice> {
+        let mut notices = Vec::new();
         self.sources().for_each(|source| source.notices(status, facts, &mut notices));
+        notices.sort_by_key(|notice| notice.audience);
         notices
     }
 }

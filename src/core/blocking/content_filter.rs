@@ -1,6 +1,8 @@
 //! Content filters: safe search and blocked services. Each is a subscription to a file of AdGuard's Hostlists Registry,
 //! so it has the groups, schedules, history and downloads of any other list. Its source identifies it.
 
+use crate::blocking::list_of;
+use crate::zone::Name;
 use std::collections::{HashMap, HashSet};
 
 use super::change::BlockingChange;
@@ -49,9 +51,9 @@ impl ListDraft {
     }
 }
 
-/// Whether a text has the zone of a group's filter. Its name reveals the configuration.
-pub fn mentions_group_filter(text: &str) -> bool {
-    text.split(' ').any(|word| word.contains(FOR_GROUP) && word.contains(".list."))
+/// Whether a zone is that of a group's filter. Its name reveals the configuration.
+pub fn is_group_filter(origin: &Name) -> bool {
+    list_of(origin).is_some_and(|list| list.contains(FOR_GROUP))
 }
 
 /// The service that the source of a list selects.

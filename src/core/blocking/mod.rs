@@ -58,8 +58,7 @@ pub use client_rules::{ClientRules, PolicyZone, RulesOfGroup};
 pub(crate) use compiled::CompiledRules;
 pub use config::{Blocking, BlockingReader, Blocklist, ClientGroup, ListPurpose, NamedDevice, pause_text};
 pub use content_filter::{
-    FILTER_SOURCE, ListDraft, REWRITING_FILTERS, SERVICES_FILE, WantedFilter, filter_of, mentions_group_filter,
-    service_of,
+    FILTER_SOURCE, ListDraft, REWRITING_FILTERS, SERVICES_FILE, WantedFilter, filter_of, is_group_filter, service_of,
 };
 pub use device_rule::{DeviceRule, device_rules};
 pub use device_rule_index::DeviceRuleIndex;

@@ -287,7 +287,12 @@ fn the_only_client_of_a_group_moves_to_another_and_leaves_it_empty() {
     let mut decided = Decisions::default();
     decided.make(group("kids", &["192.0.2.17"]));
     let clients = GroupClients::But { add: Vec::from_iter(GroupMember::read("192.0.2.17")), remove: Vec::new() };
-    let said = decided.make(BlockingChange::SetGroup { name: "adults".to_owned(), clients, exempt: None, moves_clients: true });
+    let said = decided.make(BlockingChange::SetGroup {
+        name: "adults".to_owned(),
+        clients,
+        exempt: None,
+        moves_clients: true,
+    });
     assert_eq!(said, "group adults is new and has 1 client\n192.0.2.17 has left the group kids\n");
     let count = |group| decided.snapshot().state().blocking().group(group).map(|it| it.clients.len());
     assert_eq!([count("kids"), count("adults")], [Some(0), Some(1)]);

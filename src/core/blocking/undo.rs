@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::config::{Blocking, Blocklist};
 use crate::cluster_state::ClusterState;
-use crate::tables::{Author, IgnoredRecord, PolicyRecord, RowChange, RowDelta, RowId, TableDraft, TableError};
+use crate::tables::{Author, IgnoredRecord, PolicyRecord, RowChange, RowDelta, RowId, TableDraft, TableError, Tables};
 use crate::zone::{Change, Zone};
 
 /// An undo, as far as it concerns blocking.
@@ -33,9 +33,19 @@ impl ClusterState {
 
     /// The blocking configuration after these changes of rows and of records of the zone `rpz`.
     pub fn blocking_after(&self, rows: &[RowChange], records: &[Change]) -> Result<Blocking, TableError> {
+        Ok(Blocking::new(self.reader.records.rows_after(records, &self.tables_after(rows)?)))
+    }
+
+    /// The tables after these changes.
+    pub fn tables_after(&self, rows: &[RowChange]) -> Result<Tables, TableError> {
         let mut draft = TableDraft::new(self.tables().clone(), Author::default());
         rows.iter().try_for_each(|row| draft.change(row).map(drop))?;
-        Ok(Blocking::new(self.reader.records.rows_after(records, draft.tables())))
+        Ok(draft.tables().clone())
+    }
+
+    /// Whether only its table defines a row of the blocking configuration, and no record in the zone `rpz`.
+    pub fn is_only_in_table(&self, id: &RowId) -> bool {
+        self.tables().has_key(id) && !self.blocking().rows.recorded.contains(id)
     }
 }
 

@@ -31,7 +31,7 @@ impl KeySealer {
     }
 
     /// The encrypted form of a URL with a secret. `None` if it has none.
-    pub(crate) fn seal_url(&self, url: &str) -> Option<String> {
+    pub fn seal_url(&self, url: &str) -> Option<String> {
         let shown = without_secrets(url);
         let in_record = shown.replace(HIDDEN, HIDDEN_IN_RECORDS);
         let seal = || Some(format!("{in_record}{SEAL_MARK}{}", self.seal_text(&format!("{PURPOSE}{url}"))?));

@@ -126,9 +126,10 @@ impl LeftOuts {
     /// Adds a statement, unless it is imported elsewhere or needs no counterpart.
     pub(super) fn add_statement(&mut self, statement: &Statement, zone: Option<&Name>) {
         let name = statement.name();
+        let is_default = name == "recursion" && matches!(statement.word(1), Some("no" | "false" | "0"));
         if let Some((key, values)) = setting(statement) {
             self.add(&statement.place, name, zone, LeftOutReason::Setting { key, values });
-        } else if !HANDLED.contains(&name) {
+        } else if !HANDLED.contains(&name) && !is_default {
             self.add(&statement.place, name, zone, LeftOutReason::Unsupported);
         }
     }

@@ -284,7 +284,7 @@ pub struct Detail {
 }
 
 /// The result of a command: the zone as it is now on this node's disk.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Applied {
     /// The zone's serial, 64 bits.
     pub serial: u64,

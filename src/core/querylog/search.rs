@@ -161,6 +161,15 @@ fn wanted_names(names: &[u8], wanted: &WantedNames) -> Option<Among> {
         WantedNames::Below(name) => name.as_wire(),
         WantedNames::With(text) => text,
     };
+    if let (WantedNames::With(_), Ok(word)) = (wanted, str::from_utf8(text))
+        && !word.is_ascii()
+    {
+        // Punycode has no substrings, so the labels are decoded.
+        let decoded =
+            |label: &[u8]| idna::punycode::decode_to_string(str::from_utf8(label.strip_prefix(b"xn--")?).ok()?);
+        Finder::new(b"xn--").find(names)?;
+        return Among::new(each_name(names).map(|name| labels(name).filter_map(decoded).any(|it| it.contains(word))));
+    }
     let finder = Finder::new(text);
     // Most blocks do not have a rare name at all, which is seen much faster than its names one by one.
     finder.find(names)?;

@@ -111,7 +111,7 @@ impl WorkingCopy {
             _ => {}
         }
         if matches!(file.state, FileState::Asked { decides: true, .. }) {
-            effects.push(FileEffect::Reply(Ok("the zone is deleted on every node".to_owned())));
+            effects.push(FileEffect::Reply(Ok("the zone is deleted".to_owned())));
         }
         effects
     }

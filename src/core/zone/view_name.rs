@@ -33,14 +33,6 @@ impl ViewName {
     pub fn as_str(&self) -> &str {
         &self.0
     }
-
-    /// Whether a message may contain a qualified name.
-    pub fn is_mentioned_in(message: &str) -> bool {
-        message.split('@').skip(1).zip(message.split('@')).any(|(after, before)| {
-            !before.ends_with(char::is_alphanumeric)
-                && after.split_once('.').is_some_and(|(it, _)| is_valid(it.as_bytes()))
-        })
-    }
 }
 
 impl FromStr for ViewName {

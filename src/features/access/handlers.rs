@@ -89,7 +89,7 @@ pub(crate) async fn add_keys(
         keys.push(TsigKey::generate(name, algorithm.transpose()?, random()));
     }
     let added = keys.iter().map(SharedKey::from).collect();
-    Ok((shared.transactions.commit_config(&caller, EntryChange::AddKeys(keys), ALL_MEMBERS).await?, Json(added)))
+    Ok((shared.transactions.commit_config(&caller, EntryChange::AddKeys(keys), Some(ALL_MEMBERS)).await?, Json(added)))
 }
 
 pub(crate) const REMOVE_TSIG_KEY: ApiRequest<Name, ()> = post_body("/v1/tsig/remove", "Remove a TSIG key");
@@ -119,7 +119,7 @@ pub(crate) async fn add_rule(
     body: Bytes,
 ) -> Result<(Confirmation, Json<AddedRule>), ApiError> {
     let rule = parse_rule(&read::<String>(&body)?)?;
-    let members = shared.transactions.commit_config(&caller, EntryChange::add_rule(&rule), ALL_MEMBERS).await?;
+    let members = shared.transactions.commit_config(&caller, EntryChange::add_rule(&rule), Some(ALL_MEMBERS)).await?;
     let key = rule.key().filter(|name| shared.cluster.decisions().key(name).is_none());
     let zones = shared.cluster.zones.load();
     let exists = |zone: &Name| zones.get(zone).is_some();

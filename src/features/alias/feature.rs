@@ -10,7 +10,7 @@ use super::jobs::{AliasCleanupJob, AliasJob};
 use super::state::AliasFeature;
 use super::target::TargetResolver;
 use crate::admin::Caller;
-use crate::cluster::{ClusterFacts, Gauge, Notices, Parts, Problem, Status, Tasks};
+use crate::cluster::{ClusterFacts, Gauge, Notice, Parts, Problem, Status, Tasks};
 use crate::config::Config;
 use crate::features::Feature;
 use crate::transaction::{Effect, Observed};
@@ -35,8 +35,8 @@ impl Feature for AliasFeature {
         Some(Box::pin(join_all(edits.map(|edit| self.await_aliases(edit, limit))).map(|all| all.concat())))
     }
 
-    fn notices(&self, _: &Status, _: &ClusterFacts, notices: &mut Notices) {
-        notices.public.extend(Problem::Zones.says_all(self.alias_notices(true)));
-        notices.restricted.extend(Problem::Zones.says_all(self.alias_notices(false)));
+    fn notices(&self, _: &Status, _: &ClusterFacts, notices: &mut Vec<Notice>) {
+        notices.extend(Problem::Zones.says_all(self.alias_notices(true)));
+        notices.extend(Problem::Zones.says_all(self.alias_notices(false)).map(Notice::restricted));
     }
 }

@@ -11,7 +11,7 @@ use crate::admin::Needs::{Admin, Editor, PolicyEditor, PolicyReader, Reader};
 use crate::admin::routes::{ApiRoute, on};
 use crate::admin::{ConsoleFile, console_file};
 use crate::cli::{CommandSpec, HelpGroup};
-use crate::cluster::{ClusterFacts, Notices, Parts, Reports, Responders, Status, Tasks};
+use crate::cluster::{ClusterFacts, Notice, Parts, Reports, Responders, Status, Tasks};
 use crate::config::Config;
 use crate::features::Feature;
 use crate::inquiry::ListStates;
@@ -104,7 +104,7 @@ impl Feature for BlockingFeature {
         details.lists.clone_from(&self.lists.borrow());
     }
 
-    fn notices(&self, _: &Status, facts: &ClusterFacts, notices: &mut Notices) {
-        notices.restricted.extend(self.failing_lists(facts));
+    fn notices(&self, _: &Status, facts: &ClusterFacts, notices: &mut Vec<Notice>) {
+        notices.extend(self.failing_lists(facts).into_iter().map(Notice::restricted));
     }
 }

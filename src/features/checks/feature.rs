@@ -13,7 +13,7 @@ use crate::admin::routes::{ApiRoute, on};
 use crate::admin::{Caller, ConsoleFile, console_file};
 use crate::checks::ProbeNetworks;
 use crate::cli::{CommandSpec, HelpGroup};
-use crate::cluster::{ClusterFacts, Gauge, Notices, Parts, Responders, Status, Tasks};
+use crate::cluster::{ClusterFacts, Gauge, Notice, Parts, Responders, Status, Tasks};
 use crate::config::Config;
 use crate::features::Feature;
 use crate::report::{NodeDetails, NodeReport};
@@ -70,7 +70,7 @@ impl Feature for ChecksFeature {
         effect.edits.iter().filter(|edit| edit.zone.has_checks()).flat_map(unprobed).collect()
     }
 
-    fn notices(&self, status: &Status, _: &ClusterFacts, notices: &mut Notices) {
+    fn notices(&self, status: &Status, _: &ClusterFacts, notices: &mut Vec<Notice>) {
         self.add_problems(&status.node_status, notices);
     }
 

@@ -7,7 +7,7 @@ use super::report::{AddressHealth, CheckReport, CheckedAddress};
 use super::state::ChecksFeature;
 use crate::admin::Caller;
 use crate::checks::Probers;
-use crate::cluster::{Gauge, Notice, Notices, Problem};
+use crate::cluster::{Audience, Gauge, Notice, Problem};
 use crate::node::NodeStatus;
 use crate::text::{plural, span};
 use crate::zone::{Name, Record, RecordType, Zone};
@@ -17,7 +17,7 @@ const MAX_NOTICES: usize = 20;
 
 impl ChecksFeature {
     /// Adds the problems of all checks.
-    pub(super) fn add_problems(&self, status: &NodeStatus, notices: &mut Notices) {
+    pub(super) fn add_problems(&self, status: &NodeStatus, notices: &mut Vec<Notice>) {
         let checks = self.reports(&Caller::default(), |_| true);
         let cut_off = self.monitor().is_cut_off().then(|| {
             "health checks find no address dead, because this node reaches neither another member nor a checked server; \
@@ -27,13 +27,13 @@ impl ChecksFeature {
         let no_quorum = (!checks.is_empty() && Probers::of(status).lacks_quorum()).then(|| {
             "health checks find no address dead while a member of the previous release is down; start it, or remove it".to_owned()
         });
-        notices.public.extend(Problem::Checks.says_all(cut_off.into_iter().chain(no_quorum)));
+        notices.extend(Problem::Checks.says_all(cut_off.into_iter().chain(no_quorum)));
         let (public, hidden) = self.split_by_reader(checks, &Caller::public_reader());
-        notices.public.extend(problems(&public, status.at_ms));
+        notices.extend(problems(&public, status.at_ms));
         for of_zone in hidden.chunk_by(|one, other| one.zone == other.zone) {
-            notices
-                .of_zones
-                .extend(problems(of_zone, status.at_ms).into_iter().map(|it| (of_zone[0].zone.clone(), it)));
+            let for_readers =
+                |notice| Notice { subject: Some(of_zone[0].zone.clone()), audience: Audience::Zone, ..notice };
+            notices.extend(problems(of_zone, status.at_ms).into_iter().map(for_readers));
         }
     }
 

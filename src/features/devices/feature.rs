@@ -11,7 +11,7 @@ use crate::admin::Needs::{PolicyEditor, QueryReader};
 use crate::admin::routes::{ApiRoute, on};
 use crate::blocking::GroupMember;
 use crate::cli::{CommandSpec, HelpGroup};
-use crate::cluster::{ClusterFacts, Notices, Parts, Problem, Responders, Status, Tasks};
+use crate::cluster::{ClusterFacts, Notice, Parts, Problem, Responders, Status, Tasks};
 use crate::config::Config;
 use crate::devices::DeviceIndex;
 use crate::features::Feature;
@@ -49,12 +49,12 @@ impl Feature for DevicesFeature {
         tasks.spawn(sharing.run(tasks.stop()));
     }
 
-    fn notices(&self, _: &Status, _: &ClusterFacts, notices: &mut Notices) {
+    fn notices(&self, _: &Status, _: &ClusterFacts, notices: &mut Vec<Notice>) {
         let zones = self.cluster.zones.load();
         let is_missing = |it: &GroupMember| matches!(it, GroupMember::Device(name) if zones.state().blocking().device(name).is_none());
         if self.unlogged.borrow().iter().any(is_missing) {
             let text = "queries.ignore-clients has a name that no device has; see `grapevine device list`";
-            notices.public.push(Problem::Devices.says(text.to_owned()));
+            notices.push(Problem::Devices.says(text.to_owned()));
         }
     }
 

@@ -8,7 +8,7 @@ use super::{commands, handlers, nesting, signed_zones};
 use crate::admin::Needs::{Admin, Reader};
 use crate::admin::routes::{ApiRoute, on};
 use crate::cli::{CommandSpec, HelpGroup};
-use crate::cluster::{ClusterFacts, Notices, Parts, Status, Tasks};
+use crate::cluster::{ClusterFacts, Notice, Parts, Status, Tasks};
 use crate::config::Config;
 use crate::features::Feature;
 use crate::transaction::{Diagnostic, Effect};
@@ -36,8 +36,8 @@ impl Feature for DnssecFeature {
         effect.edits.iter().flat_map(|edit| self.of_change(edit)).collect()
     }
 
-    fn notices(&self, _: &Status, _: &ClusterFacts, notices: &mut Notices) {
-        notices.public.extend(self.late_renewals());
-        notices.public.extend(nesting::denied_zones(&self.served.0.load(), nesting::is_signed));
+    fn notices(&self, _: &Status, _: &ClusterFacts, notices: &mut Vec<Notice>) {
+        notices.extend(self.late_renewals());
+        notices.extend(nesting::denied_zones(&self.served.0.load(), nesting::is_signed));
     }
 }

@@ -6,6 +6,7 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use serde::Deserialize;
 
+use crate::blocking::policy_zone;
 use crate::cluster::{
     BlameReport, EditIndex, LogEntry, blocking, by, change_id, delta_lines, difference, edits_of, set_of, versions,
 };
@@ -147,6 +148,7 @@ pub(crate) const SHOW: ApiRequest<(), VersionReport> =
 
 pub(crate) async fn show(
     State(shared): Ctx,
+    caller: Caller,
     Path(origin): Path<String>,
     Query(query): Query<ShowQuery>,
 ) -> Result<Response, ApiError> {
@@ -159,23 +161,26 @@ pub(crate) async fn show(
             let text = origin.view().as_ref().map(view_comment).unwrap_or_default() + &lines.concat();
             Ok(serde_json::to_writer(
                 out,
-                &VersionReport { origin, serial: signed.soa().serial, records: lines.len(), text },
+                &VersionReport { origin, serial: signed.soa().serial, records: lines.len(), text, warning: None },
             )?)
         })
         .await;
     }
+    let has_rows = origin == policy_zone() && query.incarnation.is_none();
     let zone = match query.incarnation {
         Some(id) => incarnation(&shared, &origin, id).await?,
         None => versions(&shared.cluster, &origin, &[query.at]).await?.remove(0),
     };
+    let rows = if has_rows { shared.policy_lines_at(query.at, &caller).await? } else { Ok(Vec::new()) };
+    let (rows, warning) = rows.map_or_else(|warning| (Vec::new(), Some(warning)), |rows| (rows, None));
     let zones = shared.cluster.zones.load().zones().clone();
     streamed(JSON, move |out| {
         let current = zones.get(&origin).filter(|current| current.serial() == zone.serial());
         let comments = current.map(|current| alias_comments(current)).unwrap_or_default();
-        let text = String::from_utf8(render(&zone, None)).map_err(std::io::Error::other)? + &comments;
+        let text = String::from_utf8(render(&zone, None)).map_err(std::io::Error::other)? + &rows.concat() + &comments;
         Ok(serde_json::to_writer(
             out,
-            &VersionReport { origin, serial: zone.soa().serial, records: zone.written_count(), text },
+            &VersionReport { origin, serial: zone.soa().serial, records: zone.written_count(), text, warning },
         )?)
     })
     .await

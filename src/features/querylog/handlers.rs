@@ -409,14 +409,10 @@ enum FilterError {
 /// Parses a name filter: a single word matches as a substring.
 fn wanted_names(text: &str) -> Result<WantedNames, FilterError> {
     let text = text.trim();
-    let is_word = !text.contains(['.', '/', ':', '\\']);
-    if is_word && text.is_ascii() {
-        return Ok(WantedNames::With(text.to_ascii_lowercase().into_bytes()));
+    if !text.contains(['.', '/', ':', '\\']) {
+        return Ok(WantedNames::With(text.to_lowercase().into_bytes()));
     }
-    let name = asked_name(text).map_err(FilterError::Name)?;
-    // Punycode has no substrings, so an international word matches a whole label.
-    let label = name.labels().next().filter(|_| is_word).map(<[u8]>::to_vec);
-    Ok(label.map_or(WantedNames::Below(name), WantedNames::With))
+    asked_name(text).map(WantedNames::Below).map_err(FilterError::Name)
 }
 
 /// The members whose query logs cannot be requested.

@@ -11,7 +11,7 @@ use super::{commands, handlers};
 use crate::admin::Needs::{Admin, Reader};
 use crate::admin::routes::{ApiRoute, on};
 use crate::cli::CommandSpec;
-use crate::cluster::{ClusterFacts, Notices, Parts, Problem, Reports, Responders, ServedZones, Status, Tasks};
+use crate::cluster::{ClusterFacts, Notice, Parts, Problem, Reports, Responders, ServedZones, Status, Tasks};
 use crate::config::Config;
 use crate::features::Feature;
 use crate::host::unix_time;
@@ -70,13 +70,11 @@ impl Feature for SecondaryFeature {
         details.mirrors = self.own_failures();
     }
 
-    fn notices(&self, status: &Status, _: &ClusterFacts, notices: &mut Notices) {
+    fn notices(&self, status: &Status, _: &ClusterFacts, notices: &mut Vec<Notice>) {
         let now = unix_time();
-        notices.public.extend(Problem::Zones.says_all(mirror_notices(
-            &status.not_refreshed,
-            &self.cluster.zones.load(),
-            now,
-        )));
-        notices.restricted.extend(missing_keys(&self.settings.borrow(), &self.cluster.zones.load()));
+        notices.extend(Problem::Zones.says_all(mirror_notices(&status.not_refreshed, &self.cluster.zones.load(), now)));
+        notices.extend(
+            missing_keys(&self.settings.borrow(), &self.cluster.zones.load()).into_iter().map(Notice::restricted),
+        );
     }
 }

@@ -90,6 +90,9 @@ pub struct ChangedSetting {
     pub others: Vec<SettingOnNode>,
     /// The live members that have not reported their value yet.
     pub late: Vec<String>,
+    /// The members that are down or stopped.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub down: Vec<String>,
     /// Warnings for the client.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,
@@ -116,13 +119,8 @@ pub(crate) async fn change(State(shared): Ctx, caller: Caller, body: Bytes) -> R
     if request.dry_run {
         let CheckedSetting { change, losses, warning, .. } = shared.check_setting(wanted()?, true, &caller).await?;
         let warnings = losses.into_iter().chain(warning.map(|it| it.text)).collect();
-        return Ok(Json(ChangedSetting {
-            change,
-            used_by: Vec::new(),
-            others: Vec::new(),
-            late: Vec::new(),
-            warnings,
-        }));
+        let (used_by, others, late, down) = Default::default();
+        return Ok(Json(ChangedSetting { change, used_by, others, late, down, warnings }));
     }
     shared.change_setting(wanted, request.accept_loss, &caller).await.map(Json)
 }
@@ -316,7 +314,8 @@ impl SettingsFeature {
             let node_status = self.cluster.node_status().await;
             let SettingsOfNodes { nodes, silent } = self.settings_of_nodes(&node_status).await;
             let (used_by, others, warnings) = Default::default();
-            let mut spread = ChangedSetting { change: change.clone(), used_by, others, late: silent, warnings };
+            let down = node_status.missing().map(|member| member.name.clone()).collect();
+            let mut spread = ChangedSetting { change: change.clone(), used_by, others, late: silent, down, warnings };
             // A problem can still be that of the previous value, so it is final only at the deadline.
             let (mut has_problem, newest) = (false, self.value_of_cluster(&change.key));
             for (node, settings) in &nodes {

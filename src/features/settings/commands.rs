@@ -8,6 +8,7 @@ use crate::cli::{
     CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, ShowArgs, ago, ask, print, print_json, warn,
 };
 use crate::client::{ClientError, ControlClient};
+use crate::config::{is_setting, unknown_setting};
 use crate::encryption::without_secrets;
 use crate::host::wall_ms;
 use crate::settings::ClusterSetting;
@@ -119,6 +120,9 @@ pub(crate) fn run(args: &SettingsArgs) -> Result<Exit, CommandFailure> {
         Some(SettingsCommand::Show(args)) => {
             let SettingsReport { settings, silent } = args.control.ask(SETTINGS)?;
             let setting = args.select(settings, |setting| Some(&setting.key));
+            if setting.is_none() && !is_setting(&args.name) {
+                return Err(CommandFailure::say(Exit::No, unknown_setting(&args.name)));
+            }
             args.print("settings", setting, |setting| {
                 list(&SettingsReport { settings: vec![setting], silent }, wall_ms())
             })
@@ -250,12 +254,13 @@ fn exception(other: &SettingOnNode) -> String {
 }
 
 fn spread(made: &ChangedSetting) -> String {
-    let nodes = made.used_by.len() + made.others.len() + made.late.len();
+    let nodes = made.used_by.len() + made.others.len() + made.late.len() + made.down.len();
     let mut text = format!("{}: used by {} of {nodes} nodes\n", told(&made.change), made.used_by.len());
     made.others.iter().for_each(|other| text.push_str(&exception(other)));
     if !made.late.is_empty() {
         let _ = writeln!(text, "  {} will follow", made.late.join(", "));
     }
+    text.extend(made.down.iter().map(|node| format!("  {node} is down, and gets it when it returns\n")));
     text
 }
 
@@ -322,6 +327,7 @@ ns3 did not say what they use
             used_by: vec!["ns1".to_owned()],
             others: vec![other],
             late: Vec::new(),
+            down: Vec::new(),
             warnings: Vec::new(),
         };
         assert!(spread(&made).starts_with("resolver.upstreams = [\"192.0.2.53\"]: used by 1 of 2 nodes\n  ns2 uses"));

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt::{Display, Write};
 
-use crate::blocking::mentions_group_filter;
+use crate::blocking::is_group_filter;
 use crate::cluster::{Gauge, LagReport, Status, label};
 use crate::dnssec::SigningPlan;
 use crate::membership::MemberState;
@@ -43,7 +43,7 @@ pub(crate) fn render(
     counters(&mut page, metrics);
     answers(&mut page, &metrics.answers);
     let mut blocked = metrics.blocked.by_zone();
-    blocked.retain(|(zone, _)| sees_filters || !mentions_group_filter(zone));
+    blocked.retain(|(zone, _)| sees_filters || !zone.parse().is_ok_and(|zone| is_group_filter(&zone)));
     if !blocked.is_empty() {
         head(&mut page, "blocked_total", "Answers blocked by a policy zone or a blocklist, by zone.", "counter");
         for (zone, count) in blocked {

@@ -1,13 +1,13 @@
 //! A one-sentence summary of the cluster's state, and the notices that need attention.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::state::StatusFeature;
-use crate::admin::Caller;
-use crate::blocking::{group_of, list_of, mentions_group_filter, policy_zone};
+use crate::admin::{Caller, is_reserved};
+use crate::blocking::{group_of, list_of, policy_zone};
 use crate::cluster::{
-    ClusterFacts, HealthReport, Lag, LagReport, Notice, Overview, Problem, Status, differing, others,
+    Audience, ClusterFacts, HealthReport, Lag, LagReport, Notice, Overview, Problem, Status, differing, others,
 };
 use crate::features::alias::all_remarks;
 use crate::features::service_address::handlers;
@@ -15,7 +15,7 @@ use crate::host::wall_ms;
 use crate::membership::MemberState;
 use crate::node::{MemberStatus, NodeStatus, ZoneStatus};
 use crate::text::{plural, span};
-use crate::zone::ViewName;
+use crate::zone::Name;
 
 impl StatusFeature {
     /// The overview of an otherwise complete status, and its variant for `reader`, who lacks the scope `read`.
@@ -25,10 +25,11 @@ impl StatusFeature {
         let of_features = self.reports.notices(status, &facts);
         let (service, clocks) = (self.service_address.addresses(node_status, &facts), facts.clocks());
         let ClusterFacts { health, lags, unreachable, .. } = facts;
-        let restricted =
-            Vec::from_iter(Problem::Cluster.says_all(unused.clone()).chain(of_features.restricted.clone()));
-        let mut reserved = BTreeSet::from_iter(restricted.into_iter().map(|notice| notice.text));
-        let mut notices = of_members(&health, |report| &report.health.problems);
+        let zones = self.cluster.zones.load();
+        // Members report their own problems as free text, which can name any zone.
+        let has_reserved = !zones.views().names().is_empty() || zones.iter().any(|zone| is_reserved(zone.origin()));
+        let of_texts = if has_reserved { Audience::Read } else { Audience::Public };
+        let mut notices = of_members(&health, of_texts, |report| &report.health.problems);
         notices.extend(lags.iter().skip(1).map(|lag| {
             let LagReport { node, zone, edits, .. } = lag.report();
             Problem::Lag { node, zone, edits }.says(lag.describe())
@@ -45,21 +46,13 @@ impl StatusFeature {
             ))
         }));
         notices.extend(members_away(node_status));
-        notices.extend(node_status.zones.iter().flat_map(of_zone));
-        notices.extend(Problem::Cluster.says_all(unused).chain(of_features.public).chain(of_features.restricted));
-        notices.extend(of_features.of_zones.iter().map(|(_, notice)| notice.clone()));
+        notices.extend(
+            node_status.zones.iter().flat_map(|zone| of_zone(zone).into_iter().map(|it| it.about(&zone.origin))),
+        );
+        notices.extend(Problem::Cluster.says_all(unused).map(Notice::restricted).chain(of_features));
         notices.extend(Problem::Cluster.says_all(differing(&clocks)));
-        notices.extend(of_members(&health, |report| &report.health.warnings));
+        notices.extend(of_members(&health, of_texts, |report| &report.health.warnings));
         notices.extend(versions(&health));
-        reserved.extend(notices.iter().map(|it| &it.text).filter(|text| is_reserved(text)).cloned());
-        let zones = self.cluster.zones.load();
-        for (zone, Notice { text, .. }) in of_features.of_zones {
-            if reader.may_read(&zones, &zone) {
-                reserved.remove(&text)
-            } else {
-                reserved.insert(text)
-            };
-        }
         let held = status.held.len() + status.held_elsewhere.len();
         let is_silent = others(node_status).any(|member| !health.contains_key(&member.name));
         let is_well = notices.is_empty() && lags.is_empty() && held == 0 && node_status.initialised && !is_silent;
@@ -77,13 +70,7 @@ impl StatusFeature {
             lags,
             service,
         };
-        let mut public = without_reserved(Overview { settings: Vec::new(), ..whole.clone() });
-        public.problems.retain(|notice| !reserved.contains(&notice.text));
-        public.problems.extend((!reserved.is_empty()).then(|| {
-            let count = plural(reserved.len(), "problem");
-            Problem::Hidden { count: reserved.len() }
-                .says(format!("{count} with settings, blocklists or views: a token with the scope `read` shows more"))
-        }));
+        let public = for_reader(whole.clone(), of_texts, |zone| reader.may_read(&zones, zone));
         (self.completed(whole, &Caller::default()), self.completed(public, &Caller::public_reader()))
     }
 
@@ -115,31 +102,40 @@ impl StatusFeature {
 }
 
 /// The problems or the warnings that members report about themselves.
-fn of_members(health: &BTreeMap<String, HealthReport>, texts: fn(&HealthReport) -> &Vec<String>) -> Vec<Notice> {
+fn of_members(
+    health: &BTreeMap<String, HealthReport>,
+    audience: Audience,
+    texts: fn(&HealthReport) -> &Vec<String>,
+) -> Vec<Notice> {
     let all = health.iter().flat_map(|(node, report)| texts(report).iter().map(move |reason| (node, reason)));
     all.map(|(node, reason)| {
-        Problem::OfMember { node: node.clone(), reason: reason.clone() }.says(format!("{node}: {reason}"))
+        let notice = Problem::OfMember { node: node.clone(), reason: reason.clone() }.says(format!("{node}: {reason}"));
+        Notice { audience, ..notice }
     })
     .collect()
 }
 
-/// Whether a text names a view or a group's filter, which need the scope `read`.
-fn is_reserved(text: &str) -> bool {
-    ViewName::is_mentioned_in(text) || mentions_group_filter(text)
-}
-
-/// Removes the reports of members that have such names.
-fn without_reserved(mut overview: Overview) -> Overview {
-    for report in overview.health.values_mut() {
-        for messages in [&mut report.health.problems, &mut report.health.warnings] {
-            messages.retain(|message| !is_reserved(message));
-        }
+/// The overview for a caller without the scope `read`. `of_texts` is the audience of the members' own reports.
+fn for_reader(mut overview: Overview, of_texts: Audience, may_read: impl Fn(&Name) -> bool) -> Overview {
+    let is_hidden = |notice: &mut Notice| match notice.audience {
+        Audience::Public => false,
+        Audience::Zone => !notice.subject.as_ref().is_some_and(&may_read),
+        Audience::Read => true,
+    };
+    let count = overview.problems.extract_if(.., is_hidden).count();
+    let text = format!(
+        "{} with members, settings, blocklists or views: a token with the scope `read` shows more",
+        plural(count, "problem")
+    );
+    overview.problems.extend((count > 0).then(|| Problem::Hidden { count }.says(text)));
+    for report in overview.health.values_mut().filter(|_| of_texts != Audience::Public) {
+        (report.health.problems, report.health.warnings) = Default::default();
     }
-    overview.lags.retain(|lag| !lag.zone.has_view() && !mentions_group_filter(&lag.zone.to_string()));
-    if is_reserved(&overview.summary) {
+    if overview.lags.first().is_some_and(|lag| is_reserved(&lag.zone)) {
         "a zone differs between the nodes".clone_into(&mut overview.summary);
     }
-    overview
+    overview.lags.retain(|lag| !is_reserved(&lag.zone));
+    Overview { settings: Vec::new(), ..overview }
 }
 
 /// The one-sentence summary of the cluster.

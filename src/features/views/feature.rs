@@ -9,7 +9,7 @@ use crate::admin::Needs::PolicyReader;
 use crate::admin::routes::{ApiRoute, on};
 use crate::admin::{ConsoleFile, console_file};
 use crate::cli::{CommandSpec, HelpGroup};
-use crate::cluster::{ClusterFacts, Notices, Parts, Status, Tasks};
+use crate::cluster::{ClusterFacts, Notice, Parts, Status, Tasks};
 use crate::config::Config;
 use crate::features::Feature;
 use crate::transaction::{Diagnostic, Effect};
@@ -35,7 +35,7 @@ impl Feature for ViewsFeature {
         self.of_change(effect)
     }
 
-    fn notices(&self, _: &Status, _: &ClusterFacts, notices: &mut Notices) {
-        notices.restricted.extend(self.problems());
+    fn notices(&self, _: &Status, _: &ClusterFacts, notices: &mut Vec<Notice>) {
+        notices.extend(self.problems().into_iter().map(Notice::restricted));
     }
 }

@@ -7,12 +7,13 @@ use serde::Deserialize;
 
 use super::state::{Ctx, ZonesFeature};
 use crate::admin::api_request::{ApiRequest, post};
-use crate::admin::{ApiCall, ApiError, parse_origin};
+use crate::admin::{ApiCall, ApiError, Caller, parse_origin};
 use crate::cluster::{DecisionReport, others};
 use crate::inquiry::{ApproveFile, DecisionOutcome, RejectFile};
 use crate::node::{NodeStatus, REQUEST_TIMEOUT};
+use crate::transaction::ALL_MEMBERS;
 use crate::working_copy::Decision;
-use crate::zone::Name;
+use crate::zone::{Name, catalog_name};
 
 /// The query of a decision.
 #[derive(Debug, Deserialize, schemars::JsonSchema)]
@@ -29,10 +30,19 @@ pub(crate) const APPROVE_FILE: ApiRequest<(), DecisionReport> =
 
 pub(crate) async fn approve(
     State(shared): Ctx,
+    caller: Caller,
     origin: Path<String>,
     query: Query<DecideQuery>,
 ) -> Result<Json<DecisionReport>, ApiError> {
-    shared.decide(&parse_origin(&origin)?, Decision::Approve, query.0).await.map(Json)
+    let origin = parse_origin(&origin)?;
+    let exists = || shared.cluster.zones.load().get(&origin).is_some();
+    let (existed, mut report) = (exists(), shared.decide(&origin, Decision::Approve, query.0).await?);
+    if existed && !exists() {
+        let members = shared.transactions.await_members(catalog_name(), ALL_MEMBERS).await;
+        report.outcome = format!("the zone is deleted on {}", members.nodes());
+        report.warnings = shared.transactions.deletion_warnings(&caller, origin.clone());
+    }
+    Ok(Json(report))
 }
 
 pub(crate) const REJECT_FILE: ApiRequest<(), DecisionReport> =
@@ -61,7 +71,9 @@ impl ZonesFeature {
             self.decide_at(&node, &node_status, origin, decision, may_delete).await?
         };
         match decided {
-            DecisionOutcome::Done(outcome) => Ok(DecisionReport { origin: origin.clone(), node, outcome }),
+            DecisionOutcome::Done(outcome) => {
+                Ok(DecisionReport { origin: origin.clone(), node, outcome, warnings: Vec::new() })
+            }
             DecisionOutcome::Refused(reason) => Err(ApiError::new(StatusCode::CONFLICT, reason)),
             DecisionOutcome::WouldDelete => {
                 let records = self.cluster.zones.load().get(origin).map_or(0, |zone| zone.record_count());

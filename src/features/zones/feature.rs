@@ -10,13 +10,14 @@ use crate::admin::Needs::{Admin, Editor, Reader, RecordEditor};
 use crate::admin::routes::{ApiRoute, on};
 use crate::admin::{ConsoleFile, console_file};
 use crate::cli::{CommandSpec, HelpGroup};
-use crate::cluster::{ClusterFacts, DELETE_ZONE, Notices, Parts, Responders, Status, Tasks, ZONES, served};
+use crate::cluster::{ClusterFacts, DELETE_ZONE, Notice, Parts, Responders, Status, Tasks, ZONES, served};
 use crate::config::Config;
 use crate::features::Feature;
 use crate::inquiry::{ApproveFile, ListHeldFiles, RejectFile, ServedZone, SettleFile};
 use crate::report::{NodeDetails, NodeReport};
-use crate::transaction::{Diagnostic, Effect, Observed};
+use crate::transaction::{ALL_MEMBERS, Diagnostic, Effect, Observed};
 use crate::working_copy::Decision;
+use crate::zone::catalog_name;
 
 impl Feature for ZonesFeature {
     fn routes() -> Vec<ApiRoute> {
@@ -86,7 +87,12 @@ impl Feature for ZonesFeature {
             Some(held)
         });
         on.later(|zones, ApproveFile(zone, may_delete)| async move {
-            zones.files.decide(&zone, Decision::Approve, may_delete).await.ok()
+            let decided = zones.files.decide(&zone, Decision::Approve, may_delete).await.ok();
+            // The member that has asked recognises a deletion by the zone's absence.
+            if may_delete {
+                zones.transactions.await_members(catalog_name(), ALL_MEMBERS).await;
+            }
+            decided
         });
         on.later(
             |zones, RejectFile(zone)| async move { zones.files.decide(&zone, Decision::Reject, false).await.ok() },
@@ -109,8 +115,8 @@ impl Feature for ZonesFeature {
         details.files = reported(&self.files);
     }
 
-    fn notices(&self, _: &Status, _: &ClusterFacts, notices: &mut Notices) {
-        notices.public.extend(self.without_servers());
-        notices.public.extend(self.expiring_signatures());
+    fn notices(&self, _: &Status, _: &ClusterFacts, notices: &mut Vec<Notice>) {
+        notices.extend(self.without_servers());
+        notices.extend(self.expiring_signatures());
     }
 }

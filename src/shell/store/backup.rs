@@ -97,11 +97,7 @@ pub enum BackupError {
         what: String,
     },
     /// The directory to restore into is not empty.
-    #[error(
-        "{} is not empty: a backup is restored into a new directory, or an empty one. The node's setting `data` names it, \
-         such as {}",
-        path.display(), path.join("data").display()
-    )]
+    #[error("{} is not empty; move it away, or restore into a new directory", path.display())]
     NotEmpty {
         /// The directory.
         path: PathBuf,

@@ -32,7 +32,7 @@ fn a_change_of_a_group_is_one_entry_in_the_history_of_rpz_which_zone_undo_and_ro
     assert_eq!((&second["origin"], &second["note"]), (&"rpz.".into(), &"group kids".into()));
     assert_eq!(second["changes"], serde_json::json!(["+group kids: clients 127.0.0.3/32"]));
     assert_eq!(node.run("changes").matches("group kids").count(), 2);
-    assert!(!node.run("zone show rpz").contains("kids") && is_blocked(node, 3));
+    assert!(!node.read_file("rpz").contains("kids") && is_blocked(node, 3));
 
     assert_eq!(
         node.run(&format!("zone diff rpz {}", first["serial"])).lines().last(),
@@ -156,4 +156,27 @@ fn removing_a_group_without_naming_a_client_says_so_and_how_to_undo_it() {
     assert_eq!(node.ctl(&["group", "show", "kids"]).exit, Exit::No);
     node.run("undo");
     assert!(node.run("group show kids").contains("127.0.0.2") && is_blocked(node, 2));
+}
+
+#[test]
+fn the_only_client_of_a_group_moves_in_one_change_and_the_group_keeps_its_rules() {
+    let cluster = start(1);
+    let node = &cluster.nodes[0];
+    node.run_all("group add kids 127.0.0.2\nblock games.example --group kids");
+    assert!(node.run("group add adults 127.0.0.2").contains("127.0.0.2 has left the group kids"));
+    assert!(!is_blocked(node, 2) && node.run("block --group kids").contains("games.example"));
+    node.run("undo");
+    assert!(is_blocked(node, 2));
+}
+
+#[test]
+fn a_group_is_removed_with_its_own_lists_as_one_change() {
+    let cluster = start(1);
+    let node = &cluster.nodes[0];
+    node.run_all("group add kids 127.0.0.2\nblocklist add ads http://lists.example/ads --group kids");
+    assert!(node.ctl(&["group", "remove", "kids"]).stderr.contains("`grapevine group remove kids --with-lists`"));
+    node.run("group remove kids --with-lists");
+    assert!(node.run("group list").starts_with("no groups") && node.run("blocklist list").starts_with("no lists"));
+    node.run("undo");
+    assert!(node.run("group list").contains("ads"));
 }

@@ -50,6 +50,8 @@ pub(crate) struct Output {
 pub(crate) struct Response {
     pub(crate) status: u16,
     pub(crate) cookie: Option<String>,
+    /// The warnings in the headers of the PowerDNS API.
+    pub(crate) warnings: Vec<String>,
     pub(crate) body: String,
 }
 
@@ -237,7 +239,12 @@ impl Node {
                 to_bytes(body, usize::MAX).await.expect("a whole body").to_vec()
             };
             let (status, cookie) = (head.status.as_u16(), cookie.map(str::to_owned));
-            Response { status, cookie, body: String::from_utf8_lossy(&body).into_owned() }
+            let warnings = head
+                .headers
+                .get_all("x-grapevine-warning")
+                .iter()
+                .map(|it| String::from_utf8_lossy(it.as_bytes()).into_owned());
+            Response { status, cookie, warnings: warnings.collect(), body: String::from_utf8_lossy(&body).into_owned() }
         };
         self.on(|process| exchange(process.api.clone()).boxed()).unwrap_or_default()
     }

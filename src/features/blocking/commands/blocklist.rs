@@ -188,7 +188,7 @@ fn subscribed_source(args: &CheckArgs) -> Result<String, CommandFailure> {
 }
 
 fn list(args: &ListArgs) -> Result<Exit, CommandFailure> {
-    let BlockingReport { lists, pauses, ignored, .. } = read(&args.control.client()?)?;
+    let BlockingReport { lists, pauses, active_pauses, ignored, .. } = read(&args.control.client()?)?;
     if args.json.json {
         print_json(&lists)?;
         return Ok(Exit::Ok);
@@ -197,7 +197,7 @@ fn list(args: &ListArgs) -> Result<Exit, CommandFailure> {
         print("no lists; add one with `grapevine blocklist add NAME URL`\n")?;
     } else {
         print(&render(&lists, wall_ms()))?;
-        print(if pauses.starts_with("there is no") { "" } else { &pauses })?;
+        print(if active_pauses.is_some_and(|it| it.is_empty()) { "" } else { &pauses })?;
     }
     let told = |record: &IgnoredRecord| format!("{}: {}\n", record.record, record.why);
     if !ignored.is_empty() {

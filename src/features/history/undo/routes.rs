@@ -13,7 +13,7 @@ use crate::blocking::policy_zone;
 use crate::cluster::{TAKEN_OVER, is_atomic, is_dnssec_command, request_of};
 use crate::features::history::policy_log::has_only_policy_rows;
 use crate::replica::{EditOrigin, EditSource, HistoryEntry};
-use crate::transaction::{ChangedSet, CommitOptions, Confirmation, WarningCode};
+use crate::transaction::{ChangedSet, CommitOptions, Confirmation, PartsOrigin, WarningCode};
 use crate::zone::{Name, catalog_name, served_serial};
 
 use crate::access::Revocations;
@@ -213,7 +213,8 @@ impl HistoryFeature {
             ..EditSource::new(EditOrigin::Api)
         };
         let before = self.cluster.zones.load().state().tables().clone();
-        let options = CommitOptions { is_undo: true, lock: Some(settings_guard), ..CommitOptions::default() };
+        let options =
+            CommitOptions { origin: PartsOrigin::Undo, lock: Some(settings_guard), ..CommitOptions::default() };
         let mut result = self.transactions.commit_with(caller, Transaction { parts, dry_run, source }, options).await?;
         result.warn(warnings);
         let revocations =

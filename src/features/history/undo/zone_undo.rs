@@ -14,7 +14,7 @@ use crate::features::history::state::HistoryFeature;
 use crate::node::{Part, Transaction};
 use crate::replica::{Cause, EditSource, HistoryEntry};
 use crate::tables::{Kind, PolicyRecord, RowChange, RowDelta, RowId, RowReversals, TableError};
-use crate::transaction::{Edited, WarningCode};
+use crate::transaction::{CommitOptions, Edited, PartsOrigin, WarningCode};
 use crate::zone::{Change, Name, catalog_name, served_serial};
 
 const NOT_IN_HISTORY: &str = "the history of this node lacks a change of groups, devices, lists or pauses; run the command on \
@@ -114,6 +114,27 @@ impl HistoryFeature {
         self.check_rows(undo, caller).await
     }
 
+    /// The lines for the rows that a version of `rpz` had. The error is a warning.
+    pub(crate) async fn policy_lines_at(
+        &self,
+        serial: Option<u32>,
+        caller: &Caller,
+    ) -> Result<Result<Vec<String>, String>, ApiError> {
+        let since = match serial {
+            Some(serial) => self.rows_since(serial).await?,
+            None => Some(RowDelta::default()),
+        };
+        let zones = self.cluster.zones.load();
+        let reversals =
+            since.map(|rows| rows.rollback(zones.state().tables()).into_values().collect::<Result<Vec<_>, _>>());
+        let rows =
+            reversals.and_then(Result::ok).map(|all| Vec::from_iter(all.into_iter().flatten().map(|it| it.change)));
+        let tables = rows.and_then(|rows| zones.state().tables_after(&rows).ok());
+        let missing =
+            || format!("the text lacks the groups, devices, lists and pauses of that version: {NOT_IN_HISTORY}");
+        Ok(tables.map(|tables| self.transactions.policy_lines(caller, &tables)).ok_or_else(missing))
+    }
+
     /// The lines that a difference between two serials of a zone has for its rows.
     pub(crate) async fn row_difference(&self, zone: &Name, from: u32, to: u32) -> Result<Vec<String>, ApiError> {
         if *zone != policy_zone() {
@@ -163,7 +184,8 @@ impl HistoryFeature {
         let rows = (!rows.is_empty()).then(|| Part::Config(EntryChange::Rows(rows).into()));
         let parts = [Part::records(zone.clone(), records)].into_iter().chain(rows).collect();
         let transaction = Transaction { parts, dry_run, source: EditSource { note, ..source_of(caller) } };
-        let mut edited = self.transactions.commit(caller, transaction, None).await?.into_zone(&zone);
+        let options = CommitOptions { origin: PartsOrigin::ZoneUndo, ..CommitOptions::default() };
+        let mut edited = self.transactions.commit_with(caller, transaction, options).await?.into_zone(&zone);
         edited.changes.extend(report.changes);
         edited.warn(WarningCode::UndoConsequence.about(&zone, report.warnings));
         Ok(Edited { stays: report.stays, ..edited })

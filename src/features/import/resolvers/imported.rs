@@ -17,10 +17,11 @@ use crate::local::{LocalRecord, check_local_record};
 use crate::master::{rdata_to_text, render};
 use crate::net::reverse_zones;
 use crate::text::text_of;
+use crate::transaction::IMPORTED_ZONE;
 use crate::zone::{MAX_NAME as MAX_WIRE_NAME, Name, Zone};
 
 /// The policy zone for exact-match rules.
-pub(super) const ZONE: &str = "imported.";
+pub(super) const ZONE: &str = IMPORTED_ZONE;
 /// The action for an exact-match block, without subdomains.
 pub(super) const BLOCKED: &str = "CNAME .";
 /// The PASSTHRU action, which overrides other policies.

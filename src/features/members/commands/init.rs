@@ -226,13 +226,13 @@ impl FirstNode {
             line("name", machine.name.clone().or_else(|| Some(usual_name())), "of this node"),
             line("address", own.map(|own| own.to_string()), "by which other machines reach it"),
             line("cluster", args.cluster.clone().or_else(|| Some("grapevine".to_owned())), "the name of the cluster"),
-            line("clients", args.service.clone().or_else(free), "virtual IP: a free address for failover"),
+            line("virtual-ip", args.service.clone().or_else(free), "a free address for failover"),
             line("discover", Some("yes".to_owned()), "nodes find each other in the LAN by multicast"),
             line("upstreams", Some("root".to_owned()), "upstream resolvers; root for full recursion"),
             line("networks", Some(networks.join(" ")), "may use recursion"),
-            line("queries", Some("7d".to_owned()), "retention time of the query log; off disables it"),
-            line("page", Some("yes".to_owned()), "web console; anyone who reaches it can read the zones"),
-            line("person", Some("admin".to_owned()), "logs in there with a password, which comes next"),
+            line("query-log", Some("7d".to_owned()), "its retention time; off disables it"),
+            line("console", Some("yes".to_owned()), "the web console; anyone who reaches it can read the zones"),
+            line("user", Some("admin".to_owned()), "logs in to the console with a password, which comes next"),
         ];
         let title = "This machine becomes the first node of a new cluster.";
         let check = |lines: &[Suggestion]| FirstNode::read(lines).map(drop);
@@ -254,17 +254,17 @@ impl FirstNode {
             name: value("name").to_owned(),
             address: address_of(value("address"))?.context("address must not be empty")?,
             cluster: value("cluster").to_owned(),
-            service: address_of(value("clients"))?,
+            service: address_of(value("virtual-ip"))?,
             upstreams: words("upstreams").collect(),
             networks: words("networks").map(network).collect::<Result<_, _>>()?,
-            queries: match value("queries") {
+            queries: match value("query-log") {
                 "" | "no" | "off" => None,
                 time if query_age(time).is_some() => Some(time.to_owned()),
                 time => bail!("{time:?} is not a time of at least 1h, such as 7d"),
             },
             discover: !matches!(value("discover"), "" | "no"),
-            has_page: !matches!(value("page"), "" | "no"),
-            person: match value("person") {
+            has_page: !matches!(value("console"), "" | "no"),
+            person: match value("user") {
                 "" | "no" => None,
                 name => match misnamed(name) {
                     Some(problem) => bail!(problem),

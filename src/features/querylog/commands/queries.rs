@@ -183,7 +183,7 @@ fn render(lines: &[QueryLine], with_reasons: bool) -> String {
         table.row([
             times.show(line.at_ms),
             client(line),
-            line.name.clone(),
+            readable(&line.name),
             line.rtype.clone(),
             answer(line).to_owned(),
             source(line),
@@ -252,6 +252,14 @@ fn csv(lines: &[QueryLine]) -> String {
 /// `12 queries`.
 pub(super) fn count(queries: u64) -> String {
     if queries == 1 { "1 query".to_owned() } else { format!("{queries} queries") }
+}
+
+/// An international name in Unicode, if it is valid. JSON and CSV keep the Punycode.
+fn readable(name: &str) -> String {
+    match name.contains("xn--").then(|| idna::domain_to_unicode(name)) {
+        Some((decoded, Ok(()))) => decoded,
+        _ => name.to_owned(),
+    }
 }
 
 #[cfg(test)]

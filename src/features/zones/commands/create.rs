@@ -1,6 +1,6 @@
 //! `grapevine zone add`: creates a zone on every node.
 
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use ipnet::IpNet;
@@ -9,7 +9,7 @@ use crate::cli::{
     CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg, ask, exit_of, outcome, person, print, print_json, unsettled,
     warn,
 };
-use crate::cluster::{STATUS, Status, ZONES};
+use crate::cluster::{Process, STATUS, Status, ZONES};
 use crate::features::zones::declare::{DECLARE_ZONE, DeclareRequest};
 use crate::net::{network, reverse_zones};
 use crate::node::WaitFor;
@@ -146,9 +146,10 @@ fn zones_of(network: IpNet) -> String {
     }
 }
 
-/// The address at which clients reach the node: one that it shares with others, or else its own.
+/// The address at which clients reach the node: one that it shares with others, or else its own, outside any NAT.
 fn address_of(status: &Status) -> Option<IpAddr> {
-    let listening = status.process.service.iter().chain(&status.process.dns).map(|address| address.ip());
+    let Process { service, nat_address, dns, .. } = &status.process;
+    let listening = service.iter().map(SocketAddr::ip).chain(*nat_address).chain(dns.iter().map(SocketAddr::ip));
     let gossip = status.node_status.members.iter().filter(|member| member.this_node).map(|member| member.gossip.ip());
     listening.chain(gossip).find(|address| !address.is_unspecified())
 }

@@ -1,6 +1,6 @@
 //! `grapevine zone approve` and `grapevine zone reject`: decide about a held file, on this node or another.
 
-use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, ZoneArg, ask, print, print_json};
+use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, ZoneArg, ask, print, print_json, warn};
 use crate::client::{ClientError, WOULD_DELETE};
 use crate::cluster::DecisionReport;
 use crate::features::zones::decide::decision_request;
@@ -63,6 +63,7 @@ impl ZoneDecideArgs {
     }
 
     fn show(&self, decided: &DecisionReport) -> Result<Exit, CommandFailure> {
+        decided.warnings.iter().for_each(warn);
         if self.json.json {
             print_json(decided)?;
         } else {

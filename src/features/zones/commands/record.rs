@@ -4,7 +4,6 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::Context;
-use clap::builder::TypedValueParser;
 
 use crate::cli::{
     CommandFailure, ControlArgs, Exit, JsonArgs, OrExit, ZoneArg, level, parse_timeout, person, print, print_edit,

@@ -117,10 +117,19 @@ impl Commands {
         }
         self.values.insert(name.to_owned(), values);
         let below = entries(help, "Commands", 2, |_| true);
-        let former = below.iter().filter_map(|entry| entry.split_once("Former name of"));
-        self.former.extend(former.map(|(word, _)| format!("{name} {word}").trim().to_owned()));
+        // The help hides the former names, so they come from the command reference.
+        let page = include_str!("../../../../docs/reference/commands.md");
+        let rows = page.lines().skip_while(|line| *line != "## Former names");
+        let former = rows.filter_map(|line| Some(line.strip_prefix("| `")?.split_once('`')?.0));
+        let former = former.map(|path| (path, path.rsplit_once(' ').unwrap_or(("", path))));
+        let former = Vec::from_iter(former.filter(|(_, (noun, _))| *noun == name));
+        self.former.extend(former.iter().map(|(path, _)| (*path).to_owned()));
         let words = below.iter().filter_map(|entry| entry.split_whitespace().next());
-        words.filter(|word| *word != "help").map(ToOwned::to_owned).collect()
+        words
+            .filter(|word| *word != "help")
+            .chain(former.iter().map(|(_, (_, word))| *word))
+            .map(ToOwned::to_owned)
+            .collect()
     }
 }
 

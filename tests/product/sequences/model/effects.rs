@@ -343,6 +343,9 @@ impl Prediction {
             }
             ["group", verb, name, ref clients @ ..] => {
                 self.put("group", name, "", "");
+                self.drop_all(|it| {
+                    verb != "remove" && it.table == "member" && it.scope != name && clients.contains(&&*it.value)
+                });
                 self.edit(verb, ("member", name, ""), clients);
                 if verb == "set" {
                     self.edit("set", ("group", name, "exempt"), &Vec::from_iter(words.option("--exempt")));

@@ -113,8 +113,10 @@ fn changes_of_several_zones_are_made_at_one_moment_and_reach_all_nodes() {
 
     let again = world.make(0, transaction(all_kinds(), "a")).expect("the same request");
     assert!(!again.changed && again.detail.is_some_and(|detail| detail.repeated));
-    let other =
-        Transaction { source: EditSource { request: None, ..transaction(Vec::new(), "").source }, ..transaction(vec![], "") };
+    let other = Transaction {
+        source: EditSource { request: None, ..transaction(Vec::new(), "").source },
+        ..transaction(vec![], "")
+    };
     let reused = Transaction { parts: vec![records(ZONE, "sets", 9)], ..transaction(Vec::new(), "a") };
     let hash = Some(ClientRequest { id: "a".to_owned(), hash: [8; 8] });
     let reused = Transaction { source: EditSource { request: hash, ..other.source }, ..reused };
@@ -160,7 +162,8 @@ fn a_disk_that_fails_or_a_crash_leaves_all_of_it_or_nothing() {
     world.hung.insert(0, Vec::new());
     let first = world.submit(0, Command::Commit(transaction(all_kinds(), "e")));
     let second = world.submit(0, Command::Commit(transaction(vec![records(ZONE, "set-later", 3)], "f")));
-    let third = world.submit(0, Command::Commit(transaction(vec![records(OTHER, "set-last", 3), block("ads.org")], "g")));
+    let third =
+        world.submit(0, Command::Commit(transaction(vec![records(OTHER, "set-last", 3), block("ads.org")], "g")));
     assert!(!world.done.contains_key(&first));
     let crashed = world.disks[0].clone();
     for _ in 0..10 {

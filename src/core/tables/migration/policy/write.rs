@@ -11,7 +11,7 @@ use crate::zone::rdata::txt;
 use crate::zone::{Change, Name, Rdata, Record, RecordType};
 
 /// The TTL of new records in seconds.
-const TTL: u32 = 300;
+pub(super) const TTL: u32 = 300;
 
 /// A kind that release 135870b stores in the zone `rpz`.
 pub trait PolicyKind: Kind + PartialEq {

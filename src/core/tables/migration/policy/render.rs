@@ -1,0 +1,102 @@
+//! Shows the rows of the blocking tables as the TXT records that defined them in release 135870b, and applies edits of those.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::{Duration, UNIX_EPOCH};
+
+use super::read::{IgnoredRecord, PolicyRecords, PolicyRows};
+use super::record::PolicyRecord;
+use super::write::{PolicyKind, TTL};
+use crate::blocking::{Group, Pause, Subscription, policy_zone};
+use crate::devices::Device;
+use crate::tables::{Kind, RowChange, RowId, Tables};
+use crate::zone::rdata::{joined_strings, txt};
+use crate::zone::{Change, Rdata, Record, RecordType};
+
+impl Tables {
+    /// The records of each list, group, device and pause in the tables. URLs are not encrypted.
+    pub fn policy_records(&self) -> BTreeMap<RowId, Vec<Record>> {
+        let (rows, origin, mut all) =
+            (PolicyRecords::default().rows(self), policy_zone(), BTreeMap::<_, Vec<_>>::new());
+        let mut add = |place: PolicyRecord<'_>, words: Vec<String>| {
+            let Some(owner) = place.owner(&origin) else { return };
+            let record = |word| Record { owner: owner.clone(), rtype: RecordType::TXT, ttl: TTL, rdata: txt(&[word]) };
+            all.entry(place.row()).or_default().extend(words.into_iter().map(record));
+        };
+        for (name, list) in &rows.lists {
+            add(PolicyRecord::Source(name), vec![list.source.clone()]);
+            add(PolicyRecord::Allows(name), Vec::from_iter(list.is_allowlist.then(|| "yes".to_owned())));
+            add(PolicyRecord::Scope(name), list.groups.clone());
+            add(PolicyRecord::Hours(name), Vec::from_iter(list.hours.map(|hours| hours.to_label())));
+        }
+        // A row without words needs a record too.
+        let words = |words: Option<BTreeSet<String>>| {
+            words.filter(|it| !it.is_empty()).map_or(vec![String::new()], Vec::from_iter)
+        };
+        rows.groups.iter().for_each(|(name, group)| add(PolicyRecord::Group(name), words(group.words())));
+        rows.devices.iter().for_each(|(name, device)| add(PolicyRecord::Device(name), words(device.words())));
+        for (key, pause) in rows.pauses.iter().filter(|(_, pause)| pause.until_s > 0) {
+            let end = humantime::format_rfc3339_seconds(UNIX_EPOCH + Duration::from_secs(pause.until_s));
+            add(Pause::records(key)[0], vec![end.to_string()]);
+        }
+        all
+    }
+
+    /// The changes of rows that stand for an edit of their records. The error has the parts of the edit that cannot be read.
+    pub fn edit_policy_records(&self, changes: &[Change]) -> Result<Vec<RowChange>, Vec<IgnoredRecord>> {
+        let mut records = Vec::from_iter(self.policy_records().into_values().flatten());
+        let before = self.read_back(&records);
+        let text = |rdata: &Rdata| self.open_url(&joined_strings(rdata.as_wire()).unwrap_or_default());
+        for change in changes {
+            match change {
+                Change::Add(record) => records.push(record.clone()),
+                Change::AddDefault(key) => records.push(Record {
+                    owner: key.owner.clone(),
+                    rtype: key.rtype,
+                    ttl: TTL,
+                    rdata: key.rdata.clone(),
+                }),
+                Change::Remove(key) => {
+                    records.retain(|it| it.owner != key.owner || text(&it.rdata) != text(&key.rdata))
+                }
+                Change::RemoveRrset { owner, .. } | Change::RemoveOwner { owner } => {
+                    records.retain(|it| it.owner != *owner)
+                }
+                _ => {}
+            }
+        }
+        let after = self.read_back(&records);
+        // The other records of a removed list or group go with it.
+        let is_kept = |name: &str| after.lists.contains_key(name) || after.groups.contains_key(name);
+        let is_orphan = |it: &IgnoredRecord| {
+            it.record.split_once('.').is_some_and(|(name, _)| {
+                !is_kept(name) && (before.lists.contains_key(name) || before.groups.contains_key(name))
+            })
+        };
+        let unread =
+            Vec::from_iter(after.ignored.iter().filter(|it| !before.ignored.contains(it) && !is_orphan(it)).cloned());
+        if !unread.is_empty() {
+            return Err(unread);
+        }
+        let mut rows = differences::<Group>(&before.groups, &after.groups);
+        rows.extend(differences::<Device>(&before.devices, &after.devices));
+        rows.extend(differences::<Pause>(&before.pauses, &after.pauses));
+        // No record says that a list is disabled.
+        let is_off = |name: &str| self.get::<Subscription>(name).is_some_and(|list| list.is_off);
+        let [mut before, mut after] = [before.lists, after.lists];
+        before.iter_mut().chain(&mut after).for_each(|(name, list)| list.is_off = is_off(name));
+        Ok([rows, differences(&before, &after)].concat())
+    }
+
+    /// The rows that these records alone define.
+    fn read_back(&self, records: &[Record]) -> PolicyRows {
+        let added = Vec::from_iter(records.iter().cloned().map(Change::Add));
+        PolicyRecords::default().rows_after(&added, &Tables::new(Arc::clone(&self.sealer)))
+    }
+}
+
+fn differences<K: Kind + PartialEq>(before: &BTreeMap<String, K>, after: &BTreeMap<String, K>) -> Vec<RowChange> {
+    let removed = before.keys().filter(|key| !after.contains_key(*key)).map(|key| RowChange::discard::<K>(key));
+    let changed = after.iter().filter(|(key, row)| before.get(*key) != Some(row)).map(|(_, row)| RowChange::put(row));
+    removed.chain(changed).collect()
+}

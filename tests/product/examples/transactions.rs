@@ -1,0 +1,208 @@
+//! Every interface has the same refusals and warnings, and the outcome of a change says what has happened.
+
+use grapevine::cli::Exit;
+use serde_json::{Value, json};
+
+use super::fixture::*;
+use crate::world::Node;
+
+const POWERDNS: &str = "/api/v1/servers/localhost/zones";
+
+/// The interfaces that can add one record to the zone [`ORIGIN`].
+const EDITORS: [&str; 5] = ["records", "set", "text", "deployment", "PowerDNS"];
+
+/// The interfaces that can create a zone.
+const CREATORS: [&str; 4] = ["creation", "deployment", "set", "PowerDNS"];
+
+/// A request: its method, its path and its body.
+type Request = (&'static str, String, Value);
+
+/// The request that adds a record, whose owner is a full name.
+fn addition(node: &Node, interface: &str, [owner, rtype, data]: [&str; 3]) -> Request {
+    let (line, base) = (format!("{owner} 300 {rtype} {data}\n"), node.run(&format!("zone show {ORIGIN}")));
+    let (route, body) = match interface {
+        "records" => ("records", json!({ "verb": "add", "lines": line })),
+        "text" => ("text", json!({ "content": format!("{base}{line}"), "base": base })),
+        "deployment" => ("declare", json!({ "content": format!("{base}{line}") })),
+        "set" => {
+            let change = json!({ "records": { "zone": ORIGIN, "verb": "add", "lines": line } });
+            return ("POST", "/v1/changes".to_owned(), json!({ "changes": [change] }));
+        }
+        _ => {
+            let rrset = json!({ "name": owner, "type": rtype, "ttl": 300, "changetype": "EXTEND", "records": [{ "content": data }] });
+            return ("PATCH", format!("{POWERDNS}/{ORIGIN}."), json!({ "rrsets": [rrset] }));
+        }
+    };
+    ("POST", format!("/v1/zones/{ORIGIN}/{route}"), body)
+}
+
+fn creation(interface: &str, zone: &str) -> Request {
+    let content = format!(
+        "{zone} 300 SOA ns.example.net. h.example.net. 1 7200 900 1209600 300\n{zone} 300 NS ns.example.net.\n"
+    );
+    match interface {
+        "PowerDNS" => ("POST", POWERDNS.to_owned(), json!({ "name": zone, "kind": "Native", "zone": content })),
+        "set" => (
+            "POST",
+            "/v1/changes".to_owned(),
+            json!({ "changes": [{ "declare": { "zone": zone, "content": content } }] }),
+        ),
+        _ => (
+            "POST",
+            format!("/v1/zones/{zone}/declare"),
+            json!({ "content": content, "only_create": interface == "creation" }),
+        ),
+    }
+}
+
+/// The status, and the error or the warnings.
+fn send(node: &Node, (method, path, body): &Request) -> (u16, Vec<String>) {
+    let response = node.control(method, path, &body.to_string());
+    let answer: Value = serde_json::from_str(&response.body).unwrap_or_default();
+    let of_zones = answer["zones"].as_array().into_iter().flatten();
+    let warnings =
+        of_zones.chain([&answer]).flat_map(|it| it["diagnostics"].as_array()).flatten().map(|it| word(&it["text"]));
+    let error = answer.get("error").map(word);
+    (response.status, error.into_iter().chain(warnings).chain(response.warnings).collect())
+}
+
+/// The warnings of a request. Its dry run must have the same.
+fn warnings(node: &Node, request: Request) -> Vec<String> {
+    let (method, path, mut body) = request.clone();
+    body["dry_run"] = true.into();
+    let predicted = (!path.starts_with(POWERDNS)).then(|| send(node, &(method, path, body)).1);
+    let (status, warnings) = send(node, &request);
+    assert!(status < 300, "{request:?}: {warnings:?}");
+    assert!(predicted.as_ref().is_none_or(|it| *it == warnings), "{request:?}: {predicted:?}, then {warnings:?}");
+    warnings
+}
+
+#[test]
+fn each_interface_and_an_undo_warn_alike_about_a_record() {
+    let Cluster { nodes, .. } = Cluster::start(1);
+    let node = &nodes[0];
+    node.run(&format!("zone add lab.{ORIGIN} --ns ns.example.net."));
+    for (record, expected) in [
+        (["mail2.example.test.", "MX", "10 nowhere.example.test."], "nowhere.example.test."),
+        (["pc.lab.example.test.", "A", "192.0.2.7"], "which hides this record"),
+    ] {
+        let mut all = Vec::new();
+        for interface in EDITORS {
+            all.push(warnings(node, addition(node, interface, record)));
+            node.run(&format!("record remove {ORIGIN} {}", record[0]));
+        }
+        all.push(warnings(node, ("POST", "/v1/undo".to_owned(), json!({}))));
+        assert!(all[0].len() == 1 && all[0][0].contains(expected) && all.iter().all(|it| *it == all[0]), "{all:#?}");
+    }
+}
+
+#[test]
+fn each_interface_refuses_a_record_outside_the_scope_of_a_token_alike() {
+    let Cluster { nodes, .. } = Cluster::start(1);
+    let node = &nodes[0];
+    let token = node.told(&["token", "add", "acme", "--scope", &format!("records:{ORIGIN}:www.{ORIGIN}:A")]);
+    let refusals = EDITORS.map(|interface| {
+        let (method, path, body) = addition(node, interface, ["new.example.test.", "A", "192.0.2.7"]);
+        let response = node.http_as(token.trim(), method, &path, &body.to_string());
+        (response.status, word(&serde_json::from_str::<Value>(&response.body).expect("JSON")["error"]))
+    });
+    assert!(
+        refusals[0].1.contains("new.example.test. A") && refusals.iter().all(|it| *it == refusals[0]),
+        "{refusals:#?}"
+    );
+    assert_eq!(node.lookup("new.example.test.", "A"), [""; 0]);
+}
+
+#[test]
+fn each_way_to_create_a_zone_warns_that_it_hides_a_local_name_and_respects_a_secondary_zone() {
+    let Cluster { nodes, .. } = Cluster::start(1);
+    let node = &nodes[0];
+    node.run("local add nas.home.example A 192.0.2.9");
+    node.run("zone mirror waiting.example 198.51.100.99");
+    for interface in CREATORS {
+        let found = warnings(node, creation(interface, "home.example."));
+        assert!(
+            found.len() == 1 && found[0].contains("such as nas.home.example., are not answered"),
+            "{interface}: {found:?}"
+        );
+        node.run("zone remove home.example --yes");
+        let (status, error) = send(node, &creation(interface, "waiting.example."));
+        assert!(
+            status == 409 && error[0].contains("is a secondary zone that was not transferred"),
+            "{interface}: {error:?}"
+        );
+    }
+}
+
+#[test]
+fn errors_and_warnings_have_a_code_and_a_subject() {
+    let Cluster { nodes, .. } = Cluster::start(1);
+    let edit = |zone: &str, body: Value| -> Value {
+        serde_json::from_str(&nodes[0].control("POST", &format!("/v1/zones/{zone}/records"), &body.to_string()).body)
+            .expect("JSON")
+    };
+    let missing = edit("none.example", json!({ "lines": "add www A 192.0.2.1" }));
+    assert_eq!((&missing["code"], &missing["subject"]), (&"no_such_zone".into(), &"none.example.".into()));
+    assert_eq!(edit(ORIGIN, json!({ "lines": "nonsense" }))["code"], "invalid_request");
+    let warning = &edit(ORIGIN, json!({ "lines": "add mail2 MX 10 nowhere" }))["diagnostics"][0];
+    assert_eq!((&warning["code"], &warning["subject"]), (&"suspicious_record".into(), &"example.test.".into()));
+}
+
+#[test]
+fn no_command_claims_all_nodes_while_one_is_down() {
+    let Cluster { nodes, .. } = Cluster::start_each(3, |_| forwarding());
+    nodes[2].kill();
+    until("node3 to be down", || nodes[0].sees_alive(2) && nodes[0].run("member list").contains("down"));
+    for line in [
+        "access add 192.0.2.0/24 transfer all",
+        "block ads.example",
+        "group add kids 127.0.0.2",
+        "device set 02:00:00:00:00:01 tablet",
+        "settings set dns.rotate true",
+    ] {
+        let output = nodes[0].ctl(&Vec::from_iter(line.split(' ')));
+        assert!(
+            output.is_ok() && output.stdout.contains("2 of 3 nodes") && output.said().contains("node3"),
+            "{line}: {}",
+            output.said()
+        );
+    }
+}
+
+#[test]
+fn a_rule_that_something_else_overrides_says_so() {
+    let Cluster { nodes, .. } = Cluster::start_each(1, |_| forwarding());
+    let (node, said) = (&nodes[0], |line: &str| nodes[0].ctl(&Vec::from_iter(line.split(' '))).stderr);
+    node.run_all("group add kids 127.0.0.2\nblock games.example --group kids\nallow ads.example --device 127.0.0.3");
+    assert!(said("allow chess.games.example").contains("the group kids still blocks chess.games.example"));
+    assert!(node.blocks("127.0.0.2", "chess.games.example", &[]));
+    assert!(said("block cdn.ads.example").contains("the rule of 127.0.0.3 for ads.example comes first"));
+    assert_eq!([said("allow other.example"), said("pause 1h"), said("pause 1h --group kids")], [""; 3]);
+    assert!(said("block more.example").contains("nothing is blocked until"));
+    assert!(said("pause --end --group kids").contains("nothing is blocked until"));
+}
+
+#[test]
+fn the_retry_of_a_superseded_edit_is_no_conflict() {
+    let Cluster { nodes, .. } = Cluster::start(2);
+    let first = format!("record set {ORIGIN} www A 192.0.2.1 --request-id one --wait all");
+    nodes[0].run(&first);
+    nodes[0].run(&format!("record set {ORIGIN} www A 192.0.2.2"));
+    assert!(nodes[0].run(&first).contains("already done"));
+    assert_eq!(nodes[0].lookup("www.example.test.", "A"), ["192.0.2.2"]);
+}
+
+#[test]
+fn a_block_names_the_held_file_of_rpz() {
+    let Cluster { nodes, .. } = Cluster::start_each(1, |_| forwarding());
+    let node = &nodes[0];
+    node.run("block ads.example");
+    until("the file of rpz", || node.file("rpz").exists());
+    node.save_zone("rpz", &(node.read_file("rpz") + "not a record\n"));
+    let output = node.ctl(&["block", "more.example"]);
+    assert!(
+        output.exit == Exit::Pending && output.stderr.contains("a save of rpz. is held on node1"),
+        "{}",
+        output.said()
+    );
+}
