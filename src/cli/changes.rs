@@ -26,9 +26,12 @@ pub(crate) fn person() -> Option<String> {
     ["SUDO_USER", "USER", "LOGNAME"].iter().find_map(|name| std::env::var(name).ok()).filter(|name| !name.is_empty())
 }
 
-/// The call for a change set whose changes are all of one kind, such as `local`.
-pub(crate) fn change_set(kind: &str, changes: &[impl Serialize], wait: WaitFor) -> ApiCall<ChangedSet> {
-    let changes = Vec::from_iter(changes.iter().map(|change| json!({ kind: change })));
+/// The call for a change set. Each change comes with its kind, such as `local`.
+pub(crate) fn change_set(
+    changes: impl IntoIterator<Item = (&'static str, impl Serialize)>,
+    wait: WaitFor,
+) -> ApiCall<ChangedSet> {
+    let changes = Vec::from_iter(changes.into_iter().map(|(kind, change)| json!({ kind: change })));
     post_body::<Value, _>(CHANGES_PATH, "").with(&json!({ "changes": changes, "wait": wait, "who": person() }))
 }
 

@@ -1,38 +1,24 @@
 //! Commits a client's transaction: plans it, has the node store it, waits for members, and collects the warnings.
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, OnceLock, Weak};
 
 use tokio::sync::MutexGuard;
 use tokio::time::Instant;
 
 use super::confirmation::{Confirmation, remaining};
 use super::outcome::{ChangedSet, Edited};
+use super::plan::{PartsOrigin, is_single_deployment};
 use super::saves::Saves;
-use super::secrets::UrlSealer;
-use super::validator::Validator;
+use super::state::Transactions;
 use crate::admin::{ApiError, Caller};
 use crate::blocking::{BlockingChange, new_policy_zone};
-use crate::cluster::{Cluster, Component, Parts, Permissions, set_of, source_of};
+use crate::cluster::{set_of, source_of};
 use crate::cluster_state::EntryChange;
 use crate::host::wall_ms;
 use crate::node::{Applied, Declare, Part, Transaction, Wait};
-use crate::ports::FilesHandle;
 use crate::replica::{EditOrigin, EditSource};
-use crate::secret_files::SecretFiles;
 use crate::tables::{Irreversible, RowChange};
 use crate::zone::{Name, catalog_name};
-
-/// See the module.
-pub(crate) struct Transactions {
-    pub(super) cluster: Cluster,
-    pub(super) files: FilesHandle,
-    pub(super) permissions: Arc<Permissions>,
-    pub(super) secret_files: SecretFiles,
-    pub(super) urls: Arc<UrlSealer>,
-    /// They are weak, because features hold this state too.
-    pub(super) validators: OnceLock<Vec<Weak<dyn Validator>>>,
-}
 
 /// The options that few callers need.
 #[derive(Default)]
@@ -45,31 +31,6 @@ pub(crate) struct CommitOptions<'a> {
     pub(crate) origin: PartsOrigin,
     /// A lock that is released as soon as the transaction is stored.
     pub(crate) lock: Option<MutexGuard<'a, ()>>,
-}
-
-/// Where the parts of a transaction come from.
-#[derive(Clone, Copy, PartialEq, Eq, Default)]
-pub(crate) enum PartsOrigin {
-    /// A client has written them.
-    #[default]
-    Request,
-    /// They revert edits of one zone. They are checked like a request, but not translated.
-    ZoneUndo,
-    /// They revert a whole change, whose permissions the caller has checked instead of theirs.
-    Undo,
-}
-
-impl Component for Transactions {
-    fn new(parts: &mut Parts) -> Transactions {
-        Transactions {
-            cluster: parts.get(),
-            files: parts.get(),
-            permissions: parts.component(),
-            secret_files: parts.get(),
-            urls: parts.component(),
-            validators: OnceLock::new(),
-        }
-    }
 }
 
 impl Transactions {
@@ -176,9 +137,4 @@ impl Transactions {
         let parts = missing.iter().map(|zone| Part::Declare(Declare::of(new_policy_zone(zone)))).collect();
         self.cluster.submit(Transaction::new(parts, source).into_command(None)).await.map(drop)
     }
-}
-
-/// Whether a transaction deploys one zone, and is no change set.
-pub(super) fn is_single_deployment(transaction: &Transaction) -> bool {
-    matches!(transaction.parts[..], [Part::Declare(_)]) && !transaction.is_set()
 }

@@ -11,7 +11,7 @@ use futures_util::{StreamExt, stream};
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
-use super::commit::Transactions;
+use super::state::Transactions;
 use crate::cluster::others;
 use crate::node::{Applied, Command, Detail, NodeStatus, Part, Spread, Wait, WaitFor};
 use crate::zone::{Name, catalog_name};

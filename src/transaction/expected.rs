@@ -2,8 +2,8 @@
 
 use axum::http::StatusCode;
 
-use super::commit::Transactions;
 use super::options::DEFAULT_WAIT;
+use super::state::Transactions;
 use crate::admin::ApiError;
 use crate::node::{CommandError, NodeStatus, Part, Wait};
 use crate::zone::{Name, serial_gt};

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 
 use axum::http::StatusCode;
 
-use super::commit::Transactions;
 use super::diagnostic::{Diagnostic, WarningCode};
+use super::state::Transactions;
 use crate::admin::{ApiError, Caller, Needs};
 use crate::blocking::{Subscription, policy_zone, row_of};
 use crate::cluster::{request_of, set_of};

@@ -5,8 +5,8 @@ use std::time::Duration;
 use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
 
-use super::commit::Transactions;
 use super::outcome::Edited;
+use super::state::Transactions;
 use crate::admin::{ApiError, Caller};
 use crate::blocking::BlockingChange;
 use crate::cluster::source_of;

@@ -3,13 +3,25 @@
 
 use axum::http::StatusCode;
 
-use super::commit::{PartsOrigin, Transactions, is_single_deployment};
 use super::diagnostic::{Diagnostic, WarningCode};
+use super::state::Transactions;
 use crate::admin::{ApiError, Caller, Needs};
 use crate::blocking::{BlockingChange, is_generated, list_of, zone_of_removed};
 use crate::cluster_state::ClusterChange;
 use crate::node::{Part, Transaction};
 use crate::zone::Name;
+
+/// Where the parts of a transaction come from.
+#[derive(Clone, Copy, PartialEq, Eq, Default)]
+pub(crate) enum PartsOrigin {
+    /// A client has written them.
+    #[default]
+    Request,
+    /// They revert edits of one zone. They are checked like a request, but not translated.
+    ZoneUndo,
+    /// They revert a whole change, whose permissions the caller has checked instead of theirs.
+    Undo,
+}
 
 impl Transactions {
     /// Completes a transaction, or refuses it. Returns the warnings that do not depend on its effect.
@@ -83,4 +95,9 @@ impl Transactions {
         let (origin, zones) = (zone_of_removed(part.blocking_change()?)?, self.cluster.zones.load());
         zones.get(&origin).is_some_and(|zone| is_generated(zone) || list_of(&origin).is_some()).then_some(origin)
     }
+}
+
+/// Whether a transaction deploys one zone, and is no change set.
+pub(super) fn is_single_deployment(transaction: &Transaction) -> bool {
+    matches!(transaction.parts[..], [Part::Declare(_)]) && !transaction.is_set()
 }

@@ -9,7 +9,7 @@ use std::path::Path;
 
 use axum::http::StatusCode;
 
-use super::commit::Transactions;
+use super::state::Transactions;
 use crate::admin::{ApiError, Caller, Needs};
 use crate::blocking::{ListFile, file_of};
 use crate::cluster::source_of;

@@ -7,8 +7,8 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout_at};
 
-use super::commit::Transactions;
 use super::outcome::Edited;
+use super::state::Transactions;
 use crate::admin::ApiError;
 use crate::cluster::others;
 use crate::inquiry::SettleFile;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use tokio::time::sleep;
 
-use super::commit::Transactions;
+use super::state::Transactions;
 use crate::admin::{ApiError, Caller, ErrorCode, RecordRights};
 use crate::cluster::blocking;
 use crate::node::{Applied, CommandError, Declare, Part, Transaction, Wait};

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use futures_util::future::{BoxFuture, join_all};
 
-use super::commit::Transactions;
 use super::diagnostic::Diagnostic;
+use super::state::Transactions;
 use crate::admin::Caller;
 use crate::cluster_state::ClusterSnapshot;
 use crate::node::{Applied, Declare, Part};

@@ -309,7 +309,7 @@ fn arrow(table: &BTreeMap<&str, Vec<&str>>, module: &str, path: &str) -> Option<
     let is_shared = SHARED.contains(&target) && module != "zone" && module != "codec";
     let is_module = table.contains_key(target);
     let is_legal = target == module || is_shared || named.contains(&target) || named[..] == ["all below cli"];
-    (is_module && (!is_legal || target == "cli" && !["main", "cli", "features"].contains(&module))).then(|| {
+    (is_module && (!is_legal || target == "cli" && !["main", "program", "cli", "features"].contains(&module))).then(|| {
         format!(
             "`{module}` must not name `{target}`, but only {}. Pass a value in, or move the code to where the arrow exists",
             named.join(", ")

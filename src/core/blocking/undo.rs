@@ -66,10 +66,5 @@ impl Blocking {
 
 /// The row that a change of one record of the zone `rpz` concerns.
 pub fn row_of(change: &Change) -> Option<RowId> {
-    let owner = match change {
-        Change::Add(record) => &record.owner,
-        Change::Remove(key) => &key.owner,
-        _ => return None,
-    };
-    PolicyRecord::at(owner.as_wire()).map(PolicyRecord::row)
+    Some(PolicyRecord::at(change.owner()?.as_wire())?.row())
 }

@@ -67,6 +67,9 @@ pub enum OneChange {
     Unblock(NamesFor),
     /// Subscribes to a blocklist, or changes it.
     List(ListRequest),
+    /// Unsubscribes from a blocklist.
+    #[serde(rename = "remove_list")]
+    RemoveList(String),
     /// Enables or disables safe search or a blocked service.
     Filter(FilterRequest),
     /// Creates or changes a client group.
@@ -223,6 +226,7 @@ impl HistoryFeature {
             matches!(
                 change,
                 OneChange::List(_)
+                    | OneChange::RemoveList(_)
                     | OneChange::Filter(_)
                     | OneChange::Group(_)
                     | OneChange::RemoveGroup(_)
@@ -288,6 +292,7 @@ impl HistoryFeature {
             OneChange::List(request) => config(request.change()?),
             // An import must not take a client out of its group.
             OneChange::Group(request) => config(self.blocking.group_change(request, false)?),
+            OneChange::RemoveList(name) => config(BlockingChange::RemoveList(name)),
             OneChange::RemoveGroup(name) => config(BlockingChange::RemoveGroup(name)),
             OneChange::Device(request) => config(self.devices.device_name(&request, caller)?),
         }])

@@ -142,7 +142,7 @@ impl RecordArgs {
 
 impl OutputArgs {
     fn send(&self, request: LocalRequest) -> Result<Exit, CommandFailure> {
-        let changed = self.control.ask(change_set("local", &[request], WaitFor::Local))?;
+        let changed = self.control.ask(change_set([("local", request)], WaitFor::Local))?;
         if self.json.json { print_json(&changed).map(|()| Exit::Ok) } else { print_set(&changed) }
     }
 

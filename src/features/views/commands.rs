@@ -101,7 +101,7 @@ pub(crate) fn known_views(
 impl ViewArgs {
     fn send(&self, verb: ViewVerb) -> Result<Exit, CommandFailure> {
         let request = ViewRequest { verb, name: self.name.clone(), networks: self.networks.clone() };
-        let changed = self.output.control.ask(change_set("view", &[request], WaitFor::Local))?;
+        let changed = self.output.control.ask(change_set([("view", request)], WaitFor::Local))?;
         if self.output.json.json { print_json(&changed).map(|()| Exit::Ok) } else { print_set(&changed) }
     }
 }

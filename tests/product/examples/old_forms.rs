@@ -34,7 +34,7 @@ fn the_text_of_a_deleted_rpz_restores_its_groups_devices_and_lists() {
     node.run("group add kids 127.0.0.4");
     node.run("zone remove rpz --yes");
     let text = node.run(&format!("zone show rpz --at {serial}"));
-    assert!(!text.contains("s3cret") && text.contains("; list off is disabled"), "{text}");
+    assert!(!text.contains("s3cret") && text.contains("; blocklist off is disabled"), "{text}");
     deploy(node, &text, &[]);
     assert!(is_blocked(node, 2) && !is_blocked(node, 4));
     let groups = node.run("group list");
@@ -51,7 +51,7 @@ fn deploying_the_text_of_rpz_stores_no_second_copy_and_pruning_names_what_it_kee
     assert_eq!(node.ctl(&["record", "list", "rpz", "kids.rpz-group"]).exit, Exit::No);
     let without =
         String::from_iter(text.lines().filter(|line| !line.contains("rpz-group")).map(|line| format!("{line}\n")));
-    assert!(deploy(node, &without, &["--prune"]).contains("keeps group empty, group kids") && is_blocked(node, 2));
+    assert!(deploy(node, &without, &["--prune"]).contains("group empty, group kids") && is_blocked(node, 2));
 }
 
 #[test]

@@ -120,7 +120,7 @@ impl FilterArgs {
             format!("{} is {state} for {}{}\n", it.name, self.whom(), periods.join(" and"))
         };
         let text: String = requests.iter().map(line).collect();
-        let changed = ask_policy(client.send(change_set("filter", &requests, WaitFor::All)))?;
+        let changed = ask_policy(client.send(change_set(requests.iter().map(|it| ("filter", it)), WaitFor::All)))?;
         changed.warnings.iter().for_each(warn);
         print(&text)?;
         changed.zones.iter().find_map(|zone| zone.members.as_ref()).into_iter().for_each(warn_of_missing);

@@ -6,11 +6,12 @@ use ipnet::IpNet;
 use super::policy_zone::read;
 use crate::blocking::GroupMember;
 use crate::cli::{
-    Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, ShowArgs, TextTable, change_policy, print, print_json,
-    print_policy_change,
+    Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, ShowArgs, TextTable, ask_policy, change_policy, change_set,
+    print, print_json, print_policy_change, print_set,
 };
-use crate::features::blocking::change::{GroupRequest, REMOVE_GROUP, REMOVE_LIST, SET_GROUP};
+use crate::features::blocking::change::{GroupRequest, REMOVE_GROUP, SET_GROUP};
 use crate::features::blocking::report::{GroupReport, ListReport};
+use crate::node::WaitFor;
 
 /// Manages client groups, each with its own blocklists and blocked names
 #[derive(clap::Subcommand, Debug)]
@@ -121,12 +122,14 @@ fn change_clients(
 }
 
 fn remove(args: &GroupRemoveArgs) -> Result<Exit, CommandFailure> {
-    let client = args.control.client()?.in_one_change();
+    let client = args.control.client()?;
     if args.with_lists {
         let is_own = |list: &&ListReport| matches!(&list.groups[..], [only] if only.eq_ignore_ascii_case(&args.name));
-        for list in read(&client)?.lists.iter().filter(is_own) {
-            print_policy_change(&change_policy(&client, REMOVE_LIST.with(&list.name))?)?;
-        }
+        let lists = read(&client)?.lists;
+        let changes = lists.iter().filter(is_own).map(|list| ("remove_list", &list.name));
+        return print_set(&ask_policy(
+            client.send(change_set(changes.chain([("remove_group", &args.name)]), WaitFor::All)),
+        )?);
     }
     let exit = print_policy_change(&change_policy(&client, REMOVE_GROUP.with(&args.name))?)?;
     print("no client was given, so the whole group was removed; `grapevine undo` restores it\n")?;

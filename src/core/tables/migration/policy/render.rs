@@ -6,11 +6,11 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use super::read::{IgnoredRecord, PolicyRecords, PolicyRows};
 use super::record::PolicyRecord;
-use super::write::{PolicyKind, TTL};
+use super::write::{PolicyKind, TTL, word_record};
 use crate::blocking::{Group, Pause, Subscription, policy_zone};
 use crate::devices::Device;
 use crate::tables::{Kind, RowChange, RowId, Tables};
-use crate::zone::rdata::{joined_strings, txt};
+use crate::zone::rdata::joined_strings;
 use crate::zone::{Change, Rdata, Record, RecordType};
 
 impl Tables {
@@ -20,7 +20,12 @@ impl Tables {
             (PolicyRecords::default().rows(self), policy_zone(), BTreeMap::<_, Vec<_>>::new());
         let mut add = |place: PolicyRecord<'_>, words: Vec<String>| {
             let Some(owner) = place.owner(&origin) else { return };
-            let record = |word| Record { owner: owner.clone(), rtype: RecordType::TXT, ttl: TTL, rdata: txt(&[word]) };
+            let record = |word: String| Record {
+                owner: owner.clone(),
+                rtype: RecordType::TXT,
+                ttl: TTL,
+                rdata: word_record(&word),
+            };
             all.entry(place.row()).or_default().extend(words.into_iter().map(record));
         };
         for (name, list) in &rows.lists {

@@ -58,7 +58,7 @@ impl<'d> PolicyWriter<'d> {
                     &present | &new.difference(old).map(|it| txt(&[it])).collect()
                 }
                 // A group without clients needs a record too.
-                Some((_, new)) if new.is_empty() => BTreeSet::from([txt(&[""])]),
+                Some((_, new)) if new.is_empty() => BTreeSet::from([word_record("")]),
                 Some((_, new)) => new.iter().map(|word| txt(&[word])).collect(),
                 None => BTreeSet::new(),
             };
@@ -92,6 +92,11 @@ impl<'d> PolicyWriter<'d> {
         let rrset = self.records.zone.as_ref().and_then(|zone| zone.get(owner.as_wire())?.get(RecordType::TXT));
         rrset.into_iter().flat_map(|rrset| rrset.rdatas()).map(Rdata::new).collect()
     }
+}
+
+/// The TXT data of one word, which may be empty.
+pub(super) fn word_record(word: &str) -> Rdata {
+    if word.is_empty() { Rdata::new([0].as_slice()) } else { txt(&[word]) }
 }
 
 impl PolicyKind for Subscription {
