@@ -1,9 +1,10 @@
 //! API errors: an HTTP status and a JSON body.
 
-use axum::Json;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
+use axum::{Extension, Json};
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 
 use super::error_code::ErrorCode;
 use super::remedy::Remedy;
@@ -16,7 +17,7 @@ use crate::zone::Name;
 pub(crate) const UNKNOWN_ROUTE: &str = "no such request; the interface begins at /v1/status";
 
 /// The body of every error response.
-#[derive(Debug, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub(crate) struct ErrorBody {
     /// The problem and its solution.
     pub(crate) error: String,
@@ -148,6 +149,15 @@ fn status_of_change(refused: &ChangeRefused) -> StatusCode {
 
 impl IntoResponse for ApiError {
     fn into_response(self) -> Response {
-        (self.status, Json(ErrorBody { error: self.message, code: self.code, subject: self.subject })).into_response()
+        let body = ErrorBody { error: self.message, code: self.code, subject: self.subject };
+        (self.status, Extension(body.clone()), Json(body)).into_response()
+    }
+}
+
+/// Reduces an error to its message, as the PowerDNS API has it.
+pub(super) async fn without_code(response: Response) -> Response {
+    match response.extensions().get::<ErrorBody>() {
+        Some(body) => (response.status(), Json(json!({ "error": body.error }))).into_response(),
+        None => response,
     }
 }

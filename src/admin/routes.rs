@@ -3,10 +3,12 @@
 use axum::extract::DefaultBodyLimit;
 use axum::handler::Handler;
 use axum::http::Method;
+use axum::middleware::map_response;
 use axum::routing::{self, MethodFilter, MethodRouter};
 use schemars::{JsonSchema, SchemaGenerator};
 
 use super::api_request::{ApiRequest, SchemaOf};
+use super::error::without_code;
 use super::needs::Needs;
 use crate::cluster::Registry;
 
@@ -73,6 +75,12 @@ impl ApiRoute {
     /// Describes what the request does.
     pub(crate) fn about(mut self, summary: &'static str) -> ApiRoute {
         self.description = Some(Description::new(summary));
+        self
+    }
+
+    /// Omits the code and the subject from its errors, for an API that another product defines.
+    pub(crate) fn with_plain_errors(mut self) -> ApiRoute {
+        self.handler = self.handler.layer(map_response(without_code));
         self
     }
 

@@ -52,8 +52,29 @@ pub(crate) fn ask_policy<T>(request: impl Future<Output = Result<T, ClientError>
     })
 }
 
+/// The options of an edit of records.
+#[derive(clap::Args, Debug)]
+pub(crate) struct WaitArgs {
+    /// Return when the change is on disk on this node, on a majority of the live members, or on all
+    #[arg(long, value_name = "WHERE", default_value = "local", value_parser = level())]
+    pub(crate) wait: WaitFor,
+    /// How long to wait for other members per zone, such as 30s or 2m
+    #[arg(long, value_name = "TIME", default_value = "10s", value_parser = parse_timeout)]
+    pub(crate) timeout: Duration,
+    /// A note for the zone's history
+    #[arg(long, value_name = "TEXT")]
+    pub(crate) note: Option<String>,
+}
+
+impl WaitArgs {
+    /// The timeout as a field of a request.
+    pub(crate) fn timeout_text(&self) -> Option<String> {
+        Some(format!("{}ms", self.timeout.as_millis()))
+    }
+}
+
 /// Parses the value of `--wait`.
-pub(crate) fn level() -> impl TypedValueParser<Value = WaitFor> {
+fn level() -> impl TypedValueParser<Value = WaitFor> {
     PossibleValuesParser::new(["local", "quorum", "all"]).map(|level| match level.as_str() {
         "quorum" => WaitFor::Quorum,
         "all" => WaitFor::All,

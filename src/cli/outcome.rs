@@ -26,7 +26,7 @@ pub(crate) fn print_edit(
         return Ok(exit_of(edited));
     }
     if !edited.repeated {
-        print(&render_changes(edited))?;
+        print(&(render_changes(edited) + &edited.message))?;
     }
     edited.warnings.iter().for_each(warn);
     if exit_of(edited) != Exit::Ok {
@@ -60,6 +60,7 @@ pub(crate) fn print_set(changed: &ChangedSet) -> Result<Exit, CommandFailure> {
         saves_note(edited).iter().for_each(|note| eprint(&format!("{}: {note}\n", edited.origin)));
     }
     changed.warnings.iter().for_each(warn);
+    changed.zones.iter().find_map(|zone| zone.members.as_ref()).into_iter().for_each(warn_of_missing);
     match &changed.set {
         _ if changed.dry_run => print("this is a dry run: nothing was changed\n")?,
         Some(set) if changed.repeated => print(&format!("already saved as change set {set}\n"))?,

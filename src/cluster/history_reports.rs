@@ -62,7 +62,7 @@ pub struct BlameReport {
 }
 
 /// A record and the newest edit that added it.
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct BlamedRecord {
     /// The record.
     pub record: String,

@@ -142,7 +142,7 @@ impl Admission {
             match self.try_to_admit(client, limits, stop) {
                 Ok(admitted) => return Some(admitted),
                 Err(NoRoom::AtAll) => return None,
-                Err(NoRoom::Yet(patience)) => timeout_at(began + patience, closed).await.ok()?,
+                Err(NoRoom::Yet(time_limit)) => timeout_at(began + time_limit, closed).await.ok()?,
             }
         }
     }

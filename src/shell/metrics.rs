@@ -98,7 +98,7 @@ counters! {
     /// Questions about other zones whose owner in the common cache was too slow or too far away, so that this node asked the
     /// upstreams itself.
     owners_passed_over,
-    /// Dynamic updates carried out.
+    /// Dynamic updates executed.
     updates,
     /// Dynamic updates refused: malformed, not allowed, or with an unmet prerequisite.
     updates_refused,

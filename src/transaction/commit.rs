@@ -7,7 +7,7 @@ use tokio::time::Instant;
 
 use super::confirmation::{Confirmation, remaining};
 use super::outcome::{ChangedSet, Edited};
-use super::plan::{PartsOrigin, is_single_deployment};
+use super::plan::{PartsOrigin, Plan, is_single_deployment};
 use super::saves::Saves;
 use super::state::Transactions;
 use crate::admin::{ApiError, Caller};
@@ -69,7 +69,7 @@ impl Transactions {
         CommitOptions { wait, is_deadline, origin, lock }: CommitOptions<'_>,
     ) -> Result<ChangedSet, ApiError> {
         let (dry_run, began) = (transaction.dry_run, Instant::now());
-        let mut warnings = self.plan(caller, &mut transaction, origin)?;
+        let Plan { mut warnings, translated } = self.plan(caller, &mut transaction, origin)?;
         self.await_expected(&transaction.parts, wait).await?;
         let (wait, parts) = (wait.filter(|_| !dry_run), transaction.parts.clone());
         let set = set_of(&transaction.source).map(str::to_owned);
@@ -90,13 +90,16 @@ impl Transactions {
                 (self.warnings(&effect), self.observed_warnings(&effect, limit).await)
             })
         };
-        let members = self.cluster.status_handle.last_members();
+        let members = self.members_after(results.iter().find_map(|(_, it)| it.detail.as_ref()?.spread)).await;
         let zones = results.iter().map(|(origin, applied)| Edited::new(origin, applied, dry_run, Some(&members)));
         let mut outcome = ChangedSet::new(zones.collect(), set, dry_run);
+        translated.iter().for_each(|(zone, changes)| outcome.list_translated(zone, changes));
         saves.report(self, &mut outcome.zones).await?;
         warnings.extend(found.into_iter().chain(observed));
         outcome.warn(warnings.into_iter().filter(|warning| warning.audience.includes(caller)));
-        for Edited { origin, serial, changes, .. } in outcome.zones.iter().filter(|zone| zone.changed && !dry_run) {
+        for Edited { origin, serial, changes, .. } in
+            outcome.zones.iter().filter(|it| it.changed && !dry_run && !it.is_about_cluster())
+        {
             tracing::info!(zone = %origin, serial, changes = changes.len(), set = outcome.set, "change stored");
         }
         Ok(outcome)

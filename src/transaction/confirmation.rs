@@ -9,7 +9,7 @@ use axum::http::{HeaderMap, HeaderName, HeaderValue};
 use axum::response::{IntoResponseParts, ResponseParts};
 use futures_util::{StreamExt, stream};
 use serde::{Deserialize, Serialize};
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout};
 
 use super::state::Transactions;
 use crate::cluster::others;
@@ -23,6 +23,9 @@ const DOWN: HeaderName = HeaderName::from_static("x-grapevine-down");
 
 /// The most zones that are confirmed at once. Members remember only some requests that they cannot answer yet.
 const AT_ONCE: usize = 128;
+
+/// How long the node may take to report its members. The PowerDNS API has half a second after its wait.
+const STATUS_TIME: Duration = Duration::from_millis(400);
 
 /// The wait of a command without such an option, so that the next command can go to any node. It does not affect the exit code.
 pub(crate) const ALL_MEMBERS: Wait = Wait { level: WaitFor::All, timeout: Duration::from_secs(3) };
@@ -96,7 +99,15 @@ impl Transactions {
     /// Waits until members have a zone, or the catalog, as it is on this node.
     pub(crate) async fn await_members(&self, zone: Name, wait: Wait) -> Confirmation {
         let detail = self.await_zone(zone, false, wait).await.unwrap_or_default();
-        Confirmation::of(&detail, &self.cluster.status_handle.last_members()).unwrap_or_default()
+        Confirmation::of(&detail, &*self.members_after(detail.spread).await).unwrap_or_default()
+    }
+
+    /// The members at the end of a wait. The last status lacks those that have failed during it.
+    pub(super) async fn members_after(&self, spread: Option<Spread>) -> Arc<NodeStatus> {
+        let last = self.cluster.status_handle.last_members();
+        let is_stale =
+            spread.is_some_and(|it| it.live != 1 + others(&last).count() || it.down > last.missing().count());
+        if is_stale { timeout(STATUS_TIME, self.cluster.status_handle.members()).await.unwrap_or(last) } else { last }
     }
 
     /// Completes the results for which the node has not waited. The catalog counts for each if the transaction has changed it.

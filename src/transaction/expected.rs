@@ -46,7 +46,7 @@ impl Transactions {
     }
 
     /// Refuses an edit if the zone was edited after the expected serial.
-    fn check_serial(&self, zone: &Name, expect: Option<u32>) -> Result<(), CommandError> {
+    pub(super) fn check_serial(&self, zone: &Name, expect: Option<u32>) -> Result<(), CommandError> {
         let Some(expected) = expect else { return Ok(()) };
         match self.cluster.zones.load().get(zone) {
             None => Err(CommandError::NoSuchZone(zone.clone())),

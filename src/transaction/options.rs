@@ -2,7 +2,11 @@
 
 use std::time::Duration;
 
+use axum::RequestPartsExt;
+use axum::extract::{FromRequestParts, Query};
 use axum::http::StatusCode;
+use axum::http::request::Parts;
+use axum::response::Response;
 use serde::{Deserialize, Serialize};
 
 use super::outcome::Edited;
@@ -36,19 +40,34 @@ pub(crate) struct ChangeOptions {
     pub note: Option<String>,
 }
 
+/// The caller of a route that changes blocking, with the options in its query.
+pub(crate) struct Requester {
+    pub(crate) caller: Caller,
+    options: ChangeOptions,
+}
+
+impl<S: Send + Sync> FromRequestParts<S> for Requester {
+    type Rejection = Response;
+
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Requester, Response> {
+        let (caller, Query(options)) = parts.extract().await?;
+        Ok(Requester { caller, options })
+    }
+}
+
 impl Transactions {
-    /// Commits a change of blocking with the options in a request's query. `more` are further parts.
+    /// Commits a change of blocking. `more` are further parts.
     pub(crate) async fn commit_blocking(
         &self,
-        caller: &Caller,
+        by: Requester,
         change: BlockingChange,
         more: Vec<Part>,
-        ChangeOptions { wait, timeout, who, note }: ChangeOptions,
     ) -> Result<Edited, ApiError> {
+        let Requester { caller, options: ChangeOptions { wait, timeout, who, note } } = by;
         let level = wait.map(|level| serde_json::from_value(level.into())).transpose();
         let level = level.map_err(|_| ApiError::new(StatusCode::BAD_REQUEST, "wait is local, quorum or all"))?;
         let wait = parse_wait(level.unwrap_or_default(), timeout.as_deref())?;
-        let caller = &if change.has_rows() { caller.in_one_change() } else { caller.clone() };
+        let caller = &if change.has_rows() { caller.in_one_change() } else { caller };
         let (zone, parts) = (change.zone(), [Part::Config(change.into())].into_iter().chain(more).collect());
         Ok(self.commit(caller, Transaction::new(parts, authored(caller, who, note)), wait).await?.into_zone(&zone))
     }

@@ -57,12 +57,23 @@ impl ChangedSet {
         }
     }
 
+    /// Lists changes of rows in the form in which the client wrote them.
+    pub(super) fn list_translated(&mut self, origin: &Name, changes: &[Change]) {
+        let position = self.zones.iter().position(|zone| zone.origin == *origin).unwrap_or(0);
+        if let Some(zone) = self.zones.get_mut(position).filter(|_| self.changed) {
+            zone.changes.extend(changes.iter().map(change));
+        }
+    }
+
     /// The outcome for the zone that a request has named, with all warnings.
     pub(crate) fn into_zone(mut self, origin: &Name) -> Edited {
         let position = self.zones.iter().position(|zone| zone.origin == *origin);
         let position = position.or((!self.zones.is_empty()).then_some(0));
         let unchanged = || Edited::new(origin, &Applied::default(), self.dry_run, None);
         let mut edited = position.map_or_else(unchanged, |position| self.zones.remove(position));
+        if !edited.changed && edited.message.is_empty() {
+            edited.message = self.zones.iter().map(|other| other.message.as_str()).collect();
+        }
         edited.warn(self.zones.into_iter().flat_map(|zone| zone.diagnostics).chain(self.diagnostics));
         Edited { origin: origin.clone(), changed: self.changed, ..edited }
     }
@@ -192,7 +203,8 @@ fn change(change: &Change) -> String {
     match change {
         Change::Add(record) => format!("+ {}", record_to_text(record)),
         Change::Remove(key) | Change::AddDefault(key) => {
-            format!("- {} IN {} {}", key.owner, key.rtype, rdata_to_text(key.rtype, key.rdata.as_wire()))
+            let sign = if matches!(change, Change::Remove(_)) { '-' } else { '+' };
+            format!("{sign} {} IN {} {}", key.owner, key.rtype, rdata_to_text(key.rtype, key.rdata.as_wire()))
         }
         Change::Ttl { owner, rtype, ttl } => format!("~ {owner} {ttl} IN {rtype}"),
         Change::Soa(soa) if soa.is_inherited() => "- SOA".to_owned(),

@@ -1,6 +1,8 @@
 //! Plans a transaction without I/O: checks the caller's permissions, translates old forms, encrypts secrets, and adds
 //! the parts that others imply.
 
+use std::collections::BTreeSet;
+
 use axum::http::StatusCode;
 
 use super::diagnostic::{Diagnostic, WarningCode};
@@ -9,7 +11,7 @@ use crate::admin::{ApiError, Caller, Needs};
 use crate::blocking::{BlockingChange, is_generated, list_of, zone_of_removed};
 use crate::cluster_state::ClusterChange;
 use crate::node::{Part, Transaction};
-use crate::zone::Name;
+use crate::zone::{Change, Name};
 
 /// Where the parts of a transaction come from.
 #[derive(Clone, Copy, PartialEq, Eq, Default)]
@@ -23,20 +25,31 @@ pub(crate) enum PartsOrigin {
     Undo,
 }
 
+/// What planning has found, for the outcome.
+#[derive(Default)]
+pub(super) struct Plan {
+    /// The warnings that do not depend on the effect.
+    pub(super) warnings: Vec<Diagnostic>,
+    /// The changes of each zone that were translated into changes of rows.
+    pub(super) translated: Vec<(Name, Vec<Change>)>,
+}
+
 impl Transactions {
-    /// Completes a transaction, or refuses it. Returns the warnings that do not depend on its effect.
+    /// Completes a transaction, or refuses it.
     pub(super) fn plan(
         &self,
         caller: &Caller,
         transaction: &mut Transaction,
         origin: PartsOrigin,
-    ) -> Result<Vec<Diagnostic>, ApiError> {
-        let (is_single, mut warnings) = (is_single_deployment(transaction), Vec::new());
+    ) -> Result<Plan, ApiError> {
+        let (is_single, mut plan) = (is_single_deployment(transaction), Plan::default());
         if origin != PartsOrigin::Undo {
             transaction.parts.iter_mut().try_for_each(|part| self.authorise(caller, part, is_single))?;
         }
+        // The zone of a group stays if only its records are removed, so that they can be replaced in two steps.
+        let mut leftovers = BTreeSet::from_iter(transaction.parts.iter().filter_map(|part| self.leftover(part)));
         if origin == PartsOrigin::Request {
-            warnings = self.translate(caller, transaction)?;
+            plan = self.translate(caller, transaction)?;
         }
         for part in &mut transaction.parts {
             let zone = part.zone();
@@ -49,7 +62,7 @@ impl Transactions {
                 }
                 Part::Declare(declare) => {
                     let unused = self.permissions.unused_serial(caller, &declare.content);
-                    warnings.extend(WarningCode::IgnoredInput.about(&zone, unused));
+                    plan.warnings.extend(WarningCode::IgnoredInput.about(&zone, unused));
                     self.urls.seal_zone(&mut declare.content)
                 }
                 Part::Create(content) => self.urls.seal_zone(content),
@@ -58,11 +71,12 @@ impl Transactions {
                 }
                 _ => None,
             };
-            warnings.extend(WarningCode::UnencryptedSecret.about(&zone, readable));
+            plan.warnings.extend(WarningCode::UnencryptedSecret.about(&zone, readable));
         }
-        let leftovers = Vec::from_iter(transaction.parts.iter().filter_map(|part| self.leftover(part)));
+        leftovers
+            .extend(transaction.parts.iter().filter_map(|part| self.leftover(part)).filter(|it| list_of(it).is_some()));
         transaction.parts.extend(leftovers.into_iter().map(Part::Delete));
-        Ok(warnings)
+        Ok(plan)
     }
 
     /// Refuses a part that the caller may not make. The routes check the changes of tables other than those of blocking.

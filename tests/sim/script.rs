@@ -205,7 +205,7 @@ impl Run {
             0..30 if self.has_people => self.use_files(),
             0..55 => self.edit(),
             55..58 => self.request(),
-            58 => self.change_together(),
+            58 => self.commit_set(),
             59 => self.set_setting(),
             60..70 => self.transfer(),
             70..85 => self.strike(),

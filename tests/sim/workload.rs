@@ -112,7 +112,7 @@ impl Run {
     }
 
     /// Changes all zones of a machine, and a rule, as one.
-    pub(crate) fn change_together(&mut self) {
+    pub(crate) fn commit_set(&mut self) {
         let index = self.any();
         if !self.world.machines[index].is_up() {
             return;

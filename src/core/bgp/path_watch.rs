@@ -115,8 +115,8 @@ impl PathWatch {
             self.confirmed_us = self.interval_us();
         }
         let expected_us = self.interval_us().max(self.confirmed_us).max(self.other_sends_us);
-        let patience_us = u64::from(self.other_multiplier) * u64::from(expected_us);
-        if self.other_id != 0 && now_ms > self.heard_ms + patience_us / 1000 {
+        let detection_us = u64::from(self.other_multiplier) * u64::from(expected_us);
+        if self.other_id != 0 && now_ms > self.heard_ms + detection_us / 1000 {
             event = (self.state == State::Up).then_some(PathEvent::Down);
             if self.state != State::Down {
                 (self.state, self.diagnosis) = (State::Down, 1);

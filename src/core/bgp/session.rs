@@ -156,7 +156,7 @@ impl Session {
         }
     }
 
-    /// Handles an event. Returns the effects in the order in which they are to be carried out.
+    /// Handles an event. Returns the effects in the order in which they are to be executed.
     pub fn handle(&mut self, event: SessionEvent<'_>, now_ms: u64) -> Vec<SessionEffect> {
         let mut effects = Vec::new();
         match event {

@@ -41,6 +41,7 @@ mod merge_tests;
 mod name_pattern;
 mod policy_zones;
 mod record_draft;
+mod record_edit;
 mod refusal;
 mod subject;
 mod tables;
@@ -76,6 +77,7 @@ pub use name_pattern::{NamePattern, PatternAction};
 pub use policy_zones::{
     POLICY_ZONE, group_of, group_origin, is_list_record, list_of, list_origin, policy_zone, special_label,
 };
+pub use record_edit::translate_edit;
 pub use refusal::{BlockingRefusal, SourceError};
 pub use subject::{Subject, SubjectError};
 pub use tables::group::Group;

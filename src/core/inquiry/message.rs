@@ -256,9 +256,9 @@ pub struct ChangeOutline {
 /// The outcome of a decision about a held file.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum DecisionOutcome {
-    /// It was carried out. Contains a description of the result.
+    /// It was executed. Contains a description of the result.
     Done(String),
-    /// It was not carried out. Contains the reason.
+    /// It was not executed. Contains the reason.
     Refused(String),
     /// The file is missing, so approving it would delete the zone on every node, and that was not allowed.
     WouldDelete,

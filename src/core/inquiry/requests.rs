@@ -153,7 +153,7 @@ requests! {
     /// The member's answer to a query from a client.
     struct ClientQuery(name: Name, rtype: RecordType, client: IpAddr) -> OwnAnswer:
         [AskAs { name, rtype, client }] => [Asked(it)] it;
-    /// Carries out one step of a key rotation.
+    /// Executes one step of a key rotation.
     struct ChangeClusterKey(it: KeyChange) -> Result<(), String>:
         [ChangeKeys(it)] => [KeysChanged(it)] it;
     /// Looks up edits in the member's history.

@@ -61,12 +61,12 @@ pub(super) fn ends_in_comment(rdata: &[u8]) -> bool {
     usize::from(*length) == text.len() && TAGGED.iter().any(is_tag)
 }
 
-/// The most doubts about one edit.
-const MAX_DOUBTS: usize = 20;
+/// The most warnings about one edit.
+const MAX_WARNINGS: usize = 20;
 
 /// What is probably not meant in the records that an edit has added to a zone, in the words that a check of the zone's file
 /// has for it.
-pub fn doubts(zone: &Zone, added: &[&Record]) -> Vec<String> {
+pub fn record_warnings(zone: &Zone, added: &[&Record]) -> Vec<String> {
     let mut checks = Checks::new(zone);
     let mut owners: Vec<&Name> = added.iter().map(|record| &record.owner).collect();
     owners.sort();
@@ -77,19 +77,19 @@ pub fn doubts(zone: &Zone, added: &[&Record]) -> Vec<String> {
         let mut records = added.iter().copied().filter(is_its);
         records.any(|record| finding.rdata.as_ref().is_none_or(|rdata| *rdata == record.rdata))
     };
-    checks.found.into_iter().filter(is_new).map(|finding| finding.message + &finding.dot).take(MAX_DOUBTS).collect()
+    checks.found.into_iter().filter(is_new).map(|finding| finding.message + &finding.dot).take(MAX_WARNINGS).collect()
 }
 
 /// The same for all records of a new zone.
-pub fn all_doubts(zone: &Zone) -> Vec<String> {
+pub fn zone_warnings(zone: &Zone) -> Vec<String> {
     let unqualified = zone.is_overlay().then(|| zone.without_view());
     let checks = Checks { is_overlay: zone.is_overlay(), ..Checks::new(unqualified.as_ref().unwrap_or(zone)) };
     let found = checks.all(true).into_iter();
-    found.map(|finding| finding.message + &finding.dot).take(MAX_DOUBTS).collect()
+    found.map(|finding| finding.message + &finding.dot).take(MAX_WARNINGS).collect()
 }
 
 /// The records of a signed zone that clients take for forged, because they do not fit its signatures.
-pub fn signature_doubts(zone: &Zone) -> Vec<String> {
+pub fn signature_warnings(zone: &Zone) -> Vec<String> {
     signatures::of_zone(zone).into_iter().map(|unfit| unfit.message).collect()
 }
 

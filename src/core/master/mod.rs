@@ -29,7 +29,7 @@ mod ttl;
 mod view_comment;
 mod zone_file;
 
-pub use check::{all_doubts, doubts, signature_doubts};
+pub use check::{record_warnings, signature_warnings, zone_warnings};
 pub use diagnostic::{Diagnostic, Level};
 pub use edit_lines::{EditLines, Verb};
 pub use foreign::is_binary_zone;

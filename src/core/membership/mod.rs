@@ -5,7 +5,7 @@
 //! which updates reach foca, and each node declares a member down only after its own check.
 //!
 //! The module is pure: it has no sockets, no clock and no randomness of its own. The caller passes in the time and the
-//! datagrams, and carries out the returned outputs.
+//! datagrams, and executes the returned outputs.
 //!
 //! Where to change what:
 //! - Which updates about members are believed, and suspicion timeouts: `updates` and `verdict`.

@@ -350,7 +350,7 @@ impl Membership {
         }
     }
 
-    /// Calls foca and carries out its requests. Returns them too.
+    /// Calls foca and executes its requests. Returns them too.
     pub(super) fn with_foca<R>(
         &mut self,
         now: Now,

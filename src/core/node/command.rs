@@ -105,7 +105,7 @@ pub enum Command {
         /// Where the request comes from.
         source: EditSource,
     },
-    /// Carry out a command for a saved file, and store the note about the file in the same write.
+    /// Execute a command for a saved file, and store the note about the file in the same write.
     FromFile {
         /// The command.
         command: Box<Command>,
@@ -158,7 +158,7 @@ impl Command {
     pub fn zone(&self) -> Name {
         match self {
             Command::Edit(edit) | Command::Direct(DirectEdit { edit, .. }) => edit.zone.clone(),
-            Command::Config(decide) => decide.change.zone(),
+            Command::Config(config) => config.change.zone(),
             Command::Commit(transaction) => transaction.parts.first().map_or_else(catalog_name, Part::zone),
             Command::Create { content, .. } => content.origin().clone(),
             Command::Import(contents) => contents.first().map_or_else(catalog_name, |content| content.origin().clone()),
@@ -263,7 +263,7 @@ pub struct ConfigChange {
 /// More about the result of an edit by records.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Detail {
-    /// Whether the same request was carried out before. Then nothing was done now.
+    /// Whether the same request was executed before. Then nothing was done now.
     pub repeated: bool,
     /// Whether the command created the zone. Then no record is listed.
     pub created: bool,

@@ -4,8 +4,8 @@
 //! of it that does not count yet. When the disk has stored the batch, the replica commits it, and the command is
 //! answered: at once, or when enough members have stored it as well ([`confirmation`]).
 
+mod blocking;
 mod confirmation;
-mod decide;
 mod declare;
 mod file_notes;
 mod overlays;
@@ -68,8 +68,8 @@ pub(super) struct Edits {
     expected: BTreeMap<Ticket, Expected>,
     file_notes: FileNotes,
     confirmations: Confirmations,
-    /// What the cluster has decided about blocking, for changes of that.
-    decided: BlockingReader,
+    /// Reads the blocking configuration, for changes of it.
+    blocking_reader: BlockingReader,
 }
 
 impl Edits {
@@ -185,7 +185,7 @@ impl Edits {
         self.answer_all(state, waiters, batches);
     }
 
-    /// Answers commands that are carried out. Those that changed something made the batches, in the same order.
+    /// Answers commands that are executed. Those that changed something made the batches, in the same order.
     fn answer_all(&mut self, state: &mut NodeState, waiters: Vec<Waiter>, batches: Vec<Arc<Batch>>) {
         let mut batches = batches.into_iter();
         for Waiter { ticket, zone, changed } in waiters {

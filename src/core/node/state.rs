@@ -108,7 +108,7 @@ impl NodeState {
         }
     }
 
-    /// Calls into membership and carries out its outputs, except for those that other parts must hear of.
+    /// Calls into membership and executes its outputs, except for those that other parts must hear of.
     pub(super) fn with_membership<T>(&mut self, call: impl FnOnce(&mut Membership, Now, &mut Vec<Output>) -> T) -> T {
         self.with_swim(|swim, now, effects| swim.call(now, effects, call))
     }

@@ -5,7 +5,8 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::{Dot, Hlc, IncarnationId, Stamp, VersionVector};
-use crate::zone::{Name, Rdata, RdataError, RecordKey, RecordType, Soa, rdata, wire_name_len};
+use crate::codec;
+use crate::zone::{Change, Name, Rdata, RdataError, RecordKey, RecordType, Soa, rdata, wire_name_len};
 
 /// The longest TTL in seconds (RFC 2181 §8).
 pub const MAX_TTL: u32 = i32::MAX as u32;
@@ -66,7 +67,7 @@ pub struct EditSource {
     pub node: String,
     /// Free text for the history, such as a file or a reason.
     pub note: String,
-    /// Identifies the client's request, so that a repeated one is not carried out twice.
+    /// Identifies the client's request, so that a repeated one is not executed twice.
     pub request: Option<ClientRequest>,
 }
 
@@ -127,6 +128,12 @@ impl ClientRequest {
     /// The id for a set that a node forms itself at this time.
     pub fn of_set(purpose: &str, wall_ms: u64) -> ClientRequest {
         ClientRequest { id: format!("{}{purpose}-{wall_ms}", ClientRequest::SET), hash: [0; 8] }
+    }
+
+    /// The same id with the hash of an edit of records.
+    pub fn of_edit(self, zone: &Name, changes: &[Change], serial: Option<u32>) -> ClientRequest {
+        let hash = blake3::hash(&codec::encode(&(zone, changes, serial)));
+        ClientRequest { hash: *hash.as_bytes().first_chunk().expect("32 bytes have 8"), ..self }
     }
 }
 
@@ -283,6 +290,11 @@ impl fmt::Display for EditOrigin {
 }
 
 impl Batch {
+    /// Whether it was made for a request with the same content.
+    pub fn answers(&self, request: &ClientRequest) -> bool {
+        self.source.request.as_ref().is_some_and(|own| own.hash == request.hash)
+    }
+
     /// The stamp of this batch's writes, for comparing them with others.
     pub fn stamp(&self) -> Stamp {
         Stamp { hlc: self.hlc, dot: self.dot }

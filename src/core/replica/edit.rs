@@ -22,7 +22,7 @@ pub struct EditTerms {
     pub seen: Vec<RecordKey>,
 }
 
-/// How the changes of an edit are carried out.
+/// How the changes of an edit are executed.
 #[derive(Clone, Copy, Debug)]
 pub enum EditMode<'a> {
     /// All of them are relative to the present zone, and name single records.
@@ -40,7 +40,7 @@ pub enum EditMode<'a> {
 pub struct EditRequest<'a> {
     /// The changes.
     pub changes: &'a [Change],
-    /// How they are carried out.
+    /// How they are executed.
     pub mode: EditMode<'a>,
     /// A serial that a person wrote.
     pub serial: Option<u32>,

@@ -1,4 +1,4 @@
-//! Requests that two separated nodes have both carried out.
+//! Requests that two separated nodes have both executed.
 //!
 //! A client that gets no answer sends its request again, to another node. If the first node is cut off, the second one
 //! cannot know that it has made the edit already, and makes it too. Both add the same records, so this is harmless until

@@ -146,7 +146,7 @@ impl<'s> EditDraft<'s> {
         EditDraft { state, owners: OwnerCache::new(state), rrsets: BTreeMap::new(), soa: None }
     }
 
-    /// Whether a step of a dynamic update is carried out. Others are ignored without an error.
+    /// Whether a step of a dynamic update is executed. Others are ignored without an error.
     fn can_have(&mut self, step: &Change) -> bool {
         let zone = &self.state.zone;
         match step {

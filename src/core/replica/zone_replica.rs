@@ -9,7 +9,7 @@ use super::points::{Points, VersionHash};
 use super::quarantine::Quarantine;
 use super::scratch::try_batch;
 use super::state::{ApplyError, ZoneState};
-use super::{Authorship, Batch, Cause, Digest, Dot, SavedZone, StateChunks, VersionVector, Write};
+use super::{Authorship, Batch, Cause, ClientRequest, Digest, Dot, SavedZone, StateChunks, VersionVector, Write};
 use crate::zone::{DeltaRecorder, Name, Zone, served_serial};
 
 /// The most batches that wait for others. Further ones are dropped, and fetched again later.
@@ -347,8 +347,12 @@ impl ZoneReplica {
     }
 
     /// The batch of a client's request and its serial, if it is recent.
-    pub fn requested(&self, id: &str) -> Option<(&Arc<Batch>, u64)> {
-        let batch = self.log.requested(id)?;
+    pub fn requested(&self, request: &ClientRequest) -> Option<(&Arc<Batch>, u64)> {
+        // An edit of an old form becomes a set if it concerns rows. That can differ between its attempts.
+        let as_set = || format!("{}{}", ClientRequest::SET, request.id);
+        let other_id = request.id.strip_prefix(ClientRequest::SET).map_or_else(as_set, str::to_owned);
+        let in_other_form = || self.log.requested(&other_id).filter(|batch| batch.answers(request));
+        let batch = self.log.requested(&request.id).or_else(in_other_form)?;
         Some((batch, batch.serial))
     }
 

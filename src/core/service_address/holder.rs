@@ -194,7 +194,7 @@ impl Holder {
         }
     }
 
-    /// Handles an event. Returns the effects in the order in which they are to be carried out.
+    /// Handles an event. Returns the effects in the order in which they are to be executed.
     pub fn handle(&mut self, event: HolderEvent, now_ms: u64) -> Vec<HolderEffect> {
         let mut effects = Vec::new();
         self.notice_pause(now_ms);

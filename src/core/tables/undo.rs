@@ -6,13 +6,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::cell::{Cell, PRESENCE, Register, Unreadable, is_cell, is_logged, is_policy_cell, places};
+use super::cell::{Cell, PRESENCE, Register, Unreadable, is_cell, is_logged, is_policy_cell, places, table_at};
 use super::draft::{RowChange, TableDraft, TableError};
 use super::kind::{Fields, Kind, Permission, Role, Schema, from_fields};
 use super::merge::Image;
 use super::slot::{Context, Decoded};
 use super::store::{RowId, Tables};
-use crate::zone::{Record, RecordKey, ZoneDelta};
+use crate::blocking::policy_zone;
+use crate::local::LocalRecord;
+use crate::zone::{Name, Record, RecordKey, ZoneDelta};
 
 /// The net effect of a change on the tables.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -71,11 +73,13 @@ impl RowDelta {
         }
     }
 
-    /// Its part in the blocking configuration.
-    pub fn of_policy(mut self) -> RowDelta {
-        [&mut self.removed, &mut self.added]
-            .into_iter()
-            .for_each(|side| side.retain(|it| is_policy_cell(it.owner.as_wire())));
+    /// The rows that count as content of a zone: the blocking configuration for `rpz`, and the local names for `imported`.
+    pub fn of_zone(mut self, zone: &Name) -> RowDelta {
+        let is_local = |owner: &[u8]| table_at(owner).and_then(Schema::named).is_some_and(Schema::is::<LocalRecord>);
+        let is_of_zone: fn(&[u8]) -> bool = if *zone == policy_zone() { is_policy_cell } else { is_local };
+        for side in [&mut self.removed, &mut self.added] {
+            side.retain(|it| is_of_zone(it.owner.as_wire()));
+        }
         self
     }
 

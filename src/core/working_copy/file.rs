@@ -64,7 +64,7 @@ pub(super) enum FileState {
     Doubted { since: Duration, hash: Option<TextHash> },
     /// The version that a text was made from is being looked up by its marker.
     Seeking { saved: SavedText, marker: Marker },
-    /// The node was asked to carry out the command for a text.
+    /// The node was asked to execute the command for a text.
     Asked { saved: Option<SavedText>, note: Note, decides: bool },
     /// The node accepts no edits yet, or not this one.
     Waiting { saved: SavedText },

@@ -55,7 +55,7 @@ pub enum FileEvent {
     Unwritable(String),
     /// The same, because its disk is full.
     DiskFull(String),
-    /// The node has carried out or refused the command of [`FileEffect::Ask`].
+    /// The node has executed or refused the command of [`FileEffect::Ask`].
     Answered(Result<Applied, CommandError>),
     /// The result of [`FileEffect::Find`] for this marker.
     Found(Marker, Result<Arc<FoundVersion>, NoVersion>),
@@ -502,7 +502,7 @@ impl WorkingCopy {
         vec![FileEffect::Ask(Box::new(command))]
     }
 
-    /// Records that the text is part of the zone, either by a command that the node has carried out or because it
+    /// Records that the text is part of the zone, either by a command that the node has executed or because it
     /// contains no change.
     pub(super) fn accept(
         &mut self,

@@ -5,14 +5,14 @@
 use std::net::{IpAddr, Ipv4Addr};
 
 use axum::body::Bytes;
-use axum::extract::{Path, Query, State};
+use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
 
 use super::messages::reason;
 use super::state::{BlockingFeature, Ctx};
 use crate::admin::api_request::{ApiRequest, post_body};
-use crate::admin::{ApiError, Caller, ErrorCode, Remedy, parse_origin, read};
+use crate::admin::{ApiError, ErrorCode, Remedy, parse_origin, read};
 use crate::blocking::{
     BlockingChange, BlockingRefusal, ForWhom, GroupClients, Hours, ListPurpose, POLICY_ZONE, Schedule, Subject,
     checked_source, group_of, group_origin, is_generated,
@@ -20,7 +20,7 @@ use crate::blocking::{
 use crate::cluster::blocking;
 use crate::devices::DeviceIndex;
 use crate::node::Part;
-use crate::transaction::{ChangeOptions, Edited, EditedResponse, respond};
+use crate::transaction::{Edited, EditedResponse, Requester, respond};
 use crate::zone::Name;
 
 /// Names to block, allow or unblock.
@@ -114,13 +114,11 @@ pub(crate) const BLOCK: ApiRequest<NamesRequest, Edited> = post_body(
 
 pub(crate) async fn block(
     State(shared): Ctx,
-    caller: Caller,
+    by: Requester,
     Path(origin): Path<String>,
-    Query(options): Query<ChangeOptions>,
     body: Bytes,
 ) -> EditedResponse {
-    let request: NamesRequest = read(&body)?;
-    shared.change_names(&origin, request, Some(ListPurpose::Block), options, &caller).await
+    shared.change_names(&origin, read(&body)?, Some(ListPurpose::Block), by).await
 }
 
 pub(crate) const ALLOW: ApiRequest<NamesRequest, Edited> =
@@ -128,13 +126,11 @@ pub(crate) const ALLOW: ApiRequest<NamesRequest, Edited> =
 
 pub(crate) async fn allow(
     State(shared): Ctx,
-    caller: Caller,
+    by: Requester,
     Path(origin): Path<String>,
-    Query(options): Query<ChangeOptions>,
     body: Bytes,
 ) -> EditedResponse {
-    let request: NamesRequest = read(&body)?;
-    shared.change_names(&origin, request, Some(ListPurpose::Allow), options, &caller).await
+    shared.change_names(&origin, read(&body)?, Some(ListPurpose::Allow), by).await
 }
 
 pub(crate) const UNBLOCK: ApiRequest<NamesRequest, Edited> =
@@ -142,118 +138,74 @@ pub(crate) const UNBLOCK: ApiRequest<NamesRequest, Edited> =
 
 pub(crate) async fn unblock(
     State(shared): Ctx,
-    caller: Caller,
+    by: Requester,
     Path(origin): Path<String>,
-    Query(options): Query<ChangeOptions>,
     body: Bytes,
 ) -> EditedResponse {
-    let request: NamesRequest = read(&body)?;
-    shared.change_names(&origin, request, None, options, &caller).await
+    shared.change_names(&origin, read(&body)?, None, by).await
 }
 
 pub(crate) const SET_LIST: ApiRequest<ListRequest, Edited> =
     post_body("/v1/blocklists", "Subscribe to a blocklist, or change it");
 
-pub(crate) async fn set_list(
-    State(shared): Ctx,
-    caller: Caller,
-    Query(options): Query<ChangeOptions>,
-    body: Bytes,
-) -> EditedResponse {
-    shared.change_blocking(read::<ListRequest>(&body)?.change()?, options, &caller).await
+pub(crate) async fn set_list(State(shared): Ctx, by: Requester, body: Bytes) -> EditedResponse {
+    shared.change_blocking(read::<ListRequest>(&body)?.change()?, by).await
 }
 
 pub(crate) const SET_LIST_GROUPS: ApiRequest<ListGroupsRequest, Edited> =
     post_body("/v1/blocklists/groups", "Set the groups that a blocklist applies to");
 
-pub(crate) async fn set_list_groups(
-    State(shared): Ctx,
-    caller: Caller,
-    Query(options): Query<ChangeOptions>,
-    body: Bytes,
-) -> EditedResponse {
+pub(crate) async fn set_list_groups(State(shared): Ctx, by: Requester, body: Bytes) -> EditedResponse {
     let ListGroupsRequest { name, groups } = read(&body)?;
-    shared.change_blocking(BlockingChange::SetListGroups { name, groups }, options, &caller).await
+    shared.change_blocking(BlockingChange::SetListGroups { name, groups }, by).await
 }
 
 pub(crate) const SWITCH_LIST: ApiRequest<SwitchList, Edited> =
     post_body("/v1/blocklists/switch", "Disable or enable a blocklist");
 
-pub(crate) async fn switch_list(
-    State(shared): Ctx,
-    caller: Caller,
-    Query(options): Query<ChangeOptions>,
-    body: Bytes,
-) -> EditedResponse {
+pub(crate) async fn switch_list(State(shared): Ctx, by: Requester, body: Bytes) -> EditedResponse {
     let SwitchList { name, enabled } = read(&body)?;
-    shared.change_blocking(BlockingChange::SwitchList { name, is_off: !enabled }, options, &caller).await
+    shared.change_blocking(BlockingChange::SwitchList { name, is_off: !enabled }, by).await
 }
 
 pub(crate) const REFRESH_LISTS: ApiRequest<Vec<String>, Edited> =
     post_body("/v1/blocklists/refresh", "Refresh blocklists now, or all of them if no name is given");
 
-pub(crate) async fn refresh_lists(
-    State(shared): Ctx,
-    caller: Caller,
-    Query(options): Query<ChangeOptions>,
-    body: Bytes,
-) -> EditedResponse {
-    let names: Vec<String> = read(&body)?;
-    shared.change_blocking(BlockingChange::RefreshLists(names), options, &caller).await
+pub(crate) async fn refresh_lists(State(shared): Ctx, by: Requester, body: Bytes) -> EditedResponse {
+    shared.change_blocking(BlockingChange::RefreshLists(read(&body)?), by).await
 }
 
 pub(crate) const REMOVE_LIST: ApiRequest<String, Edited> =
     post_body("/v1/blocklists/remove", "Unsubscribe from a blocklist");
 
-pub(crate) async fn remove_list(
-    State(shared): Ctx,
-    caller: Caller,
-    Query(options): Query<ChangeOptions>,
-    body: Bytes,
-) -> EditedResponse {
-    let name: String = read(&body)?;
-    shared.change_blocking(BlockingChange::RemoveList(name), options, &caller).await
+pub(crate) async fn remove_list(State(shared): Ctx, by: Requester, body: Bytes) -> EditedResponse {
+    shared.change_blocking(BlockingChange::RemoveList(read(&body)?), by).await
 }
 
 pub(crate) const SET_GROUP: ApiRequest<GroupRequest, Edited> =
     post_body("/v1/groups", "Create or change a group of clients");
 
-pub(crate) async fn set_group(
-    State(shared): Ctx,
-    caller: Caller,
-    Query(options): Query<ChangeOptions>,
-    body: Bytes,
-) -> EditedResponse {
+pub(crate) async fn set_group(State(shared): Ctx, by: Requester, body: Bytes) -> EditedResponse {
     let change = shared.group_change(read(&body)?, true)?;
-    shared.change_blocking(change, options, &caller).await
+    shared.change_blocking(change, by).await
 }
 
 pub(crate) const REMOVE_GROUP: ApiRequest<String, Edited> =
     post_body("/v1/groups/remove", "Remove a group, and the names that are blocked and allowed for it");
 
-pub(crate) async fn remove_group(
-    State(shared): Ctx,
-    caller: Caller,
-    Query(options): Query<ChangeOptions>,
-    body: Bytes,
-) -> EditedResponse {
+pub(crate) async fn remove_group(State(shared): Ctx, by: Requester, body: Bytes) -> EditedResponse {
     let name: String = read(&body)?;
     // The zone of the group goes with it. If a user has written that zone, this needs the permission to delete it.
     let is_written = |zone: &Name| shared.cluster.zones.load().get(zone).is_some_and(|zone| !is_generated(zone));
     let written = group_origin(&name.to_ascii_lowercase()).filter(is_written).map(Part::Delete);
     let change = BlockingChange::RemoveGroup(name);
-    respond(shared.transactions.commit_blocking(&caller, change, Vec::from_iter(written), options).await?)
+    respond(shared.transactions.commit_blocking(by, change, Vec::from_iter(written)).await?)
 }
 
 pub(crate) const PAUSE: ApiRequest<PauseRequest, Edited> =
     post_body("/v1/pause", "Pause blocking for a while, or resume it");
 
-pub(crate) async fn pause(
-    State(shared): Ctx,
-    caller: Caller,
-    Query(options): Query<ChangeOptions>,
-    body: Bytes,
-) -> EditedResponse {
+pub(crate) async fn pause(State(shared): Ctx, by: Requester, body: Bytes) -> EditedResponse {
     let PauseRequest { time, group } = read(&body)?;
     let change = match time {
         Some(time) => {
@@ -263,7 +215,7 @@ pub(crate) async fn pause(
         }
         None => BlockingChange::Resume(group),
     };
-    shared.change_blocking(change, options, &caller).await
+    shared.change_blocking(change, by).await
 }
 
 impl BlockingFeature {
@@ -352,14 +304,13 @@ impl BlockingFeature {
         origin: &str,
         request: NamesRequest,
         action: Option<ListPurpose>,
-        options: ChangeOptions,
-        caller: &Caller,
+        by: Requester,
     ) -> EditedResponse {
         let place = self.narrowed(self.place(parse_origin(origin)?), request.device.as_deref())?;
         let hours = request.hours()?;
         let names = request.subjects().await?;
         let change = BlockingChange::Names { place: place.clone(), names, action, hours };
-        let outcome = self.change_blocking(change, options, caller).await;
+        let outcome = self.change_blocking(change, by).await;
         outcome.map_err(|error| if action.is_none() { self.with_advice(error, &place) } else { error })
     }
 
@@ -380,7 +331,7 @@ impl BlockingFeature {
         refused.and(other.as_deref().unwrap_or("`grapevine block` lists all"))
     }
 
-    async fn change_blocking(&self, change: BlockingChange, options: ChangeOptions, caller: &Caller) -> EditedResponse {
-        respond(self.transactions.commit_blocking(caller, change, Vec::new(), options).await?)
+    async fn change_blocking(&self, change: BlockingChange, by: Requester) -> EditedResponse {
+        respond(self.transactions.commit_blocking(by, change, Vec::new()).await?)
     }
 }

@@ -6,7 +6,7 @@ use super::lists::inherited_files::InheritedFiles;
 use super::lists::packing::UnpackJob;
 use super::lists::refresh::{ApproveFilesJob, ListJob};
 use super::state::BlockingFeature;
-use super::{change, commands, filters, list_states, report};
+use super::{change, commands, filters, list_states, report, warnings};
 use crate::admin::Needs::{Admin, Editor, PolicyEditor, PolicyReader, Reader};
 use crate::admin::routes::{ApiRoute, on};
 use crate::admin::{ConsoleFile, console_file};
@@ -97,7 +97,7 @@ impl Feature for BlockingFeature {
     }
 
     fn warnings(&self, effect: &Effect<'_>) -> Vec<Diagnostic> {
-        self.overridden(effect)
+        [self.overridden(effect), warnings::ignored(effect)].concat()
     }
 
     fn report(&self, _: &mut NodeReport, details: &mut NodeDetails) {

@@ -23,7 +23,7 @@ use crate::host::spawn_blocking;
 const KEEP: Duration = Duration::from_secs(3600);
 const KEEP_FAILURE: Duration = Duration::from_secs(10);
 /// How long a request waits for the download.
-const PATIENCE: Duration = Duration::from_secs(8);
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(8);
 /// The most periods of one filter: two on each day. Each is a list.
 const MAX_SCHEDULES: usize = 14;
 
@@ -83,7 +83,7 @@ pub(super) async fn available(State(shared): Ctx) -> Json<AvailableFilters> {
         spawn_blocking(refresh).await.ok()
     };
     let late = || AvailableFilters::with(Vec::new(), Some("its server has not responded yet".to_owned()));
-    Json(timeout(PATIENCE, found).await.ok().flatten().unwrap_or_else(late))
+    Json(timeout(LOOKUP_TIMEOUT, found).await.ok().flatten().unwrap_or_else(late))
 }
 
 impl CachedFilters {

@@ -3,15 +3,18 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::iter::successors;
 
+use super::messages::broken_warning;
 use super::state::BlockingFeature;
 use crate::answer::PolicyEffect;
 use crate::blocking::{
-    BlockingChange, DeviceRule, ForWhom, ListPurpose, PolicyZone, Subject, device_rules, group_of, policy_zone,
+    BlockingChange, DeviceRule, ForWhom, ListPurpose, PolicyZone, Subject, device_rules, group_of, policy_zone, row_of,
 };
 use crate::cluster_state::ClusterSnapshot;
 use crate::host::unix_time;
+use crate::local::LocalRecord;
 use crate::node::Part;
-use crate::transaction::{Diagnostic, Effect, WarningCode, pauses_message};
+use crate::text::shell_word;
+use crate::transaction::{Diagnostic, Effect, WarningCode, ZoneEffect, pauses_message};
 use crate::zone::Name;
 
 /// The most overriding rules that an outcome names.
@@ -26,7 +29,8 @@ impl BlockingFeature {
         for change in parts.iter().filter_map(Part::blocking_change) {
             match change {
                 BlockingChange::Names { place, names, action, .. } => {
-                    rules.extend(action.iter().flat_map(|action| names.iter().map(|name| (place, name, *action))));
+                    // A user who removes a rule expects the name to resolve.
+                    rules.extend(names.iter().map(|name| (place, name, action.unwrap_or(ListPurpose::Allow))));
                     let group = if let ForWhom::Group(group) = place { Some(group.to_ascii_lowercase()) } else { None };
                     paused.extend((*action == Some(ListPurpose::Block)).then_some(group));
                     let is_for_all = matches!(place, ForWhom::Everybody | ForWhom::Zone(_));
@@ -45,8 +49,10 @@ impl BlockingFeature {
         if rules.is_empty() && paused.is_empty() {
             return unused.collect();
         }
-        let overriding = of_devices(zones, &rules).into_iter().chain(of_groups(zones, &rules)).take(MAX_WARNINGS);
-        unused.chain(WarningCode::Overridden.about(&policy_zone(), overriding.chain(pauses(zones, &paused)))).collect()
+        let overriding = [of_devices(zones, &rules), of_groups(zones, &rules), unblockable(zones, &rules)].concat();
+        unused
+            .chain(WarningCode::Overridden.about(&policy_zone(), [overriding, pauses(zones, &paused)].concat()))
+            .collect()
     }
 }
 
@@ -75,7 +81,10 @@ fn of_devices(zones: &ClusterSnapshot, rules: &[NewRule<'_>]) -> Vec<String> {
         let rule =
             covering.find_map(|it| by_subject.get(&it.to_text())?.iter().filter(contradicts).find(is_affected))?;
         let (device, name) = (rule.client.short_text(), rule.subject.to_text());
-        Some(format!("the rule of {device} for {name} comes first; `grapevine unblock --device` removes it"))
+        Some(format!(
+            "the rule of {device} for {name} comes first; `grapevine unblock {} --device {device}` removes it",
+            shell_word(&name)
+        ))
     };
     rules.iter().filter(|_| !by_subject.is_empty()).filter_map(overriding).take(MAX_WARNINGS).collect()
 }
@@ -99,6 +108,35 @@ fn of_groups(zones: &ClusterSnapshot, rules: &[NewRule<'_>]) -> Vec<String> {
     };
     let pairs = names.flat_map(|name| groups.iter().map(move |zone| (name, *zone))).take(MAX_LOOKUPS);
     pairs.filter_map(|(name, zone)| overriding(name, zone)).take(MAX_WARNINGS).collect()
+}
+
+/// The local names and the exempt groups, to which new block rules do not apply.
+fn unblockable(zones: &ClusterSnapshot, rules: &[NewRule<'_>]) -> Vec<String> {
+    let (state, blocks) = (zones.state(), rules.iter().filter(|(.., action)| *action == ListPurpose::Block));
+    let local = blocks.clone().filter_map(|(_, subject, _)| {
+        let Subject::Domain(name) = subject else { return None };
+        state.tables().with_prefix::<LocalRecord>(&format!("{name} ")).first()?;
+        Some(format!("the local name {name} is still answered; `grapevine local remove {name}` removes it"))
+    });
+    let is_for_all = blocks.clone().any(|(place, ..)| **place == ForWhom::Everybody);
+    let exempt = state.blocking().groups.iter().filter(|group| is_for_all && group.is_exempt);
+    let exempt = exempt.map(|group| format!("the group {} is exempt from the rules for all clients", group.name));
+    local.chain(exempt).take(MAX_WARNINGS).collect()
+}
+
+/// The parts of the configuration that have no effect after an edit of its records in the zone `rpz`.
+pub(super) fn ignored(Effect { parts, zones, edits, .. }: &Effect<'_>) -> Vec<Diagnostic> {
+    // An undo and a command report this themselves.
+    let is_written = |part: &Part| matches!(part, Part::Records { .. } | Part::Declare(_));
+    if !parts.iter().all(is_written) {
+        return Vec::new();
+    }
+    let has_rows = |edit: &&ZoneEffect<'_>| {
+        *edit.zone.origin() == policy_zone() && edit.changes.iter().any(|it| row_of(it).is_some())
+    };
+    let after = edits.iter().find(has_rows).and_then(|edit| zones.state().blocking_after(&[], edit.changes).ok());
+    let ignored = after.iter().flat_map(|after| &after.ignored).take(MAX_WARNINGS).map(broken_warning);
+    WarningCode::NoEffect.about(&policy_zone(), ignored).into_iter().map(Diagnostic::restricted).collect()
 }
 
 /// The pauses that still apply to these groups. `None` stands for all clients.

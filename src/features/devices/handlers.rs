@@ -5,7 +5,7 @@ use std::net::IpAddr;
 
 use axum::Json;
 use axum::body::Bytes;
-use axum::extract::{Query, State};
+use axum::extract::State;
 use axum::http::StatusCode;
 use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
@@ -25,7 +25,7 @@ use crate::net::{HardwareAddress, reverse_zones};
 use crate::netlink::gateways;
 use crate::ports::DeviceLookup;
 use crate::querylog::{AskingClient, WantedClients};
-use crate::transaction::{ChangeOptions, Edited, EditedResponse, WarningCode, respond};
+use crate::transaction::{Edited, EditedResponse, Requester, WarningCode, respond};
 use crate::zone::{Name, RecordType};
 
 /// The devices, and the problems that limit their discovery.
@@ -91,17 +91,12 @@ pub(crate) async fn devices(State(shared): Ctx) -> Result<Json<DevicesReport>, A
 pub(crate) const NAME_DEVICE: ApiRequest<NameDevice, Edited> =
     post_body("/v1/devices", "Name a client device, or rename it");
 
-pub(crate) async fn name(
-    State(shared): Ctx,
-    caller: Caller,
-    Query(options): Query<ChangeOptions>,
-    body: Bytes,
-) -> EditedResponse {
+pub(crate) async fn name(State(shared): Ctx, by: Requester, body: Bytes) -> EditedResponse {
     let request: NameDevice = read(&body)?;
     shared.find_devices(vec![&request]).await;
-    let change = shared.device_name(&request, &caller)?;
+    let change = shared.device_name(&request, &by.caller)?;
     let warning = shared.merge_warning(&change);
-    let mut edited = shared.transactions.commit_blocking(&caller, change, Vec::new(), options).await?;
+    let mut edited = shared.transactions.commit_blocking(by, change, Vec::new()).await?;
     edited.warn(WarningCode::AffectsClients.all(warning));
     respond(edited)
 }
@@ -109,17 +104,10 @@ pub(crate) async fn name(
 pub(crate) const FORGET_DEVICE: ApiRequest<String, Edited> =
     post_body("/v1/devices/forget", "Remove the name of a device");
 
-pub(crate) async fn forget(
-    State(shared): Ctx,
-    caller: Caller,
-    Query(options): Query<ChangeOptions>,
-    body: Bytes,
-) -> EditedResponse {
+pub(crate) async fn forget(State(shared): Ctx, by: Requester, body: Bytes) -> EditedResponse {
     let name: String = read(&body)?;
     shared.marks_of(&name).first().map(|mark| shared.check_unlogged(mark, "")).transpose()?;
-    respond(
-        shared.transactions.commit_blocking(&caller, BlockingChange::ForgetDevice(name), Vec::new(), options).await?,
-    )
+    respond(shared.transactions.commit_blocking(by, BlockingChange::ForgetDevice(name), Vec::new()).await?)
 }
 
 impl DevicesFeature {

@@ -159,7 +159,7 @@ struct SetDraft {
     warnings: Vec<Diagnostic>,
 }
 
-pub(crate) const CHANGE_TOGETHER: ApiRequest<ChangeSet, ChangedSet> =
+pub(crate) const COMMIT_SET: ApiRequest<ChangeSet, ChangedSet> =
     post_body(CHANGES_PATH, "Apply a set of changes atomically, also across zones");
 
 pub(crate) async fn change(
@@ -169,13 +169,13 @@ pub(crate) async fn change(
 ) -> Result<(StatusCode, Json<ChangedSet>), ApiError> {
     let text = body.clone();
     let request: ChangeSet = blocking(move || read(&text)).await??;
-    let changed = shared.change_together(&caller, request, &body).await?;
+    let changed = shared.commit_set(&caller, request, &body).await?;
     Ok((if changed.is_complete() { StatusCode::OK } else { StatusCode::ACCEPTED }, Json(changed)))
 }
 
 impl HistoryFeature {
     /// Applies a change set. `body` identifies the request.
-    pub(crate) async fn change_together(
+    pub(crate) async fn commit_set(
         &self,
         caller: &Caller,
         request: ChangeSet,

@@ -24,7 +24,7 @@ impl Feature for HistoryFeature {
             on(conflicts::DROP_INCARNATION, Editor, conflicts::drop_incarnation).query::<conflicts::DropQuery>(),
             on(conflicts::CONFLICTS, Reader, conflicts::conflicts),
             on(tables::TABLE_ROWS, PolicyReader, tables::rows),
-            on(change_set::CHANGE_TOGETHER, AnyEditor, change_set::change).takes_up_to(MAX_BODY).may_be_pending(),
+            on(change_set::COMMIT_SET, AnyEditor, change_set::change).takes_up_to(MAX_BODY).may_be_pending(),
             on(undo::routes::UNDO_CHANGE, AnyEditor, undo::routes::undo),
             on(undo::routes::UNDO_SET, AnyEditor, undo::routes::undo_set).query::<undo::routes::UndoOptions>(),
             on(undo::routes::UNDO_DECISION, Admin, undo::routes::undo_decision),

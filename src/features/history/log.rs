@@ -8,7 +8,8 @@ use serde::Deserialize;
 
 use crate::blocking::policy_zone;
 use crate::cluster::{
-    BlameReport, EditIndex, LogEntry, blocking, by, change_id, delta_lines, difference, edits_of, set_of, versions,
+    BlameReport, BlamedRecord, EditIndex, LogEntry, blocking, by, change_id, delta_lines, difference, edits_of, set_of,
+    versions,
 };
 use crate::features::alias::alias_comments;
 
@@ -234,7 +235,7 @@ pub(crate) async fn rollback(
     .await?;
     let changes = shared.permissions.permitted(&caller, &origin, changes)?;
     let mut undo = ZoneUndo::new(origin.clone(), changes, format!("rollback to serial {}", query.serial));
-    shared.roll_back_policy_rows(&mut undo, &caller, query.serial).await?;
+    shared.roll_back_rows(&mut undo, &caller, query.serial).await?;
     let lines = lines.into_iter().filter(|line| undo.includes(line));
     let (changes, warnings) = (lines.chain(undo.report.changes.clone()).collect(), undo.report.warnings.clone());
     let report = RollbackReport { origin, to: query.serial, from, changes, serial: None, warnings };
@@ -254,18 +255,29 @@ pub(crate) struct BlameQuery {
 
 pub(crate) async fn blame(
     State(shared): Ctx,
+    caller: Caller,
     Path(origin): Path<String>,
     Query(query): Query<BlameQuery>,
 ) -> Result<Json<BlameReport>, ApiError> {
     let zone = parse_origin(&origin)?;
     let owner = query.name.as_deref().map(parse_origin).transpose()?;
     let InspectionResult::Standings(standings) =
-        shared.cluster.inspect(Inspection::Standings { zone: zone.clone(), owner }).await?
+        shared.cluster.inspect(Inspection::Standings { zone: zone.clone(), owner: owner.clone() }).await?
     else {
         return Err(ApiError::stopping());
     };
     let edits = EditIndex::find(&shared.cluster, &zone, edits_of(&standings)).await?;
-    let records = standings.iter().map(|standing| edits.blame(standing)).collect();
+    let mut records = Vec::from_iter(standings.iter().map(|standing| edits.blame(standing)));
+    let start = owner.map(|owner| format!("{owner} ")).unwrap_or_default();
+    let lines = shared.transactions.row_lines(&caller, &zone, shared.cluster.zones.load().state().tables());
+    records.extend(lines.iter().filter(|line| !line.starts_with(';') && line.starts_with(&start)).map(|line| {
+        BlamedRecord {
+            record: line.trim_end().to_owned(),
+            served: true,
+            what: Some("in the cluster's configuration".to_owned()),
+            ..BlamedRecord::default()
+        }
+    }));
     Ok(Json(BlameReport { origin: zone, records }))
 }
 

@@ -11,7 +11,7 @@ mod state;
 pub(crate) mod tables;
 pub(crate) mod undo;
 
-pub(crate) use change_set::CHANGE_TOGETHER;
+pub(crate) use change_set::COMMIT_SET;
 pub use change_set::{ChangeSet, DeclareOne, NamesFor, OneChange};
 pub(crate) use commands::blame::origin_of;
 pub use conflicts::CONFLICTS;

@@ -7,7 +7,7 @@ use anyhow::{anyhow, ensure};
 use crate::cli::{CommandFailure, ask};
 use crate::client::ControlClient;
 use crate::features::history::commands::apply::read_file;
-use crate::features::history::{CHANGE_TOGETHER, ChangeSet, OneChange};
+use crate::features::history::{COMMIT_SET, ChangeSet, OneChange};
 use crate::features::views::{ViewRequest, ViewVerb};
 use crate::master::render;
 use crate::view::{View, differences};
@@ -30,9 +30,8 @@ pub(super) fn create(client: &ControlClient, views: &[View]) -> Result<(), Comma
     let add = |view: &View| {
         OneChange::View(ViewRequest { verb: ViewVerb::Add, name: view.name.clone(), networks: networks(view) })
     };
-    ask(client
-        .send(CHANGE_TOGETHER.with(&ChangeSet { changes: views.iter().map(add).collect(), ..ChangeSet::default() })))
-    .map(drop)
+    ask(client.send(COMMIT_SET.with(&ChangeSet { changes: views.iter().map(add).collect(), ..ChangeSet::default() })))
+        .map(drop)
 }
 
 /// The text of the overlay that turns the zone in `base` into that in `full`.

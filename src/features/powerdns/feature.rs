@@ -8,7 +8,7 @@ use crate::features::Feature;
 
 impl Feature for PowerDnsFeature {
     fn routes() -> Vec<ApiRoute> {
-        vec![
+        let routes = [
             get("/api", Reader, super::versions),
             get("/api/v1/servers", Reader, super::servers),
             get("/api/v1/servers/localhost", Reader, super::server),
@@ -37,6 +37,7 @@ impl Feature for PowerDnsFeature {
             get("/api/v1/servers/localhost/zones/{id}/cryptokeys", Reader, super::keys),
             post("/api/v1/servers/localhost/zones/{id}/cryptokeys", Editor, super::add_key),
             put("/api/v1/servers/localhost/cache/flush", RecordEditor, super::flush),
-        ]
+        ];
+        routes.map(ApiRoute::with_plain_errors).into()
     }
 }

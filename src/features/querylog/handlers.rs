@@ -409,8 +409,9 @@ enum FilterError {
 /// Parses a name filter: a single word matches as a substring.
 fn wanted_names(text: &str) -> Result<WantedNames, FilterError> {
     let text = text.trim();
-    if !text.contains(['.', '/', ':', '\\']) {
-        return Ok(WantedNames::With(text.to_lowercase().into_bytes()));
+    let word = if text.is_ascii() { text.to_ascii_lowercase() } else { idna::domain_to_unicode(text).0 };
+    if !word.contains(['.', '/', ':', '\\']) {
+        return Ok(WantedNames::With(word.into_bytes()));
     }
     asked_name(text).map(WantedNames::Below).map_err(FilterError::Name)
 }

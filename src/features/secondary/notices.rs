@@ -111,10 +111,10 @@ pub(crate) fn long_silent(zones: &ClusterSnapshot, now: Duration) -> Vec<MirrorS
     let mirrored: BTreeSet<Name> = all_mirrored_zones(zones).into_iter().map(|mirror| mirror.origin).collect();
     let state = |(origin, since): (&Name, &BTreeSet<u64>)| {
         let soa = zones.get(origin).map(|zone| zone.soa());
-        let patience = soa.map_or(0, |soa| u64::from(soa.refresh) + u64::from(soa.retry));
+        let limit = soa.map_or(0, |soa| u64::from(soa.refresh) + u64::from(soa.retry));
         let silence = now.saturating_sub(Duration::from_secs(*since.last()?));
         let problem = Some(format!("no primary has answered for {}", span(silence)));
-        let is_late = mirrored.contains(origin) && silence > Duration::from_secs(patience);
+        let is_late = mirrored.contains(origin) && silence > Duration::from_secs(limit);
         is_late.then(|| MirrorState { serial: soa.map(|soa| soa.serial), problem, origin: origin.clone() })
     };
     silent.iter().filter_map(state).collect()

@@ -12,10 +12,10 @@ use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep};
 
-use super::doubts::without_effect;
 use super::draft::{SettingDraft, unprocessable};
 use super::report::{SettingOnNode, SettingsOfNodes, describe, on_node};
 use super::state::{Ctx, SettingsFeature};
+use super::without_effect::without_effect;
 use crate::admin::api_request::{ApiRequest, post_body};
 use crate::admin::{ApiError, Caller, read};
 use crate::cluster_state::EntryChange;

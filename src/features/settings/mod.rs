@@ -4,7 +4,6 @@
 
 pub(crate) mod change;
 pub(crate) mod commands;
-mod doubts;
 mod draft;
 mod feature;
 pub(crate) mod report;
@@ -12,6 +11,7 @@ mod shared;
 mod state;
 mod table_conflicts;
 mod validator;
+mod without_effect;
 
 pub(crate) use change::{CHANGE_SETTING, SERVICE};
 pub use change::{ChangeSetting, ChangedSetting, UndoSetting};

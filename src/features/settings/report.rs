@@ -8,8 +8,8 @@ use axum::extract::State;
 use serde::{Deserialize, Serialize};
 
 use super::change::SERVICE;
-use super::doubts::without_effect;
 use super::state::{Ctx, SettingsFeature};
+use super::without_effect::without_effect;
 use crate::admin::Caller;
 use crate::admin::api_request::{ApiRequest, get};
 use crate::cluster::{Answers, Cluster, ClusterFacts};

@@ -8,7 +8,7 @@ use crate::cluster::{Notice, Problem};
 use crate::cluster_state::ClusterSnapshot;
 use crate::features::local::local_names;
 use crate::local::has_addresses;
-use crate::master::doubts;
+use crate::master::record_warnings;
 use crate::node::Part;
 use crate::replica::following_zones;
 use crate::transaction::{Diagnostic, Effect, WarningCode, ZoneEffect};
@@ -71,9 +71,9 @@ impl ViewsFeature {
         let (all, origin) = (self.served.0.load(), overlay.without_view());
         let Some(view) = overlay.view() else { return Vec::new() };
         if let Some(base) = all.get(&origin) {
-            let of_base = name_server_doubts(base);
-            let own = name_server_doubts(zone).into_iter().filter(|it| !of_base.contains(it));
-            return own.map(|doubt| format!("in the view {view}, {doubt}")).collect();
+            let of_base = name_server_warnings(base);
+            let own = name_server_warnings(zone).into_iter().filter(|it| !of_base.contains(it));
+            return own.map(|warning| format!("in the view {view}, {warning}")).collect();
         }
         let parent = origin.parent().and_then(|name| all.of_view(Some(&view))?.find(name.as_wire()));
         let is_delegated = |parent: &Zone| {
@@ -146,7 +146,7 @@ impl ViewsFeature {
             });
         }
         let added = Vec::from_iter(added.iter().map(|it| Record { owner: it.owner.without_view(), ..it.clone() }));
-        found.into_iter().take(MAX_WARNINGS).chain(doubts(served, &Vec::from_iter(&added))).collect()
+        found.into_iter().take(MAX_WARNINGS).chain(record_warnings(served, &Vec::from_iter(&added))).collect()
     }
 
     /// A warning if a removal from an overlay had no effect because the records are in the base.
@@ -171,7 +171,7 @@ fn remaining_overlays(zones: &ClusterSnapshot, origin: &Name) -> Option<String> 
         .then(|| format!("the records of {names} are kept, and are served only if they include an SOA record"))
 }
 
-fn name_server_doubts(zone: &Zone) -> Vec<String> {
+fn name_server_warnings(zone: &Zone) -> Vec<String> {
     let rdatas = zone.apex().get(RecordType::NS).into_iter().flat_map(Rrset::rdatas);
     let records = Vec::from_iter(rdatas.map(|it| Record {
         owner: zone.origin().clone(),
@@ -179,5 +179,5 @@ fn name_server_doubts(zone: &Zone) -> Vec<String> {
         ttl: 0,
         rdata: Rdata::new(it),
     }));
-    doubts(zone, &Vec::from_iter(&records))
+    record_warnings(zone, &Vec::from_iter(&records))
 }

@@ -17,7 +17,7 @@ use crate::zone::{Name, catalog_name};
 
 /// The query of a decision.
 #[derive(Debug, Deserialize, schemars::JsonSchema)]
-pub(crate) struct DecideQuery {
+pub(crate) struct DecisionQuery {
     /// The node that has the file, if several have one.
     node: Option<String>,
     /// Whether the zone may be deleted on every node.
@@ -32,7 +32,7 @@ pub(crate) async fn approve(
     State(shared): Ctx,
     caller: Caller,
     origin: Path<String>,
-    query: Query<DecideQuery>,
+    query: Query<DecisionQuery>,
 ) -> Result<Json<DecisionReport>, ApiError> {
     let origin = parse_origin(&origin)?;
     let exists = || shared.cluster.zones.load().get(&origin).is_some();
@@ -51,13 +51,18 @@ pub(crate) const REJECT_FILE: ApiRequest<(), DecisionReport> =
 pub(crate) async fn reject(
     State(shared): Ctx,
     origin: Path<String>,
-    query: Query<DecideQuery>,
+    query: Query<DecisionQuery>,
 ) -> Result<Json<DecisionReport>, ApiError> {
     shared.decide(&parse_origin(&origin)?, Decision::Reject, query.0).await.map(Json)
 }
 
 impl ZonesFeature {
-    async fn decide(&self, origin: &Name, decision: Decision, query: DecideQuery) -> Result<DecisionReport, ApiError> {
+    async fn decide(
+        &self,
+        origin: &Name,
+        decision: Decision,
+        query: DecisionQuery,
+    ) -> Result<DecisionReport, ApiError> {
         let may_delete = query.delete.is_some_and(|value| value != "false");
         let node_status = self.cluster.node_status().await;
         let node = match query.node {

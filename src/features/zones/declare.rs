@@ -14,7 +14,7 @@ use super::state::{Ctx, ZonesFeature};
 use crate::admin::api_request::{ApiRequest, post_body};
 use crate::admin::{ApiError, Caller, parse_origin, read};
 use crate::cluster::blocking;
-use crate::master::{ZoneFile, record_to_text, signature_doubts};
+use crate::master::{ZoneFile, record_to_text, signature_warnings};
 use crate::node::{Declare, Part, Transaction, WaitFor};
 use crate::transaction::{Diagnostic, Edited, EditedResponse, WarningCode, authored, parse_wait, respond};
 use crate::zone::{Name, ViewName, Zone};
@@ -141,7 +141,7 @@ pub(crate) fn parse_zone(origin: &Name, path: &str, text: &str) -> Result<(Zone,
     let mut include = |_: &str| Err("files cannot be included here; send the whole zone as one text".to_owned());
     let file = ZoneFile::parse(path, text.as_bytes(), origin, &mut include).map_err(|found| syntax_errors(&found))?;
     let content = file.zone().clone();
-    let unsigned = if file.warnings().is_empty() { Vec::new() } else { signature_doubts(&content) };
+    let unsigned = if file.warnings().is_empty() { Vec::new() } else { signature_warnings(&content) };
     let skipped = file.warnings().iter().filter(|found| found.is_out_of_zone);
     let skipped = skipped.map(|found| format!("line {}: {}", found.line, found.message));
     let warnings =

@@ -36,8 +36,8 @@ impl Feature for ZonesFeature {
                 .may_be_pending(),
             on(DELETE_ZONE, Editor, handlers::delete),
             on(adopt::ADOPT_ZONE, Admin, adopt::adopt),
-            on(decide::APPROVE_FILE, Editor, decide::approve).query::<decide::DecideQuery>(),
-            on(decide::REJECT_FILE, Editor, decide::reject).query::<decide::DecideQuery>(),
+            on(decide::APPROVE_FILE, Editor, decide::approve).query::<decide::DecisionQuery>(),
+            on(decide::REJECT_FILE, Editor, decide::reject).query::<decide::DecisionQuery>(),
         ]
     }
 

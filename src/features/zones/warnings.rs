@@ -3,7 +3,7 @@
 use futures_util::future::join_all;
 
 use super::state::ZonesFeature;
-use crate::master::{all_doubts, doubts};
+use crate::master::{record_warnings, zone_warnings};
 use crate::transaction::{Diagnostic, Effect, WarningCode, ZoneEffect};
 use crate::zone::RecordType;
 
@@ -11,8 +11,8 @@ use crate::zone::RecordType;
 pub(super) fn of_records(edit: &ZoneEffect<'_>) -> Vec<Diagnostic> {
     let ZoneEffect { zone, changes, is_created, .. } = edit;
     let mut found = match (is_created, zone.is_overlay()) {
-        (true, _) => all_doubts(zone),
-        (false, false) => doubts(zone, &Vec::from_iter(&edit.added())),
+        (true, _) => zone_warnings(zone),
+        (false, false) => record_warnings(zone, &Vec::from_iter(&edit.added())),
         (false, true) => Vec::new(),
     };
     if zone.apex().get(RecordType::ZONEMD).is_some() && changes.iter().any(|it| it.rtype() != Some(RecordType::ZONEMD))

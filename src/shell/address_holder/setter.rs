@@ -39,7 +39,7 @@ const GREET_EVERY: Duration = Duration::from_secs(3);
 /// How soon the process is started again if somebody ended it.
 const PAUSE: Duration = Duration::from_millis(100);
 
-/// Carries out the orders that come through standard input, a local socket, until the node closes it. A second process does
+/// Executes the orders that come through standard input, a local socket, until the node closes it. A second process does
 /// the work, and is started again if it ends: the node itself has no permission to do that.
 pub fn run(is_worker: bool) -> io::Result<()> {
     // The node decides about the end. Its addresses are handed over before.
@@ -76,7 +76,7 @@ fn work() -> io::Result<()> {
             Ok(_) => {
                 // A line can be incomplete if this process has just taken over from another one.
                 if let Ok(orders) = serde_json::from_str(&line) {
-                    let outcome = setter.carry_out(&orders);
+                    let outcome = setter.execute(&orders);
                     if outcome != told || !outcome.seen.is_empty() || !outcome.reached.is_empty() {
                         // The node may have closed its end since it sent the orders.
                         if writeln!(node, "{}", serde_json::to_string(&outcome)?).is_err() {
@@ -108,7 +108,7 @@ struct Setter {
 }
 
 impl Setter {
-    fn carry_out(&mut self, orders: &Orders) -> OrderOutcome {
+    fn execute(&mut self, orders: &Orders) -> OrderOutcome {
         let is_held = |address: &IpAddr, link: u32| {
             orders.hold.iter().any(|wanted| wanted.address == *address && wanted.link == link)
         };

@@ -194,7 +194,7 @@ impl ZoneFiles {
         outcome.sought.into_iter().for_each(|marker| requests.find(&origin, marker));
         for reply in outcome.replies {
             if let Some(person) = self.deciding.remove(&origin) {
-                // The client may have stopped waiting. The decision was carried out all the same.
+                // The client may have stopped waiting. The decision was executed all the same.
                 let _ = person.send(reply);
             }
         }

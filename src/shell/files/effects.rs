@@ -1,4 +1,4 @@
-//! Carries out the actions of the working copy. This is the only place where they are matched.
+//! Executes the actions of the working copy. This is the only place where they are matched.
 
 use std::collections::VecDeque;
 use std::path::Path;
@@ -14,7 +14,7 @@ use crate::working_copy::{FileEffect, FileEvent};
 use crate::zone::{Name, served_serial};
 
 impl FileWork {
-    /// Passes an event to the working copy and carries out the actions that follow.
+    /// Passes an event to the working copy and executes the actions that follow.
     pub(super) fn tell(&mut self, event: FileEvent) {
         let mut events = VecDeque::from([event]);
         while let Some(event) = events.pop_front() {
@@ -27,7 +27,7 @@ impl FileWork {
         }
     }
 
-    /// Carries out an action. Returns the event that it causes.
+    /// Executes an action. Returns the event that it causes.
     fn execute(&mut self, effect: FileEffect) -> Option<FileEvent> {
         let outcome = &mut self.outcome;
         match effect {

@@ -1,7 +1,7 @@
 //! Zone files: watches, reads and writes the directories that people and programs edit.
 //!
 //! This module does the I/O. [`crate::working_copy`] decides what to do with a saved file, [`crate::master`] reads the
-//! format (RFC 1035 §5), and the node carries out the edits.
+//! format (RFC 1035 §5), and the node executes the edits.
 //!
 //! One file never delays another. The task in `event_loop` only assigns the work. Everything that can take long is
 //! done by workers, each with the state of one zone, see `work`. When many files wait, a worker takes a `batch`.

@@ -48,7 +48,7 @@ pub(super) struct Steps {
     pub check: bool,
     /// Read the file.
     pub reload: bool,
-    /// Carry out a person's decision.
+    /// Execute a person's decision.
     pub decision: Option<Decision>,
     /// Write the zone into the file, whatever the file contains.
     pub restore: bool,

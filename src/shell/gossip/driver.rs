@@ -1,4 +1,4 @@
-//! The loop that owns the core: it passes events to the core and carries out the returned effects. The rest of the
+//! The loop that owns the core: it passes events to the core and executes the returned effects. The rest of the
 //! shell uses the channels of [`Ports`].
 
 use std::collections::{BTreeMap, VecDeque};
@@ -513,7 +513,7 @@ impl Driver {
         self.feed(Event::Request { inbound, payload: request.payload })
     }
 
-    /// Passes an event to the core and carries out all effects.
+    /// Passes an event to the core and executes all effects.
     fn feed(&mut self, event: Event) -> Result<(), DriverError> {
         for effect in self.core.handle(event, self.clock.now()) {
             self.perform(effect)?;
@@ -525,7 +525,7 @@ impl Driver {
         Ok(())
     }
 
-    /// The only place where effects are carried out. It never waits.
+    /// The only place where effects are executed. It never waits.
     fn perform(&mut self, effect: Effect) -> Result<(), DriverError> {
         match effect {
             Effect::SendDatagram { .. }
@@ -575,7 +575,7 @@ impl Driver {
         Ok(())
     }
 
-    /// Carries out an effect for other nodes.
+    /// Executes an effect for other nodes.
     fn send(&mut self, effect: Effect) {
         let Sockets { datagrams, tunnel, peers } = match &mut self.transport {
             Transport::Real(sockets) => sockets,

@@ -154,10 +154,10 @@ async fn first_request(
 async fn next_request(
     stream: &mut NoiseStream<TcpStream>,
     from: SocketAddr,
-    patience: Duration,
+    time_limit: Duration,
     metrics: &Metrics,
 ) -> Option<Vec<u8>> {
-    match timeout(patience, stream.read_message()).await {
+    match timeout(time_limit, stream.read_message()).await {
         Ok(Ok(payload)) => payload,
         Ok(Err(error)) => {
             count_failure(&error, from, metrics);

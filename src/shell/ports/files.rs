@@ -95,7 +95,7 @@ impl FilesHandle {
         tokio::time::timeout(SHARING_TIME, asked).await.ok()?
     }
 
-    /// Carries out a decision about a held file.
+    /// Executes a decision about a held file.
     pub async fn decide(&self, zone: &Name, decision: Decision, may_delete: bool) -> Result<DecisionOutcome, Stopped> {
         match self.held(zone) {
             None => {

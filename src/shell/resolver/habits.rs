@@ -10,9 +10,9 @@ use tokio::time::Instant;
 const REMEMBERED: Duration = Duration::from_secs(300);
 /// How long to wait for an answer before other ways are tried, if the upstream has answered in this way before. A slow
 /// answer is more likely then.
-const PROVEN_PATIENCE: Duration = Duration::from_millis(1200);
+const PROVEN_TIMEOUT: Duration = Duration::from_millis(1200);
 /// The same if it has not.
-const PATIENCE: Duration = Duration::from_millis(400);
+const FIRST_TIMEOUT: Duration = Duration::from_millis(400);
 
 /// A way to ask an upstream, the best one first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -52,8 +52,8 @@ impl Habits {
     }
 
     /// How long an answer in that way may take before others are tried.
-    pub(super) fn patience(&self, now: Instant) -> Duration {
-        if is_recent(self.proven, now) { PROVEN_PATIENCE } else { PATIENCE }
+    pub(super) fn time_limit(&self, now: Instant) -> Duration {
+        if is_recent(self.proven, now) { PROVEN_TIMEOUT } else { FIRST_TIMEOUT }
     }
 
     /// It has answered in this way, while it was silent in better ones.
@@ -82,12 +82,12 @@ mod tests {
     #[test]
     fn another_way_is_used_for_some_minutes_and_then_the_usual_one_again() {
         let (mut habits, now) = (Habits::default(), Instant::now());
-        assert_eq!((habits.way(now), habits.patience(now)), (Way::Usual, PATIENCE));
+        assert_eq!((habits.way(now), habits.time_limit(now)), (Way::Usual, FIRST_TIMEOUT));
         habits.answered(Way::Stream, now);
         habits.has_changed_letters(now);
         let later = now + REMEMBERED / 2;
         habits.answered(Way::Stream, later);
-        assert_eq!((habits.way(later), habits.patience(later)), (Way::Stream, PROVEN_PATIENCE));
+        assert_eq!((habits.way(later), habits.time_limit(later)), (Way::Stream, PROVEN_TIMEOUT));
         assert!(habits.changes_letters(later));
         let end = now + REMEMBERED;
         assert_eq!(habits.way(end), Way::Usual, "an answer in the learned way does not prolong it");

@@ -61,12 +61,12 @@ impl PlainTransport {
 
     /// Asks in the way that works as far as is known, and in all others if that fails.
     pub(super) async fn ask(&self, query: &UpstreamQuery) -> Result<Message<Bytes>, Fault> {
-        let (way, patience) = {
+        let (way, time_limit) = {
             let (habits, now) = (self.habits(), Instant::now());
-            (habits.way(now), habits.patience(now))
+            (habits.way(now), habits.time_limit(now))
         };
         let mut first = pin!(self.ask_in(way, query));
-        match timeout(patience, &mut first).await {
+        match timeout(time_limit, &mut first).await {
             Ok(Ok(response)) if !refuses_format(&response) => {
                 self.habits().answered(way, Instant::now());
                 Ok(response)

@@ -170,11 +170,11 @@ impl Upstreams {
             {
                 asked += 1;
                 metrics.upstream_queries.inc();
-                let patience = self.patience(upstream);
+                let time_limit = self.time_limit(upstream);
                 // Those that may fail come last, and are asked at once: any of them can be back.
                 let is_suspect = upstream.is_suspect(self.order);
-                next = now + if is_suspect { Duration::ZERO } else { patience };
-                silent.push((upstream, Some(now + patience)));
+                next = now + if is_suspect { Duration::ZERO } else { time_limit };
+                silent.push((upstream, Some(now + time_limit)));
                 running.push(start_asking(Arc::clone(upstream), query.clone()));
                 continue;
             }
@@ -233,7 +233,7 @@ impl Upstreams {
     }
 
     /// How long to wait for an upstream.
-    fn patience(&self, upstream: &Upstream) -> Duration {
+    fn time_limit(&self, upstream: &Upstream) -> Duration {
         if upstream.is_root() {
             return ROOT_HEDGE_AFTER;
         }

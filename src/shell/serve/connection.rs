@@ -152,9 +152,9 @@ impl<S: ClientStream> Connection<S> {
     /// Ends the stream in order. Over TLS, this tells the client that nothing was cut off.
     async fn say_goodbye(&mut self, admitted: &Admitted) {
         // Another client waits for this place.
-        let patience = if admitted.is_replaced() { Duration::ZERO } else { self.limits.write_timeout };
+        let time_limit = if admitted.is_replaced() { Duration::ZERO } else { self.limits.write_timeout };
         // The client may be gone.
-        let _ = tokio::time::timeout(patience, self.stream.shutdown()).await;
+        let _ = tokio::time::timeout(time_limit, self.stream.shutdown()).await;
     }
 
     async fn converse(&mut self, admitted: &Admitted) -> Result<(), End> {

@@ -91,9 +91,9 @@ pub(super) async fn serve(
     }
     connection.as_mut().graceful_shutdown();
     // Another client waits for the place of a replaced connection.
-    let patience = if client.admitted.is_replaced() { Duration::ZERO } else { DRAIN_TIMEOUT };
+    let time_limit = if client.admitted.is_replaced() { Duration::ZERO } else { DRAIN_TIMEOUT };
     // The client may not read.
-    let _ = timeout(patience, connection).await;
+    let _ = timeout(time_limit, connection).await;
 }
 
 impl HttpsClient {

@@ -94,7 +94,7 @@ impl Responder {
                     Some(_) => message_id(&received[size_of::<u16>()..], ""),
                     None => message_id(received, &format!("{client} {}", self.now().unix_s / SAME_UPDATE_S)),
                 };
-                let (rcode, reason) = self.updates()?.carry_out(&checked.message, &checked.requester, id).await;
+                let (rcode, reason) = self.updates()?.execute(&checked.message, &checked.requester, id).await;
                 update::response(&checked.message, rcode, &reason)?
             }
             Opcode::NOTIFY => {

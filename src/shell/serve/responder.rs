@@ -63,7 +63,7 @@ pub(super) struct AnswerPolicy {
     server: Arc<Server>,
     allow_transfer: Networks,
     versions: Option<ServedVersions>,
-    /// Carries out updates, and knows the keys and rules.
+    /// Executes updates, and knows the keys and rules.
     updates: Option<Arc<Updates>>,
     /// Resolves names outside the node's zones, for the clients in `allow_resolve`.
     pub(super) resolver: Option<Arc<Resolver>>,
@@ -287,7 +287,7 @@ impl Responder {
         self.policy.load().server.policies.clone()
     }
 
-    /// Carries out updates, and knows the keys and rules.
+    /// Executes updates, and knows the keys and rules.
     pub(super) fn updates(&self) -> Option<Arc<Updates>> {
         self.policy.load().updates.clone()
     }

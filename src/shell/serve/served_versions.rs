@@ -16,7 +16,7 @@ use crate::zone::{Name, Zone};
 /// The number of entries that are read at once. A secondary that heard of each change needs one.
 const STRIDE: usize = 20;
 /// An edit is served a moment before its entry of the history is on disk. The search waits that long for the entry.
-const STORE_PATIENCE: Duration = Duration::from_secs(1);
+const STORE_TIMEOUT: Duration = Duration::from_secs(1);
 /// The pause before the history is read again.
 const STORE_PAUSE: Duration = Duration::from_millis(10);
 
@@ -45,7 +45,7 @@ impl ServedVersions {
     }
 
     fn find(&self, served: &Zone, serial: u32) -> Option<Zone> {
-        let end = Instant::now() + STORE_PATIENCE;
+        let end = Instant::now() + STORE_TIMEOUT;
         loop {
             // Without an answer the node is stopping, or the store has reported the error.
             match find_serial(served, serial, |older_than| self.page(served.origin(), older_than)) {

@@ -1,4 +1,4 @@
-//! Carries out dynamic updates: each message is one edit, which the node makes like any other.
+//! Executes dynamic updates: each message is one edit, which the node makes like any other.
 
 use std::collections::HashMap;
 use std::net::IpAddr;
@@ -30,7 +30,7 @@ const LOG_AGAIN: Duration = Duration::from_secs(60);
 /// The most refusals that are remembered.
 const MAX_REFUSALS: usize = 1000;
 
-/// Carries out updates.
+/// Executes updates.
 #[derive(Debug)]
 pub struct Updates {
     zones: Arc<Published>,
@@ -68,9 +68,9 @@ impl Updates {
         self.wait.store(Arc::new(wait));
     }
 
-    /// Carries out a message without its signature. `id` identifies it, so that it is done once. Returns the response code,
+    /// Executes a message without its signature. `id` identifies it, so that it is done once. Returns the response code,
     /// and a reason for people.
-    pub async fn carry_out(&self, message: &[u8], requester: &Requester, id: String) -> (Rcode, String) {
+    pub async fn execute(&self, message: &[u8], requester: &Requester, id: String) -> (Rcode, String) {
         let result = match ZoneUpdate::read(message) {
             Ok(update) => self.edit(update, requester, id).await,
             Err(ZoneUpdateError { rcode, reason }) => Err((rcode, reason.to_owned())),

@@ -1,4 +1,4 @@
-//! Carries out the replica's writes in one redb transaction.
+//! Executes the replica's writes in one redb transaction.
 
 use redb::{Database, Durability, Table};
 

@@ -20,14 +20,14 @@ const LOCK_FILE: &str = "grapevine.lock";
 
 /// How long to wait for a directory that is in use. A process that was killed just now, as before a restart, holds its
 /// locks until the system has cleaned up.
-const PATIENCE: Duration = Duration::from_secs(1);
+const LOCK_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The time between two attempts.
 const PAUSE: Duration = Duration::from_millis(20);
 
 /// Repeats an attempt until it succeeds, fails for another reason than a directory in use, or takes too long.
 pub(super) fn patiently<T>(mut attempt: impl FnMut() -> Result<T, StoreError>) -> Result<T, StoreError> {
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + LOCK_TIMEOUT;
     loop {
         match attempt() {
             Err(StoreError::InUse { .. }) if Instant::now() < deadline => std::thread::sleep(PAUSE),

@@ -1,6 +1,6 @@
 //! The store: the journal and the states of a node on its own disk, in one redb file.
 //!
-//! It carries out the replica's writes ([`crate::replica::Write`]) and returns their content at start
+//! It executes the replica's writes ([`crate::replica::Write`]) and returns their content at start
 //! ([`crate::replica::StoredState`]). It decides nothing about zones. It never deletes or replaces a file that it
 //! cannot read: only a person may move that file.
 

@@ -25,7 +25,7 @@ const GROUP_BYTES: usize = 8 << 20;
 
 /// How long entries of the history, for which nobody waits, are delayed so that they can share a transaction with
 /// edits.
-const PATIENCE: Duration = Duration::from_millis(50);
+const GROUP_DELAY: Duration = Duration::from_millis(50);
 
 /// The most questions that may wait.
 const QUESTIONS: usize = 4;
@@ -107,8 +107,8 @@ struct WriterInputs<Id> {
 impl<Id> WriterInputs<Id> {
     /// Waits for a question, or for a write whose result somebody waits for. Breaks when the node has ended.
     async fn wait(&mut self) -> ControlFlow<(), Option<ReadRequest>> {
-        let patience = tokio::time::sleep(PATIENCE);
-        tokio::pin!(patience);
+        let delay = tokio::time::sleep(GROUP_DELAY);
+        tokio::pin!(delay);
         while self.group.len() < GROUP && self.group.iter().all(|set| is_history(&set.writes)) {
             let room = GROUP - self.group.len();
             tokio::select! {
@@ -117,7 +117,7 @@ impl<Id> WriterInputs<Id> {
                     return ControlFlow::Break(());
                 },
                 Some(question) = self.questions.recv() => return ControlFlow::Continue(Some(question)),
-                () = &mut patience, if !self.group.is_empty() => break,
+                () = &mut delay, if !self.group.is_empty() => break,
             }
         }
         ControlFlow::Continue(None)

@@ -180,10 +180,10 @@ fn without_a_key_a_url_stays_and_the_command_says_so() {
     let url = format!("http://ann:{PASSWORD}@{}/hosts", free_address());
     let added = said(&node.ctl(&["blocklist", "add", "paid", &url]));
     assert!(added.contains("this cluster has no key") && !added.contains(PASSWORD), "{added}");
-    node.told(&["record", "add", "rpz", &format!("paid.rpz-list TXT {url}")]);
+    node.told(&["record", "add", "rpz", &format!("stored.rpz-list TXT {url}")]);
     assert!(node.told(&["zone", "show", "rpz"]).contains(&url));
     let port = node.dns.port().to_string();
-    let answer = said(&run("dig", &["@127.0.0.1", "-p", &port, "paid.rpz-list.rpz", "TXT"]));
+    let answer = said(&run("dig", &["@127.0.0.1", "-p", &port, "stored.rpz-list.rpz", "TXT"]));
     assert!(answer.contains("REFUSED") && !answer.contains(PASSWORD), "{answer}");
     node.terminate();
 }

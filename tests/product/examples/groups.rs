@@ -32,7 +32,7 @@ fn a_change_of_a_group_is_one_entry_in_the_history_of_rpz_which_zone_undo_and_ro
     assert_eq!((&second["origin"], &second["note"]), (&"rpz.".into(), &"group kids".into()));
     assert_eq!(second["changes"], serde_json::json!(["+group kids: clients 127.0.0.3/32"]));
     assert_eq!(node.run("changes").matches("group kids").count(), 2);
-    assert!(node.ctl(&["record", "list", "rpz", "kids.rpz-group"]).exit == Exit::No && is_blocked(node, 3));
+    assert!(node.lookup("kids.rpz-group.rpz.", "TXT").is_empty() && is_blocked(node, 3));
 
     assert_eq!(
         node.run(&format!("zone diff rpz {}", first["serial"])).lines().last(),
@@ -69,7 +69,7 @@ fn an_undo_returns_a_moved_group_to_the_zone_and_refuses_an_edit_of_its_former_r
     let by_hand = newest(node);
     node.run("group add kids 127.0.0.4");
     let moved = newest(node);
-    assert_eq!(node.ctl(&["record", "list", "rpz", "kids.rpz-group"]).exit, Exit::No);
+    assert_eq!(node.lookup("kids.rpz-group.rpz.", "TXT"), [""; 0]);
 
     let refused = node.ctl(&["undo", &by_hand["number"].to_string()]);
     assert!(!refused.is_ok() && is_blocked(node, 3), "{}", refused.said());
@@ -80,7 +80,7 @@ fn an_undo_returns_a_moved_group_to_the_zone_and_refuses_an_edit_of_its_former_r
     node.run(&format!("undo {}", later["number"]));
     node.run(&format!("undo {}", moved["number"]));
     node.run(&format!("undo {}", by_hand["number"]));
-    assert!(is_blocked(node, 2) && node.run("record list rpz").contains("kids.rpz-group"));
+    assert!(is_blocked(node, 2) && !node.lookup("kids.rpz-group.rpz.", "TXT").is_empty());
     assert!(!node.run("group list").contains("127.0.0.3") && !node.run("group list").contains("127.0.0.4"));
 }
 

@@ -170,6 +170,14 @@ fn no_command_claims_all_nodes_while_one_is_down() {
 }
 
 #[test]
+fn a_member_that_fails_during_the_wait_is_not_counted() {
+    let Cluster { nodes, .. } = Cluster::start_each(2, |_| forwarding());
+    nodes[1].isolate();
+    let output = nodes[0].ctl(&["group", "add", "kids", "127.0.0.2"]);
+    assert!(output.stdout.contains("on 1 of 2 nodes") && output.stderr.contains("node2"), "{}", output.said());
+}
+
+#[test]
 fn a_rule_that_something_else_overrides_says_so() {
     let Cluster { nodes, .. } = Cluster::start_each(1, |_| forwarding());
     let (node, said) = (&nodes[0], |line: &str| nodes[0].ctl(&Vec::from_iter(line.split(' '))).stderr);
@@ -177,6 +185,13 @@ fn a_rule_that_something_else_overrides_says_so() {
     assert!(said("allow chess.games.example").contains("the group kids still blocks chess.games.example"));
     assert!(node.blocks("127.0.0.2", "chess.games.example", &[]));
     assert!(said("block cdn.ads.example").contains("the rule of 127.0.0.3 for ads.example comes first"));
+    assert!(said("unblock chess.games.example").contains("the group kids still blocks"));
+    node.run_all("local add nas.example A 192.0.2.9\ngroup set office 127.0.0.9 --exempt");
+    let warnings = said("block nas.example");
+    assert!(
+        warnings.contains("local name nas.example. is still answered") && warnings.contains("office is exempt"),
+        "{warnings}"
+    );
     assert_eq!([said("allow other.example"), said("pause 1h"), said("pause 1h --group kids")], [""; 3]);
     assert!(said("block more.example").contains("nothing is blocked until"));
     assert!(said("pause --end --group kids").contains("nothing is blocked until"));

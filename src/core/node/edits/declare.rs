@@ -14,7 +14,7 @@ use crate::zone::{
 };
 
 impl Edits {
-    /// Answers a declaration that is refused or a dry run. Gives back any other, to be carried out.
+    /// Answers a declaration that is refused or a dry run. Gives back any other, to be executed.
     pub(super) fn answer_dry_declaration(
         &mut self,
         state: &mut NodeState,

@@ -27,7 +27,7 @@ pub(super) struct QueuedEdit {
     pub(super) mode: QueuedMode,
 }
 
-/// How the changes of a waiting edit will be carried out; see [`EditMode`].
+/// How the changes of a waiting edit will be executed; see [`EditMode`].
 pub(super) enum QueuedMode {
     Unordered,
     InOrder,
@@ -215,7 +215,7 @@ impl Edits {
             Command::Config(ConfigChange { change: ClusterChange::Blocking(change), wait, source }) => {
                 // The next change of the zone is based on this one.
                 sorted.blocked.insert(zone.clone());
-                let queued = self.decide(state, ticket, &change, wait, source);
+                let queued = self.blocking_edit(state, ticket, &change, wait, source);
                 sorted.edits.entry(zone).or_default().extend(queued);
             }
             Command::Note(note) => {

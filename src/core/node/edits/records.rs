@@ -1,4 +1,4 @@
-//! Edits by records: a repeated request is not carried out twice, a dry run changes nothing, and the answer lists the
+//! Edits by records: a repeated request is not executed twice, a dry run changes nothing, and the answer lists the
 //! changes.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -9,15 +9,14 @@ use super::{Edits, Expected, applied, refusal};
 use rand::RngExt;
 
 use crate::blocking::ChangeOutcome;
-use crate::codec;
 use crate::node::state::NodeState;
 use crate::node::wait::Wait;
 use crate::node::{Applied, CommandError, Detail, DirectEdit, Edit, Ticket};
-use crate::replica::{Batch, ClientRequest, EditOrigin, EditRequest, EditSource, IncarnationId, Stated, VersionVector};
+use crate::replica::{Batch, EditOrigin, EditRequest, EditSource, IncarnationId, Stated, VersionVector};
 use crate::zone::{Change, Name, Record, RecordKey, RecordType, catalog_name};
 
 impl Edits {
-    /// Answers a request that needs no edit: it was carried out before, or is a dry run. Gives back any other, to be
+    /// Answers a request that needs no edit: it was executed before, or is a dry run. Gives back any other, to be
     /// staged. The zone has no edit under way.
     pub(super) fn answer_without_edit(
         &mut self,
@@ -30,10 +29,10 @@ impl Edits {
         let source = state.source_of(&edit);
         if let Some(request) = &source.request
             && let Some(zone) = state.replica.serving(&edit.zone)
-            && let Some((batch, serial)) = zone.requested(&request.id)
+            && let Some((batch, serial)) = zone.requested(request)
         {
             // A translated update has another hash, but its ID identifies the message.
-            if is_translated || batch.source.request.as_ref() == Some(request) {
+            if is_translated || batch.answers(request) {
                 let (batch, version) = (batch.clone(), batch.version_after().hash());
                 let detail = Detail { repeated: true, changes: state.changes(&batch), ..Detail::default() };
                 let applied =
@@ -148,10 +147,7 @@ impl NodeState {
         if source.copy_id().is_some() {
             return source;
         }
-        let request = source.request.map(|request| {
-            let asked = blake3::hash(&codec::encode(&(&edit.zone, &edit.changes, edit.serial)));
-            ClientRequest { hash: *asked.as_bytes().first_chunk().expect("32 bytes have 8"), ..request }
-        });
+        let request = source.request.map(|request| request.of_edit(&edit.zone, &edit.changes, edit.serial));
         EditSource { request, ..source }
     }
 

@@ -9,6 +9,7 @@ use super::waiter::Waiter;
 use super::{Edits, Expected, applied, refusal};
 use crate::blocking::{BlockingChange, BlockingDraft, ChangeOutcome, CheckedChange, policy_zone};
 use crate::cluster_state::{ClusterChange, EntryDraft};
+use crate::local::imported_zone;
 use crate::node::state::NodeState;
 use crate::node::{Applied, CommandError, Declare, Detail, Part, Ticket, Transaction};
 use crate::replica::{Batch, CatalogDraft, EditMode, EditRequest, EditSource, Staged, ZoneReplica};
@@ -80,7 +81,7 @@ impl Edits {
 }
 
 impl NodeState {
-    /// The answer if the same request was carried out before.
+    /// The answer if the same request was applied before.
     fn earlier_set(&self, transaction: &Transaction) -> Option<Result<Applied, CommandError>> {
         let request = transaction.source.request.as_ref()?;
         let zones: BTreeSet<Name> = transaction.parts.iter().map(Part::zone).chain([catalog_name()]).collect();
@@ -92,12 +93,12 @@ impl NodeState {
             }
         };
         let known = |zone: Name| {
-            let (batch, serial) = replica(&zone)?.requested(&request.id)?;
+            let (batch, serial) = replica(&zone)?.requested(request)?;
             Some((zone, batch.clone(), serial))
         };
         let known: Vec<_> = zones.into_iter().filter_map(known).collect();
         let (_, first, serial) = known.first()?;
-        if first.source.request.as_ref() != Some(request) {
+        if !first.answers(request) {
             return Some(Err(CommandError::RequestReused { id: request.id.clone(), serial: *serial }));
         }
         let part = |(zone, batch, _): (Name, Arc<Batch>, u64)| {
@@ -134,7 +135,7 @@ impl Draft<'_> {
             let staged = match part {
                 Part::Config(ClusterChange::Entry(change)) => entries.apply(change).map_err(CommandError::Decision),
                 Part::Config(ClusterChange::Blocking(change)) if !seen.contains(&zone) => {
-                    self.decide(change, &zone, &mut policies)
+                    self.draft_blocking(change, &zone, &mut policies)
                 }
                 Part::Notes { zone, .. } if self.state.is_new(zone) && !seen.contains(zone) => {
                     Err(CommandError::NoSuchZone(zone.clone()))
@@ -187,13 +188,16 @@ impl Draft<'_> {
             self.edit_policy(&zone, edit).map_err(|reason| in_part(parts, &zone, reason))?;
         }
         if entries.changes_policy() {
-            self.log_in_policy_zone(policy_note.clone())?;
+            self.log_in(policy_zone(), policy_note.clone())?;
         }
         let (edits, note) =
             entries.finish().map_err(|refused| in_part(parts, &catalog_name(), CommandError::Decision(refused)))?;
         let is_requested =
             !edits.is_empty() && parts.iter().any(|part| matches!(part, Part::Config(ClusterChange::Entry(_))));
         catalog.extend(edits);
+        if is_requested && parts.iter().any(|part| part.zone() == imported_zone()) {
+            self.log_in(imported_zone(), note.clone())?;
+        }
         if is_requested {
             let detail = Detail { said: vec![ChangeOutcome::Done(format!("{note}\n"))], ..Detail::default() };
             self.results.push(PartResult { zone: catalog_name(), changed: true, detail });
@@ -227,9 +231,9 @@ impl Draft<'_> {
         Ok(())
     }
 
-    /// Raises the serial of the zone `rpz`, unless it is edited anyway. Its history has an entry for each change of blocking.
-    fn log_in_policy_zone(&mut self, note: String) -> Result<(), CommandError> {
-        let zone = policy_zone();
+    /// Raises the serial of a zone, unless it is edited anyway. The history of `rpz` has an entry for each change of blocking, and that
+    /// of `imported` for each change of local names that was written as an edit of it.
+    fn log_in(&mut self, zone: Name, note: String) -> Result<(), CommandError> {
         let position = self.results.iter().position(|result| result.zone == zone);
         let serial = self.state.replica.serving(&zone).map(|zone| served_serial(zone.state().serial() + 1));
         if serial.is_none() || position.is_some_and(|position| self.results[position].changed) {
@@ -313,7 +317,12 @@ impl Draft<'_> {
     }
 
     /// Adds a change of blocking to the draft.
-    fn decide(&self, change: &BlockingChange, zone: &Name, policies: &mut BlockingDraft) -> Result<(), CommandError> {
+    fn draft_blocking(
+        &self,
+        change: &BlockingChange,
+        zone: &Name,
+        policies: &mut BlockingDraft,
+    ) -> Result<(), CommandError> {
         let edited = self.state.replica.serving(zone).map(|zone| zone.snapshot());
         policies.apply(change, edited).map_err(CommandError::Decision)?;
         if edited.is_none() && !self.dry_run { Err(CommandError::NoSuchZone(zone.clone())) } else { Ok(()) }

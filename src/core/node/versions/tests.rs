@@ -28,7 +28,7 @@ impl World {
         ticket
     }
 
-    /// Passes an event to the node and carries out its disk writes. Its messages are lost.
+    /// Passes an event to the node and executes its disk writes. Its messages are lost.
     fn alone(&mut self, at: usize, event: Event) {
         let (mut events, now) = (vec![event], self.now());
         while let Some(event) = events.pop() {

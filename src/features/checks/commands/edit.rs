@@ -1,11 +1,10 @@
 //! The verbs of `grapevine check` that change a check. Each is an edit of the name's CHECK records.
 
 use std::net::IpAddr;
-use std::time::Duration;
 
 use crate::cli::{
-    CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, NameArg, OrExit, ask, eprint, level, parse_timeout,
-    person, print_edit, warn,
+    CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, NameArg, OrExit, WaitArgs, ask, eprint, person,
+    print_edit, warn,
 };
 use crate::client::ControlClient;
 use crate::features::checks::handlers::CHECK;
@@ -13,7 +12,6 @@ use crate::features::checks::report::CheckReport;
 use crate::features::settings::{CHANGE_SETTING, ChangeSetting};
 use crate::features::zones::RecordsRequest;
 use crate::features::zones::records::EDIT_RECORDS;
-use crate::node::WaitFor;
 use crate::transaction::Edited;
 use crate::zone::CheckRecord;
 
@@ -31,15 +29,8 @@ Examples:
 pub(crate) struct CheckEditArgs {
     #[command(flatten)]
     name: NameArg,
-    /// Return when the edit is on disk on this node, on a majority of the live members, or on all
-    #[arg(long, value_name = "WHERE", default_value = "local", value_parser = level())]
-    wait: WaitFor,
-    /// How long to wait for other members, such as 30s or 2m
-    #[arg(long, value_name = "TIME", default_value = "10s", value_parser = parse_timeout)]
-    timeout: Duration,
-    /// A note for the zone's history
-    #[arg(long, value_name = "TEXT")]
-    note: Option<String>,
+    #[command(flatten)]
+    waiting: WaitArgs,
     #[command(flatten)]
     control: ControlArgs,
     #[command(flatten)]
@@ -190,16 +181,16 @@ impl CheckEditArgs {
             // Otherwise two concurrent replacements of a probe would both be added.
             seen: check.probes.iter().map(|probe| format!("{} CHECK {probe}\n", check.name)).collect(),
             source: Some("check".to_owned()),
-            wait: self.wait,
-            timeout: Some(format!("{}ms", self.timeout.as_millis())),
+            wait: self.waiting.wait,
+            timeout: self.waiting.timeout_text(),
             who: person(),
-            note: self.note.clone(),
+            note: self.waiting.note.clone(),
             ..RecordsRequest::default()
         };
-        ask(client.send(EDIT_RECORDS.with(&request).of(&check.zone).longer_by(self.timeout)))
+        ask(client.send(EDIT_RECORDS.with(&request).of(&check.zone).longer_by(self.waiting.timeout)))
     }
 
     fn finish(&self, edited: &Edited) -> Result<Exit, CommandFailure> {
-        print_edit(edited, &self.json, self.timeout, "")
+        print_edit(edited, &self.json, self.waiting.timeout, "")
     }
 }

@@ -223,7 +223,7 @@ export const words = {
   adopted: (/** @type {string} */ zone) => `${zone} is edited here now.`,
   deleteZone: "Delete the zone",
   deleteEverywhere: (/** @type {string} */ zone) => `This deletes ${zone} on all nodes. Clients do not find its names any more, in any view. The history can bring it back.`,
-  deleted: (/** @type {string} */ zone) => `${zone} is deleted on all nodes.`,
+  deleted: (/** @type {string} */ zone) => `${zone} is deleted.`,
   type: "Type",
   recordKinds: { "": "all types", "A,AAAA": "addresses", "CNAME,ALIAS": "aliases", "MX,TXT": "mail and texts", "NS,SOA,DS": "name servers", "SRV,HTTPS,SVCB": "services", PTR: "reverse names" },
   textInRecord: "Text in the name or the data",

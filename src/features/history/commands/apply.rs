@@ -8,15 +8,14 @@ use anyhow::{Context, anyhow, bail};
 use serde::Serialize;
 
 use crate::cli::{
-    CommandFailure, ControlArgs, Exit, JsonArgs, ask, exit_of, level, outcome, parse_timeout, person, print,
-    print_json, print_set, render_changes, unsettled, warn,
+    CommandFailure, ControlArgs, Exit, JsonArgs, WaitArgs, ask, exit_of, outcome, person, print, print_json, print_set,
+    render_changes, unsettled, warn,
 };
 use crate::client::ControlClient;
-use crate::features::history::change_set::{CHANGE_TOGETHER, ChangeSet, DeclareOne, OneChange};
+use crate::features::history::change_set::{COMMIT_SET, ChangeSet, DeclareOne, OneChange};
 use crate::features::views::known_views;
 use crate::features::zones::{DECLARE_ZONE, DeclareRequest, ZoneFileArgs, include, possible_view, read};
 use crate::master::{Level, ZoneFile, render};
-use crate::node::WaitFor;
 use crate::transaction::Edited;
 use crate::zone::{Name, ViewName};
 
@@ -44,15 +43,8 @@ pub(crate) struct ApplyArgs {
     /// Show what would change, and change nothing
     #[arg(long)]
     dry_run: bool,
-    /// Return when the zones are on disk on this node, on a majority of the live members, or on all
-    #[arg(long, value_name = "WHERE", default_value = "local", value_parser = level())]
-    wait: WaitFor,
-    /// How long to wait for other members per zone, such as 30s or 2m
-    #[arg(long, value_name = "TIME", default_value = "10s", value_parser = parse_timeout)]
-    timeout: Duration,
-    /// A note for the history of the zones
-    #[arg(long, value_name = "TEXT")]
-    note: Option<String>,
+    #[command(flatten)]
+    waiting: WaitArgs,
     #[command(flatten)]
     control: ControlArgs,
     #[command(flatten)]
@@ -91,7 +83,7 @@ pub(crate) fn run(args: &ApplyArgs) -> Result<Exit, CommandFailure> {
     }
     let client = views.and_then(|_| args.control.client())?;
     if args.together {
-        return args.deploy_together(&client, deployments);
+        return args.deploy_as_set(&client, deployments);
     }
     let is_single = deployments.len() == 1;
     let client = if is_single { client } else { client.in_one_change() };
@@ -117,7 +109,7 @@ pub(crate) fn run(args: &ApplyArgs) -> Result<Exit, CommandFailure> {
             }
             Err(failure) => return Err(failure),
         };
-        let ended = if args.json.json { report.exit() } else { report.show(args.timeout)? };
+        let ended = if args.json.json { report.exit() } else { report.show(args.waiting.timeout)? };
         exit = graver(exit, ended);
         reports.push(report);
     }
@@ -134,7 +126,7 @@ fn graver(one: Exit, other: Exit) -> Exit {
 }
 
 impl ApplyArgs {
-    fn deploy_together(&self, client: &ControlClient, deployments: Vec<Deployment>) -> Result<Exit, CommandFailure> {
+    fn deploy_as_set(&self, client: &ControlClient, deployments: Vec<Deployment>) -> Result<Exit, CommandFailure> {
         let count = deployments.len();
         let declare = |Deployment { path, origin, content }| {
             OneChange::Declare(DeclareOne {
@@ -149,13 +141,13 @@ impl ApplyArgs {
         let request = ChangeSet {
             changes: deployments.into_iter().map(declare).collect(),
             request: None,
-            wait: self.wait,
-            timeout: Some(format!("{}ms", self.timeout.as_millis())),
+            wait: self.waiting.wait,
+            timeout: self.waiting.timeout_text(),
             dry_run: self.dry_run,
             who: person(),
-            note: self.note.clone().or_else(|| Some(format!("{count} zones deployed"))),
+            note: self.waiting.note.clone().or_else(|| Some(format!("{count} zones deployed"))),
         };
-        let changed = ask(client.send(CHANGE_TOGETHER.with(&request).longer_by(self.timeout)))?;
+        let changed = ask(client.send(COMMIT_SET.with(&request).longer_by(self.waiting.timeout)))?;
         if self.json.json {
             print_json(&changed)?;
             return Ok(if changed.is_complete() { Exit::Ok } else { Exit::Pending });
@@ -167,20 +159,20 @@ impl ApplyArgs {
         let path = deployment.path.display().to_string();
         let request = DeclareRequest {
             content: deployment.content.clone(),
-            note: self.note.clone().or_else(|| Some(path.clone())),
+            note: self.waiting.note.clone().or_else(|| Some(path.clone())),
             source: Some(path),
             only_create: false,
             prune: self.prune,
             may_shrink: self.force,
             dry_run,
             expect: self.expect.iter().find(|(origin, _)| *origin == deployment.origin).map(|(_, serial)| *serial),
-            wait: self.wait,
-            timeout: Some(format!("{}ms", self.timeout.as_millis())),
+            wait: self.waiting.wait,
+            timeout: self.waiting.timeout_text(),
             who: person(),
         };
         let call =
             DECLARE_ZONE.with(&request).of(&deployment.origin).maybe("directory", possible_view(&deployment.path));
-        ask(client.send(call.longer_by(self.timeout)))
+        ask(client.send(call.longer_by(self.waiting.timeout)))
     }
 }
 

@@ -273,7 +273,8 @@ impl Planner<'_> {
                 "{row} has moved between the zone rpz and the configuration since; undo the later change first, or make the opposite change"
             )));
         }
-        let reversals = self.rows.clone().of_policy().inverse(zones.state().tables()).map_err(not_undone)?;
+        let reversals =
+            self.rows.clone().of_zone(&policy_zone()).inverse(zones.state().tables()).map_err(not_undone)?;
         let rows = Vec::from_iter(reversals.into_iter().map(|reversal| reversal.change));
         let after = zones.state().blocking_after(&rows, revert).map_err(|error| not_undone(error.with_remedy()))?;
         if let Some(problem) =

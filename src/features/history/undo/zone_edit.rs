@@ -45,7 +45,7 @@ pub(crate) async fn undo(
     let edit = if origin == policy_zone() { found[0].diff(&found[1]) } else { Vec::new() };
     let (changes, stays) = shared.way_back(found.remove(0), found.remove(0), &caller).await?;
     let mut undo = ZoneUndo::new(origin.clone(), changes, format!("undo of serial {after}"));
-    shared.undo_policy_rows(&mut undo, &caller, after, &edit).await?;
+    shared.undo_rows(&mut undo, &caller, after, &edit).await?;
     let mut edited = shared.apply_zone_undo(undo, &caller, query.dry_run.is_some_and(|value| value != "false")).await?;
     edited.stays.splice(..0, stays);
     Ok(Json(edited))

@@ -1,4 +1,5 @@
-//! Reverts edits of one zone, for `zone undo` and `zone rollback`. An edit of `rpz` includes its groups, devices, lists and pauses.
+//! Reverts edits of one zone, for `zone undo` and `zone rollback`. An edit of `rpz` includes its groups, devices, lists and pauses,
+//! and an edit of `imported` the local names that it has changed.
 
 use std::collections::BTreeSet;
 
@@ -11,14 +12,15 @@ use crate::cluster_state::EntryChange;
 use crate::encryption::KeySealer;
 use crate::features::blocking::{broken_warning, stale_warning};
 use crate::features::history::state::HistoryFeature;
+use crate::local::{check_undo, imported_zone};
 use crate::node::{Part, Transaction};
 use crate::replica::{Cause, EditSource, HistoryEntry};
 use crate::tables::{Kind, PolicyRecord, RowChange, RowDelta, RowId, RowReversals, TableError};
 use crate::transaction::{CommitOptions, Edited, PartsOrigin, WarningCode};
 use crate::zone::{Change, Name, catalog_name, served_serial};
 
-const NOT_IN_HISTORY: &str = "the history of this node lacks a change of groups, devices, lists or pauses; run the command on \
-                              the node that accepted it";
+const NOT_IN_HISTORY: &str = "the history of this node lacks a change of groups, devices, lists, pauses or local names; run the \
+                              command on the node that accepted it";
 
 /// The changes that revert edits of a zone.
 pub(crate) struct ZoneUndo {
@@ -78,8 +80,8 @@ impl ZoneUndo {
 }
 
 impl HistoryFeature {
-    /// Adds the rows that the edit of `rpz` with this serial has changed. `edit` has its changes of records.
-    pub(super) async fn undo_policy_rows(
+    /// Adds the rows that the edit with this serial has changed. `edit` has its changes of records.
+    pub(super) async fn undo_rows(
         &self,
         undo: &mut ZoneUndo,
         caller: &Caller,
@@ -87,26 +89,28 @@ impl HistoryFeature {
         edit: &[Change],
     ) -> Result<(), ApiError> {
         let zones = self.cluster.zones.load();
-        let Some(zone) = zones.get(&undo.zone).filter(|_| undo.zone == policy_zone()) else { return Ok(()) };
-        let rows = self.rows_of_edit(serial).await?.ok_or_else(|| not_undone(NOT_IN_HISTORY))?;
+        let Some(zone) = zones.get(&undo.zone).filter(|_| has_rows(&undo.zone)) else { return Ok(()) };
+        let rows = self.rows_of_edit(&undo.zone, serial).await?.ok_or_else(|| not_undone(NOT_IN_HISTORY))?;
         let mut reversals = rows.inverse_by_row(zones.state().tables());
         let moved = zones.state().moved_rows(zone, BlockingUndo { rows: &rows, edit, revert: &undo.records });
         reversals.extend(moved.into_iter().map(|id: RowId| (id.clone(), Err(TableError::ChangedSince(id)))));
         undo.add(reversals, &self.sealer);
+        let after = zones.state().tables_after(&undo.rows).map_err(|error| not_undone(error.with_remedy()))?;
+        check_undo(&rows, zones.state().tables(), &after).map_err(not_undone)?;
         self.check_rows(undo, caller).await
     }
 
-    /// Adds the rows that have changed since this serial of `rpz`.
-    pub(crate) async fn roll_back_policy_rows(
+    /// Adds the rows that have changed since this serial.
+    pub(crate) async fn roll_back_rows(
         &self,
         undo: &mut ZoneUndo,
         caller: &Caller,
         serial: u32,
     ) -> Result<(), ApiError> {
-        if undo.zone != policy_zone() {
+        if !has_rows(&undo.zone) {
             return Ok(());
         }
-        let rows = self.rows_since(serial).await?;
+        let rows = self.rows_since(&undo.zone, serial).await?;
         undo.add(
             rows.ok_or_else(|| not_undone(NOT_IN_HISTORY))?.rollback(self.cluster.zones.load().state().tables()),
             &self.sealer,
@@ -121,7 +125,7 @@ impl HistoryFeature {
         caller: &Caller,
     ) -> Result<Result<Vec<String>, String>, ApiError> {
         let since = match serial {
-            Some(serial) => self.rows_since(serial).await?,
+            Some(serial) => self.rows_since(&policy_zone(), serial).await?,
             None => Some(RowDelta::default()),
         };
         let zones = self.cluster.zones.load();
@@ -132,15 +136,15 @@ impl HistoryFeature {
         let tables = rows.and_then(|rows| zones.state().tables_after(&rows).ok());
         let missing =
             || format!("the text lacks the groups, devices, lists and pauses of that version: {NOT_IN_HISTORY}");
-        Ok(tables.map(|tables| self.transactions.policy_lines(caller, &tables)).ok_or_else(missing))
+        Ok(tables.map(|tables| self.transactions.row_lines(caller, &policy_zone(), &tables)).ok_or_else(missing))
     }
 
     /// The lines that a difference between two serials of a zone has for its rows.
     pub(crate) async fn row_difference(&self, zone: &Name, from: u32, to: u32) -> Result<Vec<String>, ApiError> {
-        if *zone != policy_zone() {
+        if !has_rows(zone) {
             return Ok(Vec::new());
         }
-        Ok(match (self.rows_since(from).await?, self.rows_since(to).await?) {
+        Ok(match (self.rows_since(zone, from).await?, self.rows_since(zone, to).await?) {
             (Some(from), Some(to)) => from.difference(&to, self.cluster.zones.load().state().tables()),
             _ => vec![format!("; {NOT_IN_HISTORY}")],
         })
@@ -149,7 +153,9 @@ impl HistoryFeature {
     /// Checks the permission, and warns of the consequences outside the zone `rpz`.
     async fn check_rows(&self, undo: &mut ZoneUndo, caller: &Caller) -> Result<(), ApiError> {
         if !undo.rows.is_empty() {
-            self.permissions.check_right(caller, Needs::Editor, Some(&undo.zone))?;
+            let (needs, zone) =
+                if undo.zone == policy_zone() { (Needs::Editor, Some(&undo.zone)) } else { (Needs::Admin, None) };
+            self.permissions.check_right(caller, needs, zone)?;
         }
         let zones = self.cluster.zones.load();
         let now: &Blocking = zones.state().blocking();
@@ -193,21 +199,21 @@ impl HistoryFeature {
 }
 
 impl HistoryFeature {
-    /// The effect on the blocking tables of the change that led to a serial of `rpz`. `None` if the history lacks it.
-    async fn rows_of_edit(&self, serial: u32) -> Result<Option<RowDelta>, ApiError> {
+    /// The effect on the rows of the change that led to a serial. `None` if the history lacks it.
+    async fn rows_of_edit(&self, zone: &Name, serial: u32) -> Result<Option<RowDelta>, ApiError> {
         let has_serial =
             |_, entry: HistoryEntry| Some(entry).filter(|entry| entry.after.map(served_serial) == Some(serial));
-        let edit = self.cluster.search_history(Some(&policy_zone()), None, has_serial).await?;
+        let edit = self.cluster.search_history(Some(zone), None, has_serial).await?;
         let Some((id, edit)) = edit.and_then(|edit| Some((set_id(&edit)?, edit))) else {
             return Ok(Some(RowDelta::default()));
         };
         let entries = self.catalog_entries(edit.at_ms, |_, entry| set_id(entry).as_ref() == Some(&id)).await?;
-        Ok((!entries.is_empty() || has_records(&edit)).then(|| rows_of(&entries).of_policy()))
+        Ok((!entries.is_empty() || has_records(&edit)).then(|| rows_of(&entries).of_zone(zone)))
     }
 
-    /// The net effect on the blocking tables of all changes since a serial of `rpz`. `None` if the history lacks one.
-    async fn rows_since(&self, serial: u32) -> Result<Option<RowDelta>, ApiError> {
-        // The edits of the catalog and of `rpz` that belong to one change can arrive in any order.
+    /// The net effect on the rows of all changes since a serial. `None` if the history lacks one.
+    async fn rows_since(&self, zone: &Name, serial: u32) -> Result<Option<RowDelta>, ApiError> {
+        // The edits of the catalog and of the zone that belong to one change can arrive in any order.
         let (mut later, mut missing, mut start, mut from_ms, mut last_kept) =
             (BTreeSet::new(), BTreeSet::new(), u64::MAX, u64::MAX, None);
         let visit = |number, entry: HistoryEntry| {
@@ -220,7 +226,9 @@ impl HistoryFeature {
             missing.extend(set_id(&entry).filter(|_| !has_records(&entry)));
             None
         };
-        self.cluster.search_history(Some(&policy_zone()), None, visit).await?;
+        self.cluster.search_history(Some(zone), None, visit).await?;
+        // Other local names are no part of `imported`.
+        let start = if *zone == policy_zone() { start } else { u64::MAX };
         let is_later = |number, entry: &HistoryEntry| match set_id(entry) {
             Some(id) => later.contains(&id) || number > start && Some(id) != last_kept,
             None => number > start,
@@ -233,7 +241,7 @@ impl HistoryFeature {
                 None => missing.clear(),
             }
         }
-        Ok(missing.is_empty().then(|| rows_of(&entries).of_policy()))
+        Ok(missing.is_empty().then(|| rows_of(&entries).of_zone(zone)))
     }
 
     /// The selected entries of the catalog from about this time on, the oldest first.
@@ -252,6 +260,10 @@ impl HistoryFeature {
         entries.reverse();
         Ok(entries)
     }
+}
+
+fn has_rows(zone: &Name) -> bool {
+    [policy_zone(), imported_zone()].contains(zone)
 }
 
 fn has_records(entry: &HistoryEntry) -> bool {

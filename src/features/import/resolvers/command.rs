@@ -5,9 +5,9 @@ use std::path::PathBuf;
 use serde_json::json;
 
 use super::detect::{self, Place};
-use super::prepare::{PATIENCE, Prepared, silent_upstreams};
+use super::prepare::{IMPORT_TIMEOUT, Prepared, silent_upstreams};
 use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ask, exit_of_set, print, print_json, print_set};
-use crate::features::history::CHANGE_TOGETHER;
+use crate::features::history::COMMIT_SET;
 use crate::features::zones::read;
 use crate::transaction::ChangedSet;
 
@@ -39,7 +39,7 @@ pub(crate) fn run(args: &ImportArgs) -> Result<Exit, CommandFailure> {
     let prepared = ask(Prepared::new(&client, &mut imported, &shown.to_string(), args.dry_run))?;
     let mut changed = ChangedSet { dry_run: args.dry_run, ..ChangedSet::default() };
     if !prepared.request.changes.is_empty() {
-        changed = args.control.ask(CHANGE_TOGETHER.with(&prepared.request).longer_by(PATIENCE))?;
+        changed = args.control.ask(COMMIT_SET.with(&prepared.request).longer_by(IMPORT_TIMEOUT))?;
     }
     if prepared.changes_settings() {
         changed.warnings.extend(ask(silent_upstreams(&client))?);

@@ -13,11 +13,11 @@ use crate::blocking::new_policy_zone;
 use crate::features::blocking::{FilterRequest, GroupRequest, ListRequest};
 use crate::features::devices::NameDevice;
 use crate::features::history::{DeclareOne, OneChange};
+use crate::local::IMPORTED_ZONE;
 use crate::local::{LocalRecord, check_local_record};
 use crate::master::{rdata_to_text, render};
 use crate::net::reverse_zones;
 use crate::text::text_of;
-use crate::transaction::IMPORTED_ZONE;
 use crate::zone::{MAX_NAME as MAX_WIRE_NAME, Name, Zone};
 
 /// The policy zone for exact-match rules.

@@ -10,7 +10,7 @@ use crate::client::{ClientError, ControlClient};
 use crate::cluster::ZONES;
 use crate::features::blocking::report::BLOCKING;
 use crate::features::devices::DEVICES;
-use crate::features::history::{CHANGE_TOGETHER, ChangeSet, OneChange, SHOW};
+use crate::features::history::{COMMIT_SET, ChangeSet, OneChange, SHOW};
 use crate::features::local::LOCAL;
 use crate::features::resolver::SILENT_UPSTREAMS;
 use crate::features::settings::SETTINGS;
@@ -21,7 +21,7 @@ use crate::zone::Zone;
 /// How long to wait for the other nodes.
 const SPREAD_TIME: Duration = Duration::from_secs(10);
 /// How much longer than usual a request may take. The change can have a million names.
-pub(super) const PATIENCE: Duration = Duration::from_secs(120);
+pub(super) const IMPORT_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The request that makes an import.
 pub(super) struct Prepared {
@@ -63,7 +63,7 @@ pub(super) async fn silent_upstreams(client: &ControlClient) -> Result<Vec<Strin
 /// Why the cluster refuses the content of these changes. A missing permission or a failure of the node is an error.
 async fn refusal(client: &ControlClient, changes: &[OneChange]) -> Result<Option<String>, ClientError> {
     let request = ChangeSet { changes: changes.to_vec(), dry_run: true, ..ChangeSet::default() };
-    match client.send(CHANGE_TOGETHER.with(&request).longer_by(PATIENCE)).await {
+    match client.send(COMMIT_SET.with(&request).longer_by(IMPORT_TIMEOUT)).await {
         Err(ClientError::Refused { status: 400 | 404 | 409 | 422, message, .. }) => Ok(Some(message)),
         other => other.map(|_| None),
     }

@@ -65,7 +65,7 @@ pub(crate) async fn import(State(shared): Ctx, caller: Caller, body: Bytes) -> R
     let (tests_upstreams, Prepared { request, .. }) = (prepared.changes_settings(), prepared);
     let mut change = ChangedSet { dry_run: request.dry_run, ..ChangedSet::default() };
     if !request.changes.is_empty() {
-        change = shared.history.change_together(&caller, request, &body).await?;
+        change = shared.history.commit_set(&caller, request, &body).await?;
     }
     if tests_upstreams {
         let untested = |error| vec![format!("the upstreams were not tested: {error}")];

@@ -52,7 +52,7 @@ fn render(suggestions: &[Suggestion]) -> String {
     suggestions.iter().map(line).collect()
 }
 
-/// Carries out a line such as `name=ns2`.
+/// Executes a line such as `name=ns2`.
 fn change(suggestions: &mut [Suggestion], line: &str) -> anyhow::Result<()> {
     let (key, value) = line.split_once('=').unwrap_or((line, ""));
     let key = FORMER_KEYS.iter().find(|(former, _)| *former == key.trim()).map_or(key.trim(), |(_, current)| current);

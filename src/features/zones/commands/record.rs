@@ -1,19 +1,16 @@
 //! `grapevine record`: changes records of a zone on any running node, without a file.
 
 use std::path::PathBuf;
-use std::time::Duration;
 
 use anyhow::Context;
 
 use crate::cli::{
-    CommandFailure, ControlArgs, Exit, JsonArgs, OrExit, ZoneArg, level, parse_timeout, person, print, print_edit,
-    print_json,
+    CommandFailure, ControlArgs, Exit, JsonArgs, OrExit, WaitArgs, ZoneArg, person, print, print_edit, print_json,
 };
 use crate::cluster::BLAME;
 use crate::features::zones::records::{EDIT_RECORDS, RecordVerb, RecordsRequest};
 use crate::master::parse_ttl;
 use crate::named_file;
-use crate::node::WaitFor;
 use crate::text::legible;
 use crate::zone::rdata::{Field, shape};
 use crate::zone::{Name, RecordType};
@@ -63,12 +60,8 @@ pub(crate) struct RecordArgs {
     /// The TTL for records without one [default: that of their RRset, or of the SOA record]
     #[arg(long, value_name = "TTL", value_parser = ttl)]
     ttl: Option<u32>,
-    /// Return when the edit is on disk on this node, on a majority of the live members, or on all
-    #[arg(long, value_name = "WHERE", default_value = "local", value_parser = level())]
-    wait: WaitFor,
-    /// How long to wait for other members, such as 30s or 2m
-    #[arg(long, value_name = "TIME", default_value = "10s", value_parser = parse_timeout)]
-    timeout: Duration,
+    #[command(flatten)]
+    waiting: WaitArgs,
     /// An idempotency key: a retry with the same id has no effect on any node that has the edit
     #[arg(long, value_name = "ID")]
     request_id: Option<String>,
@@ -78,9 +71,6 @@ pub(crate) struct RecordArgs {
     /// Show the changes without making them
     #[arg(long)]
     dry_run: bool,
-    /// A note for the zone's history
-    #[arg(long, value_name = "TEXT")]
-    note: Option<String>,
     #[command(flatten)]
     control: ControlArgs,
     #[command(flatten)]
@@ -102,17 +92,17 @@ pub(crate) fn run(command: &RecordCommand) -> Result<Exit, CommandFailure> {
         source: Some(source),
         ttl: args.ttl,
         request: args.request_id.clone(),
-        wait: args.wait,
-        timeout: Some(format!("{}ms", args.timeout.as_millis())),
+        wait: args.waiting.wait,
+        timeout: args.waiting.timeout_text(),
         dry_run: args.dry_run,
         expect: args.expect,
         seen: String::new(),
         who: person(),
-        note: args.note.clone(),
+        note: args.waiting.note.clone(),
     };
-    let edited = args.control.ask(EDIT_RECORDS.with(&request).of(&args.origin).longer_by(args.timeout))?;
+    let edited = args.control.ask(EDIT_RECORDS.with(&request).of(&args.origin).longer_by(args.waiting.timeout))?;
     let is_missing = verb == RecordVerb::Delete && !edited.changed && !edited.repeated && !edited.dry_run;
-    print_edit(&edited, &args.json, args.timeout, if is_missing { "; it has no such record" } else { "" })
+    print_edit(&edited, &args.json, args.waiting.timeout, if is_missing { "; it has no such record" } else { "" })
 }
 
 fn list(args: &RecordListArgs) -> Result<Exit, CommandFailure> {

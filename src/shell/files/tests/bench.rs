@@ -162,7 +162,7 @@ impl World {
         }
     }
 
-    /// Sends a command to the node, and advances the clock until it is carried out.
+    /// Sends a command to the node, and advances the clock until it is executed.
     fn apply(&mut self, command: Command) -> Result<Applied, CommandError> {
         if let Some(error) = &self.answer {
             return Err(error.clone());

@@ -306,7 +306,7 @@ async fn a_flood_of_recorded_datagrams_keeps_no_command_waiting() {
         assert_eq!(done.await.unwrap(), Ok(APPLIED));
     }
     drop(end);
-    assert!(flood.join().unwrap() < DEADLINE, "the commands were carried out only after the flood");
+    assert!(flood.join().unwrap() < DEADLINE, "the commands were executed only after the flood");
 }
 
 /// A node that is only a member.

@@ -7,9 +7,8 @@ use std::time::{Duration, UNIX_EPOCH};
 use super::read::{IgnoredRecord, PolicyRecords, PolicyRows};
 use super::record::PolicyRecord;
 use super::write::{PolicyKind, TTL, word_record};
-use crate::blocking::{Group, Pause, Subscription, policy_zone};
-use crate::devices::Device;
-use crate::tables::{Kind, RowChange, RowId, Tables};
+use crate::blocking::{GroupMember, Pause, policy_zone};
+use crate::tables::{RowId, Tables};
 use crate::zone::rdata::joined_strings;
 use crate::zone::{Change, Rdata, Record, RecordType};
 
@@ -47,11 +46,16 @@ impl Tables {
         all
     }
 
-    /// The changes of rows that stand for an edit of their records. The error has the parts of the edit that cannot be read.
-    pub fn edit_policy_records(&self, changes: &[Change]) -> Result<Vec<RowChange>, Vec<IgnoredRecord>> {
+    /// The rows before and after an edit of their records, which must be all that define them. The error has the parts of the edit that
+    /// cannot be read.
+    pub fn edit_policy_records(&self, changes: &[Change]) -> Result<[PolicyRows; 2], Vec<IgnoredRecord>> {
         let mut records = Vec::from_iter(self.policy_records().into_values().flatten());
         let before = self.read_back(&records);
-        let text = |rdata: &Rdata| self.open_url(&joined_strings(rdata.as_wire()).unwrap_or_default());
+        // A URL can be encrypted, and a client has several spellings.
+        let text = |rdata: &Rdata| {
+            let text = self.open_url(&joined_strings(rdata.as_wire()).unwrap_or_default());
+            GroupMember::read(&text).map_or(text, |client| client.to_string())
+        };
         for change in changes {
             match change {
                 Change::Add(record) => records.push(record.clone()),
@@ -80,17 +84,7 @@ impl Tables {
         };
         let unread =
             Vec::from_iter(after.ignored.iter().filter(|it| !before.ignored.contains(it) && !is_orphan(it)).cloned());
-        if !unread.is_empty() {
-            return Err(unread);
-        }
-        let mut rows = differences::<Group>(&before.groups, &after.groups);
-        rows.extend(differences::<Device>(&before.devices, &after.devices));
-        rows.extend(differences::<Pause>(&before.pauses, &after.pauses));
-        // No record says that a list is disabled.
-        let is_off = |name: &str| self.get::<Subscription>(name).is_some_and(|list| list.is_off);
-        let [mut before, mut after] = [before.lists, after.lists];
-        before.iter_mut().chain(&mut after).for_each(|(name, list)| list.is_off = is_off(name));
-        Ok([rows, differences(&before, &after)].concat())
+        if unread.is_empty() { Ok([before, after]) } else { Err(unread) }
     }
 
     /// The rows that these records alone define.
@@ -98,10 +92,4 @@ impl Tables {
         let added = Vec::from_iter(records.iter().cloned().map(Change::Add));
         PolicyRecords::default().rows_after(&added, &Tables::new(Arc::clone(&self.sealer)))
     }
-}
-
-fn differences<K: Kind + PartialEq>(before: &BTreeMap<String, K>, after: &BTreeMap<String, K>) -> Vec<RowChange> {
-    let removed = before.keys().filter(|key| !after.contains_key(*key)).map(|key| RowChange::discard::<K>(key));
-    let changed = after.iter().filter(|(key, row)| before.get(*key) != Some(row)).map(|(_, row)| RowChange::put(row));
-    removed.chain(changed).collect()
 }

@@ -1,5 +1,4 @@
-//! Typed changes of what the cluster has decided. Each is checked when its edit is staged, so nothing that was decided meanwhile is
-//! lost.
+//! Changes of blocking. Each is checked when its edit is staged, so no earlier change is lost.
 
 use super::Edits;
 use super::queue::{QueuedEdit, QueuedMode};
@@ -14,7 +13,7 @@ impl Edits {
     pub(super) fn blocking_draft(&mut self, state: &mut NodeState) -> BlockingDraft {
         self.blocking(state);
         let mut draft =
-            BlockingDraft::new(&self.decided, state.tables().clone(), state.served(), state.out.now().wall_ms);
+            BlockingDraft::new(&self.blocking_reader, state.tables().clone(), state.served(), state.out.now().wall_ms);
         draft.keeps_records = state.may_be_skipping_a_release();
         draft
     }
@@ -23,11 +22,11 @@ impl Edits {
     pub(super) fn blocking(&mut self, state: &mut NodeState) -> &Blocking {
         let tables = state.tables().clone();
         let policy_zone = state.replica.serving(&POLICY_ZONE.parse().expect("a name"));
-        self.decided.read(policy_zone.map(|zone| zone.snapshot()), &tables)
+        self.blocking_reader.read(policy_zone.map(|zone| zone.snapshot()), &tables)
     }
 
     /// The edit of a change that writes no rows. `None` if the change is refused, and its command answered. The zone has no edit under way.
-    pub(super) fn decide(
+    pub(super) fn blocking_edit(
         &mut self,
         state: &mut NodeState,
         ticket: Option<Ticket>,
