@@ -61,8 +61,7 @@ impl Transactions {
     }
 
     async fn store_approvals(&self, caller: &Caller, rows: Vec<RowChange>) -> Result<Applied, ApiError> {
-        let parts = vec![Part::Config(EntryChange::Rows(rows).into())];
-        self.cluster.submit(Transaction::new(parts, source_of(caller)).into_command(None)).await
+        self.cluster.submit(Part::from(EntryChange::Rows(rows)).into_command(source_of(caller))).await
     }
 
     /// The zone of a group or a list is hidden from clients, overwritten, and deleted with its owner. An ordinary zone

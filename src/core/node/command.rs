@@ -139,7 +139,7 @@ impl Command {
     /// A change of the tables that the node makes by itself.
     pub fn system(change: EntryChange, note: String) -> Command {
         let source = EditSource { note, ..EditSource::new(EditOrigin::System) };
-        Command::Config(ConfigChange { change: change.into(), wait: None, source })
+        Part::from(change).into_command(source)
     }
 
     /// The members that the answer waits for.
@@ -205,9 +205,9 @@ pub struct Declare {
 
 impl Declare {
     /// A deployment without options, as a part of a transaction.
-    pub fn of(content: Zone) -> Declare {
+    pub fn of(content: impl Into<Box<Zone>>) -> Declare {
         Declare {
-            content: Box::new(content),
+            content: content.into(),
             previous: None,
             prune: false,
             may_shrink: false,

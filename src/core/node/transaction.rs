@@ -98,7 +98,18 @@ impl Transaction {
     }
 }
 
+impl From<EntryChange> for Part {
+    fn from(change: EntryChange) -> Part {
+        Part::Config(change.into())
+    }
+}
+
 impl Part {
+    /// The command for a transaction of this part alone, which waits for no member.
+    pub fn into_command(self, source: EditSource) -> Command {
+        Transaction::new(vec![self], source).into_command(None)
+    }
+
     /// An edit of records without expectations.
     pub fn records(zone: Name, changes: Vec<Change>) -> Part {
         Part::Records { zone, changes, serial: None, terms: EditTerms::default() }

@@ -49,7 +49,7 @@ impl NodeState {
                 serial: None,
                 terms: EditTerms::default(),
             });
-            let parts = records.into_iter().chain([Part::Config(EntryChange::DropAliasNotes(notes).into())]).collect();
+            let parts = records.into_iter().chain([Part::from(EntryChange::DropAliasNotes(notes))]).collect();
             commands.push(Command::Commit(Transaction { parts, dry_run: false, source }));
         }
         commands
@@ -96,8 +96,7 @@ impl TableUpkeep {
             request: Some(ClientRequest::of_set("conversion", state.out.now().wall_ms)),
             ..EditSource::new(EditOrigin::System)
         };
-        let parts =
-            vec![Part::Config(EntryChange::Rows(Vec::new()).into()), Part::Config(BlockingChange::Rewrite.into())];
+        let parts = vec![Part::from(EntryChange::Rows(Vec::new())), Part::Config(BlockingChange::Rewrite.into())];
         (self.merged.replace(versions) != Some(versions)).then_some(Command::Commit(Transaction {
             parts,
             dry_run: false,

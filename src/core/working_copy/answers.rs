@@ -6,7 +6,7 @@ use super::file::FileState;
 use super::held::Decision;
 use super::machine::RETRY;
 use super::{DirectoryKind, FileEffect, Hold, HoldReason, SavedText, WorkingCopy};
-use crate::node::{Applied, Command, CommandError};
+use crate::node::{Applied, CommandError, Part};
 use crate::replica::{EditOrigin, EditSource};
 use crate::zone::Name;
 
@@ -146,7 +146,7 @@ impl WorkingCopy {
             ))],
             (Decision::Reject, ..) => vec![FileEffect::Restore],
             (Decision::Approve, HoldReason::Missing, _) => {
-                let command = Command::Delete { zone: origin.clone(), source: EditSource::new(EditOrigin::File) };
+                let command = Part::Delete(origin.clone()).into_command(EditSource::new(EditOrigin::File));
                 let file = self.file(origin);
                 file.state = FileState::Asked { saved: None, note: file.note.clone(), decides: true };
                 vec![FileEffect::Ask(Box::new(command))]

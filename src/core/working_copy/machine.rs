@@ -9,7 +9,7 @@ use super::held::Decision;
 use super::note::Note;
 use super::{Arrival, Hold, HoldReason, SavedText, TextHash, is_replicated, marker_of, soa_signature, unlikely};
 use crate::master::{Diagnostic, Marker};
-use crate::node::{Applied, Command, CommandError, Declare, Edit, NoVersion};
+use crate::node::{Applied, Command, CommandError, Declare, Edit, NoVersion, Part};
 use crate::replica::{EditOrigin, EditSource, FileNote, FoundVersion, WholeSource, is_deleted};
 use crate::zone::{Change, Name, RecordKey, Zone, ZoneSet, serial_gt};
 
@@ -415,7 +415,7 @@ impl WorkingCopy {
             }
         }
         let content = saved.text.zone.clone();
-        let command = Command::Create { content, source: source(&saved) };
+        let command = Part::Create(content).into_command(source(&saved));
         let note = self.file(&origin).note.after(&saved.text, None);
         self.ask(saved, command, note)
     }
@@ -444,24 +444,14 @@ impl WorkingCopy {
     /// Handles a text that declares the content of the zone.
     pub(super) fn declare(&mut self, saved: SavedText, may_shrink: bool) -> Vec<FileEffect> {
         let content = saved.text.zone.clone();
-        let (prune, dry_run, wait, source) = (false, false, None, source(&saved));
         // A file that was written while the node did not run was compared with this version, and must not be applied to
         // a later one.
         let is_late = saved.arrival == Arrival::Found && !may_shrink;
         let served = self.served(saved.origin());
         let compared_with = served.as_ref().filter(|_| is_late).map(|served| served.edited_version());
-        let (expect, previous) = (None, saved.offset.as_ref().ok().and_then(|offset| offset.previous.clone()));
-        let command = Command::Declare(Declare {
-            content,
-            previous,
-            prune,
-            may_shrink,
-            dry_run,
-            wait,
-            compared_with,
-            expect,
-            source,
-        });
+        let previous = saved.offset.as_ref().ok().and_then(|offset| offset.previous.clone());
+        let declare = Declare { previous, may_shrink, compared_with, source: source(&saved), ..Declare::of(content) };
+        let command = Command::Declare(declare);
         let served = served.map(|served| marker_of(&served));
         let note = self.file(saved.origin()).note.after_deployment(&saved.text, served);
         self.ask(saved, command, note)

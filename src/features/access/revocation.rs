@@ -21,7 +21,7 @@ use crate::cluster::{CommandFailed, others};
 use crate::cluster_state::{ClusterSnapshot, EntryChange};
 use crate::host::wall_ms;
 use crate::inquiry::{ApplyRevocations, StoreRemoval};
-use crate::node::{Command, CommandError, ConfigChange, MemberStatus, NodeStatus};
+use crate::node::{CommandError, MemberStatus, NodeStatus, Part};
 use crate::replica::{EditOrigin, EditSource};
 use crate::tables::{ChangeRefused, TableError};
 use crate::transaction::Confirmation;
@@ -244,7 +244,7 @@ impl AccessFeature {
             .ok_or(RemovalFailed::Unknown)?;
         let revocations = change.revocations(&self.cluster.zones.load());
         let source = EditSource { who, ..EditSource::new(EditOrigin::Api) };
-        match self.cluster.execute(Command::Config(ConfigChange { change: change.into(), wait: None, source })).await {
+        match self.cluster.execute(Part::from(change).into_command(source)).await {
             // It was removed earlier, which the other member could not store either.
             Ok(_)
             | Err(CommandFailed::Refused(CommandError::Decision(ChangeRefused::Table(TableError::Missing(_))))) => {

@@ -11,7 +11,7 @@ use crate::admin::{ApiError, Caller};
 use crate::cluster::{SIGNED, TAKEN_OVER, UNSIGNED};
 use crate::cluster_state::EntryChange;
 use crate::dnssec::{ClosedPlan, SigningKeys, SigningPlan};
-use crate::node::{Command, ConfigChange, DirectEdit, Edit, Wait, WaitFor};
+use crate::node::{Part, Transaction, Wait, WaitFor};
 use crate::replica::{EditOrigin, EditSource, EditTerms, signing_plans};
 use crate::tables::{Kind, RowChange};
 use crate::zone::{Change, Name, serial_gt, served_serial};
@@ -119,9 +119,7 @@ impl DnssecFeature {
         rows.push(RowChange::put(&SigningKeys { plan: plan.to_string() }));
         self.in_zone(&plan)?;
         let wait = Some(Wait { level: WaitFor::All, timeout: SPREAD_TIME });
-        self.cluster
-            .submit(Command::Config(ConfigChange { change: EntryChange::Rows(rows).into(), wait, source }))
-            .await?;
+        self.cluster.submit(Transaction::new(vec![EntryChange::Rows(rows).into()], source).into_command(wait)).await?;
         Ok(plan)
     }
 
@@ -136,16 +134,14 @@ impl DnssecFeature {
     async fn activate_plan(&self, plan: SigningPlan, source: EditSource) -> Result<SigningPlan, ApiError> {
         let (origin, in_zone) = (&plan.origin.clone(), self.in_zone(&plan)?);
         let changes = vec![Change::SignBy(in_zone.clone())];
-        let edit = Edit { zone: origin.clone(), changes, serial: Some(plan.from_serial), source };
-        let wait = Some(Wait { level: WaitFor::All, timeout: SPREAD_TIME });
-        let touch = Command::Direct(DirectEdit {
-            edit,
-            wait,
-            dry_run: false,
-            prerequisites: None,
+        let edit = Part::Records {
+            zone: origin.clone(),
+            changes,
+            serial: Some(plan.from_serial),
             terms: EditTerms::default(),
-        });
-        let touched = self.cluster.submit(touch).await;
+        };
+        let wait = Some(Wait { level: WaitFor::All, timeout: SPREAD_TIME });
+        let touched = self.cluster.submit(Transaction::new(vec![edit], source).into_command(wait)).await;
         // The answer can be late although the edit was made.
         let has_plan = self.cluster.zones.load().get(origin).is_some_and(|zone| signing_plans(zone).contains(&in_zone));
         if has_plan { Ok(plan) } else { touched.map(|_| plan) }

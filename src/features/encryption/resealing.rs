@@ -7,7 +7,7 @@ use crate::blocking::{POLICY_ZONE, policy_zone};
 use crate::cluster::jobs::{Job, Owner};
 use crate::cluster::{Cluster, CommandFailed};
 use crate::cluster_state::{ClusterSnapshot, EntryChange};
-use crate::node::{Command, ConfigChange, Edit};
+use crate::node::{Command, Edit};
 use crate::replica::{EditOrigin, EditSource};
 use crate::tables::Trouble;
 use crate::transaction::{UrlSealer, readable, readable_setting};
@@ -120,7 +120,7 @@ impl Job for SealUrlsJob {
 }
 
 fn reseal(trouble: Trouble, note: &str) -> Command {
-    Command::Config(ConfigChange { change: EntryChange::Reseal(trouble).into(), wait: None, source: source(note) })
+    Command::system(EntryChange::Reseal(trouble), note.to_owned())
 }
 
 fn source(note: &str) -> EditSource {

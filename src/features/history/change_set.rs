@@ -276,12 +276,12 @@ impl HistoryFeature {
                 return Ok(Vec::new());
             }
             OneChange::View(request) => return self.views.parts(request, &mut draft.views, &mut draft.warnings),
-            OneChange::Local(request) => Part::Config(EntryChange::Local(request.edit().await?).into()),
+            OneChange::Local(request) => Part::from(EntryChange::Local(request.edit().await?)),
             OneChange::Rule(rule) => {
                 let wrong = |error| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, format!("{error}"));
                 let rule: AccessRule = rule.parse().map_err(wrong)?;
                 draft.warnings.extend(WarningCode::NoEffect.all(rule.warning(&[])));
-                Part::Config(EntryChange::add_rule(&rule).into())
+                Part::from(EntryChange::add_rule(&rule))
             }
             OneChange::Filter(request) => {
                 return Ok(self.blocking.filter_changes(&request, &mut draft.lists)?.into_iter().map(config).collect());

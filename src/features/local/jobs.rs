@@ -14,9 +14,8 @@ use crate::cluster_state::{ClusterSnapshot, EntryChange};
 use crate::devices::DeviceIndex;
 use crate::host::wall_ms;
 use crate::local::{Lease, assign_device_names, device_zone, lease_changes};
-use crate::node::{Command, ConfigChange, NodeStatus};
+use crate::node::{Command, NodeStatus};
 use crate::pace::pause_after;
-use crate::replica::{EditOrigin, EditSource};
 use crate::tables::RowChange;
 
 /// The shortest pause between two runs.
@@ -50,8 +49,7 @@ impl Job for LeaseJob {
         let changes = blocking(move || feature.due_leases(&status)).await?.unwrap_or_default();
         let pause = pause_after(began.elapsed(), PAUSE);
         for rows in changes.chunks(LEASES_PER_EDIT) {
-            let (change, source) = (EntryChange::Rows(rows.to_vec()).into(), EditSource::new(EditOrigin::System));
-            self.0.cluster.submit(Command::Config(ConfigChange { change, wait: None, source })).await?;
+            self.0.cluster.submit(Command::system(EntryChange::Rows(rows.to_vec()), String::new())).await?;
         }
         Ok(pause)
     }

@@ -15,7 +15,7 @@ use crate::access::{ClientAction, Requester};
 use crate::cluster::jobs::{Job, Owner};
 use crate::cluster::{Cluster, CommandFailed};
 use crate::cluster_state::ClusterSnapshot;
-use crate::node::{Command, Declare, Edit};
+use crate::node::{Command, Declare, Edit, Part};
 use crate::ports::PublishedZones;
 use crate::replica::{EditOrigin, EditSource};
 use crate::secondary::member_owner;
@@ -122,18 +122,8 @@ fn command_for(origin: &Name, parts: &BTreeMap<Name, Members>, zones: &Published
         for (owner, zone) in members {
             content.add(record(owner, RecordType::PTR, zone.as_wire()));
         }
-        let content = Box::new(Zone::from_content(&content));
-        return Some(Command::Declare(Declare {
-            content,
-            previous: None,
-            prune: false,
-            may_shrink: true,
-            dry_run: false,
-            wait: None,
-            compared_with: None,
-            expect: None,
-            source,
-        }));
+        let declare = Declare { may_shrink: true, ..Declare::of(Zone::from_content(&content)) };
+        return Some(Part::Declare(declare).into_command(source));
     };
     let mut changes = Vec::new();
     let above = origin.child(b"zones").ok()?;

@@ -10,7 +10,7 @@ use crate::access::{CredentialKind, TsigKey};
 use crate::audit::AuditJournal;
 use crate::cluster::{Cluster, CommandFailed};
 use crate::metrics::Metrics;
-use crate::node::{Command, Configure};
+use crate::node::{Command, Configure, Part};
 use crate::replica::{EditOrigin, EditSource, EntryEdit, NoteKind, WholeSource};
 use crate::secondary::{CatalogUpdate, MirroredZone, clashing_zones, is_catalog, lists};
 use crate::zone::{Name, Zone};
@@ -164,7 +164,7 @@ impl Refresher {
     }
 
     async fn delete(&self, zone: &Name, source: &EditSource) {
-        match self.cluster.execute(Command::Delete { zone: zone.clone(), source: source.clone() }).await {
+        match self.cluster.execute(Part::Delete(zone.clone()).into_command(source.clone())).await {
             Err(error) => tracing::error!(%zone, %error, "a zone left the consumed catalog, and cannot be deleted"),
             Ok(_) => tracing::info!(%zone, reason = source.note, "a secondary zone was deleted"),
         }

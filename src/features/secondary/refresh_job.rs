@@ -26,7 +26,7 @@ use crate::cluster_state::ClusterSnapshot;
 use crate::host::unix_time;
 use crate::jobs::{Backoff, Limits};
 use crate::metrics::Metrics;
-use crate::node::{Command, CommandError, Configure};
+use crate::node::{Command, CommandError, Configure, Part};
 use crate::replica::{EditOrigin, EditSource, EntryEdit, NoteKind};
 use crate::secondary::{MirrorState, MirroredZone, abandoned_zones, all_mirrored_zones};
 use crate::zone::Name;
@@ -264,7 +264,7 @@ impl LateZonesJob {
         let delete = |zone: Name| {
             let (_, source) = gone.zones.get(&zone)?;
             tracing::info!(%zone, reason = source.note, "a zone that was on its way is deleted");
-            Some(Command::Delete { zone, source: source.clone() })
+            Some(Part::Delete(zone).into_command(source.clone()))
         };
         abandoned_zones(&zones).into_iter().filter_map(delete).collect()
     }

@@ -154,7 +154,7 @@ impl ViewsFeature {
                         zones.iter().map(|zone| zone.origin().clone()).filter(|it| it.view().as_ref() == Some(&name));
                     return Ok(overlays
                         .map(Part::Delete)
-                        .chain([Part::Config(EntryChange::RemoveView(name.clone()).into())])
+                        .chain([Part::from(EntryChange::RemoveView(name.clone()))])
                         .collect());
                 }
             };
@@ -162,7 +162,7 @@ impl ViewsFeature {
             WarningCode::NoEffect
                 .all(is_empty.then(|| format!("the view {name} has no network, so only access rules can select it"))),
         );
-        Ok(vec![Part::Config(EntryChange::View(edit).into())])
+        Ok(vec![Part::from(EntryChange::View(edit))])
     }
 }
 

@@ -180,3 +180,19 @@ fn a_group_is_removed_with_its_own_lists_as_one_change() {
     node.run("undo");
     assert!(node.run("group list").contains("ads"));
 }
+
+#[test]
+fn a_list_whose_groups_were_removed_concurrently_is_shown_and_its_repair_and_removal_can_be_undone() {
+    let cluster = start(2);
+    let node = &cluster.nodes[0];
+    node.run("group add kids 127.0.0.2");
+    cluster.partition([&["group remove kids"], &["blocklist add ads http://127.0.0.1:9/a --group kids"]]);
+    let is_without_group = || node.run("blocklist list").contains("there is no group kids");
+    assert!(is_without_group() && !node.run("blocklist list").contains("no lists"));
+    for repair in ["blocklist remove ads", "blocklist add ads http://127.0.0.1:9/a"] {
+        node.run(repair);
+        assert!(!is_without_group(), "{repair}");
+        node.run("undo");
+        assert!(is_without_group(), "{repair}");
+    }
+}

@@ -4,7 +4,7 @@ use grapevine::cli::Exit;
 use serde_json::{Value, json};
 
 use super::fixture::*;
-use crate::world::Node;
+use crate::world::{Message, Node};
 
 const POWERDNS: &str = "/api/v1/servers/localhost/zones";
 
@@ -220,4 +220,22 @@ fn a_block_names_the_held_file_of_rpz() {
         "{}",
         output.said()
     );
+}
+
+#[test]
+fn each_interface_a_saved_file_and_a_dynamic_update_refuse_a_cname_beside_other_data() {
+    let Cluster { nodes, .. } = Cluster::start(1);
+    let (node, record) = (&nodes[0], ["both.example.test.", "CNAME", "elsewhere.example."]);
+    node.run_all(&format!("record add {ORIGIN} both A 192.0.2.7\naccess add 127.0.0.1 update {ORIGIN}"));
+    until("the file to have the address", || node.read_file(ORIGIN).contains("192.0.2.7"));
+    let serial = node.serial(ORIGIN);
+    for interface in EDITORS {
+        let (status, error) = send(node, &addition(node, interface, record));
+        assert!(status == 422 && error[0].contains("CNAME") && error[0].contains("both"), "{interface}: {error:?}");
+    }
+    // RFC 2136 §3.4.2.2 has the server ignore such a record.
+    node.exchange("127.0.0.1", &[Message::update(ORIGIN, true, record[0], record[1], record[2])]);
+    node.save_zone(ORIGIN, &format!("{}{} 300 CNAME {}\n", node.read_file(ORIGIN), record[0], record[2]));
+    until("the file to be held", || node.run("status").contains("CNAME"));
+    assert_eq!((node.serial(ORIGIN), node.lookup(record[0], "A")), (serial, vec!["192.0.2.7".to_owned()]));
 }

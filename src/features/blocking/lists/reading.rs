@@ -16,7 +16,7 @@ use crate::cluster::{Cluster, CommandFailed};
 use crate::encryption::LockedUrl;
 use crate::host::spawn_blocking;
 use crate::named_file::{open_at_once, read_opened};
-use crate::node::{Applied, Command, CommandError, Declare};
+use crate::node::{Applied, CommandError, Declare, Part};
 use crate::replica::{EditOrigin, EditSource};
 use crate::secret_files::{SecretFiles, file_id};
 use crate::zone::Zone;
@@ -154,18 +154,9 @@ pub(super) async fn declare(
     may_shrink: bool,
     note: String,
 ) -> Result<Applied, RefreshError> {
-    let declare = Declare {
-        content: Box::new(content),
-        previous: None,
-        prune: true,
-        may_shrink,
-        dry_run: false,
-        wait: None,
-        compared_with: None,
-        expect: None,
-        source: EditSource { who: "blocklist".to_owned(), note, ..EditSource::new(EditOrigin::System) },
-    };
-    cluster.execute(Command::Declare(declare)).await.map_err(|failed| match failed {
+    let declare = Declare { prune: true, may_shrink, ..Declare::of(content) };
+    let source = EditSource { who: "blocklist".to_owned(), note, ..EditSource::new(EditOrigin::System) };
+    cluster.execute(Part::Declare(declare).into_command(source)).await.map_err(|failed| match failed {
         CommandFailed::Refused(error) => RefreshError::Refused { error, list: list.name.clone() },
         CommandFailed::Stopping => RefreshError::Stopping,
     })

@@ -19,7 +19,7 @@ use crate::cluster_state::{ClusterSnapshot, EntryChange};
 use crate::encryption::KeySealer;
 use crate::host::wall_ms;
 use crate::jobs::{Backoff, Limits};
-use crate::node::{Command, ConfigChange};
+use crate::node::Part;
 use crate::replica::{EditOrigin, EditSource};
 use crate::secret_files::SecretFiles;
 use crate::tables::RowChange;
@@ -232,9 +232,7 @@ impl Job for ApproveFilesJob {
         let rows = self.missing(&self.cluster.zones.load());
         if !rows.is_empty() {
             let source = EditSource { who: "blocklist".to_owned(), ..EditSource::new(EditOrigin::System) };
-            self.cluster
-                .execute(Command::Config(ConfigChange { change: EntryChange::Rows(rows).into(), wait: None, source }))
-                .await?;
+            self.cluster.execute(Part::from(EntryChange::Rows(rows)).into_command(source)).await?;
             tracing::info!("the local files of blocklists from an earlier release are approved for the cluster");
         }
         Ok(APPROVE_EVERY)

@@ -45,7 +45,7 @@ impl Planner<'_> {
             self.plan.warnings.push(format!("this undo restores the earlier access of {}", restored.join(", ")));
         }
         if !reversals.is_empty() {
-            self.plan.parts.push(Part::Config(EntryChange::Undo { rows, what }.into()));
+            self.plan.parts.push(Part::from(EntryChange::Undo { rows, what }));
         }
         Ok(secondaries)
     }

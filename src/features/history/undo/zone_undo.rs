@@ -187,7 +187,7 @@ impl HistoryFeature {
     ) -> Result<Edited, ApiError> {
         let ZoneUndo { zone, records, note, rows, report, .. } = undo;
         let caller = &if rows.is_empty() { caller.clone() } else { caller.in_one_change() };
-        let rows = (!rows.is_empty()).then(|| Part::Config(EntryChange::Rows(rows).into()));
+        let rows = (!rows.is_empty()).then(|| Part::from(EntryChange::Rows(rows)));
         let parts = [Part::records(zone.clone(), records)].into_iter().chain(rows).collect();
         let transaction = Transaction { parts, dry_run, source: EditSource { note, ..source_of(caller) } };
         let options = CommitOptions { origin: PartsOrigin::ZoneUndo, ..CommitOptions::default() };

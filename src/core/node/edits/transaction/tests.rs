@@ -32,7 +32,7 @@ fn block(text: &str) -> Part {
 }
 
 fn rule(text: &str) -> Part {
-    Part::Config(EntryChange::add_rule(&text.parse().expect("a rule")).into())
+    Part::from(EntryChange::add_rule(&text.parse().expect("a rule")))
 }
 
 fn transaction(parts: Vec<Part>, id: &str) -> Transaction {
@@ -132,7 +132,7 @@ fn if_one_change_is_refused_none_is_made() {
         (records(ZONE, "sets", 1), "has two changes of zone"),
         (Part::Create(Box::new(content(OTHER).into())), "has two changes of zone"),
         (Part::Delete(name("missing.example.")), "this node has no zone missing.example."),
-        (Part::Config(EntryChange::from(RowChange::remove::<TsigKey>("k.")).into()), "there is no key k."),
+        (Part::from(EntryChange::from(RowChange::remove::<TsigKey>("k."))), "there is no key k."),
         (Part::Config(BlockingChange::RemoveList("none".to_owned()).into()), "none"),
     ];
     for (part, why) in refused {
