@@ -15,6 +15,14 @@ pub fn policy_zone() -> Name {
     POLICY_ZONE.parse().expect("a name")
 }
 
+/// The policy zone into which `resolver import` writes rules. Release 135870b also kept the local names there.
+pub const IMPORTED_ZONE: &str = "imported.";
+
+/// [`IMPORTED_ZONE`] as a name.
+pub fn imported_zone() -> Name {
+    IMPORTED_ZONE.parse().expect("a name")
+}
+
 /// Splits the owner of a record that is not a rule about a name: the part before the special label, and that label.
 /// Both are in wire form, the label without its length. `None` for all other names in the zone.
 pub fn special_label<'o>(owner: &'o [u8], origin: &Name) -> Option<(&'o [u8], &'o [u8])> {

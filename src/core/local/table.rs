@@ -12,14 +12,6 @@ use crate::zone::{Name, Record, RecordKey, RecordType};
 /// The TTL in seconds of records without one, of device names and of negative answers.
 pub const DEFAULT_TTL: u32 = 60;
 
-/// The policy zone into which `resolver import` writes rules. Release 135870b also kept the local names there.
-pub const IMPORTED_ZONE: &str = "imported.";
-
-/// [`IMPORTED_ZONE`] as a name.
-pub fn imported_zone() -> Name {
-    IMPORTED_ZONE.parse().expect("a name")
-}
-
 /// One record. Each has its own row, so concurrent additions to a name all survive.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct LocalRecord {

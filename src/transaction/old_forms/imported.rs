@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 
 use super::{Translation, listed};
 use crate::admin::Caller;
+use crate::blocking::{IMPORTED_ZONE, imported_zone};
 use crate::cluster_state::{ClusterSnapshot, EntryChange};
-use crate::local::{IMPORTED_ZONE, LocalEdit, LocalRecord, imported_zone};
+use crate::local::{LocalEdit, LocalRecord};
 use crate::master::record_to_text;
 use crate::node::Declare;
 use crate::tables::{Kind, Tables};
