@@ -13,7 +13,7 @@ use crate::cluster_state::Decisions;
 use crate::inquiry::ServedZone;
 use crate::node::{Applied, Command, CommandError, Edit, Inspection, InspectionResult, NodeStatus};
 use crate::ports::{CommandRequest, HistoryRequest, InspectionRequest, Published, StatusHandle};
-use crate::replica::{EditSource, HistoryEntry, HistoryPage, HistoryQuery};
+use crate::replica::{ChangeKey, EditSource, HistoryEntry, HistoryPage, HistoryQuery};
 use crate::zone::{Change, Name};
 
 /// This node's access to the cluster.
@@ -86,7 +86,7 @@ impl Cluster {
         let (limit, mut stride, mut entries) = (limit.max(1), limit, Vec::new());
         loop {
             let (reply, answer) = oneshot::channel();
-            let query = HistoryQuery { zone: zone.cloned(), older_than, limit: stride };
+            let query = HistoryQuery { set: None, zone: zone.cloned(), older_than, limit: stride };
             let page = ask(self.history.send((query, reply)), answer).await??;
             older_than = page.entries.last().map(|(number, _)| *number);
             let has_observations = page.entries.iter().any(|(_, entry)| entry.is_derived());
@@ -98,6 +98,25 @@ impl Cluster {
                 return Ok(HistoryPage { entries, more });
             }
             stride = stride.max(STRIDE);
+        }
+    }
+
+    /// The entries of a change that can have several, the oldest first. With a zone, only those of that zone.
+    pub(crate) async fn entries_of_set(
+        &self,
+        key: ChangeKey,
+        zone: Option<&Name>,
+    ) -> Result<Vec<(u64, HistoryEntry)>, ApiError> {
+        let mut entries = Vec::new();
+        loop {
+            let (reply, answer) = oneshot::channel();
+            let older_than = entries.last().map(|(number, _)| *number);
+            let query = HistoryQuery { set: Some(key), zone: zone.cloned(), older_than, limit: STRIDE };
+            let page = ask(self.history.send((query, reply)), answer).await??;
+            entries.extend(page.entries);
+            if !page.more {
+                return Ok(entries.into_iter().rev().collect());
+            }
         }
     }
 

@@ -30,10 +30,7 @@ mod status;
 mod tasks;
 pub(crate) mod versions;
 
-pub(crate) use authorship::{
-    SIGNED, TAKEN_OVER, UNSIGNED, by, change_id, escaped_request_id, is_atomic, is_dnssec_command, request_of, set_id,
-    set_of, source_of,
-};
+pub(crate) use authorship::{by, request_of, source_of};
 pub(crate) use clocks::differing;
 pub use contested::ContestedEdit;
 pub(crate) use contested::{contested_report, standing, zone_argument};

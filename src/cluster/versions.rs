@@ -55,7 +55,7 @@ pub(crate) async fn versions(cluster: &Cluster, origin: &Name, wanted: &[Option<
 
 /// Requests entries from the store, and waits for them.
 fn page(history: &mpsc::Sender<HistoryRequest>, zone: &Name, older_than: Option<u64>) -> Result<HistoryPage, ApiError> {
-    Ok(read_history(history, HistoryQuery { zone: Some(zone.clone()), older_than, limit: STRIDE })?)
+    Ok(read_history(history, HistoryQuery { set: None, zone: Some(zone.clone()), older_than, limit: STRIDE })?)
 }
 
 /// The state of the search.

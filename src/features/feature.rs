@@ -7,8 +7,10 @@ use crate::admin::{ApiRoute, Caller, ConsoleFile};
 use crate::cli::CommandSpec;
 use crate::cluster::{ClusterFacts, Component, Gauge, Notice, Parts, ReportSource, Responders, Status, Tasks};
 use crate::config::Config;
+use crate::node::Part;
 use crate::report::{NodeDetails, NodeReport};
 use crate::transaction::{Diagnostic, Effect, Observed, Validator};
+use crate::zone::Name;
 
 /// One feature. Its state is a [`Component`], which its handlers extract.
 pub(crate) trait Feature: Component {
@@ -49,6 +51,11 @@ pub(crate) trait Feature: Component {
     /// Applies the settings after a reload, or after a change of the cluster's settings.
     fn reconfigure(&self, _config: &Config) {}
 
+    /// The removal of its configuration for a zone that a client deletes. It joins that transaction.
+    fn deleted_with(&self, _zone: &Name, _caller: &Caller) -> Option<Part> {
+        None
+    }
+
     /// Its warnings about a client's change, whichever request has made it. A dry run must have the same.
     fn warnings(&self, _effect: &Effect<'_>) -> Vec<Diagnostic> {
         Vec::new()
@@ -86,6 +93,10 @@ impl<F: Feature> ReportSource for F {
 }
 
 impl<F: Feature> Validator for F {
+    fn deleted_with(&self, zone: &Name, caller: &Caller) -> Option<Part> {
+        Feature::deleted_with(self, zone, caller)
+    }
+
     fn warnings(&self, effect: &Effect<'_>) -> Vec<Diagnostic> {
         Feature::warnings(self, effect)
     }

@@ -12,7 +12,7 @@ use super::saves::Saves;
 use super::state::Transactions;
 use crate::admin::{ApiError, Caller};
 use crate::blocking::{BlockingChange, new_policy_zone};
-use crate::cluster::{set_of, source_of};
+use crate::cluster::source_of;
 use crate::cluster_state::EntryChange;
 use crate::host::wall_ms;
 use crate::node::{Applied, Declare, Part, Transaction, Wait};
@@ -70,9 +70,12 @@ impl Transactions {
     ) -> Result<ChangedSet, ApiError> {
         let (dry_run, began) = (transaction.dry_run, Instant::now());
         let Plan { mut warnings, translated } = self.plan(caller, &mut transaction, origin)?;
+        if transaction.source.request.is_none() && transaction.needs_change_id() {
+            transaction.source.request = source_of(&caller.in_one_change()).request;
+        }
         self.await_expected(&transaction.parts, wait).await?;
         let (wait, parts) = (wait.filter(|_| !dry_run), transaction.parts.clone());
-        let set = set_of(&transaction.source).map(str::to_owned);
+        let set = transaction.source.set().map(str::to_owned);
 
         let full_wait = wait.filter(|_| !is_deadline);
         let mut saves = Saves::new(&parts, full_wait);

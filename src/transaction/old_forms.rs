@@ -11,7 +11,7 @@ use super::plan::{Plan, is_single_deployment};
 use super::state::Transactions;
 use crate::admin::{ApiError, Caller, Needs};
 use crate::blocking::{imported_zone, policy_zone};
-use crate::cluster::{request_of, set_of};
+use crate::cluster::request_of;
 use crate::cluster_state::ClusterChange;
 use crate::node::{Part, Transaction};
 use crate::tables::Tables;
@@ -57,7 +57,7 @@ impl Transactions {
             if is_imported {
                 self.permissions.check_right(caller, Needs::Admin, None)?;
             }
-            if set_of(&transaction.source).is_none() {
+            if transaction.source.set().is_none() {
                 let request = request_of(transaction.source.request.take().map(|request| request.id), &[])?;
                 transaction.source.request = Some(match &original {
                     Some(Part::Records { changes, serial, .. }) => request.of_edit(&zone, changes, *serial),

@@ -50,6 +50,10 @@ impl Transactions {
         let mut leftovers = BTreeSet::from_iter(transaction.parts.iter().filter_map(|part| self.leftover(part)));
         if origin == PartsOrigin::Request {
             plan = self.translate(caller, transaction)?;
+            let deleted = transaction.parts.iter().filter(|part| matches!(part, Part::Delete(_))).map(Part::zone);
+            for zone in Vec::from_iter(deleted) {
+                transaction.parts.extend(self.validators().filter_map(|it| it.deleted_with(&zone, caller)));
+            }
         }
         for part in &mut transaction.parts {
             let zone = part.zone();

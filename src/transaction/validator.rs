@@ -13,8 +13,9 @@ use crate::cluster_state::ClusterSnapshot;
 use crate::node::{Applied, Declare, Part};
 use crate::zone::{Change, Name, Record, Zone, ZoneSet};
 
-/// The methods of `Feature` that warn about changes. Each method is called once for a transaction.
+/// The methods of `Feature` that complete changes, and warn about them.
 pub(crate) trait Validator: Send + Sync {
+    fn deleted_with(&self, zone: &Name, caller: &Caller) -> Option<Part>;
     fn warnings(&self, effect: &Effect<'_>) -> Vec<Diagnostic>;
     fn observed_warnings<'a>(&'a self, effect: &'a Effect<'a>, limit: Option<Duration>) -> Observed<'a>;
 }
@@ -70,7 +71,7 @@ impl Transactions {
         warnings.into_iter().filter(|warning| warning.audience.includes(caller)).map(|warning| warning.text).collect()
     }
 
-    fn validators(&self) -> impl Iterator<Item = Arc<dyn Validator>> {
+    pub(super) fn validators(&self) -> impl Iterator<Item = Arc<dyn Validator>> {
         self.validators.get().into_iter().flatten().filter_map(Weak::upgrade)
     }
 

@@ -83,6 +83,7 @@ impl Kept {
     pub(crate) fn history(&self, query: &HistoryQuery) -> HistoryPage {
         let wanted = self.histories.iter().filter(|(zone, _)| query.zone.as_ref().is_none_or(|it| it == *zone));
         let mut kept = Vec::from_iter(wanted.flat_map(|(_, history)| &history.entries));
+        kept.retain(|(_, entry)| query.set.is_none() || query.set == entry.set_key());
         kept.sort_by_key(|(number, _)| *number);
         let mut older = kept.into_iter().rev().filter(|(number, _)| query.older_than.is_none_or(|than| *number < than));
         let entries = older.by_ref().take(query.limit).map(|(number, entry)| (*number, (**entry).clone())).collect();

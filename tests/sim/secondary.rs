@@ -75,7 +75,8 @@ impl Secondary {
         history: impl Fn(&HistoryQuery) -> HistoryPage,
     ) -> Option<String> {
         let (origin, newest) = (zone.origin(), zone.soa().serial);
-        let page = |older_than| Some(history(&HistoryQuery { zone: Some(origin.clone()), older_than, limit: 10 }));
+        let page =
+            |older_than| Some(history(&HistoryQuery { set: None, zone: Some(origin.clone()), older_than, limit: 10 }));
         let older = self.transfers.range((origin.clone(), 0)..(origin.clone(), newest)).rev().take(OLDER);
         for ((_, serial), taken) in older {
             let Ok(Some(found)) = find_serial(zone, *serial, page) else { continue };

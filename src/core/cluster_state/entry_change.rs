@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::ClusterSnapshot;
 use crate::access::{AccessRule, EndedSessions, Removal, Revocations, Rule, TsigKey, bounded};
 use crate::local::{LocalDraft, LocalEdit, check_undo};
-use crate::replica::{EntryEdit, NoteKind, catalog_notes_of};
+use crate::replica::{EntryEdit, NoteKind, catalog_notes_of, undo_note};
 use crate::secondary::MirroredZone;
 use crate::settings::{ClusterSetting, ListEdit};
 use crate::tables::{
@@ -216,7 +216,7 @@ impl EntryDraft<'_> {
                 let before = self.rows.tables().clone();
                 self.rows.undo(rows)?;
                 check_undo(rows, &before, self.rows.tables())?;
-                self.notes.push(format!("taken back: {what}"));
+                self.notes.push(undo_note(what));
             }
             EntryChange::KeepMissed { key, seen, missed } => self.change_deletion(key, |deleted| {
                 // Another node with the same edits can have been faster, and they may be applied already.

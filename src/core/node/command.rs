@@ -138,7 +138,7 @@ pub struct Configure {
 impl Command {
     /// A change of the tables that the node makes by itself.
     pub fn system(change: EntryChange, note: String) -> Command {
-        let source = EditSource { note, ..EditSource::new(EditOrigin::System) };
+        let source = EditSource::system(note);
         Part::from(change).into_command(source)
     }
 

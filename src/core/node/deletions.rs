@@ -8,7 +8,7 @@ use super::state::NodeState;
 use super::{Command, Edit, Severity};
 use crate::blocking::policy_zone;
 use crate::cluster_state::EntryChange;
-use crate::replica::{ActorId, Dot, EditMode, EditOrigin, EditRequest, EditSource, VersionVector, ZoneReplica};
+use crate::replica::{ActorId, Dot, EditMode, EditRequest, EditSource, VersionVector, ZoneReplica};
 use crate::tables::{DeletedZone, Kind, MissedChange, RowChange};
 use crate::zone::{Change, Name};
 
@@ -126,7 +126,7 @@ impl NodeState {
         let is_restored =
             |of| self.tables.get::<DeletedZone>(&DeletedZone::key_of(&origin, of)).is_some_and(|it| it.is_restored);
         let note = "edits that were concurrent with the deletion of the zone".to_owned();
-        let source = EditSource { note, ..EditSource::new(EditOrigin::System) };
+        let source = EditSource::system(note);
         let mut changes: Vec<Change> = missed.iter().cloned().map(Change::from).collect();
         let mut commands = Vec::new();
         if (generation..served).all(is_restored) {

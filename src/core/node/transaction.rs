@@ -4,7 +4,7 @@ use super::command::{Command, ConfigChange, Declare, DirectEdit, Edit};
 use super::wait::Wait;
 use crate::blocking::BlockingChange;
 use crate::cluster_state::{ClusterChange, EntryChange};
-use crate::replica::{ClientRequest, EditSource, EditTerms, WholeSource, ZoneNote};
+use crate::replica::{EditSource, EditTerms, WholeSource, ZoneNote};
 use crate::update::ZoneUpdate;
 use crate::zone::{Change, Name, RecordType, Zone, catalog_name};
 
@@ -64,7 +64,12 @@ impl Transaction {
 
     /// Whether it is a change set, which has a request id for all its zones.
     pub fn is_set(&self) -> bool {
-        self.source.request.as_ref().is_some_and(|request| request.id.starts_with(ClientRequest::SET))
+        self.source.is_atomic()
+    }
+
+    /// Whether the history needs a common id to find all its parts.
+    pub fn needs_change_id(&self) -> bool {
+        self.parts.len() > 1 || matches!(self.parts[..], [Part::Notes { .. }])
     }
 
     /// The command for the node. A single part becomes a command of its own, which joins the group commit.

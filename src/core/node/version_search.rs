@@ -54,7 +54,7 @@ impl VersionSearch {
     pub fn run(self, mut history: impl FnMut(HistoryQuery) -> Result<HistoryPage, HistoryError>) -> SearchResult {
         let VersionSearch { zone, served, wanted, task } = self;
         let served = served.as_deref();
-        let pages = |older_than| history(HistoryQuery { zone: Some(zone.clone()), older_than, limit: PAGE });
+        let pages = |older_than| history(HistoryQuery { set: None, zone: Some(zone.clone()), older_than, limit: PAGE });
         SearchResult(match task {
             Task::Own => find_version(served, wanted, pages).into(),
             Task::Patch(packed) => match VersionPatch::unpack(&packed) {

@@ -16,13 +16,6 @@ const MAX_FLOOR: u64 = 1 << 56;
 /// The most bytes of each text in an [`EditSource`], so that a small edit still fits a datagram.
 pub const MAX_SOURCE_TEXT: usize = 128;
 
-/// The note of an edit that only changes observations. It is stored.
-const OBSERVATION: &str = "observation";
-/// The beginning of the note of an edit that changes the address records of an alias. It is stored.
-const LEGACY_ALIAS: &str = "addresses of ";
-/// The note of the edit that removes the transferred addresses of aliases from an adopted zone. It is stored.
-const ADOPTED_ALIASES: &str = "aliases of the adopted zone follow their targets";
-
 /// The estimated memory for a record besides its name and data.
 const KEY_OVERHEAD: usize = 48;
 
@@ -122,14 +115,6 @@ pub enum BatchError {
 }
 
 impl ClientRequest {
-    /// The id of each edit of an atomic set begins with this.
-    pub const SET: &str = "set:";
-
-    /// The id for a set that a node forms itself at this time.
-    pub fn of_set(purpose: &str, wall_ms: u64) -> ClientRequest {
-        ClientRequest { id: format!("{}{purpose}-{wall_ms}", ClientRequest::SET), hash: [0; 8] }
-    }
-
     /// The same id with the hash of an edit of records.
     pub fn of_edit(self, zone: &Name, changes: &[Change], serial: Option<u32>) -> ClientRequest {
         let hash = blake3::hash(&codec::encode(&(zone, changes, serial)));
@@ -141,46 +126,6 @@ impl EditSource {
     /// An edit without further information.
     pub fn new(origin: EditOrigin) -> EditSource {
         EditSource { origin, who: String::new(), node: String::new(), note: String::new(), request: None }
-    }
-
-    /// The source of an edit that only changes observations.
-    pub fn observation() -> EditSource {
-        EditSource { note: OBSERVATION.to_owned(), ..EditSource::new(EditOrigin::System) }
-    }
-
-    /// The source of an edit that changes the A and AAAA records in which earlier releases keep the addresses of an alias.
-    pub fn legacy_alias(target: &Name) -> EditSource {
-        EditSource { note: format!("{LEGACY_ALIAS}{target}"), ..EditSource::new(EditOrigin::System) }
-    }
-
-    /// The source of the edit that removes the transferred addresses of aliases from an adopted zone. The history shows it.
-    pub fn adopted_aliases() -> EditSource {
-        EditSource { note: ADOPTED_ALIASES.to_owned(), ..EditSource::new(EditOrigin::System) }
-    }
-
-    /// Whether the address records that the edit changes belong to aliases, and never counted as written.
-    pub fn changes_alias_addresses(&self) -> bool {
-        self.is_legacy_alias() || self.is_adopted_aliases()
-    }
-
-    /// Whether it is [`EditSource::adopted_aliases`].
-    pub fn is_adopted_aliases(&self) -> bool {
-        self.origin == EditOrigin::System && self.note == ADOPTED_ALIASES
-    }
-
-    /// Whether it is [`EditSource::observation`].
-    pub fn is_observation(&self) -> bool {
-        self.origin == EditOrigin::System && self.note == OBSERVATION
-    }
-
-    /// Whether it is [`EditSource::legacy_alias`].
-    pub fn is_legacy_alias(&self) -> bool {
-        self.origin == EditOrigin::System && self.note.starts_with(LEGACY_ALIAS)
-    }
-
-    /// Whether the edit changes no written record, in either of these ways. Users do not see it.
-    pub fn is_derived(&self) -> bool {
-        self.is_observation() || self.is_legacy_alias()
     }
 
     /// The [copy id](crate::master::Marker::copy_id) of the saved file that made the edit. Peers know no field for it, so it

@@ -409,7 +409,7 @@ pub(crate) fn stub_owner(origin: &Name) -> Name {
 }
 
 /// The label that stands for a zone in names of the catalog.
-pub(super) fn zone_label(origin: &Name) -> String {
+pub(crate) fn zone_label(origin: &Name) -> String {
     ActorId(*blake3::hash(origin.as_wire()).as_bytes().first_chunk().expect("32 bytes have 16")).to_string()
 }
 

@@ -65,6 +65,7 @@ impl CatalogDraft {
     /// Adds a change of the notes of external tools about a zone.
     pub fn change_notes(&mut self, origin: &Name, remove: &[ZoneNote], add: &[ZoneNote]) {
         self.changes.extend(change_notes(origin, remove, add));
+        self.note(format!("comments or metadata of zone {origin} changed"));
     }
 
     /// Says in the history what the changes do.

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use super::catalog::TTL;
-use super::{Authorship, Batch, Cause, EditOrigin, HistoryEntry, HistoryHead, Replica, Write};
+use super::{Authorship, Batch, Cause, EditOrigin, HistoryEntry, HistoryHead, Replica, Write, is_note};
 use crate::tables::{is_logged, is_policy_cell, row_counts};
 use crate::zone::{DeltaRecorder, Record, RecordKey, Zone, ZoneDelta, catalog_name};
 
@@ -38,7 +38,9 @@ impl Replica {
         let is_listed = match (batch.source.origin, &batch.source.request) {
             (EditOrigin::System, None) => return None,
             (EditOrigin::System, Some(_)) => is_policy_cell,
-            _ => is_logged,
+            // Notes are only logged as a part of a change that has an id, so that they stay with its other parts.
+            (_, Some(_)) => |owner: &[u8]| is_logged(owner) || is_note(owner),
+            (_, None) => is_logged,
         };
         let record = |RecordKey { owner, rtype, rdata }: &RecordKey| {
             is_listed(owner.as_wire()).then(|| Record {

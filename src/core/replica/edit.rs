@@ -20,6 +20,8 @@ pub struct EditTerms {
     pub expect: Option<u32>,
     /// The records that the client has seen, and that the edit replaces or removes. If one is not there any more, the edit is refused.
     pub seen: Vec<RecordKey>,
+    /// Whether it changes the declared records, like a deployment: the added ones are declared, and the removed ones no longer.
+    pub is_declaring: bool,
 }
 
 /// How the changes of an edit are executed.

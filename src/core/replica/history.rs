@@ -8,7 +8,8 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Batch, Dot, EditSource, Hlc, IncarnationId, VersionHash, VersionVector};
+use super::{Batch, ChangeKey, Dot, EditSource, Hlc, IncarnationId, VersionHash, VersionVector};
+use crate::replica::ChangeKind;
 use crate::zone::{DeltaRecorder, Name, Zone, ZoneDelta};
 
 /// The most bytes of records in one entry by default, which is also the store's default for the whole history. For a
@@ -114,8 +115,10 @@ pub struct HistoryHead {
 }
 
 /// A query for entries, the newest first.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct HistoryQuery {
+    /// If set, only the entries with this [`HistoryEntry::set_key`].
+    pub set: Option<ChangeKey>,
     /// The zone's name; `None` for all zones.
     pub zone: Option<Name>,
     /// If set, only entries before the one with this number.
@@ -195,7 +198,7 @@ pub enum HistoryError {
 impl HistoryEntry {
     /// Whether it changed only observations. Such entries serve IXFR, and the store joins old ones without their delta.
     pub fn is_observation(&self) -> bool {
-        matches!(&self.cause, Cause::Edit(made) if made.source.is_observation())
+        matches!(&self.cause, Cause::Edit(made) if made.source.kind() == ChangeKind::Observation)
     }
 
     /// The serial and the version after the last edit, if this entry follows the one that had those.
@@ -207,7 +210,7 @@ impl HistoryEntry {
 
     /// Whether it changed no written record, so that users do not see it.
     pub fn is_derived(&self) -> bool {
-        matches!(&self.cause, Cause::Edit(made) if made.source.is_derived())
+        matches!(&self.cause, Cause::Edit(made) if made.source.kind().is_derived())
     }
 
     /// The entry for a zone that is created, deleted or replaced by another incarnation, with up to `limit` bytes of

@@ -11,6 +11,7 @@ use std::sync::Arc;
 use super::catalog::{NoteKind, catalog_notes, catalog_notes_of, following_zones};
 use super::{Cause, HistoryEntry, HistoryPage};
 use crate::observation::{AliasObservation, AliasTarget, Observation, replace_observations};
+use crate::replica::ChangeKind;
 use crate::zone::{Change, Name, Record, RecordKey, RecordType, RrsetBuf, Zone, ZoneSet, address_in, address_record};
 
 /// The addresses of one alias: `ZONE OWNER TARGET STATE ADDRESS…`.
@@ -124,7 +125,10 @@ fn classify(entry: &HistoryEntry, serial: u64, open: &mut BTreeSet<RecordKey>, l
         }
         return;
     };
-    let (is_legacy, removed) = (made.source.changes_alias_addresses(), delta.removed.iter().map(Record::key));
+    let (is_legacy, removed) = (
+        matches!(made.source.kind(), ChangeKind::LegacyAlias | ChangeKind::AdoptedAliases),
+        delta.removed.iter().map(Record::key),
+    );
     if is_later {
         for record in removed.filter(|record| open.contains(record)) {
             if is_legacy {

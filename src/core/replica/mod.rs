@@ -14,6 +14,7 @@
 mod batch;
 mod catalog;
 mod catalog_draft;
+mod change;
 mod decided;
 mod declare;
 mod digest;
@@ -84,6 +85,8 @@ pub use digest::Digest;
 pub use edit::{EditMode, EditRequest, EditTerms};
 pub use edit_error::EditError;
 
+pub(crate) use catalog::zone_label;
+pub use change::{ChangeKey, ChangeKind, TAKEN_OVER, change_key, undo_note};
 pub use format_3::Converted;
 pub use found_version::{FoundVersion, MissingVersion, VersionName, find_version};
 pub use history::{
@@ -93,7 +96,7 @@ pub use id::{ActorId, Dot, Hlc, IncarnationId, Stamp};
 pub use inspect::{ShadowRule, Shadowed, Standing};
 pub use legacy_aliases::{AliasNote, alias_conversions, remove_former_alias_addresses, without_alias_addresses};
 pub use marks::signing_plans;
-pub use notes::{ZoneNote, rrset_notes, zone_notes};
+pub use notes::{ZoneNote, is_note, rrset_notes, zone_notes};
 pub use packed::{is_added_since, is_bound_to_declaration, is_declared};
 pub use persist::{Facts, FileNote, LastEdits, STORE_FORMAT, SavedZone, StoredState, Write, WriteSet};
 pub use placeholder::{NO_SERVER, no_server};

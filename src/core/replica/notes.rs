@@ -5,9 +5,13 @@
 //! RRsets are spread over names below it, so that no RRset of the catalog becomes large. Nodes of a release without notes
 //! keep these records and ignore them.
 
+use std::sync::LazyLock;
+
 use super::catalog::{TTL, below, txt, zone_label};
 use super::state::ZoneState;
-use crate::zone::{Change, Name, Record, RecordKey, RecordType, ZoneSet, catalog_name, rdata};
+use crate::zone::{Change, Name, Record, RecordKey, RecordType, ZoneSet, catalog_name, is_wire_at_or_below, rdata};
+
+static NOTES: LazyLock<Name> = LazyLock::new(|| below("ext").child(b"notes").expect("constant names"));
 
 /// A note. Only the tool's interface knows what its text means.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -26,6 +30,11 @@ pub fn zone_notes(zones: &ZoneSet, origin: &Name) -> Vec<ZoneNote> {
 /// The notes about all RRsets of a zone, in a fixed order.
 pub fn rrset_notes(zones: &ZoneSet, origin: &Name) -> Vec<ZoneNote> {
     parts(origin).flat_map(|part| texts_at(zones, &part)).filter_map(|text| ZoneNote::of_rrset(&text)).collect()
+}
+
+/// Whether a name of the catalog, given in wire form, has notes.
+pub fn is_note(owner: &[u8]) -> bool {
+    is_wire_at_or_below(owner, NOTES.as_wire())
 }
 
 /// The changes of the catalog that remove and add notes about a zone.
@@ -51,6 +60,16 @@ pub(super) fn remove_notes(catalog: &ZoneState, origin: &Name) -> Vec<Change> {
 }
 
 impl ZoneNote {
+    /// The notes about a zone among records of the catalog.
+    pub fn among(records: &[Record], origin: &Name) -> Vec<ZoneNote> {
+        let place = place(origin);
+        let note = |record: &Record| {
+            let text = rdata::joined_strings(record.rdata.as_wire())?;
+            if record.owner == place { Some(ZoneNote { rrset: None, text }) } else { ZoneNote::of_rrset(&text) }
+        };
+        records.iter().filter(|record| record.owner.is_at_or_below(&place)).filter_map(note).collect()
+    }
+
     fn key(&self, origin: &Name) -> RecordKey {
         let (owner, text) = match &self.rrset {
             None => (place(origin), self.text.clone()),
@@ -77,8 +96,7 @@ fn texts_at(zones: &ZoneSet, owner: &Name) -> Vec<String> {
 
 /// The name of a zone's own note.
 fn place(origin: &Name) -> Name {
-    let notes = below("ext").child(b"notes").expect("constant names");
-    notes.child(zone_label(origin).as_bytes()).expect("32 more bytes")
+    NOTES.child(zone_label(origin).as_bytes()).expect("32 more bytes")
 }
 
 /// The names with the notes about a zone's RRsets.

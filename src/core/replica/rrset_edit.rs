@@ -50,7 +50,8 @@ impl<'e> RrsetEdit<'e> {
                 (Some(record), Ok(place)) => {
                     self.rdatas.remove(place);
                     self.removes = true;
-                    batch.adds.extend(state.mark_of_removal(key, record, self.live));
+                    let mark = state.mark_of_removal(key, record, self.live).filter(|_| !batch.hlc.is_declaring());
+                    batch.adds.extend(mark);
                     batch.removes.push((key.clone(), record.dots()));
                 }
                 (record, _) => self.removes_missing |= record.is_none(),

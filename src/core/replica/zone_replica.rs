@@ -349,9 +349,7 @@ impl ZoneReplica {
     /// The batch of a client's request and its serial, if it is recent.
     pub fn requested(&self, request: &ClientRequest) -> Option<(&Arc<Batch>, u64)> {
         // An edit of an old form becomes a set if it concerns rows. That can differ between its attempts.
-        let as_set = || format!("{}{}", ClientRequest::SET, request.id);
-        let other_id = request.id.strip_prefix(ClientRequest::SET).map_or_else(as_set, str::to_owned);
-        let in_other_form = || self.log.requested(&other_id).filter(|batch| batch.answers(request));
+        let in_other_form = || self.log.requested(&request.other_id()).filter(|batch| batch.answers(request));
         let batch = self.log.requested(&request.id).or_else(in_other_form)?;
         Some((batch, batch.serial))
     }
@@ -426,7 +424,7 @@ impl ZoneReplica {
         let after = self.state.served();
         // An observation that is concurrent with the last edit counts as an edit: its serial was served without that edit.
         let last_edit = self.last_edit.unwrap_or((before.serial(), before.version()));
-        self.last_edit = (batch.source.is_derived() && batch.serial > last_edit.0).then_some(last_edit);
+        self.last_edit = (batch.source.kind().is_derived() && batch.serial > last_edit.0).then_some(last_edit);
         let mut recorder = self.recorder(before, after);
         touched.iter().for_each(|owner| recorder.owner(owner, before, after));
         touched.iter().for_each(|owner| recorder.observations(owner, before, after));

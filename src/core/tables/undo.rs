@@ -1,7 +1,8 @@
 //! The inverse of a change in the history.
 //!
 //! An undo is exact or refused. It requires the fields that the change wrote to be as it left them, and leaves other fields
-//! alone. It compares values, so a later change that was undone itself does not stand in its way.
+//! alone. It compares values, so a later change that was undone itself does not stand in its way. [`RowDelta::reverted_by`] finds
+//! the values that were removed and written again.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -41,6 +42,11 @@ impl Reversal {
     pub fn rows<K: Kind>(&self) -> Option<(Option<K>, Option<K>)> {
         let restored = self.change.row.as_ref().and_then(|(_, fields)| from_fields(fields));
         (self.change.id.table == K::TABLE).then(|| (self.present.as_ref().and_then(from_fields), restored))
+    }
+
+    /// The row.
+    pub fn id(&self) -> &RowId {
+        &self.change.id
     }
 
     /// A description of the change.
@@ -130,12 +136,35 @@ impl RowDelta {
         if self.removed.iter().chain(&self.added).any(|it| is_cell(it) && places(it, &tables.sealer).is_empty()) {
             return Err(TableError::LaterChange);
         }
-        self.inverse_by_row(tables).into_values().filter_map(Result::transpose).collect()
+        self.by_row(tables).into_iter().filter_map(|(id, sides)| reversal(tables, id, &sides).transpose()).collect()
     }
 
-    /// The same for each row on its own.
-    pub fn inverse_by_row(&self, tables: &Tables) -> RowReversals {
-        self.by_row(tables).into_iter().map(|(id, sides)| (id.clone(), reversal(tables, id, &sides))).collect()
+    /// The same for each row on its own. Of a row that was changed since, it reverts the list elements that are as the change left them.
+    pub fn remaining_inverse(&self, tables: &Tables) -> RowReversals {
+        let inverse = |id: RowId, sides: [Vec<&RecordKey>; 2]| {
+            reversal(tables, id.clone(), &sides).or_else(|error| {
+                // Each element has its own owner.
+                let present = BTreeSet::from_iter(tables.records(&id));
+                let is_element =
+                    |it: &RecordKey| Cell::decode(it, &tables.sealer).is_ok_and(|it| it.register.element.is_some());
+                let kept = BTreeSet::from_iter(sides[1].iter().filter(|it| present.contains(*it)).map(|it| &it.owner));
+                let rest =
+                    sides.clone().map(|side| Vec::from_iter(side.into_iter().filter(|it| kept.contains(&it.owner))));
+                let is_partial =
+                    matches!(error, TableError::ChangedSince(_)) && sides.iter().flatten().all(|it| is_element(it));
+                is_partial.then(|| reversal(tables, id, &rest).ok().flatten()).flatten().map(Some).ok_or(error)
+            })
+        };
+        self.by_row(tables).into_iter().map(|(id, sides)| (id.clone(), inverse(id, sides))).collect()
+    }
+
+    /// The rows from which a later change has removed something that this one added.
+    pub fn reverted_by(&self, later: &RowDelta, tables: &Tables) -> BTreeSet<RowId> {
+        let is_tombstone = |it: &&RecordKey| Cell::decode(it, &tables.sealer).is_ok_and(|cell| cell.value.is_none());
+        let emptied = BTreeSet::from_iter(later.added.iter().filter(is_tombstone).map(|it| &it.owner));
+        let reverted =
+            self.added.intersection(&later.removed).filter(|it| emptied.contains(&it.owner) && !is_tombstone(it));
+        RowDelta { added: reverted.cloned().collect(), ..RowDelta::default() }.ids(tables)
     }
 
     /// The changes that return the rows to their state before the delta, which has all changes since then.

@@ -143,6 +143,11 @@ impl DevicesFeature {
         Ok(BlockingChange::NameDevice { addresses: addresses.collect(), mark, name: name.clone() })
     }
 
+    /// The setting `queries.ignore-clients`.
+    pub(crate) fn unlogged(&self) -> Vec<GroupMember> {
+        self.unlogged.borrow().iter().cloned().collect()
+    }
+
     /// Refuses to replace the name by which the query log omits a device.
     fn check_unlogged(&self, mark: &GroupMember, new: &str) -> Result<(), ApiError> {
         let (zones, unlogged) = (self.cluster.zones.load(), self.unlogged.borrow());

@@ -8,11 +8,10 @@ use super::handlers::{refused, unusable};
 use super::nesting::denied_zones;
 use super::state::{DnssecFeature, now_s};
 use crate::admin::{ApiError, Caller};
-use crate::cluster::{SIGNED, TAKEN_OVER, UNSIGNED};
 use crate::cluster_state::EntryChange;
 use crate::dnssec::{ClosedPlan, SigningKeys, SigningPlan};
 use crate::node::{Part, Transaction, Wait, WaitFor};
-use crate::replica::{EditOrigin, EditSource, EditTerms, signing_plans};
+use crate::replica::{EditSource, EditTerms, TAKEN_OVER, signing_plans};
 use crate::tables::{Kind, RowChange};
 use crate::zone::{Change, Name, serial_gt, served_serial};
 
@@ -69,7 +68,7 @@ impl DnssecFeature {
         step: &str,
         caller: &Caller,
     ) -> Result<(SigningPlan, Vec<String>), ApiError> {
-        let source = source_of(&plan, step, caller);
+        let source = EditSource::dnssec(caller.who(), !plan.keys.is_empty(), step);
         let plan = self.publish_plan(plan, source.clone()).await?;
         let record_warnings = match step == TAKEN_OVER {
             true => self.secondary.take_over(plan.origin.clone(), caller).await?.record_warnings,
@@ -85,7 +84,7 @@ impl DnssecFeature {
         if self.is_superseded(base, &next) {
             return Ok(false);
         }
-        let source = source_of(&next, "", &Caller::default());
+        let source = EditSource::dnssec("", !next.keys.is_empty(), "");
         let next = self.publish_plan(next, source.clone()).await?;
         if self.is_superseded(base, &next) {
             return Ok(false);
@@ -146,10 +145,4 @@ impl DnssecFeature {
         let has_plan = self.cluster.zones.load().get(origin).is_some_and(|zone| signing_plans(zone).contains(&in_zone));
         if has_plan { Ok(plan) } else { touched.map(|_| plan) }
     }
-}
-
-fn source_of(plan: &SigningPlan, step: &str, caller: &Caller) -> EditSource {
-    let state = if plan.keys.is_empty() { UNSIGNED } else { SIGNED };
-    let note = if step.is_empty() { state.to_owned() } else { format!("{state}: {step}") };
-    EditSource { note, who: caller.who().to_owned(), ..EditSource::new(EditOrigin::System) }
 }

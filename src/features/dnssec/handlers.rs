@@ -12,9 +12,9 @@ use super::report::SignedZone;
 use super::state::{DnssecFeature, now_s};
 use crate::admin::api_request::{ApiRequest, get, post_body};
 use crate::admin::{ApiError, Caller, parse_base_origin, read};
-use crate::cluster::TAKEN_OVER;
 use crate::dnssec::{Algorithm, Denial, KeyUse, PlannedKey, SigningPlan, begin, end, finish, new_keys, wanted_keys};
 use crate::host::random;
+use crate::replica::TAKEN_OVER;
 use crate::zone::Name;
 
 /// The options for signing a zone.

@@ -8,7 +8,7 @@ use crate::cluster::jobs::{Job, Owner};
 use crate::cluster::{Cluster, CommandFailed};
 use crate::cluster_state::{ClusterSnapshot, EntryChange};
 use crate::node::{Command, Edit};
-use crate::replica::{EditOrigin, EditSource};
+use crate::replica::EditSource;
 use crate::tables::Trouble;
 use crate::transaction::{UrlSealer, readable, readable_setting};
 use crate::zone::Zone;
@@ -124,5 +124,5 @@ fn reseal(trouble: Trouble, note: &str) -> Command {
 }
 
 fn source(note: &str) -> EditSource {
-    EditSource { note: note.to_owned(), ..EditSource::new(EditOrigin::System) }
+    EditSource::system(note)
 }

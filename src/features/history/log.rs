@@ -8,8 +8,7 @@ use serde::Deserialize;
 
 use crate::blocking::policy_zone;
 use crate::cluster::{
-    BlameReport, BlamedRecord, EditIndex, LogEntry, blocking, by, change_id, delta_lines, difference, edits_of, set_of,
-    versions,
+    BlameReport, BlamedRecord, EditIndex, LogEntry, blocking, by, delta_lines, difference, edits_of, versions,
 };
 use crate::features::alias::alias_comments;
 
@@ -69,7 +68,7 @@ pub(crate) fn log_entry(number: u64, entry: &HistoryEntry, most: usize) -> LogEn
     };
     LogEntry {
         number,
-        id: change_id(entry),
+        id: entry.change_id(),
         what: entry.cause.to_string(),
         serial_before: entry.before.map(served_serial),
         serial: entry.after.map(served_serial),
@@ -82,7 +81,7 @@ pub(crate) fn log_entry(number: u64, entry: &HistoryEntry, most: usize) -> LogEn
         more_changes: count - changes.len() as u64,
         changes,
         kept: entry.delta.is_some() || all == 0,
-        set: entry.cause.made().and_then(|made| set_of(&made.source)).map(str::to_owned),
+        set: entry.cause.made().and_then(|made| made.source.set()).map(str::to_owned),
         rows: Vec::new(),
         rules: Vec::new(),
     }
@@ -293,10 +292,12 @@ impl HistoryFeature {
         loop {
             let page = self.cluster.read_history(zone, older_than, limit.max(1)).await?;
             older_than = page.entries.last().map(|(number, _)| *number);
-            let listed = self.listed_for_policy_zone(&page.entries).await?;
-            let is_change = |(number, _): &(u64, HistoryEntry)| !listed.contains(number);
             let (count, before) = (page.entries.len(), found.entries.len());
-            found.entries.extend(page.entries.into_iter().filter(is_change));
+            for (number, entry) in page.entries {
+                if !self.is_listed_elsewhere(&entry).await? {
+                    found.entries.push((number, entry));
+                }
+            }
             found.more = page.more || found.entries.len() > limit;
             let is_whole = found.entries.len() == before + count;
             if is_whole || found.entries.len() >= limit || !page.more {

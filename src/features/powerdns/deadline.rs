@@ -7,8 +7,8 @@ use tokio::time::{Instant, timeout_at};
 
 use super::state::PowerDnsFeature;
 use crate::admin::{ApiError, Caller};
+use crate::cluster::source_of;
 use crate::node::{Part, Transaction, Wait, WaitFor};
-use crate::replica::{EditOrigin, EditSource};
 use crate::transaction::CommitOptions;
 use crate::zone::Name;
 
@@ -68,9 +68,8 @@ impl PowerDnsFeature {
         if parts.is_empty() {
             return Ok(self.await_members(zone.clone(), deadline).await);
         }
-        let source = EditSource { who: caller.who().to_owned(), ..EditSource::new(EditOrigin::Api) };
         let options = CommitOptions { wait: Some(deadline.wait()), is_deadline: true, ..CommitOptions::default() };
-        let commit = self.transactions.commit_with(caller, Transaction::new(parts, source), options);
+        let commit = self.transactions.commit_with(caller, Transaction::new(parts, source_of(caller)), options);
         let edited = deadline.meet("the change is not stored", commit).await?.into_zone(zone);
         Ok(headers(zone, &edited.members.unwrap_or_default().pending, &edited.warnings))
     }

@@ -4,9 +4,16 @@ use super::state::PowerDnsFeature;
 use super::{metadata, tsig_keys};
 use crate::admin::Needs::{Admin, Editor, Reader, RecordEditor};
 use crate::admin::routes::{ApiRoute, delete, get, patch, post, put};
+use crate::admin::{Caller, Needs};
 use crate::features::Feature;
+use crate::node::Part;
+use crate::zone::Name;
 
 impl Feature for PowerDnsFeature {
+    fn deleted_with(&self, zone: &Name, caller: &Caller) -> Option<Part> {
+        caller.may(Needs::Admin, None).then(|| self.granted_rules(zone))?
+    }
+
     fn routes() -> Vec<ApiRoute> {
         let routes = [
             get("/api", Reader, super::versions),

@@ -99,7 +99,7 @@ impl PowerDnsFeature {
     ) -> Result<Json<Value>, ApiError> {
         // Terraform sets several kinds of one zone at once, and they share a note.
         let _guard = self.metadata_lock.lock().await;
-        let zone = self.power_zone(id)?.origin().clone();
+        let (zone, caller) = (self.power_zone(id)?.origin().clone(), &caller.in_one_change());
         let new = values.ok_or_else(|| refusal("metadata is not specified or not an array".to_owned()))?;
         let old = self.metadata(&zone, caller).remove(kind).filter(|_| appends).unwrap_or_default();
         let mut seen = BTreeSet::new();

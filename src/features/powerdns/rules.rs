@@ -10,6 +10,7 @@ use crate::access::{AccessRule, ClientAction, Rule};
 use crate::admin::{ApiError, Caller, Needs};
 use crate::cluster_state::{ClusterSnapshot, EntryChange};
 use crate::net::network;
+use crate::node::Part;
 use crate::tables::RowChange;
 use crate::zone::Name;
 
@@ -82,8 +83,8 @@ impl PowerDnsFeature {
         Ok(RuleChanges { added, removed: old.into_iter().collect() })
     }
 
-    /// The removal of the rules that this API has added for a zone.
-    pub(super) fn granted_rules(&self, zone: &Name) -> RuleChanges {
+    /// The removal of the rules that this API has added for a zone. As in PowerDNS, a later zone with its name must not inherit them.
+    pub(super) fn granted_rules(&self, zone: &Name) -> Option<Part> {
         let (kept, mut removed) =
             (KeptSettings::read(&self.cluster.zones.load(), zone), self.cluster.decisions().rules());
         let of_kind = |kind: RuleKind| {
@@ -91,7 +92,8 @@ impl PowerDnsFeature {
         };
         let granted = BTreeSet::from_iter(RULE_KINDS.into_iter().flat_map(of_kind).map(|rule| rule.to_string()));
         removed.retain(|rule| granted.contains(rule));
-        RuleChanges { added: Vec::new(), removed }
+        (!removed.is_empty())
+            .then(|| EntryChange::Rows(removed.iter().map(|it| RowChange::discard::<Rule>(it)).collect()).into())
     }
 
     pub(super) async fn change_rules(&self, changes: RuleChanges, caller: &Caller) -> Result<(), ApiError> {

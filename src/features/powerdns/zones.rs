@@ -19,7 +19,7 @@ use super::forms::{PowerRrset, or_default, refusal};
 use super::rules::TRANSFER_KEYS;
 use super::settings::{KeptSettings, PowerSettings};
 use super::state::Ctx;
-use crate::admin::{ApiError, Caller, Needs, read};
+use crate::admin::{ApiError, Caller, read};
 use crate::features::zones::handlers;
 use crate::master::ZoneFile;
 use crate::node::Part;
@@ -217,13 +217,8 @@ pub(crate) async fn delete(
             mirrored.into_iter().map(|mirror| mirror.origin).find(|origin| is_id_of(&id, origin)).ok_or(missing)?
         }
     };
-    // As in PowerDNS, a later zone with this name must not inherit the access that this API has granted.
-    let (rules, caller) = (shared.granted_rules(&origin), caller.in_one_change());
-    let deletion = handlers::delete(State(shared.zones.clone()), caller.clone(), Path(origin.to_string()));
+    let deletion = handlers::delete(State(shared.zones.clone()), caller, Path(origin.to_string()));
     let _deleted = deadline.meet("the deletion is not stored", deletion).await?;
-    if caller.may(Needs::Admin, None) {
-        shared.change_rules(rules, &caller).await.map_err(|error| error.after("the zone is deleted"))?;
-    }
     Ok((StatusCode::NO_CONTENT, shared.await_members(catalog_name(), deadline).await))
 }
 

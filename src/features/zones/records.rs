@@ -8,7 +8,6 @@ use serde::{Deserialize, Serialize};
 use super::state::{Ctx, ZonesFeature};
 use crate::admin::api_request::{ApiRequest, post_body};
 use crate::admin::{ApiError, Caller, ErrorCode, parse_origin};
-use crate::cluster::escaped_request_id;
 use crate::master::{Diagnostic, EditLines, Verb};
 use crate::node::{CommandError, Part, Transaction, WaitFor};
 use crate::replica::{ClientRequest, EditSource, EditTerms, MAX_SOURCE_TEXT};
@@ -117,7 +116,7 @@ impl RecordsRequest {
         let EditLines { changes, serial, replaced, .. } = self.parse(zone)?;
         let seen = parse_lines("seen", &self.seen, zone, Some(Verb::Delete), None)?.changes.into_iter();
         let seen = seen.filter_map(|change| if let Change::Remove(key) = change { Some(key) } else { None }).collect();
-        let terms = EditTerms { whole: replaced, expect: self.expect, seen };
+        let terms = EditTerms { whole: replaced, expect: self.expect, seen, is_declaring: false };
         Ok(Part::Records { zone: zone.clone(), changes, serial, terms })
     }
 
@@ -144,7 +143,7 @@ impl RecordsRequest {
             return Err(ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message));
         }
         // The node fills in the hash of the request.
-        let request = self.request.clone().map(|id| ClientRequest { id: escaped_request_id(id), hash: [0; 8] });
+        let request = self.request.clone().map(ClientRequest::single);
         let source = authored(caller, self.who.clone(), self.note.clone());
         Ok(EditSource { request: request.or(source.request), ..source })
     }

@@ -62,7 +62,7 @@ impl ServedVersions {
     }
 
     fn page(&self, zone: &Name, older_than: Option<u64>) -> Option<HistoryPage> {
-        let query = HistoryQuery { zone: Some(zone.clone()), older_than, limit: STRIDE };
+        let query = HistoryQuery { set: None, zone: Some(zone.clone()), older_than, limit: STRIDE };
         read_history(&self.history, query).ok()
     }
 }

@@ -81,7 +81,7 @@ impl Store {
             }
         }
         let (database, format) = open_existing(&path, &opener)?;
-        if format != FORMAT {
+        if format != FORMAT || !history::is_indexed(&database) {
             migrate::convert(&path, &database, format)?;
             tracing::info!(
                 file = %path.display(), from = format, to = FORMAT,
@@ -303,7 +303,7 @@ fn make_tables(transaction: &WriteTransaction) -> Result<(), redb::Error> {
     transaction.open_table(JOURNAL)?;
     transaction.open_table(HEADS)?;
     transaction.open_table(CHUNKS)?;
-    Ok(())
+    history::index(transaction)
 }
 
 /// Copies all tables of another store.

@@ -1,4 +1,4 @@
-//! The history on disk: one log for all zones, an index by zone, and the first entry of each zone.
+//! The history on disk: one log for all zones, indexes by zone and by change, and the first entry of each zone.
 //!
 //! The log is limited by age, by bytes in all, and by entries of each zone. New entries push out the oldest ones, a few
 //! at a time, so that no write takes long.
@@ -13,9 +13,11 @@ use redb::{
 use serde::{Deserialize, Serialize};
 
 use super::commit::{CommitError, Rows};
-use super::rows::{HISTORY, HISTORY_HEADS, HISTORY_OF, META, META_HISTORY, RowError, RowKey};
+use super::rows::{HISTORY, HISTORY_HEADS, HISTORY_OF, HISTORY_OF_SETS, META, META_HISTORY, RowError, RowKey};
 use crate::codec;
-use crate::replica::{Cause, Converted, HistoryEntry, HistoryError, HistoryHead, HistoryPage, HistoryQuery, LastEdits};
+use crate::replica::{
+    Cause, ChangeKey, Converted, HistoryEntry, HistoryError, HistoryHead, HistoryPage, HistoryQuery, LastEdits,
+};
 use crate::zone::Name;
 
 /// The number of old entries that one new entry can remove. The log shrinks faster than it grows.
@@ -67,6 +69,7 @@ struct HeadRow {
 pub(super) struct HistoryTables<'t> {
     log: Rows<'t, u64>,
     index: Table<'t, (&'static [u8], u64), u64>,
+    sets: Table<'t, (ChangeKey, u64), ()>,
     heads: Rows<'t, &'static [u8]>,
     retention: Retention,
 }
@@ -76,6 +79,7 @@ impl<'t> HistoryTables<'t> {
         Ok(HistoryTables {
             log: transaction.open_table(HISTORY)?,
             index: transaction.open_table(HISTORY_OF)?,
+            sets: transaction.open_table(HISTORY_OF_SETS)?,
             heads: transaction.open_table(HISTORY_HEADS)?,
             retention,
         })
@@ -104,6 +108,9 @@ impl<'t> HistoryTables<'t> {
             row = encode(number, &HistoryEntry { zone, cause, delta: None, ..*entry });
         }
         self.log.insert(number, row.as_slice())?;
+        if let Some(key) = entry.set_key() {
+            self.sets.insert((key, number), ())?;
+        }
         totals.next += 1;
         let mut entries = before.map_or(0, |row| row.entries);
         if is_observation {
@@ -191,7 +198,10 @@ impl<'t> HistoryTables<'t> {
     fn remove(&mut self, totals: &mut Totals, number: u64) -> Result<(), CommitError> {
         let Some(row) = self.log.remove(number)?.map(|row| row.value().to_vec()) else { return Ok(()) };
         let zone = match decode(number, &row) {
-            Ok(entry) => entry.zone.as_wire().to_vec(),
+            Ok(entry) => {
+                entry.set_key().map(|key| self.sets.remove((key, number))).transpose()?;
+                entry.zone.as_wire().to_vec()
+            }
             Err(error) => {
                 tracing::error!(%error, "a damaged entry was removed from the history");
                 let Some(zone) = self.zone_of(number)? else { return Ok(()) };
@@ -370,6 +380,23 @@ pub(super) fn convert(transaction: &WriteTransaction, converted: &Converted) -> 
     Ok(())
 }
 
+/// Whether the store has the index of changes. Those of release e8373fd lack it.
+pub(super) fn is_indexed(database: &Database) -> bool {
+    database.begin_read().is_ok_and(|transaction| transaction.open_table(HISTORY_OF_SETS).is_ok())
+}
+
+/// Creates the index of changes. It omits damaged entries.
+pub(super) fn index(transaction: &WriteTransaction) -> Result<(), redb::Error> {
+    let (log, mut sets) = (transaction.open_table(HISTORY)?, transaction.open_table(HISTORY_OF_SETS)?);
+    for row in log.iter()? {
+        let (number, row) = row?;
+        if let Some(key) = decode(number.value(), row.value()).ok().and_then(|entry| entry.set_key()) {
+            sets.insert((key, number.value()), ())?;
+        }
+    }
+    Ok(())
+}
+
 /// Reads entries, the newest first.
 pub(super) fn read(database: &Database, query: &HistoryQuery) -> Result<HistoryPage, HistoryError> {
     page(database, query).map_err(|error| HistoryError::Store(error.into()))
@@ -385,12 +412,20 @@ fn page(database: &Database, query: &HistoryQuery) -> Result<HistoryPage, redb::
         (Err(error), _) | (_, Err(error)) => return Err(error.into()),
     };
     let end = query.older_than.unwrap_or(u64::MAX);
-    let numbers: Box<dyn Iterator<Item = Result<u64, StorageError>>> = match &query.zone {
-        Some(zone) => {
+    let numbers: Box<dyn Iterator<Item = Result<u64, StorageError>>> = match (query.set, &query.zone) {
+        (Some(key), zone) => {
+            let range = transaction.open_table(HISTORY_OF_SETS)?.range((key, 0)..(key, end))?;
+            let is_in = |zone: &Name, number| !matches!(index.get((zone.as_wire(), number)), Ok(None));
+            let is_wanted = move |number: &u64| zone.as_ref().is_none_or(|zone| is_in(zone, *number));
+            Box::new(
+                range.rev().map(|found| Ok(found?.0.value().1)).filter(move |it| it.as_ref().map_or(true, is_wanted)),
+            )
+        }
+        (None, Some(zone)) => {
             let range = index.range((zone.as_wire(), 0)..(zone.as_wire(), end))?;
             Box::new(range.rev().map(|found| Ok(found?.0.value().1)))
         }
-        None => Box::new(log.range(..end)?.rev().map(|found| Ok(found?.0.value()))),
+        (None, None) => Box::new(log.range(..end)?.rev().map(|found| Ok(found?.0.value()))),
     };
     let (mut page, mut bytes) = (HistoryPage::default(), 0);
     for found in numbers {

@@ -34,7 +34,7 @@ fn check_names(path: &Path, saved: &StoredState) -> Result<(), StoreError> {
     zone_with_reserved_name(saved).map_or(Ok(()), |zone| Err(StoreError::ReservedName { path: path.to_owned(), zone }))
 }
 
-/// Writes the format, and the rows that were converted from format 3.
+/// Writes the format, the index of changes, and the rows that were converted from format 3.
 fn commit(path: &Path, database: &Database, converted: Option<&Converted>) -> Result<(), StoreError> {
     let write = || -> Result<(), redb::Error> {
         let transaction = database.begin_write()?;
@@ -42,6 +42,7 @@ fn commit(path: &Path, database: &Database, converted: Option<&Converted>) -> Re
             converted.stored.zones.iter().try_for_each(|zone| replace_zone(&transaction, zone))?;
             history::convert(&transaction, converted)?;
         }
+        history::index(&transaction)?;
         transaction.open_table(META)?.insert(META_FORMAT, FORMAT.to_be_bytes().as_slice())?;
         Ok(transaction.commit()?)
     };

@@ -66,7 +66,8 @@ pub(super) fn for_each_table<D: ForEachTable>(done: &mut D) -> Result<(), D::Err
     done.table(4, HISTORY)?;
     done.table(5, HISTORY_OF)?;
     done.table(6, HISTORY_HEADS)?;
-    done.table(7, FILE_NOTES)
+    done.table(7, FILE_NOTES)?;
+    done.table(8, HISTORY_OF_SETS)
 }
 
 /// Row of [`META`]: the number of entries that the history has had, and their bytes.
@@ -76,6 +77,9 @@ pub(super) const HISTORY: TableDefinition<'static, u64, &'static [u8]> = TableDe
 /// The numbers of a zone's entries, by its name in wire form, each with its row's length, or with 0 or 1 for an observation.
 pub(super) const HISTORY_OF: TableDefinition<'static, (&'static [u8], u64), u64> =
     TableDefinition::new("history of zones");
+/// The numbers of the entries of each change that can have several, by [`crate::replica::HistoryEntry::set_key`].
+pub(super) const HISTORY_OF_SETS: TableDefinition<'static, ([u8; 8], u64), ()> =
+    TableDefinition::new("history of sets");
 /// The first entry of a zone's history, by its name in wire form.
 pub(super) const HISTORY_HEADS: TableDefinition<'static, &'static [u8], &'static [u8]> =
     TableDefinition::new("history heads");

@@ -12,7 +12,7 @@ use crate::blocking::ChangeOutcome;
 use crate::node::state::NodeState;
 use crate::node::wait::Wait;
 use crate::node::{Applied, CommandError, Detail, DirectEdit, Edit, Ticket};
-use crate::replica::{Batch, EditOrigin, EditRequest, EditSource, IncarnationId, Stated, VersionVector};
+use crate::replica::{Batch, EditRequest, EditSource, IncarnationId, Stated, VersionVector};
 use crate::zone::{Change, Name, Record, RecordKey, RecordType, catalog_name};
 
 impl Edits {
@@ -163,7 +163,7 @@ impl NodeState {
     pub(super) fn withdrawal(&self, zone: &Name) -> Edit {
         let note =
             "a request was repeated at another node: records that were removed since are removed again".to_owned();
-        let source = EditSource { note, ..EditSource::new(EditOrigin::System) };
+        let source = EditSource::system(note);
         Edit { zone: zone.clone(), changes: self.replica.withdrawal(zone), serial: None, source }
     }
 

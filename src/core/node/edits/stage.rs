@@ -8,7 +8,9 @@ use crate::blocking::policy_zone;
 use crate::cluster_state::ClusterChange;
 use crate::node::state::NodeState;
 use crate::node::{Command, CommandError, ConfigChange, Detail, Edit, Ticket};
-use crate::replica::{CatalogDraft, ClientRequest, EditOrigin, EditRequest, EditSource, Wanted};
+use crate::replica::{
+    CatalogDraft, ClientRequest, EditOrigin, EditRequest, EditSource, Wanted, rrset_notes, zone_label, zone_notes,
+};
 use crate::zone::Name;
 
 impl Edits {
@@ -86,9 +88,12 @@ impl Edits {
             }
             Command::Delete { zone, source } => {
                 let (mut source, zones, deletion) = (state.signed(source), state.served(), state.deletion(zone));
-                if *zone == policy_zone() {
-                    // Its groups, devices, lists and pauses go with it, as one change.
-                    source.request.get_or_insert_with(|| ClientRequest::of_set("deletion", now));
+                let has_notes = !zone_notes(&zones, zone).is_empty() || !rrset_notes(&zones, zone).is_empty();
+                if *zone == policy_zone() || has_notes {
+                    // Its notes, or its groups, devices, lists and pauses, go with it as one change.
+                    source
+                        .request
+                        .get_or_insert_with(|| ClientRequest::of_set(&format!("deletion-{}", zone_label(zone)), now));
                 }
                 let (mut catalog, mut entries) = (CatalogDraft::default(), state.entry_draft(&zones, &source));
                 match entries.apply(&deletion).and_then(|()| entries.finish()) {
@@ -185,7 +190,7 @@ impl Edits {
             Wanted::NewVersion { zone, given, served } => return state.report_low_serial(&zone, given, served),
             Wanted::Raise { zone, serial } => {
                 let note = "serial raised above that of the zone's other incarnation".to_owned();
-                let source = EditSource { note, ..EditSource::new(EditOrigin::System) };
+                let source = EditSource::system(note);
                 Command::Edit(Edit { zone, changes: Vec::new(), serial: Some(serial), source })
             }
         };

@@ -135,7 +135,7 @@ fn a_version_that_a_member_makes_up_is_not_believed() {
     let disk = world.disks[0].clone();
     let told = |wanted| {
         let told = VersionPatch::find(Some(&served), wanted, &[], |older_than| {
-            Ok(disk.history(&HistoryQuery { zone: Some(name(ZONE)), older_than, limit: 100 }))
+            Ok(disk.history(&HistoryQuery { set: None, zone: Some(name(ZONE)), older_than, limit: 100 }))
         });
         told.map(|told| told.pack())
     };

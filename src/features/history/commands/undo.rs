@@ -11,6 +11,7 @@ use crate::features::history::ZoneChange;
 use crate::features::history::undo::routes::{UNDO_CHANGE, UndoRequest, UndoneChange};
 use crate::features::history::undo::zone_edit::UNDO;
 use crate::features::settings::confirmed;
+use crate::replica::undo_note;
 use crate::transaction::{ChangedSet, Confirmation};
 use crate::zone::Name;
 
@@ -113,7 +114,7 @@ fn undo_edit(
         ..ChangedSet::default()
     };
     let description = format!("edit of {zone} (serial {serial})");
-    let undone = UndoneChange { id: String::new(), note: format!("taken back: {description}"), description, result };
+    let undone = UndoneChange { id: String::new(), note: undo_note(&description), description, result };
     Ok((undone, Confirmation::default()))
 }
 

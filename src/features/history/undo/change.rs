@@ -8,7 +8,7 @@ use axum::http::StatusCode;
 use super::fetch::FetchedVersions;
 use crate::admin::{ApiError, Caller, not_undone};
 use crate::blocking::{list_of, policy_zone};
-use crate::cluster::{by, change_id, is_dnssec_command, set_of};
+use crate::cluster::by;
 use crate::features::history::state::HistoryFeature;
 use crate::inquiry::{ChangeName, ChangeOutline, OutlineChange};
 use crate::ports::PublishedZones;
@@ -109,7 +109,7 @@ impl UserChanges {
         match (&entry.cause, entry.cause.made().map(|made| &made.source)) {
             (_, None) => !is_generated(),
             (_, Some(source)) if source.origin == EditOrigin::Transfer => false,
-            (_, Some(source)) if source.origin != EditOrigin::System || is_dnssec_command(source) => true,
+            (_, Some(source)) if source.kind().is_by_user() => true,
             // The nodes create zones from the files that they find.
             (Cause::Created(_), Some(source)) => source.who.is_empty() && !is_generated() && !state.is_private(zone),
             _ => false,
@@ -143,8 +143,8 @@ impl HistoryFeature {
         let found = self.cluster.search_history(zone, older_than, |number, entry| match selector {
             Selector::Newest => by_users.may_include(&entry).then_some(Some(entry)),
             Selector::Number(wanted) => Some((number == *wanted).then_some(entry)),
-            Selector::Id(id) => (change_id(&entry).as_ref() == Some(id)).then_some(Some(entry)),
-            Selector::Set(id) => (set_of(&entry.cause.made()?.source) == Some(id)).then_some(Some(entry)),
+            Selector::Id(id) => (entry.change_id().as_ref() == Some(id)).then_some(Some(entry)),
+            Selector::Set(id) => (entry.cause.made()?.source.set() == Some(id)).then_some(Some(entry)),
             Selector::CatalogEdit(actor, count) => {
                 let by = entry.cause.made().map(by)?;
                 (by.actor == *actor && by.count == *count).then_some(Some(entry))
@@ -157,7 +157,7 @@ impl HistoryFeature {
     /// The selected change with all its entries.
     pub(super) async fn find_change(&self, selector: &Selector) -> Result<RecordedChange, ApiError> {
         let entry = self.find_entry(selector).await?;
-        let (Some(id), Some(made)) = (change_id(&entry), entry.cause.made().cloned()) else {
+        let (Some(id), Some(made)) = (entry.change_id(), entry.cause.made().cloned()) else {
             return Err(not_undone(format_args!(
                 "this node got {} in bulk, so its history does not have the single changes; use `grapevine change list` on a node \
                  that was up at the time, or `grapevine zone rollback`",
@@ -171,24 +171,20 @@ impl HistoryFeature {
                 }
             )));
         };
-        let mut change = RecordedChange { id, made, entries: Vec::new(), is_followed_by_gap: false, fetched: None };
-        if set_of(&change.made.source).is_none() {
-            change.entries.push(entry);
-            return Ok(change);
-        }
+        let change = RecordedChange { id, made, entries: Vec::new(), is_followed_by_gap: false, fetched: None };
+        let Some(key) = entry.set_key() else { return Ok(RecordedChange { entries: vec![entry], ..change }) };
+        let entries = self.cluster.entries_of_set(key, None).await?;
         let (by_users, made_ms) = (UserChanges::new(Arc::clone(&self.cluster.zones.load())), change.made.hlc.wall_ms());
-        let visit = |_, entry: HistoryEntry| {
-            let is_past = entry.at_ms.saturating_add(CLOCK_OFFSET_MS) <= made_ms && !change.entries.is_empty();
-            change.is_followed_by_gap |=
-                entry.cause.made().is_none() && entry.at_ms >= made_ms && by_users.may_include(&entry);
-            if change_id(&entry).as_ref() == Some(&change.id) {
-                change.entries.push(entry);
-            }
-            is_past.then_some(())
+        let visit = |number, entry: HistoryEntry| match entry.at_ms < made_ms {
+            true => entries.first().is_none_or(|(first, _)| number <= *first).then_some(false),
+            false => (entry.cause.made().is_none() && by_users.may_include(&entry)).then_some(true),
         };
-        self.cluster.search_history(None, None, visit).await?;
-        change.entries.reverse();
-        Ok(change)
+        let is_followed_by_gap = self.cluster.search_history(None, None, visit).await? == Some(true);
+        Ok(RecordedChange {
+            entries: entries.into_iter().map(|(_, entry)| entry).collect(),
+            is_followed_by_gap,
+            ..change
+        })
     }
 
     /// Answers [`OutlineChange`]. The other member treats an error like an unknown change.
@@ -212,7 +208,7 @@ impl HistoryFeature {
         let (by_users, made_ms) = (UserChanges::new(Arc::clone(&self.cluster.zones.load())), change.made.hlc.wall_ms());
         let found = self.cluster.search_history(None, None, |number, entry| {
             let is_later = entry.cause.made().is_some_and(|made| made.hlc.wall_ms() > made_ms)
-                && change_id(&entry).as_ref() != Some(&change.id)
+                && entry.change_id().as_ref() != Some(&change.id)
                 && by_users.may_include(&entry);
             (is_later || entry.at_ms < made_ms).then_some(is_later.then_some(number))
         });
@@ -266,7 +262,7 @@ impl HistoryFeature {
     async fn check_is_complete(&self, change: &RecordedChange) -> Result<Option<String>, ApiError> {
         let (author, node_status) = (&change.made.source.node, self.cluster.node_status().await);
         let is_single_edit =
-            set_of(&change.made.source).is_none() && !matches!(change.entries[0].cause, Cause::Created(_));
+            change.made.source.set().is_none() && !matches!(change.entries[0].cause, Cause::Created(_));
         if is_single_edit || *author == node_status.name && !change.is_followed_by_gap {
             return Ok(None);
         }

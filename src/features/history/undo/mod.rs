@@ -3,7 +3,10 @@
 //! `change` finds a change in the history, `plan` works out its inverse, and `routes` applies that as one atomic edit.
 
 pub(crate) mod change;
+mod dependents;
 mod fetch;
+mod later;
+mod notes;
 mod plan;
 pub(crate) mod routes;
 mod rows;

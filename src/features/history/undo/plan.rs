@@ -1,18 +1,17 @@
 //! Works out the inverse of a change, or refuses. It changes nothing.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::slice;
-use std::sync::Arc;
 
 use super::change::RecordedChange;
 use super::fetch::FetchedVersions;
+use super::later::written_again;
 
 use crate::admin::{ApiError, Caller, Needs, Remedy, not_undone};
 use crate::blocking::{
-    BlockingUndo, ClientGroup, Group, Subscription, group_origin, is_generated, list_of, list_origin, listed_names,
-    policy_zone,
+    BlockingUndo, ClientGroup, Group, Subscription, group_origin, is_generated, list_of, list_origin, policy_zone,
 };
-use crate::cluster::{is_dnssec_command, versions};
+use crate::cluster::versions;
 
 use crate::encryption::KeySealer;
 use crate::features::blocking::{broken_warning, stale_warning};
@@ -44,10 +43,11 @@ pub(super) struct Planner<'a> {
     pub(super) caller: &'a Caller,
     pub(super) accept_loss: bool,
     pub(super) plan: Plan,
+    pub(super) change: &'a RecordedChange,
     /// The effect of the change on the tables.
-    rows: &'a RowDelta,
+    pub(super) rows: &'a RowDelta,
     /// The groups that the undo removes.
-    removed_groups: Vec<ClientGroup>,
+    pub(super) removed_groups: Vec<ClientGroup>,
     /// If the current entry is from another node, its versions, unless that node's history lacks its records.
     fetched: Option<Option<&'a FetchedVersions>>,
 }
@@ -63,11 +63,18 @@ pub(super) fn check_rights(shared: &HistoryFeature, caller: &Caller, change: &Re
     let owned =
         &zones_of::<Subscription>(change, tables, list_origin) | &zones_of::<Group>(change, tables, group_origin);
     change.entries.iter().try_for_each(|entry| match entry.cause {
+        // `Planner::notes` checks the permission for notes.
+        _ if entry.zone == catalog_name()
+            && entry.delta.is_some()
+            && rows_of(slice::from_ref(entry)) == RowDelta::default() =>
+        {
+            Ok(())
+        }
         _ if entry.zone == catalog_name() => match rows_of(slice::from_ref(entry)).permission() {
             Permission::EditPolicy => shared.permissions.check_right(caller, Needs::Editor, Some(&policy_zone())),
             _ => shared.permissions.check_right(caller, Needs::Admin, None),
         },
-        Cause::Edit(ref made) if is_dnssec_command(&made.source) => {
+        Cause::Edit(ref made) if made.source.kind().is_dnssec() => {
             shared.permissions.check_right(caller, Needs::Admin, None)
         }
         Cause::Edit(_) => shared.permissions.check_right(caller, Needs::RecordEditor, Some(&entry.zone)),
@@ -121,6 +128,7 @@ impl Planner<'_> {
             shared,
             caller,
             accept_loss,
+            change,
             plan: Plan::default(),
             rows: &rows,
             removed_groups: Vec::new(),
@@ -136,36 +144,10 @@ impl Planner<'_> {
                 planner.zone(entry).await?;
             }
         }
-        planner.check_removed_groups(change).await?;
+        planner.check_removed_groups().await?;
+        planner.check_removed_views()?;
+        planner.notes()?;
         Ok(planner.plan)
-    }
-
-    /// Refuses to remove a group whose rules would stay, unless they are older than the change.
-    async fn check_removed_groups(&self, change: &RecordedChange) -> Result<(), ApiError> {
-        /// The SOA and the NS record.
-        const EMPTY_ZONE: usize = 2;
-        let zones = self.shared.cluster.zones.load();
-        let parts = BTreeMap::from_iter(self.plan.parts.iter().map(|part| (part.zone(), part)));
-        let keeps_rules = |zone: &Arc<Zone>| match parts.get(zone.origin()) {
-            Some(Part::Delete(_)) => false,
-            Some(Part::Records { changes, .. }) => {
-                zone.record_count()
-                    > EMPTY_ZONE + changes.iter().filter(|change| matches!(change, Change::Remove(_))).count()
-            }
-            _ => listed_names(zone).next().is_some(),
-        };
-        for ClientGroup { name, zone, .. } in &self.removed_groups {
-            let is_older =
-                |_, entry: HistoryEntry| Some(entry.cause.made().is_some_and(|made| made.hlc < change.made.hlc));
-            if zones.get(zone).is_some_and(keeps_rules)
-                && self.shared.cluster.search_history(Some(zone), None, is_older).await? != Some(true)
-            {
-                return Err(not_undone(format_args!(
-                    "the group {name} has rules by now; `grapevine group remove {name}` removes both"
-                )));
-            }
-        }
-        Ok(())
     }
 
     async fn zone(&mut self, entry: &HistoryEntry) -> Result<(), ApiError> {
@@ -179,13 +161,7 @@ impl Planner<'_> {
                 "zone {zone} has been replaced by another zone with its name since; `grapevine zone log {zone}` shows the edit"
             ))),
             (Cause::Edit(made), Some(before), Some(after)) => {
-                if made.hlc.is_declaring() {
-                    self.plan.warnings.push(format!(
-                        "zone {zone} now differs from its last deployment; `grapevine apply` the earlier file, or later \
-                         deployments will not remove the restored records"
-                    ));
-                }
-                self.edit(zone, served_serial(before), served_serial(after)).await
+                self.edit(zone, [before, after].map(served_serial), made.hlc.is_declaring()).await
             }
             (Cause::Created(Some(made)), ..) if made.source.origin == EditOrigin::Api => {
                 let node_status = self.shared.cluster.node_status().await;
@@ -232,10 +208,12 @@ impl Planner<'_> {
             || since.peek().is_some() && since.all(|deleted| deleted.is_restored)
     }
 
-    async fn edit(&mut self, zone: &Name, before: u32, after: u32) -> Result<(), ApiError> {
+    async fn edit(&mut self, zone: &Name, [before, after]: [u32; 2], is_deployment: bool) -> Result<(), ApiError> {
         let [before, after_it] = self.versions(zone, [before, after]).await?;
         let edit = (*zone == policy_zone()).then(|| before.diff(&after_it));
-        let (changes, edited_since) = self.shared.way_back(before, after_it, self.caller).await?;
+        let (changes, mut edited_since) = self.shared.way_back(before, after_it, self.caller).await?;
+        let later = self.later_changes(zone).await?;
+        edited_since.extend(written_again(&changes, &later));
         if let Some(first) = edited_since.first() {
             let others =
                 if edited_since.len() > 1 { format!(" and {} more", edited_since.len() - 1) } else { String::new() };
@@ -248,7 +226,15 @@ impl Planner<'_> {
             self.check_urls(&changes)?;
             self.blocking(&edit, &changes, after)?;
         }
-        self.plan.parts.push(Part::Records { zone: zone.clone(), changes, serial: None, terms: EditTerms::default() });
+        let is_declaring = is_deployment && self.restores_declaration(zone, &changes, &later).await?;
+        if is_deployment && !is_declaring {
+            self.plan.warnings.push(format!(
+                "zone {zone} now differs from its last deployment; `grapevine apply` the earlier file, or later deployments will \
+                 not remove the restored records"
+            ));
+        }
+        let terms = EditTerms { is_declaring, ..EditTerms::default() };
+        self.plan.parts.push(Part::Records { zone: zone.clone(), changes, serial: None, terms });
         Ok(())
     }
 
@@ -284,6 +270,7 @@ impl Planner<'_> {
                 "a later change depends on it, so undo that one first; the result would be {problem}"
             )));
         }
+        self.check_removed_devices(&after, &zone.preview(revert))?;
         self.plan.warnings.extend(after.stale_since(now).map(stale_warning));
         self.removed_groups.extend(now.groups.iter().filter(|group| after.group(&group.name).is_none()).cloned());
         let removed = now.lists.iter().filter(|list| after.list(&list.name).is_none());
@@ -320,15 +307,10 @@ impl Planner<'_> {
     async fn deletion(&mut self, entry: &HistoryEntry, serial: u32) -> Result<(), ApiError> {
         let zone = &entry.zone;
         let [content, _] = self.versions(zone, [serial; 2]).await?;
-        if content.is_signed() {
-            return Err(not_undone(format_args!(
-                "zone {zone} was signed elsewhere; add it as a secondary zone again, or import it from there"
-            )));
-        }
         let newest = self.shared.cluster.search_history(Some(zone), None, |_, newest| Some(newest)).await?;
         let is_last =
             newest.is_none_or(|newest| newest.cause.made().is_none_or(|made| Some(made) == entry.cause.made()));
         self.plan.parts.push(if is_last { Part::Restore } else { Part::Create }(Box::new(content)));
-        Ok(())
+        self.catalog_properties(entry).await
     }
 }

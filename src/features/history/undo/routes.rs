@@ -1,5 +1,7 @@
 //! `POST /v1/undo`, and the older routes that call it.
 
+use std::slice;
+
 use axum::Json;
 use axum::body::Bytes;
 use axum::extract::{Path, Query, State};
@@ -10,22 +12,17 @@ use super::change::{RecordedChange, Selector};
 use super::plan::{Plan, Planner, check_rights, rows_of};
 use crate::admin::{ApiError, Caller, Needs, not_undone, parse_origin, read};
 use crate::blocking::policy_zone;
-use crate::cluster::{TAKEN_OVER, is_atomic, is_dnssec_command, request_of};
-use crate::features::history::policy_log::has_only_policy_rows;
-use crate::replica::{EditOrigin, EditSource, HistoryEntry};
+use crate::cluster::request_of;
+use crate::replica::{ChangeKind, EditOrigin, EditSource, HistoryEntry, ZoneNote, undo_note};
 use crate::transaction::{ChangedSet, CommitOptions, Confirmation, PartsOrigin, WarningCode};
-use crate::zone::{Name, catalog_name, served_serial};
+use crate::zone::{Name, Record, catalog_name, served_serial};
 
 use crate::access::Revocations;
 use crate::admin::api_request::{ApiRequest, post, post_body};
 use crate::features::history::state::{Ctx, HistoryFeature};
 use crate::node::Transaction;
 use crate::secondary::MirroredZone;
-use crate::tables::Tables;
-
-/// The history's notes of an undo, and of the undo of an undo, begin with these.
-const UNDONE: &str = "taken back: ";
-const REDONE: &str = "made again: ";
+use crate::tables::{Tables, is_policy_cell};
 
 /// A request to undo a change. Without `number`, `id` and `set`, it means the newest change that a user made.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
@@ -173,9 +170,9 @@ impl HistoryFeature {
         // A fetched change can have further parts.
         check_rights(self, caller, &change)?;
         if let [HistoryEntry { zone, after: Some(serial), at_ms, .. }] = &change.entries[..]
-            && is_dnssec_command(&change.made.source)
+            && change.made.source.kind().is_dnssec()
         {
-            if change.made.source.note.ends_with(TAKEN_OVER) {
+            if change.made.source.kind() == ChangeKind::DnssecTakeover {
                 return Err(not_undone(format_args!(
                     "{zone} was a secondary zone or signed elsewhere, and cannot return to that; delete it, and add it again"
                 )));
@@ -185,7 +182,7 @@ impl HistoryFeature {
                 (format!("DNSSEC step for {zone}"), ChangedSet { changed: true, dry_run, ..ChangedSet::default() });
             return Ok((
                 Confirmation::default(),
-                UndoneChange { id: change.id, note: note_of(&description), description, result },
+                UndoneChange { id: change.id, note: undo_note(&description), description, result },
             ));
         }
         let settings_guard = self.settings.lock.lock().await;
@@ -199,7 +196,7 @@ impl HistoryFeature {
         let Plan { parts, settings, warnings, .. } = plan;
         let warnings = WarningCode::UndoConsequence.all(warnings);
         let (id, description) = (change.id.clone(), change.description());
-        let note = note_of(&description);
+        let note = undo_note(&description);
         if parts.is_empty() {
             let mut result = ChangedSet { dry_run, ..ChangedSet::default() };
             result.warn(warnings);
@@ -235,8 +232,18 @@ fn keep_deletion(change: &mut RecordedChange, zone: &Name, tables: &Tables) -> R
             change.id
         )));
     }
-    // The groups, devices, lists and pauses go and return with the zone `rpz`.
-    change.entries.retain(|entry| entry.zone == *zone || *zone == policy_zone() && has_only_policy_rows(entry));
+    // Its notes go and return with a zone, and so do the groups, devices, lists and pauses with the zone `rpz`.
+    let is_its = |it: &Record| {
+        *zone == policy_zone() && is_policy_cell(it.owner.as_wire())
+            || !ZoneNote::among(slice::from_ref(it), zone).is_empty()
+    };
+    change.entries.retain_mut(|entry| match &mut entry.delta {
+        Some(delta) if entry.zone == catalog_name() => {
+            [&mut delta.removed, &mut delta.added].into_iter().for_each(|records| records.retain(is_its));
+            !delta.removed.is_empty()
+        }
+        _ => entry.zone == *zone,
+    });
     Ok(())
 }
 
@@ -257,16 +264,7 @@ fn question(plan: &Plan, change: &RecordedChange, selector: &Selector) -> Option
     if let Some((zone, _)) = plan.deleted.iter().find(|(_, is_edited)| *is_edited) {
         return Some(format!("this undo deletes zone {zone}, which was edited since"));
     }
-    let is_redo =
-        !matches!(selector, Selector::Set(_)) && [UNDONE, REDONE].iter().any(|prefix| source.note.starts_with(prefix));
-    let (zone, _) = plan.deleted.first().filter(|_| is_redo || !is_atomic(source))?;
+    let is_redo = !matches!(selector, Selector::Set(_)) && source.kind() == ChangeKind::Undo;
+    let (zone, _) = plan.deleted.first().filter(|_| is_redo || !source.is_atomic())?;
     Some(format!("this undo reverts \"{}\", and deletes zone {zone}", change.description()))
-}
-
-/// The note of an undo in the history.
-fn note_of(description: &str) -> String {
-    match (description.strip_prefix(UNDONE), description.strip_prefix(REDONE)) {
-        (Some(what), _) => format!("{REDONE}{what}"),
-        (_, what) => format!("{UNDONE}{}", what.unwrap_or(description)),
-    }
 }

@@ -28,6 +28,7 @@ impl Planner<'_> {
                  a whole list",
             ));
         }
+        self.check_rows_not_reverted(&reversals).await?;
         let secondaries = self.restored_secondaries(&reversals)?;
         self.settings(&rows.added(&tables)).await?;
         for (present, _) in reversals.iter().filter_map(Reversal::rows::<CatalogZone>) {

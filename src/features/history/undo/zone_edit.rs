@@ -9,6 +9,7 @@ use super::zone_undo::ZoneUndo;
 use crate::admin::{ApiError, Caller, not_undone, parse_origin};
 use crate::cluster::{blocking, by, id_of, versions};
 use crate::node::CommandError;
+use crate::replica::ChangeKind;
 use crate::replica::{HistoryEntry, without_alias_addresses};
 use crate::transaction::Edited;
 
@@ -45,7 +46,10 @@ pub(crate) async fn undo(
     let edit = if origin == policy_zone() { found[0].diff(&found[1]) } else { Vec::new() };
     let (changes, stays) = shared.way_back(found.remove(0), found.remove(0), &caller).await?;
     let mut undo = ZoneUndo::new(origin.clone(), changes, format!("undo of serial {after}"));
-    shared.undo_rows(&mut undo, &caller, after, &edit).await?;
+    let with_serial = |_, entry: HistoryEntry| (entry.after.map(served_serial) == Some(after)).then_some(entry);
+    let entry = shared.cluster.search_history(Some(&origin), None, with_serial).await?;
+    undo.undoes = entry.as_ref().and_then(HistoryEntry::change_id).filter(|_| stays.is_empty());
+    shared.undo_rows(&mut undo, &caller, entry, &edit).await?;
     let mut edited = shared.apply_zone_undo(undo, &caller, query.dry_run.is_some_and(|value| value != "false")).await?;
     edited.stays.splice(..0, stays);
     Ok(Json(edited))
@@ -87,7 +91,8 @@ impl HistoryFeature {
         }
         let visit = |_, entry: HistoryEntry| Some(entry).filter(|entry| entry.after == Some(after.serial()));
         let entry = self.cluster.search_history(Some(after.origin()), None, visit).await?;
-        let entry = entry.filter(|entry| entry.cause.made().is_some_and(|made| made.source.is_adopted_aliases()));
+        let entry = entry
+            .filter(|entry| entry.cause.made().is_some_and(|made| made.source.kind() == ChangeKind::AdoptedAliases));
         let removed = entry.iter().flat_map(|entry| &entry.delta).flat_map(|delta| &delta.removed);
         Ok(removed.filter(|record| [RecordType::A, RecordType::AAAA].contains(&record.rtype)).cloned().collect())
     }

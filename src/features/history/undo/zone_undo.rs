@@ -7,7 +7,7 @@ use super::change::CLOCK_OFFSET_MS;
 use super::plan::{has_locked_url, rows_of};
 use crate::admin::{ApiError, Caller, Needs, Remedy, not_undone};
 use crate::blocking::{Blocking, BlockingUndo, Subscription, imported_zone, policy_zone, row_of};
-use crate::cluster::{change_id, set_id, source_of};
+use crate::cluster::{request_of, source_of};
 use crate::cluster_state::EntryChange;
 use crate::encryption::KeySealer;
 use crate::features::blocking::{broken_warning, stale_warning};
@@ -30,6 +30,8 @@ pub(crate) struct ZoneUndo {
     /// The rows that stay as they are, with their records.
     left: BTreeSet<RowId>,
     note: String,
+    /// The id of the change, if all of it in this zone is reverted.
+    pub(super) undoes: Option<String>,
     pub(crate) report: RowReport,
 }
 
@@ -45,7 +47,15 @@ pub(crate) struct RowReport {
 
 impl ZoneUndo {
     pub(crate) fn new(zone: Name, records: Vec<Change>, note: String) -> ZoneUndo {
-        ZoneUndo { zone, records, rows: Vec::new(), left: BTreeSet::new(), note, report: RowReport::default() }
+        ZoneUndo {
+            zone,
+            records,
+            rows: Vec::new(),
+            left: BTreeSet::new(),
+            note,
+            undoes: None,
+            report: RowReport::default(),
+        }
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -80,18 +90,18 @@ impl ZoneUndo {
 }
 
 impl HistoryFeature {
-    /// Adds the rows that the edit with this serial has changed. `edit` has its changes of records.
+    /// Adds the rows that the edit of this entry has changed. `edit` has its changes of records.
     pub(super) async fn undo_rows(
         &self,
         undo: &mut ZoneUndo,
         caller: &Caller,
-        serial: u32,
+        entry: Option<HistoryEntry>,
         edit: &[Change],
     ) -> Result<(), ApiError> {
         let zones = self.cluster.zones.load();
         let Some(zone) = zones.get(&undo.zone).filter(|_| has_rows(&undo.zone)) else { return Ok(()) };
-        let rows = self.rows_of_edit(&undo.zone, serial).await?.ok_or_else(|| not_undone(NOT_IN_HISTORY))?;
-        let mut reversals = rows.inverse_by_row(zones.state().tables());
+        let rows = self.rows_of_edit(entry).await?.ok_or_else(|| not_undone(NOT_IN_HISTORY))?;
+        let mut reversals = rows.remaining_inverse(zones.state().tables());
         let moved = zones.state().moved_rows(zone, BlockingUndo { rows: &rows, edit, revert: &undo.records });
         reversals.extend(moved.into_iter().map(|id: RowId| (id.clone(), Err(TableError::ChangedSince(id)))));
         undo.add(reversals, &self.sealer);
@@ -167,7 +177,7 @@ impl HistoryFeature {
             after.groups.iter().filter(|group| now.group(&group.name).is_none() && zones.get(&group.zone).is_none())
         {
             let deletion =
-                |_, entry: HistoryEntry| Some(change_id(&entry).filter(|_| matches!(entry.cause, Cause::Deleted(_))));
+                |_, entry: HistoryEntry| Some(entry.change_id().filter(|_| matches!(entry.cause, Cause::Deleted(_))));
             if let Some(id) = self.cluster.search_history(Some(&group.zone), None, deletion).await?.flatten() {
                 undo.report.warnings.push(format!(
                     "the group {} returns without its rules, which are in another zone; `grapevine undo --id {id}` restores them",
@@ -185,11 +195,15 @@ impl HistoryFeature {
         caller: &Caller,
         dry_run: bool,
     ) -> Result<Edited, ApiError> {
-        let ZoneUndo { zone, records, note, rows, report, .. } = undo;
+        let ZoneUndo { zone, records, note, rows, report, undoes, .. } = undo;
         let caller = &if rows.is_empty() { caller.clone() } else { caller.in_one_change() };
         let rows = (!rows.is_empty()).then(|| Part::from(EntryChange::Rows(rows)));
         let parts = [Part::records(zone.clone(), records)].into_iter().chain(rows).collect();
-        let transaction = Transaction { parts, dry_run, source: EditSource { note, ..source_of(caller) } };
+        let mut source = EditSource { note, ..source_of(caller) };
+        if let Some(id) = undoes.filter(|_| report.stays.is_empty()) {
+            source.request = Some(request_of(None, id.as_bytes())?);
+        }
+        let transaction = Transaction { parts, dry_run, source };
         let options = CommitOptions { origin: PartsOrigin::ZoneUndo, ..CommitOptions::default() };
         let mut edited = self.transactions.commit_with(caller, transaction, options).await?.into_zone(&zone);
         edited.changes.extend(report.changes);
@@ -199,16 +213,14 @@ impl HistoryFeature {
 }
 
 impl HistoryFeature {
-    /// The effect on the rows of the change that led to a serial. `None` if the history lacks it.
-    async fn rows_of_edit(&self, zone: &Name, serial: u32) -> Result<Option<RowDelta>, ApiError> {
-        let has_serial =
-            |_, entry: HistoryEntry| Some(entry).filter(|entry| entry.after.map(served_serial) == Some(serial));
-        let edit = self.cluster.search_history(Some(zone), None, has_serial).await?;
-        let Some((id, edit)) = edit.and_then(|edit| Some((set_id(&edit)?, edit))) else {
+    /// The effect on the rows of the change that an edit belongs to. `None` if the history lacks it.
+    async fn rows_of_edit(&self, edit: Option<HistoryEntry>) -> Result<Option<RowDelta>, ApiError> {
+        let Some((key, edit)) = edit.and_then(|edit| Some((edit.set_key()?, edit))) else {
             return Ok(Some(RowDelta::default()));
         };
-        let entries = self.catalog_entries(edit.at_ms, |_, entry| set_id(entry).as_ref() == Some(&id)).await?;
-        Ok((!entries.is_empty() || has_records(&edit)).then(|| rows_of(&entries).of_zone(zone)))
+        let entries = self.cluster.entries_of_set(key, Some(&catalog_name())).await?;
+        let entries = Vec::from_iter(entries.into_iter().map(|(_, entry)| entry));
+        Ok((!entries.is_empty() || has_records(&edit)).then(|| rows_of(&entries).of_zone(&edit.zone)))
     }
 
     /// The net effect on the rows of all changes since a serial. `None` if the history lacks one.
@@ -219,24 +231,24 @@ impl HistoryFeature {
         let visit = |number, entry: HistoryEntry| {
             (start, from_ms) = (number, entry.at_ms);
             if entry.after.map(served_serial) == Some(serial) {
-                last_kept = set_id(&entry);
+                last_kept = entry.set_key();
                 return Some(());
             }
-            later.extend(set_id(&entry));
-            missing.extend(set_id(&entry).filter(|_| !has_records(&entry)));
+            later.extend(entry.set_key());
+            missing.extend(entry.set_key().filter(|_| !has_records(&entry)));
             None
         };
         self.cluster.search_history(Some(zone), None, visit).await?;
         // Other local names are no part of `imported`.
         let start = if *zone == policy_zone() { start } else { u64::MAX };
-        let is_later = |number, entry: &HistoryEntry| match set_id(entry) {
+        let is_later = |number, entry: &HistoryEntry| match entry.set_key() {
             Some(id) => later.contains(&id) || number > start && Some(id) != last_kept,
             None => number > start,
         };
         let entries = self.catalog_entries(from_ms, is_later).await?;
         for entry in entries.iter().filter(|entry| entry.delta.is_some()) {
             match entry.cause.made() {
-                Some(_) => drop(set_id(entry).map(|id| missing.remove(&id))),
+                Some(_) => drop(entry.set_key().map(|id| missing.remove(&id))),
                 // The node has received the catalog in bulk.
                 None => missing.clear(),
             }

@@ -124,7 +124,8 @@ fn the_golden_backup() {
         let restored = tempfile::tempdir().expect("a directory");
         backup.restore(restored.path()).expect("it is restored");
         let (mut store, saved) = Store::open(restored.path()).expect("a store");
-        let history = store.history(&HistoryQuery { zone: None, older_than: None, limit: 9 }).expect("a history");
+        let history =
+            store.history(&HistoryQuery { set: None, zone: None, older_than: None, limit: 9 }).expect("a history");
         // The formats differ: the golden backup has format 4.
         let BackupHead { taken_ms, node, cluster, .. } = &backup.head;
         format!("{taken_ms} {node} {cluster}\n{:?}\n{saved:?}\n{history:?}", backup.zones).into_bytes()

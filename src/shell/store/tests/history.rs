@@ -27,7 +27,7 @@ fn serials(page: &HistoryPage) -> Vec<u64> {
 }
 
 fn query(zone: &str, limit: usize) -> HistoryQuery {
-    HistoryQuery { zone: Some(zone.parse().expect("a name")), older_than: None, limit }
+    HistoryQuery { set: None, zone: Some(zone.parse().expect("a name")), older_than: None, limit }
 }
 
 #[test]

@@ -46,7 +46,7 @@ fn the_times_of_a_store_of_format_3_become_even() {
     assert!(format == 3 && is_odd(&before).filter(|odd| *odd).count() > 10, "odd times were usual in format 3");
     let (mut store, after) = Store::open(directory.path()).expect("it is converted");
     assert!(!is_odd(&after).any(|odd| odd));
-    let query = HistoryQuery { zone: None, older_than: None, limit: 1000 };
+    let query = HistoryQuery { set: None, zone: None, older_than: None, limit: 1000 };
     let page = store.history(&query).expect("the history");
     let made: Vec<_> = page.entries.iter().filter_map(|(_, entry)| entry.cause.made()).collect();
     assert!(made.len() > 40 && made.iter().all(|made| made.hlc.0 % 2 == 0 && made.serial > 0), "{made:#?}");

@@ -114,7 +114,7 @@ impl Node {
         let wanted = self.versions[self.versions.len() - 1 - ago];
         let served = self.served().clone();
         let found = find_version(Some(&served), wanted, |older_than| {
-            self.store.history(&HistoryQuery { zone: Some(origin()), older_than, limit: PAGE })
+            self.store.history(&HistoryQuery { set: None, zone: Some(origin()), older_than, limit: PAGE })
         })?;
         assert_eq!(VersionName::of(&found.zone), wanted);
         Ok(found)

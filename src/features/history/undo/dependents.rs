@@ -1,0 +1,95 @@
+//! Refuses to undo the creation of a group, a device or a view that later changes depend on.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use super::plan::Planner;
+use crate::admin::{ApiError, not_undone};
+use crate::blocking::{Blocking, ClientGroup, GroupMember, device_rules, listed_names};
+use crate::local::{LocalDomain, LocalRecord};
+use crate::node::Part;
+use crate::replica::HistoryEntry;
+use crate::tables::Kind;
+use crate::view::View;
+use crate::zone::{Change, Name, Zone};
+
+impl Planner<'_> {
+    /// Refuses to remove a group whose rules would stay, unless they are older than the change.
+    pub(super) async fn check_removed_groups(&self) -> Result<(), ApiError> {
+        /// The SOA and the NS record.
+        const EMPTY_ZONE: usize = 2;
+        let zones = self.shared.cluster.zones.load();
+        let parts = BTreeMap::from_iter(self.plan.parts.iter().map(|part| (part.zone(), part)));
+        let keeps_rules = |zone: &Arc<Zone>| match parts.get(zone.origin()) {
+            Some(Part::Delete(_)) => false,
+            Some(Part::Records { changes, .. }) => {
+                zone.record_count()
+                    > EMPTY_ZONE + changes.iter().filter(|change| matches!(change, Change::Remove(_))).count()
+            }
+            _ => listed_names(zone).next().is_some(),
+        };
+        for ClientGroup { name, zone, .. } in &self.removed_groups {
+            let is_older =
+                |_, entry: HistoryEntry| Some(entry.cause.made().is_some_and(|made| made.hlc < self.change.made.hlc));
+            if zones.get(zone).is_some_and(keeps_rules)
+                && self.shared.cluster.search_history(Some(zone), None, is_older).await? != Some(true)
+            {
+                return Err(not_undone(format_args!(
+                    "the group {name} has rules by now; `grapevine group remove {name}` removes both"
+                )));
+            }
+        }
+        Ok(())
+    }
+
+    /// Refuses to remove the name of a device that a rule or the query log uses. `rules` is the zone `rpz` after the undo.
+    pub(super) fn check_removed_devices(&self, after: &Blocking, rules: &Zone) -> Result<(), ApiError> {
+        let zones = self.shared.cluster.zones.load();
+        let is_lost = |member: &GroupMember| matches!(member, GroupMember::Device(name) if zones.state().blocking().device(name).is_some() && after.device(name).is_none());
+        let of_rules = device_rules(rules).into_iter().map(|rule| (rule.client, "a rule"));
+        let unlogged = self.shared.devices.unlogged().into_iter().map(|client| (client, "queries.ignore-clients"));
+        match of_rules.chain(unlogged).find(|(client, _)| is_lost(client)) {
+            Some((device, user)) => Err(not_undone(format_args!(
+                "{user} uses the name of the device {device} by now; undo that change first"
+            ))),
+            None => Ok(()),
+        }
+    }
+
+    /// Refuses to remove a view whose local names or records would stay.
+    pub(super) fn check_removed_views(&self) -> Result<(), ApiError> {
+        let zones = self.shared.cluster.zones.load();
+        let reversals = self.rows.inverse(zones.state().tables()).unwrap_or_default();
+        let removed = Vec::from_iter(
+            reversals.iter().filter_map(|it| it.rows::<View>()?.0.filter(|_| it.change.written::<View>().is_none())),
+        );
+        if removed.is_empty() {
+            return Ok(());
+        }
+        let after = zones
+            .state()
+            .tables_after(&Vec::from_iter(reversals.into_iter().map(|it| it.change)))
+            .map_err(not_undone)?;
+        let keeps_records = |zone: &&Arc<Zone>| match self.plan.parts.iter().find(|part| part.zone() == *zone.origin())
+        {
+            Some(Part::Delete(_)) => false,
+            Some(Part::Records { changes, .. }) => zone.preview(changes).written_count() > 0,
+            _ => zone.written_count() > 0,
+        };
+        let overlays = zones.iter().filter(|zone| zone.is_overlay()).filter(keeps_records).map(|zone| zone.origin());
+        let local = after
+            .all::<LocalRecord>()
+            .map(|row| &row.value.name)
+            .chain(after.all::<LocalDomain>().map(|row| &row.value.name));
+        match overlays
+            .chain(local)
+            .filter_map(Name::view)
+            .find(|view| removed.iter().any(|it| it.key() == view.as_str()))
+        {
+            Some(view) => Err(not_undone(format_args!(
+                "the view {view} has names by now; `grapevine view remove {view}` removes both"
+            ))),
+            None => Ok(()),
+        }
+    }
+}

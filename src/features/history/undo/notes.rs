@@ -1,0 +1,95 @@
+//! Plans the undo of what a zone has outside its records: the notes of external tools, and its properties in catalog zones.
+
+use std::collections::BTreeSet;
+
+use super::plan::Planner;
+use crate::admin::{ApiError, Needs, not_undone};
+use crate::node::Part;
+use crate::replica::{HistoryEntry, ZoneNote, is_note, rrset_notes, zone_notes};
+use crate::secondary::member_owner;
+use crate::zone::{Change, Name, Record, catalog_name};
+
+impl Planner<'_> {
+    /// Restores the notes. It comes last, because their zone must exist.
+    pub(super) fn notes(&mut self) -> Result<(), ApiError> {
+        let (mut removed, mut added) = (Vec::new(), Vec::new());
+        for delta in
+            self.change.entries.iter().filter(|it| it.zone == catalog_name()).filter_map(|it| it.delta.as_ref())
+        {
+            let is_note = |record: &&Record| is_note(record.owner.as_wire());
+            removed.extend(delta.removed.iter().filter(is_note).cloned());
+            added.extend(delta.added.iter().filter(is_note).cloned());
+        }
+        if removed.is_empty() && added.is_empty() {
+            return Ok(());
+        }
+        let (zones, permissions) = (self.shared.cluster.zones.load(), &self.shared.permissions);
+        // The name of a note has only a hash of its zone.
+        let mut origins = BTreeSet::from_iter(zones.iter().map(|zone| zone.origin().clone()));
+        for part in &self.plan.parts {
+            if matches!(part, Part::Delete(_)) {
+                origins.remove(&part.zone())
+            } else {
+                origins.insert(part.zone())
+            };
+        }
+        for zone in origins {
+            let [before, after] =
+                [&removed, &added].map(|records| BTreeSet::from_iter(ZoneNote::among(records, &zone)));
+            if before == after {
+                continue;
+            }
+            permissions.check_right(self.caller, Needs::RecordEditor, Some(&zone))?;
+            let rrsets = BTreeSet::from_iter((&before ^ &after).into_iter().map(|note| note.rrset));
+            let named = rrsets.iter().flatten().cloned().map(|(owner, rtype)| Change::RemoveRrset { owner, rtype });
+            permissions.permitted(self.caller, &zone, named.collect())?;
+            let present = BTreeSet::from_iter([zone_notes(&zones, &zone), rrset_notes(&zones, &zone)].concat());
+            let (remove, add) =
+                (Vec::from_iter(&(&after - &before) & &present), Vec::from_iter(&(&before - &after) - &present));
+            if remove.is_empty() && add.is_empty() && !before.is_empty() {
+                continue;
+            }
+            // A zone has one note about itself.
+            let is_replaced = |note: &ZoneNote| note.rrset.is_none() && rrsets.contains(&None) && !after.contains(note);
+            if !(&after - &before).is_subset(&present) || present.iter().any(is_replaced) {
+                return Err(not_undone(format_args!(
+                    "a later change has changed the comments or metadata of {zone}; undo that first"
+                )));
+            }
+            self.plan.parts.push(Part::Notes { zone, remove, add });
+        }
+        Ok(())
+    }
+
+    /// Restores the records of a deleted zone in the generated catalogs, if a node has removed them since.
+    pub(super) async fn catalog_properties(&mut self, deletion: &HistoryEntry) -> Result<(), ApiError> {
+        let zones = self.shared.cluster.zones.load().clone();
+        for catalog in zones.state().decisions().catalogs().into_iter().filter(|it| zones.get(it).is_some()) {
+            let Some(member) = member_owner(&catalog, &deletion.zone).filter(|_| !deletion.zone.has_view()) else {
+                continue;
+            };
+            let records = self.removed_below(&catalog, &member, deletion.at_ms).await?;
+            // The nodes list the zone itself.
+            if records.iter().all(|record| record.owner == member) {
+                continue;
+            }
+            let additions = records.into_iter().map(Change::Add);
+            match self.plan.parts.iter_mut().find(|part| part.zone() == catalog) {
+                Some(Part::Records { changes, .. }) => changes.extend(additions),
+                Some(_) => {}
+                None => self.plan.parts.push(Part::records(catalog, additions.collect())),
+            }
+        }
+        Ok(())
+    }
+
+    /// The records at and below a name that the last edit since this time has removed from a zone together with that name.
+    async fn removed_below(&self, zone: &Name, name: &Name, since_ms: u64) -> Result<Vec<Record>, ApiError> {
+        let visit = |_, entry: HistoryEntry| {
+            let mut removed = entry.delta.map(|delta| delta.removed).unwrap_or_default();
+            removed.retain(|record| record.owner.is_at_or_below(name) && entry.at_ms >= since_ms);
+            (entry.at_ms < since_ms || removed.iter().any(|record| record.owner == *name)).then_some(removed)
+        };
+        Ok(self.shared.cluster.search_history(Some(zone), None, visit).await?.unwrap_or_default())
+    }
+}
