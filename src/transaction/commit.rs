@@ -69,7 +69,9 @@ impl Transactions {
         CommitOptions { wait, is_deadline, origin, lock }: CommitOptions<'_>,
     ) -> Result<ChangedSet, ApiError> {
         let (dry_run, began) = (transaction.dry_run, Instant::now());
+        let translating = self.lock_translation(&transaction.parts).await;
         let Plan { mut warnings, translated } = self.plan(caller, &mut transaction, origin)?;
+        let translating = translating.filter(|_| !translated.is_empty());
         if transaction.source.request.is_none() && transaction.needs_change_id() {
             transaction.source.request = source_of(&caller.in_one_change()).request;
         }
@@ -83,7 +85,7 @@ impl Transactions {
             saves.apply_before_edit(self).await?;
         }
         let results = self.store(caller, transaction, full_wait).await?;
-        drop(lock);
+        drop((lock, translating));
 
         let deadline = wait.map(|wait| if is_deadline { began } else { Instant::now() } + wait.timeout);
         let (results, (found, observed)) = {

@@ -6,6 +6,8 @@ mod policy;
 
 use std::collections::BTreeSet;
 
+use tokio::sync::MutexGuard;
+
 use super::diagnostic::Diagnostic;
 use super::plan::{Plan, is_single_deployment};
 use super::state::Transactions;
@@ -31,6 +33,13 @@ struct Translation {
 }
 
 impl Transactions {
+    /// Waits for other edits of `rpz` that are being translated.
+    pub(super) async fn lock_translation(&self, parts: &[Part]) -> Option<MutexGuard<'_, ()>> {
+        let is_of_policy =
+            |part: &Part| matches!(part, Part::Records { .. } | Part::Declare(_)) && part.zone() == policy_zone();
+        if parts.iter().any(is_of_policy) { Some(self.translation.lock().await) } else { None }
+    }
+
     /// Translates the old forms in what a user has written.
     pub(super) fn translate(&self, caller: &Caller, transaction: &mut Transaction) -> Result<Plan, ApiError> {
         let (zones, is_single) = (self.cluster.zones.load(), is_single_deployment(transaction));
@@ -44,7 +53,7 @@ impl Transactions {
                 Part::Records { terms, .. } if !terms.seen.is_empty() => Translation::default(),
                 Part::Records { changes, .. } if is_policy => policy::edit(caller, &zones, changes)?,
                 Part::Records { changes, .. } if is_imported => imported::edit(&zones, changes),
-                Part::Declare(declare) if is_policy => self.policy_deployment(caller, &zones, declare),
+                Part::Declare(declare) if is_policy => self.policy_deployment(caller, &zones, declare)?,
                 // An import is a change set, and has its own part for local names.
                 Part::Declare(declare) if is_imported && is_single => imported::deployment(&zones, declare),
                 _ => Translation::default(),

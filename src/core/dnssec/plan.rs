@@ -124,6 +124,13 @@ impl SigningPlan {
         SigningPlan::joined(plans.into_iter().filter(|plan| !serial_gt(plan.from_serial, serial)))
     }
 
+    /// Merges the concurrent plans in a version of a zone. The end of signing wins over the plans that still have one of its keys.
+    pub fn concurrent(plans: &[SigningPlan]) -> Option<SigningPlan> {
+        let ended = Vec::from_iter(plans.iter().filter(|plan| plan.keys.is_empty()).flat_map(|plan| &plan.gone));
+        let is_ended = |plan: &SigningPlan| plan.keys.iter().any(|it| ended.contains(&&fingerprint(it.key.dnskey())));
+        SigningPlan::joined(plans.iter().filter(|plan| !is_ended(plan)))
+    }
+
     /// Merges several plans. A later one supersedes an earlier one. If partitioned members created plans, the keys of
     /// all are kept.
     pub fn joined<'p>(plans: impl IntoIterator<Item = &'p SigningPlan>) -> Option<SigningPlan> {

@@ -287,7 +287,7 @@ impl DeskState {
             known.or_else(|| (source.open)(std::str::from_utf8(sealed).ok()?)?.parse().ok())
         };
         let plans: Option<Vec<SigningPlan>> = in_zone.iter().map(read).collect();
-        let plan = SigningPlan::joined(&plans.ok_or(ClosedPlan)?);
+        let plan = SigningPlan::concurrent(&plans.ok_or(ClosedPlan)?);
         Ok(plan.filter(|plan| !plan.keys.is_empty()))
     }
 

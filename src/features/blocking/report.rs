@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize, Serializer};
 use super::messages::with_remedy;
 use super::state::{BlockingFeature, Ctx};
 use crate::admin::api_request::{ApiRequest, get};
-use crate::admin::{ApiError, Caller, JSON, parse_origin, streamed};
+use crate::admin::{ApiError, Caller, JSON, Needs, parse_origin, streamed};
 use crate::blocking::{
     Blocking, GroupMember, Hours, ListPurpose, ListState, ListedName, Schedule, device_rules, filter_of, listed_names,
     policy_zone, rule_count,
@@ -98,6 +98,7 @@ pub struct GroupReport {
     /// The number of names that are blocked and allowed for this group.
     pub names: usize,
     /// The address of one of its clients. `null` if all are in smaller networks of other groups, or have not been seen.
+    /// The addresses of devices need the scope `queries`.
     pub example: Option<IpAddr>,
 }
 
@@ -163,7 +164,10 @@ pub(crate) async fn blocking(State(shared): Ctx, caller: Caller) -> Result<Json<
             .collect(),
         // Each name has a record for itself and one for all below it.
         names: records(&group.zone).unwrap_or_default() / 2,
-        example: shared.client_of_group(&group.name),
+        example: match caller.may(Needs::QueryReader, None) {
+            true => shared.client_of_group(&group.name),
+            false => zones.state().client_of(&group.name, |_| Vec::new()),
+        },
     });
     let lists = blocking.lists.iter().map(|list| {
         let state = states.iter().find(|state| state.name == list.name);

@@ -110,15 +110,15 @@ fn of_groups(zones: &ClusterSnapshot, rules: &[NewRule<'_>]) -> Vec<String> {
     pairs.filter_map(|(name, zone)| overriding(name, zone)).take(MAX_WARNINGS).collect()
 }
 
-/// The local names and the exempt groups, to which new block rules do not apply.
+/// The local names, to which no rule applies, and the exempt groups, to which new block rules do not apply.
 fn unblockable(zones: &ClusterSnapshot, rules: &[NewRule<'_>]) -> Vec<String> {
-    let (state, blocks) = (zones.state(), rules.iter().filter(|(.., action)| *action == ListPurpose::Block));
-    let local = blocks.clone().filter_map(|(_, subject, _)| {
+    let (state, mut blocks) = (zones.state(), rules.iter().filter(|(.., action)| *action == ListPurpose::Block));
+    let local = rules.iter().filter_map(|(_, subject, _)| {
         let Subject::Domain(name) = subject else { return None };
         state.tables().with_prefix::<LocalRecord>(&format!("{name} ")).first()?;
         Some(format!("the local name {name} is still answered; `grapevine local remove {name}` removes it"))
     });
-    let is_for_all = blocks.clone().any(|(place, ..)| **place == ForWhom::Everybody);
+    let is_for_all = blocks.any(|(place, ..)| **place == ForWhom::Everybody);
     let exempt = state.blocking().groups.iter().filter(|group| is_for_all && group.is_exempt);
     let exempt = exempt.map(|group| format!("the group {} is exempt from the rules for all clients", group.name));
     local.chain(exempt).take(MAX_WARNINGS).collect()

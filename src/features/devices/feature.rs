@@ -9,7 +9,7 @@ use super::state::DevicesFeature;
 use super::{commands, handlers};
 use crate::admin::Needs::{PolicyEditor, QueryReader};
 use crate::admin::routes::{ApiRoute, on};
-use crate::blocking::GroupMember;
+use crate::blocking::{GroupMember, device_rules, policy_zone};
 use crate::cli::{CommandSpec, HelpGroup};
 use crate::cluster::{ClusterFacts, Notice, Parts, Problem, Responders, Status, Tasks};
 use crate::config::Config;
@@ -54,6 +54,11 @@ impl Feature for DevicesFeature {
         let is_missing = |it: &GroupMember| matches!(it, GroupMember::Device(name) if zones.state().blocking().device(name).is_none());
         if self.unlogged.borrow().iter().any(is_missing) {
             let text = "queries.ignore-clients has a name that no device has; see `grapevine device list`";
+            notices.push(Problem::Devices.says(text.to_owned()));
+        }
+        if zones.get(&policy_zone()).is_some_and(|zone| device_rules(zone).iter().any(|rule| is_missing(&rule.client)))
+        {
+            let text = "a rule is for a name that no device has, so it has no effect; see `grapevine block`";
             notices.push(Problem::Devices.says(text.to_owned()));
         }
     }

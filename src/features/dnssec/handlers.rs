@@ -249,8 +249,17 @@ impl DnssecFeature {
         plan.ok_or_else(|| ApiError::new(StatusCode::NOT_FOUND, format!("the cluster does not sign {origin}")))
     }
 
-    /// The plan that resumes signing with the keys of a plan that is ending.
+    /// The plan that resumes signing with the keys of a plan that is ending. A rollover that it has interrupted continues.
     async fn continued(&self, ending: &SigningPlan) -> SigningPlan {
+        let mut earlier = Vec::from_iter(self.sealed_plans().into_iter().map(|(plan, _)| plan));
+        earlier.retain(|plan| plan.origin == ending.origin && !plan.is_ending());
+        earlier.sort_by_key(|plan| ending.from_serial.wrapping_sub(plan.from_serial));
+        let last_use =
+            |planned: &PlannedKey| earlier.iter().flat_map(|plan| &plan.keys).find(|it| it.key == planned.key).cloned();
+        let keys: Option<Vec<PlannedKey>> = ending.keys.iter().map(last_use).collect();
+        if let Some(keys) = keys.filter(|keys| keys.iter().any(|it| it.is_for != keys[0].is_for)) {
+            return ending.with_keys(keys, now_s());
+        }
         let is_named =
             self.parent_records(&ending.origin).await.is_some_and(|parent| parent.names_one(ending, KeyUse::Past));
         let is_for = if is_named { KeyUse::Current } else { KeyUse::Next };

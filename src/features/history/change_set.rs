@@ -208,14 +208,12 @@ impl HistoryFeature {
             draft.warnings.extend(checked.warning);
             parts.extend(checked.entry.map(|change| Part::Config(change.into())));
         }
-        let settings = Vec::from_iter(
-            parts.iter().filter_map(setting_of).filter(|_| !request.dry_run && request.wait == WaitFor::All),
-        );
+        let settings = Vec::from_iter(parts.iter().filter_map(setting_of).filter(|_| request.wait == WaitFor::All));
         let transaction = Transaction { parts, dry_run: request.dry_run, source };
         let options = CommitOptions { wait, lock, ..CommitOptions::default() };
         let mut changed = self.transactions.commit_with(caller, transaction, options).await?;
         changed.warn(draft.warnings);
-        changed.warn(WarningCode::Unconfirmed.all(self.settings.await_use(settings).await));
+        changed.warn(WarningCode::Unconfirmed.all(self.settings.await_use(settings, request.dry_run).await));
         Ok(changed)
     }
 

@@ -100,12 +100,13 @@ pub(crate) const DIFF: ApiRequest<(), DiffReport> =
 
 pub(crate) async fn diff(
     State(shared): Ctx,
+    caller: Caller,
     Path(origin): Path<String>,
     Query(query): Query<DiffQuery>,
 ) -> Result<Json<DiffReport>, ApiError> {
     let origin = parse_origin(&origin)?;
     let found = versions(&shared.cluster, &origin, &[Some(query.from), query.to]).await?;
-    let rows = shared.row_difference(&origin, found[0].soa().serial, found[1].soa().serial).await?;
+    let rows = shared.row_difference(&origin, [0, 1].map(|index| found[index].soa().serial), &caller).await?;
     blocking(move || {
         let [from, to] = &found[..] else { unreachable!("two versions were requested") };
         let changes = [difference(from, to), rows].concat();

@@ -12,7 +12,7 @@ use crate::cluster_state::EntryChange;
 use crate::features::alias::adopt_aliases;
 use crate::node::Command;
 use crate::replica::{EditOrigin, EditSource, following_zones};
-use crate::secondary::{MirroredZone, all_mirrored_zones};
+use crate::secondary::{MirroredZone, abandoned_zones, all_mirrored_zones};
 use crate::tables::Trouble;
 use crate::zone::{Change, Name, served_serial};
 
@@ -36,6 +36,24 @@ pub struct Adopted {
 }
 
 impl SecondaryFeature {
+    /// Adopts a zone. The unsigned members of a catalog zone are adopted with it, because nothing would refresh them.
+    pub(crate) async fn adopt(&self, origin: Name, caller: &Caller) -> Result<Adopted, ApiError> {
+        let (before, mut adopted) =
+            (abandoned_zones(&self.cluster.zones.load()), self.take_over(origin, caller).await?);
+        for member in &abandoned_zones(&self.cluster.zones.load()) - &before {
+            if self.cluster.zones.load().get(&member).is_none_or(|zone| zone.is_signed()) {
+                adopted.record_warnings.push(format!(
+                    "the member {member} is not refreshed any more; see `grapevine zone adopt {member}`"
+                ));
+            } else {
+                let outcome =
+                    self.take_over(member, caller).await.map_err(|error| error.after("the catalog is adopted"));
+                adopted.record_warnings.extend(outcome?.record_warnings);
+            }
+        }
+        Ok(adopted)
+    }
+
     /// Removes the secondary configuration and all DNSSEC records.
     pub(crate) async fn take_over(&self, origin: Name, caller: &Caller) -> Result<Adopted, ApiError> {
         let cluster = &self.cluster;

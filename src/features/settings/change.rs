@@ -288,20 +288,22 @@ impl SettingsFeature {
         Ok(CheckedSetting { change, entry, warning, losses })
     }
 
-    /// Waits for the settings of a change set. Returns a warning for each node that does not use one.
-    pub(crate) async fn await_use(&self, changes: Vec<ClusterSetting>) -> Vec<String> {
-        let mut warnings = Vec::new();
+    /// Waits for the settings of a change set. Returns a warning for each node that does not use one, or would not after a dry run.
+    pub(crate) async fn await_use(&self, changes: Vec<ClusterSetting>, dry_run: bool) -> Vec<String> {
+        let (mut warnings, limit) = (Vec::new(), if dry_run { Duration::ZERO } else { SPREAD_TIME });
         for ChangedSetting { change, others, late, .. } in
-            join_all(changes.into_iter().map(|it| self.spread_of(it))).await
+            join_all(changes.into_iter().map(|it| self.spread_within(it, limit))).await
         {
             warnings.extend(
                 others
                     .iter()
-                    .filter(|it| it.value != change.value)
+                    .filter(|it| it.value != change.value && !(dry_run && it.problem.is_some()))
                     .map(|it| describe(&change.key, change.value.as_ref(), it)),
             );
             warnings.extend(
-                late.iter().map(|node| format!("{node} has not confirmed the new value of {} yet", change.key)),
+                late.iter()
+                    .filter(|_| !dry_run)
+                    .map(|node| format!("{node} has not confirmed the new value of {} yet", change.key)),
             );
         }
         warnings
@@ -309,7 +311,11 @@ impl SettingsFeature {
 
     /// Waits until all live nodes use a change, or report why not.
     pub(crate) async fn spread_of(&self, change: ClusterSetting) -> ChangedSetting {
-        let deadline = Instant::now() + SPREAD_TIME;
+        self.spread_within(change, SPREAD_TIME).await
+    }
+
+    async fn spread_within(&self, change: ClusterSetting, limit: Duration) -> ChangedSetting {
+        let deadline = Instant::now() + limit;
         loop {
             let node_status = self.cluster.node_status().await;
             let SettingsOfNodes { nodes, silent } = self.settings_of_nodes(&node_status).await;

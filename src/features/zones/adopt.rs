@@ -40,5 +40,5 @@ pub(crate) async fn adopt(
         );
         return Err(ApiError::new(StatusCode::CONFLICT, message));
     }
-    Ok(Json(Adopted { warning, ..shared.secondary.take_over(origin, &caller).await? }))
+    Ok(Json(Adopted { warning, ..shared.secondary.adopt(origin, &caller).await? }))
 }

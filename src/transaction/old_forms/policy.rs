@@ -11,7 +11,7 @@ use crate::cluster_state::{ClusterSnapshot, EntryChange};
 use crate::encryption::{shown_url, without_secrets};
 use crate::master::record_to_text;
 use crate::node::Declare;
-use crate::tables::{RowChange, Tables};
+use crate::tables::{IgnoredRecord, RowChange, Tables};
 use crate::transaction::{Diagnostic, Transactions, WarningCode};
 use crate::zone::rdata::{joined_strings, txt};
 use crate::zone::{Change, Record, RecordType, Zone};
@@ -32,14 +32,16 @@ pub(super) fn edit(
         return Ok(Translation { warnings: not_removed(kept), ..Translation::default() });
     }
     let written = std::mem::take(changes);
-    let changes = translate_edit(state.tables(), &written).map_err(|unread| {
-        let reasons = Vec::from_iter(unread.iter().take(MAX_NAMED).map(|it| format!("{}: {}", it.record, it.why)));
-        ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, format!("nothing was changed:\n{}", reasons.join("\n")))
-    })?;
+    let changes = translate_edit(state.tables(), &written).map_err(|unread| refusal(&unread))?;
     let text = listed(written.iter().filter_map(row)).map(|rows| {
         format!("these records stand for {rows}, so the edit changes or removes that in the cluster's configuration")
     });
     Ok(Translation { written, changes, warnings: WarningCode::Translated.about(&origin, text) })
+}
+
+fn refusal(unread: &[IgnoredRecord]) -> ApiError {
+    let reasons = Vec::from_iter(unread.iter().take(MAX_NAMED).map(|it| format!("{}: {}", it.record, it.why)));
+    ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, format!("nothing was changed:\n{}", reasons.join("\n")))
 }
 
 fn not_removed(text: Option<String>) -> Vec<Diagnostic> {
@@ -54,9 +56,10 @@ impl Transactions {
         caller: &Caller,
         zones: &ClusterSnapshot,
         declare: &mut Declare,
-    ) -> Translation {
+    ) -> Result<Translation, ApiError> {
         let (state, origin) = (zones.state(), policy_zone());
-        let (mut content, mut replaced, mut omitted) = (None, BTreeSet::new(), BTreeSet::new());
+        let (mut content, mut replaced, mut omitted, mut written) =
+            (None, BTreeSet::new(), BTreeSet::new(), Vec::new());
         for (id, records) in state.tables().policy_records().into_iter().filter(|(id, _)| state.is_only_in_table(id)) {
             let keys = records.iter().map(|record| self.shown(caller, record).unwrap_or_else(|| record.clone()).key());
             let (repeated, missing): (Vec<_>, Vec<_>) = keys.partition(|key| declare.content.has(key));
@@ -65,6 +68,7 @@ impl Transactions {
             if declare.prune && !missing.is_empty() {
                 if is_defined && caller.may(Needs::Editor, Some(&origin)) {
                     replaced.insert(id);
+                    written.extend(missing.into_iter().map(Change::Remove));
                     continue;
                 }
                 omitted.insert(id);
@@ -73,17 +77,23 @@ impl Transactions {
                 content.get_or_insert_with(|| declare.content.to_content()).remove(key);
             }
         }
+        if !replaced.is_empty() {
+            let records = Vec::from_iter(declare.content.to_content().records().map(Change::Add));
+            let added = records.into_iter().filter(|it| row_of(it).is_some_and(|id| replaced.contains(&id)));
+            let edit = Vec::from_iter(written.iter().cloned().chain(added));
+            state.tables().edit_policy_records(&edit).map_err(|unread| refusal(&unread))?;
+        }
         if let Some(content) = content {
             *declare.content = Zone::from_content(&content);
         }
         let kept = listed(omitted.iter())
             .map(|rows| format!("the cluster's configuration keeps {rows}; use the commands to remove that"));
-        let text =
-            listed(replaced.iter()).map(|rows| format!("these records replace {rows} in the cluster's configuration"));
+        let text = listed(replaced.iter())
+            .map(|rows| format!("these records replace {rows}, so a later deployment without them removes that"));
         let rows = Vec::from_iter(replaced.into_iter().map(RowChange::discard_id));
         let changes = Vec::from_iter((!rows.is_empty()).then(|| EntryChange::Rows(rows).into()));
         let warnings = [not_removed(kept), WarningCode::Translated.about(&origin, text)].concat();
-        Translation { written: Vec::new(), changes, warnings }
+        Ok(Translation { written, changes, warnings })
     }
 
     /// A comment stands for a list that no record can show.

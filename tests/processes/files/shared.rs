@@ -24,6 +24,8 @@ fn zones_keep_following_a_common_file_after_edits_and_a_restart() {
         cluster.await_answer(&format!("www.{zone}."), RecordType::A, &["10.4.0.3"]);
     }
     cluster.nodes[1].told(&["record", "add", "a.test", "_acme-challenge", "TXT", "token"]);
+    until("the first write-back", || here.read_file("a.test").contains("token"));
+    cluster.await_files("a.test");
     let warns =
         |name| said(&here.ctl(&["record", "remove", "a.test", name, "--dry-run"])).contains("head.inc is shared");
     assert!(warns("ftp") && !warns("www"));

@@ -68,3 +68,12 @@ fn devices_stay_apart_when_leases_end_and_names_repeat() {
     });
     assert!(other.run_all("block --device tv new.example").contains("for 00:00:5e:00:53:02"));
 }
+
+#[test]
+fn the_status_reports_a_rule_whose_device_was_renamed_concurrently() {
+    let cluster = Cluster::start_each(2, |_| forwarding());
+    cluster.nodes[0].run_all("device set 02:00:00:00:00:01 tablet\nblock ads.example");
+    cluster.partition([&["device set tablet pad"], &["block games.example --device tablet"]]);
+    let status = cluster.nodes[0].ctl(&["status", "--check"]);
+    assert!(!status.is_ok() && status.said().contains("a rule is for a name that no device has"), "{}", status.said());
+}

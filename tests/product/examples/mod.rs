@@ -25,6 +25,7 @@ mod records;
 mod rotation;
 mod transactions;
 mod undo;
+mod undo_parts;
 mod unworkable;
 mod view_leaks;
 mod views;

@@ -182,3 +182,40 @@ fn a_retry_is_recognised_although_its_name_has_become_a_local_name_or_ceased_to_
     assert_eq!(node.lookup("tv.lan.", "A"), ["192.0.2.3"]);
     assert!(!node.run("record list imported").contains("nas.lan"));
 }
+
+#[test]
+fn a_pruning_deployment_refuses_a_misspelt_client() {
+    let Cluster { nodes, .. } = start();
+    let node = &nodes[0];
+    let text = node.run("zone show rpz").replace("127.0.0.2", "127.0.0.411");
+    let output = node.command(&["apply", "rpz", "-", "--prune"], &text);
+    assert!(output.exit == Exit::Refused && output.said().contains("127.0.0.411"), "{}", output.said());
+    assert!(is_blocked(node, 2));
+}
+
+#[test]
+fn the_history_of_imported_shows_local_names_only_to_clients_that_may_read_them() {
+    let Cluster { nodes, .. } = start_imported();
+    let node = &nodes[0];
+    let (serial, token) = (
+        node.serial("imported").expect("a serial"),
+        node.told(&["token", "add", "weak", "--scope", "records:other.example"]),
+    );
+    node.run_all("record set imported nas.lan A 192.0.2.99\nundo\nundo");
+    let diff = format!("/v1/zones/imported/diff?from={serial}");
+    assert!(node.get(&diff).to_string().contains("192.0.2.99"));
+    for path in [&diff[..], "/v1/zones/imported/log", "/v1/changes"] {
+        let response = node.http_as(token.trim(), "GET", path, "");
+        assert!(response.status == 200 && !response.body.contains("nas.lan"), "{path}: {}", response.body);
+    }
+}
+
+#[test]
+fn a_rollback_of_imported_restores_no_record_beside_a_later_local_name() {
+    let Cluster { nodes, .. } = start_imported();
+    let node = &nodes[0];
+    let serial = node.serial("imported").expect("a serial").to_string();
+    node.run_all("record set imported nas.lan A 192.0.2.2\nlocal set nas.lan A 192.0.2.3");
+    assert_eq!(node.ctl(&["zone", "rollback", "imported", &serial, "--yes"]).exit, Exit::Refused);
+    assert_eq!(node.lookup("nas.lan.", "A"), ["192.0.2.3"]);
+}

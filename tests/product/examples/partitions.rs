@@ -149,3 +149,14 @@ fn a_node_that_has_just_restarted_does_not_lock_a_member_out_by_a_key_rotation()
     cluster.nodes[1].run("record add example.test after A 192.0.2.9 --wait all");
     assert!(cluster.running().all(|node| node.run("tsig show k") == secret));
 }
+
+#[test]
+fn the_end_of_signing_wins_over_a_concurrent_rollover() {
+    for is_first in [true, false] {
+        let cluster = Cluster::start(2);
+        cluster.nodes[0].run(&format!("dnssec sign {ORIGIN}"));
+        let (unsign, roll) = (format!("dnssec unsign {ORIGIN} --now --yes"), format!("dnssec roll {ORIGIN}"));
+        cluster.partition_with(|side, node| drop(node.run(if (side == 0) == is_first { &unsign } else { &roll })));
+        cluster.await_answer("example.test.", "DNSKEY", &[]);
+    }
+}

@@ -125,6 +125,13 @@ impl Run {
             }
             prediction.apply(words);
         }
+        // Signing resumes with the keys that concurrent rollovers had left before it was to end.
+        if action.verb() == "dnssec sign" {
+            let ended = self.changes.iter().flat_map(|it| it.removed.table("signed"));
+            let several =
+                ended.filter(|it| it.key == "several new keys" && self.states[action.node].has("signed", &it.scope));
+            several.for_each(|it| prediction.leave_open(&["signed"], &it.scope));
+        }
         // After concurrent edits, nodes can have reached a serial in different ways.
         prediction.must_succeed &=
             action.remark("like").is_none() && !(self.has_diverged && command.contains("--expect"));

@@ -35,7 +35,9 @@ pub(super) struct Outcome {
 
 impl Outcome {
     pub(super) fn warnings(&self) -> Vec<&str> {
-        self.said.lines().filter(|line| line.starts_with("warning")).collect()
+        // A dry run sends nothing that members could confirm.
+        let is_of_change = |line: &&str| line.starts_with("warning") && !line.starts_with("warning: not confirmed by");
+        self.said.lines().filter(is_of_change).collect()
     }
 }
 

@@ -11,7 +11,7 @@ use crate::blocking::{BlockingChange, BlockingDraft, ChangeOutcome, CheckedChang
 use crate::cluster_state::{ClusterChange, EntryDraft};
 use crate::node::state::NodeState;
 use crate::node::{Applied, CommandError, Declare, Detail, Part, Ticket, Transaction};
-use crate::replica::{Batch, CatalogDraft, EditMode, EditRequest, EditSource, Staged, ZoneReplica};
+use crate::replica::{Batch, CatalogDraft, ChangeKind, EditMode, EditRequest, EditSource, Staged, ZoneReplica};
 use crate::zone::{Change, Name, Zone, catalog_name, served_serial};
 
 /// The result of one of the changes, while it is being stored.
@@ -187,7 +187,7 @@ impl Draft<'_> {
             self.edit_policy(&zone, edit).map_err(|reason| in_part(parts, &zone, reason))?;
         }
         if entries.changes_policy() {
-            self.log_in(policy_zone(), policy_note.clone())?;
+            self.log_in(policy_zone(), self.source.clone().or_noted(policy_note.clone()))?;
         }
         let (edits, note) =
             entries.finish().map_err(|refused| in_part(parts, &catalog_name(), CommandError::Decision(refused)))?;
@@ -195,7 +195,10 @@ impl Draft<'_> {
             !edits.is_empty() && parts.iter().any(|part| matches!(part, Part::Config(ClusterChange::Entry(_))));
         catalog.extend(edits);
         if is_requested && parts.iter().any(|part| part.zone() == imported_zone()) {
-            self.log_in(imported_zone(), note.clone())?;
+            // More clients may read that zone than the local names, which the note of an undo describes.
+            let own = if self.source.kind() == ChangeKind::Undo { String::new() } else { self.source.note.clone() };
+            let source = EditSource { note: own, ..self.source.clone() }.or_noted("local names changed".to_owned());
+            self.log_in(imported_zone(), source)?;
         }
         if is_requested {
             let detail = Detail { said: vec![ChangeOutcome::Done(format!("{note}\n"))], ..Detail::default() };
@@ -232,13 +235,13 @@ impl Draft<'_> {
 
     /// Raises the serial of a zone, unless it is edited anyway. The history of `rpz` has an entry for each change of blocking, and that
     /// of `imported` for each change of local names that was written as an edit of it.
-    fn log_in(&mut self, zone: Name, note: String) -> Result<(), CommandError> {
+    fn log_in(&mut self, zone: Name, source: EditSource) -> Result<(), CommandError> {
         let position = self.results.iter().position(|result| result.zone == zone);
         let serial = self.state.replica.serving(&zone).map(|zone| served_serial(zone.state().serial() + 1));
         if serial.is_none() || position.is_some_and(|position| self.results[position].changed) {
             return Ok(());
         }
-        self.edit(&zone, &[], EditMode::InOrder, serial, &self.source.clone().or_noted(note))?;
+        self.edit(&zone, &[], EditMode::InOrder, serial, &source)?;
         if let Some(position) = position {
             self.results[position].detail.said = self.results.swap_remove(position).detail.said;
         }

@@ -245,9 +245,21 @@ impl HistoryFeature {
         let (error, name) = match (self.find_change(selector).await, selector) {
             (Err(error), Selector::Id(id)) => (error, ChangeName::Id(id.clone())),
             (Err(error), Selector::Set(id)) => (error, ChangeName::Set(id.clone())),
+            (found, Selector::Newest) => return self.newest_of_members(found.as_ref().ok()).await.map_or(found, Ok),
             (found, _) => return found,
         };
         self.fetch_change(name, None).await.ok_or(error)
+    }
+
+    /// The newest change of the other members, if it is later than this node's, and has arrived here in bulk.
+    async fn newest_of_members(&self, own: Option<&RecordedChange>) -> Option<RecordedChange> {
+        let outlines = self.outlines(None).await;
+        let (node, ChangeOutline { id, made_ms, .. }) = outlines.iter().max_by_key(|(_, outline)| outline.made_ms)?;
+        let is_later = own.is_none_or(|own| own.id != *id && own.made.hlc.wall_ms() < *made_ms);
+        if !is_later || self.find_entry(&Selector::Id(id.clone())).await.is_ok() {
+            return None;
+        }
+        self.fetch_change(ChangeName::Id(id.clone()), Some(node)).await
     }
 
     /// Fetches the change if this node lacks a part of it, or refuses. Returns a warning if that cannot be verified.

@@ -77,9 +77,9 @@ impl Planner<'_> {
     }
 }
 
-/// The RRsets in which later changes have already made a part of this revert, which others have then reversed.
-pub(super) fn written_again(revert: &[Change], later: &[HistoryEntry]) -> BTreeSet<String> {
-    let (removed, added): (Vec<_>, Vec<_>) = later.iter().map(|entry| net_changes(entry).into()).unzip();
+/// The RRsets in which later changes have already made a part of this revert.
+pub(super) fn reverted_by<'a>(revert: &[Change], later: impl Iterator<Item = &'a HistoryEntry>) -> BTreeSet<String> {
+    let (removed, added): (Vec<_>, Vec<_>) = later.map(|entry| net_changes(entry).into()).unzip();
     let [removed, added] =
         [removed, added].map(|keys: Vec<BTreeSet<RecordKey>>| BTreeSet::from_iter(keys.into_iter().flatten()));
     let repeated = revert.iter().filter_map(|change| match change {

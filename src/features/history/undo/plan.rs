@@ -5,7 +5,7 @@ use std::slice;
 
 use super::change::RecordedChange;
 use super::fetch::FetchedVersions;
-use super::later::written_again;
+use super::later::reverted_by;
 
 use crate::admin::{ApiError, Caller, Needs, Remedy, not_undone};
 use crate::blocking::{
@@ -17,7 +17,7 @@ use crate::encryption::KeySealer;
 use crate::features::blocking::{broken_warning, stale_warning};
 use crate::features::history::state::HistoryFeature;
 use crate::node::{Part, ZoneStatus};
-use crate::replica::{Cause, EditOrigin, EditTerms, HistoryEntry};
+use crate::replica::{Cause, EditOrigin, EditTerms, HistoryEntry, change_key};
 use crate::settings::ClusterSetting;
 use crate::tables::{DeletedZone, Kind, Permission, PolicyRecord, RowDelta, Tables};
 use crate::zone::{Change, Name, RecordType, Zone, catalog_name, rdata, served_serial};
@@ -210,10 +210,14 @@ impl Planner<'_> {
 
     async fn edit(&mut self, zone: &Name, [before, after]: [u32; 2], is_deployment: bool) -> Result<(), ApiError> {
         let [before, after_it] = self.versions(zone, [before, after]).await?;
-        let edit = (*zone == policy_zone()).then(|| before.diff(&after_it));
+        let (edit, inverse) = ((*zone == policy_zone()).then(|| before.diff(&after_it)), after_it.diff(&before));
         let (changes, mut edited_since) = self.shared.way_back(before, after_it, self.caller).await?;
         let later = self.later_changes(zone).await?;
-        edited_since.extend(written_again(&changes, &later));
+        // The repetition of an undo has nothing left to do, so that a client can retry it.
+        let own = Some(change_key(&self.change.id));
+        let others = later.iter().filter(|it| it.cause.made().and_then(|made| made.source.undoes()) != own);
+        let reverted = &reverted_by(&changes, later.iter()) | &reverted_by(&inverse, others);
+        edited_since.extend(reverted.into_iter().filter(|it| !edited_since.contains(it)).collect::<Vec<_>>());
         if let Some(first) = edited_since.first() {
             let others =
                 if edited_since.len() > 1 { format!(" and {} more", edited_since.len() - 1) } else { String::new() };

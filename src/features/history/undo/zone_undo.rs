@@ -12,7 +12,7 @@ use crate::cluster_state::EntryChange;
 use crate::encryption::KeySealer;
 use crate::features::blocking::{broken_warning, stale_warning};
 use crate::features::history::state::HistoryFeature;
-use crate::local::check_undo;
+use crate::local::{LocalRecord, check_undo};
 use crate::node::{Part, Transaction};
 use crate::replica::{Cause, EditSource, HistoryEntry};
 use crate::tables::{Kind, PolicyRecord, RowChange, RowDelta, RowId, RowReversals, TableError};
@@ -105,9 +105,7 @@ impl HistoryFeature {
         let moved = zones.state().moved_rows(zone, BlockingUndo { rows: &rows, edit, revert: &undo.records });
         reversals.extend(moved.into_iter().map(|id: RowId| (id.clone(), Err(TableError::ChangedSince(id)))));
         undo.add(reversals, &self.sealer);
-        let after = zones.state().tables_after(&undo.rows).map_err(|error| not_undone(error.with_remedy()))?;
-        check_undo(&rows, zones.state().tables(), &after).map_err(not_undone)?;
-        self.check_rows(undo, caller).await
+        self.check_rows(undo, &rows, caller).await
     }
 
     /// Adds the rows that have changed since this serial.
@@ -120,12 +118,9 @@ impl HistoryFeature {
         if !has_rows(&undo.zone) {
             return Ok(());
         }
-        let rows = self.rows_since(&undo.zone, serial).await?;
-        undo.add(
-            rows.ok_or_else(|| not_undone(NOT_IN_HISTORY))?.rollback(self.cluster.zones.load().state().tables()),
-            &self.sealer,
-        );
-        self.check_rows(undo, caller).await
+        let rows = self.rows_since(&undo.zone, serial).await?.ok_or_else(|| not_undone(NOT_IN_HISTORY))?;
+        undo.add(rows.rollback(self.cluster.zones.load().state().tables()), &self.sealer);
+        self.check_rows(undo, &rows, caller).await
     }
 
     /// The lines for the rows that a version of `rpz` had. The error is a warning.
@@ -150,8 +145,13 @@ impl HistoryFeature {
     }
 
     /// The lines that a difference between two serials of a zone has for its rows.
-    pub(crate) async fn row_difference(&self, zone: &Name, from: u32, to: u32) -> Result<Vec<String>, ApiError> {
-        if !has_rows(zone) {
+    pub(crate) async fn row_difference(
+        &self,
+        zone: &Name,
+        [from, to]: [u32; 2],
+        caller: &Caller,
+    ) -> Result<Vec<String>, ApiError> {
+        if !has_rows(zone) || *zone == imported_zone() && !caller.has(LocalRecord::READ_BY) {
             return Ok(Vec::new());
         }
         Ok(match (self.rows_since(zone, from).await?, self.rows_since(zone, to).await?) {
@@ -161,13 +161,15 @@ impl HistoryFeature {
     }
 
     /// Checks the permission, and warns of the consequences outside the zone `rpz`.
-    async fn check_rows(&self, undo: &mut ZoneUndo, caller: &Caller) -> Result<(), ApiError> {
+    async fn check_rows(&self, undo: &mut ZoneUndo, rows: &RowDelta, caller: &Caller) -> Result<(), ApiError> {
         if !undo.rows.is_empty() {
             let (needs, zone) =
                 if undo.zone == policy_zone() { (Needs::Editor, Some(&undo.zone)) } else { (Needs::Admin, None) };
             self.permissions.check_right(caller, needs, zone)?;
         }
         let zones = self.cluster.zones.load();
+        let tables = zones.state().tables_after(&undo.rows).map_err(|error| not_undone(error.with_remedy()))?;
+        check_undo(rows, zones.state().tables(), &tables).map_err(not_undone)?;
         let now: &Blocking = zones.state().blocking();
         let after =
             zones.state().blocking_after(&undo.rows, &undo.records).map_err(|error| not_undone(error.with_remedy()))?;

@@ -176,6 +176,10 @@ impl Prediction {
                 self.drop_scope(&["secondary"], &scope(origin));
                 self.put("zone", &scope(origin), "", "");
                 self.leave_open(&["record"], &scope(origin));
+                if origin == "feed.example" && self.facts.has("fetched", "member.example.") {
+                    self.put("zone", "member.example.", "", "");
+                    self.leave_open(&["record"], "member.example.");
+                }
             }
             ["zone", "publish", ..] => self.leave_open(&["key", "access", "catalog"], ""),
             ["dnssec", "sign", origin] => {

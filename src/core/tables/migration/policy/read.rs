@@ -107,9 +107,12 @@ impl PolicyRecords {
                 _ => continue,
             };
             let Some(key) = key_of(owner.as_wire(), &origin) else { continue };
-            let (records, text) = (texts.entry(key).or_default(), strings(rdata.as_wire()));
+            let (records, text) = (texts.entry(key.clone()).or_default(), strings(rdata.as_wire()));
             records.retain(|known| *known != text);
             records.extend(is_added.then_some(text));
+            if records.is_empty() {
+                texts.remove(&key);
+            }
         }
         PolicyRecords { zone: None, texts: Arc::new(texts) }.rows(tables)
     }

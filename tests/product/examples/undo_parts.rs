@@ -1,0 +1,180 @@
+//! An undo reverts every part of its change and nothing of another one, also where the values alone cannot tell.
+
+use grapevine::cli::Exit;
+use serde_json::{Value, json};
+
+use super::fixture::*;
+use crate::world::Node;
+
+const POWERDNS: &str = "/api/v1/servers/localhost/zones/example.test.";
+const HEAD: &str = "$TTL 60\n@ SOA ns.example. hm 1 7200 900 604800 60\n@ NS ns.example.\n";
+
+fn start() -> Node {
+    Cluster::start_each(1, |_| forwarding()).nodes.remove(0)
+}
+
+/// Runs a command, and returns the id of its change.
+fn change(node: &Node, line: &str) -> String {
+    node.run(line);
+    word(&node.get("/v1/changes?limit=1")[0]["id"])
+}
+
+/// The message of an undo that must be refused.
+fn refused(node: &Node, id: &str) -> String {
+    let output = node.ctl(&["undo", "--id", id, "--yes"]);
+    assert_eq!(output.exit, Exit::Refused, "{}", output.said());
+    output.said()
+}
+
+fn deploy(node: &Node, records: &str, options: &[&str]) {
+    let output = node.command(&[&["apply", "corp.test", "-", "--yes"], options].concat(), &format!("{HEAD}{records}"));
+    assert!(output.is_ok(), "{}", output.said());
+}
+
+fn comment(node: &Node, content: &str, address: Option<&str>) {
+    let records = address.map(|address| json!([{ "content": address }]));
+    let rrset = json!({
+        "name": "www.example.test.", "type": "A", "ttl": 300, "changetype": "REPLACE", "records": records,
+        "comments": [{ "content": content, "account": "ops" }],
+    });
+    assert_eq!(node.control("PATCH", POWERDNS, &json!({ "rrsets": [rrset] }).to_string()).status, 204);
+}
+
+fn comments(node: &Node) -> Vec<String> {
+    let zone: Value = node.get(POWERDNS);
+    let all = zone["rrsets"].as_array().into_iter().flatten().flat_map(|rrset| rrset["comments"].as_array()).flatten();
+    all.map(|comment| word(&comment["content"])).collect()
+}
+
+#[test]
+fn the_undo_of_a_deployment_and_its_undo_restore_the_declared_records() {
+    let node = &start();
+    let has = |name: &str| !node.lookup(&format!("{name}.corp.test."), "A").is_empty();
+    for undos in ["undo", "undo\nundo"] {
+        deploy(node, "old A 192.0.2.5\n", &[]);
+        deploy(node, "new A 192.0.2.7\n", &[]);
+        node.run_all(undos);
+        assert_eq!([has("old"), has("new")], [undos == "undo", undos != "undo"]);
+        assert!(!node.run("status").contains("corp.test"), "{}", node.run("status"));
+        deploy(node, "", &[]);
+        assert!(!has("old") && !has("new"), "{undos}");
+    }
+}
+
+#[test]
+fn the_undo_of_a_pruning_deployment_does_not_declare_a_record_that_was_added_by_hand() {
+    let node = &start();
+    deploy(node, "", &[]);
+    node.run("record add corp.test manual A 192.0.2.9");
+    deploy(node, "", &["--prune"]);
+    assert!(node.ctl(&["undo"]).said().contains("differs from its last deployment"));
+    deploy(node, "", &[]);
+    assert_eq!(node.lookup("manual.corp.test.", "A"), ["192.0.2.9"]);
+}
+
+#[test]
+fn a_comment_is_a_change_of_its_own_or_a_part_of_the_change_of_its_records() {
+    let node = &start();
+    node.run(&format!("record add {ORIGIN} older A 192.0.2.10"));
+    comment(node, "first", None);
+    node.run("undo");
+    assert!(comments(node).is_empty() && !node.lookup("older.example.test.", "A").is_empty());
+    node.run("undo");
+    let before = node.get("/v1/changes?limit=100").as_array().map(Vec::len);
+    comment(node, "second", Some("192.0.2.81"));
+    assert_eq!(node.get("/v1/changes?limit=100").as_array().map(|all| all.len() - 1), before);
+    let id = word(&node.get("/v1/changes?limit=1")[0]["id"]);
+    comment(node, "third", None);
+    assert!(refused(node, &id).contains("comments or metadata"));
+    node.run_all(&format!("undo\nundo --id {id}"));
+    assert_eq!(
+        (comments(node), node.lookup("www.example.test.", "A")),
+        (vec!["first".to_owned()], vec!["192.0.2.80".to_owned()])
+    );
+}
+
+#[test]
+fn only_an_editor_of_its_zone_can_undo_a_comment() {
+    let node = &start();
+    let [own, other] = [ORIGIN, "other.example"]
+        .map(|zone| node.told(&["token", "add", &zone[..5], "--scope", &format!("edit:{zone}")]));
+    comment(node, "first", None);
+    assert_eq!(node.http_as(other.trim(), "POST", "/v1/undo", "{}").status, 403);
+    assert_eq!(comments(node), ["first"]);
+    assert_eq!(node.http_as(own.trim(), "POST", "/v1/undo", "{}").status, 200);
+    assert!(comments(node).is_empty());
+}
+
+#[test]
+fn a_deleted_zone_takes_its_comments_rules_and_catalog_properties_along_and_returns_with_them() {
+    let node = &start();
+    comment(node, "ticket", None);
+    let rule = node.control("PUT", &format!("{POWERDNS}/metadata/ALLOW-AXFR-FROM"), r#"{"metadata":["192.0.2.0/24"]}"#);
+    assert_eq!(rule.status, 200);
+    node.run("zone catalog cat.example");
+    let catalog = || node.ctl(&["zone", "show", "cat.example"]).stdout;
+    let member =
+        wait_for("the member", || catalog().lines().find(|it| it.contains("PTR")).map(str::to_owned).ok_or(()));
+    node.run(&format!(
+        "record add cat.example group.{} TXT signed",
+        member.split_whitespace().next().expect("an owner")
+    ));
+    node.run(&format!("zone remove {ORIGIN} --yes"));
+    until("the catalog to drop the zone", || !catalog().contains("signed"));
+    assert!(!node.run("access list").contains("192.0.2.0/24"));
+    node.run("undo");
+    assert!(node.run("access list").contains("192.0.2.0/24") && catalog().contains("signed"));
+    assert_eq!(comments(node), ["ticket"]);
+}
+
+#[test]
+fn an_addition_that_was_removed_and_repeated_is_not_undone_unless_the_removal_was_undone() {
+    let node = &start();
+    for (noun, what) in [("record", format!("{ORIGIN} app TXT one")), ("local", "nas.lan A 192.0.2.9".to_owned())] {
+        let first = change(node, &format!("{noun} add {what}"));
+        node.run_all(&format!("{noun} remove {what}\nundo\nundo --id {first}"));
+        let first = change(node, &format!("{noun} add {what}"));
+        node.run(&format!("{noun} remove {what}"));
+        assert!(noun == "local" || refused(node, &first).contains("later"));
+        node.run(&format!("{noun} add {what}"));
+        assert!(refused(node, &first).contains("later"), "{noun}");
+    }
+    assert!(!node.lookup("app.example.test.", "TXT").is_empty() && !node.lookup("nas.lan.", "A").is_empty());
+}
+
+#[test]
+fn a_view_or_a_device_name_that_is_in_use_is_not_undone() {
+    let node = &start();
+    node.run("device set 02:00:00:00:00:01 tablet");
+    let (view, rename) = (change(node, "view add inside 192.0.2.0/24"), change(node, "device set tablet pad"));
+    for (id, dependent) in [
+        (&view, "local add nas.lan A 192.0.2.9 --view inside"),
+        (&view, &format!("record add {ORIGIN} www A 192.0.2.9 --view inside")),
+        (&rename, "block games.example --device pad"),
+        (&rename, "settings add queries.ignore-clients pad"),
+    ] {
+        node.run(dependent);
+        assert!(refused(node, id).contains("by now"), "{dependent}");
+        node.run("undo");
+    }
+    node.run_all(&format!("undo --id {view}\nundo --id {rename}"));
+    assert!(!node.run("view list --json").contains("inside") && node.run("device list").contains("tablet"));
+}
+
+#[test]
+fn the_zone_undo_of_two_clients_removes_the_one_that_remains() {
+    let node = &start();
+    node.run_all("group add kids 127.0.0.2\nblock games.example --group kids\ngroup add kids 127.0.0.3 127.0.0.4");
+    let serial = node.serial("rpz").expect("a serial");
+    node.run_all(&format!("group remove kids 127.0.0.4\nzone undo rpz {serial}"));
+    assert_eq!([2, 3, 4].map(|it| node.blocks(&format!("127.0.0.{it}"), "games.example", &[])), [true, false, false]);
+}
+
+#[test]
+fn another_node_undoes_the_change_that_has_created_a_zone() {
+    let Cluster { nodes, .. } = Cluster::start_each(3, |_| forwarding());
+    nodes[0].run("block ads.example");
+    nodes[2].run("undo");
+    until("the name to resolve", || nodes.iter().all(|node| !node.blocks(CLIENT, "ads.example", &[])));
+    assert_eq!(nodes[2].lookup("www.example.test.", "A"), ["192.0.2.80"]);
+}
