@@ -10,7 +10,7 @@ use crate::admin::ApiError;
 use crate::cluster::BlamedRecord;
 use crate::inquiry::{By, EditId, FindEdits, KnownEdit};
 use crate::master::record_to_text;
-use crate::replica::{ActorId, Authorship, Cause, Dot, HistoryEntry, Standing, VersionVector};
+use crate::replica::{ActorId, Authorship, Cause, Dot, HistoryEntry, Standing};
 use crate::zone::{Name, served_serial};
 
 /// The maximum number of edits per request.
@@ -80,7 +80,7 @@ impl EditIndex {
             }
             (Cause::Created(_) | Cause::Switched(_), _) if self.first.is_none() => {
                 // Otherwise this node received a later version, and another one knows the first serial.
-                if let Some(dot) = first_content(entry).filter(|dot| wanted.remove(dot).is_some()) {
+                if let Some(dot) = entry.first_content().filter(|dot| wanted.remove(dot).is_some()) {
                     self.by_dot.insert(dot, found.clone());
                 }
                 self.first = Some(found);
@@ -132,14 +132,6 @@ impl Cluster {
 /// The edits that records come from.
 pub(crate) fn edits_of<'a>(standings: impl IntoIterator<Item = &'a Standing>) -> EditTimes {
     standings.into_iter().filter_map(newest).collect()
-}
-
-/// The dot of a zone's first content, if that is the version after this entry.
-fn first_content(entry: &HistoryEntry) -> Option<Dot> {
-    let dot = Dot { actor: entry.incarnation?.genesis_actor(), seq: 1 };
-    let mut version = VersionVector::new();
-    version.advance(dot);
-    (entry.version == version.hash()).then_some(dot)
 }
 
 fn newest(standing: &Standing) -> Option<(Dot, u64)> {

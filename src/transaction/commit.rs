@@ -69,19 +69,22 @@ impl Transactions {
         CommitOptions { wait, is_deadline, origin, lock }: CommitOptions<'_>,
     ) -> Result<ChangedSet, ApiError> {
         let (dry_run, began) = (transaction.dry_run, Instant::now());
-        let translating = self.lock_translation(&transaction.parts).await;
+        let translating = self.lock_translation(&transaction.parts, origin).await;
         let Plan { mut warnings, translated } = self.plan(caller, &mut transaction, origin)?;
         let translating = translating.filter(|_| !translated.is_empty());
         if transaction.source.request.is_none() && transaction.needs_change_id() {
             transaction.source.request = source_of(&caller.in_one_change()).request;
         }
-        self.await_expected(&transaction.parts, wait).await?;
+        // Others wait for that lock, so its holder waits for nobody.
+        if translating.is_none() {
+            self.await_expected(&transaction.parts, wait).await?;
+        }
         let (wait, parts) = (wait.filter(|_| !dry_run), transaction.parts.clone());
         let set = transaction.source.set().map(str::to_owned);
 
         let full_wait = wait.filter(|_| !is_deadline);
         let mut saves = Saves::new(&parts, full_wait);
-        if lock.is_none() {
+        if lock.is_none() && translating.is_none() {
             saves.apply_before_edit(self).await?;
         }
         let results = self.store(caller, transaction, full_wait).await?;

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use tokio::sync::MutexGuard;
 
 use super::diagnostic::Diagnostic;
-use super::plan::{Plan, is_single_deployment};
+use super::plan::{PartsOrigin, Plan, is_single_deployment};
 use super::state::Transactions;
 use crate::admin::{ApiError, Caller, Needs};
 use crate::blocking::{imported_zone, policy_zone};
@@ -34,10 +34,14 @@ struct Translation {
 
 impl Transactions {
     /// Waits for other edits of `rpz` that are being translated.
-    pub(super) async fn lock_translation(&self, parts: &[Part]) -> Option<MutexGuard<'_, ()>> {
+    pub(super) async fn lock_translation(&self, parts: &[Part], origin: PartsOrigin) -> Option<MutexGuard<'_, ()>> {
         let is_of_policy =
             |part: &Part| matches!(part, Part::Records { .. } | Part::Declare(_)) && part.zone() == policy_zone();
-        if parts.iter().any(is_of_policy) { Some(self.translation.lock().await) } else { None }
+        if origin == PartsOrigin::Request && parts.iter().any(is_of_policy) {
+            Some(self.translation.lock().await)
+        } else {
+            None
+        }
     }
 
     /// Translates the old forms in what a user has written.

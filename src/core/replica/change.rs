@@ -113,6 +113,13 @@ impl EditSource {
         EditSource { who: who.to_owned(), ..EditSource::system(note) }
     }
 
+    /// The same with this note, for the history of a zone. More clients may read that than the configuration, which the note of
+    /// the whole change describes.
+    pub fn described_as(&self, what: &str) -> EditSource {
+        let note = if self.kind() == ChangeKind::Undo { undo_note(what) } else { what.to_owned() };
+        EditSource { note, ..self.clone() }
+    }
+
     /// The id of its set, as clients know it.
     pub fn set(&self) -> Option<&str> {
         let id = &self.request.as_ref()?.id;

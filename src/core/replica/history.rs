@@ -201,6 +201,13 @@ impl HistoryEntry {
         matches!(&self.cause, Cause::Edit(made) if made.source.kind() == ChangeKind::Observation)
     }
 
+    /// The dot of the zone's first content, if that is the version after this entry.
+    pub fn first_content(&self) -> Option<Dot> {
+        let (dot, mut version) = (self.incarnation?.genesis_stamp().dot, VersionVector::new());
+        version.advance(dot);
+        (self.version == version.hash()).then_some(dot)
+    }
+
     /// The serial and the version after the last edit, if this entry follows the one that had those.
     pub fn last_edit(&self, before: Option<(u64, VersionHash)>) -> Option<(u64, VersionHash)> {
         let follows =

@@ -5,6 +5,7 @@
 //! RRsets are spread over names below it, so that no RRset of the catalog becomes large. Nodes of a release without notes
 //! keep these records and ignore them.
 
+use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
 use super::catalog::{TTL, below, txt, zone_label};
@@ -60,6 +61,13 @@ pub(super) fn remove_notes(catalog: &ZoneState, origin: &Name) -> Vec<Change> {
 }
 
 impl ZoneNote {
+    /// Those of the zones that these records of the catalog have notes about. The name of a note has only a hash of its zone.
+    pub fn zones_of<'a>(records: impl Iterator<Item = &'a Record>, mut zones: BTreeSet<Name>) -> BTreeSet<Name> {
+        let places = BTreeSet::from_iter(records.flat_map(|it| [Some(it.owner.clone()), it.owner.parent()]).flatten());
+        zones.retain(|zone| places.contains(&place(zone)));
+        zones
+    }
+
     /// The notes about a zone among records of the catalog.
     pub fn among(records: &[Record], origin: &Name) -> Vec<ZoneNote> {
         let place = place(origin);

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::{Authorship, Cause, HistoryEntry, HistoryHead, IncarnationId, Replica, Write, ZoneReplica};
+use crate::tables::{is_logged, is_policy_cell};
 use crate::zone::{Name, RecordKey, Zone, ZoneSet, catalog_name};
 
 impl Replica {
@@ -102,7 +103,9 @@ impl Replica {
             Some((_, id)) => self.catalog().get(*id).map(|member| member.listing()),
             None => self.catalog().stub_key(origin),
         };
-        let made = made.and_then(|key| self.who_listed(&key));
+        let made = made.and_then(|key| {
+            self.who_listed(&key, &format!("zone {origin} {}", if after.is_some() { "created" } else { "deleted" }))
+        });
         let cause = match (before, &after) {
             (Some(_), Some(_)) => Cause::Switched(made),
             (None, Some(_)) => Cause::Created(made),
@@ -120,11 +123,17 @@ impl Replica {
         vec![Write::History { entry: Arc::new(entry), head }]
     }
 
-    /// The edit of the catalog that added a record, if it is recent.
-    fn who_listed(&self, key: &RecordKey) -> Option<Authorship> {
+    /// The edit of the catalog that added a record, if it is recent. `what` replaces a note that also describes other configuration.
+    fn who_listed(&mut self, key: &RecordKey, what: &str) -> Option<Authorship> {
         let catalog = self.get(self.catalog_id())?;
         let dot = catalog.state().stamps(key).last()?.dot;
-        catalog.batch(dot).map(|batch| Authorship::by(batch))
+        let batch = Arc::clone(catalog.batch(dot)?);
+        let is_row = |key: &RecordKey| is_logged(key.owner.as_wire()) && !is_policy_cell(key.owner.as_wire());
+        let known = self.last_listing.filter(|(last, _)| *last == dot).map(|(_, has_rows)| has_rows);
+        let has_rows = known.unwrap_or_else(|| batch.source.set().is_some() && batch.adds.iter().any(is_row));
+        self.last_listing = Some((dot, has_rows));
+        let made = Authorship::by(&batch);
+        Some(if has_rows { Authorship { source: made.source.described_as(what), ..made } } else { made })
     }
 
     /// Moves the end of a name's history to the served version; `None` if no zone is served.

@@ -64,6 +64,8 @@ pub struct Replica {
     /// Zones that were replaced just before the last stop, each in the last version that the history has. Used by
     /// [`Replica::record_start`].
     pub(super) unrecorded: BTreeMap<Name, Arc<Zone>>,
+    /// The last edit that has listed a zone, and whether it has rows too. One edit can list thousands.
+    pub(super) last_listing: Option<(super::Dot, bool)>,
     pub(super) now_ms: u64,
     /// The most bytes of records that one entry of the history keeps.
     pub(super) history_bytes: usize,
@@ -209,6 +211,7 @@ impl Replica {
             hlc,
             heads,
             unrecorded: BTreeMap::new(),
+            last_listing: None,
             now_ms: 0,
             history_bytes: DEFAULT_ENTRY_BYTES,
         };

@@ -1,6 +1,6 @@
 //! Turns a secondary zone, or one that was signed elsewhere, into a zone that the cluster edits.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use axum::http::StatusCode;
@@ -12,7 +12,7 @@ use crate::cluster_state::EntryChange;
 use crate::features::alias::adopt_aliases;
 use crate::node::Command;
 use crate::replica::{EditOrigin, EditSource, following_zones};
-use crate::secondary::{MirroredZone, abandoned_zones, all_mirrored_zones};
+use crate::secondary::{MirroredZone, all_mirrored_zones};
 use crate::tables::Trouble;
 use crate::zone::{Change, Name, served_serial};
 
@@ -38,12 +38,14 @@ pub struct Adopted {
 impl SecondaryFeature {
     /// Adopts a zone. The unsigned members of a catalog zone are adopted with it, because nothing would refresh them.
     pub(crate) async fn adopt(&self, origin: Name, caller: &Caller) -> Result<Adopted, ApiError> {
-        let (before, mut adopted) =
-            (abandoned_zones(&self.cluster.zones.load()), self.take_over(origin, caller).await?);
-        for member in &abandoned_zones(&self.cluster.zones.load()) - &before {
+        let followed =
+            || BTreeSet::from_iter(all_mirrored_zones(&self.cluster.zones.load()).into_iter().map(|it| it.origin));
+        let (mut members, mut adopted) = (followed(), self.take_over(origin, caller).await?);
+        members.remove(&adopted.origin);
+        for member in &members - &followed() {
             if self.cluster.zones.load().get(&member).is_none_or(|zone| zone.is_signed()) {
                 adopted.record_warnings.push(format!(
-                    "the member {member} is not refreshed any more; see `grapevine zone adopt {member}`"
+                    "the member {member} is signed or not transferred yet, so it is neither adopted nor refreshed"
                 ));
             } else {
                 let outcome =

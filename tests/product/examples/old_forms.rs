@@ -202,6 +202,8 @@ fn the_history_of_imported_shows_local_names_only_to_clients_that_may_read_them(
         node.told(&["token", "add", "weak", "--scope", "records:other.example"]),
     );
     node.run_all("record set imported nas.lan A 192.0.2.99\nundo\nundo");
+    assert!(node.command(&["record", "set", "imported", "-"], "nas.lan A 192.0.2.98\nbad.example CNAME .\n").is_ok());
+    node.run("undo");
     let diff = format!("/v1/zones/imported/diff?from={serial}");
     assert!(node.get(&diff).to_string().contains("192.0.2.99"));
     for path in [&diff[..], "/v1/zones/imported/log", "/v1/changes"] {

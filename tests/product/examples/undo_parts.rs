@@ -73,6 +73,29 @@ fn the_undo_of_a_pruning_deployment_does_not_declare_a_record_that_was_added_by_
 }
 
 #[test]
+fn the_undo_of_a_deployment_names_a_record_that_it_has_taken_over() {
+    let node = &start();
+    deploy(node, "", &[]);
+    node.run("record add corp.test manual A 192.0.2.9");
+    deploy(node, "manual A 192.0.2.9\nnew A 192.0.2.7\n", &[]);
+    assert!(node.ctl(&["undo"]).said().contains("stay declared, such as manual.corp.test. A"));
+}
+
+#[test]
+fn a_node_that_has_joined_since_does_not_declare_a_record_of_unknown_origin() {
+    let Cluster { nodes, scene } = Cluster::start(1);
+    deploy(&nodes[0], "", &[]);
+    nodes[0].run("record add corp.test manual A 192.0.2.9");
+    let node = &scene.node("node2");
+    node.start_joining(Some(&nodes[0]));
+    until("the zone to arrive", || node.is_serving() && !node.lookup("manual.corp.test.", "A").is_empty());
+    deploy(node, "", &["--prune"]);
+    node.run("undo");
+    deploy(node, "", &[]);
+    assert_eq!(node.lookup("manual.corp.test.", "A"), ["192.0.2.9"]);
+}
+
+#[test]
 fn a_comment_is_a_change_of_its_own_or_a_part_of_the_change_of_its_records() {
     let node = &start();
     node.run(&format!("record add {ORIGIN} older A 192.0.2.10"));
@@ -125,6 +148,11 @@ fn a_deleted_zone_takes_its_comments_rules_and_catalog_properties_along_and_retu
     node.run("undo");
     assert!(node.run("access list").contains("192.0.2.0/24") && catalog().contains("signed"));
     assert_eq!(comments(node), ["ticket"]);
+    node.run_all("undo --yes\nundo --yes");
+    assert!(catalog().contains("signed") && comments(node) == ["ticket"]);
+    let token = node.told(&["token", "add", "weak", "--scope", "records:other.example"]);
+    let changes = node.http_as(token.trim(), "GET", "/v1/changes", "").body;
+    assert!(changes.contains("deleted") && !changes.contains("192.0.2.0/24"), "{changes}");
 }
 
 #[test]
@@ -150,6 +178,7 @@ fn a_view_or_a_device_name_that_is_in_use_is_not_undone() {
     for (id, dependent) in [
         (&view, "local add nas.lan A 192.0.2.9 --view inside"),
         (&view, &format!("record add {ORIGIN} www A 192.0.2.9 --view inside")),
+        (&view, "access add 192.0.2.7 transfer all --view inside"),
         (&rename, "block games.example --device pad"),
         (&rename, "settings add queries.ignore-clients pad"),
     ] {

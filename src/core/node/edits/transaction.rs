@@ -27,6 +27,8 @@ struct Draft<'s> {
     state: &'s mut NodeState,
     dry_run: bool,
     source: EditSource,
+    /// Whether it undoes a change of the configuration, which its note then describes.
+    is_undo_of_rows: bool,
     staged: Vec<Staged>,
     results: Vec<PartResult>,
 }
@@ -43,7 +45,16 @@ impl Edits {
             return self.done(state, ticket, answer);
         }
         let (source, policies) = (state.signed(&transaction.source), self.blocking_draft(state));
-        let mut draft = Draft { state, dry_run: transaction.dry_run, source, staged: Vec::new(), results: Vec::new() };
+        let is_undo_of_rows =
+            source.kind() == ChangeKind::Undo && transaction.parts.iter().any(|it| it.entry_change().is_some());
+        let mut draft = Draft {
+            state,
+            dry_run: transaction.dry_run,
+            source,
+            is_undo_of_rows,
+            staged: Vec::new(),
+            results: Vec::new(),
+        };
         let outcome = draft.stage(&transaction.parts, policies);
         let Draft { mut staged, results, .. } = draft;
         if outcome.is_err() || transaction.dry_run {
@@ -195,9 +206,7 @@ impl Draft<'_> {
             !edits.is_empty() && parts.iter().any(|part| matches!(part, Part::Config(ClusterChange::Entry(_))));
         catalog.extend(edits);
         if is_requested && parts.iter().any(|part| part.zone() == imported_zone()) {
-            // More clients may read that zone than the local names, which the note of an undo describes.
-            let own = if self.source.kind() == ChangeKind::Undo { String::new() } else { self.source.note.clone() };
-            let source = EditSource { note: own, ..self.source.clone() }.or_noted("local names changed".to_owned());
+            let source = self.source.clone().or_noted("local names changed".to_owned());
             self.log_in(imported_zone(), source)?;
         }
         if is_requested {
@@ -288,7 +297,9 @@ impl Draft<'_> {
             return Ok(());
         }
         let (actor, now_ms) = (self.state.actor(), self.state.out.now().wall_ms);
-        let request = EditRequest { changes, mode, serial, source };
+        let own =
+            (self.is_undo_of_rows && *zone != policy_zone()).then(|| source.described_as(&format!("edit of {zone}")));
+        let request = EditRequest { changes, mode, serial, source: own.as_ref().unwrap_or(source) };
         let group = self.state.replica.stage_edits(zone, &[request], actor, now_ms);
         let group = group.map_err(|error| refusal(error, zone))?;
         self.take(zone, group.staged, None);

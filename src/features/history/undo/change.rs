@@ -12,7 +12,7 @@ use crate::cluster::by;
 use crate::features::history::state::HistoryFeature;
 use crate::inquiry::{ChangeName, ChangeOutline, OutlineChange};
 use crate::ports::PublishedZones;
-use crate::replica::{Authorship, Cause, EditOrigin, HistoryEntry};
+use crate::replica::{Authorship, Cause, ChangeKind, EditOrigin, HistoryEntry};
 use crate::secondary::{CatalogZone, all_mirrored_zones};
 use crate::tables::is_policy_cell;
 use crate::zone::{Name, Record, catalog_name, served_serial};
@@ -57,7 +57,15 @@ impl RecordedChange {
             (Cause::Edit(_), _, Some(serial)) => format!("edit of {} (serial {})", entry.zone, served_serial(serial)),
             (cause, ..) => format!("zone {} {cause}", entry.zone),
         };
-        let mut parts: Vec<String> = self.entries.iter().map(describe).collect();
+        // The note of the catalog has the whole change if it is an undo, and otherwise also its creations and deletions.
+        let whole = self.entries.iter().find(|entry| entry.zone == catalog_name()).map(describe).unwrap_or_default();
+        if self.made.source.kind() == ChangeKind::Undo && !whole.is_empty() {
+            return whole;
+        }
+        let is_own =
+            |(entry, text): &(&HistoryEntry, String)| matches!(entry.cause, Cause::Edit(_)) || !whole.contains(text);
+        let mut parts =
+            Vec::from_iter(self.entries.iter().map(|it| (it, describe(it))).filter(is_own).map(|(_, text)| text));
         parts.dedup();
         match parts.len() {
             0..=3 => parts.join(", "),

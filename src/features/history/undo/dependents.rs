@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::plan::Planner;
+use crate::access::Rule;
 use crate::admin::{ApiError, not_undone};
 use crate::blocking::{Blocking, ClientGroup, GroupMember, device_rules, listed_names};
 use crate::local::{LocalDomain, LocalRecord};
@@ -45,7 +46,12 @@ impl Planner<'_> {
     /// Refuses to remove the name of a device that a rule or the query log uses. `rules` is the zone `rpz` after the undo.
     pub(super) fn check_removed_devices(&self, after: &Blocking, rules: &Zone) -> Result<(), ApiError> {
         let zones = self.shared.cluster.zones.load();
-        let is_lost = |member: &GroupMember| matches!(member, GroupMember::Device(name) if zones.state().blocking().device(name).is_some() && after.device(name).is_none());
+        let is_lost = |member: &GroupMember| match member {
+            GroupMember::Device(name) => {
+                zones.state().blocking().device(name).is_some() && after.device(name).is_none()
+            }
+            _ => false,
+        };
         let of_rules = device_rules(rules).into_iter().map(|rule| (rule.client, "a rule"));
         let unlogged = self.shared.devices.unlogged().into_iter().map(|client| (client, "queries.ignore-clients"));
         match of_rules.chain(unlogged).find(|(client, _)| is_lost(client)) {
@@ -56,7 +62,7 @@ impl Planner<'_> {
         }
     }
 
-    /// Refuses to remove a view whose local names or records would stay.
+    /// Refuses to remove a view whose local names, records or access rules would stay.
     pub(super) fn check_removed_views(&self) -> Result<(), ApiError> {
         let zones = self.shared.cluster.zones.load();
         let reversals = self.rows.inverse(zones.state().tables()).unwrap_or_default();
@@ -81,13 +87,11 @@ impl Planner<'_> {
             .all::<LocalRecord>()
             .map(|row| &row.value.name)
             .chain(after.all::<LocalDomain>().map(|row| &row.value.name));
-        match overlays
-            .chain(local)
-            .filter_map(Name::view)
-            .find(|view| removed.iter().any(|it| it.key() == view.as_str()))
-        {
+        let rules = after.all::<Rule>().filter_map(|rule| rule.text.rsplit_once(" view=")?.1.parse().ok());
+        let mut used = overlays.chain(local).filter_map(Name::view).chain(rules);
+        match used.find(|view| removed.iter().any(|it| it.key() == view.as_str())) {
             Some(view) => Err(not_undone(format_args!(
-                "the view {view} has names by now; `grapevine view remove {view}` removes both"
+                "the view {view} has names or access rules by now; use `grapevine view remove {view}`"
             ))),
             None => Ok(()),
         }

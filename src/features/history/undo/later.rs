@@ -6,7 +6,8 @@ use std::slice;
 use super::change::CLOCK_OFFSET_MS;
 use super::plan::{Planner, rows_of};
 use crate::admin::{ApiError, not_undone};
-use crate::replica::{ChangeKind, HistoryEntry, change_key};
+use crate::node::{Inspection, InspectionResult};
+use crate::replica::{ChangeKind, HistoryEntry, Standing, change_key};
 use crate::tables::Reversal;
 use crate::zone::{Change, Name, Record, RecordKey, catalog_name};
 
@@ -50,8 +51,24 @@ impl Planner<'_> {
         }
     }
 
+    /// The warning about the records that a deployment has declared, although they were there before it. No edit reverts that.
+    pub(super) async fn adopted_records(&self, deployment: &HistoryEntry) -> Result<Option<String>, ApiError> {
+        let question = Inspection::Standings { zone: deployment.zone.clone(), owner: None };
+        let InspectionResult::Standings(all) = self.shared.cluster.inspect(question).await? else { return Ok(None) };
+        let ([_, added], dot) = (net_changes(deployment), deployment.cause.made().map(|made| made.dot));
+        let is_adopted =
+            |it: &&Standing| it.stamps.iter().any(|it| Some(it.dot) == dot) && !added.contains(&it.record.key());
+        Ok(all.iter().find(is_adopted).map(|Standing { record, .. }| {
+            format!(
+                "records that the deployment has taken over stay declared, such as {} {}; remove and add them again, or a \
+                 deployment without them removes them",
+                record.owner, record.rtype
+            )
+        }))
+    }
+
     /// Whether the undo of a deployment returns to the declaration before it. That is not so if another deployment has followed, or if
-    /// it restores records that were added by hand: as declared ones, the next deployment would remove them.
+    /// it restores records that may have been added by hand: as declared ones, the next deployment would remove them.
     pub(super) async fn restores_declaration(
         &self,
         zone: &Name,
@@ -64,16 +81,17 @@ impl Planner<'_> {
         }
         let added = |change: &Change| if let Change::Add(record) = change { Some(record.key()) } else { None };
         let mut restored = BTreeSet::from_iter(revert.iter().filter_map(added));
-        // A record that no entry has added is as old as the zone, whose first content counts as declared.
+        // The first content of a zone counts as declared. The author of a record that is older than the history is unknown.
         let visit = |_, entry: HistoryEntry| {
             let is_earlier = entry.cause.made().is_none_or(|made| made.hlc < self.change.made.hlc);
             let [_, added] = if is_earlier { net_changes(&entry) } else { Default::default() };
             if added.iter().filter(|key| restored.remove(key)).count() > 0 && !is_deployment(&entry) {
                 return Some(false);
             }
-            (restored.is_empty() || entry.before.is_none()).then_some(true)
+            (restored.is_empty() || entry.before.is_none())
+                .then(|| restored.is_empty() || entry.first_content().is_some())
         };
-        Ok(self.shared.cluster.search_history(Some(zone), None, visit).await?.unwrap_or(true))
+        Ok(self.shared.cluster.search_history(Some(zone), None, visit).await? == Some(true))
     }
 }
 

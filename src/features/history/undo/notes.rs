@@ -24,15 +24,14 @@ impl Planner<'_> {
             return Ok(());
         }
         let (zones, permissions) = (self.shared.cluster.zones.load(), &self.shared.permissions);
-        // The name of a note has only a hash of its zone.
-        let mut origins = BTreeSet::from_iter(zones.iter().map(|zone| zone.origin().clone()));
-        for part in &self.plan.parts {
-            if matches!(part, Part::Delete(_)) {
-                origins.remove(&part.zone())
-            } else {
-                origins.insert(part.zone())
-            };
+        let known = zones.iter().map(|zone| zone.origin().clone()).chain(self.plan.parts.iter().map(Part::zone));
+        let mut origins = ZoneNote::zones_of(removed.iter().chain(&added), known.collect());
+        if origins.is_empty() {
+            return Err(not_undone(
+                "the zone of these comments or metadata has been deleted since; undo its deletion first",
+            ));
         }
+        origins.retain(|zone| self.plan.deleted.iter().all(|(deleted, _)| deleted != zone));
         for zone in origins {
             let [before, after] =
                 [&removed, &added].map(|records| BTreeSet::from_iter(ZoneNote::among(records, &zone)));
@@ -61,13 +60,17 @@ impl Planner<'_> {
         Ok(())
     }
 
-    /// Restores the records of a deleted zone in the generated catalogs, if a node has removed them since.
+    /// Restores the records of a deleted zone in the generated catalogs, if a node has removed them since. Those that the change itself
+    /// has removed return with its edit.
     pub(super) async fn catalog_properties(&mut self, deletion: &HistoryEntry) -> Result<(), ApiError> {
         let zones = self.shared.cluster.zones.load().clone();
         for catalog in zones.state().decisions().catalogs().into_iter().filter(|it| zones.get(it).is_some()) {
             let Some(member) = member_owner(&catalog, &deletion.zone).filter(|_| !deletion.zone.has_view()) else {
                 continue;
             };
+            if self.change.entries.iter().any(|entry| entry.zone == catalog) {
+                continue;
+            }
             let records = self.removed_below(&catalog, &member, deletion.at_ms).await?;
             // The nodes list the zone itself.
             if records.iter().all(|record| record.owner == member) {

@@ -17,10 +17,10 @@ use crate::encryption::KeySealer;
 use crate::features::blocking::{broken_warning, stale_warning};
 use crate::features::history::state::HistoryFeature;
 use crate::node::{Part, ZoneStatus};
-use crate::replica::{Cause, EditOrigin, EditTerms, HistoryEntry, change_key};
+use crate::replica::{Cause, EditOrigin, EditTerms, HistoryEntry, change_key, is_note};
 use crate::settings::ClusterSetting;
 use crate::tables::{DeletedZone, Kind, Permission, PolicyRecord, RowDelta, Tables};
-use crate::zone::{Change, Name, RecordType, Zone, catalog_name, rdata, served_serial};
+use crate::zone::{Change, Name, RecordType, Zone, ZoneDelta, catalog_name, rdata, served_serial};
 
 /// The inverse of a change.
 #[derive(Default)]
@@ -64,12 +64,7 @@ pub(super) fn check_rights(shared: &HistoryFeature, caller: &Caller, change: &Re
         &zones_of::<Subscription>(change, tables, list_origin) | &zones_of::<Group>(change, tables, group_origin);
     change.entries.iter().try_for_each(|entry| match entry.cause {
         // `Planner::notes` checks the permission for notes.
-        _ if entry.zone == catalog_name()
-            && entry.delta.is_some()
-            && rows_of(slice::from_ref(entry)) == RowDelta::default() =>
-        {
-            Ok(())
-        }
+        _ if entry.zone == catalog_name() && entry.delta.as_ref().is_some_and(has_only_notes) => Ok(()),
         _ if entry.zone == catalog_name() => match rows_of(slice::from_ref(entry)).permission() {
             Permission::EditPolicy => shared.permissions.check_right(caller, Needs::Editor, Some(&policy_zone())),
             _ => shared.permissions.check_right(caller, Needs::Admin, None),
@@ -86,6 +81,10 @@ pub(super) fn check_rights(shared: &HistoryFeature, caller: &Caller, change: &Re
         }
         _ => shared.permissions.check_right(caller, Needs::Editor, Some(&entry.zone)),
     })
+}
+
+fn has_only_notes(delta: &ZoneDelta) -> bool {
+    delta.removed.iter().chain(&delta.added).all(|record| is_note(record.owner.as_wire()))
 }
 
 /// Whether a change adds a record with a URL that no cluster key decrypts.
@@ -146,6 +145,9 @@ impl Planner<'_> {
         }
         planner.check_removed_groups().await?;
         planner.check_removed_views()?;
+        for deletion in change.entries.iter().filter(|entry| matches!(entry.cause, Cause::Deleted(_))) {
+            planner.catalog_properties(deletion).await?;
+        }
         planner.notes()?;
         Ok(planner.plan)
     }
@@ -161,6 +163,10 @@ impl Planner<'_> {
                 "zone {zone} has been replaced by another zone with its name since; `grapevine zone log {zone}` shows the edit"
             ))),
             (Cause::Edit(made), Some(before), Some(after)) => {
+                if made.hlc.is_declaring() {
+                    let warning = self.adopted_records(entry).await?;
+                    self.plan.warnings.extend(warning);
+                }
                 self.edit(zone, [before, after].map(served_serial), made.hlc.is_declaring()).await
             }
             (Cause::Created(Some(made)), ..) if made.source.origin == EditOrigin::Api => {
@@ -315,6 +321,6 @@ impl Planner<'_> {
         let is_last =
             newest.is_none_or(|newest| newest.cause.made().is_none_or(|made| Some(made) == entry.cause.made()));
         self.plan.parts.push(if is_last { Part::Restore } else { Part::Create }(Box::new(content)));
-        self.catalog_properties(entry).await
+        Ok(())
     }
 }

@@ -66,6 +66,8 @@ async function offer(file, content, known) {
     // Enter fires both `change` and `submit`. A second preview would replace the one that the user is reading.
     if (loading === name) return;
     [shown, loading] = [null, name];
+    // The earlier preview cannot be saved any more.
+    preview.replaceChildren();
     try {
       const isKnown = await get(`/v1/zones/${path(name)}`).then(() => true, () => false);
       const send = () => post(`/v1/zones/${path(name)}/declare`, { content, source: file, dry_run: true, only_create: !isKnown, prune: isKnown, may_shrink: true });
