@@ -52,6 +52,13 @@ pub struct LogEntry {
     pub rules: Vec<ChangedRule>,
 }
 
+impl LogEntry {
+    /// When the change was made. If its edit is unknown, when this node applied it.
+    pub(crate) fn time_ms(&self) -> u64 {
+        self.by.as_ref().map_or(self.at_ms, |by| by.made_ms.min(self.at_ms))
+    }
+}
+
 /// The edits that the records of a zone come from.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct BlameReport {

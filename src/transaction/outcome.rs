@@ -202,8 +202,8 @@ pub(crate) fn respond(edited: Edited) -> EditedResponse {
 fn change(change: &Change) -> String {
     match change {
         Change::Add(record) => format!("+ {}", record_to_text(record)),
-        Change::Remove(key) | Change::AddDefault(key) => {
-            let sign = if matches!(change, Change::Remove(_)) { '-' } else { '+' };
+        Change::Remove(key) | Change::AddDefault(key) | Change::Disinherit(key) => {
+            let sign = if matches!(change, Change::AddDefault(_)) { '+' } else { '-' };
             format!("{sign} {} IN {} {}", key.owner, key.rtype, rdata_to_text(key.rtype, key.rdata.as_wire()))
         }
         Change::Ttl { owner, rtype, ttl } => format!("~ {owner} {ttl} IN {rtype}"),

@@ -46,6 +46,7 @@ enum Pulled {
     Batches(Vec<Enclosed>, Vec<Point>),
     State(Digest, u32, Vec<u8>, Vec<Point>),
     Gone,
+    Log(Vec<Enclosed>),
 }
 
 /// Random bytes.
@@ -119,12 +120,14 @@ pub(crate) fn spoil(payload: &[u8], rng: &mut StdRng) -> Option<Vec<u8>> {
                 return None;
             }
             let (head, mut pulled): ((u8, u32), Vec<Pulled>) = codec::decode(payload).expect("a response");
-            if let [Pulled::State(_, _, first, _), ..] = &mut pulled[..] {
+            if let [Pulled::State(_, _, first, _), ..] | [Pulled::Log(_), Pulled::State(_, _, first, _), ..] =
+                &mut pulled[..]
+            {
                 *first = garbage(rng);
                 return Some(codec::encode(&(head, pulled)));
             }
             let batches = pulled.iter_mut().flat_map(|pulled| match pulled {
-                Pulled::Batches(batches, _) => batches.as_mut_slice(),
+                Pulled::Batches(batches, _) | Pulled::Log(batches) => batches.as_mut_slice(),
                 _ => &mut [],
             });
             let (_, dot, bytes) = batches.choose(rng)?;

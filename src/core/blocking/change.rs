@@ -10,6 +10,7 @@ use super::config::ListPurpose;
 use super::group_member::{GroupMember, check_short_name};
 use super::hours::Hours;
 use super::policy_zones::{group_origin, policy_zone};
+use super::references::LateChanges;
 use super::refusal::BlockingRefusal;
 use super::subject::Subject;
 use super::tables::subscription::Subscription;
@@ -96,6 +97,8 @@ pub enum BlockingChange {
     Resume(Option<String>),
     /// Stores the rows with late changes again.
     Rewrite,
+    /// Applies changes that name a device by its former name.
+    FollowRenames(LateChanges),
 }
 
 /// The clients that a rule applies to.

@@ -2,11 +2,15 @@
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
+use std::sync::Arc;
 
 use super::change::{refuse, short_name};
 use super::client_index::ClientIndex;
+use super::device_rule::DeviceRule;
 use super::draft::{BlockingDraft, ChangeTexts, DraftResult};
 use super::group_member::{EXEMPT, GroupMember};
+use super::policy_zones::policy_zone;
+use super::references::{Holder, LateChanges, Reference};
 use super::refusal::BlockingRefusal;
 
 /// The maximum number of MAC addresses per device. Some phones generate a new one each day.
@@ -75,6 +79,31 @@ impl BlockingDraft {
             said.push_str(&format!("it stays in the group {} as {}\n", groups.join(", "), marks.join(", ")));
         }
         Ok(ChangeTexts::done(format!("device {name} forgotten"), said))
+    }
+
+    pub(super) fn follow_renames(&mut self, LateChanges { renamed, removed }: &LateChanges) -> ChangeTexts {
+        for Reference { holder, client } in removed.iter().cloned() {
+            match holder {
+                Holder::Group(group) => self.clients().remove(&group, &client),
+                Holder::Rule(rule) => {
+                    let rule = DeviceRule { client, ..rule };
+                    let owner = DeviceRule::owner(&rule.client, &rule.subject);
+                    self.records_of(&policy_zone()).texts(&owner).remove(&rule.rdata());
+                }
+            }
+        }
+        let before = Arc::clone(&self.before);
+        for (name, addresses) in renamed.iter().filter(|(name, _)| before.device(name).is_none()) {
+            let (old, index) = (GroupMember::Device(name.clone()), self.clients());
+            let new = Vec::from_iter(addresses.iter().map(|it| index.as_device(it).unwrap_or_else(|| it.clone())));
+            for group in before.rows.groups.values().filter(|group| group.clients.contains(&old)) {
+                // The index lacks the former name, so this writes the group without it.
+                index.set_exempt(&group.name, group.is_exempt);
+                new.iter().for_each(|client| index.add(&group.name, client));
+            }
+            self.move_device_rules(&[old], &new);
+        }
+        ChangeTexts::default()
     }
 }
 

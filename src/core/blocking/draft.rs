@@ -130,6 +130,7 @@ impl BlockingDraft {
             BlockingChange::Pause { group, seconds } => self.pause(group.as_deref(), *seconds),
             BlockingChange::Resume(group) => self.resume(group.as_deref()),
             BlockingChange::Rewrite => Ok(self.rewrite()),
+            BlockingChange::FollowRenames(late) => Ok(self.follow_renames(late)),
         }?;
         let edit = self.edits.entry(origin).or_default();
         edit.notes.extend(Some(note).filter(|note| !note.is_empty()));

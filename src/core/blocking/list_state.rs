@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 pub struct ListState {
     /// The name of the list.
     pub name: String,
-    /// When its source was last read, in milliseconds since 1970. `None` if it was not, since the node started.
+    /// When its source was last read, in milliseconds since 1970. `None` if it never was.
     pub read_ms: Option<u64>,
     /// The number of its rules. `None` if it was not read since the node started.
     pub rules: Option<usize>,

@@ -42,6 +42,7 @@ mod name_pattern;
 mod policy_zones;
 mod record_draft;
 mod record_edit;
+mod references;
 mod refusal;
 mod subject;
 mod tables;
@@ -79,6 +80,7 @@ pub use policy_zones::{
     policy_zone, special_label,
 };
 pub use record_edit::translate_edit;
+pub use references::{Holder, LateChanges, Reference};
 pub use refusal::{BlockingRefusal, SourceError};
 pub use subject::{Subject, SubjectError};
 pub use tables::group::Group;

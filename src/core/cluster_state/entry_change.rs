@@ -9,8 +9,8 @@ use crate::replica::{EntryEdit, NoteKind, catalog_notes_of, undo_note};
 use crate::secondary::MirroredZone;
 use crate::settings::{ClusterSetting, ListEdit};
 use crate::tables::{
-    Author, ChangeRefused, DeletedZone, Format, Kind, MissedChange, RowChange, RowDelta, RowId, TableDraft, TableError,
-    Tables, Trouble,
+    Author, ChangeRefused, DeletedZone, Deletion, Format, Kind, MissedChange, RowChange, RowDelta, RowId, TableDraft,
+    TableError, Tables, Trouble,
 };
 use crate::users::{Logout, Token, User, UserScope};
 use crate::view::{View, ViewDraft, ViewEdit, ViewRefusal};
@@ -71,6 +71,15 @@ pub enum EntryChange {
         key: String,
         /// The version that has them.
         seen: Vec<([u8; 16], u64)>,
+        /// The changes.
+        missed: Vec<MissedChange>,
+    },
+    /// Adds the changes that only one of several concurrent deletions had seen.
+    KeepOwnMissed {
+        /// The key of the deletions.
+        key: String,
+        /// That deletion, with the version that all had seen.
+        deletion: Deletion,
         /// The changes.
         missed: Vec<MissedChange>,
     },
@@ -224,6 +233,11 @@ impl EntryDraft<'_> {
                     deleted.seen.extend(seen);
                     deleted.missed.extend(missed.iter().cloned());
                 }
+            })?,
+            EntryChange::KeepOwnMissed { key, deletion, missed } => self.change_deletion(key, |deleted| {
+                deleted.deletions.retain(|other| other.node != deletion.node);
+                deleted.deletions.push(deletion.clone());
+                deleted.missed.extend(missed.iter().cloned());
             })?,
             EntryChange::DropMissed { key, missed } => {
                 let settled = BTreeSet::from_iter(missed);

@@ -8,7 +8,7 @@ mod table;
 pub use addresses::{DeviceTable, KnownAddress};
 pub use index::DeviceIndex;
 pub use lease_files::USUAL_LEASE_FILES;
-pub use sighting::{AddressEnd, ClientDevice, Sighting};
+pub use sighting::{AddressEnd, ClientDevice, Sighting, ValidLease};
 pub use table::Device;
 
 mod addresses;

@@ -47,3 +47,12 @@ pub struct Sighting {
     /// When the node last saw the device with this address, in seconds since 1970.
     pub seen_s: u64,
 }
+
+/// A lease in the file of a DHCP server.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct ValidLease {
+    /// The client.
+    pub seen: Sighting,
+    /// Its end in seconds since 1970. 0 if it has none.
+    pub expires_s: u64,
+}

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::index::{empty_zone, rrsets, set_ptr};
 use super::table::{DEFAULT_TTL, Lease};
 use crate::blocking::NamedDevice;
-use crate::devices::Sighting;
+use crate::devices::ValidLease;
 use crate::net::HardwareAddress;
 use crate::tables::{Kind, RowChange};
 use crate::zone::{Name, Record, RecordKey, Zone, address_record};
@@ -62,7 +62,7 @@ pub enum NameRefusal {
 /// The changes that give a node these leases, and remove those of former members.
 pub fn lease_changes(
     stored: &[&Lease],
-    (node, current): (&str, &[Sighting]),
+    (node, current): (&str, &[ValidLease]),
     is_member: impl Fn(&str) -> bool,
     now_s: u64,
 ) -> Vec<RowChange> {
@@ -73,25 +73,39 @@ pub fn lease_changes(
     }
     // A new claim comes after all known ones, whatever the clocks say.
     let new_s = stored.iter().map(|lease| lease.granted_s.saturating_add(1)).fold(now_s, u64::max);
-    let lease = |seen: &Sighting| {
+    let lease = |&ValidLease { ref seen, expires_s }: &ValidLease| {
         let hardware = seen.hardware.map(|hardware| hardware.to_string()).unwrap_or_default();
         let host = first_label(seen.host.as_deref().unwrap_or_default());
-        let lease =
-            Lease { node: node.to_owned(), address: seen.address, hardware, host, since_s: new_s, granted_s: new_s };
+        let lease = Lease {
+            node: node.to_owned(),
+            address: seen.address,
+            hardware,
+            host,
+            since_s: new_s,
+            granted_s: new_s,
+            expires_s,
+        };
         let since_s = claims.get(&(lease.host.clone(), client(&lease))).copied().unwrap_or(new_s);
         (lease.key(), Lease { since_s, ..lease })
     };
     let (mut wanted, mut changes) = (current.iter().map(lease).collect::<BTreeMap<_, _>>(), Vec::new());
+    let (mut renewals, mut is_due) = (Vec::new(), false);
     for lease in stored.iter().filter(|lease| lease.node == node || !is_member(&lease.node)) {
-        match wanted.get(&lease.key()) {
+        match wanted.get(&lease.key()).cloned() {
             None => changes.push(RowChange::discard::<Lease>(&lease.key())),
-            Some(same) if (&same.hardware, &same.host) == (&lease.hardware, &lease.host) => {
-                drop(wanted.remove(&lease.key()))
+            Some(Lease { hardware, host, expires_s, .. }) if (&hardware, &host) == (&lease.hardware, &lease.host) => {
+                wanted.remove(&lease.key());
+                if expires_s != lease.expires_s {
+                    let [stored, renewed] = [lease.expires_s, expires_s].map(|end_s| end_s.saturating_sub(now_s));
+                    is_due |= !(renewed / 3..renewed).contains(&stored);
+                    renewals.push(Lease { expires_s, ..Lease::clone(lease) });
+                }
             }
             Some(_) => {}
         }
     }
-    wanted.values().map(RowChange::put).chain(changes).collect()
+    // Renewals wait until one is urgent, so that they do not push other edits out of the catalog's log.
+    wanted.values().chain(renewals.iter().filter(|_| is_due)).map(RowChange::put).chain(changes).collect()
 }
 
 /// All claims, the strongest first. `seen` has a device's addresses without a lease. `obstacle` reports the records at a name,
@@ -103,7 +117,7 @@ pub fn assign_device_names(
     obstacle: impl Fn(&Name, bool) -> Option<NameRefusal>,
 ) -> Vec<DeviceName> {
     let (mut leased, mut claims) = (HashMap::<String, Vec<IpAddr>>::new(), BTreeSet::new());
-    // The leases of a node that is down can be outdated.
+    // The leases of a node that is down can be outdated before they expire.
     let mut by_age = leases.to_vec();
     by_age.sort_by_key(|lease| lease.granted_s);
     let family = |lease: &Lease| (client(lease), lease.address.is_ipv4());

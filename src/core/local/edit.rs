@@ -2,15 +2,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::table::{DEFAULT_TTL, LocalDomain, LocalRecord};
+use super::table::{DEFAULT_TTL, LocalDomain, LocalRecord, LocalStatement};
 use crate::master::{MAX_TTL, rdata_to_text};
-use crate::tables::{Kind, RowChange, RowDelta, Tables};
+use crate::tables::{ClusterLevel, Kind, RowChange, RowDelta, Tables, Trouble};
 use crate::zone::{Change, Name, RecordKey, RecordType, ViewName};
 
 /// The most bytes in the records of one name, so that each RRset fits into a response.
 const MAX_NAME_BYTES: usize = 60_000;
 /// The bytes of a record in a response, besides its rdata.
 const RECORD_HEADER: usize = 12;
+/// The first cluster level whose nodes know the table of statements.
+const STATEMENT_LEVEL: u8 = 8;
 
 /// One atomic edit.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -86,6 +88,8 @@ pub struct LocalDraft {
     names: BTreeMap<Name, NameDraft>,
     /// `None` removes the rule.
     domains: BTreeMap<Name, Option<LocalDomain>>,
+    /// The RRsets that are replaced or removed as a whole, by name and type.
+    stated: BTreeSet<String>,
 }
 
 impl LocalDraft {
@@ -96,6 +100,9 @@ impl LocalDraft {
         let earlier_ttls = edit.records.iter().map(earlier_ttl).collect::<Result<Vec<_>, _>>()?;
         for (change, earlier_ttl) in edit.records.iter().zip(earlier_ttls) {
             apply(self.records_of(change, tables)?, earlier_ttl, change)?;
+            if let Change::RemoveRrset { owner, rtype } = change {
+                self.stated.insert(format!("{owner} {rtype}"));
+            }
         }
         self.domains.extend(edit.removed_domains.iter().map(|name| (name.clone(), None)));
         for domain in &edit.domains {
@@ -131,11 +138,31 @@ impl LocalDraft {
             rows.extend(removed.map(|it| RowChange::discard::<LocalRecord>(&row(it).key())));
             let written = after.iter().filter(|(data, ttl)| before.get(*data) != Some(ttl));
             rows.extend(written.map(|it| RowChange::put(&row(it))));
+            rows.extend(self.statements(name, [&before, after], tables));
         }
         rows.extend(self.domains.iter().map(|(name, domain)| {
             domain.as_ref().map_or_else(|| RowChange::discard::<LocalDomain>(&name.to_string()), RowChange::put)
         }));
         Ok(rows)
+    }
+
+    /// Stores a statement for each replaced RRset of a name, and discards those of RRsets that lose a record otherwise.
+    fn statements(&self, name: &Name, [before, after]: [&NameDraft; 2], tables: &Tables) -> Vec<RowChange> {
+        let types = BTreeSet::from_iter(before.keys().chain(after.keys()).filter_map(|data| data.split(' ').next()));
+        let change = |rtype: &str| {
+            let of = |all: &NameDraft| {
+                BTreeSet::from_iter(all.keys().filter(|it| it.split(' ').next() == Some(rtype)).cloned())
+            };
+            let (rrset, before, after) = (format!("{name} {rtype}"), of(before), of(after));
+            if !self.stated.contains(&rrset) || after.is_empty() {
+                return (!after.is_superset(&before)).then(|| RowChange::discard::<LocalStatement>(&rrset));
+            }
+            let is_needed = before != after || tables.has_trouble::<LocalStatement>(&rrset, Trouble::Conflict);
+            let records = blake3::hash(Vec::from_iter(after).join("\n").as_bytes()).to_hex()[..16].to_owned();
+            (is_needed && ClusterLevel::of(tables) >= Some(STATEMENT_LEVEL))
+                .then(|| RowChange::put(&LocalStatement { rrset, records }))
+        };
+        types.into_iter().filter_map(change).collect()
     }
 
     fn records_of(&mut self, change: &Change, tables: &Tables) -> Result<&mut NameDraft, LocalRefusal> {

@@ -15,4 +15,4 @@ pub use device_names::{DeviceName, NameRefusal, assign_device_names, device_zone
 pub use edit::{LocalDraft, LocalEdit, LocalRefusal, check_local_record, check_undo};
 pub use index::LocalNames;
 pub use lookup::{LocalMatch, LocalSettings, LocalSource, has_addresses, is_exception};
-pub use table::{DEFAULT_TTL, DomainMode, Lease, LocalDomain, LocalRecord};
+pub use table::{DEFAULT_TTL, DomainMode, Lease, LocalDomain, LocalRecord, LocalStatement};

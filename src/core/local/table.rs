@@ -54,6 +54,32 @@ impl Kind for LocalRecord {
     }
 }
 
+/// The last replacement of all records of one name and type. Different concurrent ones are a conflict.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct LocalStatement {
+    /// The name and the type, such as `nas.lan. A`.
+    pub rrset: String,
+    /// A hash of the records.
+    pub records: String,
+}
+
+impl Kind for LocalStatement {
+    const TABLE: &str = "local-statement";
+    const NOUN: &str = "local name";
+    const ROLE: Role = Role::Internal;
+    const READ_BY: Permission = Permission::Read;
+    const HAS_CONFLICTS: bool = true;
+    const FIELDS: &[Field] = &[Field::latest("rrset"), Field::latest("records")];
+
+    fn key(&self) -> String {
+        self.rrset.clone()
+    }
+
+    fn describe(_: Option<&Self>, _: Option<&Self>) -> String {
+        String::new()
+    }
+}
+
 /// A rule for a domain and all names below it.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -111,6 +137,16 @@ pub struct Lease {
     pub since_s: u64,
     /// When the node first read this lease. Of several for an address, the latest applies.
     pub granted_s: u64,
+    /// When it ends, in seconds since 1970. 0 if it has no end, or comes from release e8373fd.
+    #[serde(rename = "_expires_s", default)]
+    pub expires_s: u64,
+}
+
+impl Lease {
+    /// Whether it has ended. The node that has read it removes it then, unless that node is down.
+    pub fn is_expired(&self, now_s: u64) -> bool {
+        (1..=now_s).contains(&self.expires_s)
+    }
 }
 
 impl Kind for Lease {
@@ -124,6 +160,7 @@ impl Kind for Lease {
         Field::latest("host"),
         Field::latest("since_s"),
         Field::latest("granted_s"),
+        Field::latest("_expires_s"),
     ];
 
     fn key(&self) -> String {

@@ -1,16 +1,17 @@
 //! The rules for the names of devices. Tests with real nodes check the answers against a model.
 
 use super::*;
-use crate::devices::Sighting;
+use crate::devices::{Sighting, ValidLease};
 use crate::net::HardwareAddress;
 
-fn sighting(client: u8, address: u8, host: &str) -> Sighting {
+fn sighting(client: u8, address: u8, host: &str) -> ValidLease {
     let hardware = Some(HardwareAddress([0, 0, 0x5e, 0, 0x53, client]));
-    Sighting { address: [10, 0, 0, address].into(), hardware, host: Some(host.to_owned()), seen_s: 0 }
+    let seen = Sighting { address: [10, 0, 0, address].into(), hardware, host: Some(host.to_owned()), seen_s: 0 };
+    ValidLease { seen, expires_s: 0 }
 }
 
 /// The rows that a node writes for its leases.
-fn written(stored: &[Lease], current: &[Sighting], now_s: u64) -> Vec<Lease> {
+fn written(stored: &[Lease], current: &[ValidLease], now_s: u64) -> Vec<Lease> {
     let changes = lease_changes(&Vec::from_iter(stored), ("ns1", current), |_| true, now_s);
     changes.iter().filter_map(|change| change.written()).collect()
 }
@@ -48,6 +49,18 @@ fn the_first_claim_outlasts_a_new_address_and_a_clock_that_goes_back() {
 }
 
 #[test]
+fn a_renewal_is_written_well_before_the_stored_lease_ends() {
+    let until = |expires_s| [ValidLease { expires_s, ..sighting(1, 1, "pc") }];
+    let stored = written(&[], &until(3600), 0);
+    let ends =
+        |expires_s, now_s| Vec::from_iter(written(&stored, &until(expires_s), now_s).iter().map(|it| it.expires_s));
+    assert_eq!(
+        [ends(5400, 1800), ends(5400, 2800), ends(2000, 1800), ends(0, 1800)],
+        [vec![], vec![5400], vec![2000], vec![0]]
+    );
+}
+
+#[test]
 fn only_the_leases_of_former_members_are_removed_by_others() {
     let stored = written(&[], &[sighting(1, 1, "pc")], 0);
     let removals = |is_member| lease_changes(&[&stored[0]], ("ns2", &[]), |_| is_member, 0).len();
@@ -65,7 +78,8 @@ fn an_address_belongs_to_its_latest_lease() {
 
 #[test]
 fn a_dhcpv6_lease_without_a_mac_address_does_not_displace_the_ipv4_address() {
-    let first = written(&[], &[Sighting { address: [0xfd; 16].into(), hardware: None, ..sighting(1, 1, "pc") }], 0);
+    let seen = Sighting { address: [0xfd; 16].into(), hardware: None, ..sighting(1, 1, "pc").seen };
+    let first = written(&[], &[ValidLease { seen, expires_s: 0 }], 0);
     let names = assigned(&[written(&first, &[sighting(1, 1, "pc")], 9), first].concat());
     assert_eq!((names[0].refusal, &names[0].addresses), (None, &[[10, 0, 0, 1].into()].into()));
 }

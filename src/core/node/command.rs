@@ -86,7 +86,7 @@ pub enum Command {
         /// The zone's origin.
         zone: Name,
     },
-    /// Remove records that a repeated request has brought back. Only the node itself requests it.
+    /// Remove records that a merge has brought back. Only the node itself requests it.
     Withdraw {
         /// The zone's origin.
         zone: Name,

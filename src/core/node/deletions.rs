@@ -1,22 +1,23 @@
 //! Keeps the edits that a zone's deletion had not seen, and applies them if an undo restores the zone.
 //!
 //! A deletion records the version that it saw. A node that has more edits adds their changes to that row. One member applies
-//! them once the zone is restored, or drops them if another zone takes the name.
+//! them once the zone is restored. Until then they are a conflict.
 
 use super::authorship::repeat_edits;
 use super::state::NodeState;
 use super::{Command, Edit, Severity};
 use crate::blocking::policy_zone;
 use crate::cluster_state::EntryChange;
-use crate::replica::{ActorId, Dot, EditMode, EditRequest, EditSource, VersionVector, ZoneReplica};
-use crate::tables::{DeletedZone, Kind, MissedChange, RowChange};
-use crate::zone::{Change, Name};
+use crate::replica::{EditMode, EditRequest, EditSource, VersionVector, ZoneReplica, ZoneState};
+use crate::tables::{DeletedZone, Deletion, Kind, MissedChange, RowChange};
+use crate::zone::{Change, Name, Zone};
 
 /// The deletions of one name that are remembered.
 const MAX_GENERATIONS: usize = 4;
 
-fn dots(version: &VersionVector) -> Vec<([u8; 16], u64)> {
-    version.iter().map(|(actor, seq)| (actor.0, seq)).collect()
+/// A hash of a zone's records that does not depend on its serial.
+fn content_hash(zone: &Zone) -> String {
+    ZoneState::genesis(zone, 0, 0).incarnation().to_string()
 }
 
 impl NodeState {
@@ -33,22 +34,30 @@ impl NodeState {
             self.replica.serving(origin).filter(|zone| !zone.snapshot().is_signed()).map(ZoneReplica::state)
             && let Some(listed) = catalog.get(zone.incarnation()).filter(|it| !catalog.is_mirrored(it.incarnation))
         {
+            let version = zone.version().to_pairs();
             rows.push(RowChange::put(&DeletedZone {
                 origin: origin.clone(),
                 generation: listed.generation,
                 incarnation: listed.incarnation.to_string(),
-                seen: dots(zone.version()),
+                seen: version.clone(),
                 missed: Vec::new(),
                 is_restored: false,
+                deletions: vec![Deletion {
+                    node: self.config.name.clone(),
+                    content: content_hash(zone.served()),
+                    version,
+                }],
             }));
         }
         EntryChange::Rows(rows)
     }
 
-    /// The row that marks the last deletion of a zone as undone.
-    pub(super) fn restoration(&mut self, origin: &Name) -> EntryChange {
+    /// The row that marks the last deletion of a zone as undone. A deployment undoes it if it has exactly the deleted content.
+    pub(super) fn restoration(&mut self, origin: &Name, deployed: Option<&Zone>) -> EntryChange {
         let key = self.replica.catalog().stub(origin).map(|stub| DeletedZone::key_of(origin, stub.generation));
         let deleted = key.and_then(|key| Some(self.tables().get::<DeletedZone>(&key)?.value.clone()));
+        let hash = deployed.filter(|_| deleted.is_some()).map(content_hash);
+        let deleted = deleted.filter(|it| hash.is_none_or(|hash| it.deletions.iter().any(|it| it.content == hash)));
         EntryChange::Rows(Vec::from_iter(deleted.map(|it| RowChange::put(&DeletedZone { is_restored: true, ..it }))))
     }
 
@@ -73,8 +82,7 @@ impl NodeState {
             self.move_edits(zone);
             return None;
         };
-        let (key, mut seen) = (deleted.key(), VersionVector::new());
-        deleted.seen.iter().for_each(|&(actor, seq)| seen.advance(Dot { actor: ActorId(actor), seq }));
+        let (key, seen) = (deleted.key(), VersionVector::of_pairs(&deleted.seen));
         let version = Some(zone.state().version()).filter(|version| !seen.includes(version))?;
         let (missed, too_long): (Vec<_>, Vec<_>) = zone.changes_since(&seen).into_iter().partition(MissedChange::fits);
         if !too_long.is_empty() {
@@ -90,7 +98,7 @@ impl NodeState {
             missed.len()
         );
         self.out.report(Severity::Warn, message);
-        let change = EntryChange::KeepMissed { key, seen: dots(version), missed };
+        let change = EntryChange::KeepMissed { key, seen: version.to_pairs(), missed };
         Some(Command::system(change, format!("edits of the deleted zone {origin} kept")))
     }
 
@@ -104,48 +112,32 @@ impl NodeState {
         self.moving_edits.extend((has_lost && !zone.snapshot().is_signed()).then(|| zone.clone()));
     }
 
-    /// Whether a deleted zone with missed edits exists again.
-    pub(super) fn has_missed_edits(&mut self) -> bool {
-        self.next_missed().is_some()
-    }
-
-    fn next_missed(&mut self) -> Option<(DeletedZone, u64)> {
+    /// A deletion with missed edits whose zone is restored.
+    pub(super) fn next_missed(&mut self) -> Option<DeletedZone> {
         let tables = self.tables().clone();
-        let served = |deleted: &DeletedZone| {
-            let listed = self.replica.catalog().get(self.replica.serving(&deleted.origin)?.state().incarnation())?;
-            (listed.generation > deleted.generation).then(|| (deleted.clone(), listed.generation))
+        let is_restored = |DeletedZone { origin, generation, .. }: &DeletedZone| {
+            let listed = self.replica.catalog().get(self.replica.serving(origin)?.state().incarnation())?;
+            let is_undone =
+                |of| tables.get::<DeletedZone>(&DeletedZone::key_of(origin, of)).is_some_and(|it| it.is_restored);
+            Some(listed.generation > *generation && (*generation..listed.generation).all(is_undone))
         };
-        tables.aliased::<DeletedZone>().find_map(|row| served(&row))
+        tables
+            .aliased::<DeletedZone>()
+            .find(|it| !it.missed.is_empty() && is_restored(it) == Some(true))
+            .map(|it| it.clone())
     }
 
-    /// The commands that apply or drop the missed edits of one such zone.
-    pub(super) fn settle_missed_edits(&mut self) -> Vec<Command> {
-        let Some((DeletedZone { origin, generation, missed, .. }, served)) = self.next_missed() else {
-            return Vec::new();
-        };
-        let is_restored =
-            |of| self.tables.get::<DeletedZone>(&DeletedZone::key_of(&origin, of)).is_some_and(|it| it.is_restored);
-        let note = "edits that were concurrent with the deletion of the zone".to_owned();
-        let source = EditSource::system(note);
+    /// The commands that apply its missed edits.
+    pub(super) fn apply_missed(&self, DeletedZone { origin, generation, missed, .. }: DeletedZone) -> [Command; 2] {
+        let source = EditSource::system("edits that were concurrent with the deletion of the zone");
         let mut changes: Vec<Change> = missed.iter().cloned().map(Change::from).collect();
-        let mut commands = Vec::new();
-        if (generation..served).all(is_restored) {
-            let request = EditRequest { changes: &changes, mode: EditMode::Unordered, serial: None, source: &source };
-            if self.replica.preview(&origin, &request).is_err() {
-                // Together with later edits, the removals would take the zone's last NS record.
-                changes.retain(|change| !matches!(change, Change::Remove(_)));
-            }
-            commands.push(Command::Edit(Edit { zone: origin.clone(), changes, serial: None, source }));
-        } else {
-            let message = format!(
-                "zone {origin} was created anew, without {} changes that were concurrent with its deletion; the history of the \
-                 nodes that accepted them has them",
-                missed.len()
-            );
-            self.out.report(Severity::Warn, message);
+        let request = EditRequest { changes: &changes, mode: EditMode::Unordered, serial: None, source: &source };
+        if self.replica.preview(&origin, &request).is_err() {
+            // Together with later edits, the removals would take the zone's last NS record.
+            changes.retain(|change| !matches!(change, Change::Remove(_)));
         }
         let change = EntryChange::DropMissed { key: DeletedZone::key_of(&origin, generation), missed };
-        commands.push(Command::system(change, format!("kept edits of zone {origin} settled")));
-        commands
+        let note = format!("kept edits of zone {origin} settled");
+        [Command::Edit(Edit { zone: origin, changes, serial: None, source }), Command::system(change, note)]
     }
 }

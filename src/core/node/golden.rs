@@ -114,6 +114,7 @@ fn the_golden_requests_and_responses() {
         Batches { batches: vec![enclosed()], points: vec![POINT] },
         State { transfer: ROOT, chunks: 300, first: vec![1, 2, 3], points: vec![POINT] },
         Gone,
+        Log(vec![enclosed()]),
     });
     let summary = Summary { incarnation: INCARNATION, version: version(), digest: ROOT };
     variants!(golden, Response {

@@ -42,6 +42,7 @@ mod outbox;
 mod policy_reach;
 mod readiness;
 mod recent_roots;
+mod renames;
 mod shared_membership;
 mod show;
 mod snapshot;

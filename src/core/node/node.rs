@@ -232,7 +232,7 @@ impl Node {
         match timer {
             Timer::AntiEntropy => {
                 self.sync.on_anti_entropy_timer(state);
-                for command in self.upkeep.due(state) {
+                for command in self.upkeep.due(state, &mut self.edits) {
                     self.edits.enqueue(state, None, command);
                 }
                 self.review_level();
@@ -382,7 +382,7 @@ impl Node {
             Ok(Request::Members(digest)) => Response::Members(state.swim.read(|membership| membership.export(&digest))),
             Ok(Request::Summaries { .. }) if state.bootstrap.is_returning() => Response::Gone,
             Ok(Request::Summaries { root }) => state.summaries(root),
-            Ok(Request::Pull(wants)) => self.sync.pulled(state, &wants),
+            Ok(Request::Pull(wants)) => self.sync.pulled(state, &wants, payload[0] == LEVEL),
             Ok(Request::State { incarnation }) => self.sync.whole_state(state, incarnation),
             Ok(Request::Chunk { transfer, index }) => self.sync.chunk(transfer, index),
             Ok(Request::Inquiry(inquiry)) => return state.out.push(Effect::Inquiry { inbound, inquiry }),

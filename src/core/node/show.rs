@@ -2,6 +2,7 @@
 
 use super::node::Node;
 use super::{MemberStatus, NodeStatus, ZoneStatus};
+use crate::blocking::imported_zone;
 use crate::clock::Now;
 use crate::membership::{Identity, Member, MemberState};
 use crate::readiness::ReadinessState;
@@ -97,7 +98,7 @@ impl Node {
         MemberStatus { in_sync, protocol: member.identity.level(), ..node_status.with_report(member.report().cloned()) }
     }
 
-    /// The cluster removes the members of its own catalog zones itself, which is no drift.
+    /// The cluster removes the members of its own catalog zones itself, which is no drift. Nor is an edit of imported rules, which have no file.
     fn drift(&self, origin: &Name, state: &ZoneState) -> usize {
         let replica = &self.state.replica;
         let drift = replica.drift(state);
@@ -106,7 +107,7 @@ impl Node {
             tables.advance(Some(replica.catalog_snapshot()));
             tables.get::<CatalogZone>(&origin.to_string()).is_some()
         };
-        if drift > 0 && !is_generated() { drift } else { 0 }
+        if drift > 0 && *origin != imported_zone() && !is_generated() { drift } else { 0 }
     }
 
     fn zones(&self, now: Now) -> Vec<ZoneStatus> {

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use super::edits::Edits;
+use super::renames::Renames;
 use super::state::NodeState;
 use super::{Command, Part, Transaction};
 use crate::blocking::{BlockingChange, policy_zone};
@@ -22,6 +24,7 @@ pub(super) struct TableUpkeep {
     next: Duration,
     /// The versions of the catalog and of the zone `rpz` at the last merge of late changes.
     merged: Option<([u8; 8], [u8; 8])>,
+    renames: Renames,
 }
 
 impl NodeState {
@@ -64,7 +67,7 @@ impl NodeState {
 
 impl TableUpkeep {
     /// The commands that are due, if this node is the one to make them.
-    pub(super) fn due(&mut self, state: &mut NodeState) -> Vec<Command> {
+    pub(super) fn due(&mut self, state: &mut NodeState, edits: &mut Edits) -> Vec<Command> {
         let now = state.out.now();
         if now.mono < self.next || !state.bootstrap.is_done() || state.durability.failure().is_some() {
             return Vec::new();
@@ -75,8 +78,9 @@ impl TableUpkeep {
         // The clock of a machine that has just started can be far off.
         let has_expired = now.mono.as_secs() > 3600 && tables.with_tombstones_before(expiry_ms).next().is_some();
         let has_late = tables.with_trouble(Trouble::Late).next().is_some();
-        if (has_expired || has_late || state.has_missed_edits()) && state.owns(&"tables") {
-            commands.extend(state.settle_missed_edits());
+        if state.owns(&"tables") {
+            commands.extend(state.next_missed().into_iter().flat_map(|deleted| state.apply_missed(deleted)));
+            commands.extend(self.renames.follow(state, edits));
             let expiry = EntryChange::ExpireTombstones(expiry_ms);
             commands.extend(has_expired.then(|| Command::system(expiry, "old tombstones deleted".to_owned())));
             commands.extend(has_late.then(|| self.merge_late_changes(state)).flatten());

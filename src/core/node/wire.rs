@@ -420,13 +420,16 @@ pub(super) enum Pulled {
     },
     /// Not held, or not any more.
     Gone,
+    /// The recent batches that the asker lacks, in causal order. It precedes a state that contains them, and is only sent to a node
+    /// that supports [`LEVEL`].
+    Log(Vec<Enclosed>),
 }
 
 impl Pulled {
     /// About how many bytes it takes.
     pub(super) fn size(&self) -> usize {
         match self {
-            Pulled::Batches { batches, .. } => batches.iter().map(Enclosed::size).sum(),
+            Pulled::Batches { batches, .. } | Pulled::Log(batches) => batches.iter().map(Enclosed::size).sum(),
             Pulled::State { first, .. } => first.len(),
             Pulled::Gone => 1,
         }

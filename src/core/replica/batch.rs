@@ -252,6 +252,11 @@ impl Batch {
         version
     }
 
+    /// Whether neither author had seen the other batch.
+    pub fn is_concurrent_with(&self, other: &Batch) -> bool {
+        !self.deps.contains(other.dot) && !other.deps.contains(self.dot)
+    }
+
     /// The approximate memory in bytes.
     pub fn weight(&self) -> usize {
         let of = |key: &RecordKey| KEY_OVERHEAD + key.owner.as_wire().len() + key.rdata.as_wire().len();

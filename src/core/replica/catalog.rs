@@ -63,6 +63,8 @@ pub enum NoteKind {
     Alias,
     /// The imports of zone files into a cluster that no user has edited yet. See `yielding`.
     Tentative,
+    /// The last download of each blocklist, and the last refresh request that was served.
+    Download,
 }
 
 impl NoteKind {
@@ -74,6 +76,7 @@ impl NoteKind {
             NoteKind::Parent => "parent",
             NoteKind::Alias => "alias",
             NoteKind::Tentative => "tentative",
+            NoteKind::Download => "download",
         };
         below("ext").child(label.as_bytes()).expect("constant names")
     }
@@ -120,10 +123,12 @@ pub struct Catalog {
     members: BTreeMap<IncarnationId, ListedZone>,
     /// The incarnations of each name, sorted.
     by_origin: BTreeMap<Name, SmallVec<[IncarnationId; 1]>>,
-    /// Zones created by a deployment.
-    deployed: BTreeSet<IncarnationId>,
-    /// Zones that follow a primary outside the cluster.
-    mirrored: BTreeSet<IncarnationId>,
+    /// The listings of incarnations that are also listed with a later generation, as after an adoption.
+    former: BTreeSet<ListedZone>,
+    /// The listings of zones created by a deployment, by generation and incarnation.
+    deployed: BTreeSet<(u64, IncarnationId)>,
+    /// The listings of zones that follow a primary outside the cluster.
+    mirrored: BTreeSet<(u64, IncarnationId)>,
     /// All stubs. If several nodes delete a zone or note its serial at the same time, each adds one.
     stubs: BTreeMap<Name, BTreeSet<Stub>>,
 }
@@ -197,6 +202,11 @@ impl Catalog {
         self.stubs.get(origin)?.iter().copied().reduce(Stub::and)
     }
 
+    /// The last serial of a deleted zone of this name, unless it had no version yet.
+    pub(super) fn deleted_serial(&self, origin: &Name) -> Option<u64> {
+        self.stub(origin).map(|stub| stub.serial).filter(|serial| *serial > 0)
+    }
+
     /// The changes that list a zone.
     pub fn list(member: &ListedZone) -> Vec<Change> {
         let rdata = Rdata::new(member.origin.as_wire());
@@ -215,27 +225,38 @@ impl Catalog {
         Change::Add(Record { owner, rtype, ttl: TTL, rdata })
     }
 
-    /// The changes after which a zone does not follow a primary any more.
-    pub(super) fn unmirror(&self, origin: &Name) -> Vec<Change> {
-        let mirrored = self.of(origin).filter(|member| self.is_mirrored(member.incarnation));
-        mirrored.map(|member| Change::Remove(member.property(MIRRORED))).collect()
-    }
-
     /// Whether this incarnation follows a primary outside the cluster.
     pub fn is_mirrored(&self, incarnation: IncarnationId) -> bool {
-        self.mirrored.contains(&incarnation)
+        self.get(incarnation).is_some_and(|member| self.mirrored.contains(&(member.generation, incarnation)))
     }
 
     /// Whether a deployment created this incarnation.
     pub(super) fn is_deployed(&self, incarnation: IncarnationId) -> bool {
-        self.deployed.contains(&incarnation)
+        self.get(incarnation).is_some_and(|member| self.deployed.contains(&(member.generation, incarnation)))
     }
 
     /// The changes that remove all records about an incarnation.
-    pub(super) fn remove(&self, member: &ListedZone) -> impl Iterator<Item = Change> {
-        let deployed = self.is_deployed(member.incarnation).then(|| member.property(DEPLOYED));
-        let mirrored = self.is_mirrored(member.incarnation).then(|| member.property(MIRRORED));
-        [member.listing()].into_iter().chain(deployed).chain(mirrored).map(Change::Remove)
+    pub(super) fn remove(&self, member: &ListedZone) -> Vec<Change> {
+        let former = self.former.iter().filter(|former| former.incarnation == member.incarnation);
+        former.chain([member]).flat_map(|listed| self.remove_listing(listed)).collect()
+    }
+
+    /// The changes that remove one listing with its properties.
+    pub(super) fn remove_listing(&self, listed: &ListedZone) -> Vec<Change> {
+        let properties = [(&self.deployed, DEPLOYED), (&self.mirrored, MIRRORED)].into_iter();
+        let properties = properties.filter(|(all, _)| all.contains(&(listed.generation, listed.incarnation)));
+        [listed.listing()]
+            .into_iter()
+            .chain(properties.map(|(_, label)| listed.property(label)))
+            .map(Change::Remove)
+            .collect()
+    }
+
+    /// The listings that lose to this one without a conflict: transfers of earlier generations, and former listings.
+    pub(super) fn superseded_by<'c>(&'c self, member: &'c ListedZone) -> impl Iterator<Item = &'c ListedZone> {
+        let transfers =
+            self.of(&member.origin).filter(|it| it.generation < member.generation && self.is_mirrored(it.incarnation));
+        transfers.chain(self.former.iter().filter(|former| former.origin == member.origin))
     }
 
     /// The changes that remove all incarnations of a zone and leave a stub.
@@ -267,7 +288,7 @@ impl Catalog {
     /// The changes that remove one incarnation. The stub keeps the name's numbers in case other nodes remove all others
     /// at the same time.
     pub(super) fn drop_listed(&self, member: &ListedZone, serial: u64) -> Vec<Change> {
-        let mut changes: Vec<Change> = self.remove(member).collect();
+        let mut changes = self.remove(member);
         changes.extend(self.remember(&member.origin, Stub { generation: member.generation, serial }));
         changes
     }
@@ -298,7 +319,10 @@ impl Catalog {
             if let Err(at) = listed.binary_search(&member.incarnation) {
                 listed.insert(at, member.incarnation);
             }
-            self.members.insert(member.incarnation, member);
+            let known = self.members.entry(member.incarnation).or_insert_with(|| member.clone());
+            if *known != member {
+                self.former.insert(if *known < member { std::mem::replace(known, member) } else { member });
+            }
         } else if rtype == RecordType::TXT
             && let Some((origin, stub)) = read_stub(owner, rdata)
         {
@@ -384,11 +408,11 @@ fn read_owner(owner: &Name) -> Option<(u64, IncarnationId)> {
     Some((number(generation)?, IncarnationId(bytes.try_into().ok()?)))
 }
 
-/// The incarnation in the owner name of a [`ListedZone::property`].
-fn read_property(owner: &Name, label: &[u8]) -> Option<IncarnationId> {
+/// The same for a [`ListedZone::property`].
+fn read_property(owner: &Name, label: &[u8]) -> Option<(u64, IncarnationId)> {
     let property = owner.labels().take(2).eq([label, b"ext"]);
     let member = owner.parent()?.parent()?;
-    read_owner(&member).filter(|_| property).map(|(_, incarnation)| incarnation)
+    read_owner(&member).filter(|_| property)
 }
 
 pub(super) fn below(label: &str) -> Name {

@@ -123,6 +123,11 @@ impl Replica {
         Ok(())
     }
 
+    /// Notes the deletion of a zone that is not listed, because another node may be creating it.
+    pub fn draft_early_deletion(&self, draft: &mut CatalogDraft, origin: &Name) {
+        draft.changes.extend(self.catalog().delist(origin, self.stub_at(origin, 0)));
+    }
+
     /// The edit that makes these changes of the catalog again. It keeps the zones that they list.
     pub(super) fn draft_repetition(&self, changes: Vec<Change>) -> CatalogDraft {
         let listed = changes.iter().filter_map(|change| match change {

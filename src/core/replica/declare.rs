@@ -52,7 +52,7 @@ impl Replica {
         if self.is_staged(origin) || dot.seq != zone.state().version().get(actor) + 1 {
             return Err(StageError::Busy);
         }
-        let expect = declaration.expect.map(|expect| zone.as_seen(expect));
+        let expect = declaration.expect.filter(|expect| !zone.is_unedited_since(*expect));
         let declaration = Declaration { expect, ..*declaration };
         Ok(zone.state().declare(&declaration, dot, self.hlc.next_declaring(wall_ms))?)
     }

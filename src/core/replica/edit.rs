@@ -87,6 +87,9 @@ impl ZoneState {
             match change {
                 Change::SignBy(plan) => self.sign_by(plan, &mut batch),
                 Change::Observe(change) => self.observe(change, &owners, &mut batch),
+                Change::Disinherit(key) if !batch.ttls.is_empty() || !batch.removes.is_empty() => {
+                    batch.removes.push((key.clone(), Vec::new()))
+                }
                 _ => {}
             }
         }

@@ -107,8 +107,7 @@ impl Replica {
     /// not, requests an edit that raises it, and returns the zone to serve meanwhile.
     fn hold_back(&mut self, origin: &Name, id: IncarnationId, now: u32) -> Option<Option<Arc<Zone>>> {
         let other = self.highest_other(origin, Some(id));
-        let deleted = self.catalog().stub(origin).map(|stub| stub.serial);
-        let last = other.map(|zone| zone.state().serial()).max(deleted)?;
+        let last = other.map(|zone| zone.state().serial()).max(self.catalog().deleted_serial(origin))?;
         // The primary of a mirrored zone may have begun anew, with a lower serial. That is the next round of serials.
         let is_newer = self.zones.get(&id).is_some_and(|zone| zone.state().serial() > last);
         if is_newer && self.catalog().is_mirrored(id) {
@@ -180,8 +179,11 @@ impl Replica {
         removed.map(|(incarnation, zone)| Write::Forget { zone: zone.state().zone().clone(), incarnation }).collect()
     }
 
-    /// The stub for a deleted zone that had this serial here.
+    /// The stub for a deleted zone that had this serial here. With serial 0, it is for a zone whose first version may be on its way.
     pub(super) fn stub_at(&self, origin: &Name, serial: u64) -> Stub {
+        if serial == 0 {
+            return Stub { generation: self.next_generation(origin), serial };
+        }
         let known = self.catalog().stub(origin).unwrap_or(Stub { generation: 1, serial });
         Stub { serial: serial.max(known.serial), ..known }
     }
@@ -249,7 +251,7 @@ mod tests {
         assert!(stub.serial >= served.serial(), "so another incarnation would have to rise above it first");
         let mut again = Replica::load(saved(&mut replica)).0;
         assert_eq!(again.served().get(&zone()), Some(&served));
-        assert_eq!(again.take_wanted(), BTreeSet::new());
+        assert_eq!(again.take_wanted(), [Wanted::DeleteIfUnused { zone: zone() }].into(), "no serial is raised");
     }
 
     #[test]

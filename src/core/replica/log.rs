@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::sync::Arc;
 
 use super::{Batch, Dot, VersionVector};
+use crate::zone::RecordKey;
 
 /// The number of batches kept: some minutes of fast editing. A peer that lacks more receives the whole state.
 const MAX_BATCHES: usize = 4096;
@@ -24,6 +25,10 @@ pub(super) struct Log {
     by_request: HashMap<String, Dot>,
     /// Pairs of batches that two nodes made for the same request while they were separated.
     repeated: Vec<[Dot; 2]>,
+    /// The dynamic updates that have deleted inherited records of a view.
+    disinheriting: Vec<Arc<Batch>>,
+    /// Their records, each with a concurrent update that has copied it from the base zone.
+    copied: Vec<(RecordKey, Dot)>,
 }
 
 impl Log {
@@ -34,9 +39,16 @@ impl Log {
         self.order.push_back(batch.dot);
         if let Some(request) = &batch.source.request {
             let earlier = self.by_request.insert(request.id.clone(), batch.dot);
-            let is_same =
-                |earlier: &Dot| self.get(*earlier).is_some_and(|one| one.source.request == batch.source.request);
+            let is_same = |earlier: &Dot| {
+                self.get(*earlier)
+                    .is_some_and(|one| one.source.request == batch.source.request && one.is_concurrent_with(&batch))
+            };
             self.repeated.extend(earlier.filter(is_same).map(|earlier| [earlier, batch.dot]));
+        }
+        self.copied.extend(self.disinheriting.iter().flat_map(|deletion| deletion.copied_by(&batch)));
+        if batch.disinherited().next().is_some() {
+            self.copied.extend(self.by_dot.values().flat_map(|(_, copy)| batch.copied_by(copy)));
+            self.disinheriting.push(batch.clone());
         }
         self.by_dot.insert(batch.dot, (position, batch));
         let is_too_large = |log: &Log| log.records > MAX_RECORDS || log.bytes > MAX_BYTES;
@@ -46,12 +58,26 @@ impl Log {
             self.records -= weight(&oldest);
             self.bytes -= oldest.weight();
             self.repeated.retain(|pair| !pair.contains(&oldest.dot));
+            self.disinheriting.retain(|batch| batch.dot != oldest.dot);
+            self.copied.retain(|(_, copy)| *copy != oldest.dot);
             if let Some(request) = &oldest.source.request
                 && self.by_request.get(&request.id) == Some(&oldest.dot)
             {
                 self.by_request.remove(&request.id);
             }
         }
+    }
+
+    /// How many of the last of these batches can be added without dropping one that a version lacks.
+    pub(super) fn room_for(&self, batches: &[Arc<Batch>], version: &VersionVector) -> usize {
+        let needed = self.order.iter().skip_while(|dot| version.contains(**dot)).count();
+        let (mut records, mut bytes) = (0, 0);
+        let fits = |batch: &&Arc<Batch>| {
+            (records, bytes) = (records + weight(batch), bytes + batch.weight());
+            records <= MAX_RECORDS && bytes <= MAX_BYTES
+        };
+        let all = self.newest().take(needed).chain(batches.iter().rev());
+        all.take(MAX_BATCHES).take_while(fits).count().saturating_sub(needed)
     }
 
     /// The batch of a client's request.
@@ -67,6 +93,11 @@ impl Log {
     /// Pairs of batches that two nodes made for the same request.
     pub(super) fn repeated(&self) -> impl Iterator<Item = [&Batch; 2]> {
         self.repeated.iter().filter_map(|[one, other]| Some([&**self.get(*one)?, &**self.get(*other)?]))
+    }
+
+    /// The inherited records that an update has deleted, each with a concurrent update that has copied it.
+    pub(super) fn copied(&self) -> &[(RecordKey, Dot)] {
+        &self.copied
     }
 
     /// The position of the oldest batch kept.

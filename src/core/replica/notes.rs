@@ -23,6 +23,11 @@ pub struct ZoneNote {
     pub text: String,
 }
 
+/// Whether any zone has notes.
+pub fn has_notes(zones: &ZoneSet) -> bool {
+    zones.get(&catalog_name()).is_some_and(|catalog| catalog.get(NOTES.as_wire()).is_some())
+}
+
 /// The note about a zone. If several nodes made one at the same time, there are several.
 pub fn zone_notes(zones: &ZoneSet, origin: &Name) -> Vec<ZoneNote> {
     texts_at(zones, &place(origin)).into_iter().map(|text| ZoneNote { rrset: None, text }).collect()

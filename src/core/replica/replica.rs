@@ -347,9 +347,9 @@ impl Replica {
     }
 
     /// Merges a whole state from a peer.
-    pub fn merge(&mut self, chunks: StateChunks) -> Changed {
+    pub fn merge(&mut self, mut chunks: StateChunks) -> Changed {
         let mut changed = Changed { publish: true, ..Changed::default() };
-        let state = chunks.state();
+        let (log, state) = (std::mem::take(&mut chunks.log), chunks.state());
         let incarnation = state.incarnation();
         if !self.wants(incarnation) {
             return Changed::default();
@@ -364,16 +364,20 @@ impl Replica {
         let in_flight = self.staged.get(&incarnation).copied();
         match self.get_mut(incarnation) {
             Some(zone) => {
+                let journal = zone.remember(log, state.version(), &zone.state().version().clone());
                 changed.absorb(state.zone(), zone.merge(state));
                 changed.writes.push(zone.checkpoint(in_flight));
+                changed.writes.extend(journal);
             }
             None => {
                 changed.revived =
                     self.was_deleted(incarnation) || self.was_replaced(state) || self.may_be_replaced_list(state);
                 let mut zone = ZoneReplica::new(state.clone(), false);
+                let journal = zone.remember(log, state.version(), &VersionVector::new());
                 // A failing disk may have stored an unacknowledged edit without the state that it is based on.
                 changed.writes.push(Write::Forget { zone: state.zone().clone(), incarnation });
                 changed.writes.push(zone.checkpoint_as(chunks, in_flight, false));
+                changed.writes.extend(journal);
                 self.zones.insert(incarnation, Box::new(zone));
             }
         }

@@ -202,7 +202,7 @@ impl<'s> EditDraft<'s> {
             }
             Change::Soa(_) => self.soa = Some(step.clone()),
             // The batch gets it from the edit.
-            Change::SignBy(_) | Change::Observe(_) | Change::Contest(_) => {}
+            Change::SignBy(_) | Change::Observe(_) | Change::Contest(_) | Change::Disinherit(_) => {}
         }
         Ok(())
     }

@@ -146,8 +146,8 @@ impl Replica {
         if content.is_signed() {
             return self.exact_serial(content);
         }
-        let stub = self.catalog().stub(content.origin());
-        Ok(stub.map_or(content.soa().serial.into(), |stub| above(stub.serial, content.soa().serial)))
+        let last = self.catalog().deleted_serial(content.origin());
+        Ok(last.map_or(content.soa().serial.into(), |last| above(last, content.soa().serial)))
     }
 
     /// Stages the deletion of an incarnation that is not served, on every node.
@@ -344,8 +344,8 @@ impl Replica {
 /// `None` if they are as it wrote them.
 fn terms_as_seen(zone: &ZoneReplica, mode: EditMode<'_>, staged: u32) -> Option<EditTerms> {
     let EditMode::OnTerms(terms) = mode else { return None };
-    let expected = terms.expect.filter(|expected| zone.snapshot().is_unedited_since(*expected))?;
-    let served = zone.as_seen(expected).wrapping_add(staged);
+    let expected = terms.expect.filter(|expected| zone.is_unedited_since(*expected))?;
+    let served = served_serial(zone.state().serial()).wrapping_add(staged);
     (served != expected).then(|| EditTerms { expect: Some(served), ..terms.clone() })
 }
 

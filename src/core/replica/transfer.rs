@@ -13,7 +13,7 @@ use super::digest::Accumulator;
 use super::owner_state::OwnerState;
 use super::soa::SoaRegisters;
 use super::state::{StateHead, ZoneState};
-use super::{Hlc, IncarnationId, Stamp, VersionVector, packed};
+use super::{Batch, Hlc, IncarnationId, Stamp, VersionVector, packed};
 use crate::codec;
 use crate::zone::{Block, MAX_NAME, Name, ZoneNodes, is_wire_at_or_below};
 
@@ -53,12 +53,14 @@ pub struct StateChunks {
     state: Box<ZoneState>,
     count: u32,
     received: Option<Arc<[Vec<u8>]>>,
+    /// The recent batches that the sender has sent with it, in causal order.
+    pub(super) log: Vec<Arc<Batch>>,
 }
 
 impl StateChunks {
     /// A received state with its chunks.
-    pub fn received(state: ZoneState, chunks: Vec<Vec<u8>>) -> StateChunks {
-        StateChunks { state: Box::new(state), count: chunks.len() as u32, received: Some(chunks.into()) }
+    pub fn received(state: ZoneState, chunks: Vec<Vec<u8>>, log: Vec<Arc<Batch>>) -> StateChunks {
+        StateChunks { state: Box::new(state), count: chunks.len() as u32, received: Some(chunks.into()), log }
     }
 
     /// The number of chunks.
@@ -106,7 +108,7 @@ impl ZoneState {
     /// The present state, to be encoded later.
     pub fn chunks(&self) -> StateChunks {
         let count = self.served().size().div_ceil(CHUNK_BYTES) as u32;
-        StateChunks { state: Box::new(self.clone()), count, received: None }
+        StateChunks { state: Box::new(self.clone()), count, received: None, log: Vec::new() }
     }
 
     /// Encodes the whole state.
@@ -306,7 +308,7 @@ mod tests {
         let header = header.map(|header| TransferHeader { chunks: 2, ..header });
         let came = vec![put(&Chunk { header, nodes: Vec::new() }), put(&Chunk { header: None, nodes })];
         let decoded = ZoneState::decode(came.iter().map(|chunk| &**chunk)).expect("a state");
-        let writes = taker.merge(StateChunks::received(decoded, came.clone())).writes;
+        let writes = taker.merge(StateChunks::received(decoded, came.clone(), Vec::new())).writes;
         let kept = writes.iter().find_map(|write| match write {
             Write::Checkpoint { incarnation, position, state, .. } => Some((*incarnation, *position, state)),
             _ => None,

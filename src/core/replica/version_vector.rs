@@ -90,6 +90,25 @@ impl VersionVector {
         self.0.iter().copied()
     }
 
+    /// The same as plain values, as tables store them.
+    pub fn to_pairs(&self) -> Vec<([u8; 16], u64)> {
+        self.iter().map(|(actor, seq)| (actor.0, seq)).collect()
+    }
+
+    /// The vector with all these batches.
+    pub fn of_pairs(pairs: &[([u8; 16], u64)]) -> VersionVector {
+        let mut version = VersionVector::new();
+        pairs.iter().for_each(|&(actor, seq)| version.advance(Dot { actor: ActorId(actor), seq }));
+        version
+    }
+
+    /// The batches that another vector has too.
+    pub fn shared_with(&self, other: &VersionVector) -> VersionVector {
+        VersionVector(
+            self.iter().map(|(actor, seq)| (actor, seq.min(other.get(actor)))).filter(|it| it.1 > 0).collect(),
+        )
+    }
+
     /// The number of batches in the state, which is a part of the serial.
     pub fn total(&self) -> u64 {
         self.iter().fold(0, |total: u64, (_, count)| total.saturating_add(count))

@@ -24,8 +24,13 @@ pub enum Wanted {
         /// The zone.
         zone: Name,
     },
-    /// Remove records that a repeated request has brought back.
+    /// Remove records that a merge has brought back.
     Withdraw {
+        /// The zone.
+        zone: Name,
+    },
+    /// Delete a zone that got a version concurrently with its deletion, if the nodes only make it for a configuration that is gone.
+    DeleteIfUnused {
         /// The zone.
         zone: Name,
     },

@@ -7,6 +7,7 @@
 //! serial wins everywhere, and the others are removed from the catalog.
 
 use std::cmp::Ordering;
+use std::collections::BTreeSet;
 
 use super::replica::check_content;
 use super::state::ZoneState;
@@ -14,7 +15,7 @@ use super::{
     ActorId, Catalog, Changed, EditError, EditMode, EditRequest, EditSource, IncarnationId, ListedZone, Replica,
     StageError, Staged, Wanted, Write, ZoneReplica,
 };
-use crate::zone::{Change, Name, Zone, serial_gt, served_serial};
+use crate::zone::{Name, Zone, serial_gt, served_serial};
 
 /// The number of serials (RFC 1982). That far above, the served serial is the same again.
 const SERIAL_ROUND: u64 = 1 << 32;
@@ -78,7 +79,9 @@ impl Replica {
         zone.snapshot().is_signed() || self.catalog().is_mirrored(zone.state().incarnation())
     }
 
-    /// Stages that a zone does not follow a primary any more. If it is not signed, it is edited by records from then on.
+    /// Stages that a whole zone gets no versions from elsewhere any more. If it is not signed, it is edited by records from then on.
+    ///
+    /// The incarnation is listed with the next generation, so a concurrent version neither removes nor outranks it.
     pub fn stage_unmirror(
         &mut self,
         origin: &Name,
@@ -86,7 +89,13 @@ impl Replica {
         actor: ActorId,
         wall_ms: u64,
     ) -> Result<Staged, StageError> {
-        let changes = self.catalog().unmirror(origin);
+        let (catalog, mut changes) = (self.catalog(), Vec::new());
+        let served = self.serving(origin).and_then(|zone| catalog.get(zone.state().incarnation()));
+        if let Some(member) = served.or(catalog.of(origin).next()).filter(|_| self.is_whole(origin)) {
+            let adopted = ListedZone { generation: self.next_generation(origin) + 1, ..member.clone() };
+            changes.extend(Catalog::list(&adopted).into_iter().chain(catalog.remove(member)));
+            changes.extend(catalog.is_deployed(member.incarnation).then(|| Catalog::list_as_deployed(&adopted)));
+        }
         let source = EditSource { note: format!("zone {origin} follows no primary any more"), ..source.clone() };
         let request = EditRequest { changes: &changes, mode: EditMode::Unordered, serial: None, source: &source };
         self.stage_catalog(&request, actor, wall_ms)
@@ -140,7 +149,9 @@ impl Replica {
             return Err(if self.is_whole(origin) { StageError::Whole } else { EditError::Invalid(reason).into() });
         }
         // A zone that is edited here does not become a mirror by itself.
-        if from.is_primary() && self.current(origin).is_some_and(|zone| !self.is_whole_version(zone)) {
+        let rank = |it: &&ListedZone| (it.generation, self.catalog().is_mirrored(it.incarnation));
+        let is_adopted = self.catalog().of(origin).max_by_key(rank).is_some_and(|it| !rank(&it).1);
+        if from.is_primary() && (is_adopted || self.current(origin).is_some_and(|zone| !self.is_whole_version(zone))) {
             return Err(StageError::ZoneExists);
         }
         check_content(content)?;
@@ -174,8 +185,8 @@ impl Replica {
         wall_ms: u64,
     ) -> Result<Option<Staged>, StageError> {
         let outdated = self.outdated(origin);
-        let dropped = outdated.iter().chain(self.yielding(origin).filter(|member| !outdated.contains(member)));
-        let changes: Vec<Change> = dropped.map(|member| Change::Remove(member.listing())).collect();
+        let dropped = BTreeSet::from_iter(outdated.iter().chain(self.yielding(origin)).chain(self.superseded(origin)));
+        let changes = Vec::from_iter(dropped.into_iter().flat_map(|listed| self.catalog().remove_listing(listed)));
         if changes.is_empty() {
             return Ok(None);
         }
@@ -213,8 +224,7 @@ impl Replica {
     pub(super) fn last_serial(&self, origin: &Name) -> Option<u64> {
         let current = self.current(origin).map(|zone| zone.state().serial());
         let served = self.served.get(origin).map(|zone| zone.serial());
-        let deleted = self.catalog().stub(origin).map(|stub| stub.serial);
-        current.max(served).max(deleted)
+        current.max(served).max(self.catalog().deleted_serial(origin))
     }
 
     pub(super) fn next_generation(&self, origin: &Name) -> u64 {
@@ -240,15 +250,24 @@ impl Replica {
         self.listed_where(origin, |zone| self.is_whole_version(zone) && zone.state().incarnation() != best)
     }
 
+    fn superseded(&self, origin: &Name) -> impl Iterator<Item = &ListedZone> {
+        let served = self.serving(origin).and_then(|zone| self.catalog().get(zone.state().incarnation()));
+        served.into_iter().flat_map(|member| self.catalog().superseded_by(member))
+    }
+
     pub(super) fn listed_where(&self, origin: &Name, so: impl Fn(&ZoneReplica) -> bool) -> Vec<ListedZone> {
         let is_meant = |member: &&ListedZone| self.listed_zone(member.incarnation).is_some_and(&so);
         self.catalog().of(origin).filter(is_meant).cloned().collect()
     }
 
-    /// Requests an edit if the catalog lists versions that lost, or if a repeated request has brought records back.
+    /// Requests an edit if the catalog lists versions that lost, or if a merge has brought records or the zone back.
     pub(super) fn note_contested(&mut self, origin: &Name) {
         let zone = || origin.clone();
+        if self.serving(origin).is_some_and(|served| self.was_deleted(served.state().incarnation())) {
+            self.wanted.insert(Wanted::DeleteIfUnused { zone: zone() });
+        }
         let is_outdated = !self.outdated(origin).is_empty()
+            || self.superseded(origin).next().is_some()
             || self.is_contested_list(origin)
             || self.yielding(origin).next().is_some();
         let outdated = is_outdated.then(|| Wanted::DropOutdated { zone: zone() });

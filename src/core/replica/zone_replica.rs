@@ -1,6 +1,6 @@
 //! One incarnation on a node: its state, the served snapshot, recent batches, and batches that wait for others.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::history::{DEFAULT_ENTRY_BYTES, SnapshotChange};
@@ -10,7 +10,7 @@ use super::quarantine::Quarantine;
 use super::scratch::try_batch;
 use super::state::{ApplyError, ZoneState};
 use super::{Authorship, Batch, Cause, ClientRequest, Digest, Dot, SavedZone, StateChunks, VersionVector, Write};
-use crate::zone::{DeltaRecorder, Name, Zone, served_serial};
+use crate::zone::{DeltaRecorder, Name, RecordKey, Zone, served_serial};
 
 /// The most batches that wait for others. Further ones are dropped, and fetched again later.
 const MAX_PENDING: usize = 1024;
@@ -65,6 +65,7 @@ pub struct ZoneReplica {
     step_bytes: usize,
     /// The serial and the version after the last edit of written records, if observations have followed it.
     last_edit: Option<(u64, VersionHash)>,
+    merges: u64,
 }
 
 impl ZoneReplica {
@@ -85,6 +86,7 @@ impl ZoneReplica {
             steps: Vec::new(),
             step_bytes: DEFAULT_ENTRY_BYTES,
             last_edit: None,
+            merges: 0,
         }
     }
 
@@ -328,11 +330,34 @@ impl ZoneReplica {
     /// Merges a whole state, and then applies batches that waited for it.
     pub fn merge(&mut self, other: &ZoneState) -> Ingested {
         self.state.merge(other);
+        self.merges += 1;
         self.publish_and_record();
         match self.take_ready() {
             Some(batch) => self.ingest(batch),
             None => Ingested::default(),
         }
+    }
+
+    /// Adds batches to the log without applying them: those that the state `theirs` brings to the version `mine`. They displace none
+    /// that this state lacks. Returns the writes for the journal.
+    pub(super) fn remember(
+        &mut self,
+        mut batches: Vec<Arc<Batch>>,
+        theirs: &VersionVector,
+        mine: &VersionVector,
+    ) -> Vec<Write> {
+        let (zone, mut dots) = ((self.state.zone(), self.state.incarnation()), BTreeSet::new());
+        batches.retain(|batch| {
+            let is_new = theirs.contains(batch.dot) && !mine.contains(batch.dot) && dots.insert(batch.dot);
+            is_new && (&batch.zone, batch.incarnation) == zone && batch.check().is_ok()
+        });
+        let surplus = batches.len() - self.log.room_for(&batches, theirs);
+        let remember = |batch: Arc<Batch>| {
+            let position = self.take_position();
+            self.log.push(position, batch.clone());
+            Write::Journal { position, batch }
+        };
+        batches.into_iter().skip(surplus).map(remember).collect()
     }
 
     /// The batches that a peer with version `have` lacks, if they are recent enough.
@@ -354,14 +379,29 @@ impl ZoneReplica {
         Some((batch, batch.serial))
     }
 
-    /// The serial that a client expects, or the one served if only observations have followed it.
-    pub(super) fn as_seen(&self, expected: u32) -> u32 {
-        if self.snapshot.is_unedited_since(expected) { served_serial(self.state.serial()) } else { expected }
+    /// Whether only observations have followed a serial. The log knows that also for a state that has just arrived.
+    pub(super) fn is_unedited_since(&self, serial: u32) -> bool {
+        let count = served_serial(self.state.serial()).wrapping_sub(serial);
+        let since = self.state.serial().saturating_sub(count.into());
+        let is_observation = |batch: &&Arc<Batch>| batch.source.kind().is_derived() && batch.serial > since;
+        let first = || self.log.newest().take_while(is_observation).nth(count as usize - 1);
+        self.snapshot.is_unedited_since(serial)
+            || first().is_some_and(|first| first.deps.total() + u64::from(count) == self.state.version().total())
     }
 
-    /// Pairs of recent batches that two nodes made for the same request.
-    pub(super) fn repeated(&self) -> impl Iterator<Item = [&Batch; 2]> {
-        self.log.repeated()
+    /// The recent batches.
+    pub(super) fn log(&self) -> &Log {
+        &self.log
+    }
+
+    /// The number of states and concurrent batches that were merged since the start.
+    pub fn merges(&self) -> u64 {
+        self.merges
+    }
+
+    /// Whether a record is live, and only this batch has added it.
+    pub fn is_only_from(&self, key: &RecordKey, dot: Dot) -> bool {
+        matches!(self.state.stamps(key)[..], [only] if only.dot == dot)
     }
 
     /// The checkpoint that shortens the journal, if one is worthwhile. It is rarer for larger zones, so that checkpoints cost no
@@ -418,6 +458,7 @@ impl ZoneReplica {
     /// Records the effect of a batch on the served zone: at the owners that it changed, and at the apex, where a
     /// missing NS is made from the SOA.
     fn note(&mut self, before: &Zone, touched: &[&Name], batch: &Batch) {
+        self.merges += u64::from(batch.deps.total() + 1 != self.state.version().total());
         if self.hidden {
             return;
         }

@@ -27,6 +27,8 @@ pub trait Kind: Serialize + DeserializeOwned + Clone + Send + Sync + 'static {
     const READ_BY: Permission = Permission::Admin;
     /// The permission to change a row, and to undo that.
     const CHANGED_BY: Permission = Permission::Admin;
+    /// Whether concurrent values of a field are a conflict.
+    const HAS_CONFLICTS: bool = Self::ROLE.is_configuration();
     /// All fields.
     const FIELDS: &'static [Field];
 
@@ -99,7 +101,7 @@ pub enum InvalidRow {
 
 impl Role {
     /// Whether the rules of [`Role::Configuration`] apply.
-    pub(super) fn is_configuration(self) -> bool {
+    pub(super) const fn is_configuration(self) -> bool {
         matches!(self, Role::Credential | Role::Configuration)
     }
 }
@@ -231,6 +233,7 @@ pub struct Schema {
     pub read_by: Permission,
     /// See [`Kind::CHANGED_BY`].
     pub changed_by: Permission,
+    pub(super) has_conflicts: bool,
     pub(super) fields: &'static [Field],
     pub(super) read: fn(&Fields) -> Option<Arc<dyn AnyRow>>,
     pub(super) describe: fn(Option<&Fields>, Option<&Fields>) -> String,
@@ -244,6 +247,7 @@ impl Schema {
             role: K::ROLE,
             read_by: K::READ_BY,
             changed_by: K::CHANGED_BY,
+            has_conflicts: K::HAS_CONFLICTS,
             fields: K::FIELDS,
             read: |fields| Some(Arc::new(from_fields::<K>(fields)?)),
             describe: |before, after| {

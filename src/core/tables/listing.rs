@@ -2,13 +2,17 @@
 
 use std::collections::BTreeMap;
 
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::cell::{Author, Cell, PRESENCE, places};
-use super::kind::{Field, Fields, Schema, Secrecy};
+use super::cell::{Author, Cell, PRESENCE, places, table_at};
+use super::kind::{Field, Fields, Kind, Schema, Secrecy};
 use super::migration::policy::PolicyRows;
 use super::store::Tables;
+use super::undo::rows_in;
+use crate::blocking::GroupMember;
+use crate::devices::Device;
 use crate::encryption::shown_url;
 use crate::local::LocalRecord;
 use crate::zone::RecordKey;
@@ -52,6 +56,20 @@ impl Tables {
             .into_iter()
             .map(|(key, fields)| listed(key, fields, authors.get(key).copied().unwrap_or(&unknown)))
             .collect()
+    }
+
+    /// The key of a row and the element of its list, if a record of the catalog adds one.
+    pub fn element_in<K: Kind, E: DeserializeOwned>(&self, record: &RecordKey) -> Option<(String, E)> {
+        let (_, key) = places(record, &self.sealer).pop().filter(|(schema, _)| schema.is::<K>())?;
+        let cell = Cell::decode(record, &self.sealer).ok().filter(|cell| cell.value.is_some())?;
+        Some((key, serde_json::from_str(&cell.register.element?).ok()?))
+    }
+
+    /// The names and addresses of the devices whose whole rows are among these records of the catalog.
+    pub fn devices_in<'r>(&self, records: impl Iterator<Item = &'r RecordKey>) -> Vec<(String, Vec<GroupMember>)> {
+        let cells = records.filter(|record| table_at(record.owner.as_wire()) == Some(Device::TABLE));
+        let rows = rows_in(&cells.cloned().collect(), self);
+        rows.all::<Device>().map(|device| (device.name.clone(), device.addresses.clone())).collect()
     }
 
     /// Describes a cell of the blocking configuration or of a local name, such as `group kids: clients 192.0.2.1/32`. `None` if it

@@ -6,7 +6,7 @@ use crate::access::{Rule, TsigKey};
 use crate::blocking::{Group, ListFile, ListRefresh, Pause, Subscription};
 use crate::devices::Device;
 use crate::dnssec::SigningKeys;
-use crate::local::{Lease, LocalDomain, LocalRecord};
+use crate::local::{Lease, LocalDomain, LocalRecord, LocalStatement};
 use crate::secondary::{CatalogZone, MirroredZone};
 use crate::service_address::AddressKind;
 use crate::settings::{Setting, SettingChange};
@@ -27,6 +27,7 @@ pub(super) static SCHEMAS: &[Schema] = &[
     Schema::of::<ListRefresh>(),
     Schema::of::<LocalDomain>(),
     Schema::of::<LocalRecord>(),
+    Schema::of::<LocalStatement>(),
     Schema::of::<Logout>(),
     Schema::of::<Pause>(),
     Schema::of::<Rule>(),

@@ -146,7 +146,7 @@ impl Slot {
                 }
             }
         }
-        if schema.role.is_configuration() && (rows.len() > 1 || rows.iter().any(|row| !row.overruled.is_empty())) {
+        if schema.has_conflicts && (rows.len() > 1 || rows.iter().any(|row| !row.overruled.is_empty())) {
             troubles.insert(Trouble::Conflict);
         }
         let oldest_tombstone_ms = decoded.tombstones().map(|(at_ms, _)| at_ms).min();

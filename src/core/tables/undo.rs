@@ -140,9 +140,14 @@ impl RowDelta {
     }
 
     /// The same for each row on its own. Of a row that was changed since, it reverts the list elements that are as the change left them.
-    pub fn remaining_inverse(&self, tables: &Tables) -> RowReversals {
+    /// Later changes have reverted the rows in `reverted`, so their equal values do not count.
+    pub fn remaining_inverse(&self, tables: &Tables, reverted: &BTreeSet<RowId>) -> RowReversals {
         let inverse = |id: RowId, sides: [Vec<&RecordKey>; 2]| {
-            reversal(tables, id.clone(), &sides).or_else(|error| {
+            let whole = match reversal(tables, id.clone(), &sides) {
+                Ok(Some(_)) if reverted.contains(&id) => Err(TableError::ChangedSince(id.clone())),
+                whole => whole,
+            };
+            whole.or_else(|error| {
                 // Each element has its own owner.
                 let present = BTreeSet::from_iter(tables.records(&id));
                 let is_element =
@@ -209,7 +214,7 @@ fn rollback(
     Ok(differs.then(|| Reversal { change: RowChange::revert(id, before), present, is_new: false }))
 }
 
-fn rows_in(records: &BTreeSet<RecordKey>, tables: &Tables) -> Tables {
+pub(super) fn rows_in(records: &BTreeSet<RecordKey>, tables: &Tables) -> Tables {
     let mut rows = Tables::new(Arc::clone(&tables.sealer));
     rows.apply(&[], &Vec::from_iter(records.iter().cloned()));
     rows

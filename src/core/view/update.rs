@@ -150,7 +150,15 @@ impl<'z> NameUpdate<'z> {
             if is_copy && !self.has_hide {
                 let copies = in_base.into_iter().flat_map(|it| records(&self.owner, it));
                 self.changes.extend(copies.map(|record| Change::Remove(record.key())));
-            } else if deletes_base && !self.own.contains_key(&rtype) {
+                continue;
+            }
+            let is_deleted = |it: &Record| {
+                self.own.get(&rtype).is_none_or(|own| !own.1.contains(&canonical(rtype, it.rdata.as_wire())))
+            };
+            let deleted =
+                self.base.get(rtype).filter(|_| deletes_base).into_iter().flat_map(|it| records(&self.owner, it));
+            self.changes.extend(deleted.filter(is_deleted).map(|record| Change::Disinherit(record.key())));
+            if deletes_base && !self.own.contains_key(&rtype) {
                 let (ttl, rdata) = (Soa::inherited().ttl, Rdata::new(type_bitmap(vec![rtype])));
                 self.changes.push(Change::Add(Record {
                     owner: self.owner.clone(),

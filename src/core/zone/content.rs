@@ -119,6 +119,8 @@ pub enum Change {
     Observe(Box<ObservationChange>),
     /// Names a record that another edit has put in the place of one that this save replaces too. It stays, and is contested.
     Contest(RecordKey),
+    /// Names a record of the base zone that a dynamic update deletes from a view, so that no concurrent copy brings it back.
+    Disinherit(RecordKey),
 }
 
 /// Replaces observation marks at one name.
@@ -137,7 +139,9 @@ impl Change {
     pub fn owner(&self) -> Option<&Name> {
         match self {
             Change::Add(record) => Some(&record.owner),
-            Change::Remove(key) | Change::AddDefault(key) | Change::Contest(key) => Some(&key.owner),
+            Change::Remove(key) | Change::AddDefault(key) | Change::Contest(key) | Change::Disinherit(key) => {
+                Some(&key.owner)
+            }
             Change::Ttl { owner, .. } | Change::RemoveRrset { owner, .. } | Change::RemoveOwner { owner } => {
                 Some(owner)
             }
@@ -155,7 +159,9 @@ impl Change {
     pub fn rtype(&self) -> Option<RecordType> {
         match self {
             Change::Add(record) => Some(record.rtype),
-            Change::Remove(key) | Change::AddDefault(key) | Change::Contest(key) => Some(key.rtype),
+            Change::Remove(key) | Change::AddDefault(key) | Change::Contest(key) | Change::Disinherit(key) => {
+                Some(key.rtype)
+            }
             Change::Ttl { rtype, .. } | Change::RemoveRrset { rtype, .. } => Some(*rtype),
             Change::RemoveOwner { .. } | Change::SignBy(_) | Change::Observe(_) => None,
             Change::Soa(_) => Some(RecordType::SOA),

@@ -49,6 +49,7 @@ fn the_golden_records() {
         SignBy(b"a plan".to_vec()),
         Observe(Box::new(observation.clone())),
         Contest(record.key()),
+        Disinherit(record.key()),
     });
     golden.value("ObservationChange", &observation);
     golden.check();

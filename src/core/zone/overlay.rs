@@ -112,7 +112,9 @@ impl Change {
     pub fn move_to_view(&mut self, view: &ViewName) -> Result<(), NameError> {
         let owner = match self {
             Change::Add(record) => &mut record.owner,
-            Change::Remove(key) | Change::AddDefault(key) | Change::Contest(key) => &mut key.owner,
+            Change::Remove(key) | Change::AddDefault(key) | Change::Contest(key) | Change::Disinherit(key) => {
+                &mut key.owner
+            }
             Change::Ttl { owner, .. } | Change::RemoveRrset { owner, .. } | Change::RemoveOwner { owner } => owner,
             Change::Observe(change) => &mut change.owner,
             Change::Soa(_) | Change::SignBy(_) => return Ok(()),

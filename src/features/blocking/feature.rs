@@ -11,7 +11,7 @@ use crate::admin::Needs::{Admin, Editor, PolicyEditor, PolicyReader, Reader};
 use crate::admin::routes::{ApiRoute, on};
 use crate::admin::{ConsoleFile, console_file};
 use crate::cli::{CommandSpec, HelpGroup};
-use crate::cluster::{ClusterFacts, Notice, Parts, Reports, Responders, Status, Tasks};
+use crate::cluster::{ClusterFacts, Notice, Parts, Problem, Reports, Responders, Status, Tasks};
 use crate::config::Config;
 use crate::features::Feature;
 use crate::inquiry::ListStates;
@@ -97,7 +97,7 @@ impl Feature for BlockingFeature {
     }
 
     fn warnings(&self, effect: &Effect<'_>) -> Vec<Diagnostic> {
-        [self.overridden(effect), warnings::ignored(effect)].concat()
+        [self.overridden(effect), warnings::ignored(effect), warnings::left_rules(effect)].concat()
     }
 
     fn report(&self, _: &mut NodeReport, details: &mut NodeDetails) {
@@ -105,6 +105,7 @@ impl Feature for BlockingFeature {
     }
 
     fn notices(&self, _: &Status, facts: &ClusterFacts, notices: &mut Vec<Notice>) {
-        notices.extend(self.failing_lists(facts).into_iter().map(Notice::restricted));
+        let unused = Problem::Zones.says_all(warnings::without_group(&self.cluster.zones.load()));
+        notices.extend(self.failing_lists(facts).into_iter().chain(unused).map(Notice::restricted));
     }
 }

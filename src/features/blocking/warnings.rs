@@ -2,12 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::iter::successors;
+use std::sync::Arc;
 
 use super::messages::broken_warning;
 use super::state::BlockingFeature;
 use crate::answer::PolicyEffect;
 use crate::blocking::{
-    BlockingChange, DeviceRule, ForWhom, ListPurpose, PolicyZone, Subject, device_rules, group_of, policy_zone, row_of,
+    BlockingChange, DeviceRule, ForWhom, ListPurpose, PolicyZone, Subject, device_rules, group_of, is_generated,
+    policy_zone, row_of, rule_count,
 };
 use crate::cluster_state::ClusterSnapshot;
 use crate::host::unix_time;
@@ -15,7 +17,7 @@ use crate::local::LocalRecord;
 use crate::node::Part;
 use crate::text::shell_word;
 use crate::transaction::{Diagnostic, Effect, WarningCode, ZoneEffect, pauses_message};
-use crate::zone::Name;
+use crate::zone::{Name, Zone};
 
 /// The most overriding rules that an outcome names.
 const MAX_WARNINGS: usize = 10;
@@ -137,6 +139,29 @@ pub(super) fn ignored(Effect { parts, zones, edits, .. }: &Effect<'_>) -> Vec<Di
     let after = edits.iter().find(has_rows).and_then(|edit| zones.state().blocking_after(&[], edit.changes).ok());
     let ignored = after.iter().flat_map(|after| &after.ignored).take(MAX_WARNINGS).map(broken_warning);
     WarningCode::NoEffect.about(&policy_zone(), ignored).into_iter().map(Diagnostic::restricted).collect()
+}
+
+/// The zones whose rules have no effect, because their group does not exist.
+pub(super) fn without_group(zones: &ClusterSnapshot) -> Vec<String> {
+    let orphan = |zone: &Arc<Zone>| {
+        let group = group_of(zone.origin()).filter(|it| zones.state().blocking().group(it).is_none())?;
+        (is_generated(zone) && rule_count(zone) > 0).then(|| {
+            format!(
+                "the rules of the group {group} have no effect, because it does not exist; `grapevine group add {group}` uses \
+                 them again, and `grapevine zone remove {}` removes them",
+                zone.origin()
+            )
+        })
+    };
+    zones.iter().filter_map(orphan).take(MAX_WARNINGS).collect()
+}
+
+/// The warning that the deletion of the zone `rpz` leaves the rules of its groups.
+pub(super) fn left_rules(Effect { parts, zones, .. }: &Effect<'_>) -> Vec<Diagnostic> {
+    let is_deleted = parts.iter().any(|part| matches!(part, Part::Delete(zone) if *zone == policy_zone()));
+    let has_rules = || zones.iter().any(|it| group_of(it.origin()).is_some() && is_generated(it) && rule_count(it) > 0);
+    let text = "the rules of its groups stay in their zones, without effect; `grapevine status` lists them".to_owned();
+    WarningCode::NoEffect.about(&policy_zone(), (is_deleted && has_rules()).then_some(text))
 }
 
 /// The pauses that still apply to these groups. `None` stands for all clients.

@@ -88,7 +88,8 @@ impl LastChange {
     fn of(entry: &HistoryEntry) -> LastChange {
         let source = entry.cause.made().map(|made| made.source.clone());
         let (who, note) = source.map_or_else(Default::default, |source| (source.who, source.note));
-        LastChange { at_ms: entry.at_ms, who, what: entry.cause.to_string(), note }
+        let at_ms = entry.cause.made().map_or(entry.at_ms, |made| made.hlc.wall_ms().min(entry.at_ms));
+        LastChange { at_ms, who, what: entry.cause.to_string(), note }
     }
 }
 

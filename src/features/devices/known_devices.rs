@@ -13,7 +13,7 @@ use tokio::time::timeout;
 
 use super::neighbour_lookup::NeighbourLookup;
 use crate::answer::{FindsDevices, NotYetKnown};
-use crate::devices::{AddressEnd, ClientDevice, DeviceIndex, DeviceTable, Sighting};
+use crate::devices::{AddressEnd, ClientDevice, DeviceIndex, DeviceTable, Sighting, ValidLease};
 use crate::host::unix_time;
 use crate::net::HardwareAddress;
 use crate::netlink::ask_for;
@@ -46,7 +46,7 @@ pub struct KnownDevices {
     /// The problems that limit device discovery, each with its remedy.
     problems: Mutex<HashMap<String, String>>,
     /// The valid leases in this node's lease files. `None` until they are read.
-    pub(crate) leases: watch::Sender<Option<Arc<[Sighting]>>>,
+    pub(crate) leases: watch::Sender<Option<Arc<[ValidLease]>>>,
 }
 
 /// An address, ready for queries.
@@ -246,12 +246,12 @@ impl KnownDevices {
     }
 
     /// Publishes the valid leases, sorted by address, and releases the addresses of the others.
-    pub(super) fn replace_leases(&self, leases: Arc<[Sighting]>) {
+    pub(super) fn replace_leases(&self, leases: Arc<[ValidLease]>) {
         let before = self.leases.send_replace(Some(Arc::clone(&leases))).unwrap_or_default();
-        for lease in before.iter().filter(|lease| !has_address(&leases, lease.address)) {
+        for lease in before.iter().map(|it| &it.seen).filter(|lease| !has_address(&leases, lease.address)) {
             self.end(lease.address, lease.hardware, AddressEnd::Released);
         }
-        for lease in leases.iter() {
+        for lease in leases.iter().map(|it| &it.seen) {
             if self.table().get(lease.address).is_some_and(|it| it.is_released() && it.hardware == lease.hardware) {
                 let renewed = Sighting { seen_s: now_s(), ..lease.clone() };
                 self.learn(std::slice::from_ref(&renewed));
@@ -268,7 +268,7 @@ impl KnownDevices {
     }
 
     /// Records that devices no longer use these addresses.
-    pub(super) fn learn_ends(&self, ends: &[(Sighting, AddressEnd)]) {
+    pub(crate) fn learn_ends(&self, ends: &[(Sighting, AddressEnd)]) {
         for (seen, end) in ends {
             let changed = self.table().end(seen, *end, now_s());
             self.refresh(&changed);
@@ -332,8 +332,8 @@ impl KnownDevices {
     }
 }
 
-fn has_address(sorted: &[Sighting], address: IpAddr) -> bool {
-    sorted.binary_search_by_key(&address, |lease| lease.address).is_ok()
+fn has_address(sorted: &[ValidLease], address: IpAddr) -> bool {
+    sorted.binary_search_by_key(&address, |lease| lease.seen.address).is_ok()
 }
 
 /// The time in seconds since 1970.

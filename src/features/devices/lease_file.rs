@@ -4,7 +4,7 @@
 use std::collections::HashMap;
 use std::net::IpAddr;
 
-use crate::devices::Sighting;
+use crate::devices::{Sighting, ValidLease};
 use crate::net::HardwareAddress;
 
 /// The first column in Kea's files.
@@ -13,12 +13,12 @@ pub(super) const KEA: &str = "address,";
 const NO_NAME: &str = "*";
 
 /// The leases in a file that are valid at this time. `written_s` is when the file was written.
-pub(super) fn leases(text: &str, written_s: u64, now_s: u64) -> Vec<Sighting> {
+pub(super) fn leases(text: &str, written_s: u64, now_s: u64) -> Vec<ValidLease> {
     if text.starts_with(KEA) { leases_of_kea(text, now_s) } else { leases_of_dnsmasq(text, written_s, now_s) }
 }
 
 /// `EXPIRES HARDWARE ADDRESS NAME CLIENT`. For IPv6, an id comes instead of the MAC address.
-fn leases_of_dnsmasq(text: &str, written_s: u64, now_s: u64) -> Vec<Sighting> {
+fn leases_of_dnsmasq(text: &str, written_s: u64, now_s: u64) -> Vec<ValidLease> {
     let lease = |line: &str| {
         let [expires, id, address, host, client] = line.split_whitespace().collect::<Vec<_>>()[..] else { return None };
         // 0 stands for a lease without an end.
@@ -28,21 +28,22 @@ fn leases_of_dnsmasq(text: &str, written_s: u64, now_s: u64) -> Vec<Sighting> {
         let hardware = hardware.parse().ok().or_else(|| hardware_of_duid(client));
         let host = (host != NO_NAME).then(|| host.to_owned());
         // The file does not say when the device was there. Later leases expire later.
-        Some((expires, Sighting { address: address.parse().ok()?, hardware, host, seen_s: written_s }))
+        let seen = Sighting { address: address.parse().ok()?, hardware, host, seen_s: written_s };
+        Some(ValidLease { seen, expires_s: expires })
     };
-    let mut leases: Vec<(u64, Sighting)> = text.lines().filter_map(lease).collect();
-    leases.sort_by_key(|(expires, _)| *expires);
-    leases.into_iter().map(|(_, lease)| lease).collect()
+    let mut leases = Vec::from_iter(text.lines().filter_map(lease));
+    leases.sort_by_key(|lease| lease.expires_s);
+    leases
 }
 
-fn leases_of_kea(text: &str, now_s: u64) -> Vec<Sighting> {
+fn leases_of_kea(text: &str, now_s: u64) -> Vec<ValidLease> {
     let mut lines = text.lines();
     let head: Vec<&str> = lines.next().unwrap_or_default().split(',').collect();
     let column = |name: &str| head.iter().position(|column| *column == name);
     let (address, hardware, duid, host) = (column("address"), column("hwaddr"), column("duid"), column("hostname"));
     let (lifetime, expire, state) = (column("valid_lifetime"), column("expire"), column("state"));
     let kind = column("lease_type");
-    let mut last: HashMap<IpAddr, (u64, Option<Sighting>)> = HashMap::new();
+    let mut last: HashMap<IpAddr, Option<ValidLease>> = HashMap::new();
     for line in lines {
         let fields: Vec<&str> = line.split(',').collect();
         let field = |column: Option<usize>| column.and_then(|column| fields.get(column).copied()).unwrap_or_default();
@@ -58,14 +59,12 @@ fn leases_of_kea(text: &str, now_s: u64) -> Vec<Sighting> {
         // Commas in names are escaped.
         let host = field(host).replace("&#x2c", ",");
         let host = (!host.is_empty()).then_some(host);
-        let seen_s = expire.saturating_sub(lifetime);
-        let lease = is_valid.then_some(Sighting { address, hardware, host, seen_s });
-        last.insert(address, (seen_s, lease));
+        let seen = Sighting { address, hardware, host, seen_s: expire.saturating_sub(lifetime) };
+        last.insert(address, is_valid.then_some(ValidLease { seen, expires_s: expire }));
     }
-    let mut leases: Vec<(u64, Sighting)> =
-        last.into_values().filter_map(|(seen_s, lease)| Some((seen_s, lease?))).collect();
-    leases.sort_by_key(|(seen_s, lease)| (*seen_s, lease.address));
-    leases.into_iter().map(|(_, lease)| lease).collect()
+    let mut leases = Vec::from_iter(last.into_values().flatten());
+    leases.sort_by_key(|lease| (lease.seen.seen_s, lease.seen.address));
+    leases
 }
 
 /// The MAC address in a DHCPv6 client's DUID, if it was derived from an Ethernet address (RFC 8415 §11.2, §11.4).
@@ -83,7 +82,7 @@ mod tests {
 
     fn shown(text: &str) -> Vec<String> {
         let leases = leases(text, 1_700_000_000, 1_700_000_000);
-        let text = |lease: &Sighting| {
+        let text = |ValidLease { seen: lease, .. }: &ValidLease| {
             let hardware = lease.hardware.map(|hardware| hardware.to_string()).unwrap_or_default();
             format!("{} {hardware} {}", lease.address, lease.host.as_deref().unwrap_or("-"))
         };

@@ -1,6 +1,6 @@
 //! Watches the lease files of local DHCP servers.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::{BTreeMap, HashMap};
 use std::io;
 use std::net::IpAddr;
 use std::os::unix::fs::MetadataExt;
@@ -16,7 +16,7 @@ use tokio_util::sync::CancellationToken;
 use super::known_devices::{KnownDevices, now_s};
 use super::lease_file::{KEA, leases};
 use crate::account;
-use crate::devices::{Sighting, USUAL_LEASE_FILES};
+use crate::devices::{Sighting, USUAL_LEASE_FILES, ValidLease};
 use crate::host::spawn_blocking;
 use crate::named_file::read_soon;
 use crate::net::HardwareAddress;
@@ -40,7 +40,8 @@ type FileState = (u64, i64, i64, u64, u64);
 #[derive(Default)]
 struct ReadFile {
     state: Option<FileState>,
-    known: HashSet<(IpAddr, Option<HardwareAddress>, Option<String>)>,
+    /// Its leases, each with its end.
+    known: HashMap<(IpAddr, Option<HardwareAddress>, Option<String>), u64>,
 }
 
 /// The leases of all files.
@@ -49,7 +50,7 @@ struct ValidLeases {
     /// The states of the files at the last update.
     states: Option<Vec<Option<FileState>>>,
     /// Each lease with the number of polls that it was missing from.
-    leases: BTreeMap<IpAddr, (Sighting, u8)>,
+    leases: BTreeMap<IpAddr, (ValidLease, u8)>,
 }
 
 impl ValidLeases {
@@ -58,14 +59,15 @@ impl ValidLeases {
     }
 
     /// Takes the result of a poll. Returns the leases if they may have changed.
-    fn update(&mut self, files: &BTreeMap<PathBuf, ReadFile>) -> Option<Arc<[Sighting]>> {
+    fn update(&mut self, files: &BTreeMap<PathBuf, ReadFile>) -> Option<Arc<[ValidLease]>> {
         let before = self.states.replace(files.values().map(|file| file.state).collect());
         if before == self.states && !self.has_missed() {
             return None;
         }
         self.leases.values_mut().for_each(|(_, missed)| *missed += 1);
-        for (address, hardware, host) in files.values().flat_map(|file| &file.known).cloned() {
-            self.leases.insert(address, (Sighting { address, hardware, host, seen_s: 0 }, 0));
+        for ((address, hardware, host), expires_s) in files.values().flat_map(|file| file.known.clone()) {
+            self.leases
+                .insert(address, (ValidLease { seen: Sighting { address, hardware, host, seen_s: 0 }, expires_s }, 0));
         }
         self.leases.retain(|_, (_, missed)| *missed < MISSED_POLLS);
         Some(self.leases.values().map(|(lease, _)| lease.clone()).collect())
@@ -146,8 +148,8 @@ fn look(path: &Path, before: ReadFile) -> (ReadFile, Vec<Sighting>, Option<io::E
     let written_s = u64::try_from(state.1).unwrap_or_default();
     let all = leases(&text, written_s, now_s());
     let key = |lease: &Sighting| (lease.address, lease.hardware, lease.host.clone());
-    let known = all.iter().map(key).collect();
-    let news = all.into_iter().filter(|lease| !before.known.contains(&key(lease))).collect();
+    let known = all.iter().map(|lease| (key(&lease.seen), lease.expires_s)).collect();
+    let news = all.into_iter().map(|lease| lease.seen).filter(|seen| !before.known.contains_key(&key(seen))).collect();
     (ReadFile { state: Some(state), known }, news, None)
 }
 

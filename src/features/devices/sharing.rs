@@ -1,12 +1,13 @@
 //! Exchanges device sightings with the other members, so that every node knows every device.
 
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep_until, timeout};
+use tokio::time::{Instant, MissedTickBehavior, interval, sleep_until, timeout};
 use tokio_util::sync::CancellationToken;
 
 use serde::{Deserialize, Serialize};
@@ -15,7 +16,7 @@ use super::known_devices::{DeviceNews, KnownDevices};
 use super::state::DevicesFeature;
 use crate::cluster::{Cluster, Ended, MemberClient, others};
 use crate::cluster_state::ClusterSnapshot;
-use crate::devices::{AddressEnd, Sighting};
+use crate::devices::{AddressEnd, DeviceIndex, Sighting};
 use crate::host::random;
 use crate::inquiry::{ListDevices, NamedRequest, ShareDevices};
 use crate::local::Lease;
@@ -28,7 +29,7 @@ const MAX_TOLD: usize = 1000;
 const MAX_WAITING: usize = 512;
 /// How often a node requests all sightings from another, in case it has missed a message.
 const ASK_EVERY: Duration = Duration::from_secs(300);
-/// The pause before it looks for another member that answers.
+/// The pause before it looks for another member that answers, or that has missed news.
 const ASK_AGAIN: Duration = Duration::from_secs(1);
 
 /// Reports addresses that devices no longer use.
@@ -75,10 +76,21 @@ impl DeviceSharing {
         self.devices.learn(&leases_of_others(&self.cluster.zones.load(), &own.unwrap_or_default()));
         let (mut told, mut asked) = (JoinSet::new(), JoinSet::new());
         let (mut batch, mut ask_at) = (Vec::new(), Instant::now());
+        let (mut behind, mut retries) = (BTreeSet::new(), interval(ASK_AGAIN));
+        retries.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             tokio::select! {
                 () = stop.cancelled() => return Ok("the devices of clients"),
-                Some(_) = told.join_next() => {}
+                Some(shared) = told.join_next() => behind.extend(shared.ok().and_then(Result::err)),
+                _ = retries.tick(), if !behind.is_empty() => {
+                    let node_status = node_status.get().await;
+                    behind.retain(|it| node_status.members.iter().any(|member| member.gossip == *it && !member.is_forgotten()));
+                    for member in others(&node_status).map(|member| member.gossip).filter(|it| behind.remove(it)) {
+                        let seen = self.devices.all().into_iter().map(|seen| (seen, None));
+                        let ends = self.devices.ends().into_iter().map(|(seen, end)| (seen, Some(end)));
+                        told.spawn(share(self.cluster.members.clone(), member, seen.chain(ends).collect()));
+                    }
+                }
                 Some(answered) = asked.join_next() => {
                     ask_at = Instant::now() + if answered.unwrap_or(false) { ASK_EVERY } else { ASK_AGAIN };
                 }
@@ -98,6 +110,7 @@ impl DeviceSharing {
                     for member in others(&node_status).map(|member| member.gossip) {
                         told.spawn(share(self.cluster.members.clone(), member, batch.clone()));
                     }
+                    behind.extend(node_status.members.iter().filter(|it| !it.state.is_active()).map(|it| it.gossip));
                     batch.clear();
                 }
             }
@@ -126,11 +139,11 @@ async fn fetch_all(members: MemberClient, member: SocketAddr, devices: Arc<Known
     true
 }
 
-/// Sends news in their order. A member that misses some requests everything later.
-async fn share(members: MemberClient, member: SocketAddr, news: Vec<DeviceNews>) {
+/// Sends news in their order. The error is the member, if it has missed some.
+async fn share(members: MemberClient, member: SocketAddr, news: Vec<DeviceNews>) -> Result<(), SocketAddr> {
     for run in news.chunk_by(|a, b| a.1.is_some() == b.1.is_some()) {
         let seen = run.iter().map(|(seen, _)| seen.clone());
-        let _ = match run[0].1 {
+        let sent = match run[0].1 {
             None => members.ask(member, ShareDevices(seen.collect()), REQUEST_TIMEOUT).await,
             Some(_) => {
                 members
@@ -138,5 +151,7 @@ async fn share(members: MemberClient, member: SocketAddr, news: Vec<DeviceNews>)
                     .await
             }
         };
+        sent.map_err(|_| member)?;
     }
+    Ok(())
 }

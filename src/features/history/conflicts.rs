@@ -1,4 +1,4 @@
-//! The requests about conflicts that a user must resolve: shadowed records, and incarnations that are not served.
+//! The requests about conflicts that a user must resolve: shadowed records, incarnations that are not served, and lost writes.
 
 use std::sync::Arc;
 
@@ -11,9 +11,10 @@ use super::state::{Ctx, HistoryFeature};
 use crate::admin::api_request::{ApiRequest, get, post};
 use crate::admin::{ApiError, Caller, parse_origin};
 use crate::cluster::{EditIndex, contested_report, edits_of, standing, zone_argument};
+use crate::features::settings::ConfigurationConflict;
 use crate::master::rdata_to_text;
 use crate::node::{Command, Incarnation, Inspection, InspectionResult, ZoneConflicts};
-use crate::replica::{EditOrigin, EditSource, ShadowRule, Shadowed, Standing};
+use crate::replica::{EditOrigin, EditSource, ShadowRule, Shadowed, Standing, ZoneNote, has_notes, zone_notes};
 use crate::text::shell_word;
 use crate::zone::Name;
 
@@ -33,7 +34,32 @@ pub(crate) async fn conflicts(State(shared): Ctx, caller: Caller) -> Result<Json
         }
         zones.push(report);
     }
-    Ok(Json(ConflictsReport { zones, configuration: shared.table_conflicts.configuration_conflicts(&caller) }))
+    let of_rows = shared.table_conflicts.configuration_conflicts(&caller);
+    let configuration = [of_rows, shared.kept_edit_conflicts(&caller), shared.metadata_conflicts(&caller)].concat();
+    Ok(Json(ConflictsReport { zones, configuration }))
+}
+
+impl HistoryFeature {
+    /// The zones whose PowerDNS settings or metadata were changed concurrently, each with its notes. The last one applies.
+    pub(super) fn contested_notes(&self) -> Vec<(Name, Vec<ZoneNote>)> {
+        let zones = self.cluster.zones.load();
+        let notes =
+            zones.iter().filter(|_| has_notes(&zones)).map(|zone| (zone.origin(), zone_notes(&zones, zone.origin())));
+        notes.filter(|(_, notes)| notes.len() > 1).map(|(origin, notes)| (origin.clone(), notes)).collect()
+    }
+
+    fn metadata_conflicts(&self, caller: &Caller) -> Vec<ConfigurationConflict> {
+        let conflict = |(origin, notes): (Name, Vec<ZoneNote>)| {
+            let may_read = !caller.is_public_reader() && caller.may_read(&self.cluster.zones.load(), &origin);
+            let lost = notes.into_iter().rev().skip(1).filter(|_| may_read).map(|note| format!(": {}", note.text));
+            let why = format!(
+                "its PowerDNS settings or metadata were changed concurrently, and one version does not apply{}; set them again",
+                String::from_iter(lost)
+            );
+            ConfigurationConflict { kind: "zone".to_owned(), name: Some(origin.to_string()), why }
+        };
+        self.contested_notes().into_iter().filter(|(origin, _)| caller.may_list(origin)).map(conflict).collect()
+    }
 }
 
 async fn report(shared: &Arc<HistoryFeature>, found: ZoneConflicts) -> Result<ZoneConflictsReport, ApiError> {
@@ -104,6 +130,13 @@ pub(crate) async fn drop_incarnation(
     Query(query): Query<DropQuery>,
 ) -> Result<Json<Dropped>, ApiError> {
     let origin = parse_origin(&origin)?;
+    if let Some(incarnation) = shared.discard_kept_edits(&origin, &query.incarnation).await? {
+        shared
+            .transactions
+            .record_irreversible(&caller, format!("edits of the deleted zone {origin} discarded"))
+            .await?;
+        return Ok(Json(Dropped { origin, incarnation }));
+    }
     let question = Inspection::Incarnation { zone: origin.clone(), id: query.incarnation };
     let InspectionResult::Incarnation(Incarnation { id, .. }) = shared.cluster.inspect(question).await? else {
         return Err(ApiError::stopping());

@@ -1,12 +1,16 @@
 //! Registers the change history.
 
+use std::sync::Arc;
+
+use super::kept_edits::KeepEditsJob;
 use super::state::HistoryFeature;
 use super::{change_set, commands, conflicts, log, tables, undo};
 use crate::admin::Needs::{Admin, AnyEditor, Editor, PolicyReader, Reader, RecordEditor};
 use crate::admin::routes::{ApiRoute, on};
 use crate::admin::{ConsoleFile, console_file};
 use crate::cli::{CommandSpec, HelpGroup};
-use crate::cluster::{BLAME, Responders};
+use crate::cluster::{BLAME, ClusterFacts, Notice, Parts, Problem, Responders, Status, Tasks};
+use crate::config::Config;
 use crate::features::Feature;
 use crate::features::zones::declare::MAX_BODY;
 use crate::inquiry::{FetchChange, FindEdits, FindSerial, OutlineChange};
@@ -56,6 +60,19 @@ impl Feature for HistoryFeature {
 
     fn console() -> Vec<ConsoleFile> {
         vec![console_file!("changes.js").view(50, "Changes", None)]
+    }
+
+    fn start(self: Arc<Self>, _: &Config, _: &mut Parts, tasks: &mut Tasks) {
+        tasks.spawn_job(KeepEditsJob(self));
+    }
+
+    fn notices(&self, _: &Status, _: &ClusterFacts, notices: &mut Vec<Notice>) {
+        let replaced = self.deletions_with_edits().into_iter().filter(|(_, is_replaced)| *is_replaced);
+        for zone in replaced.map(|(row, _)| row.origin).chain(self.contested_notes().into_iter().map(|(zone, _)| zone))
+        {
+            let text = format!("zone {zone} lacks a concurrent change; `grapevine conflict list` shows it");
+            notices.push(Problem::Conflicts { zone }.says(text));
+        }
     }
 
     fn responders(on: &mut Responders<'_, Self>) {

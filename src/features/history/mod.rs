@@ -4,6 +4,7 @@ pub(crate) mod change_set;
 pub(crate) mod commands;
 pub(crate) mod conflicts;
 mod feature;
+mod kept_edits;
 mod listing;
 pub(crate) mod log;
 mod reports;

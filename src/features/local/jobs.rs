@@ -11,7 +11,7 @@ use crate::answer::device_name_obstacle;
 use crate::cluster::blocking;
 use crate::cluster::jobs::{Job, Owner};
 use crate::cluster_state::{ClusterSnapshot, EntryChange};
-use crate::devices::DeviceIndex;
+use crate::devices::{AddressEnd, DeviceIndex, Sighting};
 use crate::host::wall_ms;
 use crate::local::{Lease, assign_device_names, device_zone, lease_changes};
 use crate::node::{Command, NodeStatus};
@@ -89,7 +89,7 @@ impl LocalFeature {
             if self.domain.borrow().is_some() { self.devices.leases.borrow().clone()? } else { Arc::default() };
         // Many DHCPv6 leases have no MAC address, or that of another interface. The neighbour table has the right one.
         let mut current = current.to_vec();
-        for lease in current.iter_mut().filter(|lease| lease.address.is_ipv6()) {
+        for lease in current.iter_mut().map(|it| &mut it.seen).filter(|lease| lease.address.is_ipv6()) {
             lease.hardware = self.devices.known(lease.address).map(|device| device.hardware).or(lease.hardware);
         }
         let members = status.members.iter().filter(|member| !member.is_forgotten());
@@ -103,8 +103,16 @@ impl LocalFeature {
     /// Derives the names of devices, and serves them.
     pub(crate) fn assign_names(&self) {
         let (zones, domain) = (Arc::clone(&self.served.0.load()), self.domain.borrow().clone());
+        let now_s = wall_ms() / 1000;
+        let (expired, valid): (Vec<_>, Vec<_>) = stored_leases(&zones).into_iter().partition(|it| it.is_expired(now_s));
+        let end = |it: &&Lease| {
+            let seen =
+                Sighting { address: it.address, hardware: it.hardware.parse().ok(), host: None, seen_s: it.expires_s };
+            (seen, AddressEnd::Released)
+        };
+        self.devices.learn_ends(&Vec::from_iter(expired.iter().map(end)));
         let assigned = domain.map(|domain| {
-            let devices = (&zones.state().blocking().devices[..], &stored_leases(&zones)[..]);
+            let devices = (&zones.state().blocking().devices[..], &valid[..]);
             let server = self.answers.server_without_devices();
             let seen = |hardware| self.devices.latest_addresses(hardware);
             let names = assign_device_names(&domain, devices, seen, |name, is_given| {

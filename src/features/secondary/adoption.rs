@@ -13,7 +13,7 @@ use crate::features::alias::adopt_aliases;
 use crate::node::Command;
 use crate::replica::{EditOrigin, EditSource, following_zones};
 use crate::secondary::{MirroredZone, all_mirrored_zones};
-use crate::tables::Trouble;
+use crate::tables::RowId;
 use crate::zone::{Change, Name, served_serial};
 
 /// The zone is not signed any more, so its records can be edited on any node.
@@ -66,11 +66,9 @@ impl SecondaryFeature {
         }
         drop(zones);
         let source = EditSource { who: caller.who().to_owned(), ..EditSource::new(EditOrigin::Api) };
-        let was_mirrored = self.stop_following(&origin, caller).await?;
-        if was_mirrored {
-            let command = Command::Unmirror { zone: origin.clone(), source: source.clone() };
-            cluster.submit(command).await?;
-        }
+        let was_following = following_zones(&cluster.zones.load()).contains(&origin);
+        cluster.submit(Command::Unmirror { zone: origin.clone(), source: source.clone() }).await?;
+        let was_mirrored = self.stop_following(&origin, caller).await? || was_following;
         let command = Command::Adopt { zone: origin.clone(), source };
         let applied = cluster.submit(command).await?;
         let mut removed = BTreeMap::new();
@@ -94,14 +92,10 @@ impl SecondaryFeature {
         let zones = Arc::clone(&self.cluster.zones.load());
         let known = zones.state().decisions();
         let is_noted = known.silent().contains_key(origin) || known.expired().contains(origin);
-        if is_noted
-            || known.mirror(origin).is_some()
-            || known.tables().has_trouble::<MirroredZone>(&origin.to_string(), Trouble::Invalid)
-        {
+        let is_configured = known.tables().has_key(&RowId::of::<MirroredZone>(&origin.to_string()));
+        if is_noted || is_configured {
             self.transactions.commit_config(caller, EntryChange::StopFollowing(origin.clone()), None).await?;
         }
-        // A zone that has left its catalog follows no primary, but still has the form of one that does.
-        let is_listed = || all_mirrored_zones(&zones).iter().any(|mirror| mirror.origin == *origin);
-        Ok(following_zones(&zones).contains(origin) || is_listed())
+        Ok(is_configured)
     }
 }

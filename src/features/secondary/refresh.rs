@@ -51,11 +51,15 @@ impl Refresher {
     pub(super) async fn refresh(&self, mirror: &MirroredZone, begins_anew: bool) -> Result<Refreshed, RefreshError> {
         // Like BIND, the cluster takes any version of a zone that has expired.
         let is_expired = self.cluster.zones.load().state().decisions().expired().contains(&mirror.origin);
-        let begins_anew = begins_anew || is_expired;
+        let is_configured = || self.cluster.decisions().mirror(&mirror.origin).is_some();
+        let (begins_anew, was_configured) = (begins_anew || is_expired, is_configured());
         let Some((Received { zone, left_out }, from)) = self.newest(mirror, begins_anew).await? else {
             return Ok(Refreshed::default());
         };
         self.metrics.transfers_received.inc();
+        if was_configured && !is_configured() {
+            return Ok(Refreshed::default());
+        }
         let members = if mirror.is_catalog { self.update_members(&zone, from).await } else { Refreshed::default() };
         let source = if begins_anew { WholeSource::PrimaryAnew } else { WholeSource::Primary };
         self.replace(zone, source, from).await?;

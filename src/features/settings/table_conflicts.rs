@@ -11,6 +11,7 @@ use crate::blocking::Subscription;
 use crate::cluster::{Cluster, Component, Parts};
 use crate::dnssec::SigningKeys;
 use crate::encryption::without_secrets;
+use crate::local::LocalStatement;
 use crate::secondary::MirroredZone;
 use crate::settings::{RivalSettings, Setting, SettingChange, SettingHead, SettingLog};
 use crate::tables::{Kind, Role, RowId, Tables, Trouble};
@@ -116,6 +117,9 @@ fn conflict_of(trouble: Trouble, id: &RowId, tables: &Tables) -> String {
         Trouble::Invalid => "concurrent changes have merged into an invalid value, which does not apply; set it again",
         _ if id.schema().is::<User>() => {
             "changed concurrently, so the lower scope applies, or several passwords work; `grapevine user set scope` or `user set password` sets it again"
+        }
+        _ if id.schema().is::<LocalStatement>() => {
+            "set concurrently, so it has the records of both; `grapevine local set` or `local remove` resolves it"
         }
         _ if id.schema().role == Role::Credential => "added twice at the same time; remove it, and add it again",
         _ => {

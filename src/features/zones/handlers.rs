@@ -12,7 +12,7 @@ use crate::admin::{ApiError, Caller, ErrorCode, parse_origin};
 use crate::blocking::policy_zone;
 use crate::cluster::{Deleted, SoaReport, ZoneReport, source_of};
 use crate::features::secondary::follow_command;
-use crate::node::{CommandError, Part, Transaction, ZoneStatus};
+use crate::node::{Command, CommandError, Part, Transaction, ZoneStatus};
 use crate::secondary::{all_mirrored_zones, mirrored_catalog_of};
 use crate::working_copy::HeldOn;
 use crate::zone::{NameEntry, RecordType};
@@ -78,8 +78,11 @@ pub(crate) async fn delete(
     shared.secondary.stop_following(&origin, &caller).await?;
     let transaction = Transaction::new(vec![Part::Delete(origin.clone())], source_of(&caller));
     let (serial, still_served, warnings) = match shared.transactions.commit(&caller, transaction, None).await {
-        // No version has arrived from the primary.
-        Err(error) if error.code() == ErrorCode::NoSuchZone && followed.is_some() => (0, false, Vec::new()),
+        // No version has arrived from the primary, but another node may be transferring one.
+        Err(error) if error.code() == ErrorCode::NoSuchZone && followed.is_some() => {
+            shared.cluster.submit(Command::Remember { zone: origin.clone(), serial: 0 }).await?;
+            (0, false, Vec::new())
+        }
         outcome => outcome.map(|it| it.into_zone(&origin)).map(|it| (it.serial, !it.served, it.warnings))?,
     };
     let restore = match followed {

@@ -12,7 +12,7 @@ use crate::master::{Diagnostic, EditLines, Verb};
 use crate::node::{CommandError, Part, Transaction, WaitFor};
 use crate::replica::{ClientRequest, EditSource, EditTerms, MAX_SOURCE_TEXT};
 use crate::transaction::{Edited, EditedResponse, authored, parse_wait, respond};
-use crate::zone::{Change, Name};
+use crate::zone::{Change, CheckRecord, Name, RecordKey, RecordType};
 
 /// The maximum size of a request, enough for about 100,000 records. Whole zones are edited as files.
 pub(crate) const MAX_BODY: usize = 8 << 20;
@@ -113,7 +113,18 @@ fn no_zone(shared: &ZonesFeature, origin: &Name) -> Option<ApiError> {
 impl RecordsRequest {
     /// The edit as a part of a transaction.
     pub(crate) fn part(&self, zone: &Name) -> Result<Part, ApiError> {
-        let EditLines { changes, serial, replaced, .. } = self.parse(zone)?;
+        let EditLines { changes, serial, mut replaced, .. } = self.parse(zone)?;
+        // A name has one probe, so concurrent ones are a conflict.
+        let added = changes.iter().filter_map(|change| match change {
+            Change::Add(record) => Some(record.key()),
+            Change::AddDefault(key) => Some(key.clone()),
+            _ => None,
+        });
+        let is_probe = |key: &RecordKey| {
+            key.rtype == RecordType::CHECK
+                && matches!(CheckRecord::from_rdata(key.rdata.as_wire()), Some(CheckRecord::Probe { .. }))
+        };
+        replaced.extend(added.filter(is_probe).map(|key| (key.owner, key.rtype)));
         let seen = parse_lines("seen", &self.seen, zone, Some(Verb::Delete), None)?.changes.into_iter();
         let seen = seen.filter_map(|change| if let Change::Remove(key) = change { Some(key) } else { None }).collect();
         let terms = EditTerms { whole: replaced, expect: self.expect, seen, is_declaring: false };

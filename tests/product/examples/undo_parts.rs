@@ -207,3 +207,28 @@ fn another_node_undoes_the_change_that_has_created_a_zone() {
     until("the name to resolve", || nodes.iter().all(|node| !node.blocks(CLIENT, "ads.example", &[])));
     assert_eq!(nodes[2].lookup("www.example.test.", "A"), ["192.0.2.80"]);
 }
+
+#[test]
+fn zone_undo_leaves_what_a_later_change_has_added_again() {
+    let node = &start();
+    for (zone, add, remove, listing) in [
+        (ORIGIN, "record add example.test x A 192.0.2.1", "record remove example.test x A", "zone show example.test"),
+        ("rpz", "group add kids 192.0.2.1", "group remove kids", "group list"),
+    ] {
+        node.run(add);
+        let serial = node.zone(zone).expect("the zone")["serial"].clone();
+        node.run_all(&format!("{remove}\n{add}"));
+        let before = node.run(listing);
+        assert!(node.run(&format!("zone undo {zone} {serial}")).contains("stay"));
+        assert_eq!(node.run(listing), before);
+    }
+}
+
+#[test]
+fn the_removal_of_a_record_that_a_repeated_import_has_kept_is_an_ordinary_edit() {
+    let (node, import) = (&start(), "resolver import tests/product/inputs/AdGuardHome.yaml");
+    node.run_all(&format!(
+        "{import}\nrecord add imported own.example CNAME .\n{import}\nrecord remove imported own.example"
+    ));
+    assert_eq!(node.zone("imported").expect("the zone")["drift"], 0);
+}

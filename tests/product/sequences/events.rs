@@ -137,7 +137,6 @@ impl Run {
                 let lease = format!("{} {} {} tv *\n", end.as_secs(), Lease::MAC, Lease::ADDRESS);
                 self.nodes[node_index(node)].save("leases", &lease);
                 self.lease_end = Some(end);
-                self.was_lease_missed |= !self.is_whole();
                 self.world.run_for(POLL_TIME);
             }
             ["primary", "changes"] => self.change_primary(),

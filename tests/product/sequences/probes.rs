@@ -123,10 +123,7 @@ fn simplified(Answer { rcode, records }: &Answer) -> Answer {
 impl Run {
     pub(super) fn expect(&self, facts: &Facts, (client, name, rtype): &Probe) -> Expected {
         let around = Surroundings { outside: &self.world.outside(), lease: self.lease() };
-        let mut expected = expect_answer(facts, &around, [client, name, rtype]);
-        let needs_lease = *client == Lease::ADDRESS && expected.is_observed || expected.causes.contains(&"device name");
-        expected.causes.extend(Some("missed lease").filter(|_| needs_lease && self.was_lease_missed));
-        expected
+        expect_answer(facts, &around, [client, name, rtype])
     }
 
     /// The answers that contradict the model. During a partition, only the end of a lease is sure to be observed.

@@ -52,8 +52,6 @@ pub(super) struct Run {
     pub(super) login: (String, String),
     /// The end of the DHCP lease.
     pub(super) lease_end: Option<Duration>,
-    /// Whether a node was away when the lease was read.
-    pub(super) was_lease_missed: bool,
     /// Whether nodes have ever accepted changes that others could not see.
     pub(super) has_diverged: bool,
     /// A store with the cluster key and the facts of its time.
@@ -104,7 +102,6 @@ impl Run {
             declared: BTreeMap::new(),
             login: Default::default(),
             lease_end: None,
-            was_lease_missed: false,
             has_diverged: false,
             backup: None,
             violations: Vec::new(),

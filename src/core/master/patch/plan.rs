@@ -78,7 +78,8 @@ impl Plan {
                 | Change::RemoveOwner { .. }
                 | Change::SignBy(_)
                 | Change::Observe(_)
-                | Change::Contest(_) => continue,
+                | Change::Contest(_)
+                | Change::Disinherit(_) => continue,
             };
             let key = (owner, rtype);
             let ttl_in = |zone: &Zone| Some(zone.get(key.0.as_wire())?.get(key.1)?.ttl);

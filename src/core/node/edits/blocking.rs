@@ -19,7 +19,7 @@ impl Edits {
     }
 
     /// Reads the present blocking configuration.
-    pub(super) fn blocking(&mut self, state: &mut NodeState) -> &Blocking {
+    pub(in crate::node) fn blocking(&mut self, state: &mut NodeState) -> &Blocking {
         let tables = state.tables().clone();
         let policy_zone = state.replica.serving(&POLICY_ZONE.parse().expect("a name"));
         self.blocking_reader.read(policy_zone.map(|zone| zone.snapshot()), &tables)

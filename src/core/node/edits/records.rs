@@ -151,20 +151,20 @@ impl NodeState {
         EditSource { request, ..source }
     }
 
-    /// Whether this node removes the records that a repeated request has brought back to a zone.
+    /// Whether this node removes the records that a merge has brought back to a zone.
     pub(super) fn may_withdraw_from(&mut self, zone: &Name) -> bool {
-        // The member in charge may not know that the request was repeated, if it received the zone as a whole. So once
-        // in a while another one makes the edit.
+        // The member in charge may lack the batches in its log. So once in a while another one makes the edit.
         let members = self.membership.alive().count() as u32 + 1;
         self.is_in_charge_of(zone) || self.rng.random_ratio(1, 4 * members)
     }
 
     /// The edit that removes these records.
     pub(super) fn withdrawal(&self, zone: &Name) -> Edit {
-        let note =
-            "a request was repeated at another node: records that were removed since are removed again".to_owned();
-        let source = EditSource::system(note);
-        Edit { zone: zone.clone(), changes: self.replica.withdrawal(zone), serial: None, source }
+        let source = EditSource::system("removed records that a concurrent retry or update had brought back");
+        let edit = Edit { zone: zone.clone(), changes: self.replica.withdrawal(zone), serial: None, source };
+        // In a view, the RRset of the base must not take the place of the last removed record.
+        let mut in_view = edit.clone();
+        if zone.has_view() && self.translate_update(&mut in_view).is_ok() { in_view } else { edit }
     }
 
     /// Works out an edit without making it.
@@ -183,7 +183,7 @@ impl NodeState {
         let mut added = BTreeSet::new();
         // The replica keeps its own notes under the reserved type.
         let is_record = |key: &&RecordKey| key.rtype != RecordType::RESERVED;
-        let removed = batch.removes.iter().map(|(key, _)| key).filter(is_record);
+        let removed = batch.removes.iter().filter(|(_, dots)| !dots.is_empty()).map(|(key, _)| key).filter(is_record);
         let mut changes: Vec<Change> = removed.cloned().map(Change::Remove).collect();
         changes.extend(batch.adds.iter().filter(is_record).map(|key| {
             let rrset = (&key.owner, key.rtype);

@@ -4,13 +4,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::queue::{Creation, QueuedEdit};
 use super::{Edits, Waiter, refusal};
-use crate::blocking::policy_zone;
+use crate::blocking::{is_generated, policy_zone};
 use crate::cluster_state::ClusterChange;
 use crate::node::state::NodeState;
 use crate::node::{Command, CommandError, ConfigChange, Detail, Edit, Ticket};
 use crate::replica::{
-    CatalogDraft, ClientRequest, EditOrigin, EditRequest, EditSource, Wanted, rrset_notes, zone_label, zone_notes,
+    CatalogDraft, ClientRequest, EditOrigin, EditRequest, EditSource, Wanted, ZoneReplica, rrset_notes, zone_label,
+    zone_notes,
 };
+use crate::secondary::{MirroredZone, lists};
+use crate::tables::RowId;
 use crate::zone::Name;
 
 impl Edits {
@@ -66,6 +69,12 @@ impl Edits {
         // The files of a view are imported only once it exists.
         let imported = contents.iter().filter(|zone| source.origin == EditOrigin::File && zone.is_overlay());
         let mut catalog = CatalogDraft::of_entries(state.copy_notes(imported));
+        let zones = state.served();
+        let mut entries = state.entry_draft(&zones, &source);
+        let mut deployed = contents.iter().filter(|it| declared.contains(it.origin()));
+        let restored = deployed.try_for_each(|it| entries.apply(&state.restoration(it.origin(), Some(it))));
+        // Only a row of a later release cannot be changed. Its kept edits stay a conflict.
+        catalog.extend(restored.and_then(|()| entries.finish()).map(|(edits, _)| edits).unwrap_or_default());
         let drafted = state.replica.draft_creation(&mut catalog, &contents, &declared);
         match drafted.and_then(|()| state.replica.stage_draft(catalog, &source, actor, now)) {
             Ok(staged) => self.persist(state, waiters, staged),
@@ -186,7 +195,10 @@ impl Edits {
             Wanted::Remember { zone, serial } => Command::Remember { zone, serial },
             Wanted::DropOutdated { zone } if state.is_in_charge_of(&zone) => Command::DropOutdated { zone },
             Wanted::Withdraw { zone } if state.may_withdraw_from(&zone) => Command::Withdraw { zone },
-            Wanted::DropOutdated { .. } | Wanted::Withdraw { .. } => return,
+            Wanted::DeleteIfUnused { zone } if self.is_unused(state, &zone) => {
+                Command::Delete { zone, source: EditSource::new(EditOrigin::System) }
+            }
+            Wanted::DropOutdated { .. } | Wanted::Withdraw { .. } | Wanted::DeleteIfUnused { .. } => return,
             Wanted::NewVersion { zone, given, served } => return state.report_low_serial(&zone, given, served),
             Wanted::Raise { zone, serial } => {
                 let note = "serial raised above that of the zone's other incarnation".to_owned();
@@ -195,5 +207,22 @@ impl Edits {
             }
         };
         self.enqueue(state, None, command);
+    }
+
+    /// Whether a zone was made for a secondary zone, a group or a list that no longer exists. While a zone that could name it
+    /// has not arrived, that is unknown.
+    fn is_unused(&mut self, state: &mut NodeState, origin: &Name) -> bool {
+        let (is_named, tables) = (self.blocking(state).has_zone(origin), state.tables().clone());
+        let served = |name: &Name| state.replica.serving(name).map(ZoneReplica::snapshot);
+        let Some(zone) = state.replica.serving(origin) else { return false };
+        if state.replica.catalog().is_mirrored(zone.state().incarnation()) {
+            let mut catalogs = tables.all::<MirroredZone>().filter(|it| it.is_catalog);
+            return !tables.has_key(&RowId::of::<MirroredZone>(&origin.to_string()))
+                && catalogs.all(|it| served(&it.origin).is_some_and(|catalog| !lists(catalog, origin)));
+        }
+        is_generated(zone.snapshot())
+            && !zone.snapshot().has_name_set()
+            && !is_named
+            && served(&policy_zone()).is_some()
     }
 }

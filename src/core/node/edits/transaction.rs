@@ -7,7 +7,9 @@ use std::sync::Arc;
 use super::overlays::first_edit;
 use super::waiter::Waiter;
 use super::{Edits, Expected, applied, refusal};
-use crate::blocking::{BlockingChange, BlockingDraft, ChangeOutcome, CheckedChange, imported_zone, policy_zone};
+use crate::blocking::{
+    BlockingChange, BlockingDraft, ChangeOutcome, CheckedChange, imported_zone, policy_zone, zone_of_removed,
+};
 use crate::cluster_state::{ClusterChange, EntryDraft};
 use crate::node::state::NodeState;
 use crate::node::{Applied, CommandError, Declare, Detail, Part, Ticket, Transaction};
@@ -167,11 +169,12 @@ impl Draft<'_> {
                     let needs_base =
                         content.inherits_soa() && !parts.iter().any(|part| part.zone() == zone.without_view());
                     let refused = self.state.refuses_overlay(&zone, needs_base);
+                    entries.apply(&self.state.restoration(&zone, Some(content))).map_err(CommandError::Decision)?;
                     refused.map_or_else(|| self.create(&mut catalog, content, &BTreeSet::from([zone.clone()])), Err)
                 }
                 Part::Create(content) => self.create(&mut catalog, content, &BTreeSet::new()),
                 Part::Restore(content) => {
-                    entries.apply(&self.state.restoration(&zone)).map_err(CommandError::Decision)?;
+                    entries.apply(&self.state.restoration(&zone, None)).map_err(CommandError::Decision)?;
                     self.create(&mut catalog, content, &BTreeSet::new())
                 }
                 Part::Delete(_) => {
@@ -192,6 +195,11 @@ impl Draft<'_> {
         mut entries: EntryDraft<'_>,
         policies: BlockingDraft,
     ) -> Result<(), CommandError> {
+        for zone in parts.iter().filter_map(Part::blocking_change).filter_map(zone_of_removed) {
+            if self.state.is_new(&zone) {
+                self.state.replica.draft_early_deletion(&mut catalog, &zone);
+            }
+        }
         let policy_edits = policies.finish(&mut entries).map_err(CommandError::Decision)?;
         let policy_note = policy_edits.get(&policy_zone()).map(|edit| edit.note.clone()).unwrap_or_default();
         for (zone, edit) in policy_edits {

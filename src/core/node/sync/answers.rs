@@ -7,11 +7,15 @@ use super::transfers::POINTS_WITH_ZONE;
 use crate::codec;
 use crate::node::state::NodeState;
 use crate::node::wire::{Enclosed, Pulled, Response};
-use crate::replica::{Batch, Digest, IncarnationId, Summary, VersionVector};
+use crate::replica::{Batch, Digest, IncarnationId, Summary, VersionVector, ZoneReplica};
 
 /// The most bytes of batches in one response. A peer that lacks more is sent the state, which comes in chunks. In
 /// memory a batch takes several times its encoded size, and decoding stops at [`codec::MAX_DECODED`].
 const MAX_BATCHES_BYTES: usize = 8 << 20;
+/// The most bytes of batches that are sent with a state: a full log of ordinary edits.
+const MAX_LOG_BYTES: usize = 2 << 20;
+/// The most memory of such a batch without a request id, which is less useful.
+const MAX_LOGGED_WEIGHT: usize = 64 << 10;
 /// No further incarnations are added to a response of this size.
 const ENOUGH_BYTES: usize = 1 << 20;
 
@@ -22,14 +26,17 @@ impl Synchronisation {
         &mut self,
         state: &mut NodeState,
         wants: &[(IncarnationId, VersionVector)],
+        with_logs: bool,
     ) -> Response {
         let (mut given, mut bytes) = (Vec::new(), 0);
         for (incarnation, have) in wants {
             state.compare_version(*incarnation, have);
             let next = self.lacking(state, *incarnation, have);
-            bytes += next.size();
+            let zone = state.replica.get(*incarnation).filter(|_| with_logs && matches!(next, Pulled::State { .. }));
+            let log = zone.map(|zone| log_since(zone, have)).filter(|log| !log.is_empty()).map(Pulled::Log);
+            bytes += log.iter().chain([&next]).map(Pulled::size).sum::<usize>();
             let goes_on = bytes < ENOUGH_BYTES && next.is_whole();
-            given.push(next);
+            given.extend(log.into_iter().chain([next]));
             if !goes_on {
                 break;
             }
@@ -89,4 +96,19 @@ fn is_sendable(batches: &[Arc<Batch>]) -> bool {
         bytes += codec::encode(&**batch).len();
         bytes <= MAX_BATCHES_BYTES
     })
+}
+
+/// The newest batches that a version lacks, in causal order.
+fn log_since(zone: &ZoneReplica, have: &VersionVector) -> Vec<Enclosed> {
+    let (mut log, mut room) = (Vec::new(), MAX_LOG_BYTES);
+    for batch in zone.newest_batches().filter(|batch| !have.contains(batch.dot)) {
+        if batch.source.request.is_some() || batch.weight() <= MAX_LOGGED_WEIGHT {
+            let enclosed = Enclosed::new(batch);
+            let Some(left) = room.checked_sub(enclosed.size()) else { continue };
+            room = left;
+            log.push(enclosed);
+        }
+    }
+    log.reverse();
+    log
 }

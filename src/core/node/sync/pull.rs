@@ -122,7 +122,7 @@ impl Synchronisation {
             (SessionStep::Pull(wants), Response::Pulled(given)) => self.take_in(state, peer, session, wants, given),
             (SessionStep::Repair(incarnation), Response::Pulled(given)) => {
                 if let Some(Pulled::State { transfer, chunks, first, .. }) = given.into_iter().next() {
-                    match Partial::new(transfer, chunks, first) {
+                    match Partial::new(transfer, chunks, first, Vec::new()) {
                         Ok(partial) => self.next_chunk(state, peer, session, incarnation, partial, true),
                         Err(error) => state.refuse_state(peer, &error),
                     }
@@ -153,14 +153,19 @@ impl Synchronisation {
         wants: Vec<IncarnationId>,
         given: Vec<Pulled>,
     ) {
-        if given.is_empty() {
+        if given.iter().all(|given| matches!(given, Pulled::Log(_))) {
             // Asking again would never end.
             return;
         }
         let (mut wants, mut changed, mut points) = (wants.into_iter(), Changed::default(), Vec::new());
-        let mut unfinished = None;
-        for (given, incarnation) in given.into_iter().zip(wants.by_ref()) {
+        let (mut unfinished, mut log) = (None, Vec::new());
+        for given in given {
+            let Some(&incarnation) = wants.as_slice().first() else { break };
             let served = match given {
+                Pulled::Log(batches) => {
+                    log = batches;
+                    continue;
+                }
                 Pulled::Gone => Vec::new(),
                 Pulled::Batches { batches, points } => {
                     let next = state.ingest(&batches);
@@ -168,7 +173,7 @@ impl Synchronisation {
                     points
                 }
                 Pulled::State { transfer, chunks, first, points } => {
-                    match Partial::new(transfer, chunks, first) {
+                    match Partial::new(transfer, chunks, first, std::mem::take(&mut log)) {
                         Ok(partial) if !partial.is_whole() => unfinished = Some((incarnation, partial)),
                         Ok(partial) => match partial.finish() {
                             Ok(whole) => changed.append(state.replica.merge(whole)),
@@ -179,6 +184,7 @@ impl Synchronisation {
                     points
                 }
             };
+            wants.next();
             points.extend(served.into_iter().map(|(serial, version)| (incarnation, serial, version)));
         }
         // If something is still missing, the next session asks for it.

@@ -1,9 +1,10 @@
 //! Whole zone states on their way between nodes, in chunks, for a node that is too far behind to be sent single edits.
 
 use std::collections::VecDeque;
+use std::sync::Arc;
 use std::time::Duration;
 
-use crate::node::wire::Pulled;
+use crate::node::wire::{Enclosed, Pulled};
 use crate::replica::{Digest, IncarnationId, Replica, StateChunks, StateDecoder, StateError, ZoneReplica};
 
 /// The most states kept for peers. They share their unchanged parts with the present state. A peer whose state is not
@@ -27,12 +28,14 @@ pub(super) struct Partial {
     pub(super) state: Box<StateDecoder>,
     /// The chunks as they arrived. The state is stored on disk in this form.
     chunks: Vec<Vec<u8>>,
+    /// The recent batches that came with it.
+    log: Vec<Enclosed>,
 }
 
 impl Partial {
     /// Begins a state of `count` chunks with the first one.
-    pub(super) fn new(transfer: Digest, count: u32, first: Vec<u8>) -> Result<Partial, StateError> {
-        let mut partial = Partial { transfer, count, state: Box::default(), chunks: Vec::new() };
+    pub(super) fn new(transfer: Digest, count: u32, first: Vec<u8>, log: Vec<Enclosed>) -> Result<Partial, StateError> {
+        let mut partial = Partial { transfer, count, state: Box::default(), chunks: Vec::new(), log };
         partial.push(first)?;
         Ok(partial)
     }
@@ -51,7 +54,8 @@ impl Partial {
 
     /// The state, if all chunks have arrived.
     pub(super) fn finish(self) -> Result<StateChunks, StateError> {
-        Ok(StateChunks::received(self.state.finish()?, self.chunks))
+        let log = self.log.iter().filter_map(|batch| batch.open().ok()).map(Arc::new).collect();
+        Ok(StateChunks::received(self.state.finish()?, self.chunks, log))
     }
 }
 

@@ -105,6 +105,9 @@ fn a_mirrored_zone_has_the_versions_of_its_primary_until_it_is_edited_here() {
     assert!(matches!(world.command(0, mirrored(2025, 1)), Err(CommandError::ZoneExists(_))), "it is edited here");
     world.command(0, replace(signed(2025, 5, 1))).expect("it is accepted");
     world.agree_on(&signed(2025, 5, 1));
+    assert!(matches!(world.command(0, mirrored(2026, 1)), Err(CommandError::ZoneExists(_))), "it follows no primary");
+    let source = EditSource::new(EditOrigin::Api);
+    world.command(0, Command::Delete { zone: name(ZONE), source: source.clone() }).expect("it exists");
     for (at, serial) in [(0, 2026), (1, 2027), (2, 2030)] {
         assert!(world.command(at, mirrored(serial, serial as u8)).expect("it is accepted").changed);
         world.run_until(|world| world.is_equal() && served(world, serial));
@@ -113,7 +116,6 @@ fn a_mirrored_zone_has_the_versions_of_its_primary_until_it_is_edited_here() {
     assert!(matches!(world.command(0, mirrored(2029, 1)), Err(CommandError::OldSerial { .. })));
     let edit = [Change::AddDefault(a("new.corp.example.", 7))];
     assert!(matches!(world.edit(1, &edit), Err(CommandError::Whole(_))));
-    let source = EditSource::new(EditOrigin::Api);
     world.command(1, Command::Unmirror { zone: name(ZONE), source }).expect("it is mirrored");
     world.edit(1, &edit).expect("it is an ordinary zone now");
     world.run_until(|world| world.is_equal() && served(world, 2031));

@@ -20,6 +20,20 @@ pub struct DeletedZone {
     pub missed: Vec<MissedChange>,
     /// Whether an undo has made the next generation from this one.
     pub is_restored: bool,
+    /// The deletion, or several concurrent ones. Release e8373fd does not write it.
+    #[serde(rename = "_deletions")]
+    pub deletions: Vec<Deletion>,
+}
+
+/// The deletion of a zone on one node.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Deletion {
+    /// The node.
+    pub node: String,
+    /// A hash of the deleted content.
+    pub content: String,
+    /// The version vector of that content, without the edits that `missed` accounts for.
+    pub version: Vec<([u8; 16], u64)>,
 }
 
 /// A change of a zone that its deletion had not seen.
@@ -73,15 +87,17 @@ impl Kind for DeletedZone {
         Field::list("seen"),
         Field::list("missed"),
         Field::lowest("is_restored", |one, other| Some((one.as_bool()? || other.as_bool()?).into())),
+        Field::list("_deletions"),
     ];
 
     fn key(&self) -> String {
         DeletedZone::key_of(&self.origin, self.generation)
     }
 
-    /// Only deletions with missed changes have one, so the nodes find those without a scan.
+    /// Only rows that need work have one, so the nodes find those without a scan.
     fn alias(&self) -> Option<String> {
-        (!self.missed.is_empty()).then(|| self.key())
+        let differ = self.deletions.windows(2).any(|pair| pair[0].version != pair[1].version);
+        (differ || !self.missed.is_empty()).then(|| self.key())
     }
 
     fn describe(_: Option<&Self>, _: Option<&Self>) -> String {

@@ -333,6 +333,7 @@ fn the_golden_cells_of_each_kind() {
                 MissedChange::Ttl(a.owner.clone(), a.rtype, 60),
             ],
             is_restored: true,
+            deletions: Vec::new(),
         }),
         RowChange::put(&Device { name: "tv".to_owned(), addresses: clients(&["00:00:5e:00:53:01", "192.0.2.1"]) }),
         RowChange::put(&Group {

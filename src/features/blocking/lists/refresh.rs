@@ -9,9 +9,9 @@ use std::time::{Duration, SystemTime};
 use tokio::sync::watch;
 use ureq::http::HeaderValue;
 
+use super::downloads::LastDownload;
 use super::packing::{RECHECK_AFTER, is_packed, may_pack};
 use super::reading::{ListReading, ReadList, ReadingLimits, RefreshError};
-use super::requests::RefreshRequests;
 use crate::blocking::{Blocklist, ListFile, ListState, file_of, without_quote};
 use crate::cluster::jobs::{Job, Owner};
 use crate::cluster::{Cluster, CommandFailed};
@@ -44,7 +44,6 @@ pub(crate) struct ListJob {
     inherited: BTreeSet<String>,
     /// The rules of lists for all clients that disable other rules.
     disabling: Mutex<Arc<[String]>>,
-    requests: Mutex<RefreshRequests>,
     limits: ReadingLimits,
     states: watch::Sender<Vec<ListState>>,
 }
@@ -59,8 +58,6 @@ pub(crate) struct RefreshState {
     /// The list's format and a summary of skipped lines.
     read: Option<String>,
     rules: Option<usize>,
-    /// Whether the next download skips the check for a truncated list. It is `None` before the first run.
-    may_shrink: Option<bool>,
     /// Why the last attempt failed.
     problem: Option<String>,
 }
@@ -88,8 +85,7 @@ impl ListJob {
         states: watch::Sender<Vec<ListState>>,
     ) -> ListJob {
         let (disabling, limits) = Default::default();
-        let requests = Mutex::new(RefreshRequests::new(&cluster.zones.load().state().blocking().lists));
-        ListJob { cluster, sealer, secrets, inherited, disabling, requests, limits, states }
+        ListJob { cluster, sealer, secrets, inherited, disabling, limits, states }
     }
 
     fn input_of(&self, list: &Blocklist, zones: &ClusterSnapshot) -> ListInput {
@@ -120,7 +116,6 @@ impl Job for ListJob {
         if disabling[..] != known[..] {
             *known = disabling.into();
         }
-        self.requests.lock().unwrap_or_else(PoisonError::into_inner).observe(&zones.state().blocking().lists);
         let decrypted = |list: &Blocklist| {
             // A URL that cannot be decrypted stays as it is, and the list's state says so.
             let source = self.sealer.open_url(&list.source).unwrap_or_else(|| list.source.clone());
@@ -164,11 +159,15 @@ impl Job for ListJob {
             state.tag = None;
         }
         state.input = input;
-        let is_requested = || self.requests.lock().unwrap_or_else(PoisonError::into_inner).is_requested(list);
-        let may_shrink = *state.may_shrink.get_or_insert_with(is_requested);
         // A concurrent unpacking would bring back the rules that this refresh removes.
         if !state.input.may_pack && is_packed(list, &self.cluster.zones.load()) {
             return Ok(RECHECK_AFTER);
+        }
+        let last = LastDownload::of(list, &self.cluster.zones.load());
+        state.read_ms = state.read_ms.max(Some(last.read_ms).filter(|ms| *ms > 0 && state.input.has_zone));
+        let (may_shrink, last) = (last.is_requested(list), LastDownload { served: list.wanted.clone(), ..last });
+        if may_shrink {
+            last.store(list, &self.cluster).await;
         }
         let reading = ListReading {
             list: list.clone(),
@@ -182,7 +181,6 @@ impl Job for ListJob {
             limits: self.limits.clone(),
         };
         let result = reading.run().await;
-        state.may_shrink = Some(false);
         state.problem = result.as_ref().err().map(ToString::to_string);
         let read = result.inspect_err(|error| {
             let message = error.to_string();
@@ -190,6 +188,7 @@ impl Job for ListJob {
             tracing::warn!(list = name, source, problem, "a blocklist was not refreshed and stays as it is");
         })?;
         (state.read_ms, state.input.has_zone) = (Some(wall_ms()), true);
+        LastDownload { read_ms: wall_ms(), ..last }.store(list, &self.cluster).await;
         if let ReadList::New { tag, rules, read } = read {
             (state.tag, state.rules, state.read) = (tag, Some(rules), Some(read));
         }

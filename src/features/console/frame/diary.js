@@ -60,7 +60,10 @@ export function merged(changes) {
     sets.set(key, [...(sets.get(key) ?? []), change]);
   }
   const isShown = (/** @type {Change} */ it) => !isOfConfiguration(it) || phrases(it).length > 0 || (isByPerson(it) && it.what === "edit" && Boolean(it.note || it.set));
-  return [...sets.values()].filter(parts => parts.some(isShown)).map(parts => ({ ...(parts.find(it => it.id && isShown(it)) ?? parts[0]), parts }));
+  // A node that has joined later has applied old changes only then.
+  const dated = (/** @type {Change} */ it) => ({ ...it, at_ms: Math.min(it.made_ms ?? it.at_ms, it.at_ms) });
+  const shown = [...sets.values()].filter(parts => parts.some(isShown));
+  return shown.map(parts => ({ ...dated(parts.find(it => it.id && isShown(it)) ?? parts[0]), parts }));
 }
 
 /** @param {{ note?: string }} change */

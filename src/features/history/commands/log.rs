@@ -77,7 +77,7 @@ fn render(log: &LogReport) -> String {
 fn write_entry(entry: &LogEntry, text: &mut String) -> std::fmt::Result {
     let gone = if entry.what == "deleted" { "deleted" } else { "-" };
     let serial = entry.serial.map_or_else(|| gone.to_owned(), |serial| serial.to_string());
-    writeln!(text, "{serial}  {}  {}", moment(entry.at_ms), summary(entry))?;
+    writeln!(text, "{serial}  {}  {}", moment(entry.time_ms()), summary(entry))?;
     for change in &entry.changes {
         writeln!(text, "    {change}")?;
     }

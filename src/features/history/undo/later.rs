@@ -6,24 +6,30 @@ use std::slice;
 use super::change::CLOCK_OFFSET_MS;
 use super::plan::{Planner, rows_of};
 use crate::admin::{ApiError, not_undone};
+use crate::features::history::state::HistoryFeature;
 use crate::node::{Inspection, InspectionResult};
 use crate::replica::{ChangeKind, HistoryEntry, Standing, change_key};
-use crate::tables::Reversal;
+use crate::tables::{Reversal, RowDelta, RowId};
 use crate::zone::{Change, Name, Record, RecordKey, catalog_name};
 
-impl Planner<'_> {
-    /// The entries of a zone for the later changes of users, without those that were undone and their undos.
-    pub(super) async fn later_changes(&self, zone: &Name) -> Result<Vec<HistoryEntry>, ApiError> {
-        let (made, mut later) = (&self.change.made, Vec::new());
+impl HistoryFeature {
+    /// The entries of a zone for the changes of users after this one, without those that were undone and their undos.
+    pub(super) async fn later_changes(
+        &self,
+        zone: &Name,
+        change: &HistoryEntry,
+    ) -> Result<Vec<HistoryEntry>, ApiError> {
+        let (Some(made), id, mut later) = (change.cause.made(), change.change_id(), Vec::new()) else {
+            return Ok(Vec::new());
+        };
         let visit = |_, entry: HistoryEntry| {
-            let is_past = entry.change_id().as_ref() == Some(&self.change.id)
-                || entry.at_ms.saturating_add(CLOCK_OFFSET_MS) < made.hlc.wall_ms();
+            let is_past = entry.change_id() == id || entry.at_ms.saturating_add(CLOCK_OFFSET_MS) < made.hlc.wall_ms();
             let is_later = entry.kind().is_some_and(ChangeKind::is_by_user)
                 && entry.cause.made().is_some_and(|it| it.hlc > made.hlc);
             later.extend((is_later && !is_past).then_some(entry));
             is_past.then_some(())
         };
-        self.shared.cluster.search_history(Some(zone), None, visit).await?;
+        self.cluster.search_history(Some(zone), None, visit).await?;
         let key = |entry: &HistoryEntry| entry.change_id().map(change_key);
         let (keys, mut undone) = (BTreeSet::from_iter(later.iter().filter_map(key)), BTreeSet::new());
         // The newest comes first, so an undo that was undone cancels nothing.
@@ -36,13 +42,25 @@ impl Planner<'_> {
         Ok(later)
     }
 
+    /// The rows of a change that a later one has reverted.
+    pub(super) async fn reverted_rows(
+        &self,
+        rows: &RowDelta,
+        change: &HistoryEntry,
+    ) -> Result<BTreeSet<RowId>, ApiError> {
+        let (later, zones) = (self.later_changes(&catalog_name(), change).await?, self.cluster.zones.load());
+        Ok(later
+            .iter()
+            .flat_map(|it| rows.reverted_by(&rows_of(slice::from_ref(it)), zones.state().tables()))
+            .collect())
+    }
+}
+
+impl Planner<'_> {
     /// Refuses to revert a row that a later change has reverted, and another one has written again.
     pub(super) async fn check_rows_not_reverted(&self, reversals: &[Reversal]) -> Result<(), ApiError> {
-        let later = if reversals.is_empty() { Vec::new() } else { self.later_changes(&catalog_name()).await? };
-        let zones = self.shared.cluster.zones.load();
-        let reverted =
-            later.iter().flat_map(|it| self.rows.reverted_by(&rows_of(slice::from_ref(it)), zones.state().tables()));
-        let reverted = BTreeSet::from_iter(reverted);
+        let Some(entry) = self.change.entries.last().filter(|_| !reversals.is_empty()) else { return Ok(()) };
+        let reverted = self.shared.reverted_rows(self.rows, entry).await?;
         match reversals.iter().map(Reversal::id).find(|id| reverted.contains(id)) {
             Some(id) => Err(not_undone(format_args!(
                 "later changes have reverted it, and written {id} again; undo the last of them"
@@ -95,17 +113,20 @@ impl Planner<'_> {
     }
 }
 
-/// The RRsets in which later changes have already made a part of this revert.
-pub(super) fn reverted_by<'a>(revert: &[Change], later: impl Iterator<Item = &'a HistoryEntry>) -> BTreeSet<String> {
+/// Removes the parts of a revert that later changes have already made, and returns their RRsets.
+pub(super) fn drop_reverted<'a>(
+    revert: &mut Vec<Change>,
+    later: impl Iterator<Item = &'a HistoryEntry>,
+) -> BTreeSet<String> {
     let (removed, added): (Vec<_>, Vec<_>) = later.map(|entry| net_changes(entry).into()).unzip();
     let [removed, added] =
         [removed, added].map(|keys: Vec<BTreeSet<RecordKey>>| BTreeSet::from_iter(keys.into_iter().flatten()));
-    let repeated = revert.iter().filter_map(|change| match change {
-        Change::Remove(key) => removed.get(key),
-        Change::Add(record) => added.get(&record.key()),
-        _ => None,
+    let repeated = revert.extract_if(.., |change| match change {
+        Change::Remove(key) => removed.contains(key),
+        Change::Add(record) => added.contains(&record.key()),
+        _ => false,
     });
-    repeated.map(|key| format!("{} {}", key.owner, key.rtype)).collect()
+    repeated.filter_map(|change| Some(format!("{} {}", change.owner()?, change.rtype()?))).collect()
 }
 
 /// The records that an entry has removed and added, without those whose TTL it has changed.

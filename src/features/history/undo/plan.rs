@@ -5,7 +5,7 @@ use std::slice;
 
 use super::change::RecordedChange;
 use super::fetch::FetchedVersions;
-use super::later::reverted_by;
+use super::later::drop_reverted;
 
 use crate::admin::{ApiError, Caller, Needs, Remedy, not_undone};
 use crate::blocking::{
@@ -167,7 +167,7 @@ impl Planner<'_> {
                     let warning = self.adopted_records(entry).await?;
                     self.plan.warnings.extend(warning);
                 }
-                self.edit(zone, [before, after].map(served_serial), made.hlc.is_declaring()).await
+                self.edit(entry, [before, after].map(served_serial), made.hlc.is_declaring()).await
             }
             (Cause::Created(Some(made)), ..) if made.source.origin == EditOrigin::Api => {
                 let node_status = self.shared.cluster.node_status().await;
@@ -214,16 +214,21 @@ impl Planner<'_> {
             || since.peek().is_some() && since.all(|deleted| deleted.is_restored)
     }
 
-    async fn edit(&mut self, zone: &Name, [before, after]: [u32; 2], is_deployment: bool) -> Result<(), ApiError> {
+    async fn edit(
+        &mut self,
+        entry: &HistoryEntry,
+        [before, after]: [u32; 2],
+        is_deployment: bool,
+    ) -> Result<(), ApiError> {
+        let zone = &entry.zone;
         let [before, after_it] = self.versions(zone, [before, after]).await?;
-        let (edit, inverse) = ((*zone == policy_zone()).then(|| before.diff(&after_it)), after_it.diff(&before));
-        let (changes, mut edited_since) = self.shared.way_back(before, after_it, self.caller).await?;
-        let later = self.later_changes(zone).await?;
+        let (edit, mut inverse) = ((*zone == policy_zone()).then(|| before.diff(&after_it)), after_it.diff(&before));
+        let later = self.shared.later_changes(zone, entry).await?;
+        let (changes, mut edited_since) = self.shared.way_back([before, after_it], &later, self.caller).await?;
         // The repetition of an undo has nothing left to do, so that a client can retry it.
         let own = Some(change_key(&self.change.id));
         let others = later.iter().filter(|it| it.cause.made().and_then(|made| made.source.undoes()) != own);
-        let reverted = &reverted_by(&changes, later.iter()) | &reverted_by(&inverse, others);
-        edited_since.extend(reverted.into_iter().filter(|it| !edited_since.contains(it)).collect::<Vec<_>>());
+        edited_since.append(&mut drop_reverted(&mut inverse, others));
         if let Some(first) = edited_since.first() {
             let others =
                 if edited_since.len() > 1 { format!(" and {} more", edited_since.len() - 1) } else { String::new() };

@@ -1,10 +1,13 @@
 //! `zone undo`: reverts one edit of a zone, except for the RRsets that were edited since.
 
+use std::collections::BTreeSet;
+
 use axum::Json;
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use serde::Deserialize;
 
+use super::later::drop_reverted;
 use super::zone_undo::ZoneUndo;
 use crate::admin::{ApiError, Caller, not_undone, parse_origin};
 use crate::cluster::{blocking, by, id_of, versions};
@@ -44,10 +47,11 @@ pub(crate) async fn undo(
     let (before, after) = shared.find_edit(&origin, query.serial, query.log_of.as_deref()).await?;
     let mut found = versions(&shared.cluster, &origin, &[Some(before), Some(after)]).await?;
     let edit = if origin == policy_zone() { found[0].diff(&found[1]) } else { Vec::new() };
-    let (changes, stays) = shared.way_back(found.remove(0), found.remove(0), &caller).await?;
-    let mut undo = ZoneUndo::new(origin.clone(), changes, format!("undo of serial {after}"));
     let with_serial = |_, entry: HistoryEntry| (entry.after.map(served_serial) == Some(after)).then_some(entry);
     let entry = shared.cluster.search_history(Some(&origin), None, with_serial).await?;
+    let later = if let Some(entry) = &entry { shared.later_changes(&origin, entry).await? } else { Vec::new() };
+    let (changes, stays) = shared.way_back([found.remove(0), found.remove(0)], &later, &caller).await?;
+    let mut undo = ZoneUndo::new(origin.clone(), changes, format!("undo of serial {after}"));
     undo.undoes = entry.as_ref().and_then(HistoryEntry::change_id).filter(|_| stays.is_empty());
     shared.undo_rows(&mut undo, &caller, entry, &edit).await?;
     let mut edited = shared.apply_zone_undo(undo, &caller, query.dry_run.is_some_and(|value| value != "false")).await?;
@@ -59,10 +63,10 @@ impl HistoryFeature {
     /// The changes that revert the edit from one version of a zone to another, and the RRsets that stay because they were edited since.
     pub(super) async fn way_back(
         &self,
-        before: Zone,
-        after: Zone,
+        [before, after]: [Zone; 2],
+        later: &[HistoryEntry],
         caller: &Caller,
-    ) -> Result<(Vec<Change>, Vec<String>), ApiError> {
+    ) -> Result<(Vec<Change>, BTreeSet<String>), ApiError> {
         let zone = &before.origin().clone();
         if !before.has_same_name_set(&after) {
             return Err(not_undone(format!(
@@ -79,7 +83,8 @@ impl HistoryFeature {
         });
         let TakenBack { mut changes, stays } = blocking(move || now.taken_back(&before, &after)).await?;
         changes.extend(overrides.into_iter().map(Change::Add));
-        let stays = stays.iter().map(|(owner, rtype)| format!("{owner} {rtype}")).collect();
+        let reverted = drop_reverted(&mut changes, later.iter());
+        let stays = stays.iter().map(|(owner, rtype)| format!("{owner} {rtype}")).chain(reverted).collect();
         Ok((self.permissions.permitted(caller, zone, changes)?, stays))
     }
 

@@ -100,8 +100,9 @@ impl HistoryFeature {
     ) -> Result<(), ApiError> {
         let zones = self.cluster.zones.load();
         let Some(zone) = zones.get(&undo.zone).filter(|_| has_rows(&undo.zone)) else { return Ok(()) };
-        let rows = self.rows_of_edit(entry).await?.ok_or_else(|| not_undone(NOT_IN_HISTORY))?;
-        let mut reversals = rows.remaining_inverse(zones.state().tables());
+        let rows = self.rows_of_edit(entry.clone()).await?.ok_or_else(|| not_undone(NOT_IN_HISTORY))?;
+        let reverted = if let Some(entry) = &entry { self.reverted_rows(&rows, entry).await? } else { BTreeSet::new() };
+        let mut reversals = rows.remaining_inverse(zones.state().tables(), &reverted);
         let moved = zones.state().moved_rows(zone, BlockingUndo { rows: &rows, edit, revert: &undo.records });
         reversals.extend(moved.into_iter().map(|id: RowId| (id.clone(), Err(TableError::ChangedSince(id)))));
         undo.add(reversals, &self.sealer);

@@ -1,0 +1,68 @@
+//! Removed records that a merge brings back, although no client has added them again. A node removes them with an ordinary edit.
+//! Until then, usually for a few milliseconds, they are served.
+//!
+//! - A client that gets no answer repeats its request at another node, which is cut off from the first. Both add the same records,
+//!   and a later removal has seen only one of the additions.
+//! - A dynamic update in a view copies an inherited RRset into the overlay, while another one deletes a record of it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::owner_cache::OwnerCache;
+use super::{Batch, Dot, EditOrigin, Replica, ZoneReplica};
+use crate::zone::{Change, Name, RecordKey, RecordType};
+
+impl Batch {
+    /// The records of the base zone that a dynamic update has deleted from a view. They are removals without dots.
+    pub(super) fn disinherited(&self) -> impl Iterator<Item = &RecordKey> {
+        self.removes.iter().filter(|(_, dots)| dots.is_empty()).map(|(key, _)| key)
+    }
+
+    /// Those that another update has copied concurrently, each with its dot. A copy begins its RRset in the overlay.
+    pub(super) fn copied_by(&self, other: &Batch) -> Vec<(RecordKey, Dot)> {
+        if other.source.origin != EditOrigin::Update || !self.is_concurrent_with(other) {
+            return Vec::new();
+        }
+        let begun =
+            BTreeSet::from_iter(other.ttls.iter().filter(|it| it.replaces.is_empty()).map(|it| (&it.owner, it.rtype)));
+        let copies = BTreeSet::from_iter(other.adds.iter().filter(|key| begun.contains(&(&key.owner, key.rtype))));
+        self.disinherited().filter(|key| copies.contains(key)).map(|key| (key.clone(), other.dot)).collect()
+    }
+}
+
+impl ZoneReplica {
+    fn revived(&self) -> BTreeSet<RecordKey> {
+        let (state, mut revived) = (self.state(), BTreeSet::new());
+        let owners = OwnerCache::new(state);
+        for [one, other] in self.log().repeated() {
+            let has_one_left = |key: &&RecordKey| match owners.stamps(key)[..] {
+                [left] => left.dot == one.dot || left.dot == other.dot,
+                _ => false,
+            };
+            // Marks are not served, and the next declaration removes them.
+            let is_record = |key: &&RecordKey| key.rtype != RecordType::RESERVED;
+            let others: BTreeSet<&RecordKey> = other.adds.iter().collect();
+            let added_twice = one.adds.iter().filter(is_record).filter(|key| others.contains(key));
+            revived.extend(added_twice.filter(has_one_left).cloned());
+        }
+        let mut copies = BTreeMap::<&RecordKey, Vec<Dot>>::new();
+        self.log().copied().iter().for_each(|(key, dot)| copies.entry(key).or_default().push(*dot));
+        for (key, dots) in copies {
+            let stamps = owners.stamps(key);
+            revived.extend((!stamps.is_empty() && stamps.iter().all(|it| dots.contains(&it.dot))).then(|| key.clone()));
+        }
+        let is_apex_ns = |key: &RecordKey| key.rtype == RecordType::NS && key.owner == *state.zone();
+        if revived.iter().filter(|key| is_apex_ns(key)).count() == state.rdatas(state.zone(), RecordType::NS).len() {
+            // A zone keeps its last name servers.
+            revived.retain(|key| !is_apex_ns(key));
+        }
+        revived
+    }
+}
+
+impl Replica {
+    /// The edit that removes the revived records of a zone; empty if there are none.
+    pub fn withdrawal(&self, origin: &Name) -> Vec<Change> {
+        let revived = self.serving(origin).map(ZoneReplica::revived).unwrap_or_default();
+        revived.into_iter().map(Change::Remove).collect()
+    }
+}

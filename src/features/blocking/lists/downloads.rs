@@ -1,0 +1,77 @@
+//! The facts about a list's downloads that its next owner needs. They are notes in the catalog: `LIST READ_MS REQUEST`.
+//!
+//! Only the download that a user has requested may accept a list that has shrunk. The request stays in the configuration, so the
+//! node notes that it is served.
+
+use std::time::Duration;
+
+use crate::blocking::Blocklist;
+use crate::cluster::Cluster;
+use crate::cluster_state::ClusterSnapshot;
+use crate::host::system_time;
+use crate::node::{Command, Configure};
+use crate::replica::{EditOrigin, EditSource, EntryEdit, NoteKind, catalog_notes};
+
+/// The age of a request when its download starts, including clock skew. Release e8373fd notes no request as served.
+const MAX_AGE: Duration = Duration::from_secs(600);
+
+/// The last download of a list, on any node.
+#[derive(Default)]
+pub(super) struct LastDownload {
+    /// When the source was last read, in milliseconds since 1970. 0 if never.
+    pub(super) read_ms: u64,
+    /// The last request that was served, see [`Blocklist::wanted`].
+    pub(super) served: String,
+}
+
+impl LastDownload {
+    pub(super) fn of(list: &Blocklist, zones: &ClusterSnapshot) -> LastDownload {
+        let read = |note: &String| {
+            let (read_ms, served) = note.strip_prefix(&list.name)?.strip_prefix(' ')?.split_once(' ')?;
+            Some(LastDownload { read_ms: read_ms.parse().ok()?, served: served.to_owned() })
+        };
+        let latest = |a: LastDownload, b: LastDownload| LastDownload {
+            read_ms: a.read_ms.max(b.read_ms),
+            served: a.served.max(b.served),
+        };
+        catalog_notes(zones, NoteKind::Download).iter().filter_map(read).reduce(latest).unwrap_or_default()
+    }
+
+    /// Whether a user has requested a download that starts now.
+    pub(super) fn is_requested(&self, list: &Blocklist) -> bool {
+        list.wanted != self.served && is_recent(&list.wanted)
+    }
+
+    /// Replaces the note about a list, and removes those about former lists. A failure does not stop the download.
+    pub(super) async fn store(&self, list: &Blocklist, cluster: &Cluster) {
+        let mut remove = catalog_notes(&cluster.zones.load(), NoteKind::Download);
+        let is_other = |name: &str| name != list.name && cluster.zones.load().state().blocking().list(name).is_some();
+        remove.retain(|note| !note.split(' ').next().is_some_and(is_other));
+        let add = vec![format!("{} {} {}", list.name, self.read_ms, self.served)];
+        let (edit, source) =
+            (EntryEdit { kind: NoteKind::Download, remove, add }.into(), EditSource::new(EditOrigin::System));
+        if let Err(error) = cluster.execute(Command::Configure(Configure { edit, source })).await {
+            tracing::warn!(list = list.name, %error, "the download of a blocklist was not noted for the other nodes");
+        }
+    }
+}
+
+fn is_recent(timestamp: &str) -> bool {
+    let Ok(requested) = humantime::parse_rfc3339(timestamp) else { return false };
+    system_time().duration_since(requested).unwrap_or_else(|ahead| ahead.duration()) < MAX_AGE
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::SystemTime;
+
+    use super::*;
+
+    #[test]
+    fn an_old_request_does_not_count() {
+        let at = |moment: SystemTime| humantime::format_rfc3339_seconds(moment).to_string();
+        let now = SystemTime::now();
+        assert!(is_recent(&at(now)) && is_recent(&at(now + Duration::from_secs(60))));
+        assert!(!is_recent(&at(now - 2 * MAX_AGE)) && !is_recent(&at(now + 2 * MAX_AGE)) && !is_recent(""));
+    }
+}
