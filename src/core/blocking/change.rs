@@ -97,7 +97,7 @@ pub enum BlockingChange {
     Resume(Option<String>),
     /// Stores the rows with late changes again.
     Rewrite,
-    /// Applies changes that name a device by its former name.
+    /// Applies changes that were concurrent with the renaming of a device.
     FollowRenames(LateChanges),
 }
 

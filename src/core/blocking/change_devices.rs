@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
-use std::sync::Arc;
 
 use super::change::{refuse, short_name};
 use super::client_index::ClientIndex;
@@ -81,27 +80,32 @@ impl BlockingDraft {
         Ok(ChangeTexts::done(format!("device {name} forgotten"), said))
     }
 
-    pub(super) fn follow_renames(&mut self, LateChanges { renamed, removed }: &LateChanges) -> ChangeTexts {
-        for Reference { holder, client } in removed.iter().cloned() {
-            match holder {
-                Holder::Group(group) => self.clients().remove(&group, &client),
-                Holder::Rule(rule) => {
-                    let rule = DeviceRule { client, ..rule };
-                    let owner = DeviceRule::owner(&rule.client, &rule.subject);
-                    self.records_of(&policy_zone()).texts(&owner).remove(&rule.rdata());
+    pub(super) fn follow_renames(&mut self, LateChanges { removed, added }: &LateChanges) -> ChangeTexts {
+        let all = removed.iter().map(|it| (it, false)).chain(added.iter().map(|it| (it, true)));
+        for (Reference { holder, client }, is_added) in all {
+            let index = self.clients();
+            match (holder, client) {
+                (Holder::Group(group), _) if index.has_group(group) => {
+                    // The index lacks the names without a device, so this also writes the group without them.
+                    index.set_exempt(group, index.is_exempt(group));
+                    if is_added { index.add(group, client) } else { index.remove(group, client) }
                 }
+                (Holder::Address(address), GroupMember::Device(name)) if is_added => {
+                    if let (Some(known), None) = (index.device(name), index.device_name(address)) {
+                        index.set_device(name, [known, std::slice::from_ref(address)].concat());
+                    }
+                }
+                (Holder::Rule(rule), _) => {
+                    let rule = DeviceRule { client: client.clone(), ..rule.clone() };
+                    let texts = self.records_of(&policy_zone()).texts(&DeviceRule::owner(client, &rule.subject));
+                    if is_added {
+                        texts.insert(rule.rdata())
+                    } else {
+                        texts.remove(&rule.rdata())
+                    };
+                }
+                _ => {}
             }
-        }
-        let before = Arc::clone(&self.before);
-        for (name, addresses) in renamed.iter().filter(|(name, _)| before.device(name).is_none()) {
-            let (old, index) = (GroupMember::Device(name.clone()), self.clients());
-            let new = Vec::from_iter(addresses.iter().map(|it| index.as_device(it).unwrap_or_else(|| it.clone())));
-            for group in before.rows.groups.values().filter(|group| group.clients.contains(&old)) {
-                // The index lacks the former name, so this writes the group without it.
-                index.set_exempt(&group.name, group.is_exempt);
-                new.iter().for_each(|client| index.add(&group.name, client));
-            }
-            self.move_device_rules(&[old], &new);
         }
         ChangeTexts::default()
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::ClusterSnapshot;
 use crate::access::{AccessRule, EndedSessions, Removal, Revocations, Rule, TsigKey, bounded};
-use crate::local::{LocalDraft, LocalEdit, check_undo};
+use crate::local::{LocalDraft, LocalEdit, check_undo, statements_of_undo};
 use crate::replica::{EntryEdit, NoteKind, catalog_notes_of, undo_note};
 use crate::secondary::MirroredZone;
 use crate::settings::{ClusterSetting, ListEdit};
@@ -225,6 +225,10 @@ impl EntryDraft<'_> {
                 let before = self.rows.tables().clone();
                 self.rows.undo(rows)?;
                 check_undo(rows, &before, self.rows.tables())?;
+                ViewDraft::check_undo(&before, self.rows.tables())?;
+                statements_of_undo(rows, &before, self.rows.tables())
+                    .iter()
+                    .try_for_each(|it| self.rows.change(it).map(drop))?;
                 self.notes.push(undo_note(what));
             }
             EntryChange::KeepMissed { key, seen, missed } => self.change_deletion(key, |deleted| {

@@ -138,31 +138,12 @@ impl LocalDraft {
             rows.extend(removed.map(|it| RowChange::discard::<LocalRecord>(&row(it).key())));
             let written = after.iter().filter(|(data, ttl)| before.get(*data) != Some(ttl));
             rows.extend(written.map(|it| RowChange::put(&row(it))));
-            rows.extend(self.statements(name, [&before, after], tables));
+            rows.extend(statements(name, [&before, after], |rrset| self.stated.contains(rrset), tables));
         }
         rows.extend(self.domains.iter().map(|(name, domain)| {
             domain.as_ref().map_or_else(|| RowChange::discard::<LocalDomain>(&name.to_string()), RowChange::put)
         }));
         Ok(rows)
-    }
-
-    /// Stores a statement for each replaced RRset of a name, and discards those of RRsets that lose a record otherwise.
-    fn statements(&self, name: &Name, [before, after]: [&NameDraft; 2], tables: &Tables) -> Vec<RowChange> {
-        let types = BTreeSet::from_iter(before.keys().chain(after.keys()).filter_map(|data| data.split(' ').next()));
-        let change = |rtype: &str| {
-            let of = |all: &NameDraft| {
-                BTreeSet::from_iter(all.keys().filter(|it| it.split(' ').next() == Some(rtype)).cloned())
-            };
-            let (rrset, before, after) = (format!("{name} {rtype}"), of(before), of(after));
-            if !self.stated.contains(&rrset) || after.is_empty() {
-                return (!after.is_superset(&before)).then(|| RowChange::discard::<LocalStatement>(&rrset));
-            }
-            let is_needed = before != after || tables.has_trouble::<LocalStatement>(&rrset, Trouble::Conflict);
-            let records = blake3::hash(Vec::from_iter(after).join("\n").as_bytes()).to_hex()[..16].to_owned();
-            (is_needed && ClusterLevel::of(tables) >= Some(STATEMENT_LEVEL))
-                .then(|| RowChange::put(&LocalStatement { rrset, records }))
-        };
-        types.into_iter().filter_map(change).collect()
     }
 
     fn records_of(&mut self, change: &Change, tables: &Tables) -> Result<&mut NameDraft, LocalRefusal> {
@@ -187,6 +168,42 @@ pub fn check_undo(change: &RowDelta, before: &Tables, after: &Tables) -> Result<
         }
     }
     Ok(())
+}
+
+/// The changes of statements for an undo, which states the RRsets in which it replaces records.
+pub fn statements_of_undo(change: &RowDelta, before: &Tables, after: &Tables) -> Vec<RowChange> {
+    let (removed, added) = (change.removed(before), change.added(before));
+    let is_replaced = |rrset: &str| {
+        [&removed, &added].iter().all(|it| !it.with_prefix::<LocalRecord>(&format!("{rrset} ")).is_empty())
+    };
+    let names = BTreeSet::from_iter(added.all::<LocalRecord>().map(|row| &row.value.name));
+    names
+        .into_iter()
+        .flat_map(|it| statements(it, [&stored(it, before), &stored(it, after)], is_replaced, before))
+        .collect()
+}
+
+/// Stores a statement for each stated RRset of a name, and discards those of RRsets that lose a record otherwise.
+fn statements(
+    name: &Name,
+    [before, after]: [&NameDraft; 2],
+    is_stated: impl Fn(&str) -> bool,
+    tables: &Tables,
+) -> Vec<RowChange> {
+    let types = BTreeSet::from_iter(before.keys().chain(after.keys()).filter_map(|data| data.split(' ').next()));
+    let change = |rtype: &str| {
+        let of =
+            |all: &NameDraft| BTreeSet::from_iter(all.keys().filter(|it| it.split(' ').next() == Some(rtype)).cloned());
+        let (rrset, before, after) = (format!("{name} {rtype}"), of(before), of(after));
+        if !is_stated(&rrset) || after.is_empty() {
+            return (!after.is_superset(&before)).then(|| RowChange::discard::<LocalStatement>(&rrset));
+        }
+        let is_needed = before != after || tables.has_trouble::<LocalStatement>(&rrset, Trouble::Conflict);
+        let records = blake3::hash(Vec::from_iter(after).join("\n").as_bytes()).to_hex()[..16].to_owned();
+        (is_needed && ClusterLevel::of(tables) >= Some(STATEMENT_LEVEL))
+            .then(|| RowChange::put(&LocalStatement { rrset, records }))
+    };
+    types.into_iter().filter_map(change).collect()
 }
 
 /// The start of the data of the records that a change concerns.

@@ -42,6 +42,7 @@ impl NodeState {
                 seen: version.clone(),
                 missed: Vec::new(),
                 is_restored: false,
+                restored: Vec::new(),
                 deletions: vec![Deletion {
                     node: self.config.name.clone(),
                     content: content_hash(zone.served()),
@@ -52,13 +53,17 @@ impl NodeState {
         EntryChange::Rows(rows)
     }
 
-    /// The row that marks the last deletion of a zone as undone. A deployment undoes it if it has exactly the deleted content.
-    pub(super) fn restoration(&mut self, origin: &Name, deployed: Option<&Zone>) -> EntryChange {
+    /// The row that marks the last deletion of a zone as undone by this content. A deployment must have exactly the deleted one.
+    pub(super) fn restoration(&mut self, content: &Zone, is_deployment: bool) -> EntryChange {
+        let origin = content.origin();
         let key = self.replica.catalog().stub(origin).map(|stub| DeletedZone::key_of(origin, stub.generation));
-        let deleted = key.and_then(|key| Some(self.tables().get::<DeletedZone>(&key)?.value.clone()));
-        let hash = deployed.filter(|_| deleted.is_some()).map(content_hash);
-        let deleted = deleted.filter(|it| hash.is_none_or(|hash| it.deletions.iter().any(|it| it.content == hash)));
-        EntryChange::Rows(Vec::from_iter(deleted.map(|it| RowChange::put(&DeletedZone { is_restored: true, ..it }))))
+        let restored = key.and_then(|key| {
+            let (mut row, hash) = (self.tables().get::<DeletedZone>(&key)?.value.clone(), content_hash(content));
+            row.is_restored = !is_deployment || row.deletions.iter().any(|it| it.content == hash);
+            row.restored.push(hash);
+            row.is_restored.then(|| RowChange::put(&row))
+        });
+        EntryChange::Rows(Vec::from_iter(restored))
     }
 
     /// The commands that save the edits which the latest deletions had not seen.

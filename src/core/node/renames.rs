@@ -1,110 +1,165 @@
-//! Applies the changes of groups and rules that were concurrent with the renaming of a device to its new name.
+//! Applies the changes that were concurrent with the renaming of a device to its present name.
 //!
 //! A rename removes the device's row, and replaces the references that it knows. The log has the removed row with its addresses,
 //! which identify the device under any name, or without one.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::Duration;
 
 use super::edits::Edits;
 use super::state::NodeState;
 use super::{Command, Part, Transaction};
-use crate::blocking::{Blocking, BlockingChange, GroupMember, LateChanges, Reference, policy_zone};
+use crate::blocking::{Blocking, BlockingChange, GroupMember, Holder, LateChanges, Reference, policy_zone};
 use crate::replica::{Batch, ClientRequest, EditSource, ZoneReplica};
 use crate::tables::Tables;
 use crate::zone::RecordKey;
 
-/// The state of the catalog and of the zone `rpz` at the last check.
+/// How long after a merge the logs are searched. The catalog and the zone `rpz` arrive separately, and a repair can fail.
+const SEARCH_TIME: Duration = Duration::from_secs(10);
+
+/// The search for such changes.
 #[derive(Debug, Default)]
 pub(super) struct Renames {
-    versions: [[u8; 8]; 2],
+    /// The number of merges in the catalog and in the zone `rpz`, when they were last counted.
     merges: Option<u64>,
+    until: Duration,
 }
 
-/// The removal of a device's name.
+/// The removal of a device's name, as an edit of one zone.
 struct Rename<'r> {
+    name: String,
     addresses: Vec<GroupMember>,
-    /// Its edits of the catalog and of the zone `rpz`.
-    batches: [&'r Arc<Batch>; 2],
+    batch: &'r Batch,
+}
+
+/// The log of the catalog or of the zone `rpz`, with its renames, the oldest first.
+struct Search<'r> {
+    zone: &'r ZoneReplica,
+    renames: Vec<Rename<'r>>,
+    tables: &'r Tables,
+    /// The present name of each address that has one.
+    names: &'r BTreeMap<GroupMember, &'r String>,
 }
 
 impl Renames {
-    /// The command that is needed since the last call, if any.
+    /// The command that is needed now, if any.
     pub(super) fn follow(&mut self, state: &mut NodeState, edits: &mut Edits) -> Option<Command> {
-        let versions = [state.replica.catalog_snapshot(), state.replica.serving(&policy_zone())?.snapshot()]
-            .map(|it| it.version());
-        if std::mem::replace(&mut self.versions, versions) == versions {
+        let merges = zones_of(state)?.iter().map(|zone| zone.merges()).sum();
+        if self.merges.replace(merges) != Some(merges) {
+            self.until = state.out.now().mono + SEARCH_TIME;
+        }
+        if state.out.now().mono >= self.until {
             return None;
         }
         let (blocking, tables) = (edits.blocking(state), state.tables().clone());
-        let zones = [state.replica.get(state.replica.catalog_id())?, state.replica.serving(&policy_zone())?];
-        let (unknown, merges) = (blocking.unknown_devices(zones[1].snapshot()), zones[0].merges() + zones[1].merges());
-        if self.merges.replace(merges) == Some(merges) && unknown.is_empty() {
-            return None;
-        }
-        let renames = renames_in(zones, &tables);
-        let newest = |name: String| Some((name.clone(), renames.get(&name)?.first()?.addresses.clone()));
-        let late = LateChanges {
-            renamed: unknown.into_iter().filter_map(newest).collect(),
-            removed: (0..2)
-                .flat_map(|part| overridden_removals(zones[part], part, &renames, blocking, &tables))
-                .collect(),
-        };
-        if late == LateChanges::default() {
-            return None;
-        }
-        // The edit can fail.
-        *self = Renames::default();
+        let late = late_changes(zones_of(state)?, blocking, &tables);
         let request = Some(ClientRequest::of_set("rename", state.out.now().wall_ms));
         let source = EditSource { request, ..EditSource::system("groups and rules follow a renamed device") };
-        Some(Command::Commit(Transaction::new(vec![Part::Config(BlockingChange::FollowRenames(late).into())], source)))
+        let part =
+            (late != LateChanges::default()).then(|| Part::Config(BlockingChange::FollowRenames(late).into()))?;
+        Some(Command::Commit(Transaction::new(vec![part], source)))
     }
 }
 
-/// The renames of which both edits are in the logs, by the former name. The newest comes first.
-fn renames_in<'r>([catalog, policy]: [&'r ZoneReplica; 2], tables: &Tables) -> BTreeMap<String, Vec<Rename<'r>>> {
-    let mut renames = BTreeMap::<String, Vec<Rename<'r>>>::new();
+fn zones_of(state: &NodeState) -> Option<[&ZoneReplica; 2]> {
+    Some([state.replica.get(state.replica.catalog_id())?, state.replica.serving(&policy_zone())?])
+}
+
+fn late_changes([catalog, policy]: [&ZoneReplica; 2], blocking: &Blocking, tables: &Tables) -> LateChanges {
+    let names = &blocking.devices.iter().flat_map(|it| it.marks().map(|address| (address, &it.name))).collect();
+    let mut searches = [catalog, policy].map(|zone| Search { zone, renames: Vec::new(), tables, names });
     for batch in catalog.newest_batches() {
+        // A rename counts once both of its edits have arrived.
         let Some((of_rules, _)) = batch.source.request.as_ref().and_then(|it| policy.requested(it)) else { continue };
         for (name, addresses) in tables.devices_in(batch.removes.iter().map(|(key, _)| key)) {
-            renames.entry(name).or_default().push(Rename { addresses, batches: [batch, of_rules] });
-        }
-    }
-    renames
-}
-
-/// The references that a rename has added in place of those that a concurrent edit has removed.
-fn overridden_removals(
-    zone: &ZoneReplica,
-    part: usize,
-    renames: &BTreeMap<String, Vec<Rename<'_>>>,
-    blocking: &Blocking,
-    tables: &Tables,
-) -> Vec<Reference> {
-    let mut removals = BTreeMap::<&RecordKey, Vec<&Arc<Batch>>>::new();
-    for batch in zone.newest_batches().filter(|_| !renames.is_empty()) {
-        batch.removes.iter().for_each(|(key, _)| removals.entry(key).or_default().push(batch));
-    }
-    let mut overridden = Vec::new();
-    for (key, batches) in removals.into_iter().filter(|(_, batches)| batches.len() > 1) {
-        let Some(Reference { holder, client: GroupMember::Device(name) }) = Reference::of(key, tables) else {
-            continue;
-        };
-        let renames = renames.get(&name).map_or(&[][..], Vec::as_slice);
-        let renaming = BTreeSet::from_iter(renames.iter().map(|rename| rename.batches[part].dot));
-        for Rename { addresses, batches: parts } in renames {
-            let is_device = |it: &GroupMember| blocking.marks_of(it).iter().any(|it| addresses.contains(it));
-            let successor =
-                |key: &RecordKey| Reference::of(key, tables).filter(|it| it.holder == holder && is_device(&it.client));
-            let is_removal = |other: &&Arc<Batch>| {
-                let is_concurrent = !renaming.contains(&other.dot) && other.is_concurrent_with(parts[part]);
-                is_concurrent && !other.adds.iter().any(|key| successor(key).is_some())
-            };
-            if batches.iter().any(is_removal) {
-                let added = parts[part].adds.iter().filter(|key| zone.is_only_from(key, parts[part].dot));
-                overridden.extend(added.filter_map(successor));
+            for (search, batch) in searches.iter_mut().zip([batch, of_rules]) {
+                search.renames.push(Rename { name: name.clone(), addresses: addresses.clone(), batch });
             }
         }
     }
-    overridden
+    let mut late = LateChanges::default();
+    for mut search in searches.into_iter().filter(|it| !it.renames.is_empty()) {
+        search.renames.reverse();
+        search.add_to(&mut late);
+    }
+    let has_effect = |it: &Reference| match (&it.holder, &it.client) {
+        (Holder::Group(group), _) => blocking.group(group).is_some(),
+        (Holder::Address(address), client) => !names.contains_key(address) && matches!(client, GroupMember::Device(_)),
+        (Holder::Rule(_), _) => true,
+    };
+    late.added.retain(has_effect);
+    late.removed.retain(|it| !matches!(it.holder, Holder::Address(_)) && has_effect(it));
+    late
+}
+
+impl Search<'_> {
+    fn add_to(&self, late: &mut LateChanges) {
+        let renaming = BTreeSet::from_iter(self.renames.iter().map(|it| it.batch.dot));
+        let mut by_name = BTreeMap::<&String, Vec<&Rename<'_>>>::new();
+        self.renames.iter().for_each(|it| by_name.entry(&it.name).or_default().push(it));
+        for batch in self.zone.newest_batches() {
+            // The first rename that the batch has not seen, unless its own side had renamed that device too.
+            let missed = |it: &Reference| {
+                let GroupMember::Device(name) = &it.client else { return None };
+                let renames = by_name.get(name)?;
+                let missed = renames.iter().find(|it| it.batch.is_concurrent_with(batch))?;
+                let is_own =
+                    |it: &&Rename<'_>| !it.batch.is_concurrent_with(batch) && it.batch.is_concurrent_with(missed.batch);
+                (!renames.iter().any(is_own)).then_some(*missed)
+            };
+            for reference in self.standing(batch) {
+                let Some(rename) = missed(&reference) else { continue };
+                let successors = self.successors(rename);
+                if !successors.contains(&reference.client)
+                    && !self.is_removed_since([batch, rename.batch], &reference.holder, &successors)
+                {
+                    late.added.extend(successors.into_iter().map(|client| Reference { client, ..reference.clone() }));
+                    late.removed.push(reference);
+                }
+            }
+            let removed = batch.removes.iter().filter(|_| !renaming.contains(&batch.dot));
+            for reference in removed.filter_map(|(key, _)| Reference::of(key, self.tables)) {
+                late.removed
+                    .extend(missed(&reference).into_iter().flat_map(|it| self.copies(it, &reference.holder, batch)));
+            }
+        }
+    }
+
+    /// The references that only this batch has added, and that still exist.
+    fn standing<'b>(&'b self, batch: &'b Batch) -> impl Iterator<Item = Reference> {
+        batch
+            .adds
+            .iter()
+            .filter_map(|key| Reference::of(key, self.tables).filter(|_| self.zone.is_only_from(key, batch.dot)))
+    }
+
+    /// Whether an edit that had seen these batches has removed one of these clients, so that a repair must not be repeated.
+    fn is_removed_since(&self, batches: [&Batch; 2], holder: &Holder, clients: &BTreeSet<GroupMember>) -> bool {
+        let later = self.zone.newest_batches().filter(|it| batches.iter().all(|seen| it.deps.contains(seen.dot)));
+        let mut removed = later.flat_map(|it| &it.removes).filter_map(|(key, _)| Reference::of(key, self.tables));
+        removed.any(|it| it.holder == *holder && clients.contains(&it.client))
+    }
+
+    /// The present name of a renamed device, or its addresses if it has none.
+    fn successors(&self, rename: &Rename<'_>) -> BTreeSet<GroupMember> {
+        let successor =
+            |it: &GroupMember| self.names.get(it).map_or(it.clone(), |name| GroupMember::Device((*name).clone()));
+        rename.addresses.iter().map(successor).collect()
+    }
+
+    /// The references that renames have added for a device, although a concurrent batch has removed the one with its former name.
+    fn copies(&self, rename: &Rename<'_>, holder: &Holder, removal: &Arc<Batch>) -> Vec<Reference> {
+        let successors = self.successors(rename);
+        let is_copy = |it: &Reference| it.holder == *holder && successors.contains(&it.client);
+        let former = GroupMember::Device(rename.name.clone());
+        let is_kept = |key: &RecordKey| {
+            Reference::of(key, self.tables)
+                .is_some_and(|it| is_copy(&it) || it.holder == *holder && it.client == former)
+        };
+        let concurrent =
+            self.renames.iter().filter(|it| it.batch.is_concurrent_with(removal) && self.successors(it) == successors);
+        let copies = concurrent.flat_map(|it| self.standing(it.batch)).filter(is_copy);
+        if removal.adds.iter().any(is_kept) { Vec::new() } else { copies.collect() }
+    }
 }

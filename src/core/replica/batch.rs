@@ -252,9 +252,25 @@ impl Batch {
         version
     }
 
+    /// The same without its changes, which is enough to recognise its request. It is never applied.
+    pub fn receipt(&self) -> Batch {
+        let (zone, deps, source) = (self.zone.clone(), self.deps.clone(), self.source.clone());
+        let (adds, removes, ttls, soa) = Default::default();
+        Batch { zone, deps, source, adds, removes, ttls, soa, floor: None, ..*self }
+    }
+
+    /// Whether it changes nothing, as a receipt.
+    pub(super) fn is_empty(&self) -> bool {
+        self.adds.is_empty()
+            && self.removes.is_empty()
+            && self.ttls.is_empty()
+            && self.soa == SoaChange::default()
+            && self.floor.is_none()
+    }
+
     /// Whether neither author had seen the other batch.
     pub fn is_concurrent_with(&self, other: &Batch) -> bool {
-        !self.deps.contains(other.dot) && !other.deps.contains(self.dot)
+        self.dot != other.dot && !self.deps.contains(other.dot) && !other.deps.contains(self.dot)
     }
 
     /// The approximate memory in bytes.

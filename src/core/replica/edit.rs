@@ -24,6 +24,17 @@ pub struct EditTerms {
     pub is_declaring: bool,
 }
 
+impl EditTerms {
+    /// The terms of an edit that states each RRset in which it both removes and adds records.
+    pub fn replacing(changes: &[Change]) -> EditTerms {
+        let rrsets = |is_wanted: fn(&&Change) -> bool| {
+            BTreeSet::from_iter(changes.iter().filter(is_wanted).filter_map(|it| it.owner().cloned().zip(it.rtype())))
+        };
+        let whole = &rrsets(|it| matches!(it, Change::Add(_))) & &rrsets(|it| matches!(it, Change::Remove(_)));
+        EditTerms { whole, ..EditTerms::default() }
+    }
+}
+
 /// How the changes of an edit are executed.
 #[derive(Clone, Copy, Debug)]
 pub enum EditMode<'a> {
@@ -82,16 +93,17 @@ impl ZoneState {
         }
         let servers = self.prepare_rrsets(changes, &implied, stating, &mut batch);
         self.keep_apex_ns(soa, servers)?;
-        let owners = OwnerCache::new(self);
+        let (owners, mut disinherited) = (OwnerCache::new(self), BTreeSet::new());
         for change in edit.changes {
             match change {
                 Change::SignBy(plan) => self.sign_by(plan, &mut batch),
                 Change::Observe(change) => self.observe(change, &owners, &mut batch),
-                Change::Disinherit(key) if !batch.ttls.is_empty() || !batch.removes.is_empty() => {
-                    batch.removes.push((key.clone(), Vec::new()))
-                }
+                Change::Disinherit(key) => drop(disinherited.insert(key)),
                 _ => {}
             }
+        }
+        if !batch.is_empty() {
+            batch.removes.extend(disinherited.into_iter().map(|key| (key.clone(), Vec::new())));
         }
         self.finish_batch(batch, edit.serial)
     }
@@ -149,12 +161,7 @@ impl ZoneState {
     pub(super) fn finish_batch(&self, mut batch: Batch, serial: Option<u32>) -> Result<Option<Batch>, EditError> {
         batch.floor = self.floor(serial)?;
         batch.serial = batch.floor.unwrap_or(0).max(self.serial() + 1);
-        let empty = batch.adds.is_empty()
-            && batch.removes.is_empty()
-            && batch.ttls.is_empty()
-            && batch.soa == SoaChange::default()
-            && batch.floor.is_none();
-        if empty {
+        if batch.is_empty() {
             return Ok(None);
         }
         batch.check().map_err(|error| EditError::Invalid(error.to_string()))?;

@@ -37,6 +37,11 @@ impl Replica {
         std::mem::take(&mut self.wanted)
     }
 
+    /// Returns one of them that cannot be made yet.
+    pub fn postpone(&mut self, wanted: Wanted) {
+        self.wanted.insert(wanted);
+    }
+
     /// Whether an incarnation waits for an edit by this node or another one.
     pub fn is_unsettled(&self) -> bool {
         // A retired incarnation that is served until the next one arrives needs no edit.

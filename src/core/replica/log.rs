@@ -46,7 +46,7 @@ impl Log {
             self.repeated.extend(earlier.filter(is_same).map(|earlier| [earlier, batch.dot]));
         }
         self.copied.extend(self.disinheriting.iter().flat_map(|deletion| deletion.copied_by(&batch)));
-        if batch.disinherited().next().is_some() {
+        if batch.zone.has_view() && !batch.disinherited(false).is_empty() {
             self.copied.extend(self.by_dot.values().flat_map(|(_, copy)| batch.copied_by(copy)));
             self.disinheriting.push(batch.clone());
         }
@@ -105,11 +105,12 @@ impl Log {
         self.order.front().and_then(|dot| self.by_dot.get(dot)).map(|(position, _)| *position)
     }
 
+    /// A batch or its receipt.
     pub(super) fn get(&self, dot: Dot) -> Option<&Arc<Batch>> {
         self.by_dot.get(&dot).map(|(_, batch)| batch)
     }
 
-    /// The batches that `now` has and `have` lacks, in causal order; `None` if some are not kept any more.
+    /// The batches that `now` has and `have` lacks, in causal order; `None` if some are not kept any more, or only as receipts.
     pub(super) fn delta(&self, have: &VersionVector, now: &VersionVector) -> Option<Vec<Arc<Batch>>> {
         let mut missing = Vec::new();
         for (actor, last) in now.iter() {
@@ -119,7 +120,11 @@ impl Log {
             }
             let range = self.by_dot.range(Dot { actor, seq: first }..=Dot { actor, seq: last });
             let before = missing.len();
-            missing.extend(range.map(|(_, (position, batch))| (*position, batch.clone())));
+            missing.extend(
+                range
+                    .filter(|(_, (_, batch))| !batch.is_empty())
+                    .map(|(_, (position, batch))| (*position, batch.clone())),
+            );
             if (missing.len() - before) as u64 != last - first + 1 {
                 return None;
             }

@@ -25,7 +25,9 @@ impl Replica {
                 Some(_) if replaced.is_some() => self.record_transition(&origin, replaced.as_deref()),
                 Some((_, 1)) if known => self.record_transition(&origin, None),
                 Some((id, _)) => self.begin(&origin, id).into_iter().collect(),
-                None if told.is_some() && self.served.get(&origin).is_none() => self.record_transition(&origin, None),
+                None if told.is_some() && self.served.get(&origin).is_none() => {
+                    self.record_transition(&origin, replaced.as_deref())
+                }
                 None => Vec::new(),
             });
             self.forget_steps(&origin);

@@ -8,24 +8,27 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::owner_cache::OwnerCache;
-use super::{Batch, Dot, EditOrigin, Replica, ZoneReplica};
+use super::{Batch, Dot, Replica, ZoneReplica};
 use crate::zone::{Change, Name, RecordKey, RecordType};
 
 impl Batch {
-    /// The records of the base zone that a dynamic update has deleted from a view. They are removals without dots.
-    pub(super) fn disinherited(&self) -> impl Iterator<Item = &RecordKey> {
-        self.removes.iter().filter(|(_, dots)| dots.is_empty()).map(|(key, _)| key)
+    /// The records of the base zone that a dynamic update has copied into a view, or else those that it has deleted there. Both
+    /// are removals without dots.
+    pub(super) fn disinherited(&self, is_copy: bool) -> BTreeSet<&RecordKey> {
+        let all = BTreeSet::from_iter(self.removes.iter().filter(|(_, dots)| dots.is_empty()).map(|(key, _)| key));
+        let copies = BTreeSet::from_iter(self.adds.iter().filter(|key| all.contains(key)));
+        if is_copy { copies } else { &all - &copies }
     }
 
-    /// Those that another update has copied concurrently, each with its dot. A copy begins its RRset in the overlay.
+    /// The deleted ones that another update has copied concurrently, each with the dot of that one.
     pub(super) fn copied_by(&self, other: &Batch) -> Vec<(RecordKey, Dot)> {
-        if other.source.origin != EditOrigin::Update || !self.is_concurrent_with(other) {
+        if !self.is_concurrent_with(other) {
             return Vec::new();
         }
-        let begun =
-            BTreeSet::from_iter(other.ttls.iter().filter(|it| it.replaces.is_empty()).map(|it| (&it.owner, it.rtype)));
-        let copies = BTreeSet::from_iter(other.adds.iter().filter(|key| begun.contains(&(&key.owner, key.rtype))));
-        self.disinherited().filter(|key| copies.contains(key)).map(|key| (key.clone(), other.dot)).collect()
+        self.disinherited(false)
+            .intersection(&other.disinherited(true))
+            .map(|key| ((*key).clone(), other.dot))
+            .collect()
     }
 }
 

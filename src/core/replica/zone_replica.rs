@@ -117,6 +117,10 @@ impl ZoneReplica {
         let untold_from = told_of.len();
         for (index, (position, batch)) in told_of.into_iter().chain(unrecorded).enumerate() {
             replica.next_position = replica.next_position.max(position + 1);
+            if batch.is_empty() && !replica.state.version().contains(batch.dot) {
+                // The state of this receipt was not stored.
+                continue;
+            }
             let before = (index >= untold_from).then(|| replica.state.served().clone());
             match replica.state.apply(&batch) {
                 Ok(owners) => {
@@ -162,9 +166,9 @@ impl ZoneReplica {
         self.steps.first().map_or_else(|| self.snapshot.version(), |step| step.from) == told
     }
 
-    /// A recent batch.
+    /// A recent batch with its changes.
     pub(super) fn batch(&self, dot: Dot) -> Option<&Arc<Batch>> {
-        self.log.get(dot)
+        self.log.get(dot).filter(|batch| !batch.is_empty())
     }
 
     /// A batch that waits for others.
@@ -367,7 +371,7 @@ impl ZoneReplica {
 
     /// Whether another batch is known with the same dot.
     pub fn contradicts(&self, batch: &Batch) -> bool {
-        let known = self.log.get(batch.dot).or_else(|| self.pending.get(&batch.dot));
+        let known = self.batch(batch.dot).or_else(|| self.pending.get(&batch.dot));
         known.is_some_and(|known| **known != *batch)
     }
 
@@ -384,7 +388,7 @@ impl ZoneReplica {
         let count = served_serial(self.state.serial()).wrapping_sub(serial);
         let since = self.state.serial().saturating_sub(count.into());
         let is_observation = |batch: &&Arc<Batch>| batch.source.kind().is_derived() && batch.serial > since;
-        let first = || self.log.newest().take_while(is_observation).nth(count as usize - 1);
+        let first = || self.log.newest().take_while(is_observation).nth((count as usize).checked_sub(1)?);
         self.snapshot.is_unedited_since(serial)
             || first().is_some_and(|first| first.deps.total() + u64::from(count) == self.state.version().total())
     }

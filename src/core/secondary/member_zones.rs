@@ -172,6 +172,12 @@ pub fn abandoned_zones(zones: &ClusterSnapshot) -> BTreeSet<Name> {
     abandoned
 }
 
+/// Those of them that a catalog lists.
+pub fn abandoned_members(zones: &ClusterSnapshot, catalog: &Zone) -> BTreeSet<Name> {
+    let listed = BTreeSet::from_iter(members(catalog).into_keys());
+    if listed.is_empty() { listed } else { &listed & &abandoned_zones(zones) }
+}
+
 /// The zones that a consumed catalog lists and does not own, each with the catalog that had it first.
 pub fn contested_zones(zones: &ClusterSnapshot) -> Vec<(Name, Name)> {
     let followed = FollowedCatalogs::read(zones);

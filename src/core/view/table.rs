@@ -121,6 +121,21 @@ impl ViewDraft {
         if listed.count() > MAX_NETWORKS { Err(ViewRefusal::TooMany) } else { Ok(()) }
     }
 
+    /// Checks that an undo gives no view a network that another one has.
+    pub fn check_undo(before: &Tables, after: &Tables) -> Result<(), ViewRefusal> {
+        let mut draft = ViewDraft::default();
+        for view in after.all::<View>() {
+            let had = BTreeSet::from_iter(
+                before.get::<View>(view.name.as_str()).into_iter().flat_map(|it| &it.value.networks),
+            );
+            let networks = Vec::from_iter(view.networks.iter().filter(|it| !had.contains(it)).copied());
+            if !networks.is_empty() {
+                draft.apply(&ViewEdit::Add(View { name: view.name.clone(), networks }), after)?;
+            }
+        }
+        draft.finish(after).map(drop)
+    }
+
     /// Drops the edits of a view that is removed.
     pub fn forget(&mut self, name: &ViewName) {
         self.networks.remove(name);

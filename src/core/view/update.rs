@@ -114,7 +114,8 @@ impl<'z> NameUpdate<'z> {
     /// Ends the inheritance of a type and its family, with or without a copy.
     fn detach(&mut self, rtype: RecordType, copies: bool) {
         for rrset in self.inherited.extract_if(.., |it| is_related(it.rtype, rtype)).filter(|_| copies) {
-            self.changes.extend(records(&self.owner, rrset).map(Change::Add));
+            self.changes
+                .extend(records(&self.owner, rrset).flat_map(|it| [Change::Disinherit(it.key()), Change::Add(it)]));
             self.own.insert(rrset.rtype, content(rrset));
         }
     }
@@ -150,6 +151,7 @@ impl<'z> NameUpdate<'z> {
             if is_copy && !self.has_hide {
                 let copies = in_base.into_iter().flat_map(|it| records(&self.owner, it));
                 self.changes.extend(copies.map(|record| Change::Remove(record.key())));
+                self.changes.retain(|it| !matches!(it, Change::Disinherit(key) if is_related(key.rtype, rtype)));
                 continue;
             }
             let is_deleted = |it: &Record| {

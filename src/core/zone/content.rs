@@ -119,7 +119,7 @@ pub enum Change {
     Observe(Box<ObservationChange>),
     /// Names a record that another edit has put in the place of one that this save replaces too. It stays, and is contested.
     Contest(RecordKey),
-    /// Names a record of the base zone that a dynamic update deletes from a view, so that no concurrent copy brings it back.
+    /// Names a record of the base zone that a dynamic update copies into a view or deletes there, so that no copy brings a deleted one back.
     Disinherit(RecordKey),
 }
 

@@ -2,7 +2,7 @@
 
 use std::hash::BuildHasher;
 use std::net::IpAddr;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 use std::time::Duration;
 
@@ -47,6 +47,7 @@ pub struct KnownDevices {
     problems: Mutex<HashMap<String, String>>,
     /// The valid leases in this node's lease files. `None` until they are read.
     pub(crate) leases: watch::Sender<Option<Arc<[ValidLease]>>>,
+    has_had_leases: AtomicBool,
 }
 
 /// An address, ready for queries.
@@ -101,6 +102,7 @@ impl KnownDevices {
             news,
             problems: Mutex::default(),
             leases: watch::Sender::default(),
+            has_had_leases: AtomicBool::default(),
         };
         (known, for_members)
     }
@@ -247,6 +249,7 @@ impl KnownDevices {
 
     /// Publishes the valid leases, sorted by address, and releases the addresses of the others.
     pub(super) fn replace_leases(&self, leases: Arc<[ValidLease]>) {
+        self.has_had_leases.fetch_or(!leases.is_empty(), Ordering::Relaxed);
         let before = self.leases.send_replace(Some(Arc::clone(&leases))).unwrap_or_default();
         for lease in before.iter().map(|it| &it.seen).filter(|lease| !has_address(&leases, lease.address)) {
             self.end(lease.address, lease.hardware, AddressEnd::Released);
@@ -281,6 +284,19 @@ impl KnownDevices {
         let ends = table.iter().filter_map(|(address, known)| Some((address, known.hardware, known.end?)));
         ends.map(|(address, hardware, (end, seen_s))| (Sighting { address, hardware, host: None, seen_s }, end))
             .collect()
+    }
+
+    /// Whether this node has read a lease since its start.
+    pub(super) fn has_had_leases(&self) -> bool {
+        self.has_had_leases.load(Ordering::Relaxed)
+    }
+
+    /// The leases of this node and all released addresses, for a member that may have missed some.
+    pub(super) fn lease_news(&self) -> Vec<DeviceNews> {
+        let (leases, mut ends) = (self.leases.borrow().clone().unwrap_or_default(), self.ends());
+        ends.retain(|(_, end)| *end == AddressEnd::Released);
+        let leased = self.all().into_iter().filter(|seen| has_address(&leases, seen.address));
+        leased.map(|seen| (seen, None)).chain(ends.into_iter().map(|(seen, end)| (seen, Some(end)))).collect()
     }
 
     /// Records another member's sightings.

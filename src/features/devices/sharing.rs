@@ -1,5 +1,6 @@
 //! Exchanges device sightings with the other members, so that every node knows every device.
 
+use std::cell::LazyCell;
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -16,7 +17,7 @@ use super::known_devices::{DeviceNews, KnownDevices};
 use super::state::DevicesFeature;
 use crate::cluster::{Cluster, Ended, MemberClient, others};
 use crate::cluster_state::ClusterSnapshot;
-use crate::devices::{AddressEnd, DeviceIndex, Sighting};
+use crate::devices::{AddressEnd, Sighting};
 use crate::host::random;
 use crate::inquiry::{ListDevices, NamedRequest, ShareDevices};
 use crate::local::Lease;
@@ -29,7 +30,7 @@ const MAX_TOLD: usize = 1000;
 const MAX_WAITING: usize = 512;
 /// How often a node requests all sightings from another, in case it has missed a message.
 const ASK_EVERY: Duration = Duration::from_secs(300);
-/// The pause before it looks for another member that answers, or that has missed news.
+/// The pause before it looks for another member that answers, or that lacks its leases.
 const ASK_AGAIN: Duration = Duration::from_secs(1);
 
 /// Reports addresses that devices no longer use.
@@ -76,20 +77,27 @@ impl DeviceSharing {
         self.devices.learn(&leases_of_others(&self.cluster.zones.load(), &own.unwrap_or_default()));
         let (mut told, mut asked) = (JoinSet::new(), JoinSet::new());
         let (mut batch, mut ask_at) = (Vec::new(), Instant::now());
-        let (mut behind, mut retries) = (BTreeSet::new(), interval(ASK_AGAIN));
+        // The members that have all leases of this node, each with the time since when it is live.
+        let (mut informed, mut retries) = (BTreeSet::new(), interval(ASK_AGAIN));
         retries.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             tokio::select! {
                 () = stop.cancelled() => return Ok("the devices of clients"),
-                Some(shared) = told.join_next() => behind.extend(shared.ok().and_then(Result::err)),
-                _ = retries.tick(), if !behind.is_empty() => {
-                    let node_status = node_status.get().await;
-                    behind.retain(|it| node_status.members.iter().any(|member| member.gossip == *it && !member.is_forgotten()));
-                    for member in others(&node_status).map(|member| member.gossip).filter(|it| behind.remove(it)) {
-                        let seen = self.devices.all().into_iter().map(|seen| (seen, None));
-                        let ends = self.devices.ends().into_iter().map(|(seen, end)| (seen, Some(end)));
-                        told.spawn(share(self.cluster.members.clone(), member, seen.chain(ends).collect()));
+                Some(shared) = told.join_next() => {
+                    if let Ok(Err(member)) = shared {
+                        informed.retain(|(other, _)| *other != member);
                     }
+                }
+                _ = retries.tick(), if told.len() < MAX_WAITING => {
+                    if !self.devices.has_had_leases() {
+                        continue;
+                    }
+                    let live = BTreeSet::from_iter(others(&*node_status.get().await).map(|it| (it.gossip, it.since_ms)));
+                    let leases = LazyCell::new(|| self.devices.lease_news());
+                    for (member, _) in live.difference(&informed) {
+                        told.spawn(share(self.cluster.members.clone(), *member, leases.clone()));
+                    }
+                    informed = live;
                 }
                 Some(answered) = asked.join_next() => {
                     ask_at = Instant::now() + if answered.unwrap_or(false) { ASK_EVERY } else { ASK_AGAIN };
@@ -110,7 +118,6 @@ impl DeviceSharing {
                     for member in others(&node_status).map(|member| member.gossip) {
                         told.spawn(share(self.cluster.members.clone(), member, batch.clone()));
                     }
-                    behind.extend(node_status.members.iter().filter(|it| !it.state.is_active()).map(|it| it.gossip));
                     batch.clear();
                 }
             }
@@ -141,7 +148,9 @@ async fn fetch_all(members: MemberClient, member: SocketAddr, devices: Arc<Known
 
 /// Sends news in their order. The error is the member, if it has missed some.
 async fn share(members: MemberClient, member: SocketAddr, news: Vec<DeviceNews>) -> Result<(), SocketAddr> {
-    for run in news.chunk_by(|a, b| a.1.is_some() == b.1.is_some()) {
+    for run in
+        news.chunk_by(|a, b| a.1.is_some() == b.1.is_some()).flat_map(|run| run.chunks(MAX_TOLD)).collect::<Vec<_>>()
+    {
         let seen = run.iter().map(|(seen, _)| seen.clone());
         let sent = match run[0].1 {
             None => members.ask(member, ShareDevices(seen.collect()), REQUEST_TIMEOUT).await,

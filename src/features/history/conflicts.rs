@@ -9,8 +9,10 @@ use serde::Deserialize;
 use super::reports::{ConflictsReport, Dropped, IncarnationReport, ShadowedReport, ZoneConflictsReport};
 use super::state::{Ctx, HistoryFeature};
 use crate::admin::api_request::{ApiRequest, get, post};
-use crate::admin::{ApiError, Caller, parse_origin};
+use crate::admin::{ApiError, Caller, Needs, parse_origin};
+use crate::blocking::policy_zone;
 use crate::cluster::{EditIndex, contested_report, edits_of, standing, zone_argument};
+use crate::features::blocking::broken_warning;
 use crate::features::settings::ConfigurationConflict;
 use crate::master::rdata_to_text;
 use crate::node::{Command, Incarnation, Inspection, InspectionResult, ZoneConflicts};
@@ -35,7 +37,13 @@ pub(crate) async fn conflicts(State(shared): Ctx, caller: Caller) -> Result<Json
         zones.push(report);
     }
     let of_rows = shared.table_conflicts.configuration_conflicts(&caller);
-    let configuration = [of_rows, shared.kept_edit_conflicts(&caller), shared.metadata_conflicts(&caller)].concat();
+    let configuration = [
+        of_rows,
+        shared.kept_edit_conflicts(&caller),
+        shared.metadata_conflicts(&caller),
+        shared.broken_references(&caller),
+    ]
+    .concat();
     Ok(Json(ConflictsReport { zones, configuration }))
 }
 
@@ -46,6 +54,27 @@ impl HistoryFeature {
         let notes =
             zones.iter().filter(|_| has_notes(&zones)).map(|zone| (zone.origin(), zone_notes(&zones, zone.origin())));
         notes.filter(|(_, notes)| notes.len() > 1).map(|(origin, notes)| (origin.clone(), notes)).collect()
+    }
+
+    /// The clients, lists and networks that belong to two rows or to none. Only a merge leaves those in the tables.
+    fn broken_references(&self, caller: &Caller) -> Vec<ConfigurationConflict> {
+        let zones = self.cluster.zones.load();
+        let conflict =
+            |kind: &str, name: String, why| ConfigurationConflict { kind: kind.to_owned(), name: Some(name), why };
+        let of_blocking = zones
+            .state()
+            .blocking()
+            .ignored
+            .iter()
+            .map(|it| conflict("blocking", policy_zone().to_string(), broken_warning(it)));
+        let of_views = zones.views().conflicts().map(|(network, [first, other])| {
+            conflict(
+                "view",
+                other.to_string(),
+                format!("{network} is also in the view {first}, which applies; remove it from one"),
+            )
+        });
+        of_blocking.chain(of_views).filter(|_| caller.may(Needs::PolicyReader, None)).collect()
     }
 
     fn metadata_conflicts(&self, caller: &Caller) -> Vec<ConfigurationConflict> {

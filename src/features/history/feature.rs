@@ -71,7 +71,7 @@ impl Feature for HistoryFeature {
         for zone in replaced.map(|(row, _)| row.origin).chain(self.contested_notes().into_iter().map(|(zone, _)| zone))
         {
             let text = format!("zone {zone} lacks a concurrent change; `grapevine conflict list` shows it");
-            notices.push(Problem::Conflicts { zone }.says(text));
+            notices.push(Problem::Conflicts { zone }.says(text).restricted());
         }
     }
 

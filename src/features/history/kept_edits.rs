@@ -9,10 +9,11 @@ use std::time::Duration;
 
 use super::state::HistoryFeature;
 use crate::admin::{ApiError, Caller};
+use crate::blocking::group_of;
 use crate::cluster::jobs::{Job, Owner};
 use crate::cluster_state::{ClusterSnapshot, EntryChange};
 use crate::features::settings::ConfigurationConflict;
-use crate::master::record_to_text;
+use crate::master::{rdata_to_text, record_to_text};
 use crate::node::Command;
 use crate::replica::{Cause, EditOrigin, HistoryEntry, VersionVector};
 use crate::tables::{DeletedZone, Deletion, Kind, MissedChange};
@@ -21,7 +22,7 @@ use crate::zone::{Name, Record, RecordType, ZoneDelta};
 
 /// The number of the newest history entries among which a deletion is that a crash may have interrupted.
 const RECENT_ENTRIES: usize = 100;
-/// The most added records that a conflict shows.
+/// The most changes that a conflict shows.
 const MAX_SHOWN: usize = 5;
 /// Each key needs one run.
 const PAUSE: Duration = Duration::from_secs(24 * 3600);
@@ -79,9 +80,9 @@ impl HistoryFeature {
         if shared == version {
             return Ok(());
         }
-        let (mut edits, is_recreated_here) = self.edits_since(row, &shared, &node).await?;
-        // A zone that was restored here has them already.
-        edits.retain(|_| !is_recreated_here);
+        // If this version is restored, it has them already, and users may have changed them since.
+        let edits =
+            if row.restored.contains(&own.content) { Vec::new() } else { self.edits_since(row, &shared).await? };
         let deletion = Deletion { version: shared.to_pairs(), ..own.clone() };
         self.store_kept(row, EntryChange::KeepOwnMissed { key: row.key(), deletion, missed: net_changes(&edits) }).await
     }
@@ -89,7 +90,7 @@ impl HistoryFeature {
     /// Keeps the edits that no deletion had seen.
     async fn keep_unseen_edits(&self, row: &DeletedZone) -> Result<(), ApiError> {
         let mut seen = VersionVector::of_pairs(&row.seen);
-        let (edits, _) = self.edits_since(row, &seen, "").await?;
+        let edits = self.edits_since(row, &seen).await?;
         edits.iter().filter_map(|entry| entry.cause.made()).for_each(|made| seen.advance(made.dot));
         let missed = net_changes(&edits);
         if missed.is_empty() {
@@ -103,25 +104,19 @@ impl HistoryFeature {
         self.cluster.submit(Command::system(change, note)).await.map(drop)
     }
 
-    /// The edits of the deleted zone that a version lacks, the newest first, and whether a node has created the zone again.
-    async fn edits_since(
-        &self,
-        row: &DeletedZone,
-        seen: &VersionVector,
-        node: &str,
-    ) -> Result<(Vec<HistoryEntry>, bool), ApiError> {
-        let (mut edits, mut is_recreated) = (Vec::new(), false);
+    /// The edits of the deleted zone that a version lacks, the newest first.
+    async fn edits_since(&self, row: &DeletedZone, seen: &VersionVector) -> Result<Vec<HistoryEntry>, ApiError> {
+        let mut edits = Vec::new();
         let visit = |_, entry: HistoryEntry| {
             let (made, is_of_zone) =
                 (entry.cause.made(), entry.incarnation.is_some_and(|id| id.to_string() == row.incarnation));
             let is_last = is_of_zone && (entry.version == seen.hash() || matches!(entry.cause, Cause::Created(_)));
-            is_recreated |= !is_of_zone && matches!(&entry.cause, Cause::Created(Some(it)) if it.source.node == node);
             let is_unseen = made.is_some_and(|it| !seen.contains(it.dot) && it.source.origin != EditOrigin::System);
             edits.extend((is_of_zone && is_unseen && matches!(entry.cause, Cause::Edit(_))).then_some(entry));
             is_last.then_some(())
         };
         self.cluster.search_history(Some(&row.origin), None, visit).await?;
-        Ok((edits, is_recreated))
+        Ok(edits)
     }
 
     /// The deletions with kept edits, each with whether another zone has taken the name.
@@ -131,15 +126,11 @@ impl HistoryFeature {
         rows.map(|row| (row.clone(), !row.is_restored && zones.get(&row.origin).is_some())).collect()
     }
 
-    /// The same as conflicts.
+    /// The same as conflicts. The names of groups are not public.
     pub(super) fn kept_edit_conflicts(&self, caller: &Caller) -> Vec<ConfigurationConflict> {
         let conflict = |(DeletedZone { origin, incarnation, missed, .. }, is_replaced): (DeletedZone, bool)| {
-            let added = missed
-                .iter()
-                .filter_map(|it| if let MissedChange::Add(it) = it { Some(record_to_text(it)) } else { None });
             let may_read = !caller.is_public_reader() && caller.may_read(&self.cluster.zones.load(), &origin);
-            let shown =
-                Vec::from_iter(added.take(if may_read { MAX_SHOWN } else { 0 }).map(|it| format!(" +{it}"))).join(",");
+            let shown = Vec::from_iter(missed.iter().take(if may_read { MAX_SHOWN } else { 0 }).map(line)).join(",");
             let remedy = if is_replaced {
                 "the new zone lacks them, so repeat them"
             } else {
@@ -153,7 +144,8 @@ impl HistoryFeature {
             );
             ConfigurationConflict { kind: "zone".to_owned(), name: Some(origin.to_string()), why }
         };
-        self.deletions_with_edits().into_iter().filter(|(row, _)| caller.may_list(&row.origin)).map(conflict).collect()
+        let may_list = |it: &Name| caller.may_list(it) && !(caller.is_public_reader() && group_of(it).is_some());
+        self.deletions_with_edits().into_iter().filter(|(row, _)| may_list(&row.origin)).map(conflict).collect()
     }
 
     /// Discards the kept edits of the incarnation whose id begins like this. Returns its id, if there is one.
@@ -166,6 +158,16 @@ impl HistoryFeature {
         let change = EntryChange::DropMissed { key: row.key(), missed: row.missed };
         self.cluster.submit(Command::system(change, format!("kept edits of zone {origin} discarded"))).await?;
         Ok(Some(row.incarnation))
+    }
+}
+
+fn line(change: &MissedChange) -> String {
+    match change {
+        MissedChange::Add(record) => format!(" +{}", record_to_text(record)),
+        MissedChange::Remove(key) => {
+            format!(" -{} {} {}", key.owner, key.rtype, rdata_to_text(key.rtype, key.rdata.as_wire()))
+        }
+        MissedChange::Ttl(owner, rtype, ttl) => format!(" ~{owner} {ttl} {rtype}"),
     }
 }
 

@@ -12,7 +12,7 @@ use crate::cluster_state::EntryChange;
 use crate::features::alias::adopt_aliases;
 use crate::node::Command;
 use crate::replica::{EditOrigin, EditSource, following_zones};
-use crate::secondary::{MirroredZone, all_mirrored_zones};
+use crate::secondary::{MirroredZone, abandoned_members, all_mirrored_zones};
 use crate::tables::RowId;
 use crate::zone::{Change, Name, served_serial};
 
@@ -40,7 +40,10 @@ impl SecondaryFeature {
     pub(crate) async fn adopt(&self, origin: Name, caller: &Caller) -> Result<Adopted, ApiError> {
         let followed =
             || BTreeSet::from_iter(all_mirrored_zones(&self.cluster.zones.load()).into_iter().map(|it| it.origin));
-        let (mut members, mut adopted) = (followed(), self.take_over(origin, caller).await?);
+        let (zones, mut members) = (Arc::clone(&self.cluster.zones.load()), followed());
+        // These have arrived after an earlier adoption of the catalog.
+        members.extend(zones.get(&origin).map(|catalog| abandoned_members(&zones, catalog)).unwrap_or_default());
+        let mut adopted = self.take_over(origin, caller).await?;
         members.remove(&adopted.origin);
         for member in &members - &followed() {
             if self.cluster.zones.load().get(&member).is_none_or(|zone| zone.is_signed()) {

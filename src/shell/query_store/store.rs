@@ -183,7 +183,8 @@ impl QueryStore {
         let mut journal = lock(&self.journal);
         self.collect(&mut journal);
         let kept = self.span(&journal);
-        let (from_ms, until_ms) = (wanted.from_ms, wanted.until_ms);
+        // Queries from when the clock was ahead do not count yet.
+        let (from_ms, until_ms) = (wanted.from_ms, wanted.until_ms.min(wall_ms() + 1));
         let (sum, traffic) = if wanted.is_about_all() {
             journal.figures(wall_ms()).between(from_ms, until_ms)
         } else {

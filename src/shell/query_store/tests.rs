@@ -287,3 +287,12 @@ fn a_restart_without_a_log_on_disk_removes_the_files() {
         assert!(!on.directory.exists());
     }
 }
+
+#[test]
+fn statistics_leave_out_queries_that_are_dated_in_the_future() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let store = store(settings(directory.path()));
+    let (past, future) = (wall_ms() - 4000, wall_ms() + 3 * 3_600_000);
+    note(&store, [answer("past.example", 17, past), answer("future.example", 17, future)].into_iter());
+    assert_eq!(store.figures(&search_all()).sum.queries, 1);
+}

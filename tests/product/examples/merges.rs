@@ -247,3 +247,56 @@ fn a_concurrent_edit_is_kept_whenever_its_node_crashes_while_it_learns_of_the_de
         cluster.await_conflict("+late.example.test.");
     }
 }
+
+#[test]
+fn concurrent_changes_follow_a_device_through_several_renames_although_another_one_takes_its_name() {
+    let (other, second) = ("192.0.2.32", "192.0.2.33");
+    let cluster = Cluster::start_each(2, |_| forwarding() + "\nresolver.allow = ['192.0.2.0/24']");
+    cluster.nodes[0].run_all(&format!(
+        "device set {TABLET} tab\ngroup add kids\nblock kids.example --group kids\nblock old.example --device tab"
+    ));
+    cluster.run_apart([
+        &format!("device set tab pad\ndevice set pad old-tab\ndevice set {other} tab"),
+        "group add kids tab\nblock new.example --device tab\nunblock old.example --device tab",
+    ]);
+    let blocked = |client: &str| {
+        Vec::from_iter(
+            cluster
+                .running()
+                .map(|node| ["kids", "new", "old"].map(|it| node.blocks(client, &format!("{it}.example"), &[]))),
+        )
+    };
+    until("the repair", || blocked(TABLET) == [[true, true, false]; 2] && blocked(other) == [[false; 3]; 2]);
+    cluster.run_apart(["device set old-tab spare", &format!("device set {second} old-tab")]);
+    until("the second address", || blocked(second) == blocked(TABLET));
+    cluster.await_no_problem();
+    cluster.run_apart(["device set spare a-tab", "device set spare b-tab"]);
+    cluster.await_conflict("is also the device a-tab");
+}
+
+#[test]
+fn an_undo_that_replaces_a_record_conflicts_with_a_concurrent_replacement() {
+    for (set, conflict) in
+        [("record set example.test www A", "conflicting concurrent edits"), ("local set nas.lan A", "set concurrently")]
+    {
+        let cluster = Cluster::start(2);
+        cluster.nodes[0].run_all(&format!("{set} 192.0.2.10\n{set} 192.0.2.11"));
+        cluster.run_apart(["undo", &format!("{set} 192.0.2.12")]);
+        cluster.await_conflict(conflict);
+    }
+}
+
+#[test]
+fn an_edit_is_not_applied_again_to_a_zone_that_was_restored_with_it() {
+    let (cluster, removal) = (Cluster::start(3), "zone remove example.test --yes");
+    cluster.nodes[0].isolate();
+    cluster.nodes[0].run(removal);
+    cluster.nodes[1].run_all(&format!("record add example.test late A 192.0.2.8\n{removal}"));
+    until("the deletion", || cluster.nodes[2].zone(ORIGIN).is_none());
+    cluster.nodes[2].run_all("undo\nrecord remove example.test late A");
+    cluster.scene.world.heal();
+    cluster.await_equal();
+    cluster.scene.world.run_for(std::time::Duration::from_secs(10));
+    cluster.await_answer("late.example.test.", "A", &[]);
+    cluster.await_no_problem();
+}

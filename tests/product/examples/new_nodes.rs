@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use grapevine::cli::Exit;
+use serde_json::json;
 
 use super::fixture::*;
 use crate::world::Node;
@@ -29,8 +30,15 @@ fn a_retry_has_no_effect_at_a_new_node_also_after_its_restart() {
     let mut cluster = Cluster::start(1);
     let first = "record set example.test app A 192.0.2.11 --request-id deploy-17";
     cluster.nodes[0].run_all(&format!("{first}\nrecord set example.test app A 192.0.2.12"));
+    // This one is too large to be sent with the state.
+    let lines = String::from_iter((0..2000).map(|number| format!("add host{number} A 192.0.2.1\n")));
+    let bulk = json!({ "lines": lines, "request": "bulk" }).to_string();
+    assert_eq!(cluster.nodes[0].control("POST", "/v1/zones/example.test./records", &bulk).status, 200);
+    cluster.nodes[0].run("record remove example.test host0");
     let late = cluster.add_node();
     for _ in 0..2 {
+        assert_eq!(late.control("POST", "/v1/zones/example.test./records", &bulk).status, 200);
+        assert_eq!(late.lookup("host0.example.test.", "A"), [""; 0]);
         late.run(&format!("{first} --wait all"));
         assert!(cluster.running().all(|node| node.lookup("app.example.test.", "A") == ["192.0.2.12"]));
         assert_eq!(late.ctl(&Vec::from_iter(first.replace(".11", ".13").split(' '))).exit, Exit::Refused);

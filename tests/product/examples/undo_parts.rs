@@ -232,3 +232,21 @@ fn the_removal_of_a_record_that_a_repeated_import_has_kept_is_an_ordinary_edit()
     ));
     assert_eq!(node.zone("imported").expect("the zone")["drift"], 0);
 }
+
+#[test]
+fn zone_undo_reverts_no_half_of_a_replacement() {
+    let (node, set) = (&start(), "record set example.test www A");
+    node.run(&format!("{set} 192.0.2.2"));
+    let serial = node.serial(ORIGIN).expect("a serial");
+    node.run_all(&format!("{set} 192.0.2.3\n{set} 192.0.2.2\nzone undo example.test {serial}"));
+    assert_eq!(node.lookup("www.example.test.", "A"), ["192.0.2.2"]);
+}
+
+#[test]
+fn an_undo_gives_no_network_to_a_second_view() {
+    let node = &start();
+    node.run("view add inside 10.1.0.0/16");
+    let removal = change(node, "view remove inside --yes");
+    node.run("view add office 10.1.0.0/16");
+    assert!(refused(node, &removal).contains("belongs to the view office"));
+}

@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::changes::Change;
 use super::facts::{Fact, Facts, POLICY, fact};
 use super::listings::items;
-use super::model::orphans;
+use super::model::{Lease, orphans};
 use super::run::Run;
 
 /// How long jobs may take after a merge, for example to apply the edits of a restored zone.
@@ -167,8 +167,10 @@ fn left_behind<'c>(
     };
     let is_stranded = |it: &&Fact| {
         let Some((old, new)) = names.map(|(old, new)| (format!("dev{old}"), new.trim())) else { return false };
-        let renamed = fact(it.table, &it.scope.replace(&old, new), &it.key, &it.value.replace(&old, new));
-        it.table != "device" && renamed != **it && !facts.0.contains(&renamed)
+        let renamed = |new: &str| fact(it.table, &it.scope.replace(&old, new), &it.key, &it.value.replace(&old, new));
+        // The concurrent change can have removed the new name, which leaves the address.
+        let name = if facts.has("device", new) { new } else { Lease::MAC };
+        it.table != "device" && renamed(name) != **it && !facts.0.contains(&renamed(name))
     };
     Vec::from_iter(change.added.0.iter().filter(is_stranded)).into_iter()
 }

@@ -9,8 +9,7 @@ use crate::cluster_state::ClusterChange;
 use crate::node::state::NodeState;
 use crate::node::{Command, CommandError, ConfigChange, Detail, Edit, Ticket};
 use crate::replica::{
-    CatalogDraft, ClientRequest, EditOrigin, EditRequest, EditSource, Wanted, ZoneReplica, rrset_notes, zone_label,
-    zone_notes,
+    CatalogDraft, ClientRequest, EditOrigin, EditRequest, EditSource, Wanted, rrset_notes, zone_label, zone_notes,
 };
 use crate::secondary::{MirroredZone, lists};
 use crate::tables::RowId;
@@ -72,7 +71,7 @@ impl Edits {
         let zones = state.served();
         let mut entries = state.entry_draft(&zones, &source);
         let mut deployed = contents.iter().filter(|it| declared.contains(it.origin()));
-        let restored = deployed.try_for_each(|it| entries.apply(&state.restoration(it.origin(), Some(it))));
+        let restored = deployed.try_for_each(|it| entries.apply(&state.restoration(it, true)));
         // Only a row of a later release cannot be changed. Its kept edits stay a conflict.
         catalog.extend(restored.and_then(|()| entries.finish()).map(|(edits, _)| edits).unwrap_or_default());
         let drafted = state.replica.draft_creation(&mut catalog, &contents, &declared);
@@ -195,10 +194,12 @@ impl Edits {
             Wanted::Remember { zone, serial } => Command::Remember { zone, serial },
             Wanted::DropOutdated { zone } if state.is_in_charge_of(&zone) => Command::DropOutdated { zone },
             Wanted::Withdraw { zone } if state.may_withdraw_from(&zone) => Command::Withdraw { zone },
-            Wanted::DeleteIfUnused { zone } if self.is_unused(state, &zone) => {
-                Command::Delete { zone, source: EditSource::new(EditOrigin::System) }
-            }
-            Wanted::DropOutdated { .. } | Wanted::Withdraw { .. } | Wanted::DeleteIfUnused { .. } => return,
+            Wanted::DeleteIfUnused { zone } => match self.is_unused(state, &zone) {
+                Some(true) => Command::Delete { zone, source: EditSource::new(EditOrigin::System) },
+                Some(false) => return,
+                None => return state.replica.postpone(Wanted::DeleteIfUnused { zone }),
+            },
+            Wanted::DropOutdated { .. } | Wanted::Withdraw { .. } => return,
             Wanted::NewVersion { zone, given, served } => return state.report_low_serial(&zone, given, served),
             Wanted::Raise { zone, serial } => {
                 let note = "serial raised above that of the zone's other incarnation".to_owned();
@@ -209,20 +210,19 @@ impl Edits {
         self.enqueue(state, None, command);
     }
 
-    /// Whether a zone was made for a secondary zone, a group or a list that no longer exists. While a zone that could name it
-    /// has not arrived, that is unknown.
-    fn is_unused(&mut self, state: &mut NodeState, origin: &Name) -> bool {
-        let (is_named, tables) = (self.blocking(state).has_zone(origin), state.tables().clone());
-        let served = |name: &Name| state.replica.serving(name).map(ZoneReplica::snapshot);
-        let Some(zone) = state.replica.serving(origin) else { return false };
-        if state.replica.catalog().is_mirrored(zone.state().incarnation()) {
-            let mut catalogs = tables.all::<MirroredZone>().filter(|it| it.is_catalog);
-            return !tables.has_key(&RowId::of::<MirroredZone>(&origin.to_string()))
-                && catalogs.all(|it| served(&it.origin).is_some_and(|catalog| !lists(catalog, origin)));
+    /// Whether a zone was made for a secondary zone, a group or a list that no longer exists. `None` while a zone that could name
+    /// it has not arrived.
+    fn is_unused(&mut self, state: &mut NodeState, origin: &Name) -> Option<bool> {
+        let (is_named, tables, replica) =
+            (self.blocking(state).has_zone(origin), state.tables().clone(), &state.replica);
+        let arrived = |name: &Name| Some(replica.serving(name)).filter(|it| it.is_some() || state.is_new(name));
+        let Some(zone) = replica.serving(origin) else { return Some(false) };
+        if replica.catalog().is_mirrored(zone.state().incarnation()) {
+            let catalogs = tables.all::<MirroredZone>().filter(|it| it.is_catalog).map(|it| arrived(&it.origin));
+            let is_listed =
+                catalogs.collect::<Option<Vec<_>>>()?.iter().flatten().any(|it| lists(it.snapshot(), origin));
+            return Some(!is_listed && !tables.has_key(&RowId::of::<MirroredZone>(&origin.to_string())));
         }
-        is_generated(zone.snapshot())
-            && !zone.snapshot().has_name_set()
-            && !is_named
-            && served(&policy_zone()).is_some()
+        arrived(&policy_zone()).map(|_| is_generated(zone.snapshot()) && !zone.snapshot().has_name_set() && !is_named)
     }
 }

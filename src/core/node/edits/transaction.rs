@@ -169,12 +169,12 @@ impl Draft<'_> {
                     let needs_base =
                         content.inherits_soa() && !parts.iter().any(|part| part.zone() == zone.without_view());
                     let refused = self.state.refuses_overlay(&zone, needs_base);
-                    entries.apply(&self.state.restoration(&zone, Some(content))).map_err(CommandError::Decision)?;
+                    entries.apply(&self.state.restoration(content, true)).map_err(CommandError::Decision)?;
                     refused.map_or_else(|| self.create(&mut catalog, content, &BTreeSet::from([zone.clone()])), Err)
                 }
                 Part::Create(content) => self.create(&mut catalog, content, &BTreeSet::new()),
                 Part::Restore(content) => {
-                    entries.apply(&self.state.restoration(&zone, None)).map_err(CommandError::Decision)?;
+                    entries.apply(&self.state.restoration(content, false)).map_err(CommandError::Decision)?;
                     self.create(&mut catalog, content, &BTreeSet::new())
                 }
                 Part::Delete(_) => {

@@ -12,9 +12,9 @@ use crate::replica::{Batch, Digest, IncarnationId, Summary, VersionVector, ZoneR
 /// The most bytes of batches in one response. A peer that lacks more is sent the state, which comes in chunks. In
 /// memory a batch takes several times its encoded size, and decoding stops at [`codec::MAX_DECODED`].
 const MAX_BATCHES_BYTES: usize = 8 << 20;
-/// The most bytes of batches that are sent with a state: a full log of ordinary edits.
+/// The most bytes of whole batches that are sent with a state: a full log of ordinary edits. Others become receipts.
 const MAX_LOG_BYTES: usize = 2 << 20;
-/// The most memory of such a batch without a request id, which is less useful.
+/// The most memory of one such batch.
 const MAX_LOGGED_WEIGHT: usize = 64 << 10;
 /// No further incarnations are added to a response of this size.
 const ENOUGH_BYTES: usize = 1 << 20;
@@ -102,12 +102,9 @@ fn is_sendable(batches: &[Arc<Batch>]) -> bool {
 fn log_since(zone: &ZoneReplica, have: &VersionVector) -> Vec<Enclosed> {
     let (mut log, mut room) = (Vec::new(), MAX_LOG_BYTES);
     for batch in zone.newest_batches().filter(|batch| !have.contains(batch.dot)) {
-        if batch.source.request.is_some() || batch.weight() <= MAX_LOGGED_WEIGHT {
-            let enclosed = Enclosed::new(batch);
-            let Some(left) = room.checked_sub(enclosed.size()) else { continue };
-            room = left;
-            log.push(enclosed);
-        }
+        let whole = (batch.weight() <= MAX_LOGGED_WEIGHT).then(|| Enclosed::new(batch)).filter(|it| it.size() <= room);
+        room -= whole.as_ref().map_or(0, Enclosed::size);
+        log.push(whole.unwrap_or_else(|| Enclosed::new(&batch.receipt())));
     }
     log.reverse();
     log

@@ -23,6 +23,9 @@ pub struct DeletedZone {
     /// The deletion, or several concurrent ones. Release e8373fd does not write it.
     #[serde(rename = "_deletions")]
     pub deletions: Vec<Deletion>,
+    /// The hashes of the contents that were restored.
+    #[serde(rename = "_restored")]
+    pub restored: Vec<String>,
 }
 
 /// The deletion of a zone on one node.
@@ -88,6 +91,7 @@ impl Kind for DeletedZone {
         Field::list("missed"),
         Field::lowest("is_restored", |one, other| Some((one.as_bool()? || other.as_bool()?).into())),
         Field::list("_deletions"),
+        Field::list("_restored"),
     ];
 
     fn key(&self) -> String {

@@ -334,6 +334,7 @@ fn the_golden_cells_of_each_kind() {
             ],
             is_restored: true,
             deletions: Vec::new(),
+            restored: Vec::new(),
         }),
         RowChange::put(&Device { name: "tv".to_owned(), addresses: clients(&["00:00:5e:00:53:01", "192.0.2.1"]) }),
         RowChange::put(&Group {

@@ -8,7 +8,7 @@ use super::plan::{Planner, rows_of};
 use crate::admin::{ApiError, not_undone};
 use crate::features::history::state::HistoryFeature;
 use crate::node::{Inspection, InspectionResult};
-use crate::replica::{ChangeKind, HistoryEntry, Standing, change_key};
+use crate::replica::{ChangeKind, EditTerms, HistoryEntry, Standing, change_key};
 use crate::tables::{Reversal, RowDelta, RowId};
 use crate::zone::{Change, Name, Record, RecordKey, catalog_name};
 
@@ -121,12 +121,17 @@ pub(super) fn drop_reverted<'a>(
     let (removed, added): (Vec<_>, Vec<_>) = later.map(|entry| net_changes(entry).into()).unzip();
     let [removed, added] =
         [removed, added].map(|keys: Vec<BTreeSet<RecordKey>>| BTreeSet::from_iter(keys.into_iter().flatten()));
-    let repeated = revert.extract_if(.., |change| match change {
+    let is_made = |change: &Change| match change {
         Change::Remove(key) => removed.contains(key),
         Change::Add(record) => added.contains(&record.key()),
         _ => false,
-    });
-    repeated.filter_map(|change| Some(format!("{} {}", change.owner()?, change.rtype()?))).collect()
+    };
+    let rrset = |change: &Change| change.owner().cloned().zip(change.rtype());
+    let rrsets = BTreeSet::from_iter(revert.iter().filter(|it| is_made(it)).filter_map(rrset));
+    // One half of a replacement would leave both records, or none.
+    let replaced = &rrsets & &EditTerms::replacing(revert).whole;
+    revert.retain(|it| !is_made(it) && rrset(it).is_none_or(|it| !replaced.contains(&it)));
+    rrsets.iter().map(|(owner, rtype)| format!("{owner} {rtype}")).collect()
 }
 
 /// The records that an entry has removed and added, without those whose TTL it has changed.

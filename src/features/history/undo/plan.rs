@@ -248,7 +248,7 @@ impl Planner<'_> {
                  not remove the restored records"
             ));
         }
-        let terms = EditTerms { is_declaring, ..EditTerms::default() };
+        let terms = EditTerms { is_declaring, ..self.shared.terms_of_undo(zone, &changes) };
         self.plan.parts.push(Part::Records { zone: zone.clone(), changes, serial: None, terms });
         Ok(())
     }

@@ -12,8 +12,7 @@ use super::zone_undo::ZoneUndo;
 use crate::admin::{ApiError, Caller, not_undone, parse_origin};
 use crate::cluster::{blocking, by, id_of, versions};
 use crate::node::CommandError;
-use crate::replica::ChangeKind;
-use crate::replica::{HistoryEntry, without_alias_addresses};
+use crate::replica::{ChangeKind, EditTerms, HistoryEntry, without_alias_addresses};
 use crate::transaction::Edited;
 
 use crate::admin::api_request::{ApiRequest, post};
@@ -86,6 +85,15 @@ impl HistoryFeature {
         let reverted = drop_reverted(&mut changes, later.iter());
         let stays = stays.iter().map(|(owner, rtype)| format!("{owner} {rtype}")).chain(reverted).collect();
         Ok((self.permissions.permitted(caller, zone, changes)?, stays))
+    }
+
+    /// An undo that replaces records conflicts with a concurrent replacement. In a policy zone, the records of an RRset are unrelated.
+    pub(super) fn terms_of_undo(&self, zone: &Name, changes: &[Change]) -> EditTerms {
+        if self.cluster.zones.load().state().is_private(zone) {
+            EditTerms::default()
+        } else {
+            EditTerms::replacing(changes)
+        }
     }
 
     /// The address records that an adoption took for those of aliases, if that edit led to this version. No earlier version has

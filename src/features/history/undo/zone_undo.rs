@@ -6,7 +6,9 @@ use std::collections::BTreeSet;
 use super::change::CLOCK_OFFSET_MS;
 use super::plan::{has_locked_url, rows_of};
 use crate::admin::{ApiError, Caller, Needs, Remedy, not_undone};
-use crate::blocking::{Blocking, BlockingUndo, Subscription, imported_zone, policy_zone, row_of};
+use crate::blocking::{
+    Blocking, BlockingUndo, ClientGroup, Subscription, imported_zone, policy_zone, row_of, rule_count,
+};
 use crate::cluster::{request_of, source_of};
 use crate::cluster_state::EntryChange;
 use crate::encryption::KeySealer;
@@ -176,6 +178,14 @@ impl HistoryFeature {
             zones.state().blocking_after(&undo.rows, &undo.records).map_err(|error| not_undone(error.with_remedy()))?;
         undo.report.warnings.extend(after.broken_since(now).map(broken_warning));
         undo.report.warnings.extend(after.stale_since(now).map(stale_warning));
+        let is_removed = |group: &&ClientGroup| after.group(&group.name).is_none();
+        for group in
+            now.groups.iter().filter(is_removed).filter(|it| zones.get(&it.zone).is_some_and(|it| rule_count(it) > 0))
+        {
+            undo.report
+                .warnings
+                .push(format!("the rules of the group {} stay in the zone {}, without effect", group.name, group.zone));
+        }
         for group in
             after.groups.iter().filter(|group| now.group(&group.name).is_none() && zones.get(&group.zone).is_none())
         {
@@ -200,8 +210,12 @@ impl HistoryFeature {
     ) -> Result<Edited, ApiError> {
         let ZoneUndo { zone, records, note, rows, report, undoes, .. } = undo;
         let caller = &if rows.is_empty() { caller.clone() } else { caller.in_one_change() };
+        let terms = self.terms_of_undo(&zone, &records);
         let rows = (!rows.is_empty()).then(|| Part::from(EntryChange::Rows(rows)));
-        let parts = [Part::records(zone.clone(), records)].into_iter().chain(rows).collect();
+        let parts = [Part::Records { zone: zone.clone(), changes: records, serial: None, terms }]
+            .into_iter()
+            .chain(rows)
+            .collect();
         let mut source = EditSource { note, ..source_of(caller) };
         if let Some(id) = undoes.filter(|_| report.stays.is_empty()) {
             source.request = Some(request_of(None, id.as_bytes())?);
