@@ -13,9 +13,11 @@ use super::error::ApiError;
 use super::needs::Needs;
 use crate::access::NotCovered;
 use crate::account;
-use crate::blocking::{group_of, is_group_filter, list_of, policy_zone};
+use crate::blocking::policy_zone;
 use crate::cluster::LogEntry;
 use crate::cluster_state::ClusterSnapshot;
+use crate::cluster_state::ZoneKind;
+use crate::cluster_state::ZoneOperation;
 use crate::host::random;
 use crate::ports::CredentialCheck;
 use crate::tables::Permission;
@@ -261,18 +263,24 @@ impl Caller {
 
     /// Whether the client may read the records of a zone, also earlier ones.
     pub(crate) fn may_read(&self, zones: &ClusterSnapshot, zone: &Name) -> bool {
-        // The history of a deleted zone does not say whether it was that of a group.
-        let was_of_group = || group_of(zone).is_some() && zones.get(zone).is_none();
-        let is_about_blocking = list_of(zone).is_some() || zones.state().is_private(zone);
-        // The history of the catalog describes the settings and the rules.
-        let is_hidden = || zones.get(zone).is_some_and(|zone| zone.is_hidden() || zones.state().is_restricted(zone));
-        !self.is_public_reader || self.may_list(zone) && !(is_about_blocking || is_hidden() || was_of_group())
+        let is_named =
+            || self.names(zone) && !zones.kind_of(zone).is_managed() && zones.kind_of(zone) != ZoneKind::Catalog;
+        !self.is_public_reader || zones.allows(zone, ZoneOperation::ReadPublicly) || is_named()
     }
 
-    /// Whether the client may know that a zone exists. An overlay or a group's filter needs the scope `read`, or one that names it.
-    pub(crate) fn may_list(&self, zone: &Name) -> bool {
-        let names_it = |rights: &Arc<RecordRights>| rights.scope.zones().contains(zone);
-        !self.is_public_reader || !is_reserved(zone) || self.records.as_ref().is_some_and(names_it)
+    /// Whether the client may know that a zone exists.
+    pub(crate) fn may_list(&self, zones: &ClusterSnapshot, zone: &Name) -> bool {
+        !self.is_public_reader || zones.allows(zone, ZoneOperation::ListPublicly) || self.names(zone)
+    }
+
+    /// The zones whose records the client may read, in no particular order.
+    pub(crate) fn readable<'z>(&self, zones: &'z ClusterSnapshot) -> impl Iterator<Item = &'z Arc<Zone>> {
+        zones.iter().filter(|zone| !zone.is_hidden() && self.may_read(zones, zone.origin()))
+    }
+
+    /// Whether its scope for records names a zone.
+    fn names(&self, zone: &Name) -> bool {
+        self.records.as_ref().is_some_and(|rights| rights.scope.zones().contains(zone))
     }
 
     /// A change of a zone as the client may see it.
@@ -285,11 +293,6 @@ impl Caller {
         change.rows.retain(|row| row.read_by.is_some_and(|permission| self.has(permission)));
         change
     }
-}
-
-/// Whether a name reveals the configuration: it is in a view, or is the zone of a group's filter.
-pub(crate) fn is_reserved(name: &Name) -> bool {
-    name.has_view() || is_group_filter(name)
 }
 
 impl<S: Send + Sync> FromRequestParts<S> for Caller {

@@ -4,7 +4,8 @@ use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
 
-use crate::admin::{Caller, is_reserved};
+use crate::admin::Caller;
+use crate::cluster_state::{ZoneKind, ZoneOperation};
 use crate::zone::Name;
 
 /// A problem of the cluster.
@@ -28,9 +29,10 @@ impl Notice {
         Notice { audience: Audience::Read, ..self }
     }
 
-    /// The same notice about a zone or a name. Those of a view or of a group's filter reveal the configuration.
+    /// The same notice about a zone or a name. The names of overlays, lists and groups reveal the configuration.
     pub(crate) fn about(self, subject: &Name) -> Notice {
-        let audience = if is_reserved(subject) { Audience::Read } else { self.audience };
+        let is_public = ZoneKind::of_name(subject).allows(ZoneOperation::ListPublicly);
+        let audience = if is_public { self.audience } else { self.audience.max(Audience::Zone) };
         Notice { subject: Some(subject.clone()), audience, ..self }
     }
 }

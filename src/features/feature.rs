@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::admin::{ApiRoute, Caller, ConsoleFile};
+use crate::admin::{ApiError, ApiRoute, Caller, ConsoleFile};
 use crate::cli::CommandSpec;
 use crate::cluster::{ClusterFacts, Component, Gauge, Notice, Parts, ReportSource, Responders, Status, Tasks};
 use crate::config::Config;
@@ -56,6 +56,11 @@ pub(crate) trait Feature: Component {
         None
     }
 
+    /// Why a client's change could have no effect. An undo is not checked.
+    fn refusal(&self, _parts: &[Part]) -> Option<ApiError> {
+        None
+    }
+
     /// Its warnings about a client's change, whichever request has made it. A dry run must have the same.
     fn warnings(&self, _effect: &Effect<'_>) -> Vec<Diagnostic> {
         Vec::new()
@@ -95,6 +100,10 @@ impl<F: Feature> ReportSource for F {
 impl<F: Feature> Validator for F {
     fn deleted_with(&self, zone: &Name, caller: &Caller) -> Option<Part> {
         Feature::deleted_with(self, zone, caller)
+    }
+
+    fn refusal(&self, parts: &[Part]) -> Option<ApiError> {
+        Feature::refusal(self, parts)
     }
 
     fn warnings(&self, effect: &Effect<'_>) -> Vec<Diagnostic> {

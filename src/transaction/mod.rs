@@ -36,6 +36,7 @@ pub(crate) use options::{CHANGES_PATH, ChangeOptions, MAX_WAIT, Requester, autho
 pub use outcome::{ChangedSet, Edited};
 pub(crate) use outcome::{EditedResponse, respond};
 pub(crate) use plan::PartsOrigin;
+pub(crate) use plan::refuse_packed;
 pub(crate) use secrets::{UrlSealer, readable, readable_setting};
 pub(crate) use state::Transactions;
 pub(crate) use validator::{Effect, Observed, Validator, ZoneEffect};

@@ -9,7 +9,8 @@ use super::diagnostic::{Diagnostic, WarningCode};
 use super::state::Transactions;
 use crate::admin::{ApiError, Caller, Needs};
 use crate::blocking::{BlockingChange, is_generated, list_of, zone_of_removed};
-use crate::cluster_state::ClusterChange;
+use crate::cluster_state::ZoneOperation;
+use crate::cluster_state::{ClusterChange, ClusterSnapshot, ZoneKind};
 use crate::node::{Part, Transaction};
 use crate::zone::{Change, Name};
 
@@ -50,6 +51,7 @@ impl Transactions {
         let mut leftovers = BTreeSet::from_iter(transaction.parts.iter().filter_map(|part| self.leftover(part)));
         if origin == PartsOrigin::Request {
             plan = self.translate(caller, transaction)?;
+            self.validators().find_map(|it| it.refusal(&transaction.parts)).map_or(Ok(()), Err)?;
             let deleted = transaction.parts.iter().filter(|part| matches!(part, Part::Delete(_))).map(Part::zone);
             for zone in Vec::from_iter(deleted) {
                 transaction.parts.extend(self.validators().filter_map(|it| it.deleted_with(&zone, caller)));
@@ -65,6 +67,7 @@ impl Transactions {
                     return Err(ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message));
                 }
                 Part::Declare(declare) => {
+                    refuse_packed(&self.cluster.zones.load(), &zone, "a deployment")?;
                     let unused = self.permissions.unused_serial(caller, &declare.content);
                     plan.warnings.extend(WarningCode::IgnoredInput.about(&zone, unused));
                     self.urls.seal_zone(&mut declare.content)
@@ -113,6 +116,20 @@ impl Transactions {
         let (origin, zones) = (zone_of_removed(part.blocking_change()?)?, self.cluster.zones.load());
         zones.get(&origin).is_some_and(|zone| is_generated(zone) || list_of(&origin).is_some()).then_some(origin)
     }
+}
+
+/// Refuses an operation that would unpack a large blocklist. That can take more memory than the node has.
+pub(crate) fn refuse_packed(zones: &ClusterSnapshot, origin: &Name, operation: &str) -> Result<(), ApiError> {
+    let kind = zones.kind_of(origin);
+    // The node refuses the catalog with its own message.
+    if kind.allows(ZoneOperation::Unpack) || kind == ZoneKind::Catalog {
+        return Ok(());
+    }
+    let message = format!(
+        "{origin} is the zone of a large blocklist, which {operation} would have to unpack; change the list's source, \
+         or use `grapevine block` and `grapevine allow`"
+    );
+    Err(ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message))
 }
 
 /// Whether a transaction deploys one zone, and is no change set.

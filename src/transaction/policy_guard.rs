@@ -1,4 +1,4 @@
-//! Checks edits of the policy zone for external effects: local files as blocklists, and existing zones that would
+//! Checks edits of the policy zone for external effects: local files and internal URLs as blocklists, and existing zones that would
 //! become the zone of a group or a list.
 //!
 //! Only an administrator may configure a file. The approval is recorded in the catalog, and a node reads no file
@@ -11,12 +11,12 @@ use axum::http::StatusCode;
 
 use super::state::Transactions;
 use crate::admin::{ApiError, Caller, Needs};
-use crate::blocking::{ListFile, file_of};
+use crate::blocking::{ListFile, RestrictedList, file_of};
 use crate::cluster::source_of;
 use crate::cluster_state::EntryChange;
 use crate::node::{Applied, Part, PolicyReach, Transaction, Wait};
 use crate::secret_files::file_id;
-use crate::tables::RowChange;
+use crate::tables::{Kind, RowChange};
 use crate::zone::Name;
 
 impl Transactions {
@@ -29,9 +29,12 @@ impl Transactions {
     ) -> Result<Applied, ApiError> {
         let reach = transaction.policy_reach(self.cluster.zones.load().state().tables());
         let (is_dry_run, command) = (transaction.dry_run, transaction.into_command(wait));
-        let Some(PolicyReach { files, subscribed, zones }) = reach else { return self.cluster.submit(command).await };
+        let Some(PolicyReach { files, urls, subscribed, zones }) = reach else {
+            return self.cluster.submit(command).await;
+        };
         zones.iter().try_for_each(|zone| self.check_takeover(caller, zone))?;
         let named = self.newly_approved(caller, files, &subscribed).await?;
+        let mut rows = self.restrictions(caller, urls, &subscribed)?;
         if is_dry_run {
             return self.cluster.submit(command).await;
         }
@@ -39,10 +42,10 @@ impl Transactions {
             self.cluster.zones.load().state().blocking().lists.iter().map(|list| list.source.clone()).collect()
         };
         let mut candidates = sources();
-        if !named.is_empty() {
-            candidates.extend(named.iter().cloned());
-            let approvals = named.into_iter().map(|source| RowChange::put(&ListFile { source }));
-            self.store_approvals(caller, approvals.collect()).await?;
+        candidates.extend(named.iter().cloned());
+        rows.extend(named.into_iter().map(|source| RowChange::put(&ListFile { source })));
+        if !rows.is_empty() {
+            self.store_approvals(caller, rows).await?;
         }
         let result = self.cluster.submit(command).await;
         // After a timeout, the change may still be stored.
@@ -69,7 +72,7 @@ impl Transactions {
     fn check_takeover(&self, caller: &Caller, origin: &Name) -> Result<(), ApiError> {
         let zones = self.cluster.zones.load();
         match zones.get(origin) {
-            Some(zone) if !zones.state().is_restricted(zone) => {
+            Some(zone) if !zones.state().kind(zone).is_managed() => {
                 self.permissions.check_right(caller, Needs::Editor, Some(origin))
             }
             _ => Ok(()),
@@ -102,6 +105,33 @@ impl Transactions {
             }
         }
         Ok(approved.into_iter().collect())
+    }
+
+    /// Restricts the lists that others than administrators subscribe to, and lifts that when an administrator does.
+    fn restrictions(
+        &self,
+        caller: &Caller,
+        urls: BTreeSet<(String, String)>,
+        subscribed: &BTreeSet<String>,
+    ) -> Result<Vec<RowChange>, ApiError> {
+        let (zones, mut rows) = (self.cluster.zones.load(), Vec::new());
+        for (list, url) in urls {
+            let row = RestrictedList::new(&list, &url);
+            let is_stored = zones.state().tables().get::<RestrictedList>(&row.key()).is_some();
+            if caller.may(Needs::Admin, None) {
+                rows.extend(
+                    (is_stored && subscribed.contains(&list)).then(|| RowChange::discard::<RestrictedList>(&row.key())),
+                );
+            } else if zones.state().blocking().list(&list).is_none_or(|known| known.source != url) {
+                if row.is_internal() {
+                    let what = format!("a private address as the source of the list {list}");
+                    return Err(self.permissions.lacks(caller, &what, "admin"));
+                }
+                let is_supported = self.cluster.status_handle.last_members().level >= RestrictedList::LEVEL;
+                rows.extend((is_supported && !is_stored).then(|| RowChange::put(&row)));
+            }
+        }
+        Ok(rows)
     }
 
     /// Refuses a secret file of this node early. The node that reads a file checks it too.

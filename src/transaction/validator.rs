@@ -8,14 +8,15 @@ use futures_util::future::{BoxFuture, join_all};
 
 use super::diagnostic::Diagnostic;
 use super::state::Transactions;
-use crate::admin::Caller;
+use crate::admin::{ApiError, Caller};
 use crate::cluster_state::ClusterSnapshot;
 use crate::node::{Applied, Declare, Part};
 use crate::zone::{Change, Name, Record, Zone, ZoneSet};
 
-/// The methods of `Feature` that complete changes, and warn about them.
+/// The methods of `Feature` that complete changes, refuse them, or warn about them.
 pub(crate) trait Validator: Send + Sync {
     fn deleted_with(&self, zone: &Name, caller: &Caller) -> Option<Part>;
+    fn refusal(&self, parts: &[Part]) -> Option<ApiError>;
     fn warnings(&self, effect: &Effect<'_>) -> Vec<Diagnostic>;
     fn observed_warnings<'a>(&'a self, effect: &'a Effect<'a>, limit: Option<Duration>) -> Observed<'a>;
 }

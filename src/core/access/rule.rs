@@ -163,6 +163,14 @@ impl AccessRule {
 
     /// Why the rule's names match nothing. A rule for all zones is compared with the existing ones.
     pub fn warning(&self, existing: &[&Name]) -> Option<String> {
+        if let (RuleClient::Key(key), Some(zone)) = (&self.client, &self.zone)
+            && self.records.is_own()
+            && !key.is_at_or_below(zone)
+        {
+            return Some(format!(
+                "self never matches: it is the name of the key, and {key} is outside the zone {zone}"
+            ));
+        }
         self.records.warning(&self.zone.as_ref().map_or_else(|| existing.to_vec(), |zone| vec![zone]))
     }
 

@@ -5,9 +5,10 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use super::TargetLook;
-use crate::checks::is_public;
 use crate::cluster_state::ClusterSnapshot;
+use crate::cluster_state::ZoneOperation;
 use crate::local::LocalSettings;
+use crate::net::is_public;
 use crate::observation::{MAX_HOPS, NameAddresses, OwnName, next_name};
 use crate::zone::{Alias, Name, RecordType, ViewName, Zone};
 
@@ -28,7 +29,7 @@ pub fn alias_end(zones: &ClusterSnapshot, origin: &Name, alias: &Alias) -> Alias
     let (mut seen, mut name, mut first) = (BTreeSet::from([alias.owner.without_view()]), alias.target.clone(), None);
     let own = |addresses| AliasEnd::Inside(TargetLook::Own(addresses));
     // Editors of other zones may not read the policy zones.
-    let is_readable = |zone: &Arc<Zone>| zone.origin() == origin || !zones.state().is_restricted(zone);
+    let is_readable = |zone: &Arc<Zone>| zone.origin() == origin || zones.state().allows(zone, ZoneOperation::Answer);
     while seen.len() <= MAX_HOPS && seen.insert(name.clone()) {
         name = match OwnName::find(zones, origin.view().as_ref(), &name) {
             OwnName::Outside => return first.map_or(AliasEnd::Outside(name), own),

@@ -53,6 +53,13 @@ impl NamedClient {
 }
 
 impl ClientSubnet {
+    /// Whether the option of a query has a known family, the length of its prefix, and no bits beyond it (RFC 7871 §6). Some clients
+    /// withhold their address with the family 0.
+    #[cold]
+    pub(super) fn is_well_formed(data: &[u8]) -> bool {
+        data == [0; 4] || ClientSubnet::parse(data).is_some_and(|it| it.network() == it.network().trunc())
+    }
+
     fn parse(data: &[u8]) -> Option<ClientSubnet> {
         let (&[f0, f1, prefix, _scope], address) = data.split_first_chunk()?;
         let mut bytes = [0; 16];

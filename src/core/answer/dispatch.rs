@@ -9,7 +9,7 @@ use super::message::Message;
 use super::outcome::{Deferred, Outcome};
 use super::query::{Query, Rejected};
 use super::rcode::Rcode;
-use super::resolve::{Remaining, Resolution};
+use super::resolve::{Remaining, Resolution, Stage};
 use super::{chaos, transfer, view};
 use crate::cluster_state::ClusterSnapshot;
 use crate::zone::{Class, RecordType};
@@ -60,7 +60,7 @@ pub fn answer(zones: &ClusterSnapshot, query: &[u8], context: &Context<'_>, resp
     message.finish();
     match remaining {
         Remaining::Nothing => Outcome::Respond,
-        Remaining::Blocked(zone) => Outcome::Blocked(zone),
+        Remaining::Blocked(zone, _) => Outcome::Blocked(zone),
         Remaining::Drop => Outcome::Drop,
         Remaining::Modified(modification) => Outcome::Modified(modification),
         Remaining::Identify => Outcome::Unidentified,
@@ -150,7 +150,7 @@ fn respond<'z: 'q, 'q>(
     }
     let dnssec = query.edns.as_ref().is_some_and(|edns| edns.dnssec);
     message.set_signatures(dnssec);
-    message.set_style(context.server);
+    message.set_style(context.server.minimal_responses, context.server.rotate);
     let any_class = question.class == Class::ANY;
     let wants_recursion = query.header.wants_recursion();
     let is_prohibited = wants_recursion && !context.may_resolve && context.server.resolves != Resolves::Nothing;
@@ -160,7 +160,7 @@ fn respond<'z: 'q, 'q>(
         rtype: question.rtype,
         context,
         edns: query.edns.as_ref(),
-        policies: Some(&context.server.policies),
+        stage: Stage::Question,
         asker,
         may_leave: context.may_resolve && wants_recursion && !any_class,
         refusal: if is_prohibited { ExtendedError::Prohibited } else { ExtendedError::NotAuthoritative },

@@ -118,7 +118,10 @@ impl<'q> Edns<'q> {
                     edns.wants_zone_version = true;
                     edns.malformed |= !data.is_empty();
                 }
-                OPTION_CLIENT_SUBNET | OPTION_HARDWARE | OPTION_HARDWARE_TEXT => edns.naming_options = options,
+                OPTION_CLIENT_SUBNET | OPTION_HARDWARE | OPTION_HARDWARE_TEXT => {
+                    edns.naming_options = options;
+                    edns.malformed |= code == OPTION_CLIENT_SUBNET && !ClientSubnet::is_well_formed(data);
+                }
                 _ => {}
             }
             rest = after;

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use ipnet::IpNet;
 
-use super::{BlockedReply, Cookies, Policies};
+use super::{BlockedReply, Cookies, Policies, Trace};
 use crate::devices::ClientDevice;
 use crate::local::LocalSettings;
 use crate::net::{Dns64, HardwareAddress};
@@ -41,6 +41,8 @@ pub struct Server {
     pub reverse_names: Option<Arc<Zone>>,
     /// The network through which clients without IPv4 reach IPv4 addresses, if there is one.
     pub dns64: Option<Arc<Dns64>>,
+    /// Whether the answers of upstreams must not lead to private addresses.
+    pub no_rebinding: bool,
     /// The networks of forwarders that may name the clients for whom they ask.
     pub forwarders: Vec<IpNet>,
     /// The node's own input for local names.
@@ -92,6 +94,7 @@ impl Default for Server {
             resolves: Resolves::Nothing,
             reverse_names: None,
             dns64: None,
+            no_rebinding: false,
             forwarders: Vec::new(),
             local: LocalSettings::default(),
             seeds: Vec::new(),
@@ -187,6 +190,8 @@ pub struct Context<'a> {
     /// Set if the client's network has exceeded its rate. A valid cookie cancels it, because it proves that the address
     /// is not forged.
     pub limited: Option<Limited>,
+    /// Records the steps of the lookup.
+    pub trace: Option<&'a Trace>,
 }
 
 /// The response to a network that has exceeded its rate.
@@ -216,6 +221,7 @@ impl<'a> Context<'a> {
             now_s: 0,
             cookies: None,
             limited: None,
+            trace: None,
         }
     }
 }

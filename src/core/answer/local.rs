@@ -8,7 +8,7 @@ use super::name_buf::NameBuf;
 use super::policy::{self, PolicyAction};
 use super::rcode::Rcode;
 use super::resolve::{MAX_HOPS, Resolution, beside_cname};
-use super::trace::{Match, trace};
+use super::trace::{Match, StepSource, ZoneMatch};
 use crate::cluster_state::{ClusterSnapshot, ClusterState};
 use crate::local::{DEFAULT_TTL, LocalMatch, LocalSource, NameRefusal, has_addresses, is_exception};
 use crate::zone::{Name, NameEntry, RecordType, Zone, ZoneSet};
@@ -26,7 +26,10 @@ pub fn local_match<'a>(
     name: &[u8],
     rtype: RecordType,
 ) -> LocalMatch<'a> {
-    let found = state.decisions().local().find(&server.local, zones.view(), name, rtype);
+    let mut found = state.decisions().local().find(&server.local, zones.view(), name, rtype);
+    if found.records.take_if(|(source, entry)| is_displaced_device(zones, *source, *entry)).is_some() {
+        found.exists = false;
+    }
     let Some(zone) = server.policies.configured(IMPORTED).and_then(|origin| zones.get(origin)) else { return found };
     // Of two wildcards, the longer one is closer.
     let closeness = |entry: NameEntry<'_>, suffix: usize| match entry.name().is_wildcard() {
@@ -58,19 +61,31 @@ pub fn device_name_obstacle(
     name: &Name,
     is_given: bool,
 ) -> Option<NameRefusal> {
-    let step = trace(zones, name, RecordType::A).into_iter().next()?;
-    match (step.found, step.zone.and_then(|origin| zones.get(&origin))) {
-        (Match::Missing(_), Some(zone)) => {
+    let zone = zones.find(name.as_wire()).filter(|zone| !zone.is_hidden());
+    let found =
+        zone.map(|zone| (zone, ZoneMatch::new(zone, &NameBuf::of_question(name.as_wire()), RecordType::A).found));
+    match found {
+        Some((zone, Match::Missing(_))) => {
             (zone.is_signed() || zone.signer().is_some()).then_some(NameRefusal::SignedZone)
         }
-        (Match::Outside, _) if !is_given && server.local.is_routed(name.as_wire()) => Some(NameRefusal::Routed),
-        (Match::Delegation(_), _) if !is_given => Some(NameRefusal::Routed),
-        (Match::Outside | Match::Delegation(_), _) => {
+        None if !is_given && server.local.is_routed(name.as_wire()) => Some(NameRefusal::Routed),
+        Some((_, Match::Delegation(_))) if !is_given => Some(NameRefusal::Routed),
+        None | Some((_, Match::Delegation(_))) => {
             let (_, entry) = local_match(zones, zones.state(), server, name.as_wire(), RecordType::A).records?;
             (has_addresses(entry) && !(is_given && entry.name().is_wildcard())).then_some(NameRefusal::Written)
         }
-        _ => Some(NameRefusal::Written),
+        Some(_) => Some(NameRefusal::Written),
     }
+}
+
+/// Whether these are the PTR record of a device whose name has other records in the zones of the client's view.
+fn is_displaced_device(zones: &ZoneSet, source: LocalSource, entry: NameEntry<'_>) -> bool {
+    let is_taken = || {
+        let target = entry.get(RecordType::PTR)?.rdatas().next()?;
+        let found = ZoneMatch::new(zones.find(target)?, &NameBuf::of_question(target), RecordType::A).found;
+        Some(!matches!(found, Match::Missing(_) | Match::Delegation(_)))
+    };
+    source == LocalSource::Device && zones.view().is_some() && is_taken() == Some(true)
 }
 
 /// Whether a rule of a policy zone is a local name, and not a way to block.
@@ -103,6 +118,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
                 self.message.set_rcode(Rcode::SERVFAIL);
                 return Ok(true);
             }
+            self.note(name, || StepSource::of_local(&found, name.lower()));
             self.message.set_authoritative();
             let entry = found.records.map(|(_, entry)| entry);
             if entry.map_or(Ok(false), |entry| self.local_records(entry, name))? {
@@ -120,7 +136,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
                     self.message.set_rcode(Rcode::SERVFAIL);
                     return Ok(true);
                 }
-                Some(zone) if self.state.is_restricted(zone) || self.fill(zone, name)? => return Ok(true),
+                Some(zone) if self.policy_zone_of(name).is_some() || self.fill(zone, name)? => return Ok(true),
                 _ => {}
             }
         }
@@ -132,14 +148,18 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
     #[cold]
     pub(super) fn answer_generated(&mut self, zone: &Zone, name: &NameBuf<'q>) -> Result<Option<bool>, Full> {
         let is_seen = self.sees_local_names() && !zone.is_signed() && zone.signer().is_none();
-        let of_device = || self.context.server.local.devices.as_ref()?.get(name.lower());
-        let entry = self.state.decisions().local().reverse(self.zones.view(), name.lower()).or_else(of_device);
+        let found =
+            self.state.decisions().local().generated(&self.context.server.local, self.zones.view(), name.lower());
         let own =
             || zone.overlay()?.get(Name::from_valid_wire(name.lower()).in_view(self.zones.view()).ok()?.as_wire());
-        entry
-            .filter(|_| is_seen && own().is_none_or(|own| own.get(RecordType::HIDE).is_none()))
-            .map(|entry| self.local_records(entry, name))
-            .transpose()
+        let is_hidden = || own().is_some_and(|own| own.get(RecordType::HIDE).is_some());
+        let Some((source, entry)) = found
+            .filter(|(source, entry)| is_seen && !is_hidden() && !is_displaced_device(self.zones, *source, *entry))
+        else {
+            return Ok(None);
+        };
+        self.note(name, || StepSource::Local(source, entry.name()));
+        self.local_records(entry, name).map(Some)
     }
 
     /// Writes the records of the queried type. Returns whether there are some.

@@ -4,7 +4,6 @@ use smallvec::SmallVec;
 
 use super::compression::{Case, Compression, labels_at, name_at_equals, pointer_to};
 use super::edns::{ExtendedError, MIN_UDP_PAYLOAD, OptRecord};
-use super::interface::Server;
 use super::name_buf::{NameBuf, OwnerName};
 use super::query::{HEADER_LEN, QueryHeader, Question, TsigRecord};
 use super::rcode::Rcode;
@@ -148,8 +147,8 @@ impl<'z, 'q> Message<'z, 'q> {
     }
 
     /// Applies the server's settings.
-    pub(super) fn set_style(&mut self, server: &Server) {
-        (self.minimal, self.rotate) = (server.minimal_responses, server.rotate);
+    pub(super) fn set_style(&mut self, minimal: bool, rotate: bool) {
+        (self.minimal, self.rotate) = (minimal, rotate);
     }
 
     /// Whether the client accepts no more than the minimum size. It gets no optional records.

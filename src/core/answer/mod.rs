@@ -12,10 +12,12 @@
 //!        └─ resolve    the algorithm of RFC 1034 §4.3.2
 //!           ├─ lookup      one name in one zone: exact, wildcard, delegation, DNAME, missing
 //!           ├─ local       local names and device names
+//!           ├─ policy      the rules of policy zones
+//!           ├─ trace       the record of the steps, on request
 //!           ├─ denial      NSEC and NSEC3 proofs                        RFC 4035 §3.1.3, RFC 5155 §7.2
 //!           ├─ additional  addresses of the names in an RRset
 //!           └─ message     sections, compression, truncation
-//! follow ── resolve    the same for an alias of another zone that leads into the node's zones, or to a policy
+//! follow ── resolve    the same for the target of an upstream's CNAME
 //! ```
 
 mod additional;
@@ -41,11 +43,11 @@ mod outcome;
 mod policies;
 mod policy;
 mod policy_rule;
-mod private_zones;
 mod query;
 mod rcode;
 mod resolve;
 mod reverse_names;
+mod rewrite;
 mod trace;
 mod transfer;
 mod view;
@@ -54,7 +56,7 @@ pub use asker::client_behind;
 pub use cookie::{CookieSecrets, Cookies};
 pub use dispatch::answer;
 pub use edns::padding;
-pub use follow::{AliasPolicy, OwnPart, follow, max_ttl_of_aliases, policy_of_alias};
+pub use follow::{Onward, OwnPart, TargetAnswer, follow};
 pub use interface::{Context, FindsDevices, Limited, NotYetKnown, Resolves, Server, TransferRights, Transport};
 pub use local::{device_name_obstacle, local_match};
 pub use named_client::{address_of, clients_named};
@@ -64,7 +66,7 @@ pub use policy::Blocked;
 pub use policy_rule::{PolicyEffect, PolicyRule};
 pub use resolve::MAX_HOPS;
 pub use reverse_names::ReverseNames;
-pub use trace::{Match, TraceStep, trace};
+pub use trace::{Match, StepSource, Trace, TraceStep, ZoneMatch};
 pub use transfer::Transfer;
 pub use view::client_view;
 

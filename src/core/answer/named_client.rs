@@ -4,14 +4,15 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use super::reverse_names::addresses;
-use crate::zone::{Name, RecordType, Zone, ZoneSet};
+use crate::cluster_state::{ClusterSnapshot, ZoneOperation};
+use crate::zone::{Name, RecordType, Zone};
 
 /// The clients with this name, each with one address. A single label is looked for in all zones.
-pub fn clients_named(zones: &ZoneSet, name: &Name) -> BTreeMap<Name, IpAddr> {
+pub fn clients_named(zones: &ClusterSnapshot, name: &Name) -> BTreeMap<Name, IpAddr> {
     let Some(label) = name.labels().next() else { return BTreeMap::new() };
     let is_short = name.label_count() == 1;
     let mut found = BTreeMap::new();
-    for zone in zones.iter().filter(|zone| !zone.is_hidden() && !zone.is_overlay()) {
+    for zone in zones.allowing(ZoneOperation::ReadPublicly) {
         if zone.origin().labels().last() == Some(b"arpa") {
             let is_meant = |client: &Name| client == name || is_short && client.labels().next() == Some(label);
             found.extend(reverse_names(zone).filter(|(client, _)| is_meant(client)));
@@ -56,6 +57,7 @@ mod tests {
 
     use super::*;
     use crate::master::ZoneFile;
+    use crate::zone::ZoneSet;
 
     #[test]
     fn a_client_is_found_by_its_name_in_either_kind_of_zone() {
@@ -72,7 +74,7 @@ mod tests {
             zone("0.0.0.0.8.b.d.0.1.0.0.2.ip6.arpa.", "7.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0 PTR watch.lan.\n"),
         ]);
         let found = |name: &str| -> Vec<String> {
-            let clients = clients_named(&zones, &name.parse().expect("a name"));
+            let clients = clients_named(&zones.clone().into(), &name.parse().expect("a name"));
             clients.iter().map(|(name, address)| format!("{name} {address}")).collect()
         };
         assert_eq!(found("laptop"), ["laptop.corp.example. 192.0.2.7", "laptop.lab.example. 198.51.100.7"]);

@@ -114,13 +114,15 @@ impl<'a> ClientZones<'a> {
         self.state.clients().device_rules.matching(self.client, self.device, name)
     }
 
-    /// The first of them that applies now.
+    /// Those of them that apply now.
     #[inline]
-    pub(super) fn device_rule(&self, name: &[u8]) -> Option<&'a DeviceRule> {
+    pub(super) fn active_device_rules(&self, name: &[u8]) -> Vec<&'a DeviceRule> {
         if self.state.clients().device_rules.is_empty() {
-            return None;
+            return Vec::new();
         }
-        self.device_rules(name).into_iter().find(|rule| rule.hours.is_none_or(|hours| self.is_active(hours)))
+        let mut rules = self.device_rules(name);
+        rules.retain(|rule| rule.hours.is_none_or(|hours| self.is_active(hours)));
+        rules
     }
 }
 
@@ -181,7 +183,7 @@ impl Policies {
 
     /// Whether this is a policy zone for some client.
     pub fn has(&self, state: &ClusterState, zone: &Name) -> bool {
-        self.configured.contains(zone) || state.is_private(zone)
+        self.configured.contains(zone) || state.is_managed(zone)
     }
 }
 

@@ -13,7 +13,8 @@ use smallvec::SmallVec;
 use super::BlockedReply;
 use super::canary::is_canary;
 use super::policies::{ClientZones, Consulted, Policies};
-use crate::blocking::{PatternAction, PolicyZone};
+use crate::blocking::{DeviceRule, NamePattern, PatternAction, PolicyZone};
+use crate::local::is_exception;
 use crate::zone::{
     Labels, MAX_NAME, Name, NameEntry, NameHash, PackedRule, RecordType, WILDCARD, Zone, ZoneSet, label_at,
 };
@@ -22,6 +23,47 @@ use crate::zone::{
 const IMPORTANT: &[u8] = b"\x0drpz-important";
 /// The label below which a blocklist has its rules for CNAME targets, where they differ. A TXT record there means no rule.
 const TARGETS: &[u8] = b"\x09rpz-cname";
+
+/// The label below which a zone repeats the allow rules that only lift its own blocks. Later zones and lists still apply.
+const LIFTED: &[u8] = b"\x0arpz-lifted";
+
+/// The rule that decides about a name.
+#[derive(Clone, Copy)]
+pub(super) struct Decision<'z, 'p> {
+    pub(super) zone: &'z Zone,
+    pub(super) action: PolicyAction<'z>,
+    pub(super) rule: MatchedRule<'z, 'p>,
+}
+
+/// The form of such a rule, with the part of its zone.
+#[derive(Clone, Copy)]
+pub(super) enum MatchedRule<'z, 'p> {
+    Device(&'p DeviceRule),
+    Named(Consulted<'p>, NamedRule<'z>),
+    Pattern(Consulted<'p>, &'p NamePattern),
+    Canary,
+}
+
+impl Decision<'_, '_> {
+    fn allows(&self) -> bool {
+        matches!(self.action, PolicyAction::Pass)
+    }
+
+    /// Whether it is the rule `*`, which blocks the names that no other rule allows.
+    pub(super) fn blocks_all(&self) -> bool {
+        match self.rule {
+            _ if !matches!(self.action, PolicyAction::NoName) => false,
+            MatchedRule::Device(rule) => rule.subject.is_all(),
+            // Like every rule of a command, it has a second record for its subdomains. A wildcard in a zone file does not.
+            MatchedRule::Named(policy, NamedRule::Records(entry)) => {
+                entry.owner().len() == WILDCARD.len() + policy.part.len() + self.zone.origin().as_wire().len()
+                    && entry.owner().starts_with(WILDCARD)
+                    && entry.has_children()
+            }
+            _ => false,
+        }
+    }
+}
 
 /// The action of a policy zone for a name.
 #[derive(Clone, Copy)]
@@ -51,75 +93,91 @@ pub struct Blocked<'z> {
     pub reply: BlockedReply,
 }
 
-/// The action for a name, with the policy zone that it comes from. `name` is in lower case.
-pub(super) fn find<'z>(
-    zones: &'z ZoneSet,
-    policies: ClientZones<'_>,
-    name: &[u8],
-    client: IpAddr,
-) -> Option<(&'z Zone, PolicyAction<'z>)> {
+/// The rule for a name in lower case.
+pub(super) fn find<'z, 'p>(zones: &'z ZoneSet, policies: ClientZones<'p>, name: &[u8]) -> Option<Decision<'z, 'p>> {
     if is_canary(name) {
-        return find_for_canary(zones, policies, name, client);
+        return find_for_canary(zones, policies, name);
     }
-    if policies.is_paused { None } else { find_rule(zones, policies, name, client) }
+    if policies.is_paused { None } else { find_rule(zones, policies, name) }
 }
 
 /// The action for a canary domain. It does not exist for clients for whom any name is blocked, unless it is allowed. A pause
 /// does not change that, because browsers remember the answer for longer.
 #[cold]
-fn find_for_canary<'z>(
-    zones: &'z ZoneSet,
-    policies: ClientZones<'_>,
-    name: &[u8],
-    client: IpAddr,
-) -> Option<(&'z Zone, PolicyAction<'z>)> {
-    let found = find_rule(zones, policies, name, client);
-    if matches!(found, Some((_, PolicyAction::Pass | PolicyAction::Truncate))) {
+fn find_for_canary<'z, 'p>(zones: &'z ZoneSet, policies: ClientZones<'p>, name: &[u8]) -> Option<Decision<'z, 'p>> {
+    let found = find_rule(zones, policies, name);
+    if found.is_some_and(|it| matches!(it.action, PolicyAction::Pass | PolicyAction::Truncate)) {
         return found;
     }
     let has_rules = |name: &Name| zones.get(name).filter(|zone| zone.name_count() > 1);
     let names = policies.zones().map(|zone| zone.name).chain(policies.lists().map(|list| &list.name));
     let mut with_rules = names.filter_map(has_rules);
-    let zone = found.map(|(zone, _)| zone).or_else(|| with_rules.next().map(|zone| &**zone))?;
-    Some((zone, PolicyAction::Canary))
+    let zone = found.map(|it| it.zone).or_else(|| with_rules.next().map(|zone| &**zone))?;
+    Some(Decision { zone, action: PolicyAction::Canary, rule: MatchedRule::Canary })
 }
 
-/// The action of the rule for a name, with its policy zone.
-fn find_rule<'z>(
-    zones: &'z ZoneSet,
-    policies: ClientZones<'_>,
-    name: &[u8],
-    client: IpAddr,
-) -> Option<(&'z Zone, PolicyAction<'z>)> {
-    if let Some(rule) = policies.device_rule(name) {
-        return Some((
-            zones.get(policies.main_zone())?,
-            if rule.is_allowed { PolicyAction::Pass } else { PolicyAction::NoName },
-        ));
-    }
-    let by_name = |policy: Consulted<'_>| {
-        let zone = zones.get(policy.name)?;
-        Some((&**zone, named_rule(zone, &policy, name, client)?.action()))
+/// The first rule of the device, of the edited zones and of the lists, in this order.
+fn find_rule<'z, 'p>(zones: &'z ZoneSet, policies: ClientZones<'p>, name: &[u8]) -> Option<Decision<'z, 'p>> {
+    let of_zone = |policy| rules_in(zones, policy, name, Some(policies.client));
+    let of_device = policies.active_device_rules(name).into_iter().filter_map(|rule| {
+        let action = if rule.is_allowed { PolicyAction::Pass } else { PolicyAction::NoName };
+        Some(Decision { zone: zones.get(policies.main_zone())?, action, rule: MatchedRule::Device(rule) })
+    });
+    let mut edited = of_device.chain(policies.zones().flat_map(of_zone));
+    let lists = |only_allowlists: bool| {
+        let lists = policies.lists().filter(move |list| list.is_allowlist || !only_allowlists);
+        lists.map(|list| consulted(zones, list, name, policies.is_target))
     };
-    let by_pattern = |policy: Consulted<'_>| {
-        let found = policy.expressions?.find(name)?;
-        Some((&**zones.get(policy.name)?, action_of_pattern(found.action)))
-    };
-    if let Some(found) = policies.zones().find_map(|policy| by_name(policy).or_else(|| by_pattern(policy))) {
-        return Some(found);
+    if let Some(first) = edited.next() {
+        if !first.blocks_all() {
+            return Some(first);
+        }
+        let next = edited.find(|it| !it.blocks_all()).or_else(|| lists(true).flat_map(of_zone).next());
+        return Some(next.filter(Decision::allows).unwrap_or(first));
     }
-    let lists = || policies.lists().map(|list| consulted(zones, list, name, policies.is_target));
-    let mut found = lists().flat_map(|list| [by_name(list), by_pattern(list)]).flatten();
+    let mut found = lists(false).flat_map(of_zone);
     let first = found.next()?;
-    let is_pass = |(_, action): &(_, PolicyAction<'_>)| matches!(action, PolicyAction::Pass);
-    let Some(other) = found.find(|other| is_pass(other) != is_pass(&first)) else { return Some(first) };
-    let exception = if is_pass(&first) { first } else { other };
-    Some(important(zones, lists(), name).unwrap_or(exception))
+    let Some(other) = found.find(|other| other.allows() != first.allows()) else { return Some(first) };
+    let exception = if first.allows() { first } else { other };
+    Some(important(zones, lists(false), name).unwrap_or(exception))
+}
+
+/// The rules of one policy zone for a name: that for the client or the name, and then a regular expression.
+#[inline]
+pub(super) fn rules_in<'z, 'p>(
+    zones: &'z ZoneSet,
+    policy: Consulted<'p>,
+    name: &[u8],
+    client: Option<IpAddr>,
+) -> impl Iterator<Item = Decision<'z, 'p>> {
+    let zone = zones.get(policy.name).map(|zone| &**zone);
+    let by_name = zone.and_then(|zone| {
+        let of_client = client.filter(|_| policy.part.is_empty()).and_then(|client| client_trigger(zone, client));
+        let rule = of_client.map(NamedRule::Records).or_else(|| rule_for_name(zone, policy.part, name))?;
+        let decision = Decision { zone, action: rule.action(), rule: MatchedRule::Named(policy, rule) };
+        (!is_void(zone, rule, name)).then_some(decision)
+    });
+    let by_pattern = move || {
+        let (zone, pattern) = (zone?, policy.expressions?.find(name)?);
+        Some(Decision { zone, action: action_of_pattern(pattern.action), rule: MatchedRule::Pattern(policy, pattern) })
+    };
+    by_name.into_iter().chain(std::iter::once_with(by_pattern).flatten())
+}
+
+/// Whether a rule only keeps the zone's other rules from a name: it rewrites the name to itself, or it lifts a block.
+fn is_void(zone: &Zone, rule: NamedRule<'_>, name: &[u8]) -> bool {
+    let NamedRule::Records(entry) = rule else { return false };
+    let (relative, origin) = entry.owner().split_at(entry.owner().len() - zone.origin().as_wire().len());
+    match action(entry) {
+        PolicyAction::Data(_) => is_exception(entry, name),
+        PolicyAction::Pass => zone.get(&[relative, LIFTED, origin].concat()).is_some_and(|it| has_data(&it)),
+        _ => false,
+    }
 }
 
 /// The rules of a list that apply to a name.
 #[inline]
-pub(super) fn consulted<'l>(zones: &ZoneSet, list: &'l PolicyZone, name: &[u8], is_target: bool) -> Consulted<'l> {
+fn consulted<'l>(zones: &ZoneSet, list: &'l PolicyZone, name: &[u8], is_target: bool) -> Consulted<'l> {
     let Some(expressions) = list.for_targets.as_deref().filter(|_| is_target) else { return list.into() };
     let differs = zones.get(&list.name).is_some_and(|zone| trigger(zone, &below(name, TARGETS)).is_some());
     Consulted { expressions: Some(expressions), part: if differs { TARGETS } else { &[] }, ..list.into() }
@@ -139,17 +197,6 @@ impl<'z> NamedRule<'z> {
             NamedRule::Packed(_) => PolicyAction::NoName,
         }
     }
-}
-
-#[inline]
-pub(super) fn named_rule<'z>(
-    zone: &'z Zone,
-    policy: &Consulted<'_>,
-    name: &[u8],
-    client: IpAddr,
-) -> Option<NamedRule<'z>> {
-    let of_client = if policy.part.is_empty() { client_trigger(zone, client) } else { None };
-    of_client.map(NamedRule::Records).or_else(|| rule_for_name(zone, policy.part, name))
 }
 
 /// The more specific one of the records and the packed rule for a name.
@@ -191,21 +238,15 @@ fn seconds_until_change(
     name: &[u8],
     now_s: u64,
 ) -> Option<u64> {
-    let allows = |policy: &Consulted<'_>| {
-        let by_name =
-            zones.get(policy.name).and_then(|zone| rule_for_name(zone, policy.part, name)).map(NamedRule::action);
-        let found = by_name.or_else(|| Some(action_of_pattern(policy.expressions?.find(name)?.action)))?;
-        Some(matches!(found, PolicyAction::Pass))
-    };
-    let of_zones = of_client.scheduled().filter_map(|(policy, hours)| Some((hours, allows(&policy)?)));
+    let allows = |policy| rules_in(zones, policy, name, None).next().map(|it| it.allows());
+    let of_zones = of_client.scheduled().filter_map(|(policy, hours)| Some((hours, allows(policy)?)));
     let of_device = of_client.device_rules(name).into_iter().filter_map(|rule| Some((rule.hours?, rule.is_allowed)));
     let changes = of_zones.chain(of_device).filter_map(|(hours, allows)| match (allows, of_client.is_active(hours)) {
         (true, true) => Some(policies.seconds_until(hours.end(), now_s)),
         (false, false) => Some(policies.seconds_until(hours, now_s)),
         _ => None,
     });
-    let is_blocked =
-        || !matches!(find_rule(zones, of_client, name, of_client.client), None | Some((_, PolicyAction::Pass)));
+    let is_blocked = || find_rule(zones, of_client, name).is_some_and(|it| !it.allows());
     changes.chain((of_client.is_paused && is_blocked()).then(|| of_client.paused_until_s() - now_s)).min()
 }
 
@@ -218,20 +259,20 @@ fn below(name: &[u8], labels: &[u8]) -> SmallVec<[u8; MAX_NAME]> {
 }
 
 /// The strongest of the important rules for a name. They count more than exceptions.
-fn important<'z, 'l>(
+fn important<'z, 'p>(
     zones: &'z ZoneSet,
-    lists: impl Iterator<Item = Consulted<'l>>,
+    lists: impl Iterator<Item = Consulted<'p>>,
     name: &[u8],
-) -> Option<(&'z Zone, PolicyAction<'z>)> {
-    let of_list = |list: Consulted<'_>| {
+) -> Option<Decision<'z, 'p>> {
+    let of_list = |list: Consulted<'p>| {
         let (zone, marked) = (&**zones.get(list.name)?, below(&below(name, IMPORTANT), list.part));
-        let pattern = list.expressions.and_then(|rules| rules.find(name)).map(|rule| rule.action);
-        let is_important = |found: &PatternAction| *found <= PatternAction::BlockAlways;
-        let by_pattern = pattern.filter(is_important).map(action_of_pattern);
-        Some([trigger(zone, &marked).map(action), by_pattern].map(|found| Some((zone, found?))))
+        let by_name = trigger(zone, &marked).map(|it| (action(it), MatchedRule::Named(list, NamedRule::Records(it))));
+        let pattern =
+            list.expressions.and_then(|it| it.find(name)).filter(|it| it.action <= PatternAction::BlockAlways);
+        let by_pattern = pattern.map(|it| (action_of_pattern(it.action), MatchedRule::Pattern(list, it)));
+        Some([by_name, by_pattern].map(|found| found.map(|(action, rule)| Decision { zone, action, rule })))
     };
-    let found = lists.filter_map(of_list).flatten().flatten();
-    found.min_by_key(|(_, action)| !matches!(action, PolicyAction::Pass))
+    lists.filter_map(of_list).flatten().flatten().min_by_key(|it| !it.allows())
 }
 
 fn action_of_pattern<'z>(action: PatternAction) -> PolicyAction<'z> {

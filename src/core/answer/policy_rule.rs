@@ -2,10 +2,9 @@
 
 use std::net::IpAddr;
 
-use super::name_buf::NameBuf;
-use super::policies::{Consulted, Policies};
-use super::policy::{NamedRule, PolicyAction, consulted, find, named_rule, rule_for_name};
-use crate::blocking::{Hours, PatternAction, PolicyZone};
+use super::policies::Policies;
+use super::policy::{Decision, MatchedRule, NamedRule, PolicyAction, find, rules_in};
+use crate::blocking::{Hours, PolicyZone};
 use crate::cluster_state::ClusterSnapshot;
 use crate::devices::ClientDevice;
 use crate::zone::{Name, PackedRule};
@@ -52,13 +51,8 @@ impl From<PolicyAction<'_>> for PolicyEffect {
 impl PolicyZone {
     /// The effect of this zone's own rule for a name, whatever the time and the other zones.
     pub fn effect_on(&self, zones: &ClusterSnapshot, name: &Name) -> Option<PolicyEffect> {
-        let name = NameBuf::of_question(name.as_wire());
-        let by_pattern = || match self.expressions.as_ref()?.find(name.lower())?.action {
-            PatternAction::Allow => Some(PolicyEffect::Allowed),
-            _ => Some(PolicyEffect::Blocked),
-        };
-        let by_name = rule_for_name(zones.get(&self.name)?, &self.part, name.lower());
-        by_name.map(|rule| rule.action().into()).or_else(by_pattern)
+        let mut rules = rules_in(zones, self.into(), name.as_wire(), None);
+        rules.find(|rule| !rule.blocks_all()).map(|rule| rule.action.into())
     }
 }
 
@@ -73,38 +67,32 @@ impl Policies {
         device: Option<&ClientDevice>,
         now_s: u64,
     ) -> Option<PolicyRule> {
-        let (asked, policies) = (name, self.of(zones.state(), client, device, now_s).for_target(is_target));
-        let name = NameBuf::of_question(asked.as_wire());
-        let (zone, decided) = find(zones, policies, name.lower(), client)?;
-        let effect = decided.into();
-        let origin = zone.origin();
-        if effect == PolicyEffect::Canary {
-            let rule = asked.to_string().trim_end_matches('.').to_owned();
-            return Some(PolicyRule { zone: origin.clone(), rule, effect, hours: None, device: None });
-        }
-        if let Some(own) = policies.device_rule(name.lower()) {
-            let (rule, device) = (own.subject.to_text(), Some(own.client.short_text()));
-            return Some(PolicyRule { zone: origin.clone(), rule, effect, hours: own.hours, device });
-        }
-        let by_name = |policy: &Consulted<'_>| {
-            let found = named_rule(zone, policy, name.lower(), client)
-                .filter(|it| PolicyEffect::from(it.action()) == effect)?;
-            let entry = match found {
-                NamedRule::Records(entry) => entry,
-                NamedRule::Packed(PackedRule { start }) => {
-                    let domain = Name::from_valid_wire(&name.lower()[start..]).to_string();
-                    return Some(format!("{}{}", if start == 0 { "" } else { "*." }, domain.trim_end_matches('.')));
-                }
-            };
-            let suffix = Name::from_wire(&[policy.part, origin.as_wire()].concat()).ok()?;
-            let owner = entry.name().to_string();
-            Some(owner.strip_suffix(&format!(".{suffix}")).unwrap_or(&owner).to_owned())
+        let policies = self.of(zones.state(), client, device, now_s).for_target(is_target);
+        find(zones, policies, name.as_wire()).map(|decision| decision.describe(name.as_wire()))
+    }
+}
+
+impl Decision<'_, '_> {
+    /// The rule as people know it. `name` is the one that it has matched, in wire form.
+    #[cold]
+    pub(super) fn describe(&self, name: &[u8]) -> PolicyRule {
+        let text = |wire: &[u8]| Name::from_valid_wire(wire).to_string().trim_end_matches('.').to_owned();
+        let (zone, mut device) = (self.zone.origin(), None);
+        let (rule, hours) = match self.rule {
+            MatchedRule::Canary => (text(name), None),
+            MatchedRule::Device(own) => {
+                device = Some(own.client.short_text());
+                (own.subject.to_text(), own.hours)
+            }
+            MatchedRule::Pattern(policy, pattern) => (pattern.to_string(), policy.hours),
+            MatchedRule::Named(policy, NamedRule::Packed(PackedRule { start })) => {
+                (format!("{}{}", if start == 0 { "" } else { "*." }, text(&name[start..])), policy.hours)
+            }
+            MatchedRule::Named(policy, NamedRule::Records(entry)) => {
+                let relative = &entry.owner()[..entry.owner().len() - policy.part.len() - zone.as_wire().len()];
+                (text(&[relative, b"\0"].concat()).trim_end_matches(".rpz-important").to_owned(), policy.hours)
+            }
         };
-        let by_pattern = |policy: &Consulted<'_>| Some(policy.expressions?.find(name.lower())?.to_string());
-        let lists = policies.lists().map(|list| consulted(zones, list, name.lower(), is_target));
-        policies.zones().chain(lists).filter(|policy| policy.name == origin).find_map(|policy| {
-            let rule = by_name(&policy).or_else(|| by_pattern(&policy))?;
-            Some(PolicyRule { zone: origin.clone(), rule, effect, hours: policy.hours, device: None })
-        })
+        PolicyRule { zone: zone.clone(), rule, effect: self.action.into(), hours, device }
     }
 }

@@ -17,16 +17,17 @@ use super::local::local_match;
 use super::lookup::{self, Found};
 use super::message::{FoundRrset, Full, Message, Section};
 use super::name_buf::{NameBuf, is_at_or_below};
-use super::policies::{BlockedReply, Policies};
-use super::policy::{self, PolicyAction};
-use super::private_zones::{has_secret, is_packed, may_be_private};
+use super::policies::BlockedReply;
+use super::policy::{self, NamedRule, PolicyAction};
 use super::query::Question;
 use super::rcode::Rcode;
 use super::reverse_names::{self, visible_target};
-use crate::cluster_state::ClusterState;
+use super::trace::{Match, StepSource, ZoneMatch};
+use crate::cluster_state::{ClusterState, ZoneOperation};
+use crate::encryption::without_secrets;
 use crate::local::LocalSource;
 use crate::querylog::Modification;
-use crate::zone::{MAX_NAME, NO_NAME, Name, NameEntry, RecordType, Zone, ZoneSet, serial_gt};
+use crate::zone::{MAX_NAME, NO_NAME, Name, NameEntry, RecordType, Zone, ZoneSet, rdata, serial_gt};
 
 /// The most CNAMEs and DNAMEs followed for one query. It is above the limits of Knot (5) and BIND (11), and low enough
 /// that a chain cannot make one query expensive.
@@ -57,8 +58,8 @@ pub(super) struct Resolution<'a, 'z, 'q> {
     pub(super) may_leave: bool,
     /// The reason for refusing other names outside the node's zones.
     pub(super) refusal: ExtendedError,
-    /// The policy zones for such names. `None` if the caller applies them.
-    pub(super) policies: Option<&'a Policies>,
+    /// Where the name comes from.
+    pub(super) stage: Stage,
     /// The client for whom policies count, as soon as it matters.
     pub(super) asker: &'a mut Option<Asker>,
     /// The wildcards that answers were made from, each with its zone, the name and the closest encloser. Their proofs
@@ -72,13 +73,24 @@ pub(super) struct Resolution<'a, 'z, 'q> {
     pub(super) is_synthetic: bool,
 }
 
+/// The source of the name that a lookup begins with.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Stage {
+    /// The client's question.
+    Question,
+    /// An upstream's CNAME.
+    Target,
+    /// The same behind an allowed name, so that policy zones do not apply.
+    AllowedTarget,
+}
+
 /// Whether the cluster signs the zone, and has not renewed the signatures in time.
 fn has_expired_signatures(zone: &Zone, now_s: u64) -> bool {
     zone.signer().is_some_and(|signer| serial_gt(now_s as u32, signer.expiration_s()))
 }
 
 /// The end of the answer phase.
-enum Ending<'z> {
+pub(super) enum Ending<'z> {
     /// There are records of the type.
     Answer(&'z Zone),
     /// The name is in a delegated zone. The name of the delegation begins at `cut`.
@@ -94,7 +106,7 @@ enum Ending<'z> {
 }
 
 /// The result of one round of the answer phase.
-enum NextStep<'z> {
+pub(super) enum NextStep<'z> {
     End(Ending<'z>),
     /// The name was replaced by the target of the real or synthesised CNAME at `alias_at`. It is `endless` if the
     /// target is below the DNAME again, so that further substitutions would only make it longer.
@@ -123,8 +135,8 @@ pub(super) enum Remaining {
     },
     /// Nothing: a local name or a rewrite is the answer.
     Modified(Modification),
-    /// Nothing: this policy zone blocks the name.
-    Blocked(Name),
+    /// Nothing: this policy zone blocks the name, with this reply.
+    Blocked(Name, BlockedReply),
     /// Find out which device the client is, and begin anew.
     Identify,
     /// Drop the response.
@@ -135,12 +147,13 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
     /// Fills the response.
     pub(super) fn run(&mut self, question: Question<'q>) -> Remaining {
         let mut name = NameBuf::of_question(question.name);
-        if may_be_private(name.lower()) && self.is_withheld(&name) {
-            self.message.set_error(Rcode::REFUSED, ExtendedError::Prohibited);
-            return Remaining::Nothing;
-        }
+        let closed = self.policy_zone_of(&name).filter(|zone| !self.may_query(zone, &name));
         let filled = match self.zone_of_question(&name) {
+            // A public name can be in a domain that has the name of a policy zone.
+            _ if closed.is_some() && self.stage != Stage::Question => Ok(false),
+            Some(zone) if closed.is_some() => self.fail(zone, &name, Rcode::REFUSED, ExtendedError::Prohibited),
             Some(zone) if self.is_about_parent(zone, &name) => {
+                self.note(&name, || StepSource::Resolver { is_paused: false });
                 return Remaining::Resolve {
                     name: name.written().into(),
                     is_allowed: true,
@@ -149,26 +162,20 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
                 };
             }
             Some(zone) if self.state.is_unavailable(zone.origin()) => {
-                self.message.set_error(Rcode::SERVFAIL, ExtendedError::of_unavailable(self.state, zone.origin()));
-                Ok(true)
+                self.fail(zone, &name, Rcode::SERVFAIL, ExtendedError::of_unavailable(self.state, zone.origin()))
             }
             // A client that validates can ask another server then.
             Some(zone) if self.message.signatures() && has_expired_signatures(zone, self.context.now_s) => {
-                self.message.set_error(Rcode::SERVFAIL, ExtendedError::SignatureExpired);
-                Ok(true)
+                self.fail(zone, &name, Rcode::SERVFAIL, ExtendedError::SignatureExpired)
             }
-            Some(zone) if zone.has_name_set() && is_packed(zone, name.lower()) => {
-                self.message.set_authoritative();
-                self.message
-                    .push_records(Section::Answer, name.owner(), [(RecordType::CNAME, zone.packed_ttl(), NO_NAME)])
-                    .map(|()| true)
-            }
+            Some(zone) if zone.has_name_set() => self.answer_from_list(zone, &mut name),
             Some(zone) => {
                 self.message.set_zone(zone);
                 self.fill(zone, &mut name)
             }
             None => match self.reverse_names(&name) {
                 Some(targets) => {
+                    self.note(&name, || StepSource::ZoneAddress);
                     let records = targets.iter().map(|it| (RecordType::PTR, reverse_names::TTL, it.as_wire()));
                     self.message.set_authoritative();
                     self.message.push_records(Section::Answer, name.owner(), records).map(|()| true)
@@ -176,6 +183,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
                 None if self.may_leave => Ok(false),
                 None => self.answer_locally(&mut name).map(|is_local| {
                     if !is_local {
+                        self.note(&name, || StepSource::Refused);
                         self.message.set_error(Rcode::REFUSED, self.refusal);
                     }
                     true
@@ -194,18 +202,60 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
         })
     }
 
-    /// Whether the client may not ask for a name, because it is in a zone that says what is blocked.
-    #[cold]
-    fn is_withheld(&self, name: &NameBuf<'q>) -> bool {
-        let Some(zone) = self.private_zone(name) else { return false };
-        let context = self.context;
-        let may_transfer = |rights: &dyn TransferRights| rights.may_transfer(context.client, zone.origin());
-        !(context.may_transfer || context.transfer_rights.is_some_and(may_transfer)) || has_secret(zone, name.lower())
+    /// Records a step, if the query is traced.
+    #[inline(always)]
+    pub(super) fn note(&self, name: &NameBuf<'_>, source: impl FnOnce() -> StepSource) {
+        if let Some(trace) = self.context.trace {
+            trace.note(name, source());
+        }
     }
 
-    fn private_zone(&self, name: &NameBuf<'q>) -> Option<&'z Zone> {
+    /// Answers with an error about a zone.
+    #[cold]
+    fn fail(&mut self, zone: &Zone, name: &NameBuf<'q>, rcode: Rcode, error: ExtendedError) -> Result<bool, Full> {
+        self.note(name, || StepSource::ClosedZone(zone.origin().clone()));
+        self.message.set_error(rcode, error);
+        Ok(true)
+    }
+
+    /// The policy zone that a name is in. No CNAME leads into one.
+    #[inline(always)]
+    pub(super) fn policy_zone_of(&self, name: &NameBuf<'q>) -> Option<&'z Zone> {
+        if !self.state.may_be_in_policy_zone(name.lower()) {
+            return None;
+        }
         let zone = self.zones.find_by(name.lower(), name.labels())?;
-        self.state.is_restricted(zone).then_some(&**zone)
+        (!self.state.allows(zone, ZoneOperation::Answer)).then_some(&**zone)
+    }
+
+    /// Whether the client may query a policy zone. URLs with secrets are only in transfers, because programs on a secondary's machine
+    /// may forward the queries of others.
+    #[cold]
+    fn may_query(&self, zone: &Zone, name: &NameBuf<'q>) -> bool {
+        let context = self.context;
+        let may_transfer = |rights: &dyn TransferRights| rights.may_transfer(context.client, zone.origin());
+        let texts = zone.get(name.lower()).and_then(|node| node.get(RecordType::TXT));
+        let mut texts = texts.into_iter().flat_map(|texts| texts.rdatas()).filter_map(rdata::joined_strings);
+        (context.may_transfer || context.transfer_rights.is_some_and(may_transfer))
+            && texts.all(|text| without_secrets(&text) == text)
+    }
+
+    /// Answers from a packed list as from the records that it stands for.
+    #[cold]
+    fn answer_from_list(&mut self, zone: &'z Zone, name: &mut NameBuf<'q>) -> Result<bool, Full> {
+        let relative = &name.lower()[..name.lower().len() - zone.origin().as_wire().len()];
+        let rule = policy::rule_for_name(zone, &[], &[relative, b"\0"].concat());
+        let is_packed = matches!(rule, Some(NamedRule::Packed(_)));
+        if !is_packed && (rule.is_some() || zone.get(name.lower()).is_some() || !zone.has_packed_rules_below(relative))
+        {
+            return self.fill(zone, name);
+        }
+        let (found, alias) = (Match::Exact, is_packed.then(Name::root));
+        self.note(name, || StepSource::Zone(ZoneMatch { zone: zone.origin().clone(), found, has_type: false, alias }));
+        self.message.set_authoritative();
+        let cname = [(RecordType::CNAME, zone.packed_ttl(), NO_NAME)];
+        if is_packed { self.message.push_records(Section::Answer, name.owner(), cname) } else { self.deny(zone) }
+            .map(|()| true)
     }
 
     /// The names in the node's zones that have the address of the question, unless a local record overrides them.
@@ -227,17 +277,16 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
         let has_local_cname = self.message.len() > start;
         self.prove_wildcards()?;
         if is_local || !self.may_leave {
+            if !is_local {
+                self.note(name, || StepSource::Refused);
+            }
             let cause = if self.is_synthetic { Modification::Dns64 } else { Modification::LocalName };
             return Ok(if is_local { Remaining::Modified(cause) } else { Remaining::Nothing });
         }
-        if has_local_cname {
-            let modification = Some(Modification::LocalName);
-            return Ok(Remaining::Resolve {
-                name: name.written().into(),
-                is_allowed: true,
-                max_ttl: u32::MAX,
-                modification,
-            });
+        if has_local_cname || self.stage == Stage::AllowedTarget {
+            self.note(name, || StepSource::Resolver { is_paused: false });
+            let (name, modification) = (name.written().into(), has_local_cname.then_some(Modification::LocalName));
+            return Ok(Remaining::Resolve { name, is_allowed: true, max_ttl: u32::MAX, modification });
         }
         let (context, now_s, blocked) = (self.context, self.context.now_s, self.context.server.blocked);
         let asker = self.asker.get_or_insert_with(|| Asker::new(self.edns, context));
@@ -247,98 +296,29 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
         }
         self.message.set_tailored();
         let (client, device) = (asker.address, asker.device.as_deref());
-        let is_target = name.written() != qname;
-        let policies = self.policies.map(|it| (it, it.of(self.state, client, device, now_s).for_target(is_target)));
-        let found = policies.and_then(|(_, zones)| policy::find(self.zones, zones, name.lower(), client));
-        let is_allowed = matches!(found, Some((_, PolicyAction::Pass)));
-        let resolve = |name: &NameBuf<'_>| {
-            let max_ttl = policies.map_or(u32::MAX, |(policies, zones)| {
-                policy::max_ttl(self.zones, policies, zones, name.lower(), now_s)
-            });
+        let (policies, is_question) = (&context.server.policies, self.stage == Stage::Question);
+        let of_client =
+            policies.of(self.state, client, device, now_s).for_target(!is_question || name.written() != qname);
+        let found = policy::find(self.zones, of_client, name.lower());
+        if let Some(trace) = context.trace {
+            let rule = found.map(|it| StepSource::Rule(it.describe(name.lower())));
+            trace.note(name, rule.unwrap_or(StepSource::Resolver { is_paused: of_client.is_paused }));
+        }
+        let resolve = |is_allowed| {
+            let max_ttl = policy::max_ttl(self.zones, policies, of_client, name.lower(), now_s);
             Ok(Remaining::Resolve { name: name.written().into(), is_allowed, max_ttl, modification: None })
         };
-        match found {
-            None | Some((_, PolicyAction::Pass)) => resolve(name),
-            Some((_, PolicyAction::Drop)) => Ok(Remaining::Drop),
-            Some((_, PolicyAction::Truncate)) if context.transport != Transport::Udp => resolve(name),
-            Some((_, PolicyAction::Truncate)) => Err(Full),
-            Some((zone, PolicyAction::NoName)) => self.block(zone, blocked, name),
-            Some((zone, PolicyAction::Canary)) => self.block(zone, BlockedReply::NoName, name),
-            Some((zone, PolicyAction::NoData)) => self.block(zone, BlockedReply::NoData, name),
-            Some((zone, PolicyAction::Data(node))) => self.replace(zone, node, name),
+        let Some((zone, action)) = found.map(|it| (it.zone, it.action)) else { return resolve(false) };
+        match action {
+            PolicyAction::Pass => resolve(true),
+            PolicyAction::Drop if is_question => Ok(Remaining::Drop),
+            PolicyAction::Truncate if context.transport != Transport::Udp => resolve(false),
+            PolicyAction::Truncate => Err(Full),
+            PolicyAction::NoName | PolicyAction::Drop => self.block(zone, blocked, name),
+            PolicyAction::Canary => self.block(zone, BlockedReply::NoName, name),
+            PolicyAction::NoData => self.block(zone, BlockedReply::NoData, name),
+            PolicyAction::Data(node) => self.replace(zone, node, name),
         }
-    }
-
-    /// Answers with the records that a policy zone has for the name.
-    pub(super) fn replace(
-        &mut self,
-        zone: &'z Zone,
-        node: NameEntry<'z>,
-        name: &mut NameBuf<'q>,
-    ) -> Result<Remaining, Full> {
-        self.max_ttl = BlockedReply::MAX_TTL;
-        let next = match self.in_garden(zone, node, name)? {
-            Some(next) => next,
-            None => self.at_node(zone, node, name, None)?,
-        };
-        let rewrite = Modification::Rewrite(zone.origin().clone());
-        match next {
-            NextStep::End(Ending::Answer(_)) => Ok(Remaining::Modified(rewrite)),
-            NextStep::End(_) => self.deny(zone).map(|()| Remaining::Modified(rewrite)),
-            // The target can be in one of the node's zones. Policies do not apply to it again.
-            NextStep::Follow { .. } => {
-                self.max_ttl = u32::MAX;
-                let is_own = self.zone_of_question(name).map_or(Ok(false), |zone| self.fill(zone, name))?;
-                let is_complete = is_own || self.answer_locally(name)?;
-                self.prove_wildcards()?;
-                if is_complete {
-                    return Ok(Remaining::Modified(rewrite));
-                }
-                let (name, modification) = (name.written().into(), Some(rewrite));
-                Ok(Remaining::Resolve { name, is_allowed: false, max_ttl: u32::MAX, modification })
-            }
-        }
-    }
-
-    /// Replaces the name by the same name below `garden.example.`, if the policy is an alias for `*.garden.example.`. The
-    /// server there then knows which name was asked for. BIND does the same.
-    fn in_garden(
-        &mut self,
-        zone: &'z Zone,
-        node: NameEntry<'z>,
-        name: &mut NameBuf<'q>,
-    ) -> Result<Option<NextStep<'z>>, Full> {
-        let cname = node.get(RecordType::CNAME).filter(|_| !beside_cname(self.rtype));
-        let target =
-            cname.and_then(|cname| Some((cname.ttl.min(self.max_ttl), cname.rdatas().next()?.strip_prefix(b"\x01*")?)));
-        let Some((ttl, garden)) = target else { return Ok(None) };
-        let alias = *name;
-        if name.replace_suffix(alias.lower().len() - 1, garden).is_err() {
-            self.message.set_rcode(Rcode::YXDOMAIN);
-            return Ok(Some(NextStep::End(Ending::Alias)));
-        }
-        let alias_at = self.message.len();
-        self.message.push_records(Section::Answer, alias.owner(), [(RecordType::CNAME, ttl, name.written())])?;
-        let is_complete = self.rtype == RecordType::CNAME;
-        let next = NextStep::Follow { alias_at, endless: false };
-        Ok(Some(if is_complete { NextStep::End(Ending::Answer(zone)) } else { next }))
-    }
-
-    /// Answers about a blocked name.
-    fn block(&mut self, zone: &'z Zone, reply: BlockedReply, name: &NameBuf<'q>) -> Result<Remaining, Full> {
-        // NXDOMAIN would also deny the local records of other types.
-        let exists = || local_match(self.zones, self.state, self.context.server, name.lower(), self.rtype).exists;
-        let reply = if reply == BlockedReply::NoName && exists() { BlockedReply::NoData } else { reply };
-        self.message.set_blocked(reply.rcode(), zone.origin());
-        self.max_ttl = BlockedReply::MAX_TTL;
-        match reply.address(self.rtype) {
-            Some(address) => {
-                let record = (self.rtype, self.max_ttl, &address[..]);
-                self.message.push_records(Section::Answer, name.owner(), [record])?;
-            }
-            None => self.deny(zone)?,
-        }
-        Ok(Remaining::Blocked(zone.origin().clone()))
     }
 
     /// Fills the sections in their order. Returns whether the answer is complete, and does not lead to a name outside the
@@ -383,7 +363,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
     }
 
     /// The closest zone above a name.
-    fn zone_of(&self, name: &NameBuf<'q>) -> Option<&'z Zone> {
+    pub(super) fn zone_of(&self, name: &NameBuf<'q>) -> Option<&'z Zone> {
         self.if_seen(self.zones.find_by(name.lower(), name.labels()), name)
     }
 
@@ -411,7 +391,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
             // A chain that reaches the apex of its zone stays in the zone, even for DS.
             let stays = self.zone_of(name).is_some_and(|nearest| std::ptr::eq(nearest, zone));
             // Whoever may edit another zone cannot lead clients into one that says what is blocked.
-            if !stays && may_be_private(name.lower()) && self.private_zone(name).is_some() {
+            if !stays && self.policy_zone_of(name).is_some() {
                 break;
             }
             match if stays { Some(zone) } else { self.zone_of_question(name) } {
@@ -426,6 +406,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
 
     /// One round: steps 3a to 3c of the algorithm.
     fn step(&mut self, zone: &'z Zone, name: &mut NameBuf<'q>, hop: usize) -> Result<NextStep<'z>, Full> {
+        self.note(name, || StepSource::Zone(ZoneMatch::new(zone, name, self.rtype)));
         let found = lookup::find(zone, name, self.rtype);
         if hop == 0 && !self.any_class && !matches!(found, Found::Delegation { .. }) {
             self.message.set_authoritative();
@@ -459,7 +440,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
     }
 
     /// Answers from the data of the name, or of the wildcard below `encloser`.
-    fn at_node(
+    pub(super) fn at_node(
         &mut self,
         zone: &'z Zone,
         node: NameEntry<'z>,
@@ -601,7 +582,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
 
     /// Adds the proofs that no closer names exist than the wildcards in the answer (RFC 4035 §3.1.3.3).
     #[inline(always)]
-    fn prove_wildcards(&mut self) -> Result<(), Full> {
+    pub(super) fn prove_wildcards(&mut self) -> Result<(), Full> {
         while !self.wildcards.is_empty() {
             let (zone, name, encloser) = self.wildcards.remove(0);
             denial::of_closer_name(self.message, zone, name.lower(), encloser)?;
@@ -639,7 +620,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
     }
 
     /// Writes the SOA of a negative answer with the negative TTL (RFC 2308 §3, §5).
-    fn deny(&mut self, zone: &'z Zone) -> Result<(), Full> {
+    pub(super) fn deny(&mut self, zone: &'z Zone) -> Result<(), Full> {
         if self.any_class {
             return Ok(());
         }

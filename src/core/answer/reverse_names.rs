@@ -6,8 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::sync::Arc;
 
-use super::Policies;
 use crate::cluster_state::ClusterSnapshot;
+use crate::cluster_state::ZoneOperation;
 use crate::zone::{Name, NameEntry, Rdata, RecordType, RrsetBuf, Soa, WILDCARD, Zone, ZoneSet};
 
 /// The TTL of the records. It is the same on all nodes, whatever the TTLs of the addresses are.
@@ -35,11 +35,9 @@ impl Default for ReverseNames {
 
 impl ReverseNames {
     /// Follows the zones to these versions. Policy zones do not count: their addresses belong to other names.
-    pub fn update(&mut self, zones: &ClusterSnapshot, policies: &Policies) {
-        let is_policy = |origin: &Name| policies.has(zones.state(), origin);
-        let is_served = |zone: &&Arc<Zone>| !zone.is_hidden() && !is_policy(zone.origin());
+    pub fn update(&mut self, zones: &ClusterSnapshot) {
         // Only written addresses count: a server keeps its name while it fails a health check.
-        let written = zones.iter().filter(is_served).map(|zone| zone.derived_from().unwrap_or(zone));
+        let written = zones.allowing(ZoneOperation::Answer).map(|zone| zone.derived_from().unwrap_or(zone));
         let new = ZoneSet::new(written.cloned());
         let (mut touched, mut whole) = (Touched::new(), Vec::new());
         for zone in new.iter() {
@@ -181,19 +179,18 @@ mod tests {
         let first =
             [("a.own.", "10.0.0.1"), ("b.own.", "10.0.0.1"), ("*.own.", "10.0.0.1"), ("x.sub.own.", "10.0.0.2")];
         let policy = zone("rpz.", &[("ads.rpz.", "10.0.0.1")]);
-        let policies = Policies::new(vec![policy.origin().clone()]);
-        reverse.update(&snapshot([zone("own.", &first), Arc::clone(&policy)]), &policies);
+        reverse.update(&snapshot([zone("own.", &first), Arc::clone(&policy)]));
         assert_eq!(names(&reverse, "10.0.0.1"), ["a.own.", "b.own."]);
         assert_eq!(names(&reverse, "10.0.0.2"), ["x.sub.own."]);
 
         let second = [("b.own.", "10.0.0.1"), ("a.own.", "2001:db8::1"), ("x.sub.own.", "10.0.0.2")];
         let (own, sub) = (zone("own.", &second), zone("sub.own.", &[("y.sub.own.", "10.0.0.3")]));
-        reverse.update(&snapshot([Arc::clone(&own), sub]), &policies);
+        reverse.update(&snapshot([Arc::clone(&own), sub]));
         assert_eq!(names(&reverse, "10.0.0.1"), ["b.own."]);
         assert_eq!(names(&reverse, "2001:db8::1"), ["a.own."]);
         assert_eq!(names(&reverse, "10.0.0.2"), Vec::<String>::new(), "the new zone does not have it");
 
-        reverse.update(&snapshot([own]), &policies);
+        reverse.update(&snapshot([own]));
         assert_eq!(names(&reverse, "10.0.0.2"), ["x.sub.own."]);
         assert_eq!(names(&reverse, "10.0.0.3"), Vec::<String>::new());
     }

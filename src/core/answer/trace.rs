@@ -1,17 +1,66 @@
-//! Why a name has its answer, for people. This is the lookup of every query, with a note of each step.
+//! The record of a lookup, for people. The lookup writes it as it goes, if its [`super::Context`] has one.
+
+use std::sync::{Mutex, PoisonError};
 
 use super::lookup::{self, Found};
 use super::name_buf::NameBuf;
-use crate::zone::{Name, NameEntry, RecordType, ZoneSet};
+use super::policy_rule::PolicyRule;
+use crate::local::{LocalMatch, LocalSource};
+use crate::zone::{Name, NameEntry, RecordType, Zone};
 
-/// The most aliases that are followed.
-const MAX_STEPS: usize = 16;
+/// The steps of one query, in their order.
+#[derive(Debug, Default)]
+pub struct Trace(Mutex<Vec<TraceStep>>);
+
+/// One step of a lookup, for the name in the question or for the target of a CNAME.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct TraceStep {
+    /// The name.
+    pub name: Name,
+    /// The source that was consulted, with its result.
+    pub source: StepSource,
+}
+
+/// A source of answers.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum StepSource {
+    /// One of the node's zones.
+    Zone(ZoneMatch),
+    /// One of them that gives this client no answer: it is a policy zone, has expired, or cannot be signed.
+    ClosedZone(Name),
+    /// Local records, with their owner.
+    Local(LocalSource, Name),
+    /// This local-only domain.
+    LocalOnly(Name),
+    /// A name in the node's zones has the address of this reverse name.
+    ZoneAddress,
+    /// A rule of a policy zone. Upstreams answer if it allows the name.
+    Rule(PolicyRule),
+    /// The resolver.
+    Resolver {
+        /// Whether blocking is paused for the client.
+        is_paused: bool,
+    },
+    /// None: the node does not resolve names for the client.
+    Refused,
+}
 
 /// What a zone has for a name.
 #[derive(Clone, PartialEq, Eq, Debug)]
+pub struct ZoneMatch {
+    /// The zone.
+    pub zone: Name,
+    /// The records that match.
+    pub found: Match,
+    /// Whether there are records of the type.
+    pub has_type: bool,
+    /// The target, if the records are a CNAME.
+    pub alias: Option<Name>,
+}
+
+/// The records that match a name.
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Match {
-    /// No zone of this server has the name.
-    Outside,
     /// The name exists.
     Exact,
     /// The name does not exist, and this wildcard answers for it.
@@ -24,60 +73,43 @@ pub enum Match {
     Missing(Name),
 }
 
-/// One step of a lookup: the name in the question, or the target of an alias.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct TraceStep {
-    /// The name.
-    pub name: Name,
-    /// The zone that was asked.
-    pub zone: Option<Name>,
-    /// What the zone has.
-    pub found: Match,
-    /// Whether there are records of the type.
-    pub has_type: bool,
-    /// The next name, if the records are an alias.
-    pub alias: Option<Name>,
+impl Trace {
+    #[cold]
+    pub(super) fn note(&self, name: &NameBuf<'_>, source: StepSource) {
+        let step = TraceStep { name: Name::from_valid_wire(name.lower()), source };
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).push(step);
+    }
+
+    /// The steps so far.
+    pub fn into_steps(self) -> Vec<TraceStep> {
+        self.0.into_inner().unwrap_or_else(PoisonError::into_inner)
+    }
 }
 
-/// The steps by which a question is answered from these zones.
-pub fn trace(zones: &ZoneSet, name: &Name, rtype: RecordType) -> Vec<TraceStep> {
-    let (mut steps, mut next) = (Vec::<TraceStep>::new(), Some(name.clone()));
-    while let Some(name) = next.take().filter(|name| steps.iter().all(|step| step.name != *name)) {
-        let step = step(zones, &name, rtype);
-        next.clone_from(&step.alias);
-        steps.push(step);
-        if steps.len() >= MAX_STEPS {
-            break;
+impl StepSource {
+    /// The local rule that decides about a name in wire form.
+    pub(super) fn of_local(found: &LocalMatch<'_>, name: &[u8]) -> StepSource {
+        match found.records {
+            Some((source, entry)) => StepSource::Local(source, entry.name()),
+            None => StepSource::LocalOnly(Name::from_valid_wire(&name[found.only_from.unwrap_or(0)..])),
         }
     }
-    steps
 }
 
-fn step(zones: &ZoneSet, name: &Name, rtype: RecordType) -> TraceStep {
-    let wire = name.as_wire();
-    let outside = TraceStep { name: name.clone(), zone: None, found: Match::Outside, has_type: false, alias: None };
-    let nearest = zones.find(wire);
-    // The parent zone answers for DS.
-    let above = name.parent().filter(|_| rtype == RecordType::DS && nearest.is_some_and(|zone| zone.origin() == name));
-    let zone = above.and_then(|parent| zones.find(parent.as_wire())).or(nearest);
-    let Some(zone) = zone.filter(|zone| !zone.is_hidden()) else { return outside };
-    let part = |start: usize| Name::from_valid_wire(&wire[start..]);
-    let (found, node) = match lookup::find(zone, &NameBuf::of_question(wire), rtype) {
-        Found::Exact(node) => (Match::Exact, Some(node)),
-        Found::Wildcard { node, .. } => (Match::Wildcard(node.name()), Some(node)),
-        Found::Delegation { cut, .. } => (Match::Delegation(part(cut)), None),
-        Found::Dname { node, owner } => (Match::Dname(part(owner)), Some(node)),
-        Found::Missing { encloser } => (Match::Missing(part(encloser)), None),
-    };
-    let target = |rtype| node.and_then(|node: NameEntry<'_>| Name::from_wire(node.get(rtype)?.rdatas().next()?).ok());
-    let has_type = !matches!(found, Match::Dname(_)) && node.is_some_and(|node| node.get(rtype).is_some());
-    let alias = match &found {
-        Match::Dname(owner) => target(RecordType::DNAME).and_then(|target| {
-            let kept = &wire[..wire.len() - owner.as_wire().len()];
-            Name::from_wire(&[kept, target.as_wire()].concat()).ok()
-        }),
-        _ if !has_type => target(RecordType::CNAME),
-        _ => None,
-    };
-    TraceStep { zone: Some(zone.origin().clone()), found, has_type, alias, ..outside }
+impl ZoneMatch {
+    /// Looks up a name at or below the zone's origin.
+    #[cold]
+    pub(super) fn new(zone: &Zone, name: &NameBuf<'_>, rtype: RecordType) -> ZoneMatch {
+        let part = |start: usize| Name::from_valid_wire(&name.lower()[start..]);
+        let (found, node) = match lookup::find(zone, name, rtype) {
+            Found::Exact(node) => (Match::Exact, Some(node)),
+            Found::Wildcard { node, .. } => (Match::Wildcard(node.name()), Some(node)),
+            Found::Delegation { cut, .. } => (Match::Delegation(part(cut)), None),
+            Found::Dname { owner, .. } => (Match::Dname(part(owner)), None),
+            Found::Missing { encloser } => (Match::Missing(part(encloser)), None),
+        };
+        let has_type = node.is_some_and(|node| node.get(rtype).is_some());
+        let target = |node: NameEntry<'_>| Name::from_wire(node.get(RecordType::CNAME)?.rdatas().next()?).ok();
+        ZoneMatch { zone: zone.origin().clone(), found, has_type, alias: node.filter(|_| !has_type).and_then(target) }
+    }
 }

@@ -113,7 +113,7 @@ pub(super) fn begin(zones: &ClusterSnapshot, query: &Query<'_>, context: &Contex
         return None;
     }
     Some(Transfer {
-        zone: zone.clone(),
+        zone: if zone.is_hidden() { Arc::new(zones.exported_catalog(zone)) } else { zone.clone() },
         header: query.header,
         question: OwnedQuestion::of(query.question),
         edns: query.edns.map(Edns::detached),

@@ -78,12 +78,15 @@ impl BlockingDraft {
                 return refuse(BlockingRefusal::NoRule { name: name.clone(), group });
             }
         }
-        let subdomains = match (has_domain && action.is_some(), names.len()) {
+        let is_all = action.is_some() && names.iter().any(Subject::is_all);
+        let subdomains = match (has_domain && action.is_some() && !is_all, names.len()) {
             (false, _) => "",
             (true, 1) => " and its subdomains",
             (true, _) => " and their subdomains",
         };
-        let (names, when) = (plural(names.len(), "name"), hours.map_or(String::new(), |hours| format!(" {hours}")));
+        let names = if is_all { "all names".to_owned() } else { plural(names.len(), "name") };
+        let mut when = hours.map_or(String::new(), |hours| format!(" {hours}"));
+        when.extend((is_all && action == Some(ListPurpose::Block)).then_some(", apart from allowed and local names"));
         let verb = match action {
             Some(ListPurpose::Block) => "blocked",
             Some(ListPurpose::Allow) => "allowed",

@@ -7,7 +7,7 @@ use hashbrown::{HashMap, HashSet};
 use ipnet::IpNet;
 
 use super::compiled::CompiledRules;
-use super::config::{Blocking, Blocklist, NamedDevice};
+use super::config::{Blocking, Blocklist, ListPurpose, NamedDevice};
 use super::content_filter::{is_service, rank};
 use super::device_rule_index::DeviceRuleIndex;
 use super::group_member::GroupMember;
@@ -51,6 +51,8 @@ pub struct PolicyZone {
     pub part: Box<[u8]>,
     /// Whether its rules apply to CNAME targets at all.
     pub has_targets: bool,
+    /// Whether it is a list of allowed names.
+    pub is_allowlist: bool,
     pub(crate) expressions: Option<Arc<CompiledRules>>,
     /// See [`ZoneRules::for_targets`].
     pub(crate) for_targets: Option<Arc<CompiledRules>>,
@@ -66,6 +68,7 @@ impl PolicyZone {
             hours: None,
             part: Box::default(),
             has_targets: true,
+            is_allowlist: false,
             expressions,
             for_targets,
         }
@@ -106,8 +109,12 @@ impl ClientRules {
     pub(crate) fn new(blocking: &Blocking, zones: &NameMap<Arc<ZoneRules>>) -> ClientRules {
         let ready = |name: &Name| PolicyZone::new(name, zones);
         // A service shares its hosting with unrelated sites, whose CNAMEs lead there.
-        let ready_list =
-            |list: &Blocklist| PolicyZone { hours: list.hours, has_targets: !is_service(list), ..ready(&list.zone) };
+        let ready_list = |list: &Blocklist| PolicyZone {
+            hours: list.hours,
+            has_targets: !is_service(list),
+            is_allowlist: list.purpose == ListPurpose::Allow,
+            ..ready(&list.zone)
+        };
         let enabled = blocking.lists.iter().filter(|list| !list.is_off);
         let ranks = HashMap::<_, _>::from_iter(enabled.clone().map(|list| (&list.zone, rank(list))));
         let mut lists: Vec<_> = enabled.map(|list| (ready_list(list), &list.groups)).collect();

@@ -11,6 +11,7 @@ use smallvec::SmallVec;
 
 use super::name_pattern::NamePattern;
 use crate::zone::MAX_NAME;
+use hashbrown::HashMap;
 
 /// Smaller sets are always merged with new rules. Compiling this many takes a few milliseconds.
 const SMALL: usize = 256;
@@ -37,8 +38,10 @@ struct CompiledLevel {
 struct RuleSet {
     /// In order of precedence.
     rules: Vec<NamePattern>,
-    /// Each part with the index of its first rule.
-    parts: Vec<(usize, RegexSet)>,
+    /// The indexes of the rules that only require the end of a name. Lists have thousands, which would make a regular expression slow.
+    suffixes: HashMap<Box<[u8]>, Vec<usize>>,
+    /// The other rules in parts, each with the indexes of its rules.
+    parts: Vec<(Vec<usize>, RegexSet)>,
 }
 
 impl CompiledRules {
@@ -70,10 +73,7 @@ impl CompiledRules {
             while let Some(last) = levels.pop_if(|last| last.count() < SMALL.max(GROWTH * proven.len())) {
                 proven.extend(last.rules().cloned());
             }
-            let rules: Vec<NamePattern> = proven.into_iter().collect();
-            let mut parts = Vec::new();
-            compile(&rules, 0, &mut parts);
-            levels.push(CompiledLevel { set: Arc::new(RuleSet { rules, parts }), gone: BTreeSet::new() });
+            levels.push(CompiledLevel { set: Arc::new(RuleSet::new(Vec::from_iter(proven))), gone: BTreeSet::new() });
         }
         CompiledRules { levels, wrong }
     }
@@ -99,32 +99,50 @@ impl CompiledLevel {
     }
 
     fn find(&self, text: &[u8]) -> Option<&NamePattern> {
-        let find = |(first, part): &(usize, RegexSet)| {
-            let matching = part.matches(text);
-            let place = matching.iter().map(|place| first + place).find(|place| !self.gone.contains(place))?;
-            Some(&self.set.rules[place])
-        };
-        self.set.parts.iter().find_map(find)
+        let RuleSet { rules, suffixes, parts } = &*self.set;
+        let is_present = |place: &usize| !self.gone.contains(place);
+        let find =
+            |(places, part): &(Vec<usize>, RegexSet)| part.matches(text).iter().map(|it| places[it]).find(is_present);
+        let starts = (0..text.len()).take_while(|_| !suffixes.is_empty());
+        let by_suffix = starts.filter_map(|start| suffixes.get(&text[start..])).flatten().copied().filter(is_present);
+        Some(&rules[by_suffix.chain(parts.iter().find_map(find)).min()?])
     }
 }
 
-/// Compiles the rules in as few sets as their size allows.
-fn compile(rules: &[NamePattern], first: usize, sets: &mut Vec<(usize, RegexSet)>) {
-    match NamePattern::compile(rules.iter().map(|rule| &rule.expression[..])) {
-        Ok(set) if set.is_empty() => {}
-        Ok(set) => sets.push((first, set)),
-        Err(_) if rules.len() < 2 => {}
-        Err(_) => {
-            let half = rules.len() / 2;
-            compile(&rules[..half], first, sets);
-            compile(&rules[half..], first + half, sets);
+impl RuleSet {
+    fn new(rules: Vec<NamePattern>) -> RuleSet {
+        let (mut set, mut others) = (RuleSet { rules, suffixes: HashMap::new(), parts: Vec::new() }, Vec::new());
+        for (place, rule) in set.rules.iter().enumerate() {
+            match literal_suffix(&rule.expression) {
+                Some(suffix) => set.suffixes.entry(suffix.into_bytes().into()).or_default().push(place),
+                None => others.push(place),
+            }
+        }
+        set.compile(&others);
+        set
+    }
+
+    /// Compiles these rules in as few parts as their size allows.
+    fn compile(&mut self, places: &[usize]) {
+        match NamePattern::compile(places.iter().map(|place| &self.rules[*place].expression[..])) {
+            Ok(set) if set.is_empty() => {}
+            Ok(set) => self.parts.push((places.to_vec(), set)),
+            Err(_) if places.len() < 2 => {}
+            Err(_) => places.chunks(places.len().div_ceil(2)).for_each(|half| self.compile(half)),
         }
     }
 }
 
-/// The name with dots between its labels.
+/// The text of an expression such as `ample\.org$`.
+fn literal_suffix(expression: &str) -> Option<String> {
+    let labels = Vec::from_iter(expression.strip_suffix('$')?.split(r"\."));
+    let is_literal = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || b"-_".contains(&byte);
+    (labels.len() > 1 && labels.iter().all(|label| label.bytes().all(is_literal))).then(|| labels.join("."))
+}
+
+/// The name in lower case, with dots between its labels.
 fn dotted(name: &[u8]) -> SmallVec<[u8; MAX_NAME]> {
-    let mut text = SmallVec::new();
+    let mut text = SmallVec::<[u8; MAX_NAME]>::new();
     let mut rest = name;
     while let Some((length, tail)) = rest.split_first().filter(|(length, _)| **length > 0) {
         let (label, below) = tail.split_at(usize::from(*length).min(tail.len()));
@@ -134,6 +152,7 @@ fn dotted(name: &[u8]) -> SmallVec<[u8; MAX_NAME]> {
         text.extend_from_slice(label);
         rest = below;
     }
+    text.make_ascii_lowercase();
     text
 }
 

@@ -1,8 +1,6 @@
 //! Content filters: safe search and blocked services. Each is a subscription to a file of AdGuard's Hostlists Registry,
 //! so it has the groups, schedules, history and downloads of any other list. Its source identifies it.
 
-use crate::blocking::list_of;
-use crate::zone::Name;
 use std::collections::{HashMap, HashSet};
 
 use super::change::BlockingChange;
@@ -51,11 +49,6 @@ impl ListDraft {
     }
 }
 
-/// Whether a zone is that of a group's filter. Its name reveals the configuration.
-pub fn is_group_filter(origin: &Name) -> bool {
-    list_of(origin).is_some_and(|list| list.contains(FOR_GROUP))
-}
-
 /// The service that the source of a list selects.
 pub fn service_of(source: &str) -> Option<&str> {
     source.rsplit_once('#').filter(|(url, _)| file_name(url) == SERVICES_FILE).map(|(_, service)| service)
@@ -65,6 +58,14 @@ pub fn service_of(source: &str) -> Option<&str> {
 pub fn filter_of(list: &Blocklist) -> Option<&str> {
     let rewriting = REWRITING_FILTERS.iter().find(|(.., file)| file_name(&list.source) == *file);
     rewriting.map(|(name, ..)| *name).or(service_of(&list.source)).filter(|_| list.purpose == ListPurpose::Block)
+}
+
+/// The URL in `directory` from which a filter is downloaded, wherever it was at first. `None` for a list that a user has named.
+pub fn filter_url(list: &str, source: &str, directory: &str) -> Option<String> {
+    let rewriting = REWRITING_FILTERS.iter().find(|(.., file)| file_name(source) == *file);
+    let name = rewriting.map(|(name, ..)| *name).or(service_of(source))?;
+    let filter = WantedFilter { name, group: None, periods: &[] };
+    (source.starts_with("http") && list.starts_with(&filter.names().next()?)).then(|| filter.source(directory))
 }
 
 /// Whether a list is the filter of a service.

@@ -69,7 +69,8 @@ impl RulesOfClient {
     fn matching(&self, name: &[u8]) -> Vec<&DeviceRule> {
         let domains = successors(Some(name), |name| wire_parent(name)).filter_map(|domain| self.domains.get(domain));
         let pattern = self.compiled.find(name).and_then(|pattern| self.patterns.get(pattern));
-        let mut found = Vec::from_iter(domains.flatten().chain(pattern).map(|index| &self.rules[*index]));
+        let all = self.domains.get(Subject::ALL).into_iter().flatten();
+        let mut found = Vec::from_iter(domains.flatten().chain(pattern).chain(all).map(|index| &self.rules[*index]));
         found.sort_by_key(|rule| rule.hours.is_none());
         found
     }

@@ -80,7 +80,9 @@ pub fn rule_count(zone: &Zone) -> usize {
 
 /// All names in a policy zone in alphabetical order, and then all regular expressions. Packed names are described one at a time.
 pub fn listed_names(zone: &Zone) -> impl Iterator<Item = ListedName> {
-    let names = zone.plain_entries().filter(|entry| !entry.owner().starts_with(WILDCARD)).filter_map(|entry| {
+    // A wildcard is the second record of its domain's rule, except that of the rule for all names, which has one itself.
+    let is_first = |entry: &NameEntry<'_>| !entry.owner().starts_with(WILDCARD) || entry.has_children();
+    let names = zone.plain_entries().filter(is_first).filter_map(|entry| {
         let (name, hours) = name_and_hours(&entry.name(), zone.origin())?;
         Some(ListedName {
             action: describe(entry)?,

@@ -60,7 +60,7 @@ pub use client_rules::{ClientRules, PolicyZone, RulesOfGroup};
 pub(crate) use compiled::CompiledRules;
 pub use config::{Blocking, BlockingReader, Blocklist, ClientGroup, ListPurpose, NamedDevice, pause_text};
 pub use content_filter::{
-    FILTER_SOURCE, ListDraft, REWRITING_FILTERS, SERVICES_FILE, WantedFilter, filter_of, is_group_filter, service_of,
+    FILTER_SOURCE, ListDraft, REWRITING_FILTERS, SERVICES_FILE, WantedFilter, filter_of, filter_url, service_of,
 };
 pub use device_rule::{DeviceRule, device_rules};
 pub use device_rule_index::DeviceRuleIndex;
@@ -87,6 +87,7 @@ pub use tables::group::Group;
 pub use tables::list_file::ListFile;
 pub use tables::list_refresh::ListRefresh;
 pub use tables::pause::Pause;
+pub use tables::restricted_list::RestrictedList;
 pub use tables::subscription::Subscription;
 pub use time_zone::TimeZone;
 pub use timed_rules::Key;

@@ -12,7 +12,7 @@ use crate::zone::{Name, NameError};
 /// A set of names.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Subject {
-    /// This name and its subdomains.
+    /// This name and its subdomains. The name `*` stands for all names.
     Domain(Name),
     /// All names that match a regular expression.
     Matching(String),
@@ -68,17 +68,28 @@ impl fmt::Display for Subject {
 }
 
 impl Subject {
+    /// The name of the rule for all names, in wire form.
+    pub(super) const ALL: &[u8] = b"\x01*\0";
+
+    /// Whether it stands for all names. As a block rule, it yields to every allow rule and allowlist of its clients.
+    pub fn is_all(&self) -> bool {
+        matches!(self, Subject::Domain(name) if name.as_wire() == Subject::ALL)
+    }
+
     /// A string that parses to the same names.
     pub fn to_text(&self) -> String {
         match self {
             // A top-level domain needs its dot.
-            Subject::Domain(name) if name.label_count() < 2 => name.to_string(),
+            Subject::Domain(name) if name.label_count() < 2 && !self.is_all() => name.to_string(),
             _ => self.to_string(),
         }
     }
 
     /// Parses a name, a wildcard pattern, or a regular expression. An error explains the syntax.
     pub fn read(text: &str) -> Result<Subject, SubjectError> {
+        if text == "*" {
+            return Ok(Subject::Domain(Name::from_valid_wire(Subject::ALL)));
+        }
         // Only an expression has a backslash before its dots.
         let expression = expression_within(text).or_else(|| text.contains('\\').then_some(text));
         let expression = match (expression, text.strip_prefix("*.")) {
@@ -161,11 +172,11 @@ mod tests {
         assert!(
             Subject::read(r"^ads\.;querytype=A").is_err_and(|advice| advice.to_string().ends_with(r"write ^ads\."))
         );
-        for text in ["zip.", "ads.example.net", "ads-*.example.net", "/^ads[0-9]+/"] {
+        for text in ["*", "zip.", "ads.example.net", "ads-*.example.net", "/^ads[0-9]+/"] {
             let subject = Subject::read(text).expect("it is right");
             assert_eq!(Subject::read(&subject.to_text()), Ok(subject), "{text}");
         }
-        for text in ["*", "*.com*", "/(/", "/.*/"] {
+        for text in ["*.com*", "/(/", "/.*/"] {
             assert!(Subject::read(text).is_err(), "{text}");
         }
     }

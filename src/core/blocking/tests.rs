@@ -214,7 +214,7 @@ fn records_that_make_no_sense_are_named_and_the_others_count() {
     }
     assert_eq!(ignored.len(), 13, "{ignored:#?}");
     assert_eq!(zones.state().blocking().group("kids").map(|kids| kids.clients.len()), Some(1));
-    assert!(zones.state().is_private(&name("a_b.group.")), "it can have the addresses of clients");
+    assert!(zones.state().is_managed(&name("a_b.group.")), "it can have the addresses of clients");
 }
 
 #[test]

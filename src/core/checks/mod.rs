@@ -18,7 +18,6 @@ mod upkeep;
 mod verdict;
 
 pub use monitor::{CheckMonitor, Conclusions};
-pub(crate) use networks::is_public;
 pub use networks::{NotProbed, ProbeNetworks};
 pub use probers::Probers;
 pub use target::{CheckedName, ProbeTarget, TargetId, probed_zones};

@@ -1,9 +1,11 @@
 //! The addresses that the nodes may probe. A token for records can add addresses to a checked name, and must not be able to
 //! scan internal networks with them.
 
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+use std::net::IpAddr;
 
 use ipnet::IpNet;
+
+use crate::net::{is_public, reached_by};
 
 /// The networks in which an administrator permits probes of addresses that are not public.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -39,42 +41,12 @@ impl ProbeNetworks {
             IpAddr::V6(v6) => !v6.is_unspecified() && !v6.is_multicast(),
         };
         let is_listed = || self.0.iter().any(|network| network.contains(&address) || network.contains(&reached));
-        match (is_unicast, is_public(reached) || is_listed()) {
+        match (is_unicast, is_public(address) || is_listed()) {
             (false, _) => Err(NotProbed::NotUnicast),
             (true, false) => Err(NotProbed::Unlisted),
             (true, true) => Ok(()),
         }
     }
-}
-
-/// The IPv4 address behind an IPv4-mapped (RFC 4291 §2.5.5.2), NAT64 (RFC 6052 §2.1) or 6to4 (RFC 3056 §2) address.
-fn reached_by(address: IpAddr) -> IpAddr {
-    let IpAddr::V6(v6) = address else { return address };
-    let ipv4 = |high: u16, low: u16| Ipv4Addr::from(u32::from(high) << 16 | u32::from(low)).into();
-    match v6.segments() {
-        [0, 0, 0, 0, 0, 0xffff, high, low] | [0x64, 0xff9b, 0, 0, 0, 0, high, low] | [0x2002, high, low, ..] => {
-            ipv4(high, low)
-        }
-        _ => address,
-    }
-}
-
-/// Whether an address can be reached from the Internet.
-pub(crate) fn is_public(address: IpAddr) -> bool {
-    match address {
-        IpAddr::V4(v4) => {
-            // Shared address space (RFC 6598), protocol assignments (RFC 6890), benchmarking (RFC 2544) and class E.
-            let is_special =
-                matches!(v4.octets(), [100, 64..=127, ..] | [192, 0, 0, _] | [198, 18..=19, ..] | [240..=255, ..]);
-            !(v4.is_private() || v4.is_loopback() || v4.is_link_local() || is_special)
-        }
-        IpAddr::V6(v6) => is_global_unicast(v6),
-    }
-}
-
-/// Whether an address is in 2000::/3 (RFC 4291 §2.4).
-fn is_global_unicast(address: Ipv6Addr) -> bool {
-    address.segments()[0] >> 13 == 1
 }
 
 #[cfg(test)]

@@ -1,6 +1,7 @@
 //! The observations that follow from the zones themselves: dead targets of MX and SRV records, and verdicts that no longer apply.
 //!
 //! A target can be in another zone than its record. So its death is recorded beside the record, whose zone gets a new version.
+//! If other targets of an inherited record are dead in a view, they are recorded in its overlay.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
@@ -21,40 +22,72 @@ struct ServiceRecords {
     targets: HashMap<Name, BTreeSet<Name>>,
 }
 
+/// The dead targets of each owner in one zone.
+type DeadTargets = HashMap<Name, BTreeSet<Name>>;
+
 impl CheckUpkeep {
-    /// The changes for all written zones that can record observations.
-    pub fn changes(&mut self, zones: &ZoneSet) -> Conclusions {
+    /// The changes for all written zones that can record observations, and for overlays that have to be created. `views` are those in
+    /// which inherited records are compared.
+    pub fn changes(&mut self, zones: &ZoneSet, views: &[ViewName]) -> Conclusions {
         let (mut known, mut all) = (std::mem::take(&mut self.0), Conclusions::new());
         let has_checks = zones.iter().any(|zone| zone.has_checks());
         if !has_checks && !zones.iter().any(|zone| zone.has_observations()) {
             return all;
         }
-        let (secondary, mut dead) = (following_zones(zones), HashMap::new());
-        for zone in zones.iter().filter(|it| !it.is_hidden() && !it.is_signed() && !secondary.contains(it.origin())) {
-            let (mut dead_targets, view) = (HashMap::new(), zone.origin().view());
-            if has_checks {
-                let records = ServiceRecords::of(zone, known.remove(zone.origin()));
-                for (owner, targets) in &records.targets {
-                    let is_dead = |target: &&Name| {
-                        *dead
-                            .entry((view.clone(), (*target).clone()))
-                            .or_insert_with(|| is_dead(zones, view.as_ref(), target))
-                    };
-                    let mut lost: BTreeSet<Name> = targets.iter().filter(is_dead).cloned().collect();
-                    if !lost.is_empty() {
-                        // Otherwise a target without any address could be the only one that remains.
-                        lost.extend(
-                            targets.iter().filter(|target| has_no_address(zones, view.as_ref(), target)).cloned(),
-                        );
-                        dead_targets.insert(owner.clone(), lost);
-                    }
-                }
-                self.0.insert(zone.origin().clone(), records);
-            }
+        let secondary = following_zones(zones);
+        let editable = Vec::from_iter(
+            zones.iter().filter(|it| !it.is_hidden() && !it.is_signed() && !secondary.contains(it.origin())),
+        );
+        for zone in editable.iter().filter(|_| has_checks) {
+            self.0.insert(zone.origin().clone(), ServiceRecords::of(zone, known.remove(zone.origin())));
+        }
+        let mut dead = self.dead_targets(zones, views);
+        let missing = dead.keys().filter(|origin| zones.get(origin).is_none());
+        let missing = Vec::from_iter(missing.map(|origin| Arc::new(Zone::empty_overlay(origin.clone()))));
+        for zone in editable.into_iter().chain(&missing) {
+            let dead_targets = dead.remove(zone.origin()).unwrap_or_default();
             let owners: BTreeSet<&Name> = zone.observed_names().chain(dead_targets.keys()).collect();
             let change = |owner| change_at(zone, owner, dead_targets.get(owner));
             let changes: Vec<Change> = owners.into_iter().filter_map(change).collect();
             all.extend((!changes.is_empty()).then(|| (zone.origin().clone(), changes)));
+        }
+        all
+    }
+
+    /// The dead targets by the origin of the zone that records them.
+    fn dead_targets(&self, zones: &ZoneSet, views: &[ViewName]) -> HashMap<Name, DeadTargets> {
+        let (mut all, mut dead) = (HashMap::<Name, DeadTargets>::new(), HashMap::new());
+        let mut lost_in = |view: Option<&ViewName>, targets: &BTreeSet<Name>| {
+            let is_dead = |target: &&Name| {
+                *dead.entry((view.cloned(), (*target).clone())).or_insert_with(|| is_dead(zones, view, target))
+            };
+            let mut lost: BTreeSet<Name> = targets.iter().filter(is_dead).cloned().collect();
+            if !lost.is_empty() {
+                // Otherwise a target without any address could be the only one that remains.
+                lost.extend(targets.iter().filter(|target| has_no_address(zones, view, target)).cloned());
+            }
+            lost
+        };
+        let mut add =
+            |origin: Name, owner: Name, lost| all.entry(origin).or_default().entry(owner).or_default().extend(lost);
+        for (origin, owner, targets) in self
+            .0
+            .iter()
+            .flat_map(|(origin, it)| it.targets.iter().map(move |(owner, targets)| (origin, owner, targets)))
+        {
+            let lost = lost_in(origin.view().as_ref(), targets);
+            for view in views.iter().filter(|_| !origin.has_view()).map(Some) {
+                let mut in_view = lost_in(view, targets);
+                if in_view != lost
+                    && let (Ok(origin), Ok(owner)) = (origin.in_view(view), owner.in_view(view))
+                {
+                    in_view.insert(Name::root());
+                    add(origin, owner, in_view);
+                }
+            }
+            if !lost.is_empty() {
+                add(origin.clone(), owner.clone(), lost);
+            }
         }
         all
     }

@@ -16,9 +16,11 @@ mod entry_change;
 
 mod snapshot;
 mod state;
+mod zone_kind;
 
 pub use change::ClusterChange;
 pub use decisions::Decisions;
 pub use entry_change::{EntryChange, EntryDraft};
 pub use snapshot::ClusterSnapshot;
 pub use state::ClusterState;
+pub use zone_kind::{ZoneKind, ZoneOperation};

@@ -32,14 +32,6 @@ impl From<ZoneSet> for ClusterSnapshot {
 }
 
 impl ClusterSnapshot {
-    /// The origins of the zones that hold DNS data, not configuration.
-    pub fn ordinary_origins(&self) -> Vec<&Name> {
-        self.iter()
-            .filter(|zone| !zone.is_hidden() && !self.state().is_restricted(zone))
-            .map(|zone| zone.origin())
-            .collect()
-    }
-
     /// The first snapshot of a node that can open what the cluster seals.
     pub fn sealed_by(sealer: Arc<KeySealer>) -> ClusterSnapshot {
         ClusterSnapshot { zones: Arc::default(), state: Arc::new(ClusterState::sealed_by(sealer)), of_views: None }
@@ -72,6 +64,11 @@ impl ClusterSnapshot {
         let state =
             if origins.is_empty() { Arc::clone(&self.state) } else { Arc::new(self.state.with_unsigned(origins)) };
         ClusterSnapshot { state, ..self.clone() }
+    }
+
+    /// The same snapshot, in which these zones are policy zones. `None` if they are already.
+    pub fn with_policy_zones(&self, origins: Vec<Name>) -> Option<ClusterSnapshot> {
+        Some(ClusterSnapshot { state: Arc::new(self.state.with_policy_zones(origins)?), ..self.clone() })
     }
 
     /// The snapshot for DNS clients, from the result of [`crate::view::ViewZones::of`].

@@ -4,15 +4,16 @@ use std::net::IpAddr;
 use std::sync::{Arc, LazyLock};
 
 use super::decisions::Decisions;
+use super::zone_kind::KindIndex;
 use crate::access::Revocations;
 use crate::blocking::{
-    Blocking, BlockingReader, ClientRules, GroupMember, POLICY_ZONE, PolicyZone, ZoneRules, is_generated, policy_zone,
+    Blocking, BlockingReader, ClientRules, GroupMember, POLICY_ZONE, PolicyZone, ZoneRules, policy_zone,
 };
 use crate::encryption::KeySealer;
 use crate::net::HardwareAddress;
 use crate::replica::following_zones;
 use crate::tables::{IgnoredRecord, ListedRow, Schema, Tables};
-use crate::zone::{Name, NameMap, Zone, ZoneSet, catalog_name};
+use crate::zone::{Name, NameMap, ZoneSet, catalog_name};
 
 /// Everything that people have decided for all nodes.
 #[derive(Clone, Debug)]
@@ -36,6 +37,7 @@ pub struct ClusterState {
     /// The policy zone: its parts that count in some hours, and then the whole one.
     policy_parts: Vec<PolicyZone>,
     clients: Arc<ClientRules>,
+    pub(super) kinds: KindIndex,
 }
 
 impl Default for ClusterState {
@@ -69,6 +71,7 @@ impl ClusterState {
             zones: NameMap::default(),
             policy_parts: PolicyZone::with_parts(&policy_zone(), &NameMap::default()),
             clients: Arc::default(),
+            kinds: KindIndex::default(),
         }
     }
 
@@ -127,6 +130,7 @@ impl ClusterState {
             zones: rules,
             policy_parts,
             clients,
+            kinds: if is_same_catalog { self.kinds.clone() } else { self.kinds.after(zones) },
         })
     }
 
@@ -169,6 +173,14 @@ impl ClusterState {
     /// The same state for a node that cannot sign these zones.
     pub(super) fn with_unsigned(&self, unsigned: Vec<Name>) -> ClusterState {
         ClusterState { unsigned, ..self.clone() }
+    }
+
+    /// See [`super::ClusterSnapshot::with_policy_zones`].
+    pub(super) fn with_policy_zones(&self, mut origins: Vec<Name>) -> Option<ClusterState> {
+        origins.retain(|origin| *origin != self.policy_zone().name);
+        let mut next = (origins != self.kinds.policies).then(|| self.clone())?;
+        next.kinds.policies = origins;
+        Some(next)
     }
 
     /// Whether the node lacks its cluster's zones or settings, and so resolves no other names.
@@ -216,17 +228,6 @@ impl ClusterState {
             own.is_empty() || own.iter().any(|zone| zone.name == group.zone)
         };
         addresses.find(is_in_group)
-    }
-
-    /// Whether a zone says what is blocked for whom: the policy zone, or that of a list or a group. They have the addresses of
-    /// clients and of private lists.
-    pub fn is_private(&self, origin: &Name) -> bool {
-        *origin == self.policy_zone().name || self.blocking.has_zone(origin)
-    }
-
-    /// Whether a zone is private, or was left behind by a list or a group, for example after an undo.
-    pub fn is_restricted(&self, zone: &Zone) -> bool {
-        self.is_private(zone.origin()) || is_generated(zone)
     }
 
     /// The lines of lists for all clients that disable rules, also those of other lists. They are sorted.

@@ -256,12 +256,12 @@ impl DeviceTable {
             || device.is_some_and(|device| address.is_ipv4() && !device.is_shared && device.ipv4 != Some(address))
     }
 
-    /// The device that has an address.
+    /// The device that has an address. After the end of its lease, that is the same one until another takes the address.
     pub fn device_of(&self, address: IpAddr) -> Option<ClientDevice> {
         if let Some((holder, _)) = self.behind_repeater(address) {
             return Some(ClientDevice::new(holder, vec![address]));
         }
-        Some(self.device_with(self.get(address).filter(|known| !known.is_released())?.hardware?))
+        Some(self.device_with(self.get(address)?.hardware?))
     }
 
     /// The holder of an address's lease and its host name, if a repeater answers for it. One foreign lease is not enough to make

@@ -31,7 +31,7 @@ impl ClientDevice {
 pub enum AddressEnd {
     /// The kernel has deleted the neighbour entry. The device may only be asleep, so the address still identifies it.
     Idle,
-    /// The lease has ended. The next client with the address is unknown.
+    /// The lease has ended, and the device's name with it. Its rules apply until another device takes the address.
     Released,
 }
 

@@ -77,8 +77,13 @@ type NameDraft = BTreeMap<String, u32>;
 impl LocalEdit {
     /// The name of each record and each domain rule that the edit adds.
     pub fn added_names(&self) -> impl Iterator<Item = &Name> {
+        self.added_owners().chain(self.domains.iter().map(|domain| &domain.name))
+    }
+
+    /// The name of each record that the edit adds.
+    pub fn added_owners(&self) -> impl Iterator<Item = &Name> {
         let added = self.records.iter().filter(|change| matches!(change, Change::Add(_) | Change::AddDefault(_)));
-        added.filter_map(Change::owner).chain(self.domains.iter().map(|domain| &domain.name))
+        added.filter_map(Change::owner)
     }
 }
 

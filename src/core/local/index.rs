@@ -8,7 +8,7 @@ use rpds::{RedBlackTreeMapSync as Map, RedBlackTreeSetSync as Set};
 use super::table::{DEFAULT_TTL, DomainMode, LocalDomain, LocalRecord};
 use crate::net::reverse_zones;
 use crate::tables::{RowId, Tables};
-use crate::zone::{Name, Rdata, Record, RecordType, RrsetBuf, Soa, ViewName, Zone};
+use crate::zone::{Block, Name, NameEntry, Rdata, Record, RecordType, RrsetBuf, Soa, ViewName, Zone};
 
 /// See the module.
 #[derive(Clone, Debug)]
@@ -16,8 +16,8 @@ pub struct LocalNames {
     pub(super) records: Zone,
     /// The generated PTR records. Each address has the first of its names.
     pub(super) reverse: Zone,
-    /// With whether the name has a single label, so that full names come first.
-    names_by_address: Set<(IpAddr, bool, Name)>,
+    /// The names of each address, with whether they have a single label, so that full names come first. Each has its PTR record.
+    names_by_address: Map<(IpAddr, bool, Name), Block>,
     /// By domain in wire form.
     pub(super) domains: Map<Box<[u8]>, DomainMode>,
     conflicts: Set<Name>,
@@ -81,11 +81,18 @@ impl LocalNames {
         for address in (&before ^ &addresses(&self.records)).into_iter().filter(has_ptr) {
             let entry = (address, name.label_count() == 1, name.clone());
             if !self.names_by_address.remove_mut(&entry) {
-                self.names_by_address.insert_mut(entry);
+                let owner = reverse_zones(address.into()).pop().unwrap_or_else(Name::root);
+                self.names_by_address.insert_mut(entry, Block::new(owner.as_wire(), &[ptr(name).as_rrset()], b""));
             }
-            let first = self.names_by_address.range((address, false, Name::root())..).next();
-            set_ptr(&mut self.reverse, address, first.filter(|(of, ..)| *of == address).map(|(.., name)| name));
+            let first = self.names_of(address).next().map(|(name, _)| name.clone());
+            set_ptr(&mut self.reverse, address, first.as_ref());
         }
+    }
+
+    /// The names of an address in their order, each with its PTR record.
+    pub(super) fn names_of(&self, address: IpAddr) -> impl Iterator<Item = (&Name, NameEntry<'_>)> {
+        let from = self.names_by_address.range((address, false, Name::root())..);
+        from.take_while(move |((of, ..), _)| *of == address).map(|((.., name), block)| (name, block.entry()))
     }
 }
 
@@ -107,8 +114,11 @@ pub(super) fn rrsets(records: &[Record]) -> Vec<RrsetBuf> {
 
 /// Sets or removes the PTR record of an address.
 pub(super) fn set_ptr(zone: &mut Zone, address: IpAddr, name: Option<&Name>) {
-    let ptr = |name: &Name| RrsetBuf::new(RecordType::PTR, DEFAULT_TTL, [&Rdata::new(name.as_wire())]);
     for owner in reverse_zones(address.into()) {
         zone.set(&owner, name.map(ptr).into_iter().collect());
     }
+}
+
+fn ptr(name: &Name) -> RrsetBuf {
+    RrsetBuf::new(RecordType::PTR, DEFAULT_TTL, [&Rdata::new(name.as_wire())])
 }

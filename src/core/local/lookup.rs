@@ -99,7 +99,7 @@ impl LocalNames {
         }
         let written = |name: &[u8]| [own.and_then(|own| own.records.get(name)), self.records.get(name)];
         let reverse = [own.and_then(|own| own.reverse.get(name)), self.inherited_reverse(own, name)];
-        let device = [None, settings.devices.as_deref().and_then(|devices| devices.get(name))];
+        let device = [None, device_records(settings, own, name)];
         for (source, entries) in
             [(LocalSource::Written, written(name)), (LocalSource::Reverse, reverse), (LocalSource::Device, device)]
         {
@@ -123,18 +123,37 @@ impl LocalNames {
         found
     }
 
-    /// The generated PTR record at a reverse name.
-    pub fn reverse(&self, view: Option<&ViewName>, name: &[u8]) -> Option<NameEntry<'_>> {
+    /// The records that a name in one of the node's zones gets if the zone lacks it: a generated PTR record, or a device's.
+    pub fn generated<'a>(
+        &'a self,
+        settings: &'a LocalSettings,
+        view: Option<&ViewName>,
+        name: &[u8],
+    ) -> Option<(LocalSource, NameEntry<'a>)> {
         let own = view.and_then(|view| self.views.get(view));
-        own.and_then(|own| own.reverse.get(name)).or_else(|| self.inherited_reverse(own, name))
+        let reverse = own.and_then(|own| own.reverse.get(name)).or_else(|| self.inherited_reverse(own, name));
+        let of_device = || Some((LocalSource::Device, device_records(settings, own, name)?));
+        reverse.map(|entry| (LocalSource::Reverse, entry)).or_else(of_device)
     }
 
-    /// The generated PTR record for all clients, unless a view replaces the addresses of its target.
+    /// The generated PTR record for all clients. In a view, it has the first name whose addresses the view does not replace.
     fn inherited_reverse(&self, own: Option<&LocalNames>, name: &[u8]) -> Option<NameEntry<'_>> {
         let entry = self.reverse.get(name)?;
-        let target = own.and_then(|own| own.records.get(entry.get(RecordType::PTR)?.rdatas().next()?));
-        (!target.is_some_and(has_addresses)).then_some(entry)
+        let Some(target) = replaced_target(own, entry) else { return Some(entry) };
+        let mut others = self.records.get(target)?.addresses().into_iter().flat_map(|address| self.names_of(address));
+        others.find(|(_, ptr)| ptr.owner() == name && replaced_target(own, *ptr).is_none()).map(|(_, ptr)| ptr)
     }
+}
+
+/// The records of a device at a name, unless it is a PTR record for a name that the view has taken.
+fn device_records<'a>(settings: &'a LocalSettings, own: Option<&LocalNames>, name: &[u8]) -> Option<NameEntry<'a>> {
+    settings.devices.as_deref()?.get(name).filter(|entry| replaced_target(own, *entry).is_none())
+}
+
+/// The target of a PTR record, if the local names of a view replace its addresses.
+fn replaced_target<'a>(own: Option<&LocalNames>, entry: NameEntry<'a>) -> Option<&'a [u8]> {
+    let (own, target) = (own?, entry.get(RecordType::PTR)?.rdatas().next()?);
+    own.records.get(target).is_some_and(has_addresses).then_some(target)
 }
 
 /// Of a name's records in a view and for all clients, those that decide about a type. They replace each other as in zones.

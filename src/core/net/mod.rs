@@ -4,8 +4,11 @@ mod dns64;
 mod mac_address;
 mod nat64;
 mod network;
+mod public;
 
 pub use dns64::Dns64;
 pub use mac_address::HardwareAddress;
 pub use nat64::Nat64Prefix;
 pub use network::{allowed_networks, network, reverse_zones, unmapped};
+pub use public::is_public;
+pub(crate) use public::reached_by;

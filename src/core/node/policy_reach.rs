@@ -1,10 +1,10 @@
-//! The local files and the other zones that a transaction names in the policy zone. They take rights of their own.
+//! The sources of lists and the other zones that a transaction names in the policy zone. They take rights of their own.
 
 use std::collections::BTreeSet;
 
 use super::{Declare, Part, Transaction};
 use crate::blocking::{
-    BlockingChange, Group, Subscription, file_of, group_origin, list_origin, policy_zone, zone_of_removed,
+    BlockingChange, Group, Subscription, file_of, filter_url, group_origin, list_origin, policy_zone, zone_of_removed,
 };
 use crate::cluster_state::{ClusterChange, EntryChange};
 use crate::tables::{PolicyRecord, Tables};
@@ -15,6 +15,8 @@ use crate::zone::{Change, Name, RecordType, Zone, rdata};
 pub struct PolicyReach {
     /// The lists whose source it sets to a local file, each with that source.
     pub files: BTreeSet<(String, String)>,
+    /// The same for URLs, apart from those of content filters, which a setting decides.
+    pub urls: BTreeSet<(String, String)>,
     /// The lists that it subscribes to by name, and not as some of many records.
     pub subscribed: BTreeSet<String>,
     /// The zones of the groups and lists that it names.
@@ -104,6 +106,8 @@ impl PolicyReach {
         self.zones.extend(list_origin(list));
         if file_of(source).is_some() {
             self.files.insert((list.to_owned(), source.to_owned()));
+        } else if filter_url(list, source, "").is_none() {
+            self.urls.insert((list.to_owned(), source.to_owned()));
         }
     }
 }

@@ -108,20 +108,31 @@ impl Search<'_> {
                     |it: &&Rename<'_>| !it.batch.is_concurrent_with(batch) && it.batch.is_concurrent_with(missed.batch);
                 (!renames.iter().any(is_own)).then_some(*missed)
             };
-            for reference in self.standing(batch) {
+            for (key, reference) in batch.adds.iter().filter_map(|key| Some((key, Reference::of(key, self.tables)?))) {
                 let Some(rename) = missed(&reference) else { continue };
-                let successors = self.successors(rename);
-                if !successors.contains(&reference.client)
-                    && !self.is_removed_since([batch, rename.batch], &reference.holder, &successors)
+                let (successors, both) = (self.successors(rename), [batch, rename.batch]);
+                let is_shared = self.is_shared(&reference, both);
+                let mut removals = self.after([batch]).flat_map(|it| &it.removes);
+                let mut additions = self.after(both).flat_map(|it| &it.adds);
+                let is_due = match is_shared {
+                    true => {
+                        !removals.any(|(other, _)| other == key)
+                            && !additions.any(|it| self.refers(it, &reference.holder, &successors))
+                    }
+                    false => self.zone.is_only_from(key, batch.dot),
+                };
+                if is_due
+                    && !successors.contains(&reference.client)
+                    && !self.is_removed_since(both, &reference.holder, &successors)
                 {
                     late.added.extend(successors.into_iter().map(|client| Reference { client, ..reference.clone() }));
-                    late.removed.push(reference);
+                    late.removed.extend((!is_shared).then_some(reference));
                 }
             }
             let removed = batch.removes.iter().filter(|_| !renaming.contains(&batch.dot));
             for reference in removed.filter_map(|(key, _)| Reference::of(key, self.tables)) {
-                late.removed
-                    .extend(missed(&reference).into_iter().flat_map(|it| self.copies(it, &reference.holder, batch)));
+                let rename = missed(&reference).or_else(|| self.rival(&reference, batch));
+                late.removed.extend(rename.into_iter().flat_map(|it| self.copies(it, &reference.holder, batch)));
             }
         }
     }
@@ -134,11 +145,35 @@ impl Search<'_> {
             .filter_map(|key| Reference::of(key, self.tables).filter(|_| self.zone.is_only_from(key, batch.dot)))
     }
 
+    /// Whether the side of a rename has added the same reference as a batch, for another device that has taken the name.
+    fn is_shared(&self, reference: &Reference, [batch, rename]: [&Batch; 2]) -> bool {
+        let mut added = self.after([rename]).filter(|it| it.is_concurrent_with(batch)).flat_map(|it| &it.adds);
+        added.any(|key| Reference::of(key, self.tables).as_ref() == Some(reference))
+    }
+
+    /// The batches that have seen all of these.
+    fn after<'b, const N: usize>(&'b self, batches: [&'b Batch; N]) -> impl Iterator<Item = &'b Arc<Batch>> {
+        self.zone.newest_batches().filter(move |it| batches.iter().all(|seen| it.deps.contains(seen.dot)))
+    }
+
+    /// Whether a record is the reference of a holder to one of these clients.
+    fn refers(&self, key: &RecordKey, holder: &Holder, clients: &BTreeSet<GroupMember>) -> bool {
+        Reference::of(key, self.tables).is_some_and(|it| it.holder == *holder && clients.contains(&it.client))
+    }
+
     /// Whether an edit that had seen these batches has removed one of these clients, so that a repair must not be repeated.
     fn is_removed_since(&self, batches: [&Batch; 2], holder: &Holder, clients: &BTreeSet<GroupMember>) -> bool {
-        let later = self.zone.newest_batches().filter(|it| batches.iter().all(|seen| it.deps.contains(seen.dot)));
-        let mut removed = later.flat_map(|it| &it.removes).filter_map(|(key, _)| Reference::of(key, self.tables));
-        removed.any(|it| it.holder == *holder && clients.contains(&it.client))
+        self.after(batches).flat_map(|it| &it.removes).any(|(key, _)| self.refers(key, holder, clients))
+    }
+
+    /// The rename on the other side, if both sides have renamed a device, and a batch removes the reference that its own side wrote.
+    fn rival(&self, reference: &Reference, removal: &Batch) -> Option<&Rename<'_>> {
+        let has_written = |it: &&Rename<'_>| {
+            removal.deps.contains(it.batch.dot)
+                && it.batch.adds.iter().any(|key| Reference::of(key, self.tables).as_ref() == Some(reference))
+        };
+        let own = self.renames.iter().rfind(has_written)?;
+        self.renames.iter().find(|it| it.addresses == own.addresses && it.batch.is_concurrent_with(removal))
     }
 
     /// The present name of a renamed device, or its addresses if it has none.
@@ -160,6 +195,7 @@ impl Search<'_> {
         let concurrent =
             self.renames.iter().filter(|it| it.batch.is_concurrent_with(removal) && self.successors(it) == successors);
         let copies = concurrent.flat_map(|it| self.standing(it.batch)).filter(is_copy);
-        if removal.adds.iter().any(is_kept) { Vec::new() } else { copies.collect() }
+        let later = self.after([removal]).filter(|it| it.is_concurrent_with(rename.batch));
+        if later.chain([removal]).flat_map(|it| &it.adds).any(is_kept) { Vec::new() } else { copies.collect() }
     }
 }

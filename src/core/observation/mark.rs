@@ -192,6 +192,11 @@ impl Zone {
         self.observations_from(owner, &DEAD_TARGET).filter_map(target).collect()
     }
 
+    /// Whether the dead targets at this name of an overlay replace those of the base. The root is then among them.
+    pub fn has_view_targets(&self, owner: &Name) -> bool {
+        self.dead_targets(owner).contains(&Name::root())
+    }
+
     /// The observations whose encoding begins with that of `start`.
     fn observations_from<S: Serialize>(
         &self,

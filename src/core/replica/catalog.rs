@@ -11,6 +11,7 @@ use smallvec::SmallVec;
 
 use super::state::ZoneState;
 use super::{ActorId, IncarnationId};
+use crate::zone::RrsetBuf;
 use crate::zone::{
     Change, Name, NameEntry, Rdata, Record, RecordKey, RecordType, Soa, Zone, ZoneContent, ZoneSet, catalog_name,
     is_wire_at_or_below, rdata,
@@ -98,12 +99,23 @@ pub fn catalog_notes_of(zones: &ZoneSet, kind: NoteKind, origin: &Name) -> Vec<S
 /// The zones whose content comes from a primary.
 pub fn following_zones(zones: &ZoneSet) -> BTreeSet<Name> {
     let Some(catalog) = zones.get(&catalog_name()) else { return BTreeSet::new() };
-    let follows = |entry: &NameEntry<'_>| {
+    let read = |entry: NameEntry<'_>| {
         let member = ListedZone::read(&entry.name(), &Rdata::new(entry.get(RecordType::PTR)?.rdatas().next()?))?;
-        let is_mirrored = catalog.get(member.property(MIRRORED).owner.as_wire()).is_some();
-        is_mirrored.then_some(member.origin)
+        Some((catalog.get(member.property(MIRRORED).owner.as_wire()).is_some(), member))
     };
-    catalog.iter().filter_map(|entry| follows(&entry)).collect()
+    let (mirrored, edited): (Vec<_>, Vec<_>) =
+        catalog.iter().filter_map(read).partition(|(is_mirrored, _)| *is_mirrored);
+    let mut following = BTreeMap::<Name, u64>::new();
+    for (_, ListedZone { origin, generation, .. }) in mirrored {
+        following.entry(origin).and_modify(|newest| *newest = generation.max(*newest)).or_insert(generation);
+    }
+    // After a merge, an adopted incarnation is served in place of a transferred one.
+    for (_, adopted) in edited {
+        if following.get(&adopted.origin).is_some_and(|generation| adopted.generation >= *generation) {
+            following.remove(&adopted.origin);
+        }
+    }
+    following.into_keys().collect()
 }
 
 /// The changes that remove and add notes of one kind.
@@ -383,16 +395,25 @@ pub fn deleted_zones(catalog: &Zone) -> BTreeMap<Name, Stub> {
     stubs
 }
 
-/// A version of the catalog that does not list the overlays of views.
-pub fn without_overlays(catalog: &Zone) -> Zone {
+/// A version of the catalog in which each member has the name that `rename` gives it, or is left out.
+pub fn with_members(catalog: &Zone, rename: impl Fn(&Name) -> Option<Name>) -> Zone {
     let mut public = catalog.clone();
     let listed = |entry: NameEntry<'_>| {
         let origin = Rdata::new(entry.get(RecordType::PTR)?.rdatas().next()?);
         ListedZone::read(&entry.name(), &origin)
     };
-    for member in catalog.iter().filter_map(listed).filter(|member| member.origin.has_view()) {
-        public.set(&member.owner(), Vec::new());
-        public.set(&member.property(DEPLOYED).owner, Vec::new());
+    for member in catalog.iter().filter_map(listed) {
+        match rename(&member.origin) {
+            Some(origin) if origin == member.origin => {}
+            Some(origin) => {
+                public.set(&member.owner(), vec![RrsetBuf::new(RecordType::PTR, TTL, [&Rdata::new(origin.as_wire())])]);
+            }
+            None => {
+                for owner in [member.owner(), member.property(DEPLOYED).owner, member.property(MIRRORED).owner] {
+                    public.set(&owner, Vec::new());
+                }
+            }
+        }
     }
     public
 }

@@ -9,6 +9,7 @@ use super::rrset_edit::RrsetEdit;
 use super::state::ZoneState;
 use super::statements::{MAX_STATEMENTS, Stating};
 use super::{Batch, Dot, EditOrigin, EditSource, Hlc, SoaChange};
+use crate::observation::{AliasObservation, AliasTarget, Observation};
 use crate::zone::{Change, Name, Prerequisite, RecordKey, RecordType, Soa, receivable, serial_gt, served_serial};
 
 /// What a client says about its edit, besides the changes.
@@ -164,6 +165,8 @@ impl ZoneState {
         if batch.is_empty() {
             return Ok(None);
         }
+        let kept = Vec::from_iter(batch.adds.iter().filter_map(|key| self.former_addresses(key)));
+        batch.adds.extend(kept);
         batch.check().map_err(|error| EditError::Invalid(error.to_string()))?;
         // What is in the zone already stays.
         let owners = OwnerCache::new(self);
@@ -173,6 +176,16 @@ impl ZoneState {
             Some((key, why)) => Err(unreceivable(&key.owner, key.rtype, &why)),
             None => Ok(Some(batch)),
         }
+    }
+
+    /// If a record is a new alias, the observation that keeps the name's addresses until the first lookup has ended.
+    fn former_addresses(&self, key: &RecordKey) -> Option<RecordKey> {
+        let entry = (key.rtype == RecordType::ALIAS).then(|| self.served().get(key.owner.as_wire()))??;
+        let addresses = Some(entry.addresses()).filter(|it| !it.is_empty() && entry.alias().is_none())?;
+        // No alias has the root as its target, so the addresses count as those of a former one.
+        let observation = AliasObservation { target: Name::root(), state: AliasTarget::Answers, addresses };
+        let rdata = Observation::Alias(observation).to_mark();
+        Some(RecordKey { owner: key.owner.clone(), rtype: RecordType::RESERVED, rdata })
     }
 
     /// Adds the changes to the batch, RRset by RRset. If they change the NS RRset of the apex, returns its new size.

@@ -77,7 +77,7 @@ pub use batch::{
 pub(crate) use catalog::stub_owner;
 pub use catalog::{
     Catalog, ListedZone, NoteKind, Stub, catalog_genesis, catalog_notes, catalog_notes_of, deleted_zones,
-    following_zones, is_deleted, without_overlays,
+    following_zones, is_deleted, with_members,
 };
 pub use catalog_draft::{CatalogDraft, EntryEdit};
 pub use declare::{Declaration, Declared};

@@ -3,7 +3,7 @@
 use super::kind::Schema;
 use super::kinds::{ClusterLevel, DeletedZone, Format, Irreversible};
 use crate::access::{Rule, TsigKey};
-use crate::blocking::{Group, ListFile, ListRefresh, Pause, Subscription};
+use crate::blocking::{Group, ListFile, ListRefresh, Pause, RestrictedList, Subscription};
 use crate::devices::Device;
 use crate::dnssec::SigningKeys;
 use crate::local::{Lease, LocalDomain, LocalRecord, LocalStatement};
@@ -30,6 +30,7 @@ pub(super) static SCHEMAS: &[Schema] = &[
     Schema::of::<LocalStatement>(),
     Schema::of::<Logout>(),
     Schema::of::<Pause>(),
+    Schema::of::<RestrictedList>(),
     Schema::of::<Rule>(),
     Schema::of::<MirroredZone>(),
     Schema::of::<Setting>(),

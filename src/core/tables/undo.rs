@@ -163,12 +163,12 @@ impl RowDelta {
         self.by_row(tables).into_iter().map(|(id, sides)| (id.clone(), inverse(id, sides))).collect()
     }
 
-    /// The rows from which a later change has removed something that this one added.
+    /// The rows in which a later change has removed something that this one added, or added something that this one removed.
     pub fn reverted_by(&self, later: &RowDelta, tables: &Tables) -> BTreeSet<RowId> {
         let is_tombstone = |it: &&RecordKey| Cell::decode(it, &tables.sealer).is_ok_and(|cell| cell.value.is_none());
-        let emptied = BTreeSet::from_iter(later.added.iter().filter(is_tombstone).map(|it| &it.owner));
+        let written = BTreeSet::from_iter(later.added.iter().map(|it| (&it.owner, is_tombstone(&it))));
         let reverted =
-            self.added.intersection(&later.removed).filter(|it| emptied.contains(&it.owner) && !is_tombstone(it));
+            self.added.intersection(&later.removed).filter(|it| written.contains(&(&it.owner, !is_tombstone(it))));
         RowDelta { added: reverted.cloned().collect(), ..RowDelta::default() }.ids(tables)
     }
 

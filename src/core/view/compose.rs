@@ -1,11 +1,9 @@
 //! Lays an overlay over its base zone, and finds the overlay between two full zones.
 
-use std::cell::OnceCell;
-use std::collections::{BTreeSet, HashMap, HashSet};
+use std::collections::HashSet;
 use std::sync::Arc;
 
 use super::served::SERIAL_OFFSET;
-use crate::local::has_addresses;
 use crate::observation::without_targets;
 use crate::zone::{
     ADDRESS_FAMILY, Name, NameEntry, Rdata, RecordType, Rrset, RrsetBuf, Soa, Zone, serial_gt, type_bitmap,
@@ -14,31 +12,7 @@ use crate::zone::{
 /// The unsigned zone that a view would have with this overlay.
 pub fn preview(base: Option<&Arc<Zone>>, overlay: &Arc<Zone>) -> Arc<Zone> {
     let soa = base.filter(|_| overlay.inherits_soa()).unwrap_or(overlay).soa().clone();
-    Composition::new(base.map(Base::new).as_ref(), overlay, (soa, overlay.serial()), None).zone
-}
-
-/// A derived base zone, with a scan that its views share.
-pub(super) struct Base {
-    pub(super) zone: Arc<Zone>,
-    /// The names that lack MX or SRV records because their targets fail health checks.
-    with_dead_targets: OnceCell<Vec<Name>>,
-}
-
-impl Base {
-    pub(super) fn new(zone: &Arc<Zone>) -> Base {
-        Base { zone: Arc::clone(zone), with_dead_targets: OnceCell::new() }
-    }
-
-    /// The names with a dead target that has other addresses in a view, each with the targets that are dead there too.
-    fn revived<'z>(&self, own: impl Fn(&Name) -> Option<NameEntry<'z>>) -> HashMap<Name, BTreeSet<Name>> {
-        let scan = || self.zone.observed_names().filter(|it| !self.zone.dead_targets(it).is_empty()).cloned().collect();
-        let revived = self.with_dead_targets.get_or_init(scan).iter().filter_map(|owner| {
-            let (replaced, dead): (BTreeSet<Name>, _) =
-                self.zone.dead_targets(owner).into_iter().partition(|it| own(it).is_some_and(has_addresses));
-            (!replaced.is_empty()).then(|| (owner.clone(), dead))
-        });
-        revived.collect()
-    }
+    Composition::new(base, overlay, (soa, overlay.serial()), None).zone
 }
 
 /// The unsigned zone of one view, with the derived zones that it is made of. It shares its memory with the base.
@@ -49,21 +23,17 @@ pub(super) struct Composition {
     pub(super) zone: Arc<Zone>,
     /// The number of names that were copied since the zone was forked from the base. Each takes memory of its own.
     copied: usize,
-    /// See [`Base::revived`].
-    revived: HashMap<Name, BTreeSet<Name>>,
 }
 
 impl Composition {
     /// Composes a zone. `earlier` is another version of it, which saves work and does not affect the result.
     pub(super) fn new(
-        base: Option<&Base>,
+        base: Option<&Arc<Zone>>,
         overlay: &Arc<Zone>,
         (soa, serial): (Soa, u64),
         earlier: Option<&Composition>,
     ) -> Composition {
         let (origin, view) = (overlay.origin().without_view(), overlay.origin().view());
-        let own = |name: &Name| overlay.get(name.in_view(view.as_ref()).ok()?.as_wire());
-        let (revived, base) = (base.map(|base| base.revived(own)).unwrap_or_default(), base.map(|base| &base.zone));
         let (mut zone, names, copied) = match earlier.and_then(|it| Some((it, it.changed_names(base, overlay)?))) {
             Some((earlier, names)) => {
                 let copied = earlier.copied + names.len().max(1);
@@ -71,25 +41,20 @@ impl Composition {
             }
             None => {
                 let zone = base.map_or_else(|| Zone::new(origin, soa.clone(), serial), |base| base.fork());
-                (zone, overlay.iter().map(|entry| entry.name().without_view()).collect(), 0)
+                let own = overlay.iter().map(NameEntry::name).chain(overlay.observed_names().cloned());
+                (zone, own.map(|name| name.without_view()).collect(), 0)
             }
         };
-        for name in names.iter().chain(revived.keys()).chain(earlier.into_iter().flat_map(|it| it.revived.keys())) {
-            let written = |rtype| base?.derived_from()?.get(name.as_wire())?.get(rtype);
-            let restored = |rrset: Rrset<'_>| {
-                let dead = revived.get(name).filter(|_| matches!(rrset.rtype, RecordType::MX | RecordType::SRV));
-                dead.and_then(|dead| Some(without_targets(written(rrset.rtype)?, dead))).unwrap_or_else(|| rrset.into())
+        for name in &names {
+            let rrsets = match name.in_view(view.as_ref()) {
+                Ok(qualified) => composed(base.map(Arc::as_ref), overlay, (name, &qualified)),
+                Err(_) => inherited(base.and_then(|base| base.get(name.as_wire())), None).map(RrsetBuf::from).collect(),
             };
-            let own = own(name);
-            let inherited = inherited(base.and_then(|base| base.get(name.as_wire())), own).map(restored);
-            zone.set(
-                name,
-                own.into_iter().flat_map(NameEntry::overlay_rrsets).map(RrsetBuf::from).chain(inherited).collect(),
-            );
+            zone.set(name, rrsets);
         }
         zone.set_soa(soa, serial);
         zone.set_derived_from(Arc::clone(overlay.derived_from().unwrap_or(overlay)));
-        Composition { base: base.cloned(), overlay: Arc::clone(overlay), zone: Arc::new(zone), copied, revived }
+        Composition { base: base.cloned(), overlay: Arc::clone(overlay), zone: Arc::new(zone), copied }
     }
 
     /// Whether the zone was forked from the present base, and not updated from an earlier version.
@@ -102,11 +67,40 @@ impl Composition {
     fn changed_names(&self, base: Option<&Arc<Zone>>, overlay: &Zone) -> Option<HashSet<Name>> {
         let name = |(old, new): (Option<NameEntry<'_>>, Option<NameEntry<'_>>)| Some(old.or(new)?.name());
         let of_base = self.base.iter().zip(base).flat_map(|(old, new)| old.differing(new)).filter_map(name);
-        let of_overlay = self.overlay.differing(overlay).filter_map(name).map(|name| name.without_view());
+        let of_overlay = self.overlay.differing(overlay).filter_map(name);
+        let of_overlay = of_overlay.chain(self.overlay.differing_observations(overlay)).map(|name| name.without_view());
+        // The base can lack the same MX record before and after an edit, while the view has it.
+        let of_base =
+            of_base.chain(overlay.observed_names().filter(|it| overlay.has_view_targets(it)).map(Name::without_view));
         let (mut all, budget) = (of_base.chain(of_overlay), overlay.name_count().checked_sub(self.copied)?);
         let names = all.by_ref().take(budget).collect();
         (all.next().is_none() && self.base.is_some() == base.is_some()).then_some(names)
     }
+}
+
+/// The RRsets of a name in a view, from the derived zones.
+fn composed(base: Option<&Zone>, overlay: &Zone, (name, qualified): (&Name, &Name)) -> Vec<RrsetBuf> {
+    let (in_base, own) = (base.and_then(|base| base.get(name.as_wire())), overlay.get(qualified.as_wire()));
+    let mut rrsets = Vec::from_iter(own.into_iter().flat_map(NameEntry::overlay_rrsets).map(RrsetBuf::from));
+    let dead = overlay.has_view_targets(qualified).then(|| overlay.dead_targets(qualified));
+    let written = base.and_then(Zone::derived_from).and_then(|written| written.get(name.as_wire()));
+    rrsets.extend(inherited(in_base, own).map(|rrset| match (&dead, rrset.rtype) {
+        (Some(dead), rtype @ (RecordType::MX | RecordType::SRV)) => {
+            without_targets(written.and_then(|it| it.get(rtype)).unwrap_or(rrset), dead)
+        }
+        _ => rrset.into(),
+    }));
+    // The inherited addresses stay until the first lookup of an alias has ended.
+    let is_unresolved = |own: NameEntry<'_>| {
+        own.alias().is_some() && own.addresses().is_empty() && overlay.alias_observations(qualified).is_empty()
+    };
+    if let Some(in_base) =
+        in_base.filter(|_| own.is_some_and(|own| is_unresolved(own) && own.get(RecordType::HIDE).is_none()))
+    {
+        rrsets
+            .extend([RecordType::A, RecordType::AAAA].into_iter().filter_map(|it| in_base.get(it)).map(RrsetBuf::from));
+    }
+    rrsets
 }
 
 /// The RRsets of a name in the base that remain beside the records of an overlay.

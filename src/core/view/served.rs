@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
-use super::compose::{Base, Composition};
+use super::compose::Composition;
 use super::networks::Views;
 use super::table::ViewRefusal;
 use crate::dnssec::{SignedVersion, Signer};
-use crate::replica::{Stub, deleted_zones, following_zones, without_overlays};
+use crate::replica::{Stub, deleted_zones, following_zones};
 use crate::zone::{Name, Soa, Zone, ZoneSet, catalog_name};
 
 /// The distance between the serials of a base zone and of its views. An IXFR query with a view's serial then finds no version of the
@@ -32,7 +32,6 @@ struct ViewZone {
 #[derive(Debug)]
 struct CatalogFacts {
     source: Arc<Zone>,
-    public: Arc<Zone>,
     secondary: BTreeSet<Name>,
     deleted: BTreeMap<Name, Stub>,
     /// An empty overlay for each deleted one, so that the view's serial does not fall.
@@ -66,22 +65,28 @@ impl ViewZones {
             return (signed, Vec::new());
         }
         self.catalog = catalog.or_else(|| Some(CatalogFacts::new(source?, derived)));
-        let base = signed.iter().filter(|zone| !zone.is_overlay()).chain(self.catalog.iter().map(|it| &it.public));
+        let base = signed.iter().filter(|zone| !zone.is_overlay());
         let base = Arc::new(ZoneSet::new(base.cloned()));
         let mut sets = Vec::from_iter(views.names().iter().map(|view| ZoneSet::of_view(view.clone(), &base)));
         let Some(catalog) = &self.catalog else { return (base, sets) };
         let emptied = catalog.emptied.iter().filter(|overlay| derived.get(overlay.origin()).is_none());
-        let mut bases = HashMap::new();
         for overlay in derived.iter().chain(emptied) {
             let Some(position) = overlay.origin().view().and_then(|view| views.position(&view)) else { continue };
-            if overlay_obstacle(overlay, derived, views, &catalog.secondary).is_some() {
-                continue;
-            }
             let origin = overlay.origin().without_view();
+            let overlay = &match overlay_obstacle(overlay, derived, views, &catalog.secondary) {
+                None => Arc::clone(overlay),
+                // The view has the records of a secondary zone, with a serial that does not fall.
+                Some(ViewRefusal::WholeBase(_)) if derived.get(&origin).is_some_and(|base| !base.is_signed()) => {
+                    let known = earlier.get(overlay.origin()).map(|it| &it.composition.overlay);
+                    let empty =
+                        known.filter(|it| it.inherits_soa() && it.written_count() == 0 && !it.has_observations());
+                    empty.cloned().unwrap_or_else(|| Arc::new(Zone::empty_overlay(overlay.origin().clone())))
+                }
+                Some(_) => continue,
+            };
             let signed_base = signer.version(&origin);
             let base = signed_base.as_ref().map(SignedVersion::plain).or(derived.get(&origin));
             let serial = sum_of_serials(&catalog.deleted, overlay.origin(), [base, derived.get(overlay.origin())]);
-            let base = base.map(|zone| &*bases.entry(origin).or_insert_with(|| Base::new(zone)));
             let zone = ViewZone::new((base, signed_base.as_ref()), overlay, serial, earlier.remove(overlay.origin()));
             sets[position].insert(Arc::clone(zone.signed.as_ref().map_or(&zone.composition.zone, SignedVersion::zone)));
             self.zones.insert(overlay.origin().clone(), zone);
@@ -92,14 +97,14 @@ impl ViewZones {
 
 impl ViewZone {
     fn new(
-        (base, signed_base): (Option<&Base>, Option<&SignedVersion>),
+        (base, signed_base): (Option<&Arc<Zone>>, Option<&SignedVersion>),
         overlay: &Arc<Zone>,
         serial: u64,
         earlier: Option<ViewZone>,
     ) -> ViewZone {
         let is_current = |it: &ViewZone| {
             Arc::ptr_eq(&it.composition.overlay, overlay)
-                && it.composition.base.as_ref().map(Arc::as_ptr) == base.map(|base| Arc::as_ptr(&base.zone))
+                && it.composition.base.as_ref().map(Arc::as_ptr) == base.map(Arc::as_ptr)
                 && it.composition.zone.serial() == serial
                 && it.signed.is_some() == signed_base.is_some()
                 && it.signed.iter().zip(signed_base).all(|(own, base)| own.has_signer_of(base))
@@ -108,7 +113,7 @@ impl ViewZone {
             Some(earlier) if is_current(&earlier) => return earlier,
             earlier => earlier,
         };
-        let soa = match base.map(|base| base.zone.soa()) {
+        let soa = match base.map(|base| base.soa()) {
             Some(soa) if overlay.inherits_soa() => soa.clone(),
             // The NSEC records that the view shares with the base have its negative TTL.
             Some(soa) if signed_base.is_some() => Soa { ttl: soa.ttl, minimum: soa.minimum, ..overlay.soa().clone() },
@@ -125,8 +130,7 @@ impl CatalogFacts {
         let deleted = deleted_zones(source);
         let emptied =
             deleted.keys().filter(|it| it.has_view()).map(|it| Arc::new(Zone::empty_overlay(it.clone()))).collect();
-        let public = Arc::new(without_overlays(source));
-        CatalogFacts { source: Arc::clone(source), public, secondary: following_zones(zones), deleted, emptied }
+        CatalogFacts { source: Arc::clone(source), secondary: following_zones(zones), deleted, emptied }
     }
 }
 

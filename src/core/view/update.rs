@@ -1,7 +1,7 @@
 //! Translates a dynamic update of a view's zone (RFC 2136 §3.4.2) into changes of its overlay.
 //!
 //! An inherited RRset is copied when a part of it changes, and hidden when it is deleted. A copy that equals the base again is
-//! dropped. Only a new address replaces inherited records, as in any overlay.
+//! dropped. Addresses are copied with their health check.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,6 +19,8 @@ struct NameUpdate<'z> {
     base: NameEntry<'z>,
     /// Whether the overlay has HIDE records here. Updates do not remove them.
     has_hide: bool,
+    /// The health check of the overlay.
+    own_check: Option<Content>,
     own: BTreeMap<RecordType, Content>,
     inherited: Vec<Rrset<'z>>,
     /// The types that the update changes, each with whether it deletes records of the base.
@@ -40,15 +42,6 @@ pub fn overlay_changes(changes: Vec<Change>, base: &Zone, overlay: &Zone) -> Res
             && overlay.apex().get(RecordType::NS).is_none()
         {
             return Err(ViewRefusal::Inherited(base.origin().clone(), RecordType::NS));
-        }
-        // A copy of the other addresses would lack their health check.
-        if let Change::Remove(key) = &change
-            && in_base.check().is_some()
-            && matches!(key.rtype, RecordType::A | RecordType::AAAA)
-            && in_base.holds(key.rtype, key.rdata.as_wire())
-            && inherited(Some(in_base), overlay.get(owner.as_wire())).any(|it| it.rtype == key.rtype && it.count() > 1)
-        {
-            return Err(ViewRefusal::Inherited(in_base.name(), key.rtype));
         }
         names.entry(owner.clone()).or_insert_with(|| NameUpdate::new(owner, in_base, overlay)).apply(change);
     }
@@ -76,6 +69,7 @@ impl<'z> NameUpdate<'z> {
             owner,
             base,
             has_hide: own.is_some_and(|own| own.get(RecordType::HIDE).is_some()),
+            own_check: own.and_then(|own| own.get(RecordType::CHECK)).map(content),
             own: own.into_iter().flat_map(NameEntry::overlay_rrsets).map(|it| (it.rtype, content(it))).collect(),
             inherited: inherited(Some(base), own).filter(|it| !it.rtype.is_directive()).collect(),
             touched: BTreeMap::new(),
@@ -90,9 +84,7 @@ impl<'z> NameUpdate<'z> {
                 if types.any(|other| (*other == RecordType::CNAME) != (*rtype == RecordType::CNAME)) {
                     return;
                 }
-                let is_inherited =
-                    self.inherited.iter().any(|it| it.rtype == *rtype) && self.base.holds(*rtype, rdata.as_wire());
-                self.detach(*rtype, is_inherited || !ADDRESS_FAMILY.contains(rtype));
+                self.detach(*rtype);
                 let own = self.own.entry(*rtype).or_default();
                 own.0 = *ttl;
                 let is_single = matches!(*rtype, RecordType::CNAME | RecordType::DNAME);
@@ -111,9 +103,14 @@ impl<'z> NameUpdate<'z> {
         self.changes.push(change);
     }
 
-    /// Ends the inheritance of a type and its family, with or without a copy.
-    fn detach(&mut self, rtype: RecordType, copies: bool) {
-        for rrset in self.inherited.extract_if(.., |it| is_related(it.rtype, rtype)).filter(|_| copies) {
+    /// Copies the inherited records of a type and its family.
+    fn detach(&mut self, rtype: RecordType) {
+        for rrset in self.inherited.extract_if(.., |it| is_related(it.rtype, rtype)) {
+            let is_checked = matches!(rrset.rtype, RecordType::A | RecordType::AAAA | RecordType::ALIAS);
+            if let Some(check) = self.base.get(RecordType::CHECK).filter(|_| is_checked && self.own_check.is_none()) {
+                self.changes.extend(records(&self.owner, check).map(Change::Add));
+                self.own_check = Some(content(check));
+            }
             self.changes
                 .extend(records(&self.owner, rrset).flat_map(|it| [Change::Disinherit(it.key()), Change::Add(it)]));
             self.own.insert(rrset.rtype, content(rrset));
@@ -127,7 +124,7 @@ impl<'z> NameUpdate<'z> {
         }
         let inherited = self.inherited.iter().find(|it| it.rtype == rtype);
         match inherited.filter(|_| rdata.is_none_or(|rdata| self.base.holds(rtype, rdata))) {
-            Some(rrset) if rdata.is_some() && rrset.count() > 1 => self.detach(rtype, true),
+            Some(rrset) if rdata.is_some() && rrset.count() > 1 => self.detach(rtype),
             Some(_) => {
                 self.inherited.retain(|it| it.rtype != rtype);
                 self.touched.insert(rtype, true);
@@ -144,12 +141,16 @@ impl<'z> NameUpdate<'z> {
     }
 
     fn finish(mut self) -> Vec<Change> {
+        let mut hidden = BTreeSet::new();
         for (rtype, deletes_base) in self.touched {
             let in_base = Vec::from_iter(self.base.rrsets().filter(|it| is_related(it.rtype, rtype)));
             let is_copy = self.own.keys().filter(|it| is_related(**it, rtype)).count() == in_base.len()
                 && in_base.iter().all(|it| self.own.get(&it.rtype) == Some(&content(*it)));
-            if is_copy && !self.has_hide {
-                let copies = in_base.into_iter().flat_map(|it| records(&self.owner, it));
+            if is_copy && !self.has_hide && !in_base.is_empty() {
+                let is_copied =
+                    |it: &Rrset<'_>| ADDRESS_FAMILY.contains(&rtype) && self.own_check == Some(content(*it));
+                let check = self.base.get(RecordType::CHECK).filter(is_copied);
+                let copies = in_base.into_iter().chain(check).flat_map(|it| records(&self.owner, it));
                 self.changes.extend(copies.map(|record| Change::Remove(record.key())));
                 self.changes.retain(|it| !matches!(it, Change::Disinherit(key) if is_related(key.rtype, rtype)));
                 continue;
@@ -159,17 +160,25 @@ impl<'z> NameUpdate<'z> {
             };
             let deleted =
                 self.base.get(rtype).filter(|_| deletes_base).into_iter().flat_map(|it| records(&self.owner, it));
-            self.changes.extend(deleted.filter(is_deleted).map(|record| Change::Disinherit(record.key())));
-            if deletes_base && !self.own.contains_key(&rtype) {
-                let (ttl, rdata) = (Soa::inherited().ttl, Rdata::new(type_bitmap(vec![rtype])));
-                self.changes.push(Change::Add(Record {
-                    owner: self.owner.clone(),
-                    rtype: RecordType::HIDE,
-                    ttl,
-                    rdata,
-                }));
-            }
+            let deleted = Vec::from_iter(deleted.filter(is_deleted).map(|record| Change::Disinherit(record.key())));
+            // Also beside a copy, which concurrent updates can empty.
+            hidden.extend((!deleted.is_empty()).then_some(rtype));
+            self.changes.extend(deleted);
+            // The records that the deleted ones have displaced must not return.
+            let displaces = |own: RecordType, it| is_related(own, it) || [own, it].contains(&RecordType::CNAME);
+            let returns = |it: &RecordType| {
+                !it.is_directive()
+                    && displaces(rtype, *it)
+                    && !self.own.keys().any(|own| displaces(*own, *it))
+                    && !self.inherited.iter().any(|rrset| rrset.rtype == *it)
+            };
+            hidden.extend(self.base.rrsets().map(|it| it.rtype).filter(returns));
         }
+        let hide = |rtype| {
+            let (ttl, rdata) = (Soa::inherited().ttl, Rdata::new(type_bitmap(vec![rtype])));
+            Change::Add(Record { owner: self.owner.clone(), rtype: RecordType::HIDE, ttl, rdata })
+        };
+        self.changes.extend(hidden.into_iter().map(hide));
         self.changes
     }
 }

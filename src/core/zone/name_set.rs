@@ -184,6 +184,16 @@ impl Zone {
         rule == Some(PackedRule { start }) && self.lacks_records(owner)
     }
 
+    /// Whether packed rules make a name an empty non-terminal. `name` ends where the origin would begin. It scans the set, which
+    /// takes a few milliseconds for a million names.
+    pub fn has_packed_rules_below(&self, name: &[u8]) -> bool {
+        let Some(text) = name.get(1..) else { return false };
+        let (finder, owner) = (memchr::memmem::Finder::new(text), [name, self.origin().as_wire()].concat());
+        let shards = self.set_shards().filter(|shard| finder.find(shard.as_bytes()).is_some());
+        let names = shards.flat_map(Zone::packed_names).filter(|packed| packed.0.ends_with(text));
+        names.flat_map(|packed| packed.owners(self.origin())).any(|it| is_wire_at_or_below(&it, &owner))
+    }
+
     /// The owner of the set's head. It is valid if the zone has a set.
     pub(crate) fn set_owner(&self) -> Name {
         Name::from_valid_wire(&[SET_LABEL, self.origin().as_wire()].concat())

@@ -2,8 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use tokio::time::timeout;
 
 use super::notices::{MAX_TOLD, zone_remarks};
+use super::state::AliasFeature;
+use super::target::TargetResolver;
 use crate::admin::ApiError;
 use crate::alias::{AliasEnd, TargetLook, alias_end};
 use crate::cluster::Cluster;
@@ -15,15 +22,30 @@ use crate::zone::{Alias, Change, Name, RecordType, Zone, ZoneSet, address_in, ad
 
 /// The number of a zone's latest versions in which flattened aliases are looked for.
 const VERSIONS_SEARCHED: usize = 200;
+/// How long an adoption waits for the lookups of targets.
+const LOOKUP_TIME: Duration = Duration::from_secs(3);
 
 /// Lets the aliases of a zone that was just adopted follow their targets. Reports that, and what cannot work here.
-pub(crate) async fn adopt_aliases(cluster: &Cluster, origin: &Name) -> Result<Vec<String>, ApiError> {
+pub(crate) async fn adopt_aliases(feature: &AliasFeature, origin: &Name) -> Result<Vec<String>, ApiError> {
+    let cluster = &feature.cluster;
     let Some(zone) = cluster.zones.load().get(origin).cloned() else { return Ok(Vec::new()) };
-    let alone = ZoneSet::new([zone.clone()]).into();
+    let (alone, all) = (ZoneSet::new([zone.clone()]).into(), Arc::clone(&cluster.zones.load()));
+    let resolver = TargetResolver::new(feature.resolver.clone(), feature.answers.clone());
+    let aliases = zone.aliases().map(|alias| (transferred(&zone, &alone, &alias), (origin.clone(), alias)));
+    let aliases = Vec::from_iter(aliases.filter(|(addresses, _)| !addresses.is_empty()));
+    let present = join_all(aliases.iter().map(|(_, alias)| present_addresses(&resolver, &all, alias))).await;
     let (mut observations, mut changes, mut warnings) = (Vec::new(), Vec::new(), Vec::new());
-    for (addresses, Alias { owner, target, .. }) in
-        zone.aliases().map(|alias| (transferred(&zone, &alone, &alias), alias))
-    {
+    for ((addresses, (_, Alias { owner, target, .. })), present) in aliases.into_iter().zip(present) {
+        let is_override = |address: &IpAddr| {
+            present[usize::from(address.is_ipv6())].as_ref().is_some_and(|present| present.is_disjoint(&addresses))
+        };
+        let (kept, addresses): (BTreeSet<IpAddr>, _) = addresses.iter().copied().partition(is_override);
+        warnings.extend(kept.first().map(|address| {
+            format!(
+                "{target} does not have the address {address}, so that stays and overrides the alias {owner}; if it is \
+                 only outdated, remove it with `grapevine record remove`"
+            )
+        }));
         if addresses.is_empty() {
             continue;
         }
@@ -50,6 +72,25 @@ pub(crate) async fn adopt_aliases(cluster: &Cluster, origin: &Name) -> Result<Ve
     let zones = cluster.zones.load();
     warnings.extend(zones.get(origin).into_iter().flat_map(|zone| zone_remarks(zone, false)));
     Ok(warnings)
+}
+
+/// The IPv4 and the IPv6 addresses that the target of an alias has now, where they are known.
+async fn present_addresses(
+    resolver: &TargetResolver,
+    zones: &ClusterSnapshot,
+    alias: &(Name, Alias),
+) -> [Option<BTreeSet<IpAddr>>; 2] {
+    let found = match alias_end(zones, &alias.0, &alias.1) {
+        AliasEnd::Inside(found) => Ok(found),
+        AliasEnd::Outside(name) => timeout(LOOKUP_TIME, resolver.look(zones, alias, name)).await,
+    };
+    match found {
+        Ok(TargetLook::Addresses(found, _)) => found,
+        Ok(TargetLook::Own(all)) if !all.is_empty() => {
+            [true, false].map(|is_v4| Some(all.iter().copied().filter(|it| it.is_ipv4() == is_v4).collect()))
+        }
+        _ => [None, None],
+    }
 }
 
 /// The addresses beside an alias that it can have produced: they have its TTL, and are among those of a target in the same zone.

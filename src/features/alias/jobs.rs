@@ -12,11 +12,11 @@ use crate::clock::Now;
 use crate::cluster::jobs::{Job, Owner};
 use crate::cluster::{Cluster, CommandFailed};
 use crate::cluster_state::ClusterSnapshot;
+use crate::cluster_state::ZoneOperation;
 use crate::host::wall_ms;
 use crate::jobs::Limits;
 use crate::observation::{AliasObservation, Observation, replace_observations};
-use crate::replica::following_zones;
-use crate::zone::{Alias, Name, Zone, ZoneSet};
+use crate::zone::{Alias, Name, Zone};
 
 /// The most aliases that are updated concurrently, and thus in one version.
 const MAX_UPDATES: usize = 1024;
@@ -186,12 +186,7 @@ impl Job for AliasCleanupJob {
     }
 }
 
-/// The zones with a property, except secondary zones and those that are signed elsewhere.
-fn editable(zones: &ZoneSet, has: fn(&Zone) -> bool) -> Vec<&Arc<Zone>> {
-    let mut with: Vec<_> = zones.iter().filter(|zone| has(zone) && !zone.is_hidden() && !zone.is_signed()).collect();
-    if !with.is_empty() {
-        let following = following_zones(zones);
-        with.retain(|zone| !following.contains(zone.origin()));
-    }
-    with
+/// The zones with a property, as far as they can record observations.
+fn editable(zones: &ClusterSnapshot, has: fn(&Zone) -> bool) -> Vec<&Arc<Zone>> {
+    zones.iter().filter(|zone| has(zone) && zones.state().allows(zone, ZoneOperation::Observe)).collect()
 }

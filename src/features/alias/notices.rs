@@ -10,9 +10,9 @@ use super::state::AliasFeature;
 use crate::admin::Caller;
 use crate::cluster::Gauge;
 use crate::cluster_state::ClusterSnapshot;
+use crate::cluster_state::ZoneOperation;
 use crate::host::unix_time;
 use crate::observation::{AliasObservation, AliasTarget, NameAddresses};
-use crate::replica::following_zones;
 use crate::text::span;
 use crate::transaction::{Diagnostic, WarningCode, ZoneEffect};
 use crate::zone::{Alias, Name, RecordType, Zone, ZoneSet, lua_warning};
@@ -48,10 +48,8 @@ pub(crate) fn zone_remarks(zone: &Zone, is_foreign: bool) -> Vec<String> {
 
 /// The same for all zones that a caller may read.
 pub(crate) fn all_remarks(zones: &ClusterSnapshot, caller: &Caller) -> Vec<String> {
-    let with = zones.iter().filter(|zone| zone.has_aliases() || zone.lua_names().next().is_some());
-    let with: Vec<_> = with.filter(|zone| !zone.is_hidden() && caller.may_read(zones, zone.origin())).collect();
-    let following = if with.is_empty() { BTreeSet::new() } else { following_zones(zones) };
-    with.into_iter().flat_map(|it| zone_remarks(it, it.is_signed() || following.contains(it.origin()))).collect()
+    let with = caller.readable(zones).filter(|zone| zone.has_aliases() || zone.lua_names().next().is_some());
+    with.flat_map(|zone| zone_remarks(zone, !zones.state().allows(zone, ZoneOperation::Observe))).collect()
 }
 
 fn has_address(zone: &Zone, owner: &Name) -> bool {
@@ -123,7 +121,7 @@ impl AliasFeature {
         let mut up =
             Gauge::new("alias_up", "0 if the alias's target cannot be resolved or has no address, otherwise 1.");
         let zones = self.cluster.zones.load();
-        for zone in zones.iter().filter(|zone| zone.has_aliases() && caller.may_read(&zones, zone.origin())) {
+        for zone in caller.readable(&zones).filter(|zone| zone.has_aliases()) {
             for (state, alias) in
                 zone.aliases().filter_map(|alias| Some((zone.alias_observation(&alias)?.state, alias)))
             {

@@ -27,7 +27,8 @@ use crate::zone::Name;
 #[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NamesRequest {
-    /// Names, including their subdomains. `ads-*.example.net` and `/EXPRESSION/` cover all matching names.
+    /// Names, including their subdomains. `ads-*.example.net` and `/EXPRESSION/` cover all matching names, and
+    /// `*` those that no other rule allows.
     pub names: Vec<String>,
     /// Only for this device, address or network. Such rules take precedence over those of its group.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -271,7 +272,7 @@ impl BlockingFeature {
         }
         let zones = self.cluster.zones.load();
         // `group` is a domain of the Internet too.
-        let is_ordinary = zones.get(&origin).is_some() && !zones.state().is_private(&origin);
+        let is_ordinary = zones.get(&origin).is_some() && !zones.state().is_managed(&origin);
         match group_of(&origin).filter(|_| !is_ordinary) {
             Some(group) => ForWhom::Group(group),
             None => ForWhom::Zone(origin),

@@ -1,6 +1,7 @@
 //! Registers blocking.
 
-use std::sync::{Arc, PoisonError};
+use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use super::lists::inherited_files::InheritedFiles;
 use super::lists::packing::UnpackJob;
@@ -16,6 +17,7 @@ use crate::config::Config;
 use crate::features::Feature;
 use crate::inquiry::ListStates;
 use crate::report::{NodeDetails, NodeReport};
+use crate::settings::strings;
 use crate::transaction::{ChangeOptions, Diagnostic, Effect};
 
 impl Feature for BlockingFeature {
@@ -82,22 +84,27 @@ impl Feature for BlockingFeature {
         let InheritedFiles(inherited) = parts.take();
         tasks.spawn_job(ApproveFilesJob { cluster: self.cluster.clone(), inherited: inherited.clone() });
         tasks.spawn_job(UnpackJob { cluster: self.cluster.clone() });
-        tasks.spawn_job(ListJob::new(
-            self.cluster.clone(),
-            self.sealer.clone(),
-            parts.get(),
-            inherited,
-            self.lists.clone(),
-        ));
+        tasks.spawn_job(ListJob::new(&self, parts.get(), inherited));
         parts.component::<Reports>().follow(self.lists.subscribe(), tasks);
     }
 
     fn reconfigure(&self, config: &Config) {
-        self.filter_source.lock().unwrap_or_else(PoisonError::into_inner).clone_from(&config.filter_source);
+        self.filter_source.send_replace(config.filter_source.clone());
+        // A policy zone of the cluster stays one on a node that has another value.
+        let shared = self.cluster.decisions().settings().usable_value("resolver.policies", |_| true);
+        let shared = strings(shared.as_deref()).filter_map(|origin| origin.parse().ok());
+        let origins = BTreeSet::from_iter(shared.chain(config.policies.iter().cloned()));
+        self.cluster.zones.set_policy_zones(Vec::from_iter(origins));
     }
 
     fn warnings(&self, effect: &Effect<'_>) -> Vec<Diagnostic> {
-        [self.overridden(effect), warnings::ignored(effect), warnings::left_rules(effect)].concat()
+        [
+            self.overridden(effect),
+            warnings::of_local_names(effect),
+            warnings::ignored(effect),
+            warnings::left_rules(effect),
+        ]
+        .concat()
     }
 
     fn report(&self, _: &mut NodeReport, details: &mut NodeDetails) {

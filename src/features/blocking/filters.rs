@@ -1,7 +1,7 @@
 //! Handlers for content filters: safe search and blocked services. [`WantedFilter`] maps them to lists.
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Json;
@@ -14,6 +14,7 @@ use super::lists::services::download_services;
 use super::state::{BlockingFeature, Ctx};
 use crate::admin::ApiError;
 use crate::admin::api_request::{ApiRequest, get};
+use crate::blocking::filter_of;
 use crate::blocking::{
     BlockingChange, ListDraft, REWRITING_FILTERS, SERVICES_FILE, Schedule, WantedFilter, is_short_name, without_quote,
 };
@@ -72,18 +73,7 @@ pub(crate) const AVAILABLE_FILTERS: ApiRequest<(), AvailableFilters> =
     get("/v1/filters", "The content filters that can be enabled; the node downloads the registry of services");
 
 pub(super) async fn available(State(shared): Ctx) -> Json<AvailableFilters> {
-    let url = format!("{}/{SERVICES_FILE}", shared.filter_source());
-    let found = async {
-        // The download keeps the lock even if the request ends, so there is never a second one.
-        let mut cached = Arc::clone(&shared.available).lock_owned().await;
-        let refresh = move || {
-            let fresh = cached.take().filter(|it| it.url == url && Instant::now() < it.until);
-            cached.insert(fresh.unwrap_or_else(|| CachedFilters::download(url))).available.clone()
-        };
-        spawn_blocking(refresh).await.ok()
-    };
-    let late = || AvailableFilters::with(Vec::new(), Some("its server has not responded yet".to_owned()));
-    Json(timeout(LOOKUP_TIMEOUT, found).await.ok().flatten().unwrap_or_else(late))
+    Json(shared.available_filters().await)
 }
 
 impl CachedFilters {
@@ -106,8 +96,42 @@ impl AvailableFilters {
 }
 
 impl BlockingFeature {
-    fn filter_source(&self) -> String {
-        self.filter_source.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    pub(super) fn filter_source(&self) -> String {
+        self.filter_source.borrow().clone()
+    }
+
+    async fn available_filters(&self) -> AvailableFilters {
+        let url = format!("{}/{SERVICES_FILE}", self.filter_source());
+        let found = async {
+            // The download keeps the lock even if the request ends, so there is never a second one.
+            let mut cached = Arc::clone(&self.available).lock_owned().await;
+            let refresh = move || {
+                let fresh = cached.take().filter(|it| it.url == url && Instant::now() < it.until);
+                cached.insert(fresh.unwrap_or_else(|| CachedFilters::download(url))).available.clone()
+            };
+            spawn_blocking(refresh).await.ok()
+        };
+        let late = || AvailableFilters::with(Vec::new(), Some("its server has not responded yet".to_owned()));
+        timeout(LOOKUP_TIMEOUT, found).await.ok().flatten().unwrap_or_else(late)
+    }
+
+    /// Refuses new filters that the registry does not have. Returns warnings if it cannot be downloaded.
+    pub(crate) async fn check_filters(&self, requests: Vec<&FilterRequest>) -> Result<Vec<String>, ApiError> {
+        let zones = Arc::clone(&self.cluster.zones.load());
+        let mut names =
+            BTreeSet::from_iter(requests.iter().filter(|it| it.enabled).map(|it| it.name.to_ascii_lowercase()));
+        let known = zones.state().blocking().lists.iter().filter_map(filter_of);
+        known.chain(REWRITING_FILTERS.map(|(name, ..)| name)).for_each(|name| _ = names.remove(name));
+        if names.is_empty() {
+            return Ok(Vec::new());
+        }
+        let AvailableFilters { filters, problem } = self.available_filters().await;
+        let unknown = names.into_iter().filter(|name| !filters.iter().any(|it| it.name == *name));
+        let warning = |name| match &problem {
+            Some(problem) => Ok(format!("the registry cannot be downloaded, so {name} blocks nothing yet: {problem}")),
+            None => Err(bad(format!("there is no filter {name:?}; `grapevine filter list --available` lists them"))),
+        };
+        unknown.map(warning).collect()
     }
 
     /// The changes of lists that give a filter the requested state. New lists get names that are not `taken`.

@@ -53,6 +53,13 @@ pub(crate) fn reason(name: &Name, rule: &PolicyRule) -> String {
         }
         PolicyEffect::Replaced => format!("{who} has another answer: {shown}"),
         PolicyEffect::Blocked if is_about_clients => format!("{who} blocks everything for this client: {rule}"),
+        PolicyEffect::Blocked if rule == "*" && list.is_none() => {
+            let (when, name) = (&shown[1..], name.to_string());
+            format!(
+                "{who} blocks all names{when}; `grapevine allow {}{place}` excepts this one",
+                name.trim_end_matches('.')
+            )
+        }
         PolicyEffect::Blocked if list.is_some() => {
             let name = name.to_string();
             format!("{who} blocks it: {shown}; `grapevine allow {}` overrides that", name.trim_end_matches('.'))

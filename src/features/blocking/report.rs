@@ -14,11 +14,13 @@ use super::messages::with_remedy;
 use super::state::{BlockingFeature, Ctx};
 use crate::admin::api_request::{ApiRequest, get};
 use crate::admin::{ApiError, Caller, JSON, Needs, parse_origin, streamed};
+use crate::blocking::filter_url;
 use crate::blocking::{
     Blocking, GroupMember, Hours, ListPurpose, ListState, ListedName, Schedule, device_rules, filter_of, listed_names,
     policy_zone, rule_count,
 };
 use crate::cluster::versions;
+use crate::encryption::without_secrets;
 use crate::transaction::pauses_message;
 
 use crate::host::wall_ms;
@@ -173,7 +175,8 @@ pub(crate) async fn blocking(State(shared): Ctx, caller: Caller) -> Result<Json<
         let state = states.iter().find(|state| state.name == list.name);
         ListReport {
             name: list.name.clone(),
-            source: list.shown_source(),
+            source: filter_url(&list.name, &list.source, &shared.filter_source())
+                .map_or_else(|| list.shown_source(), |url| without_secrets(&url)),
             allow: list.purpose == ListPurpose::Allow,
             rules: state.and_then(|state| state.rules).or_else(|| counts.get(&list.name).copied()),
             read: state.and_then(|state| state.read.clone()),

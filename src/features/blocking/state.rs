@@ -1,6 +1,6 @@
 //! The state and the dependencies of blocking.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use axum::extract::State;
 use tokio::sync::watch;
@@ -22,7 +22,7 @@ pub(crate) struct BlockingFeature {
     /// The states of the blocklists that this node refreshes.
     pub(super) lists: watch::Sender<Vec<ListState>>,
     /// The setting `resolver.filter-source`.
-    pub(super) filter_source: Mutex<String>,
+    pub(super) filter_source: watch::Sender<String>,
     pub(super) available: Arc<tokio::sync::Mutex<Option<CachedFilters>>>,
 }
 
@@ -35,11 +35,9 @@ impl Component for BlockingFeature {
             transactions: parts.component(),
             answers: parts.get(),
             sealer: parts.get(),
-
             devices: parts.component(),
-
             lists: Default::default(),
-            filter_source: Mutex::new(FILTER_SOURCE.to_owned()),
+            filter_source: watch::Sender::new(FILTER_SOURCE.to_owned()),
             available: Arc::default(),
         }
     }

@@ -11,9 +11,9 @@ use crate::blocking::{
     BlockingChange, DeviceRule, ForWhom, ListPurpose, PolicyZone, Subject, device_rules, group_of, is_generated,
     policy_zone, row_of, rule_count,
 };
-use crate::cluster_state::ClusterSnapshot;
+use crate::cluster_state::{ClusterSnapshot, EntryChange};
 use crate::host::unix_time;
-use crate::local::LocalRecord;
+use crate::local::{LocalEdit, LocalRecord};
 use crate::node::Part;
 use crate::text::shell_word;
 use crate::transaction::{Diagnostic, Effect, WarningCode, ZoneEffect, pauses_message};
@@ -124,6 +124,20 @@ fn unblockable(zones: &ClusterSnapshot, rules: &[NewRule<'_>]) -> Vec<String> {
     let exempt = state.blocking().groups.iter().filter(|group| is_for_all && group.is_exempt);
     let exempt = exempt.map(|group| format!("the group {} is exempt from the rules for all clients", group.name));
     local.chain(exempt).take(MAX_WARNINGS).collect()
+}
+
+/// The block rules for the names of new local records, which come first.
+pub(super) fn of_local_names(Effect { parts, zones, .. }: &Effect<'_>) -> Vec<Diagnostic> {
+    let edits = parts.iter().filter_map(Part::entry_change);
+    let edits = edits.filter_map(|change| if let EntryChange::Local(edit) = change { Some(edit) } else { None });
+    let names = BTreeSet::from_iter(edits.flat_map(LocalEdit::added_owners).map(Name::without_view));
+    let all = || zones.state().clients().group_zones().chain([zones.state().policy_zone()]);
+    let pairs = names.iter().flat_map(|name| all().map(move |zone| (name, zone))).take(MAX_LOOKUPS);
+    let blocked =
+        pairs.filter(|(name, zone)| zone.effect_on(zones, name).is_some_and(|it| it != PolicyEffect::Allowed));
+    let warning = |name| format!("the local name {name} is answered despite the rule that blocks it");
+    let texts = BTreeSet::from_iter(blocked.map(|(name, _)| name).take(MAX_WARNINGS)).into_iter().map(warning);
+    WarningCode::Overridden.about(&policy_zone(), texts).into_iter().map(Diagnostic::restricted).collect()
 }
 
 /// The parts of the configuration that have no effect after an edit of its records in the zone `rpz`.

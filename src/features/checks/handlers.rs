@@ -15,7 +15,6 @@ use crate::admin::api_request::{ApiRequest, get};
 use crate::admin::{ApiError, Caller, parse_origin};
 use crate::checks::{Probers, TargetId, Vote};
 use crate::cluster::blocking;
-use crate::replica::following_zones;
 use crate::zone::{Name, Zone};
 
 /// A page of the checked names.
@@ -79,7 +78,7 @@ pub(super) async fn show(
         };
         return Err(ApiError::new(StatusCode::NOT_FOUND, message));
     };
-    let mut checks = shared.reports_in(zone, [&name], &following_zones(&zones));
+    let mut checks = shared.reports_in(zone, [&name], zones.state().secondaries());
     shared.add_votes(&mut checks).await;
     Ok(Json(checks.remove(0)))
 }
@@ -88,12 +87,11 @@ impl ChecksFeature {
     /// The reports on the wanted names that have a check and that the caller may read, without the probers' votes.
     pub(super) fn reports(&self, caller: &Caller, is_wanted: impl Fn(&Name) -> bool) -> Vec<CheckReport> {
         let zones = Arc::clone(&self.cluster.zones.load());
-        let mut checked: Vec<_> =
-            zones.iter().filter(|zone| zone.has_checks() && caller.may_read(&zones, zone.origin())).collect();
+        let mut checked: Vec<_> = caller.readable(&zones).filter(|zone| zone.has_checks()).collect();
         checked.sort_by(|a, b| a.origin().cmp(b.origin()));
-        let secondary = if checked.is_empty() { BTreeSet::new() } else { following_zones(&zones) };
-        let of_zone =
-            |zone: &Arc<Zone>| self.reports_in(zone, zone.checked_names().filter(|name| is_wanted(name)), &secondary);
+        let of_zone = |zone: &Arc<Zone>| {
+            self.reports_in(zone, zone.checked_names().filter(|name| is_wanted(name)), zones.state().secondaries())
+        };
         checked.into_iter().flat_map(of_zone).filter(CheckReport::has_check).collect()
     }
 

@@ -8,10 +8,13 @@ use crate::checks::{CheckUpkeep, Conclusions};
 use crate::cluster::jobs::{Job, Owner};
 use crate::cluster::{Cluster, CommandFailed};
 use crate::cluster_state::ClusterSnapshot;
+use crate::node::Command;
 use crate::zone::Name;
 
 /// The pause after a run. A zone runs earlier as soon as it needs changes.
 const PAUSE: Duration = Duration::from_secs(3600);
+/// The first cluster level whose nodes keep the dead targets of inherited records in an overlay.
+const VIEW_LEVEL: u8 = 8;
 
 pub(super) struct CheckUpkeepJob {
     pub(super) cluster: Cluster,
@@ -39,8 +42,9 @@ impl Job for CheckUpkeepJob {
     const HAS_PUBLIC_ERRORS: bool = true;
 
     fn keys(&self, zones: &ClusterSnapshot) -> Vec<Name> {
+        let is_supported = self.cluster.status_handle.last_members().level >= VIEW_LEVEL;
         let mut due = self.due();
-        due.changes = due.upkeep.changes(zones);
+        due.changes = due.upkeep.changes(zones, if is_supported { zones.views().names() } else { &[] });
         let checked = zones.iter().filter(|zone| zone.has_checks()).map(|zone| zone.origin());
         Vec::from_iter(checked.chain(due.changes.keys()).cloned().collect::<BTreeSet<Name>>())
     }
@@ -59,6 +63,9 @@ impl Job for CheckUpkeepJob {
 
     async fn run(&self, zone: &Name, (): &mut ()) -> Result<Duration, CommandFailed> {
         let Some(changes) = self.due().changes.get(zone).cloned() else { return Ok(PAUSE) };
+        if zone.has_view() && self.cluster.zones.load().get(zone).is_none() {
+            self.cluster.execute(Command::create_overlay(zone.clone())).await?;
+        }
         self.cluster.observe(zone, changes.clone()).await?;
         let mut due = self.due();
         if due.changes.get(zone) == Some(&changes) {

@@ -20,7 +20,7 @@ use crate::features::zones::TextSearch;
 use crate::master::rdata_to_text;
 use crate::node::{NodeStatus, ZoneStatus};
 use crate::replica::HistoryEntry;
-use crate::zone::{Name, RecordType, ZoneSet, catalog_name};
+use crate::zone::{Name, RecordType, Zone, catalog_name};
 
 /// The number of zones in a page.
 const USUAL_LIMIT: usize = 100;
@@ -118,7 +118,9 @@ pub(crate) async fn zones(
         }
     };
     let snapshot = Arc::clone(&shared.cluster.zones.load());
-    let is_listed = |zone: &Name| caller.may_list(zone) && !(query.without_policies && is_policy(&snapshot, zone));
+    let is_listed = |zone: &Name| {
+        caller.may_list(&snapshot, zone) && !(query.without_policies && snapshot.kind_of(zone).is_managed())
+    };
     let mut found = Vec::from_iter(node_status.zones.iter().filter(|zone| is_listed(&zone.origin) && is_wanted(zone)));
     drop(is_wanted);
     found.retain(|zone| text.is_empty() || zone.origin.to_string().contains(text.text()));
@@ -157,10 +159,6 @@ pub(crate) async fn zones(
         rows.push(ZoneRow { zone: zone.clone(), has_signatures, last });
     }
     Ok(Json(ZonesPage { zones: rows, found: count, total }))
-}
-
-fn is_policy(zones: &ClusterSnapshot, origin: &Name) -> bool {
-    zones.get(origin).is_some_and(|zone| zones.state().is_restricted(zone))
 }
 
 impl ConsoleFeature {
@@ -221,14 +219,14 @@ pub struct FoundDevice {
 }
 
 /// The names that contain a string, or have an address.
-fn names(zones: &ZoneSet, text: &TextSearch, may_read: impl Fn(&Name) -> bool) -> Vec<FoundName> {
+fn names<'z>(zones: impl Iterator<Item = &'z Arc<Zone>>, text: &TextSearch) -> Vec<FoundName> {
     let address: Option<IpAddr> = text.text().parse().ok();
     let rdata = address.map(|address| match address {
         IpAddr::V4(address) => (RecordType::A, address.octets().to_vec()),
         IpAddr::V6(address) => (RecordType::AAAA, address.octets().to_vec()),
     });
     let mut found = Vec::new();
-    for zone in zones.iter().filter(|zone| !zone.is_hidden() && may_read(zone.origin())) {
+    for zone in zones {
         for block in zone.unpacked_blocks() {
             let entry = block.entry();
             let record = match &rdata {
@@ -278,17 +276,18 @@ pub(crate) async fn find(
     let has_text = |name: &str| name.to_lowercase().contains(&text);
     let node_status = shared.recent_status().await;
     let snapshot = Arc::clone(&shared.cluster.zones.load());
-    let is_omitted = move |zones: &ClusterSnapshot, zone: &Name| query.without_policies && is_policy(zones, zone);
+    let is_omitted =
+        move |zones: &ClusterSnapshot, zone: &Name| query.without_policies && zones.kind_of(zone).is_managed();
     let zones = node_status.zones.iter().map(|zone| zone.origin.clone());
-    let zones =
-        zones.filter(|zone| caller.may_list(zone) && !is_omitted(&snapshot, zone) && has_text(&zone.to_string()));
+    let zones = zones
+        .filter(|zone| caller.may_list(&snapshot, zone) && !is_omitted(&snapshot, zone) && has_text(&zone.to_string()));
     let zones = nearest(zones.collect(), &text, Name::to_string);
     let nodes = node_status.members.iter().map(|member| member.name.clone()).filter(|name| has_text(name));
     let nodes = nearest(nodes.collect(), &text, Clone::clone);
     let devices = if caller.may(Needs::QueryReader, None) { shared.found_devices(has_text) } else { Vec::new() };
     let devices = nearest(devices, &text, |device| device.name.clone().unwrap_or_default().to_lowercase());
     let search =
-        move || names(&snapshot, &wanted, |zone| caller.may_read(&snapshot, zone) && !is_omitted(&snapshot, zone));
+        move || names(caller.readable(&snapshot).filter(|zone| !is_omitted(&snapshot, zone.origin())), &wanted);
     let names = blocking(search).await?;
     let names = nearest(names, &text, |found| found.name.to_string());
     Ok(Json(FoundReport { zones, names, devices, nodes }))

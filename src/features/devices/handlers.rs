@@ -80,9 +80,9 @@ pub(crate) async fn devices(State(shared): Ctx) -> Result<Json<DevicesReport>, A
         notes.extend(problems.into_iter().map(|problem| format!("{node}: {problem}")));
     }
     notes.extend(silent.into_iter().map(|node| format!("{node} has not answered; it may have seen some later")));
-    let zones = shared.cluster.zones.load();
     let known = KnownSightings::new(sightings);
-    let report = known.report(&zones, &shared.known);
+    shared.find_host_names(known.0.values().filter(|it| it.host.is_none()).map(|it| it.address).collect()).await;
+    let report = known.report(&shared.cluster.zones.load(), &shared.known);
     notes.extend(report.1);
     notes.extend(shared.hiding_router().await);
     Ok(Json(DevicesReport { devices: report.0, notes }))
@@ -336,9 +336,24 @@ impl DevicesFeature {
         known.report(&self.cluster.zones.load(), devices).0
     }
 
-    /// The names of all devices that this node knows.
-    pub(crate) fn device_names(&self) -> DeviceNames {
-        let mut names = HashMap::new();
+    /// Looks up the names of these clients in reverse zones.
+    async fn find_host_names(&self, addresses: Vec<IpAddr>) {
+        self.known.host_names.find(&self.answers, addresses).await;
+    }
+
+    /// The same for all devices, if a client filter has a name that no user gave.
+    pub(crate) async fn prepare_filter(&self, client: Option<&str>) {
+        if client.is_some_and(|client| self.marks_of(client).is_empty()) {
+            self.find_host_names(self.known.all().into_iter().map(|seen| seen.address).collect()).await;
+        }
+    }
+
+    /// The names of all devices that this node knows, and of these clients.
+    pub(crate) async fn device_names(&self, clients: Vec<IpAddr>) -> DeviceNames {
+        self.find_host_names(clients).await;
+        let (zones, mut hosts) = (self.cluster.zones.load(), self.known.host_names.all());
+        hosts.retain(|(_, name)| zones.state().blocking().device(&short(name).to_ascii_lowercase()).is_none());
+        let mut names = HashMap::from_iter(hosts.into_iter().map(|(it, name)| (GroupMember::Network(it.into()), name)));
         for DeviceReport { name, hardware, addresses, .. } in self.known_devices() {
             let Some(name) = name else { continue };
             let hardware = hardware.iter().filter_map(|hardware| hardware.parse().ok()).map(GroupMember::Hardware);
@@ -463,9 +478,10 @@ fn describe(key: &RowKey, mut seen: Vec<&Sighting>, zones: &ClusterSnapshot, dev
             (Some(name.clone()), true)
         }
         // Another device cannot pass itself off as one that a user has named.
-        _ => {
-            (own_name(&seen, zones).filter(|name| blocking.device(&short(name).to_ascii_lowercase()).is_none()), false)
-        }
+        _ => (
+            own_name(&seen, zones, devices).filter(|name| blocking.device(&short(name).to_ascii_lowercase()).is_none()),
+            false,
+        ),
     };
     let mut known = BTreeSet::new();
     hardware.retain(|address| known.insert(*address));
@@ -501,9 +517,11 @@ fn blocking_address(key: &RowKey, zones: &ClusterSnapshot) -> Option<IpAddr> {
 }
 
 /// The name that a device announces, or that a reverse zone has for one of its addresses.
-fn own_name(seen: &[&Sighting], zones: &ClusterSnapshot) -> Option<String> {
+fn own_name(seen: &[&Sighting], zones: &ClusterSnapshot, devices: &KnownDevices) -> Option<String> {
     let host = seen.iter().find_map(|seen| seen.host.clone());
-    host.or_else(|| seen.iter().find_map(|seen| reverse_name(seen.address, zones)))
+    host.or_else(|| {
+        seen.iter().find_map(|it| reverse_name(it.address, zones).or_else(|| devices.host_names.get(it.address)))
+    })
 }
 
 fn reverse_name(address: IpAddr, zones: &ClusterSnapshot) -> Option<String> {

@@ -2,7 +2,7 @@
 
 use std::hash::BuildHasher;
 use std::net::IpAddr;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 use std::time::Duration;
 
@@ -11,6 +11,7 @@ use hashbrown::{DefaultHashBuilder, HashMap};
 use tokio::sync::{Notify, mpsc, watch};
 use tokio::time::timeout;
 
+use super::host_names::HostNames;
 use super::neighbour_lookup::NeighbourLookup;
 use crate::answer::{FindsDevices, NotYetKnown};
 use crate::devices::{AddressEnd, ClientDevice, DeviceIndex, DeviceTable, Sighting, ValidLease};
@@ -45,9 +46,9 @@ pub struct KnownDevices {
     news: mpsc::Sender<DeviceNews>,
     /// The problems that limit device discovery, each with its remedy.
     problems: Mutex<HashMap<String, String>>,
+    pub(super) host_names: HostNames,
     /// The valid leases in this node's lease files. `None` until they are read.
     pub(crate) leases: watch::Sender<Option<Arc<[ValidLease]>>>,
-    has_had_leases: AtomicBool,
 }
 
 /// An address, ready for queries.
@@ -101,8 +102,8 @@ impl KnownDevices {
             strangers: Notify::new(),
             news,
             problems: Mutex::default(),
+            host_names: HostNames::default(),
             leases: watch::Sender::default(),
-            has_had_leases: AtomicBool::default(),
         };
         (known, for_members)
     }
@@ -171,7 +172,7 @@ impl KnownDevices {
     /// Looks up the MAC address of a client in a local network. If the kernel does not know it yet, this waits briefly.
     /// Clients without one are identified by their addresses.
     async fn await_neighbour(&self, client: IpAddr) {
-        let is_found = || self.known(client).is_some() && !self.is_idle(client);
+        let is_found = || self.known(client).is_some() && self.table().get(client).is_some_and(|it| it.end.is_none());
         if is_found() {
             return;
         }
@@ -199,8 +200,11 @@ impl KnownDevices {
         // Without a MAC address, only a query shows that somebody is there.
         let now_s = now_s();
         let seen = Sighting { address: client, hardware, host: None, seen_s: hardware.map_or(0, |_| now_s) };
-        let is_as_before = hardware.is_none() && self.is_idle(client);
-        let changed = if is_as_before { self.table().used(client, now_s) } else { self.table().learn(&seen, now_s) };
+        let changed = match hardware {
+            None if self.is_idle(client) => self.table().used(client, now_s),
+            None => self.learn_unknown(&seen),
+            Some(_) => self.table().learn(&seen, now_s),
+        };
         self.refresh(&changed);
     }
 
@@ -229,13 +233,14 @@ impl KnownDevices {
         }
     }
 
-    /// Records a client without a MAC address. It takes a released address from its former device.
+    /// Records a client without a MAC address. A released address stays with its device.
     fn learn_unknown(&self, seen: &Sighting) -> Vec<IpAddr> {
         self.strangers.notify_one();
         let mut table = self.table();
-        let is_released = table.get(seen.address).is_some_and(|known| known.is_released());
-        let former = if is_released { table.forget(seen.address) } else { Vec::new() };
-        [former, table.learn(seen, seen.seen_s)].concat()
+        if table.get(seen.address).is_some_and(|known| known.is_released()) {
+            return Vec::new();
+        }
+        table.learn(seen, now_s())
     }
 
     /// Records that the kernel has dropped a neighbour. A valid lease outweighs that.
@@ -249,7 +254,6 @@ impl KnownDevices {
 
     /// Publishes the valid leases, sorted by address, and releases the addresses of the others.
     pub(super) fn replace_leases(&self, leases: Arc<[ValidLease]>) {
-        self.has_had_leases.fetch_or(!leases.is_empty(), Ordering::Relaxed);
         let before = self.leases.send_replace(Some(Arc::clone(&leases))).unwrap_or_default();
         for lease in before.iter().map(|it| &it.seen).filter(|lease| !has_address(&leases, lease.address)) {
             self.end(lease.address, lease.hardware, AddressEnd::Released);
@@ -286,17 +290,18 @@ impl KnownDevices {
             .collect()
     }
 
-    /// Whether this node has read a lease since its start.
-    pub(super) fn has_had_leases(&self) -> bool {
-        self.has_had_leases.load(Ordering::Relaxed)
-    }
-
-    /// The leases of this node and all released addresses, for a member that may have missed some.
-    pub(super) fn lease_news(&self) -> Vec<DeviceNews> {
+    /// The leases and the clients of this node, and all released addresses, for a member that may have missed some.
+    pub(super) fn own_news(&self) -> Vec<DeviceNews> {
         let (leases, mut ends) = (self.leases.borrow().clone().unwrap_or_default(), self.ends());
         ends.retain(|(_, end)| *end == AddressEnd::Released);
-        let leased = self.all().into_iter().filter(|seen| has_address(&leases, seen.address));
-        leased.map(|seen| (seen, None)).chain(ends.into_iter().map(|(seen, end)| (seen, Some(end)))).collect()
+        let is_own =
+            |it: &Sighting| has_address(&leases, it.address) || it.hardware.is_some() && self.has_asked(it.address);
+        self.all()
+            .into_iter()
+            .filter(is_own)
+            .map(|seen| (seen, None))
+            .chain(ends.into_iter().map(|(seen, end)| (seen, Some(end))))
+            .collect()
     }
 
     /// Records another member's sightings.

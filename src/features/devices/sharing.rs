@@ -30,7 +30,7 @@ const MAX_TOLD: usize = 1000;
 const MAX_WAITING: usize = 512;
 /// How often a node requests all sightings from another, in case it has missed a message.
 const ASK_EVERY: Duration = Duration::from_secs(300);
-/// The pause before it looks for another member that answers, or that lacks its leases.
+/// The pause before it looks for another member that answers, or that lacks its sightings.
 const ASK_AGAIN: Duration = Duration::from_secs(1);
 
 /// Reports addresses that devices no longer use.
@@ -77,8 +77,9 @@ impl DeviceSharing {
         self.devices.learn(&leases_of_others(&self.cluster.zones.load(), &own.unwrap_or_default()));
         let (mut told, mut asked) = (JoinSet::new(), JoinSet::new());
         let (mut batch, mut ask_at) = (Vec::new(), Instant::now());
-        // The members that have all leases of this node, each with the time since when it is live.
+        // The members that have all sightings of this node, each with the time since when it is live.
         let (mut informed, mut retries) = (BTreeSet::new(), interval(ASK_AGAIN));
+        let mut known = BTreeSet::new();
         retries.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             tokio::select! {
@@ -89,14 +90,16 @@ impl DeviceSharing {
                     }
                 }
                 _ = retries.tick(), if told.len() < MAX_WAITING => {
-                    if !self.devices.has_had_leases() {
-                        continue;
-                    }
                     let live = BTreeSet::from_iter(others(&*node_status.get().await).map(|it| (it.gossip, it.since_ms)));
-                    let leases = LazyCell::new(|| self.devices.lease_news());
+                    let news = LazyCell::new(|| self.devices.own_news());
                     for (member, _) in live.difference(&informed) {
-                        told.spawn(share(self.cluster.members.clone(), *member, leases.clone()));
+                        told.spawn(share(self.cluster.members.clone(), *member, news.clone()));
                     }
+                    // A member has returned, or this node has. The one that saw a device meanwhile may be down now.
+                    if !live.is_subset(&known) {
+                        ask_at = Instant::now();
+                    }
+                    known.clone_from(&live);
                     informed = live;
                 }
                 Some(answered) = asked.join_next() => {

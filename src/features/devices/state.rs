@@ -10,11 +10,13 @@ use tokio::sync::watch;
 use super::known_devices::KnownDevices;
 use crate::blocking::GroupMember;
 use crate::cluster::{Cluster, Component, Parts};
+use crate::serve::ClientAnswers;
 use crate::transaction::Transactions;
 
 pub(crate) struct DevicesFeature {
     pub(super) cluster: Cluster,
     pub(super) transactions: Arc<Transactions>,
+    pub(super) answers: ClientAnswers,
     pub(crate) known: Arc<KnownDevices>,
     /// The configured lease files.
     pub(super) leases: watch::Sender<Vec<PathBuf>>,
@@ -31,6 +33,7 @@ impl Component for DevicesFeature {
         DevicesFeature {
             cluster: parts.get(),
             transactions: parts.component(),
+            answers: parts.get(),
             known: parts.get(),
             leases: Default::default(),
             unlogged: Default::default(),

@@ -14,7 +14,9 @@ use crate::admin::api_request::{ApiRequest, get, post_body};
 use crate::admin::{ApiError, Caller, parse_base_origin, read};
 use crate::dnssec::{Algorithm, Denial, KeyUse, PlannedKey, SigningPlan, begin, end, finish, new_keys, wanted_keys};
 use crate::host::random;
+use crate::node::ZoneStatus;
 use crate::replica::TAKEN_OVER;
+use crate::transaction::refuse_packed;
 use crate::zone::Name;
 
 /// The options for signing a zone.
@@ -79,7 +81,15 @@ pub(crate) async fn sign(
     let algorithm = parse_algorithm(request.algorithm.as_deref())?;
     let node_status = dnssec.cluster.node_status().await;
     let Some(zone) = node_status.zones.iter().find(|zone| zone.origin == origin) else {
-        return Err(ApiError::new(StatusCode::NOT_FOUND, format!("there is no zone {origin}")));
+        let is_overlay = |zone: &ZoneStatus| zone.origin.without_view() == origin;
+        let message = match node_status.zones.iter().any(is_overlay) {
+            true => format!(
+                "{origin} exists only in a view, and views are signed with the keys of their base zone; create that \
+                 with `grapevine zone add {origin}`, and sign it: other clients then get only its SOA, NS and DNSSEC records"
+            ),
+            false => format!("there is no zone {origin}"),
+        };
+        return Err(ApiError::new(StatusCode::NOT_FOUND, message));
     };
     let now_s = now_s();
     if let Some(known) = dnssec.present_plan(&origin)? {
@@ -98,6 +108,7 @@ pub(crate) async fn sign(
                 .await
         };
     }
+    refuse_packed(&dnssec.cluster.zones.load(), &origin, "signing")?;
     let is_foreign = zone.signed || zone.mirrored;
     let mut left_out = Vec::new();
     let mut keys: Vec<PlannedKey> = match &request.keys[..] {
@@ -130,6 +141,7 @@ pub(crate) async fn sign(
         .change(SigningPlan::new(origin, now_s, keys, denial), if is_foreign { TAKEN_OVER } else { "" }, &caller)
         .await?;
     report.notes.extend(left_out);
+    report.record_warnings.extend(dnssec.ended_device_names(&report.zone));
     Ok(Json(report))
 }
 

@@ -32,7 +32,6 @@ impl Component for DnssecFeature {
             cluster: parts.get(),
             served: parts.get(),
             secondary: parts.component(),
-
             signing: parts.get(),
             resolver: parts.get(),
             sealer: parts.get(),

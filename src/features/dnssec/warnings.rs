@@ -4,7 +4,7 @@ use super::nesting;
 use super::state::DnssecFeature;
 use crate::dnssec::{SigningPlan, Unserved};
 use crate::transaction::{Diagnostic, WarningCode, ZoneEffect};
-use crate::zone::{Record, Zone};
+use crate::zone::{Name, Record, Zone};
 
 impl DnssecFeature {
     pub(super) fn of_change(&self, edit: &ZoneEffect<'_>) -> Vec<Diagnostic> {
@@ -16,6 +16,15 @@ impl DnssecFeature {
         let mut of_signing = edit.added().into_iter().filter(|record| record.rtype.belongs_to_signing());
         let unserved = of_signing.find_map(|record| unserved(&self.present_plan(origin).ok()??, &edit.zone, &record));
         [WarningCode::NestedZone.about(origin, nested), WarningCode::NoEffect.about(origin, unserved)].concat()
+    }
+
+    /// The warning for a newly signed zone that contains `devices.domain`.
+    pub(super) fn ended_device_names(&self, origin: &Name) -> Option<String> {
+        let value = self.cluster.decisions().settings().usable_value("devices.domain", |_| true)?;
+        let domain: Name = value.trim_matches('"').parse().ok()?;
+        (self.cluster.zones.load().find(domain.as_wire())?.origin() == origin).then(|| {
+            format!("devices get no names any more, because {domain} is in a signed zone; change devices.domain")
+        })
     }
 }
 

@@ -110,6 +110,13 @@ pub(crate) async fn ask(
     answers.extend(replies.into_iter().map(|MemberReply { node, reply, .. }| {
         read(node, reply.unwrap_or_else(|error| OwnAnswer { message: Err(error.to_string()), took_us: 0 }))
     }));
+    if caller.is_public_reader() && client.is_some_and(|client| client.is_unspecified()) {
+        let reason = "without a token, a caller in a view gets the answers for clients outside all views and networks";
+        answers
+            .iter_mut()
+            .filter(|it| it.rcode.as_deref() == Some("REFUSED"))
+            .for_each(|it| it.reason = Some(reason.to_owned()));
+    }
     answers.sort_by(|a, b| a.node.cmp(&b.node));
     let is_same = answers.windows(2).all(|pair| pair[0].is_like(&pair[1]));
     let down = node_status.missing().map(|member| member.name.clone()).collect();

@@ -11,4 +11,4 @@ pub(crate) mod steps;
 pub use ask::AskReport;
 pub(crate) use state::ExplainFeature;
 pub use steps::ExplainReport;
-pub(crate) use steps::UPSTREAMS_QUERIED;
+pub(crate) use steps::PresentReason;

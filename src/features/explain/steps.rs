@@ -1,7 +1,7 @@
 //! Explains, step by step, this node's answer to a client.
 
-use std::collections::{BTreeSet, VecDeque};
-use std::net::{IpAddr, Ipv4Addr};
+use std::collections::BTreeSet;
+use std::net::IpAddr;
 
 use axum::Json;
 use axum::extract::{Path, Query, State};
@@ -11,20 +11,20 @@ use super::ask::{AskQuery, MemberAnswer, read};
 use super::state::{Ctx, ExplainFeature};
 use crate::admin::api_request::{ApiRequest, get};
 use crate::admin::{ApiError, Caller, parse_question};
-use crate::answer::{Deferred, Match, PolicyEffect, PolicyRule, TraceStep, trace};
+use crate::answer::{Match, PolicyEffect, PolicyRule, StepSource, TraceStep, ZoneMatch};
 use crate::blocking::{Hours, Schedule, group_of, list_of};
 use crate::cluster::{BlamedRecord, EditIndex, edits_of};
 use crate::features::alias::alias_addresses;
 use crate::features::blocking::reason;
 use crate::features::checks::CheckReport;
-use crate::local::{LocalMatch, LocalSource};
+use crate::local::LocalSource;
 use crate::node::{Inspection, InspectionResult};
-use crate::observation::{checked_end, next_name};
+use crate::observation::checked_end;
+use crate::querylog::Modification;
 use crate::resolution::CachedAnswer;
-use crate::zone::{MAX_NAME, Name, RecordType, ViewName, ZoneSet, service_target};
+use crate::serve::ClientAnswers;
+use crate::zone::{Name, RecordType, ViewName, ZoneSet, service_target};
 
-/// The maximum number of steps reported.
-const MAX_STEPS: usize = 16;
 /// The effect of a rule after which clients get the real answer.
 const ALLOWED: &str = "allowed";
 /// The reason for a caller without the permission to read settings and blocking.
@@ -107,63 +107,40 @@ pub(crate) async fn explain(
 ) -> Result<Json<ExplainReport>, ApiError> {
     let (name, rtype, client) = (parse_question(&name)?, query.rtype()?, shared.client_of(&query, &caller).await?);
     let node = shared.cluster.node_status().await.name.clone();
-    let answer = read(node, shared.ask_itself(&name, rtype, client).await);
-    let (mut steps, mut names, mut first_outside) = (Vec::<ExplainStep>::new(), VecDeque::from([name]), None);
-    let (mut is_subject, served) = (true, shared.zones_for(client));
-    'names: while let Some(name) = names.pop_front() {
-        if steps.len() >= MAX_STEPS || steps.iter().any(|step| step.name == name) {
-            break;
-        }
-        let traced = trace(&served, &name, rtype);
-        for step in traced {
-            // An alias, even one in a zone that the caller may read, can lead to any name.
-            let is_withheld = match &step.zone {
-                Some(zone) => !caller.may_read(&shared.cluster.zones.load(), zone),
-                None => caller.is_public_reader() && shared.resolver.get().is_some(),
-            };
-            if is_withheld {
-                steps.push(OutsideStep { name: step.name, why: WITHHELD.to_owned(), rule: None }.into());
-                break 'names;
+    let (answer, traced) = shared.trace(&name, rtype, client).await;
+    let (mut steps, mut first_outside, served) = (Vec::<ExplainStep>::new(), None, shared.zones_for(client));
+    for TraceStep { name, source } in traced.steps {
+        // An alias, even one in a zone that the caller may read, can lead to any name.
+        let is_withheld = match &source {
+            StepSource::Zone(ZoneMatch { zone, .. }) | StepSource::ClosedZone(zone) => {
+                !caller.may_read(&shared.cluster.zones.load(), zone)
             }
-            if step.zone.is_some() {
-                // The cluster has this name itself, so aliases from upstream servers are not followed further.
-                names.clear();
-                let is_missing = matches!(step.found, Match::Missing(_));
-                let mut step = shared.own_step(&caller, &served, step, rtype).await?;
-                let generated = |found: LocalMatch<'_>| match found.records? {
-                    (LocalSource::Device | LocalSource::Reverse, _) if is_missing => {
-                        local_reason(&step.name, rtype, &found)
-                    }
-                    _ => None,
-                };
-                if let Some(local) = shared.answers.local_rules((&step.name, rtype), client, generated) {
-                    step.why = format!("the zone does not have the name, but {local}");
-                }
-                steps.push(step);
-                continue;
+            _ => caller.is_public_reader() && shared.resolver.get().is_some(),
+        };
+        let in_zone = steps.last_mut().filter(|last| last.name == name && last.zone.is_some());
+        match (source, in_zone) {
+            (source @ StepSource::Local(..), Some(last)) => {
+                last.why =
+                    format!("the zone does not have the name, but {}", local_reason(&source).unwrap_or_default());
             }
-            let is_first = first_outside.is_none();
-            let outside =
-                shared.outside_step(step.name.clone(), rtype, client, (is_first, is_subject, !steps.is_empty()));
-            let effect = outside.rule.as_ref().map(|rule| rule.effect);
-            steps.push(outside.into());
-            // A name that is allowed frees the aliases behind it.
-            is_subject &= !(is_first && effect == Some(PolicyEffect::Allowed));
-            first_outside.get_or_insert_with(|| step.name.clone());
-            if effect.is_some_and(|effect| effect != PolicyEffect::Allowed) {
-                break 'names;
+            _ if is_withheld => {
+                steps.push(OutsideStep { name, why: WITHHELD.to_owned(), rule: None }.into());
+                break;
             }
-            let local_target = |found: LocalMatch<'_>| found.decides(rtype).then(|| next_name(found.records?.1));
-            if let Some(target) = shared.answers.local_rules((&step.name, rtype), client, local_target) {
-                names = target.into_iter().collect();
-            } else if names.is_empty() {
-                names.extend(shared.aliases_of(&step.name, rtype));
+            (StepSource::Zone(found), _) => steps.push(shared.own_step(&caller, &served, name, found, rtype).await?),
+            (source, _) => {
+                let is_first = first_outside.is_none();
+                first_outside.get_or_insert_with(|| name.clone());
+                steps.push(shared.outside_step(name, source, rtype, client, is_first).into());
             }
         }
     }
+    if let Some(last) = steps.last_mut().filter(|_| traced.modification == Some(Modification::Dns64)) {
+        last.why.push_str("; DNS64 (resolver.dns64) synthesizes or filters its records");
+    }
     let resolver = shared.resolver.get();
     let cached = first_outside.zip(resolver).map(|(name, resolver)| resolver.cached(&name)).unwrap_or_default();
-    Ok(Json(ExplainReport { answer, steps, cached, view: served.view().cloned() }))
+    Ok(Json(ExplainReport { answer: read(node, answer), steps, cached, view: served.view().cloned() }))
 }
 
 /// A step to a name that no zone of the cluster has.
@@ -189,43 +166,48 @@ impl From<OutsideStep> for ExplainStep {
 }
 
 /// The local rule that answers a query, if one does.
-fn local_reason(name: &Name, rtype: RecordType, found: &LocalMatch<'_>) -> Option<String> {
-    if !found.decides(rtype) {
-        return None;
-    }
-    Some(match found.records {
-        Some((LocalSource::Written, entry)) => format!("the local name {} answers it", entry.name()),
-        Some((LocalSource::Reverse, _)) => "a local name has this address".to_owned(),
-        Some((LocalSource::Device, _)) => "it belongs to a device; see `grapevine local list`".to_owned(),
-        Some((LocalSource::Imported, entry)) => format!("the record {} answers it as a local name", entry.name()),
-        None => format!("{} is a local-only domain", Name::from_valid_wire(&name.as_wire()[found.only_from?..])),
+fn local_reason(source: &StepSource) -> Option<String> {
+    Some(match source {
+        StepSource::Local(LocalSource::Written, owner) => format!("the local name {owner} answers it"),
+        StepSource::Local(LocalSource::Reverse, _) => "a local name has this address".to_owned(),
+        StepSource::Local(LocalSource::Device, _) => "it belongs to a device; see `grapevine local list`".to_owned(),
+        StepSource::Local(LocalSource::Imported, owner) => format!("the record {owner} answers it as a local name"),
+        StepSource::LocalOnly(domain) => format!("{domain} is a local-only domain"),
+        StepSource::ZoneAddress => "a name in the cluster's zones has this address".to_owned(),
+        _ => return None,
     })
 }
 
+/// The first step of a client's current answer for a name.
+pub(crate) struct PresentReason {
+    pub(crate) why: String,
+    pub(crate) rule: Option<PolicyRule>,
+    /// Whether upstreams answer, and no rule has decided that.
+    pub(crate) is_resolved: bool,
+}
+
 impl ExplainFeature {
-    /// Explains a client's current answer for a name, with the deciding rule if there is one.
-    pub(crate) fn reason_now(
-        &self,
-        name: &Name,
-        rtype: RecordType,
-        client: Option<IpAddr>,
-    ) -> (String, Option<PolicyRule>) {
-        match trace(&self.zones_for(client), name, rtype).first() {
-            Some(step) if step.zone.is_some() => (describe(step, rtype).2, None),
-            _ => {
-                let step = self.outside_step(name.clone(), rtype, client, (true, true, false));
-                (step.why, step.rule)
+    /// Explains a client's current answer for a name, without a query to an upstream.
+    pub(crate) fn reason_now(&self, name: &Name, rtype: RecordType, client: Option<IpAddr>) -> PresentReason {
+        let steps = self.answers.own_steps(&ClientAnswers::query(name, rtype), client);
+        // A delegation, or a name that a zone lacks, can have a second step.
+        match steps.into_iter().take_while(|step| step.name == *name).last().map_or(StepSource::Refused, |it| it.source)
+        {
+            StepSource::Zone(found) => {
+                PresentReason { why: describe(name, &found, rtype).2, rule: None, is_resolved: false }
+            }
+            source => {
+                let is_own = || self.resolver.get().is_some_and(|it| it.reason_for_own_answer(name, rtype).is_some());
+                let is_resolved = matches!(source, StepSource::Resolver { .. }) && !is_own();
+                let OutsideStep { why, rule, .. } = self.outside_step(name.clone(), source, rtype, client, true);
+                PresentReason { why, rule, is_resolved }
             }
         }
     }
 }
 
-/// The end of the explanation for a name that nothing overrides.
-pub(crate) const UPSTREAMS_QUERIED: &str = "upstream resolvers are queried";
-
 /// The owner and the type of the records that a step used, and the reason in words.
-fn describe(step: &TraceStep, rtype: RecordType) -> (Option<Name>, RecordType, String) {
-    let name = &step.name;
+fn describe(name: &Name, step: &ZoneMatch, rtype: RecordType) -> (Option<Name>, RecordType, String) {
     let used = if step.has_type || step.alias.is_none() { rtype } else { RecordType::CNAME };
     let has = |owner: &Name| match (step.has_type, &step.alias) {
         (true, _) => String::new(),
@@ -234,7 +216,6 @@ fn describe(step: &TraceStep, rtype: RecordType) -> (Option<Name>, RecordType, S
         (false, None) => format!(", but {owner} has no {rtype} records"),
     };
     match &step.found {
-        Match::Outside => (None, rtype, "no zone of this cluster has it".to_owned()),
         Match::Exact => (Some(name.clone()), used, format!("the name exists{}", has(name))),
         Match::Wildcard(owner) => {
             (Some(owner.clone()), used, format!("the name does not exist, and {owner} matches it{}", has(owner)))
@@ -257,17 +238,18 @@ impl ExplainFeature {
         &self,
         caller: &Caller,
         served: &ZoneSet,
-        step: TraceStep,
+        name: Name,
+        step: ZoneMatch,
         rtype: RecordType,
     ) -> Result<ExplainStep, ApiError> {
-        let (owner, used, mut why) = describe(&step, rtype);
-        let zone = step.zone.as_ref().and_then(|zone| served.get(zone));
+        let (owner, used, mut why) = describe(&name, &step, rtype);
+        let zone = served.get(&step.zone);
         let in_overlay = zone.and_then(|zone| zone.overlay()).and_then(|overlay| {
-            let entry = overlay.get(owner.as_ref().unwrap_or(&step.name).in_view(served.view()).ok()?.as_wire())?;
+            let entry = overlay.get(owner.as_ref().unwrap_or(&name).in_view(served.view()).ok()?.as_wire())?;
             entry.displaces(used).then(|| (overlay.origin().clone(), entry.name()))
         });
         why.extend(in_overlay.as_ref().and(served.view()).map(|view| format!("; the view {view} decides that")));
-        let source = in_overlay.or(step.zone.clone().filter(|zone| served.base().get(zone).is_some()).zip(owner));
+        let source = in_overlay.or(Some(step.zone.clone()).filter(|zone| served.base().get(zone).is_some()).zip(owner));
         if let Some(target) = source.as_ref().and_then(|(zone, owner)| self.followed(zone, owner)) {
             why.push_str(&format!(", and its ALIAS record gives it the addresses of {target}"));
         }
@@ -277,7 +259,7 @@ impl ExplainFeature {
             records = self.written_by(zone, owner, used).await?;
         }
         let serial = zone.map(|zone| zone.soa().serial);
-        Ok(ExplainStep { name: step.name, zone: step.zone, serial, why, records, rule: None, checks })
+        Ok(ExplainStep { name, zone: Some(step.zone), serial, why, records, rule: None, checks })
     }
 
     /// The checked names that an RRset depends on: that of its addresses, or those of its targets.
@@ -297,47 +279,38 @@ impl ExplainFeature {
         (!alias_addresses(zone, &alias).is_empty()).then_some(alias.target)
     }
 
-    /// A step outside the cluster's zones. All but the first are CNAME targets from upstreams. `is_subject` says
-    /// whether a policy can block it, and `is_target` whether any CNAME led to it.
+    /// A step that no records of the cluster's zones decide. All but the first are CNAME targets.
     fn outside_step(
         &self,
         name: Name,
+        source: StepSource,
         rtype: RecordType,
         client: Option<IpAddr>,
-        (is_first, is_subject, is_target): (bool, bool, bool),
+        is_first: bool,
     ) -> OutsideStep {
         let place = if is_first { "no zone of this cluster has it" } else { "an alias leads here" };
-        let answers = &self.answers;
-        if let Some(local) = answers.local_rules((&name, rtype), client, |found| local_reason(&name, rtype, &found)) {
-            return OutsideStep { name, why: format!("{place}, and {local}"), rule: None };
-        }
-        let Some(resolver) = self.resolver.get() else {
-            return OutsideStep { name, why: format!("{place}, and no upstream resolver is configured"), rule: None };
+        let resolver = self.resolver.get();
+        let own = || resolver.as_ref()?.reason_for_own_answer(&name, rtype).filter(|_| is_first).map(str::to_owned);
+        let why = match (&source, local_reason(&source)) {
+            (_, Some(local)) => format!("{place}, and {local}"),
+            (StepSource::ClosedZone(zone), _) => format!("it is in the zone {zone}, which gives this client no answer"),
+            (StepSource::Rule(rule), _) => format!("{place}, and {}", reason(&name, rule)),
+            (StepSource::Resolver { is_paused }, _) => match own() {
+                Some(own) => format!("{place}, and {own}"),
+                None if !is_first => place.to_owned(),
+                None if *is_paused => format!(
+                    "{place}, and `grapevine pause` says until when nothing is blocked; upstream resolvers are queried"
+                ),
+                None => format!("{place}, so upstream resolvers are queried"),
+            },
+            _ => match client.filter(|_| resolver.is_some()) {
+                Some(client) => {
+                    format!("{place}, and {client} is not in the setting resolver.allow, or is in resolver.deny")
+                }
+                None => format!("{place}, and no upstream resolver is configured"),
+            },
         };
-        if let Some(client) = client.filter(|client| !answers.may_resolve(*client)) {
-            let why = format!("{place}, and {client} is not in the setting resolver.allow, or is in resolver.deny");
-            return OutsideStep { name, why, rule: None };
-        }
-        let client = client.unwrap_or(Ipv4Addr::LOCALHOST.into());
-        let rule = is_subject.then(|| answers.policy_rule(&name, is_target, client)).flatten();
-        let own = resolver.reason_for_own_answer(&name, rtype).filter(|_| is_first);
-        let why = match (&rule, own) {
-            (Some(rule), _) => format!("{place}, and {}", reason(&name, rule)),
-            (None, Some(own)) => format!("{place}, and {own}"),
-            (None, None) if is_first && answers.is_paused(client) => {
-                format!("{place}, and `grapevine pause` says until when nothing is blocked; {UPSTREAMS_QUERIED}")
-            }
-            (None, None) if is_first => format!("{place}, so {UPSTREAMS_QUERIED}"),
-            (None, None) => place.to_owned(),
-        };
-        OutsideStep { name, why, rule }
-    }
-
-    /// The CNAME targets in the cached answer for a name.
-    fn aliases_of(&self, name: &Name, rtype: RecordType) -> Vec<Name> {
-        let question = Deferred::local(name.as_wire(), rtype, MAX_NAME);
-        let answer = self.resolver.get().and_then(|resolver| resolver.find_cached(&question));
-        answer.iter().flat_map(|answer| answer.targets()).filter_map(|target| Name::from_wire(target).ok()).collect()
+        OutsideStep { name, why, rule: if let StepSource::Rule(rule) = source { Some(rule) } else { None } }
     }
 
     /// The served records of an RRset with the edits that they come from.

@@ -23,6 +23,7 @@ use crate::features::views::ViewRequest;
 use crate::features::zones::{RecordVerb, RecordsRequest, parse_zone};
 use crate::node::{Declare, Part, Transaction, WaitFor};
 use crate::settings::ClusterSetting;
+use crate::transaction::refuse_packed;
 use crate::transaction::{CHANGES_PATH, ChangedSet, CommitOptions, Diagnostic, WarningCode, authored, parse_wait};
 use crate::zone::{Name, ViewName};
 
@@ -191,6 +192,9 @@ impl HistoryFeature {
             source.request = Some(request_of(request.request, body)?);
         }
         self.prepare_policy_changes(&request.changes, caller).await?;
+        let filters =
+            request.changes.iter().filter_map(|it| if let OneChange::Filter(it) = it { Some(it) } else { None });
+        let warnings = WarningCode::NoEffect.all(self.blocking.check_filters(filters.collect()).await?);
         let has_settings = request.changes.iter().any(|change| matches!(change, OneChange::Setting(_)));
         let lock =
             if has_settings && caller.may(Needs::Admin, None) { Some(self.settings.lock.lock().await) } else { None };
@@ -199,7 +203,7 @@ impl HistoryFeature {
             OneChange::List(list) => Some(list.name.to_ascii_lowercase()),
             _ => None,
         }));
-        let mut draft = SetDraft { lists, ..SetDraft::default() };
+        let mut draft = SetDraft { lists, warnings, ..SetDraft::default() };
         for change in request.changes {
             parts.extend(self.part(change, caller, &mut draft).await?);
         }
@@ -263,6 +267,7 @@ impl HistoryFeature {
             OneChange::Declare(DeclareOne { zone, content, source, prune, may_shrink, expect }) => {
                 // A large zone is parsed only for a client that may deploy it.
                 self.permissions.check_right(caller, Needs::Editor, Some(&zone))?;
+                refuse_packed(&self.cluster.zones.load(), &zone, "a deployment")?;
                 let path = source.unwrap_or_else(|| zone.to_string());
                 let (content, unfit) = blocking(move || parse_zone(&zone, &path, &content)).await??;
                 draft.warnings.extend(unfit);

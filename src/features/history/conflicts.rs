@@ -28,7 +28,7 @@ pub(crate) async fn conflicts(State(shared): Ctx, caller: Caller) -> Result<Json
         return Err(ApiError::stopping());
     };
     let mut zones = Vec::new();
-    for conflicts in found.into_iter().filter(|it| caller.may_list(&it.origin)) {
+    for conflicts in found.into_iter().filter(|it| caller.may_list(&shared.cluster.zones.load(), &it.origin)) {
         let mut report = report(&shared, conflicts).await?;
         if !caller.may_read(&shared.cluster.zones.load(), &report.origin) {
             report.shadowed.clear();
@@ -87,7 +87,11 @@ impl HistoryFeature {
             );
             ConfigurationConflict { kind: "zone".to_owned(), name: Some(origin.to_string()), why }
         };
-        self.contested_notes().into_iter().filter(|(origin, _)| caller.may_list(origin)).map(conflict).collect()
+        self.contested_notes()
+            .into_iter()
+            .filter(|(origin, _)| caller.may_list(&self.cluster.zones.load(), origin))
+            .map(conflict)
+            .collect()
     }
 }
 

@@ -9,7 +9,6 @@ use std::time::Duration;
 
 use super::state::HistoryFeature;
 use crate::admin::{ApiError, Caller};
-use crate::blocking::group_of;
 use crate::cluster::jobs::{Job, Owner};
 use crate::cluster_state::{ClusterSnapshot, EntryChange};
 use crate::features::settings::ConfigurationConflict;
@@ -144,7 +143,7 @@ impl HistoryFeature {
             );
             ConfigurationConflict { kind: "zone".to_owned(), name: Some(origin.to_string()), why }
         };
-        let may_list = |it: &Name| caller.may_list(it) && !(caller.is_public_reader() && group_of(it).is_some());
+        let may_list = |it: &Name| caller.may_list(&self.cluster.zones.load(), it);
         self.deletions_with_edits().into_iter().filter(|(row, _)| may_list(&row.origin)).map(conflict).collect()
     }
 

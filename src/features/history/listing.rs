@@ -33,7 +33,7 @@ impl HistoryFeature {
             match small_delta(entry) {
                 Some(delta) if entry.zone == catalog_name() => logged.rows = state.tables().changed_rows(delta),
                 Some(delta)
-                    if entry.zone == zone || group_of(&entry.zone).is_some() && state.is_private(&entry.zone) =>
+                    if entry.zone == zone || group_of(&entry.zone).is_some() && state.is_managed(&entry.zone) =>
                 {
                     logged.rules = changed_rules(&entry.zone, delta);
                 }

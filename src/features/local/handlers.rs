@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::state::{Ctx, LocalFeature};
 use crate::admin::api_request::{ApiRequest, get};
 use crate::admin::{ApiError, Caller, Needs};
+use crate::answer::device_name_obstacle;
 use crate::cluster::{Notice, Problem, blocking};
 use crate::cluster_state::EntryChange;
 use crate::features::zones::{RecordVerb, RecordsRequest};
@@ -20,7 +21,7 @@ use crate::tables::Tables;
 use crate::transaction::Effect;
 
 use crate::observation::OwnName;
-use crate::zone::{Name, ZoneSet};
+use crate::zone::{Name, ViewName, ZoneSet};
 
 /// The most records and domains that one change adds. Other edits of the node wait for it.
 pub(crate) const MAX_RECORDS: usize = 20_000;
@@ -136,13 +137,18 @@ impl LocalFeature {
                  `grapevine local show {name}`, and remove one"
             ))
         });
-        let signed = self.assigned.borrow().as_ref().and_then(|(domain, names)| {
-            let is_signed = names.iter().any(|it| it.refusal == Some(NameRefusal::SignedZone));
-            is_signed
-                .then(|| format!("devices get no names, because {domain} is in a signed zone; change devices.domain"))
-        });
+        let signed = self.domain.borrow().as_ref().and_then(|domain| self.in_signed_zone(domain));
         let hidden = Problem::LocalNames.says_all(hidden(&zones, names));
         Problem::LocalNames.says_all(signed).chain(conflicts).chain(hidden).collect()
+    }
+
+    /// Why devices get no names in a domain.
+    pub(super) fn in_signed_zone(&self, domain: &Name) -> Option<String> {
+        let (zones, server) = (self.served.0.load(), self.answers.server_without_devices());
+        // No device or record has this name.
+        let obstacle = device_name_obstacle(&zones, &server, &domain.child(b"-").ok()?, true);
+        (obstacle == Some(NameRefusal::SignedZone))
+            .then(|| format!("devices get no names, because {domain} is in a signed zone; change devices.domain"))
     }
 }
 
@@ -150,6 +156,32 @@ impl LocalFeature {
 pub(crate) fn local_names(tables: &Tables) -> impl Iterator<Item = &Name> {
     let of_records = tables.all::<LocalRecord>().map(|row| &row.value.name);
     of_records.chain(tables.all::<LocalDomain>().map(|row| &row.value.name))
+}
+
+/// Refuses new local records in a zone of the cluster. No client would get them.
+pub(super) fn refusal(zones: &ZoneSet, parts: &[Part]) -> Option<ApiError> {
+    let edits = parts.iter().filter_map(Part::entry_change);
+    let edits = edits.filter_map(|change| if let EntryChange::Local(edit) = change { Some(edit) } else { None });
+    let deleted = BTreeSet::from_iter(parts.iter().filter(|part| matches!(part, Part::Delete(_))).map(Part::zone));
+    edits.flat_map(LocalEdit::added_owners).find_map(|name| {
+        let zone = zone_of(zones, name.view().as_ref(), name)?;
+        let message = format!(
+            "nothing was changed: {name} is in the zone {zone}, so it cannot be a local name; add it with \
+             `grapevine record add {zone}` instead"
+        );
+        let is_deleted = deleted.contains(&zone) || deleted.contains(&zone.without_view());
+        (!is_deleted).then(|| ApiError::new(StatusCode::CONFLICT, message))
+    })
+}
+
+/// The zone that answers for a name in a view, qualified by that view.
+fn zone_of(zones: &ZoneSet, view: Option<&ViewName>, name: &Name) -> Option<Name> {
+    let (OwnName::Found(zone, _) | OwnName::Missing(zone) | OwnName::Redirected(zone, _)) =
+        OwnName::find(zones, view, &name.without_view())
+    else {
+        return None;
+    };
+    zone.origin().without_view().in_view(view).ok()
 }
 
 /// The warnings about the local names that a change adds within a zone, or that its new zones hide.
@@ -184,13 +216,7 @@ fn hidden<'n>(zones: &ZoneSet, names: impl Iterator<Item = &'n Name>) -> Vec<Str
     let warnings = names.filter_map(|name| {
         let of_zone =
             || successors(Some(name.clone()), Name::parent).find_map(|origin| view_zones.get(&origin))?.view();
-        let view = name.view().or_else(of_zone);
-        let (OwnName::Found(zone, _) | OwnName::Missing(zone) | OwnName::Redirected(zone, _)) =
-            OwnName::find(zones, view.as_ref(), &name.without_view())
-        else {
-            return None;
-        };
-        let zone = zone.origin().without_view().in_view(view.as_ref()).ok()?;
+        let zone = zone_of(zones, name.view().or_else(of_zone).as_ref(), name)?;
         reported.insert(zone.clone()).then(|| {
             format!(
                 "local names in the zone {zone}, such as {name}, are not answered; add them with `grapevine record add \

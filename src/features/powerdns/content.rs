@@ -90,7 +90,7 @@ fn is_text(rtype: RecordType) -> bool {
 
 /// Splits quoted strings that are too long for one, as PowerDNS does: DKIM keys are sent unsplit. In a zone file, a
 /// semicolon outside a string would begin a comment.
-fn with_short_strings(rtype: RecordType, content: &str) -> Result<String, ContentError> {
+pub(super) fn with_short_strings(rtype: RecordType, content: &str) -> Result<String, ContentError> {
     let (mut text, mut bytes, mut is_quoted) = (String::new(), 0, false);
     let mut rest = content.chars();
     while let Some(char) = rest.next() {

@@ -22,6 +22,7 @@ use super::settings::{KeptSettings, primaries};
 use super::state::{Ctx, PowerDnsFeature};
 use crate::admin::{ApiError, Caller, JSON, streamed, unescaped};
 use crate::cluster_state::ClusterSnapshot;
+use crate::cluster_state::ZoneOperation;
 use crate::replica::without_alias_addresses;
 use crate::secondary::{MirroredZone, all_mirrored_zones};
 use crate::zone::{Block, Name, NameEntry, Rdata, Zone, ZoneSet};
@@ -49,8 +50,7 @@ pub(crate) async fn list(
     let is_wanted = |zone: &Zone| {
         // external-dns reads every listed zone, and stops at the first error.
         caller.may_read(&zones, zone.origin())
-            && !zone.is_hidden()
-            && !zone.is_overlay()
+            && zones.state().allows(zone, ZoneOperation::PowerDns)
             && wanted.as_ref().is_none_or(|wanted| wanted == zone.origin())
     };
     let mirrors = mirrors(&zones);
@@ -227,7 +227,7 @@ impl PowerDnsFeature {
             .parse()
             .ok()
             .and_then(|origin| zones.get(&origin))
-            .filter(|zone| !zone.is_hidden() && !zone.is_overlay());
+            .filter(|zone| zones.state().allows(zone, ZoneOperation::PowerDns));
         let missing = || ApiError::new(StatusCode::NOT_FOUND, format!("Could not find domain '{name}'"));
         // Its clients deploy aliases, and not the addresses that these have.
         found.map(|zone| without_alias_addresses(&zones, zone)).ok_or_else(missing)

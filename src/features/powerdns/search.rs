@@ -11,6 +11,7 @@ use super::content::content_text;
 use super::describe::id_of;
 use super::state::Ctx;
 use crate::admin::Caller;
+use crate::cluster_state::ZoneOperation;
 use crate::zone::RecordType;
 
 /// The maximum number of search results.
@@ -28,9 +29,7 @@ pub(crate) async fn search(State(shared): Ctx, caller: Caller, Query(query): Que
     let wants = |kind: &str| query.object_type.as_ref().is_none_or(|wanted| wanted == "all" || wanted == kind);
     let mut found = Vec::new();
     let zones = shared.cluster.zones.load();
-    for zone in
-        zones.iter().filter(|zone| !zone.is_hidden() && !zone.is_overlay() && caller.may_read(&zones, zone.origin()))
-    {
+    for zone in caller.readable(&zones).filter(|zone| zones.state().allows(zone, ZoneOperation::PowerDns)) {
         let zone_name = zone.origin().to_string();
         let zone_id = id_of(&zone_name);
         if wants("zone") && matches(&wanted, &zone_name) {

@@ -13,6 +13,7 @@ use serde_json::{Value, json};
 use super::apex::NO_SERVER_TTL;
 use super::change::{lines_of, owner_of, parts_of, type_of, whole_name};
 use super::comments::Comments;
+use super::content::with_short_strings;
 use super::deadline::Deadline;
 use super::describe::{ZoneQuery, id_of, is_id_of, mirrors};
 use super::forms::{PowerRrset, or_default, refusal};
@@ -67,8 +68,7 @@ pub(crate) async fn create(
     if zones.get(&origin).is_some() {
         return Err(ApiError::new(StatusCode::CONFLICT, format!("Domain '{origin}' already exists")));
     }
-    let content =
-        parse(&origin, &text_of(&origin, &request)?, request.zone.as_ref().is_some_and(|text| !text.is_empty()))?;
+    let content = parse(&origin, &text_of(&origin, &request)?, request.zone.as_ref().is_some_and(|it| !it.is_empty()))?;
     let mut notes = comments_of(&request.rrsets, Comments::default())?.notes();
     notes.extend((kept != KeptSettings::default()).then(|| kept.note()));
     // A node of an earlier release leaves the notes about a zone that it deletes.
@@ -84,13 +84,17 @@ pub(crate) async fn create(
     Ok((StatusCode::CREATED, headers, described))
 }
 
-/// Errors have line numbers if the text is the client's, and otherwise only the record.
+/// Errors have line numbers if the text is the client's after its first line, and otherwise only the record.
 fn parse(origin: &Name, text: &str, is_sent: bool) -> Result<Zone, ApiError> {
     let file = ZoneFile::parse("zone", text.as_bytes(), origin, &mut |_| Err(String::new())).map_err(|found| {
         let reasons: Vec<String> = found
             .iter()
             .map(|it| {
-                let line = if is_sent { format!("line {} of the zone data: ", it.line) } else { String::new() };
+                let line = if is_sent {
+                    format!("line {} of the zone data: ", it.line.saturating_sub(1))
+                } else {
+                    String::new()
+                };
                 format!("{line}{} in '{}'", it.message, it.source_line)
             })
             .collect();
@@ -107,21 +111,29 @@ fn text_of(origin: &Name, request: &NewPowerZone) -> Result<String, ApiError> {
         servers.push(whole_name(server).ok_or_else(not_canonical)?.to_string());
     }
     let added: String = servers.iter().map(|server| format!("{origin} 3600 IN NS {server}\n")).collect();
-    if let Some(text) = request.zone.as_ref().filter(|text| !text.is_empty()) {
-        if !request.rrsets.is_empty() {
-            return Err(refusal("You cannot give rrsets AND zone data as text".to_owned()));
-        }
-        return Ok(format!("{text}\n{added}"));
+    let (first, below) = (servers.first().map_or(NO_SERVER, String::as_str), origin.to_string());
+    let soa =
+        format!("{origin} 3600 SOA {first} hostmaster.{} 1 10800 3600 604800 3600\n", below.trim_start_matches('.'));
+    let Some(text) = request.zone.as_ref().filter(|text| !text.is_empty()) else {
+        let soa = if has(origin, &request.rrsets, RecordType::SOA) { "" } else { &soa };
+        return Ok(format!("$TTL 3600\n{soa}{added}{}", records_text(origin, &request.rrsets, servers.is_empty())?));
+    };
+    if !request.rrsets.is_empty() {
+        return Err(refusal("You cannot give rrsets AND zone data as text".to_owned()));
     }
-    let mut text = "$TTL 3600\n".to_owned();
-    if !has(origin, &request.rrsets, RecordType::SOA) {
-        let first = servers.first().map_or(NO_SERVER, String::as_str);
-        let below = if origin.is_root() { String::new() } else { origin.to_string() };
-        text.push_str(&format!("{origin} SOA {first} hostmaster.{below} 1 10800 3600 604800 3600\n"));
+    let split = |line| with_short_strings(RecordType::TXT, line).ok().filter(|_| has_type(line, "TXT"));
+    let lines = String::from_iter(text.lines().map(|line| split(line).unwrap_or_else(|| line.to_owned()) + "\n"));
+    if text.lines().any(|line| has_type(line, "SOA")) {
+        return Ok(format!("\n{lines}{added}"));
     }
-    text.push_str(&added);
-    text.push_str(&records_text(origin, &request.rrsets, servers.is_empty())?);
-    Ok(text)
+    let lacks_servers = servers.is_empty() && !text.lines().any(|line| has_type(line, "NS"));
+    Ok(format!("{soa}{lines}{added}{}", records_text(origin, &[], lacks_servers)?))
+}
+
+/// Whether a line of a zone file can be a record of this type.
+fn has_type(line: &str, rtype: &str) -> bool {
+    let words = line.split([';', '"']).next().unwrap_or_default().split_ascii_whitespace();
+    words.skip(usize::from(!line.starts_with([' ', '\t']))).take(3).any(|word| word.eq_ignore_ascii_case(rtype))
 }
 
 /// The records of all RRsets. A zone without name servers gets the placeholder.

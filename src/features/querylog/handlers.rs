@@ -17,7 +17,7 @@ use crate::admin::ApiError;
 use crate::admin::api_request::{ApiRequest, get};
 use crate::cluster::{MemberReply, blocking};
 use crate::features::devices::DeviceNames;
-use crate::features::explain::UPSTREAMS_QUERIED;
+use crate::features::explain::PresentReason;
 use crate::host::wall_ms;
 use crate::inquiry::QueryStatistics;
 use crate::membership::MemberState;
@@ -240,6 +240,7 @@ pub(crate) async fn queries(
     };
     let limit = query.limit.unwrap_or(USUAL_LIMIT).clamp(1, MAX_LIMIT);
     let QueriesQuery { name, client, answers, from, until, .. } = query;
+    shared.devices.prepare_filter(client.as_deref()).await;
     let wanted = shared.query_search(&FiguresQuery { name, client, answers, from, until })?;
     let wanted = QuerySearch { limit, is_settled: after.is_some(), ..wanted };
     let node_status = shared.cluster.node_status().await;
@@ -270,7 +271,7 @@ pub(crate) async fn queries(
     if let Some(last) = last {
         found.retain(|(query, _)| query.at_ms >= last);
     }
-    let names = shared.devices.device_names();
+    let names = shared.devices.device_names(found.iter().filter_map(|(it, _)| it.client.address).collect()).await;
     let queries =
         together(found).into_iter().map(|(query, count, node)| shared.line(query, count, node, &names)).collect();
     let newest = serde_json::to_string(&newest).expect("its keys are texts");
@@ -286,6 +287,7 @@ pub(crate) async fn figures(
     Query(query): Query<FiguresQuery>,
 ) -> Result<Json<FiguresReport>, ApiError> {
     const HOUR_MS: u64 = 3_600_000;
+    shared.devices.prepare_filter(query.client.as_deref()).await;
     let mut wanted = shared.query_search(&query)?;
     if query.from.is_none() {
         wanted.from_ms = wanted.until_ms.min(wall_ms()).saturating_sub(HOUR_MS);
@@ -322,7 +324,7 @@ pub(crate) async fn figures(
         }
     }
     nodes.sort_by(|a, b| a.node.cmp(&b.node));
-    let names = shared.devices.device_names();
+    let names = shared.devices.device_names(sum.clients.iter().filter_map(|(it, _)| it.address).collect()).await;
     let name_count = |(name, queries): &(Name, u64)| NameCount { name: shown(name), queries: *queries };
     let client_count = |(client, queries): &(AskingClient, u64)| ClientCount {
         client: client.address,
@@ -547,7 +549,7 @@ impl QueryLogFeature {
             return Modification::of(&query.source)
                 .map_or_else(|| reason.to_string(), |it| super::reasons::describe(&it, &query.name));
         }
-        let (why, rule) =
+        let PresentReason { why, rule, is_resolved } =
             self.explain.reason_now(&query.name, query.rtype, self.devices.present_address(&query.client));
         match &query.source {
             AnswerSource::Blocked(zone) if rule.as_ref().is_none_or(|rule| rule.zone.to_string() != **zone) => {
@@ -557,7 +559,7 @@ impl QueryLogFeature {
                     query.source
                 )
             }
-            AnswerSource::Cache | AnswerSource::Upstream(_) if rule.is_some() || !why.ends_with(UPSTREAMS_QUERIED) => {
+            AnswerSource::Cache | AnswerSource::Upstream(_) if !is_resolved => {
                 format!("it was resolved; now, {why}")
             }
             _ => why,

@@ -11,7 +11,7 @@ use crate::admin::{ApiError, Caller};
 use crate::cluster_state::EntryChange;
 use crate::features::alias::adopt_aliases;
 use crate::node::Command;
-use crate::replica::{EditOrigin, EditSource, following_zones};
+use crate::replica::{EditOrigin, EditSource};
 use crate::secondary::{MirroredZone, abandoned_members, all_mirrored_zones};
 use crate::tables::RowId;
 use crate::zone::{Change, Name, served_serial};
@@ -69,7 +69,7 @@ impl SecondaryFeature {
         }
         drop(zones);
         let source = EditSource { who: caller.who().to_owned(), ..EditSource::new(EditOrigin::Api) };
-        let was_following = following_zones(&cluster.zones.load()).contains(&origin);
+        let was_following = cluster.zones.load().state().secondaries().contains(&origin);
         cluster.submit(Command::Unmirror { zone: origin.clone(), source: source.clone() }).await?;
         let was_mirrored = self.stop_following(&origin, caller).await? || was_following;
         let command = Command::Adopt { zone: origin.clone(), source };
@@ -81,7 +81,7 @@ impl SecondaryFeature {
             }
         }
         let changed = applied.changed || was_mirrored;
-        let record_warnings = if changed { adopt_aliases(cluster, &origin).await? } else { Vec::new() };
+        let record_warnings = if changed { adopt_aliases(&self.aliases, &origin).await? } else { Vec::new() };
         let serial =
             served_serial(cluster.zones.load().get(&origin).map_or(0, |zone| zone.serial()).max(applied.serial));
         if applied.changed {

@@ -15,6 +15,7 @@ use crate::access::{ClientAction, Requester};
 use crate::cluster::jobs::{Job, Owner};
 use crate::cluster::{Cluster, CommandFailed};
 use crate::cluster_state::ClusterSnapshot;
+use crate::cluster_state::ZoneOperation;
 use crate::node::{Command, Declare, Edit, Part};
 use crate::ports::PublishedZones;
 use crate::replica::{EditOrigin, EditSource};
@@ -85,20 +86,15 @@ fn members_by_part(origin: &Name, catalogs: &BTreeSet<Name>, zones: &PublishedZo
     let reader = access
         .is_for_one_key(origin)
         .then(|| Requester { key: Some(origin.clone()), address: Ipv4Addr::UNSPECIFIED.into() });
-    let is_for_reader = |reader: &Requester, zone: &Name| {
-        let is_restricted = zones.get(zone).is_some_and(|zone| zones.state().is_restricted(zone));
-        access.allows(reader, ClientAction::Transfer, zone) && !is_restricted
-    };
     let is_listed = |zone: &&Arc<Zone>| {
         let origin = zone.origin().without_view();
         let is_served = !zone.is_overlay() || !zone.inherits_soa() && zones.get(&origin).is_none();
         is_served
-            && !zone.is_hidden()
             && !catalogs.contains(&origin)
-            && reader.as_ref().is_none_or(|reader| is_for_reader(reader, &origin))
+            && reader.as_ref().is_none_or(|reader| access.allows(reader, ClientAction::Transfer, &origin))
     };
     let mut parts = BTreeMap::<Name, Members>::new();
-    for zone in zones.iter().filter(is_listed).map(|zone| zone.origin()) {
+    for zone in zones.allowing(ZoneOperation::Export).filter(is_listed).map(|zone| zone.origin()) {
         let (Ok(part), zone) = (origin.in_view(zone.view().as_ref()), zone.without_view()) else { continue };
         let member = member_owner(&part, &zone).map(|owner| (owner, zone));
         parts.entry(part).or_default().extend(member);

@@ -6,6 +6,7 @@ use axum::extract::State;
 use tokio::sync::{mpsc, watch};
 
 use crate::cluster::{Cluster, Component, Parts};
+use crate::features::alias::AliasFeature;
 use crate::secondary::{MirrorState, SecondarySettings};
 use crate::transaction::Transactions;
 use crate::zone::Name;
@@ -13,6 +14,7 @@ use crate::zone::Name;
 pub(crate) struct SecondaryFeature {
     pub(super) cluster: Cluster,
     pub(super) transactions: Arc<Transactions>,
+    pub(super) aliases: Arc<AliasFeature>,
     /// The states of the secondary zones that this node refreshes.
     pub(super) mirrors: watch::Sender<Arc<Vec<MirrorState>>>,
     /// The settings for outgoing NOTIFY.
@@ -26,6 +28,7 @@ impl Component for SecondaryFeature {
         SecondaryFeature {
             cluster: parts.get(),
             transactions: parts.component(),
+            aliases: parts.component(),
             mirrors: Default::default(),
             settings: Default::default(),
         }

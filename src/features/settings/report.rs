@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::change::SERVICE;
 use super::state::{Ctx, SettingsFeature};
-use super::without_effect::without_effect;
+use super::without_effect::{CHECKED_KEYS, without_effect};
 use crate::admin::Caller;
 use crate::admin::api_request::{ApiRequest, get};
 use crate::cluster::{Answers, Cluster, ClusterFacts};
@@ -130,14 +130,13 @@ impl SettingsFeature {
         let nodes: ByNode = facts.details().map(|(node, details)| (node.clone(), details.settings.clone())).collect();
         let keys: BTreeSet<&String> = nodes.values().flatten().map(|setting| &setting.key).collect();
         let (mut problems, mut meant) = (self.table_conflicts.table_problems(), Vec::new());
+        let zones = self.cluster.zones.load();
+        problems.extend(
+            CHECKED_KEYS.iter().filter_map(|key| without_effect(key, self.value_of_cluster(key).as_deref(), &zones)),
+        );
         for key in keys {
             let value = self.value_of_cluster(key);
             let value = value.as_ref();
-            problems.extend(without_effect(
-                key,
-                value.map(String::as_str),
-                self.cluster.zones.load().state().blocking(),
-            ));
             for other in differing(&nodes, key, value) {
                 let is_problem = other.problem.is_some();
                 let text = describe(key, value, &other);

@@ -1,11 +1,32 @@
 //! Checks of a valid value against the state of the cluster.
 
-use crate::blocking::{Blocking, GroupMember};
+use crate::blocking::GroupMember;
+use crate::cluster_state::ClusterSnapshot;
 use crate::net::{network, unmapped};
+use crate::observation::OwnName;
 use crate::settings::strings;
+use crate::zone::Name;
+
+/// The settings that the status checks. Devices have their own notice about `queries.ignore-clients`.
+pub(super) const CHECKED_KEYS: [&str; 5] =
+    ["resolver.dns64", "resolver.policies", "resolver.private-domains", "resolver.private-networks", "resolver.routes"];
 
 /// The warning for the elements of a value in TOML that match nothing.
-pub(super) fn without_effect(key: &str, value: Option<&str>, blocking: &Blocking) -> Option<String> {
+pub(super) fn without_effect(key: &str, value: Option<&str>, zones: &ClusterSnapshot) -> Option<String> {
+    let blocking = zones.state().blocking();
+    let setting = |other: &str| zones.state().decisions().settings().usable_value(other, |_| true);
+    let value_of = |other: &str| if other == key { value.map(str::to_owned) } else { setting(other) };
+    if matches!(key, "resolver.dns64" | "resolver.no-ipv6")
+        && value_of("resolver.no-ipv6").as_deref() == Some("true")
+        && value_of("resolver.dns64").is_some_and(|it| it.contains('/'))
+    {
+        return Some(
+            "resolver.dns64 has no effect: resolver.no-ipv6 removes all AAAA records; unset one of them".to_owned(),
+        );
+    }
+    if let Some(warning) = strings(value).filter(|_| key == "resolver.routes").find_map(|it| hidden_route(&it, zones)) {
+        return Some(warning);
+    }
     let (is_void, why): (&dyn Fn(&str) -> bool, _) = match key {
         "queries.ignore-clients" => (
             &|text| {
@@ -33,4 +54,14 @@ pub(super) fn without_effect(key: &str, value: Option<&str>, blocking: &Blocking
     let single = value.filter(|text| text.starts_with('"')).map(|text| text.trim_matches('"').to_owned());
     let void = strings(value).chain(single).find(|text| is_void(text))?;
     Some(format!("{} in {key} has no effect: {why}", void.split('=').next().unwrap_or_default()))
+}
+
+/// The warning for a route to a domain in a zone of the cluster. It would still apply below a delegation.
+fn hidden_route(route: &str, zones: &ClusterSnapshot) -> Option<String> {
+    let domain: Name = route.split('=').next().filter(|it| !it.contains('/'))?.parse().ok()?;
+    let (OwnName::Found(zone, _) | OwnName::Missing(zone)) = OwnName::find(zones, None, &domain) else { return None };
+    let origin = zone.origin();
+    (!zone.has_cuts()).then(|| {
+        format!("the route for {domain} has no effect: the zone {origin} answers for it; remove the route, or delegate the domain")
+    })
 }

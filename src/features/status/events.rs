@@ -14,9 +14,9 @@ use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep};
 
 use super::cached::CachedStatusJson;
+use super::overview::is_own_zone;
 use super::state::{Ctx, StatusFeature};
 use crate::admin::{ApiError, Caller};
-use crate::blocking::{group_of, list_of};
 use crate::cluster::{Overview, Refresh};
 use crate::features::blocking::PauseReport;
 use crate::features::history::ZoneChange;
@@ -24,7 +24,6 @@ use crate::host::wall_ms;
 use crate::membership::{MemberEvent, MemberEventKind};
 use crate::node::{Inspection, InspectionResult, MemberStatus, ZoneStatus};
 use crate::working_copy::HeldOn;
-use crate::zone::Name;
 
 /// The minimum interval between two snapshots.
 const PERIOD: Duration = Duration::from_secs(1);
@@ -159,9 +158,9 @@ impl StatusFeature {
         let mut zones: Vec<&ZoneStatus> = status.node_status.zones.iter().collect();
         zones.sort_by_key(|zone| zone.same_on >= zone.live && zone.conflicts + zone.shadowed + zone.contested == 0);
         let (snapshot, member_events) = (Arc::clone(&self.cluster.zones.load()), self.member_events().await);
-        let own_zone_count = snapshot.ordinary_origins().iter().filter(|origin| !origin.has_view()).count();
+        let own_zone_count = zones.iter().filter(|zone| is_own_zone(&snapshot, &zone.origin)).count();
         let text_for = |caller: &Caller| {
-            let zones = Vec::from_iter(zones.iter().copied().filter(|zone| caller.may_list(&zone.origin)));
+            let zones = Vec::from_iter(zones.iter().copied().filter(|zone| caller.may_list(&snapshot, &zone.origin)));
             let held = status.held.iter().chain(&status.held_elsewhere).cloned();
             let mut pauses = PauseReport::all(snapshot.state().blocking(), wall_ms() / 1000);
             pauses.retain(|pause| pause.group.is_none() || !caller.is_public_reader());
@@ -197,7 +196,7 @@ impl StatusFeature {
     fn shown_changes(&self, caller: &Caller, changes: Vec<ZoneChange>) -> Vec<ZoneChange> {
         let zones = self.cluster.zones.load();
         let shown = |it: ZoneChange| ZoneChange { entry: caller.shown(&zones, &it.origin, it.entry), ..it };
-        changes.into_iter().filter(|change| caller.may_list(&change.origin)).map(shown).collect()
+        changes.into_iter().filter(|change| caller.may_list(&zones, &change.origin)).map(shown).collect()
     }
 
     /// The newest changes before the one with this number.
@@ -205,14 +204,10 @@ impl StatusFeature {
         let page = self.history.read_changes(None, before, limit).await?;
         let logged = self.history.log_entries(&page.entries, RECORDS).await?;
         let zones = self.cluster.zones.load();
-        // The history of a deleted zone does not say what it was.
-        let was_generated = |origin: &Name| list_of(origin).or(group_of(origin)).is_some();
-        let is_policy =
-            |origin: &Name| zones.get(origin).map_or(was_generated(origin), |it| zones.state().is_restricted(it));
         let origins = page.entries.into_iter().map(|(_, stored)| stored.zone);
         Ok(origins
             .zip(logged)
-            .map(|(origin, entry)| ZoneChange { is_policy: is_policy(&origin), origin, entry })
+            .map(|(origin, entry)| ZoneChange { is_policy: zones.kind_of(&origin).is_managed(), origin, entry })
             .collect())
     }
 

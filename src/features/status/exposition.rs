@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::fmt::{Display, Write};
 
-use crate::blocking::is_group_filter;
 use crate::cluster::{Gauge, LagReport, Status, label};
 use crate::dnssec::SigningPlan;
 use crate::membership::MemberState;
@@ -11,6 +10,7 @@ use crate::metrics::{AnswerCounts, Metrics};
 use crate::node::ZoneStatus;
 use crate::resolution::{ResolverReport, UpstreamReport};
 use crate::service_address::NodeSession;
+use crate::zone::Name;
 
 /// A per-zone gauge: name, help and value.
 type ZoneGauge = (&'static str, &'static str, fn(&ZoneStatus) -> u64);
@@ -37,13 +37,17 @@ pub(crate) fn render(
     signed: &[SigningPlan],
     resolver: Option<&ResolverReport>,
     of_features: Vec<Gauge>,
-    sees_filters: bool,
+    may_list: &dyn Fn(&Name) -> bool,
 ) -> String {
     let mut page = String::new();
     counters(&mut page, metrics);
     answers(&mut page, &metrics.answers);
-    let mut blocked = metrics.blocked.by_zone();
-    blocked.retain(|(zone, _)| sees_filters || !zone.parse().is_ok_and(|zone| is_group_filter(&zone)));
+    let mut blocked = std::collections::BTreeMap::<String, u64>::new();
+    for (zone, count) in metrics.blocked.by_zone() {
+        // A caller that may not know the lists and groups gets their sums, under `list.` and `group.`.
+        let parent = zone.parse::<Name>().ok().filter(|zone| !may_list(zone)).and_then(|zone| zone.parent());
+        *blocked.entry(parent.map_or(zone, |parent| parent.to_string())).or_default() += count;
+    }
     if !blocked.is_empty() {
         head(&mut page, "blocked_total", "Answers blocked by a policy zone or a blocklist, by zone.", "counter");
         for (zone, count) in blocked {

@@ -14,7 +14,6 @@ use crate::admin::Caller;
 use crate::cluster::{Overview, Refresh, Status, others};
 use crate::readiness::ReadinessState;
 use crate::working_copy::{HeldFile, HeldOn};
-use crate::zone::ViewName;
 
 #[derive(Debug, Deserialize, schemars::JsonSchema)]
 pub(crate) struct StatusQuery {
@@ -29,7 +28,7 @@ pub(crate) async fn status(State(shared): Ctx, caller: Caller, Query(query): Que
     if caller.is_public_reader() {
         status.overview = public;
     }
-    status.node_status.zones.retain(|zone| caller.may_list(&zone.origin));
+    status.node_status.zones.retain(|zone| caller.may_list(&shared.cluster.zones.load(), &zone.origin));
     for held in [&mut status.held, &mut status.held_elsewhere] {
         *held = std::mem::take(held).into_iter().filter_map(|held| shared.shown_held(&caller, held)).collect();
     }
@@ -38,7 +37,7 @@ pub(crate) async fn status(State(shared): Ctx, caller: Caller, Query(query): Que
 
 pub(crate) async fn metrics(State(shared): Ctx, caller: Caller) -> Response {
     let (mut status, _) = shared.whole_status(Refresh::Nobody, &caller).await;
-    status.node_status.zones.retain(|zone| caller.may_list(&zone.origin));
+    status.node_status.zones.retain(|zone| caller.may_list(&shared.cluster.zones.load(), &zone.origin));
     let resolver = shared.resolver.get().map(|resolver| resolver.report());
     let page = exposition::render(
         &shared.metrics,
@@ -46,7 +45,7 @@ pub(crate) async fn metrics(State(shared): Ctx, caller: Caller) -> Response {
         &shared.dnssec.present_plans(),
         resolver.as_ref(),
         shared.reports.gauges(&caller),
-        !caller.is_public_reader(),
+        &|zone| caller.may_list(&shared.cluster.zones.load(), zone),
     );
     ([(header::CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8")], page).into_response()
 }
@@ -80,10 +79,10 @@ impl StatusFeature {
         if !caller.may_read(&zones, &held.held.origin) {
             held.held.diagnostics.clear();
         }
-        // A file that is ignored has no origin.
-        let is_in = |view: &ViewName| held.held.path.ancestors().take(2).any(|path| path.ends_with(view.as_str()));
-        let is_hidden = caller.is_public_reader() && zones.views().names().iter().any(is_in);
-        (caller.may_list(&held.held.origin) && !is_hidden).then_some(held)
+        // A file that is ignored has no origin, and its directory can be that of a view, also of a removed one.
+        let is_hidden =
+            caller.is_public_reader() && zones.get(&held.held.origin).is_none() && held.held.origin.is_root();
+        (caller.may_list(&zones, &held.held.origin) && !is_hidden).then_some(held)
     }
 
     /// The status of the cluster, and its overview for `reader`, if that caller lacks the scope `read`.

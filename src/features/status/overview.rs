@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::state::StatusFeature;
-use crate::admin::{Caller, is_reserved};
-use crate::blocking::{group_of, list_of, policy_zone};
+use crate::admin::Caller;
 use crate::cluster::{
     Audience, ClusterFacts, HealthReport, Lag, LagReport, Notice, Overview, Problem, Status, differing, others,
 };
+use crate::cluster_state::{ClusterSnapshot, ZoneKind, ZoneOperation};
 use crate::features::alias::all_remarks;
 use crate::features::service_address::handlers;
 use crate::host::wall_ms;
@@ -27,7 +27,8 @@ impl StatusFeature {
         let ClusterFacts { health, lags, unreachable, .. } = facts;
         let zones = self.cluster.zones.load();
         // Members report their own problems as free text, which can name any zone.
-        let has_reserved = !zones.views().names().is_empty() || zones.iter().any(|zone| is_reserved(zone.origin()));
+        let has_reserved =
+            !zones.views().names().is_empty() || zones.allowing(ZoneOperation::ListPublicly).count() < zones.len();
         let of_texts = if has_reserved { Audience::Read } else { Audience::Public };
         let mut notices = of_members(&health, of_texts, |report| &report.health.problems);
         notices.extend(lags.iter().skip(1).map(|lag| {
@@ -56,7 +57,8 @@ impl StatusFeature {
         let held = status.held.len() + status.held_elsewhere.len();
         let is_silent = others(node_status).any(|member| !health.contains_key(&member.name));
         let is_well = notices.is_empty() && lags.is_empty() && held == 0 && node_status.initialised && !is_silent;
-        let (summary, lags) = (summary(node_status, &health, lags.first()), lags.iter().map(Lag::report).collect());
+        let (summary, lags) =
+            (summary(&zones, node_status, &health, lags.first()), lags.iter().map(Lag::report).collect());
         let upgrade_waits_for = node_status.upgrade_waits_for().map(|member| member.name.clone()).collect();
         let whole = Overview {
             upgrade_waits_for,
@@ -70,7 +72,7 @@ impl StatusFeature {
             lags,
             service,
         };
-        let public = for_reader(whole.clone(), of_texts, |zone| reader.may_read(&zones, zone));
+        let public = for_reader(whole.clone(), of_texts, &zones, reader);
         (self.completed(whole, &Caller::default()), self.completed(public, &Caller::public_reader()))
     }
 
@@ -116,10 +118,10 @@ fn of_members(
 }
 
 /// The overview for a caller without the scope `read`. `of_texts` is the audience of the members' own reports.
-fn for_reader(mut overview: Overview, of_texts: Audience, may_read: impl Fn(&Name) -> bool) -> Overview {
+fn for_reader(mut overview: Overview, of_texts: Audience, zones: &ClusterSnapshot, reader: &Caller) -> Overview {
     let is_hidden = |notice: &mut Notice| match notice.audience {
         Audience::Public => false,
-        Audience::Zone => !notice.subject.as_ref().is_some_and(&may_read),
+        Audience::Zone => !notice.subject.as_ref().is_some_and(|zone| reader.may_read(zones, zone)),
         Audience::Read => true,
     };
     let count = overview.problems.extract_if(.., is_hidden).count();
@@ -131,15 +133,20 @@ fn for_reader(mut overview: Overview, of_texts: Audience, may_read: impl Fn(&Nam
     for report in overview.health.values_mut().filter(|_| of_texts != Audience::Public) {
         (report.health.problems, report.health.warnings) = Default::default();
     }
-    if overview.lags.first().is_some_and(|lag| is_reserved(&lag.zone)) {
+    if overview.lags.first().is_some_and(|lag| !reader.may_list(zones, &lag.zone)) {
         "a zone differs between the nodes".clone_into(&mut overview.summary);
     }
-    overview.lags.retain(|lag| !is_reserved(&lag.zone));
+    overview.lags.retain(|lag| reader.may_list(zones, &lag.zone));
     Overview { settings: Vec::new(), ..overview }
 }
 
 /// The one-sentence summary of the cluster.
-fn summary(node_status: &NodeStatus, health: &BTreeMap<String, HealthReport>, lag: Option<&Lag>) -> String {
+fn summary(
+    zones: &ClusterSnapshot,
+    node_status: &NodeStatus,
+    health: &BTreeMap<String, HealthReport>,
+    lag: Option<&Lag>,
+) -> String {
     if !node_status.initialised {
         return format!(
             "{} is not in its cluster yet: it answers from its own files, and accepts no edits until it reaches a member",
@@ -162,12 +169,7 @@ fn summary(node_status: &NodeStatus, health: &BTreeMap<String, HealthReport>, la
     if let Some(lag) = lag {
         return lag.describe() + &missing;
     }
-    // Blocking rules, blocklists and groups of clients are zones too, but users do not know them as such.
-    let rules = policy_zone();
-    let is_own = |ZoneStatus { origin, .. }: &&ZoneStatus| {
-        *origin != rules && list_of(origin).is_none() && group_of(origin).is_none() && !origin.has_view()
-    };
-    let zones = node_status.zones.iter().filter(is_own).count();
+    let zones = node_status.zones.iter().filter(|zone| is_own_zone(zones, &zone.origin)).count();
     let counted = match zones {
         0 => return format!("there are no zones yet{missing}"),
         1 => "zone".to_owned(),
@@ -178,6 +180,12 @@ fn summary(node_status: &NodeStatus, health: &BTreeMap<String, HealthReport>, la
         (1, 0) => format!("1 node serves {counted}"),
         (live, away) => format!("{live} of {} nodes serve the same {counted}{missing}", live + away),
     }
+}
+
+/// Whether users count a zone as one of theirs. They know the others as rules, lists, groups and views.
+pub(super) fn is_own_zone(zones: &ClusterSnapshot, origin: &Name) -> bool {
+    let kind = zones.kind_of(origin);
+    !kind.is_managed() && kind != ZoneKind::Overlay
 }
 
 /// Notices about members that are down or were stopped.
@@ -301,7 +309,7 @@ mod tests {
         use MemberState::{Alive, Down, Left, Suspect};
         let all = health(&["ns1", "ns2", "ns3"]);
         let say = |states: &[MemberState], zones, health: &_, lag: Option<&Lag>| {
-            summary(&node_status(states, zones), health, lag)
+            summary(&ClusterSnapshot::default(), &node_status(states, zones), health, lag)
         };
         assert_eq!(say(&[Alive], 1, &all, None), "1 node serves 1 zone");
         assert_eq!(say(&[Alive, Alive, Alive], 312, &all, None), "3 of 3 nodes serve the same 312 zones");
@@ -309,8 +317,8 @@ mod tests {
         assert_eq!(say(&[Alive, Alive, Down], 2, &all, None), "2 of 3 nodes serve the same 2 zones; ns3 is down");
         let mut with_lists = node_status(&[Alive], 3);
         with_lists.zones[0].origin = "ads.list.".parse().expect("a name");
-        with_lists.zones[1].origin = policy_zone();
-        assert_eq!(summary(&with_lists, &health(&["ns1"]), None), "1 node serves 1 zone");
+        with_lists.zones[1].origin = crate::blocking::policy_zone();
+        assert_eq!(summary(&ClusterSnapshot::default(), &with_lists, &health(&["ns1"]), None), "1 node serves 1 zone");
         let some = health(&["ns1"]);
         let silent = "1 of 3 nodes serve the same 2 zones; ns2 and 1 more are down or do not answer";
         assert_eq!(say(&[Alive, Suspect, Alive], 2, &some, None), silent);
@@ -343,7 +351,10 @@ mod tests {
             notices(&node_status),
             ["ns2 was stopped 1m ago; if it will not return: `grapevine member remove ns2`"]
         );
-        assert_eq!(summary(&node_status, &health(&["ns1"]), None), "1 of 2 nodes serve the same zone; ns2 was stopped");
+        assert_eq!(
+            summary(&ClusterSnapshot::default(), &node_status, &health(&["ns1"]), None),
+            "1 of 2 nodes serve the same zone; ns2 was stopped"
+        );
         let elsewhere = MemberStatus { state: MemberState::Alive, ..node_status.members[1].clone() };
         node_status.members.push(elsewhere);
         assert_eq!(notices(&node_status), [""; 0], "it returned at another address");

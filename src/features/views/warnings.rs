@@ -10,7 +10,6 @@ use crate::features::local::local_names;
 use crate::local::has_addresses;
 use crate::master::record_warnings;
 use crate::node::Part;
-use crate::replica::following_zones;
 use crate::transaction::{Diagnostic, Effect, WarningCode, ZoneEffect};
 use crate::view::{overlay_obstacle, preview};
 use crate::zone::{
@@ -44,7 +43,7 @@ impl ViewsFeature {
             Problem::ViewOverlap { network: network.to_string(), view: first.to_string(), other: other.to_string() }
                 .says(text)
         });
-        let secondary = following_zones(&zones);
+        let secondary = zones.state().secondaries().clone();
         let obstacle = |overlay| overlay_obstacle(overlay, &zones, zones.views(), &secondary);
         let unserved =
             BTreeMap::from_iter(overlays.into_iter().filter_map(|it| Some((it.origin(), obstacle(it)?.with_remedy()))));

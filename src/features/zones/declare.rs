@@ -16,6 +16,7 @@ use crate::admin::{ApiError, Caller, parse_origin, read};
 use crate::cluster::blocking;
 use crate::master::{ZoneFile, record_to_text, signature_warnings};
 use crate::node::{Declare, Part, Transaction, WaitFor};
+use crate::transaction::refuse_packed;
 use crate::transaction::{Diagnostic, Edited, EditedResponse, WarningCode, authored, parse_wait, respond};
 use crate::zone::{Name, ViewName, Zone};
 
@@ -82,6 +83,7 @@ pub(crate) async fn declare(
         );
         return Err(ApiError::new(StatusCode::CONFLICT, message));
     }
+    refuse_packed(&shared.cluster.zones.load(), &origin, "a deployment")?;
     let zone = origin.clone();
     let (request, content, unfit) = blocking(move || parse_request(&zone, &body)).await??;
     let DeclareRequest { only_create, prune, may_shrink, dry_run, expect, .. } = request;

@@ -19,7 +19,15 @@ use crate::zone::{NameEntry, RecordType};
 
 pub(crate) async fn zones(State(shared): Ctx, caller: Caller) -> Json<Vec<ZoneStatus>> {
     Json(
-        shared.cluster.node_status().await.zones.iter().filter(|zone| caller.may_list(&zone.origin)).cloned().collect(),
+        shared
+            .cluster
+            .node_status()
+            .await
+            .zones
+            .iter()
+            .filter(|zone| caller.may_list(&shared.cluster.zones.load(), &zone.origin))
+            .cloned()
+            .collect(),
     )
 }
 

@@ -15,6 +15,7 @@ use crate::admin::{ApiError, Caller, parse_origin, read};
 use crate::blocking::{policy_zone, row_of};
 use crate::cluster::{blocking, source_of};
 use crate::node::{CommandError, Part, Transaction, WaitFor};
+use crate::transaction::refuse_packed;
 use crate::transaction::{Edited, EditedResponse, WarningCode, parse_wait, respond};
 use crate::zone::{Change, Name, RecordType};
 
@@ -49,6 +50,7 @@ pub(super) async fn edit_text(
     let (origin, zones) = (parse_origin(&origin)?, std::sync::Arc::clone(&shared.cluster.zones.load()));
     let served = zones.get(&origin).filter(|_| caller.may_read(&zones, &origin)).cloned();
     let served = served.ok_or_else(|| CommandError::NoSuchZone(origin.clone()))?;
+    refuse_packed(&zones, &origin, "an edit of its text")?;
     let compare = move || {
         let TextEdit { base, content, dry_run, wait } = read(&body)?;
         let (base, _) = parse_zone(served.origin(), "the earlier text", &base)?;

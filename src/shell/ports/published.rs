@@ -9,7 +9,7 @@ use arc_swap::{ArcSwap, Guard};
 use crate::access::Revocations;
 use crate::cluster_state::ClusterSnapshot;
 use crate::encryption::KeySealer;
-use crate::zone::ZoneSet;
+use crate::zone::{Name, ZoneSet};
 
 /// A snapshot with its number.
 #[derive(Debug, Default)]
@@ -88,6 +88,13 @@ impl Published {
         let _next = self.next.lock().unwrap_or_else(PoisonError::into_inner);
         let newest = self.load().snapshot.clone();
         self.publish_snapshot(newest.next(Arc::clone(newest.zones())));
+    }
+
+    /// Treats these zones as policy zones from now on.
+    pub fn set_policy_zones(&self, origins: Vec<Name>) {
+        let _next = self.next.lock().unwrap_or_else(PoisonError::into_inner);
+        let snapshot = self.load().with_policy_zones(origins);
+        snapshot.into_iter().for_each(|snapshot| self.publish_snapshot(snapshot));
     }
 
     /// Refuses these credentials and sessions from now on, although the zones still have them.

@@ -75,8 +75,14 @@ impl<'a> AliasChain<'a> {
             before_targets[*place..].iter_mut().for_each(|count| *count += 1);
         }
         let mut clean = clean.authority();
+        // A negative answer lasts no longer than the MINIMUM of its SOA record (RFC 2308 §3), and neither do its proofs (RFC 9077).
+        let minimum = records(self.message.authority()?).flatten().find_map(|record| match record.data() {
+            AllRecordData::Soa(soa) => Some(soa.minimum()),
+            _ => None,
+        });
         for record in records(self.message.authority()?) {
-            let record = record?;
+            let mut record = record?;
+            record.set_ttl(minimum.map_or(record.ttl(), |minimum| minimum.min(record.ttl())));
             if is_wanted(record.rtype()) {
                 clean.push(record)?;
             }

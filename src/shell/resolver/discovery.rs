@@ -19,6 +19,20 @@ const MAX_ADDRESSES: usize = 6;
 /// How long clients remember the answer. A node that stops to offer a protocol is noticed after this time.
 const TTL: Ttl = Ttl::from_secs(300);
 
+/// Whether a question is about the encrypted service.
+pub(super) fn is_asked(name: &[u8], rtype: u16) -> bool {
+    rtype == Rtype::SVCB.to_int() && name.eq_ignore_ascii_case(NAME)
+}
+
+impl EncryptedService {
+    /// Whether clients on other machines reach all its listeners at an address of this machine.
+    pub(super) fn listens_at(&self, ip: IpAddr) -> bool {
+        let covers = |it: &SocketAddr| it.ip() == ip || it.ip().is_unspecified() && it.is_ipv4() == ip.is_ipv4();
+        let is_local = ip.is_loopback() || matches!(ip, IpAddr::V6(ip) if ip.is_unicast_link_local());
+        !is_local && [&self.https, &self.quic, &self.tls].iter().all(|all| all.is_empty() || all.iter().any(covers))
+    }
+}
+
 /// The answer about the encrypted service. `None` for all other questions. At a service address, it
 /// names only that address, so that clients follow a failover.
 pub(super) fn answer(
@@ -27,7 +41,7 @@ pub(super) fn answer(
     rtype: u16,
     at: Option<IpAddr>,
 ) -> Option<Message<Vec<u8>>> {
-    if rtype != Rtype::SVCB.to_int() || !name.eq_ignore_ascii_case(NAME) {
+    if !is_asked(name, rtype) {
         return None;
     }
     let owner = Name::from_octets(NAME.to_vec()).ok()?;

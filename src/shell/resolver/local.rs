@@ -86,9 +86,14 @@ pub(super) fn answer(name: &[u8], rtype: u16) -> Option<Message<Vec<u8>>> {
 
 /// The answer that a name has no data of this type. `name` is in wire form.
 pub(super) fn no_data(name: &[u8], rtype: u16, ttl: Ttl) -> Option<Message<Vec<u8>>> {
+    denial(name, rtype, Rcode::NOERROR, ttl)
+}
+
+/// A negative answer with this response code.
+pub(super) fn denial(name: &[u8], rtype: u16, rcode: Rcode, ttl: Ttl) -> Option<Message<Vec<u8>>> {
     let mut answer = MessageBuilder::new_vec().question();
     answer.push((Name::from_octets(name).ok()?, Rtype::from_int(rtype))).ok()?;
-    deny(answer.answer(), name, Rcode::NOERROR, ttl)
+    deny(answer.answer(), name, rcode, ttl)
 }
 
 /// Denies a name or its data, with the SOA record by which clients remember that (RFC 2308 §3).

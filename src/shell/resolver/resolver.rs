@@ -4,6 +4,7 @@ mod members;
 mod synthesis;
 mod unfiltered;
 
+use std::net::IpAddr;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -91,11 +92,8 @@ impl Resolver {
 
     /// The answer to a question, if it is in the cache.
     pub fn find_cached(self: &Arc<Self>, question: &Deferred) -> Option<Arc<Answer>> {
-        if let Some(service) = &self.settings.encrypted
-            && let at @ Some(_) = question.destination.filter(|ip| service.shared.contains(ip))
-            && let Some(message) = discovery::answer(service, &question.name, question.rtype.0, at)
-        {
-            return Some(Arc::new(Answer::local(message)?.modified_by(Modification::Discovery)));
+        if let Some(answer) = self.discovery_at_destination(question) {
+            return Some(answer);
         }
         let answer = self.cache.find(question, self.settings.anchors.is_some())?;
         let now = Instant::now();
@@ -107,6 +105,18 @@ impl Resolver {
         }
         self.metrics.resolved_from_cache.inc();
         Some(answer)
+    }
+
+    /// The DDR answer that names only the queried address: that is a service address, or the usual answer has no room for it.
+    fn discovery_at_destination(&self, question: &Deferred) -> Option<Arc<Answer>> {
+        let service =
+            self.settings.encrypted.as_ref().filter(|_| discovery::is_asked(&question.name, question.rtype.0))?;
+        let is_omitted = |ip: &IpAddr| {
+            service.listens_at(*ip) && self.known(&self.outside(question)).is_some_and(|it| !it.has_address(*ip))
+        };
+        let at = question.destination.filter(|ip| service.shared.contains(ip) || is_omitted(ip))?;
+        let message = discovery::answer(service, &question.name, question.rtype.0, Some(at))?;
+        Some(Arc::new(Answer::local(message)?.modified_by(Modification::Discovery)))
     }
 
     /// The answer to a question, from the cache or from the upstreams.
@@ -163,7 +173,13 @@ impl Resolver {
     /// upstreams are responsible for, those count.
     fn accept(&self, key: &OutsideQuestion, answer: Answer) -> Arc<Answer> {
         let (domain, _) = self.route(key);
-        let answer = answer.until(|target| self.routes.find(target).0 != domain);
+        let answer = answer.until(|target| {
+            let is_host = || {
+                let key = OutsideQuestion { name: target.into(), ..key.clone() };
+                self.is_routed(&key) || self.lacks_domain(&key)
+            };
+            self.routes.find(target).0 != domain || is_single_label(target) && is_host()
+        });
         let private = self.settings.no_rebinding.then(|| answer.private_address(&self.settings)).flatten();
         // The list of permitted domains can be long, and few answers have a private address.
         let refused = private.filter(|_| !self.may_be_private(key, &answer));

@@ -16,7 +16,7 @@ use super::addresses::Addresses;
 use super::chain::{AliasChain, ChainMessage};
 use super::settings::ResolverSettings;
 
-use super::local::no_data;
+use super::local::{denial, no_data};
 use super::message_records::{is_answer, records};
 use super::private_address::private_address;
 use super::reason::Reason;
@@ -234,9 +234,26 @@ impl Answer {
         message.and_then(Answer::local).unwrap_or_else(Answer::unreachable).modified_by(Modification::LocalName)
     }
 
+    /// NXDOMAIN for the name of a question.
+    pub fn no_name(question: &Deferred) -> Answer {
+        let ttl = Ttl::from_secs(crate::local::DEFAULT_TTL);
+        let message = denial(&question.name, question.rtype.0, Rcode::NXDOMAIN, ttl);
+        message.and_then(Answer::local).unwrap_or_else(Answer::unreachable)
+    }
+
     /// Whether it is NXDOMAIN, or REFUSED for lack of an upstream.
     pub fn denies_name(&self) -> bool {
         [Rcode::NXDOMAIN, Rcode::REFUSED].contains(&self.full.rcode())
+    }
+
+    /// Whether its additional section has an address.
+    pub(super) fn has_address(&self, address: IpAddr) -> bool {
+        let section = Message::from_slice(&self.full.message).ok().and_then(|message| message.additional().ok());
+        section.into_iter().flat_map(records).flatten().any(|record| match record.data() {
+            AllRecordData::A(data) => address == data.addr(),
+            AllRecordData::Aaaa(data) => address == data.addr(),
+            _ => false,
+        })
     }
 
     /// The first private address in it, if the whole answer counts.

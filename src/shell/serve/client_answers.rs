@@ -3,57 +3,90 @@
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 
+use domain::base::{Message, ParsedName, ToName};
+use domain::rdata::Ptr;
 use tokio::time::Instant;
 
 use super::outside::OwnSources;
-use super::responder::Responder;
-use crate::answer::{Outcome, PolicyRule, Server, Transport, local_match};
-use crate::local::LocalMatch;
+use super::responder::{Client, Responder};
+use crate::answer::{Outcome, PolicyRule, Server, Trace, TraceStep, Transport};
+use crate::net::is_public;
+use crate::net::reverse_zones;
+use crate::querylog::Modification;
 use crate::zone::{Name, RecordType, ViewName, Zone};
 
 /// The answers of the node's own servers, without a query over the network. They are neither counted nor logged.
 #[derive(Clone, Debug)]
 pub struct ClientAnswers(pub(super) Arc<Responder>);
 
+/// An answer with the record of its lookup.
+#[derive(Debug, Default)]
+pub struct TracedAnswer {
+    /// The message. `None` if the client would get none.
+    pub response: Option<Vec<u8>>,
+    /// The steps of the lookup.
+    pub steps: Vec<TraceStep>,
+    /// Why it differs from the upstream's answer.
+    pub modification: Option<Modification>,
+}
+
 impl ClientAnswers {
-    /// The response that this client would get over TCP. `None` if it would get none. Without a client, the person who asks
-    /// may resolve all names, and else counts as a client on this machine.
-    pub async fn answer(&self, query: &[u8], client: Option<IpAddr>) -> Option<Vec<u8>> {
+    /// A query with the RD flag.
+    pub fn query(name: &Name, rtype: RecordType) -> Vec<u8> {
+        let mut query = vec![0, 0, 1, 0, 0, 1, 0, 0, 0, 0, 0, 1];
+        query.extend_from_slice(name.as_wire());
+        query.extend_from_slice(&rtype.0.to_be_bytes());
+        query.extend_from_slice(&[0, 1]);
+        // With an OPT record, the answer says why a name is blocked (RFC 8914).
+        query.extend_from_slice(&[0, 0, 41, 4, 208, 0, 0, 0, 0, 0, 0]);
+        query
+    }
+
+    /// The response that this client would get over TCP, with its lookup. Without a client, the person who asks may resolve all names,
+    /// and else counts as a client on this machine.
+    pub async fn answer(&self, query: &[u8], client: Option<IpAddr>) -> TracedAnswer {
+        let (trace, mut response) = (Trace::default(), Vec::new());
+        let (response, modification) = match self.look_up(query, client, &trace, &mut response) {
+            Outcome::Respond | Outcome::Blocked(_) => (Some(response), None),
+            Outcome::Modified(modification) => (Some(response), Some(modification)),
+            Outcome::Deferred(question) => {
+                let source = self.0.resolve(&mut response, &question, Instant::now(), Some(&trace)).await;
+                (Some(response), Modification::of(&source))
+            }
+            Outcome::Drop | Outcome::Transfer(_) | Outcome::Message | Outcome::Unidentified => (None, None),
+        };
+        TracedAnswer { response, steps: trace.into_steps(), modification }
+    }
+
+    /// The name in the PTR record of a client. A public address is looked up only by a route, so that no upstream learns of it.
+    pub async fn host_name(&self, address: IpAddr) -> Option<Name> {
+        let reverse = reverse_zones(address.into()).pop().filter(|_| !address.is_loopback())?;
+        if is_public(address) && !self.0.now().sources().server.local.is_routed(reverse.as_wire()) {
+            return None;
+        }
+        let response = self.answer(&ClientAnswers::query(&reverse, RecordType::PTR), None).await.response?;
+        let message = Message::from_octets(&response[..]).ok()?;
+        let record = message.answer().ok()?.limit_to::<Ptr<ParsedName<_>>>().next()?.ok()?;
+        Name::from_wire(record.data().ptrdname().to_vec().as_slice()).ok()
+    }
+
+    /// The steps of that lookup until it needs an upstream.
+    pub fn own_steps(&self, query: &[u8], client: Option<IpAddr>) -> Vec<TraceStep> {
+        let trace = Trace::default();
+        self.look_up(query, client, &trace, &mut Vec::new());
+        trace.into_steps()
+    }
+
+    fn look_up(&self, query: &[u8], client: Option<IpAddr>, trace: &Trace, response: &mut Vec<u8>) -> Outcome {
         let may_resolve = client.is_none() && self.0.has_resolver();
         let mut client = self.0.stream_client(Transport::Tcp, client.unwrap_or(Ipv4Addr::LOCALHOST.into()));
         client.rights.may_resolve |= may_resolve;
-        client.is_trial = true;
-        let mut response = Vec::new();
-        match self.0.look_up(&self.0.now(), query, client, &mut response) {
-            Outcome::Respond | Outcome::Blocked(_) | Outcome::Modified(_) => {}
-            Outcome::Deferred(question) => drop(self.0.resolve(&mut response, &question, Instant::now()).await),
-            Outcome::Drop | Outcome::Transfer(_) | Outcome::Message | Outcome::Unidentified => return None,
-        }
-        Some(response)
-    }
-
-    /// Whether names outside the node's zones are resolved for this client.
-    pub fn may_resolve(&self, client: IpAddr) -> bool {
-        self.0.rights(client).may_resolve
+        self.0.look_up(&self.0.now(), query, Client { is_trial: true, trace: Some(trace), ..client }, response)
     }
 
     /// Uses these records of devices in all answers.
     pub fn use_device_names(&self, names: Option<Arc<Zone>>) {
         self.0.use_device_names(names);
-    }
-
-    /// Visits the local rules for a name. `None` if this client gets no local names.
-    pub fn local_rules<T>(
-        &self,
-        (name, rtype): (&Name, RecordType),
-        client: Option<IpAddr>,
-        visit: impl FnOnce(LocalMatch<'_>) -> Option<T>,
-    ) -> Option<T> {
-        let now = self.0.now();
-        let OwnSources { zones, server } = now.sources();
-        let zones = zones.of_client(client.unwrap_or(Ipv4Addr::LOCALHOST.into()));
-        let is_allowed = client.is_none_or(|client| server.local.allows(client));
-        is_allowed.then(|| local_match(zones, zones.state(), server, name.as_wire(), rtype)).and_then(visit)
     }
 
     /// Whether a name is in a local-only domain for the clients of a view, or for the others.
@@ -68,11 +101,6 @@ impl ClientAnswers {
         let mut server = self.0.now().sources().server.clone();
         server.local.devices = None;
         server
-    }
-
-    /// Whether nothing is blocked for this client now.
-    pub fn is_paused(&self, client: IpAddr) -> bool {
-        self.0.now().is_paused(client)
     }
 
     /// Whether the policy zones of the configuration have this one.

@@ -121,7 +121,7 @@ impl Default for TcpLimits {
             max_connections_per_client: 256,
             idle_timeout: Duration::from_secs(10),
             write_timeout: Duration::from_secs(10),
-            max_query_bytes: 16 * 1024,
+            max_query_bytes: u16::MAX.into(),
             max_transfers: 16,
         }
     }

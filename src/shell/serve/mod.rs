@@ -53,7 +53,7 @@ mod udp;
 mod updates;
 
 pub use bind::ListenError;
-pub use client_answers::ClientAnswers;
+pub use client_answers::{ClientAnswers, TracedAnswer};
 pub use config::{EncryptedConfig, Listener, ServeConfig, TcpLimits};
 pub use cookies::CookieRoots;
 pub use dnstap::CollectorAddress;

@@ -8,9 +8,7 @@ use std::sync::Arc;
 use smallvec::{SmallVec, smallvec};
 use tokio::time::Instant;
 
-use crate::answer::{
-    AliasPolicy, Blocked, Deferred, MAX_HOPS, OwnPart, Server, follow, local_match, max_ttl_of_aliases, policy_of_alias,
-};
+use crate::answer::{Blocked, Deferred, MAX_HOPS, Onward, OwnPart, Server, TargetAnswer, Trace, follow, local_match};
 use crate::cluster_state::ClusterSnapshot;
 use crate::querylog::{AnswerSource, Modification};
 use crate::resolver::{Answer, AnswerPart};
@@ -25,6 +23,7 @@ pub(super) struct OwnSources<'a> {
 /// The answers from the question to the source that was asked last.
 pub(super) struct OutsidePath<'q> {
     question: &'q Deferred,
+    trace: Option<&'q Trace>,
     parts: SmallVec<[AnswerPart; 1]>,
     /// The names that were questions after the first one, in lower case.
     asked: Vec<Box<[u8]>>,
@@ -34,8 +33,8 @@ pub(super) struct OutsidePath<'q> {
     blocked_by: Option<Name>,
     /// The local name or the rewrite that a CNAME target has.
     modification: Option<Modification>,
-    /// The highest TTL that the schedules for the CNAME targets permit.
-    max_ttl: u32,
+    /// The terms that the names so far have set.
+    onward: Onward,
 }
 
 /// The source of an answer about a name that this policy zone blocks.
@@ -47,24 +46,23 @@ pub(super) fn blocked_by(zone: &Name) -> AnswerSource {
 enum Turn<'z> {
     /// A policy zone blocks the target.
     Blocked(Blocked<'z>),
-    /// The node's zones have it.
+    /// The node has data for it.
     Own(usize, OwnPart),
-    /// A policy zone has an answer of its own for it.
-    Replaced(usize, OwnPart),
     /// It is another question for the resolver.
     Ask(usize, Box<[u8]>),
 }
 
 impl<'q> OutsidePath<'q> {
-    pub(super) fn new(question: &'q Deferred) -> OutsidePath<'q> {
+    pub(super) fn new(question: &'q Deferred, trace: Option<&'q Trace>) -> OutsidePath<'q> {
         OutsidePath {
             question,
+            trace,
             parts: SmallVec::new(),
             asked: Vec::new(),
             aliases: 0,
             blocked_by: None,
             modification: None,
-            max_ttl: u32::MAX,
+            onward: Onward { is_allowed: question.is_allowed, max_ttl: question.max_ttl },
         }
     }
 
@@ -75,10 +73,6 @@ impl<'q> OutsidePath<'q> {
             ..*sources
         };
         let answer = self.without_overridden_cname(sources, answer);
-        if !self.question.is_allowed {
-            let targets = self.asked.last().map(|name| &**name).into_iter().chain(answer.targets());
-            self.max_ttl = self.max_ttl.min(max_ttl_of_aliases(sources.zones, sources.server, self.question, targets));
-        }
         let Some(turn) = self.turn(sources, &answer) else {
             let answer = self.without_false_denial(sources, answer);
             self.parts.push(AnswerPart { answer, until: None });
@@ -91,16 +85,6 @@ impl<'q> OutsidePath<'q> {
                 self.ask(name)
             }
             Turn::Own(alias, part) => {
-                self.leave(answer, alias);
-                let name = self.add_own(part)?;
-                match self.policy(sources, &name) {
-                    Some(AliasPolicy::Blocked(blocked)) => self.block(blocked),
-                    Some(AliasPolicy::Replaced(part)) => self.add_own(part).and_then(|name| self.ask(name)),
-                    None => self.ask(name),
-                }
-            }
-            // Policies do not apply again to a name that a policy zone leads to.
-            Turn::Replaced(alias, part) => {
                 self.leave(answer, alias);
                 self.add_own(part).and_then(|name| self.ask(name))
             }
@@ -142,14 +126,30 @@ impl<'q> OutsidePath<'q> {
         self.modification = self.modification.take().or(part.modification.take());
         let outside = part.outside.take();
         self.parts.push(AnswerPart { answer: Arc::new(Answer::own(part)), until: None });
-        outside
+        let (name, onward) = outside?;
+        self.accept(onward);
+        Some(name)
+    }
+
+    fn accept(&mut self, Onward { is_allowed, max_ttl }: Onward) {
+        self.onward =
+            Onward { is_allowed: self.onward.is_allowed || is_allowed, max_ttl: self.onward.max_ttl.min(max_ttl) };
     }
 
     /// Completes a response with the answer to a question that came at `asked`. Returns the source of the answer: the cache, if there
     /// is no such time.
-    pub(super) fn complete(self, response: &mut Vec<u8>, asked: Option<Instant>) -> AnswerSource {
-        let limited = (self.max_ttl < self.question.max_ttl)
-            .then(|| Box::new(Deferred { max_ttl: self.max_ttl, ..self.question.clone() }));
+    pub(super) fn complete(mut self, response: &mut Vec<u8>, asked: Option<Instant>) -> AnswerSource {
+        // DNS64 makes no CNAME for an address without a PTR record (RFC 6147 §5.3.1).
+        if let [first, .., last] = &self.parts[..]
+            && self.question.rtype == RecordType::PTR
+            && first.answer.source(None) == Modification::Dns64.source()
+            && last.answer.denies_name()
+        {
+            self.parts = smallvec![AnswerPart { answer: Arc::new(Answer::no_name(self.question)), until: None }];
+        }
+        let max_ttl = self.onward.max_ttl;
+        let limited =
+            (max_ttl < self.question.max_ttl).then(|| Box::new(Deferred { max_ttl, ..self.question.clone() }));
         let question = limited.as_deref().unwrap_or(self.question);
         match &self.parts[..] {
             [AnswerPart { answer, until: None }] => answer.complete(response, question),
@@ -162,28 +162,23 @@ impl<'q> OutsidePath<'q> {
         self.blocked_by.as_ref().map_or_else(source, blocked_by)
     }
 
-    fn turn<'z>(&self, sources: &OwnSources<'z>, answer: &Answer) -> Option<Turn<'z>> {
-        let follows = self.question.follows_aliases();
-        answer.targets().enumerate().find_map(|(alias, target)| {
-            // Some upstreams follow CNAMEs for ANY too, which would lead around a local name.
-            let may_be_local = || self.question.rtype == RecordType::ANY && sources.zones.find(target).is_none();
-            if (follows || may_be_local())
-                && let Some(part) = follow(sources.zones, sources.server, self.question, target)
-            {
-                return Some(Turn::Own(alias, part));
+    fn turn<'z>(&mut self, sources: &OwnSources<'z>, answer: &Answer) -> Option<Turn<'z>> {
+        let (question, follows) = (self.question, self.question.follows_aliases());
+        // Some upstreams follow CNAMEs for ANY too, which would lead around a local name.
+        let is_local =
+            |part: &OwnPart| question.rtype == RecordType::ANY && part.modification == Some(Modification::LocalName);
+        for (alias, target) in answer.targets().enumerate() {
+            match follow((sources.zones, sources.server, self.trace), question, target, self.onward.is_allowed) {
+                TargetAnswer::Blocked(blocked) => return Some(Turn::Blocked(blocked)),
+                TargetAnswer::Own(part) if follows || is_local(&part) => return Some(Turn::Own(alias, part)),
+                TargetAnswer::Own(_) => {}
+                TargetAnswer::Outside(onward) => self.accept(onward),
             }
-            let ask = || (follows && answer.next() == Some(alias)).then(|| Turn::Ask(alias, target.into()));
-            match self.policy(sources, target) {
-                Some(AliasPolicy::Blocked(blocked)) => Some(Turn::Blocked(blocked)),
-                Some(AliasPolicy::Replaced(part)) => Some(Turn::Replaced(alias, part)),
-                None => ask(),
+            if follows && answer.next() == Some(alias) {
+                return Some(Turn::Ask(alias, target.into()));
             }
-        })
-    }
-
-    fn policy<'z>(&self, sources: &OwnSources<'z>, target: &[u8]) -> Option<AliasPolicy<'z>> {
-        let is_subject = !self.question.is_allowed;
-        is_subject.then(|| policy_of_alias(sources.zones, sources.server, self.question, target)).flatten()
+        }
+        None
     }
 
     /// Adds an answer up to one of its aliases.

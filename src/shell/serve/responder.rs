@@ -24,8 +24,8 @@ use super::served_versions::ServedVersions;
 use super::updates::Updates;
 use crate::access::{ClientAction, Requester};
 use crate::answer::{
-    Context, Cookies, Deferred, FindsDevices, Limited, Outcome, Policies, PolicyRule, Server, Transfer, TransferRights,
-    Transport, answer, client_behind, client_view,
+    Context, Cookies, Deferred, FindsDevices, Limited, Outcome, Policies, PolicyRule, Server, Trace, Transfer,
+    TransferRights, Transport, answer, client_behind, client_view,
 };
 use crate::devices::ClientDevice;
 use crate::host::{random, spawn_blocking, unix_time};
@@ -185,12 +185,6 @@ impl AnswerData {
         self.policy.policies().has(self.zones.state(), zone)
     }
 
-    /// Whether nothing is blocked for a client now.
-    pub(super) fn is_paused(&self, client: IpAddr) -> bool {
-        let device = self.device_of(client);
-        self.unix_s < self.zones.state().clients().of(client, device.as_deref()).paused_until_s
-    }
-
     fn device_of(&self, client: IpAddr) -> Option<Arc<ClientDevice>> {
         self.policy.devices.as_ref()?.known(client)
     }
@@ -212,6 +206,8 @@ pub(super) struct Client<'k> {
     pub(super) limited: Option<Limited>,
     /// Whether nobody has asked: a person wants to know what this client would get.
     pub(super) is_trial: bool,
+    /// Records the lookup for that person.
+    pub(super) trace: Option<&'k Trace>,
     /// Whether its query can wait until its device is known.
     pub(super) may_wait: bool,
 }
@@ -226,6 +222,7 @@ impl Client<'_> {
             rights: Rights::default(),
             limited: None,
             is_trial: false,
+            trace: None,
             may_wait: false,
         }
     }
@@ -391,19 +388,25 @@ impl Responder {
     /// Completes a response with the answer about a name outside the node's zones. Before, it has the part from them. Returns the
     /// source of the answer to a question that came at `asked`.
     pub(super) async fn complete(&self, response: &mut Vec<u8>, question: &Deferred, asked: Instant) -> AnswerSource {
-        let source = self.resolve(response, question, asked).await;
+        let source = self.resolve(response, question, asked, None).await;
         self.note_blocked(&source);
         source
     }
 
     /// The same without a count.
-    pub(super) async fn resolve(&self, response: &mut Vec<u8>, question: &Deferred, asked: Instant) -> AnswerSource {
+    pub(super) async fn resolve(
+        &self,
+        response: &mut Vec<u8>,
+        question: &Deferred,
+        asked: Instant,
+        trace: Option<&Trace>,
+    ) -> AnswerSource {
         let Some(resolver) = self.policy.load().resolver.clone() else {
             // The configuration has just changed.
             Answer::unreachable().complete(response, question);
             return AnswerSource::Own;
         };
-        let (mut path, mut next) = (OutsidePath::new(question), None);
+        let (mut path, mut next) = (OutsidePath::new(question, trace), None);
         let end = Instant::now() + OUTSIDE_TIME;
         loop {
             let answer = timeout_at(end, pin!(resolver.resolve(next.as_ref().unwrap_or(question)))).await;
@@ -423,7 +426,7 @@ impl Responder {
         response: &mut Vec<u8>,
     ) -> Option<AnswerSource> {
         let resolver = now.policy.resolver.as_ref()?;
-        let (mut path, mut next) = (OutsidePath::new(question), None);
+        let (mut path, mut next) = (OutsidePath::new(question, None), None);
         loop {
             let answer = resolver.find_cached(next.as_ref().unwrap_or(question))?;
             next = path.add(&now.sources(), answer);
@@ -469,6 +472,7 @@ impl Responder {
             rights: Rights { may_transfer, may_resolve },
             limited,
             is_trial,
+            trace,
             may_wait,
         } = client;
         let devices = now.policy.devices.as_deref();
@@ -491,6 +495,7 @@ impl Responder {
             now_s,
             cookies,
             limited,
+            trace,
         };
         // Unwind safety: the snapshot is immutable and `answer` clears the buffer before it writes to it.
         let outcome = catch_unwind(AssertUnwindSafe(|| answer(&now.zones, query, &context, response)));

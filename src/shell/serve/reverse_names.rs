@@ -23,11 +23,10 @@ pub(super) async fn follow(
         let is_wanted = *wanted.borrow_and_update();
         if is_wanted {
             let zones = responder.zones.load().with_zones(published.borrow_and_update().clone());
-            let policies = responder.policies();
             let mut next = names.take().unwrap_or_default();
             // The first time, this reads every zone.
             let updated = spawn_blocking(move || {
-                next.update(&zones, &policies);
+                next.update(&zones);
                 next
             });
             // After a panic, the next change begins anew.

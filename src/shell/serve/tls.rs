@@ -116,11 +116,13 @@ fn server_config(
     config
 }
 
-/// The first name in a certificate that stands for one server.
+/// The first name in a certificate that stands for one server, or else `dns` in place of its wildcard. Clients get the addresses
+/// with the name.
 pub(super) fn name_of(certificate: &Path) -> Option<String> {
     let der = CertificateDer::from_pem_slice(&read_soon(certificate, MAX_BYTES).ok()?).ok()?;
     let certificate = webpki::EndEntityCert::try_from(&der).ok()?;
-    certificate.valid_dns_names().find(|name| !name.starts_with('*')).map(str::to_owned)
+    let name = certificate.valid_dns_names().min_by_key(|name| name.starts_with('*'))?;
+    Some(name.strip_prefix("*.").map_or_else(|| name.to_owned(), |domain| format!("dns.{domain}")))
 }
 
 /// Reads a certificate chain and its key, and checks that they belong together.

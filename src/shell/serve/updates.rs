@@ -180,7 +180,7 @@ impl Updates {
         let (zone, transaction) = (update.zone.clone(), Transaction::new(vec![Part::Update(update)], source));
         let is_ordinary = |origin: &Name| {
             let zones = self.zones.load();
-            zones.get(origin).is_some_and(|zone| !zones.state().is_restricted(zone))
+            zones.get(origin).is_some_and(|zone| !zones.state().kind(zone).is_managed())
         };
         let reach = transaction.policy_reach(self.zones.load().state().tables());
         if let Some(other) = reach.into_iter().flat_map(|reach| reach.zones).find(is_ordinary) {

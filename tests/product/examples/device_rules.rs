@@ -50,7 +50,10 @@ fn devices_stay_apart_when_leases_end_and_names_repeat() {
         });
         until("the group at the new address", || is_address_blocked(last));
     }
-    assert!(!is_address_blocked(33), "a released address identifies nobody");
+    assert!(is_address_blocked(33), "a released address keeps its device's group");
+    let taken = "0 00:00:5e:00:53:01 192.0.2.36 phone *\n0 00:00:5e:00:53:02 192.0.2.99 phone *\n";
+    node.save("leases", &format!("{taken}0 00:00:5e:00:53:09 192.0.2.33 guest *\n"));
+    until("another device at that address", || !is_address_blocked(33));
     assert_eq!([is_mac_blocked(1), is_blocked(&[]), is_mac_blocked(2)], [true, false, false]);
     other.run_all("allow --device 127.0.0.1 games.example\ngroup add kids 00:00:5e:00:53:03");
     assert!(is_mac_blocked(3), "a rule for the forwarder is none for the devices behind it");

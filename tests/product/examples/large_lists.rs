@@ -25,39 +25,42 @@ fn is_packed(node: &Node) -> bool {
 }
 
 #[test]
-fn a_deployment_of_a_packed_list_shows_only_the_rules_that_differ() {
+fn operations_that_would_unpack_a_list_are_refused() {
     let cluster = Cluster::start_each(1, |_| forwarding());
-    let (node, [list, file]) = (&cluster.nodes[0], ["ads.txt", "ads.list.zone"].map(|it| cluster.scene.path(it)));
+    let (node, list) = (&cluster.nodes[0], cluster.scene.path("ads.txt"));
     write_list(node, &list, 0..10_000);
     node.told(&["blocklist", "add", "ads", text(&list)]);
     until("the list", || is_packed(node));
-    let changes = |content: &str, flags: &[&str]| {
-        fs::write(&file, content).expect("it is ours");
-        let output = node.told(&[&["apply", text(&file)], flags].concat());
-        let words = |line: &str| Vec::from_iter(line.split(' ').take(2)).join(" ");
-        Vec::from_iter(output.lines().filter(|line| line.starts_with(['+', '-'])).map(words))
-    };
-    let shown = node.told(&["zone", "show", "ads.list"]);
-    assert_eq!(changes(&shown, &["--dry-run"]), [""; 0]);
-    let edited = shown.replace("\nn7.example ", "\nnew.example ");
-    for flags in [&["--dry-run"][..], &[]] {
-        assert_eq!(changes(&edited, flags), ["- n7.example.ads.list.", "+ new.example.ads.list."]);
+    let edited = node.told(&["zone", "show", "ads.list"]).replace("\nn7.example ", "\nnew.example ");
+    for line in ["apply ads.list - --dry-run", "apply ads.list -", "dnssec sign ads.list"] {
+        let refused = node.command(&Vec::from_iter(line.split(' ')), &edited);
+        assert!(!refused.is_ok() && refused.stderr.contains("would have to unpack"), "{line}: {}", refused.said());
     }
-    assert!(is_blocked(node, "new.example") && !is_blocked(node, "n7.example") && is_blocked(node, "n8.example"));
+    assert!(!is_blocked(node, "new.example") && is_blocked(node, "n7.example") && is_packed(node));
+    assert_eq!(node.query("example.ads.list", "A").answer().rcode, "NOERROR", "the parent of rules exists");
 }
 
 #[test]
-fn a_disabled_list_is_unpacked_when_its_zone_is_signed() {
-    let cluster = Cluster::start_each(1, |_| forwarding());
+fn a_list_that_is_signed_while_another_node_packs_it_keeps_its_signatures_and_its_rules() {
+    let cluster = Cluster::start_each(2, |_| forwarding());
     let (node, file) = (&cluster.nodes[0], cluster.scene.path("ads.txt"));
-    write_list(node, &file, 0..10_000);
+    write_list(node, &file, 0..100);
     node.told(&["blocklist", "add", "ads", text(&file)]);
-    until("the list", || is_packed(node));
-    node.run_all("blocklist disable ads");
-    node.run_all("dnssec sign ads.list");
-    let query = [Message::query("n7.example.ads.list", "CNAME").without_recursion().with_dnssec()];
-    until("a signed rule", || node.exchange(CLIENT, &query)[0].records().iter().any(|record| record[2] == "RRSIG"));
-    assert!(node.run_all("blocklist list").contains(" 10001 "), "each rule has two records");
+    until("the list", || is_blocked(&cluster.nodes[1], "n7.example"));
+    cluster.partition_with(|side, node| {
+        if side == 0 {
+            write_list(node, &file, 0..10_000);
+            until("the packed list", || is_packed(node));
+        } else {
+            until("the node", || node.is_serving());
+            node.run_all("dnssec sign ads.list");
+        }
+    });
+    let query = [Message::query("n9999.example.ads.list", "CNAME").without_recursion().with_dnssec()];
+    for node in &cluster.nodes {
+        until("a signed rule", || node.exchange(CLIENT, &query)[0].records().iter().any(|record| record[2] == "RRSIG"));
+        assert!(is_blocked(node, "n9999.example"));
+    }
 }
 
 #[test]

@@ -300,3 +300,24 @@ fn an_edit_is_not_applied_again_to_a_zone_that_was_restored_with_it() {
     cluster.await_answer("late.example.test.", "A", &[]);
     cluster.await_no_problem();
 }
+
+#[test]
+fn the_last_change_of_a_group_holds_although_both_sides_use_the_names_of_a_device() {
+    let other = "192.0.2.32";
+    let reuse = format!("device set tab pad\ndevice set {other} tab\ngroup add kids tab");
+    for (member, sides, expected) in [
+        ("tab", ["device set tab pad", "group remove kids tab\ngroup add kids tab"], [true, false]),
+        ("tab", ["device set tab pad", "device set tab pad\ngroup remove kids pad"], [false, false]),
+        ("", [&reuse, "group add kids tab"], [true, true]),
+    ] {
+        let cluster = Cluster::start_each(2, |_| forwarding() + "\nresolver.allow = ['192.0.2.0/24']");
+        cluster.nodes[0]
+            .run_all(&format!("device set {TABLET} tab\ngroup add kids {member}\nblock a.example --group kids"));
+        cluster.run_apart(sides);
+        // A wrong repair can follow the merge.
+        cluster.scene.world.run_for(std::time::Duration::from_secs(12));
+        for node in &cluster.nodes {
+            assert_eq!([TABLET, other].map(|client| node.blocks(client, "a.example", &[])), expected, "{sides:?}");
+        }
+    }
+}

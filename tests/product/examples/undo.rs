@@ -98,3 +98,20 @@ fn a_zone_that_arrives_with_an_edit_is_no_rival_for_its_serial() {
     author.told(&undo);
     assert_eq!(address(author, "app.new.test"), "");
 }
+
+#[test]
+fn a_change_that_was_reverted_and_repeated_is_not_undone() {
+    let cluster = Cluster::start(1);
+    let node = &cluster.nodes[0];
+    node.run_all("group add kids 192.0.2.7 192.0.2.8");
+    for (change, revert) in [
+        ("group remove kids 192.0.2.7", "group add kids 192.0.2.7"),
+        ("record set example.test www 60 A 192.0.2.80", "record set example.test www 300 A 192.0.2.80"),
+    ] {
+        node.run_all(change);
+        let first = node.get("/v1/changes")[0]["number"].to_string();
+        node.run_all(&format!("{revert}\n{change}"));
+        let refused = node.ctl(&["undo", &first]);
+        assert!(!refused.is_ok() && refused.stderr.contains("later"), "{change}: {refused:?}");
+    }
+}

@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use super::entrances::{Outcome, Verdict};
-use super::facts::{Fact, Facts};
+use super::facts::Facts;
 use super::model::{Prediction, absolute, orphans, zone_file_records};
 use super::run::Run;
 use super::step::{Action, node_index};
@@ -136,29 +136,14 @@ impl Run {
         prediction.must_succeed &=
             action.remark("like").is_none() && !(self.has_diverged && command.contains("--expect"));
         prediction.leave_open(&["ttl"], "");
-        let law = format!("law 1: {}{}", action.verb(), self.circumstance(action));
+        let law = format!("law 1: {}", action.verb());
         Expectation { law, predictions: vec![prediction], undoes: None }
-    }
-
-    /// A qualifier for the kind of a violation, so that an expected failure does not cover every use of a verb.
-    fn circumstance(&self, action: &Action<'_>) -> &'static str {
-        let is_new_machine = self.replaced_at[action.node] > 0;
-        let has_alias =
-            |it: &Fact| it.key.ends_with(" ALIAS") && action.command.contains(it.scope.trim_end_matches('.'));
-        match action.verb().as_str() {
-            _ if action.command.contains("--expect") && is_new_machine => " --expect at a new machine",
-            _ if action.command.contains("--view") => " in a view",
-            "apply" if self.changes.iter().any(|it| it.verb.contains("undo")) => " after an undo",
-            "zone adopt" if self.states[action.node].table("fetched").any(has_alias) => " with an alias",
-            "dnssec sign" if self.states[action.node].has_any("view") => " beside a view",
-            _ => "",
-        }
     }
 
     /// Returns the outcome, and whether a fault has struck meanwhile. Such faults need a whole cluster.
     fn perform_with_remarks(&mut self, action: &Action<'_>, command: &str) -> (Outcome, bool) {
         let node = self.nodes[action.node].clone();
-        let law = format!("law 1: {}{}", action.verb(), self.circumstance(action));
+        let law = format!("law 1: {}", action.verb());
         let full = action.remark("with a full disk on").filter(|_| self.is_whole()).map(node_index);
         let crash = action.remark("with a crash after").filter(|_| self.is_whole());
         let dry_run = action.remark("after a dry run").map(|_| {

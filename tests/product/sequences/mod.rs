@@ -27,7 +27,7 @@ use grapevine::features::route_table;
 
 use self::generators::{generate, themes};
 use self::run::Violation;
-use self::runner::{Report, Sequence, expected_failures, in_parallel, matches};
+use self::runner::{Report, Sequence, in_parallel, matches, regressions};
 
 /// The number of sequences in `scripts/check`, and in a plain `cargo test`.
 const SEQUENCES: u64 = 20;
@@ -38,18 +38,14 @@ fn number(variable: &str, default: u64) -> u64 {
     std::env::var(variable).map_or(default, |text| text.parse().unwrap_or_else(|_| panic!("{variable} is {text:?}")))
 }
 
-/// Fails if sequences have violations that are not expected, and prints how often the expected ones have occurred.
+/// Fails if sequences have violations, and prints a short sequence for each kind.
 fn expect_lawful(sequences: &[Sequence], reports: &[Report]) {
-    let (expected, mut counts, mut new) = (expected_failures(), BTreeMap::new(), BTreeMap::new());
+    let mut new = BTreeMap::new();
     for (sequence, violation) in
         sequences.iter().zip(reports).flat_map(|(it, report)| report.violations.iter().map(move |v| (it, v)))
     {
-        match expected.iter().find(|entry| entry.kinds.iter().any(|kind| matches(kind, &violation.kind))) {
-            Some(entry) => *counts.entry(entry.name).or_insert(0) += 1,
-            None => new.entry(&violation.kind).or_insert_with(Vec::new).push((sequence, violation)),
-        }
+        new.entry(&violation.kind).or_insert_with(Vec::new).push((sequence, violation));
     }
-    counts.iter().for_each(|(name, count)| println!("expected, {count} times: {name}"));
     let shortest = |all: &Vec<(&Sequence, &Violation)>| {
         let (sequence, violation) = *all.iter().min_by_key(|(_, it)| it.step).expect("it has occurred");
         println!(
@@ -92,16 +88,9 @@ fn generated_sequences_keep_the_laws() {
 }
 
 #[test]
-fn each_expected_failure_still_fails() {
-    let entries = expected_failures();
-    let (sequences, reports): (Vec<_>, Vec<_>) =
-        in_parallel(&entries, |it| (it.sequence.clone(), it.sequence.run())).into_iter().unzip();
-    let gone = entries.iter().zip(&reports).flat_map(|(entry, report)| {
-        let is_gone = |kind: &&&str| !report.violations.iter().any(|violation| matches(kind, &violation.kind));
-        entry.kinds.iter().filter(is_gone).map(|kind| format!("{}: {kind}", entry.name))
-    });
-    assert_eq!(Vec::from_iter(gone), [""; 0], "these no longer fail: remove them from expected-failures.txt");
-    expect_lawful(&sequences, &reports);
+fn sequences_that_have_found_faults_keep_the_laws() {
+    let sequences = regressions();
+    expect_lawful(&sequences, &in_parallel(&sequences, Sequence::run));
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Runs sequences, shrinks their failures, and knows the expected ones.
+//! Runs sequences, and shrinks their failures.
 //!
 //! Each sequence has its own process: tokio counts its runtimes for their seeds, and a panic must not end the other runs.
 
@@ -30,23 +30,10 @@ pub(super) struct Report {
     pub(super) fingerprint: String,
 }
 
-/// An entry of `expected-failures.txt`.
-pub(super) struct ExpectedFailure {
-    pub(super) name: &'static str,
-    /// Kinds of violations, in which `*` stands for any text.
-    pub(super) kinds: Vec<&'static str>,
-    pub(super) sequence: Sequence,
-}
-
-pub(super) fn expected_failures() -> Vec<ExpectedFailure> {
-    let entry = |text: &'static str| {
-        let mut lines = text.lines().filter(|line| !line.is_empty());
-        let name = lines.next().expect("a name");
-        let (kinds, steps): (Vec<_>, Vec<_>) = lines.partition(|line| line.starts_with("fails: "));
-        let kinds = kinds.iter().map(|line| &line["fails: ".len()..]).collect();
-        ExpectedFailure { name, kinds, sequence: Sequence::parse(&steps.join("\n")) }
-    };
-    include_str!("../expected-failures.txt").split("\n## ").skip(1).map(entry).collect()
+/// The sequences in `regressions.txt`. Each follows a line with its name.
+pub(super) fn regressions() -> Vec<Sequence> {
+    let entries = include_str!("../regressions.txt").split("\n## ").skip(1);
+    entries.map(|entry| Sequence::parse(entry.split_once('\n').expect("a name").1)).collect()
 }
 
 pub(super) fn matches(pattern: &str, kind: &str) -> bool {

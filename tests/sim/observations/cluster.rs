@@ -140,7 +140,7 @@ impl Cluster {
             if choose_member(zone.origin(), status.names_alive()) == Some(&status.name) && !status.rejoining {
                 changes.extend(zone.aliases().filter_map(|alias| self.follow(node, &zone, alias, now)));
                 changes.extend(stale_alias_observations(&zone));
-                changes.extend(self.observers[node].upkeep.changes(&zones).into_values().flatten());
+                changes.extend(self.observers[node].upkeep.changes(&zones, &[]).into_values().flatten());
             }
             if !changes.is_empty() {
                 self.world.report.count("observations");

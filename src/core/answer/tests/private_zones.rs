@@ -97,10 +97,10 @@ fn only_zones_of_known_lists_and_groups_are_private() {
     let (zones, name) = (blocking(), |text: &str| text.parse::<Name>().expect("a name"));
     let ads = list_origin("ads").expect("a name");
     for private in [&name(POLICY_ZONE), &ads, &group_origin("kids").expect("a name")] {
-        assert!(zones.state().is_private(private), "{private}");
+        assert!(zones.state().is_managed(private), "{private}");
     }
     for other in ["example.group.", "printers.list.", "a.kids.group.", "group.", "x.rpz.", "policy.example.", "."] {
-        assert!(!zones.state().is_private(&name(other)), "{other}");
+        assert!(!zones.state().is_managed(&name(other)), "{other}");
     }
-    assert!(!ClusterSnapshot::default().state().is_private(&ads));
+    assert!(!ClusterSnapshot::default().state().is_managed(&ads));
 }

@@ -9,9 +9,7 @@ use crate::node::wait::Wait;
 use crate::node::{Applied, CommandError, Declare, Detail, Ticket};
 use crate::replica::{ActorId, Declaration, Declared, EditOrigin, Staged, Stated};
 use crate::secondary::MirroredZone;
-use crate::zone::{
-    Change, NO_NAME, Name, Rdata, Record, RecordKey, RecordType, Rrset, Zone, catalog_name, is_cut_short, records_lost,
-};
+use crate::zone::{Change, Name, RecordType, Zone, catalog_name, is_cut_short, records_lost};
 
 impl Edits {
     /// Answers a declaration that is refused or a dry run. Gives back any other, to be executed.
@@ -51,12 +49,7 @@ impl Edits {
             Ok(declared) => declared,
             Err(error) => return self.done(state, ticket, Err(error)),
         };
-        self.expect_stating(
-            ticket,
-            declare.wait,
-            Some(state.detail(declare, declared.changes)),
-            state.stated_by(declare),
-        );
+        self.expect_stating(ticket, declare.wait, Some(detail(declared.changes)), state.stated_by(declare));
         let waiters = vec![Waiter { ticket, zone, changed: declared.batch.is_some() }];
         match declared.batch {
             Some(batch) => {
@@ -129,26 +122,9 @@ impl NodeState {
             (true, created())
         } else {
             let declared = self.declare(declare, ActorId([0; 16]), 0)?;
-            (declared.batch.is_some(), self.detail(declare, declared.changes))
+            (declared.batch.is_some(), detail(declared.changes))
         };
         Ok(Applied { detail: Some(Arc::new(detail)), ..applied(self, zone, changed) })
-    }
-
-    /// The changes of a declaration as users see them. If a user's records replace a name set, its rules count as records.
-    fn detail(&self, declare: &Declare, mut changes: Vec<Change>) -> Detail {
-        let is_of_set = |change: &Change| change.rtype() == Some(RecordType::NAME_SET);
-        let replaces_set = declare.source.origin != EditOrigin::System && changes.iter().any(is_of_set);
-        let served =
-            self.replica.serving(declare.content.origin()).map(|zone| zone.snapshot()).filter(|_| replaces_set);
-        let is_kept_rule = |change: &Change| match (change, served) {
-            (Change::Add(Record { owner, rtype: RecordType::CNAME, ttl, rdata }), Some(served)) => {
-                (rdata.as_wire(), *ttl) == (NO_NAME, served.packed_ttl()) && served.is_packed(owner.as_wire())
-            }
-            _ => false,
-        };
-        changes.retain(|it| !is_of_set(it) && !is_kept_rule(it));
-        changes.splice(..0, served.into_iter().flat_map(|served| removed_rules(served, &declare.content)));
-        Detail { changes, ..Detail::default() }
     }
 
     /// Works out a declaration of a zone that exists.
@@ -184,17 +160,10 @@ fn loss(served: &Zone, content: &Zone, changes: &[Change]) -> (usize, usize) {
     (records_lost(&plain) + packed, served.written_count())
 }
 
-/// The removals of the packed rules that `content` lacks, or has with another TTL.
-fn removed_rules<'z>(served: &'z Zone, content: &'z Zone) -> impl Iterator<Item = Change> {
-    let is_rule = |rrset: Rrset<'_>| rrset.ttl == served.packed_ttl() && rrset.rdatas().eq([NO_NAME]);
-    let is_kept = move |owner: &[u8]| content.get(owner).and_then(|it| it.get(RecordType::CNAME)).is_some_and(is_rule);
-    served.sorted_packed_owners().filter(move |owner| !is_kept(owner)).map(|owner| {
-        Change::Remove(RecordKey {
-            owner: Name::from_valid_wire(&owner),
-            rtype: RecordType::CNAME,
-            rdata: Rdata::new(NO_NAME),
-        })
-    })
+/// The changes of a declaration as users see them: without the records of a name set.
+fn detail(mut changes: Vec<Change>) -> Detail {
+    changes.retain(|change| change.rtype() != Some(RecordType::NAME_SET));
+    Detail { changes, ..Detail::default() }
 }
 
 fn created() -> Detail {

@@ -9,6 +9,14 @@ use crate::replica::{EditOrigin, EditSource};
 use crate::view::{SERIAL_OFFSET, View, ViewRefusal, overlay_changes};
 use crate::zone::{Change, Name, Record, RecordKey, Soa, Zone, catalog_name, serial_gt};
 
+impl Command {
+    /// Creates an overlay without records.
+    pub fn create_overlay(origin: Name) -> Command {
+        let source = EditSource { who: "view".to_owned(), ..EditSource::new(EditOrigin::System) };
+        Command::Create { content: Box::new(Zone::empty_overlay(origin)), source }
+    }
+}
+
 impl NodeState {
     /// Whether this is the origin of an overlay that does not exist yet.
     pub(super) fn is_new_overlay(&self, origin: &Name) -> bool {
@@ -28,10 +36,9 @@ impl NodeState {
             }
             _ => return Vec::new(),
         };
-        let source = || EditSource { who: "view".to_owned(), ..EditSource::new(EditOrigin::System) };
         let missing =
             edited.into_iter().filter(|it| self.is_new_overlay(it) && self.refuses_overlay(it, true).is_none());
-        missing.map(|it| Command::Create { content: Box::new(Zone::empty_overlay(it)), source: source() }).collect()
+        missing.map(Command::create_overlay).collect()
     }
 
     /// Whether a command is a dynamic update of names that a view inherits. Its changes depend on the overlay, so it must be the

@@ -117,7 +117,7 @@ fn an_edit_too_large_for_one_message_is_sent_as_state() {
     });
     let done = handle(&mut node, Event::Command { ticket: Ticket(1), command });
     assert!(done.iter().any(|effect| matches!(effect, Effect::Done { result: Ok(_), .. })));
-    assert!(matches!(pull(&mut node, incarnation, have)[..], [Pulled::State { .. }]));
+    assert!(matches!(pull(&mut node, incarnation, have)[..], [Pulled::Log(..), Pulled::State { .. }]));
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use super::super::cell::{Cell, Register};
 use super::*;
 use crate::access::{Rule, TsigKey};
-use crate::blocking::{Group, ListFile, ListRefresh, Pause, Subscription};
+use crate::blocking::{Group, ListFile, ListRefresh, Pause, RestrictedList, Subscription};
 use crate::codec::golden::Golden;
 use crate::devices::Device;
 use crate::dnssec::SigningKeys;
@@ -367,6 +367,7 @@ fn the_golden_cells_of_each_kind() {
     one.set(LIST, networks([1, 2]));
     one.set(LIST, networks([2]));
     one.change(&RowChange::put(&ClusterLevel { level: 8 }));
+    one.change(&RowChange::put(&RestrictedList::new("ads", "https://lists.example/ads.txt")));
     let mut golden = Golden::lasting("tables");
     for id in one.tables.ids() {
         for (number, RecordKey { owner, rtype, rdata }) in one.tables.records(&id).enumerate() {

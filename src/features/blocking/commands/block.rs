@@ -16,7 +16,8 @@ use crate::zone::Name;
 
 #[derive(clap::Args, Debug)]
 pub(crate) struct BlockArgs {
-    /// The domains, including their subdomains. ads-*.example.net is a wildcard, and /EXPRESSION/ a regular expression.
+    /// The domains, including their subdomains. ads-*.example.net is a wildcard, /EXPRESSION/ a regular expression,
+    /// and * stands for all names that no other rule allows.
     /// Without any, lists the blocked and allowed names
     #[arg(value_name = "NAME", value_parser = Subject::read)]
     names: Vec<Subject>,

@@ -66,12 +66,11 @@ pub(crate) fn run(command: &FilterCommand) -> Result<Exit, CommandFailure> {
 fn add(args: &FilterArgs, period: Option<Schedule>) -> Result<Exit, CommandFailure> {
     let client = args.control.client()?;
     let (available, lists) = (ask(client.send(AVAILABLE_FILTERS))?, read(&client)?.lists);
-    if let Some(unknown) = args.names().into_iter().find(|name| !available.filters.iter().any(|it| it.name == *name)) {
-        let Some(problem) = available.problem else {
-            let message = format!("there is no filter {unknown}; `grapevine filter list --available` lists them");
-            return Err(CommandFailure::say(Exit::No, message));
-        };
-        warn(format!("the registry cannot be downloaded, so {unknown} blocks nothing yet: {problem}"));
+    let is_unknown =
+        |name: &String| available.problem.is_none() && !available.filters.iter().any(|it| it.name == *name);
+    if let Some(unknown) = args.names().into_iter().find(is_unknown) {
+        let message = format!("there is no filter {unknown}; `grapevine filter list --available` lists them");
+        return Err(CommandFailure::say(Exit::No, message));
     }
     let request = |name: String| {
         let present =

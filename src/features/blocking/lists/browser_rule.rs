@@ -5,13 +5,13 @@ use super::excluding::excluding;
 use super::omitted::LineResult;
 use super::rules::{Covers, ListAction, NO_PATTERN, Rules};
 use super::usable_name::usable;
-use crate::blocking::expression_of;
+use crate::blocking::{MAX_EXPRESSIONS, expression_of};
 
 /// The markers of element-hiding rules.
 const HIDING: [&str; 8] = ["##", "#@#", "#?#", "#@?#", "#$#", "#@$#", "#%#", "$$"];
 /// The maximum number of masks per list that can match within a label, as `ample.org|` does for example.org. Further
-/// ones match whole domains, because each regular expression slows every query.
-const MAX_MASKS: usize = 100;
+/// ones match whole domains, which leaves room for regular expressions.
+const MAX_MASKS: usize = MAX_EXPRESSIONS - 1000;
 
 /// Whether the line occurs only in Adblock-style lists.
 pub(super) fn is_typical(line: &str) -> bool {
@@ -134,13 +134,15 @@ fn add_pattern(pattern: &str, is_mask: bool, action: ListAction, rules: &mut Rul
     }
     match (text.strip_prefix("||"), text.strip_prefix('|')) {
         (Some(name), _) => match name.strip_prefix("*.") {
-            Some(name) => rules.add(name, Covers::Below, action),
-            None => rules.add(name, Covers::Domain, action),
+            Some(name) => rules.add_explicit(name, Covers::Below, action),
+            None => rules.add_explicit(name, Covers::Domain, action),
         },
         (None, Some(name)) => rules.add(name, Covers::Name, action),
         (None, None) if !is_mask => rules.add(text, Covers::Name, action),
         (None, None) if action.is_answer() || rules.patterns.len() >= MAX_MASKS => {
-            rules.add(text, Covers::Domain, action)
+            rules.add(text, Covers::Domain, action)?;
+            rules.narrowed.add(pattern, "it matches only this domain and its subdomains, and no part of a label");
+            Ok(())
         }
         (None, None) => {
             usable(text)?;

@@ -17,7 +17,7 @@ use super::unpack::{UnpackError, unpacked};
 use crate::blocking::{
     ListPurpose, NamePattern, answers_owner, disabled_owner, expression_owner, expression_strings, targets_origin,
 };
-use crate::text::into_text;
+use crate::text::{into_text, plural};
 use crate::zone::{MAX_NAME, NO_NAME, Name, NameError, NameSetBuilder, Rdata, RecordType, Soa, Zone, ZoneBuilder};
 
 /// The no-break space, common in web pages.
@@ -44,6 +44,8 @@ pub(super) struct ConvertedList {
     /// The list's format and a summary of skipped lines, for users.
     pub(super) read: String,
     pub(super) left_out: OmittedLines,
+    /// The partial patterns that match only whole domains.
+    pub(super) narrowed: OmittedLines,
 }
 
 /// Why a file cannot be converted into a policy zone.
@@ -103,11 +105,16 @@ pub(super) fn convert(
         0 => String::new(),
         count => format!(", {count} of them exceptions"),
     };
-    let left_out = std::mem::take(&mut list.left_out);
+    let (left_out, narrowed) = (std::mem::take(&mut list.left_out), std::mem::take(&mut list.narrowed));
+    let approximated = match narrowed.count {
+        0 => String::new(),
+        count => format!("; {} narrowed to whole domains", plural(count, "partial pattern")),
+    };
     Ok(ConvertedList {
         rules: names + list.patterns.len(),
-        read: format!("{}{exceptions}{}", list.form, left_out.told("line")),
+        read: format!("{}{exceptions}{approximated}{}", list.form, left_out.told("line")),
         left_out,
+        narrowed,
         zone: zone_of(origin, list, may_pack && !allows && names >= MIN_PACKED),
     })
 }
@@ -175,7 +182,8 @@ fn add_names(
             };
             let actions = rules.iter().filter(is_meant).map(|rule| rule.action);
             let Some(first) = actions.clone().min() else { continue };
-            if set.is_some() && first == ListAction::Block {
+            // A name set has no top-level domains.
+            if set.is_some() && first == ListAction::Block && name.contains('.') {
                 packed[usize::from(wildcard)] = true;
                 continue;
             }

@@ -13,6 +13,7 @@ use ureq::unversioned::transport::{DefaultConnector, NextTimeout};
 
 use crate::encryption::without_secrets;
 use crate::host::simulation;
+use crate::net::is_public;
 
 /// How long a download may take.
 const TIMEOUT: Duration = Duration::from_secs(120);
@@ -26,8 +27,12 @@ pub(super) struct Downloaded {
     pub(super) tag: Option<HeaderValue>,
 }
 
-/// Downloads a list, unless its ETag is still `tag`. Blocks.
-pub(super) fn download(url: &str, tag: Option<&HeaderValue>) -> Result<Option<Downloaded>, DownloadError> {
+/// Downloads a list, unless its ETag is still `tag`. If `is_restricted`, its server must have public addresses. Blocks.
+pub(super) fn download(
+    url: &str,
+    tag: Option<&HeaderValue>,
+    is_restricted: bool,
+) -> Result<Option<Downloaded>, DownloadError> {
     if let Some(simulation) = simulation() {
         return Ok(Some(Downloaded { text: simulation.download(url).map_err(ureq::Error::StatusCode)?, tag: None }));
     }
@@ -39,7 +44,8 @@ pub(super) fn download(url: &str, tag: Option<&HeaderValue>) -> Result<Option<Do
         .unversioned_rustls_crypto_provider(Arc::new(rustls::crypto::ring::default_provider()))
         .build();
     let config = ureq::Agent::config_builder().timeout_global(Some(TIMEOUT)).tls_config(tls).build();
-    let mut request = ureq::Agent::with_parts(config, DefaultConnector::default(), NoMetadata::default()).get(url);
+    let mut request =
+        ureq::Agent::with_parts(config, DefaultConnector::default(), AddressGuard { is_restricted }).get(url);
     if let Some(tag) = tag {
         request = request.header(IF_NONE_MATCH, tag);
     }
@@ -53,18 +59,28 @@ pub(super) fn download(url: &str, tag: Option<&HeaderValue>) -> Result<Option<Do
 }
 
 /// Resolves the host of a URL and of each redirect, and refuses cloud metadata addresses, which serve credentials.
-#[derive(Debug, Default)]
-struct NoMetadata(DefaultResolver);
+#[derive(Debug)]
+struct AddressGuard {
+    is_restricted: bool,
+}
 
 #[derive(Debug, thiserror::Error)]
-#[error("its server has a link-local or cloud metadata address; publish the list at another address")]
-struct MetadataAddress;
+enum ForbiddenAddress {
+    #[error("its server has a link-local or cloud metadata address; publish the list at another address")]
+    Metadata,
+    #[error("its server has a private address; an administrator permits that by repeating `grapevine blocklist add`")]
+    Private,
+}
 
-impl Resolver for NoMetadata {
+impl Resolver for AddressGuard {
     fn resolve(&self, uri: &Uri, config: &Config, timeout: NextTimeout) -> Result<ResolvedSocketAddrs, ureq::Error> {
-        let addresses = self.0.resolve(uri, config, timeout)?;
+        let addresses = DefaultResolver::default().resolve(uri, config, timeout)?;
         if addresses.iter().any(|address| is_metadata(address.ip())) {
-            return Err(ureq::Error::Other(Box::new(MetadataAddress)));
+            return Err(ureq::Error::Other(Box::new(ForbiddenAddress::Metadata)));
+        }
+        let is_proxy = config.proxy().is_some_and(|proxy| proxy.uri() == uri);
+        if self.is_restricted && !is_proxy && addresses.iter().any(|address| !is_public(address.ip())) {
+            return Err(ureq::Error::Other(Box::new(ForbiddenAddress::Private)));
         }
         Ok(addresses)
     }
@@ -106,7 +122,7 @@ fn explain(error: &ureq::Error) -> String {
         }
         ureq::Error::Io(error) => format!("the connection broke before the list was complete: {error}"),
         ureq::Error::BodyExceedsLimit(most) => format!("it has more than {} MB", most >> 20),
-        ureq::Error::Other(error) if error.is::<MetadataAddress>() => error.to_string(),
+        ureq::Error::Other(error) if error.is::<ForbiddenAddress>() => error.to_string(),
         ureq::Error::HostNotFound | ureq::Error::ConnectionFailed | ureq::Error::TooManyRedirects => error.to_string(),
         // These can quote what the server sent.
         error => format!("the download failed; details: {}", without_secrets(&error.to_string())),

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use super::usable_name::usable;
+use super::usable_name::usable_domain;
 use crate::blocking::{MAX_EXPRESSION, NamePattern};
 
 /// The regular expression for the names that match a pattern, without these domains. `domains` is separated by `|`.
@@ -28,12 +28,13 @@ fn expression_without(pattern: &str, domains: &[&str]) -> Result<Option<String>,
     }
     let name =
         pattern.strip_prefix("||").ok_or("names can only be excluded from a rule for a domain or a first label")?;
-    let name = usable(name.trim_end_matches(['^', '|']))?;
+    let (name, optional) = name.strip_prefix("*.").map_or((name, "?"), |domain| (domain, ""));
+    let name = usable_domain(name.trim_end_matches(['^', '|']))?;
     if domains.iter().any(|domain| below(&name, domain).is_some()) {
         return Err("it excludes all its names");
     }
     let excluded: Vec<&str> = domains.iter().filter_map(|domain| below(domain, &name)).collect();
-    let expression = || format!(r"^(?:{}\.)?{}$", names_except(&excluded), name.replace('.', r"\."));
+    let expression = || format!(r"^(?:{}\.){optional}{}$", names_except(&excluded), name.replace('.', r"\."));
     Ok((!excluded.is_empty()).then(expression))
 }
 

@@ -105,7 +105,7 @@ pub(super) fn take_over(origin: &Name, text: &str, form: ZoneForm) -> Result<Con
     }
     // The contact marks the zone as that of a list.
     let zone = builder.finish(origin.clone(), Soa { rname: soa().rname, ..zone.soa().clone() });
-    Ok(ConvertedList { zone, rules, read: format!("a policy zone{told}"), left_out })
+    Ok(ConvertedList { zone, rules, read: format!("a policy zone{told}"), left_out, narrowed: OmittedLines::default() })
 }
 
 /// The same zone with its NXDOMAIN rules in a name set. Those with another TTL than the first one stay records.
@@ -115,7 +115,8 @@ pub(super) fn packed(zone: &Zone) -> Zone {
         let rule =
             entry.get(RecordType::CNAME).filter(|rrset| rrset.rdatas().eq([NO_NAME]) && entry.rrsets().len() == 1);
         let name = entry.owner().strip_prefix(WILDCARD).unwrap_or(entry.owner());
-        let is_usual = !name.starts_with(WILDCARD) && !is_wire_at_or_below(name, important.as_wire());
+        let is_top_level = name.len() == 1 + usize::from(name[0]) + zone.origin().as_wire().len();
+        let is_usual = !is_top_level && !name.starts_with(WILDCARD) && !is_wire_at_or_below(name, important.as_wire());
         rule.filter(|_| is_usual).map(|rrset| rrset.ttl)
     };
     let Some(ttl) = zone.iter().find_map(ttl_of) else { return zone.clone() };
@@ -146,8 +147,8 @@ fn unsupported(relative: &[u8]) -> Option<&'static str> {
     }
     match labels.last() {
         Some(last) if OTHER_TRIGGERS.contains(last) => Some("a list cannot match addresses or name servers"),
-        _ if labels.len() < 2 => Some("a list cannot match a whole top-level domain"),
-        _ => None,
+        Some(_) => None,
+        None => Some("a list cannot match all names"),
     }
 }
 
@@ -167,10 +168,9 @@ mod tests {
         let whole =
             "ads.example CNAME .\n*.ads.example CNAME .\n*.b.example CNAME .\ngood.example CNAME rpz-passthru.\n";
         assert_eq!(taken_over(whole), Ok((3, 4, "a policy zone".to_owned())));
+        assert_eq!(taken_over(&format!("{whole}*.zip CNAME .\n")), Ok((4, 5, "a policy zone".to_owned())));
         for other in [
-            "*.com CNAME .",
-            "com CNAME .",
-            "com CNAME rpz-passthru.",
+            "* CNAME .",
             "32.1.2.0.192.rpz-ip CNAME .",
             "32.1.2.0.192.rpz-ip CNAME rpz-passthru.",
             "8.0.0.0.127.rpz-client-ip CNAME rpz-passthru.",

@@ -212,8 +212,8 @@ mod tests {
             "/ads/banner.",
             r"/^192\.0\.2\.[0-9]+:/",
             "||192.0.2.1^",
-            "||com^",
-            "||*.com^",
+            "||rpz-important^",
+            "||*^",
             "/.*/",
             "-banner-ad.",
             "see www.example.org for more",
@@ -305,7 +305,7 @@ mod tests {
         }
         let many: String = (0..200).map(|number| format!("ads{number}.example^\n")).collect();
         let names = told(&many);
-        assert_eq!((names.len(), names.iter().filter(|name| name.starts_with("*.")).count()), (200, 100));
+        assert_eq!((names.len(), names.iter().filter(|name| name.starts_with("*.")).count()), (200, 0));
     }
 
     #[test]
@@ -338,6 +338,6 @@ mod tests {
         for text in ["", "\0\u{1}", "# only.a.comment\n", "Moved to www.example.org today\n", page] {
             assert!(read(text).is_err(), "{text}");
         }
-        assert!(read("||zip^\n||mov^\n").is_err_and(|error| error.contains("such as ||zip^")));
+        assert!(read("zip\nmov\n").is_err_and(|error| error.contains("such as zip")));
     }
 }

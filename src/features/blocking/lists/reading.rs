@@ -89,6 +89,8 @@ pub(super) struct ListReading {
     /// Its file, if it is on this node.
     pub(super) file: Option<PathBuf>,
     pub(super) secrets: SecretFiles,
+    /// Whether its server must have public addresses.
+    pub(super) is_restricted: bool,
     /// The ETag of the known version.
     pub(super) tag: Option<HeaderValue>,
     /// The lines of all lists that disable rules.
@@ -112,7 +114,8 @@ pub(super) enum ReadList {
 impl ListReading {
     /// Reads the list. On an error it stays unchanged.
     pub(super) async fn run(self) -> Result<ReadList, RefreshError> {
-        let ListReading { list, file, secrets, tag, disabling, may_pack, may_shrink, cluster, limits } = self;
+        let ListReading { list, file, secrets, is_restricted, tag, disabling, may_pack, may_shrink, cluster, limits } =
+            self;
 
         let origin = list.zone.clone();
         if list.is_sealed() {
@@ -125,7 +128,7 @@ impl ListReading {
                 let text = read_file(&file, &secrets).map_err(|error| RefreshError::File { path: file, error })?;
                 Ok(Some(Downloaded { text, tag: None }))
             }
-            None => download(&source, tag.as_ref()).map_err(RefreshError::Download),
+            None => download(&source, tag.as_ref(), is_restricted).map_err(RefreshError::Download),
         };
         let found = spawn_blocking(get).await??;
         drop(download_permit);

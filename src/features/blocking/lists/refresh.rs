@@ -12,17 +12,18 @@ use ureq::http::HeaderValue;
 use super::downloads::LastDownload;
 use super::packing::{RECHECK_AFTER, is_packed, may_pack};
 use super::reading::{ListReading, ReadList, ReadingLimits, RefreshError};
-use crate::blocking::{Blocklist, ListFile, ListState, file_of, without_quote};
+use crate::blocking::{Blocklist, ListFile, ListState, RestrictedList, file_of, filter_url, without_quote};
 use crate::cluster::jobs::{Job, Owner};
 use crate::cluster::{Cluster, CommandFailed};
 use crate::cluster_state::{ClusterSnapshot, EntryChange};
 use crate::encryption::KeySealer;
+use crate::features::blocking::state::BlockingFeature;
 use crate::host::wall_ms;
 use crate::jobs::{Backoff, Limits};
 use crate::node::Part;
 use crate::replica::{EditOrigin, EditSource};
 use crate::secret_files::SecretFiles;
-use crate::tables::RowChange;
+use crate::tables::{Kind, RowChange};
 
 /// How often a list is downloaded. Public lists change about once a day.
 const REFRESH_EVERY: Duration = Duration::from_secs(24 * 3600);
@@ -39,6 +40,8 @@ pub(crate) struct ListJob {
     cluster: Cluster,
     /// Decrypts the URLs of private lists.
     sealer: Arc<KeySealer>,
+    /// The setting `resolver.filter-source`.
+    filter_source: watch::Receiver<String>,
     secrets: SecretFiles,
     /// The files that need no approval.
     inherited: BTreeSet<String>,
@@ -69,6 +72,9 @@ struct ListInput {
     /// When its file was last modified.
     modified: Option<SystemTime>,
     lacks_approval: bool,
+    is_restricted: bool,
+    /// The present URL of a content filter.
+    filter_url: Option<String>,
     /// Whether the list may have a name set. A small one has none anyway.
     may_pack: bool,
     /// The zone is deleted with its list. If the list is added again at once, the job sees no other change.
@@ -76,16 +82,11 @@ struct ListInput {
 }
 
 impl ListJob {
-    /// `secrets` are never read. `states` receives the states of the lists that this node refreshes.
-    pub(crate) fn new(
-        cluster: Cluster,
-        sealer: Arc<KeySealer>,
-        secrets: SecretFiles,
-        inherited: BTreeSet<String>,
-        states: watch::Sender<Vec<ListState>>,
-    ) -> ListJob {
-        let (disabling, limits) = Default::default();
-        ListJob { cluster, sealer, secrets, inherited, disabling, limits, states }
+    /// `secrets` are never read.
+    pub(crate) fn new(feature: &BlockingFeature, secrets: SecretFiles, inherited: BTreeSet<String>) -> ListJob {
+        let (cluster, sealer, states) = (feature.cluster.clone(), feature.sealer.clone(), feature.lists.clone());
+        let (filter_source, (disabling, limits)) = (feature.filter_source.subscribe(), Default::default());
+        ListJob { cluster, sealer, filter_source, secrets, inherited, disabling, limits, states }
     }
 
     fn input_of(&self, list: &Blocklist, zones: &ClusterSnapshot) -> ListInput {
@@ -96,7 +97,12 @@ impl ListJob {
         let modified = file.filter(|_| !lacks_approval).and_then(|file| std::fs::metadata(file).ok()?.modified().ok());
         let disabling = Arc::clone(&self.disabling.lock().unwrap_or_else(PoisonError::into_inner));
         let (may_pack, has_zone) = (may_pack(list, zones), zones.get(&list.zone).is_some());
-        ListInput { disabling, modified, lacks_approval, may_pack, has_zone }
+        // The row has the source as it is stored, which can be encrypted.
+        let restriction = zones.state().blocking().list(&list.name).map(|it| RestrictedList::new(&it.name, &it.source));
+        let filter_url = filter_url(&list.name, &list.source, &self.filter_source.borrow());
+        let is_restricted = filter_url.is_none()
+            && restriction.is_none_or(|it| zones.state().tables().get::<RestrictedList>(&it.key()).is_some());
+        ListInput { disabling, modified, lacks_approval, is_restricted, filter_url, may_pack, has_zone }
     }
 }
 
@@ -154,8 +160,8 @@ impl Job for ListJob {
             *state = RefreshState { input, problem: Some(error.to_string()), ..RefreshState::default() };
             return Err(error);
         }
-        // With other disabled rules, in another form, or without its zone, the list is needed even if it has not changed.
-        if (&input.disabling, input.may_pack) != (&state.input.disabling, state.input.may_pack) || !input.has_zone {
+        // With other inputs, or without its zone, the list is needed even if it has not changed.
+        if input != state.input || !input.has_zone {
             state.tag = None;
         }
         state.input = input;
@@ -170,7 +176,8 @@ impl Job for ListJob {
             last.store(list, &self.cluster).await;
         }
         let reading = ListReading {
-            list: list.clone(),
+            list: Blocklist { source: state.input.filter_url.as_ref().unwrap_or(&list.source).clone(), ..list.clone() },
+            is_restricted: state.input.is_restricted,
             file: file_of(&list.source).map(|(_, path)| PathBuf::from(path)),
             secrets: self.secrets.clone(),
             tag: state.tag.clone(),

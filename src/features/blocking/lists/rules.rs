@@ -6,7 +6,7 @@ use std::net::IpAddr;
 
 use super::disabled::DisabledRules;
 use super::omitted::{LineResult, OmittedLines};
-use super::usable_name::usable;
+use super::usable_name::{usable, usable_domain};
 use crate::blocking::{MAX_EXPRESSIONS, NamePattern, PatternAction, check_expression, expression_of};
 use crate::zone::NameHasher;
 
@@ -142,6 +142,8 @@ pub(super) struct Rules {
     pub(super) void: usize,
     /// The skipped lines, which are not DNS rules.
     pub(super) left_out: OmittedLines,
+    /// The partial patterns that match only whole domains.
+    pub(super) narrowed: OmittedLines,
 }
 
 /// Why a pattern with wildcards is skipped.
@@ -169,8 +171,18 @@ impl Rules {
 
     /// Adds a rule for a name.
     pub(super) fn add(&mut self, word: &str, covers: Covers, action: ListAction) -> LineResult {
-        let name = usable(word)?;
-        let hash = (BuildHasherDefault::<NameHasher>::new().hash_one(&name) >> 32) as u32;
+        self.push(&usable(word)?, covers, action);
+        Ok(())
+    }
+
+    /// The same for a rule that explicitly covers a domain, which can be a top-level one.
+    pub(super) fn add_explicit(&mut self, word: &str, covers: Covers, action: ListAction) -> LineResult {
+        self.push(&usable_domain(word)?, covers, action);
+        Ok(())
+    }
+
+    fn push(&mut self, name: &str, covers: Covers, action: ListAction) {
+        let hash = (BuildHasherDefault::<NameHasher>::new().hash_one(name) >> 32) as u32;
         self.names.push(NameRule {
             start: self.text.len() as u32,
             length: name.len() as u8,
@@ -179,8 +191,7 @@ impl Rules {
             covers,
             is_qname_only: false,
         });
-        self.text.push_str(&name);
-        Ok(())
+        self.text.push_str(name);
     }
 
     /// Makes the rules for each name adjacent, with the strongest first, and removes duplicates.

@@ -158,8 +158,8 @@ fn add_of_unbound(line: &str, rules: &mut Rules) -> LineResult {
     let (keyword, name) = (words.next().unwrap_or_default(), words.next().unwrap_or_default());
     if keyword == "local-zone:" {
         return match words.next().unwrap_or_default() {
-            "redirect" | "inform_redirect" => rules.add(name, Covers::Redirected, ListAction::Block),
-            kind if EMPTY_ZONES.contains(&kind) => rules.add(name, Covers::Domain, ListAction::Block),
+            "redirect" | "inform_redirect" => rules.add_explicit(name, Covers::Redirected, ListAction::Block),
+            kind if EMPTY_ZONES.contains(&kind) => rules.add_explicit(name, Covers::Domain, ListAction::Block),
             _ => Err("a zone of this type blocks nothing"),
         };
     }
@@ -198,7 +198,10 @@ fn add_of_dnsmasq(line: &str, rules: &mut Rules) -> LineResult {
         (_, "#") => ListAction::Allow,
         _ => return Err("other servers for a domain block nothing"),
     };
-    names.split('/').try_for_each(|name| rules.add_domain(name, action))
+    names.split('/').try_for_each(|name| match name.contains(['.', '*']) {
+        true => rules.add_domain(name, action),
+        false => rules.add_explicit(name, Covers::Domain, action),
+    })
 }
 
 /// Adds a BIND zone, if it is an empty local one.

@@ -16,7 +16,7 @@ pub(crate) struct ListTrial {
     pub(crate) rules: usize,
     /// Its format, and a summary of skipped lines.
     pub(crate) read: String,
-    /// The skipped lines or records, each with the reason.
+    /// The skipped or narrowed lines or records, each with the reason.
     pub(crate) left_out: Vec<String>,
     /// The number of skipped lines beyond those listed.
     pub(crate) untold: usize,
@@ -45,14 +45,15 @@ pub(crate) enum TrialError {
 /// Reads a list from a URL or a file. Blocks.
 pub(crate) fn try_list(source: &str) -> Result<ListTrial, TrialError> {
     let text = if source.starts_with("http://") || source.starts_with("https://") {
-        download(source, None)?.ok_or(TrialError::NotModified)?.text
+        download(source, None, false)?.ok_or(TrialError::NotModified)?.text
     } else {
         named_file::read(source.as_ref(), MAX_BYTES)?
     };
     let origin: Name = "trial.list.".parse().expect("a name");
-    let ConvertedList { rules, read, left_out, .. } =
+    let ConvertedList { rules, read, left_out, narrowed, .. } =
         convert(&origin, selected(source, text)?, ListPurpose::Block, &[], true)?;
     let untold = left_out.count - left_out.lines.len();
-    let left_out = left_out.lines.iter().map(|line| format!("{}: {}", line.text, line.reason)).collect();
+    let left_out =
+        left_out.lines.iter().chain(&narrowed.lines).map(|line| format!("{}: {}", line.text, line.reason)).collect();
     Ok(ListTrial { rules, read, left_out, untold })
 }

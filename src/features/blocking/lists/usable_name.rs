@@ -23,6 +23,12 @@ const OWN_NAMES: [&str; 12] = [
 /// A name that can be blocked, in lower case and ASCII. A single label is the machine's own name in a hosts file, or a whole
 /// top-level domain, which no list should block by accident.
 pub(super) fn usable(word: &str) -> Result<String, &'static str> {
+    let name = usable_domain(word)?;
+    if name.contains('.') { Ok(name) } else { Err("a whole top-level domain needs an explicit rule, such as ||zip^") }
+}
+
+/// The same for a rule that explicitly covers a domain, which can be a top-level one.
+pub(super) fn usable_domain(word: &str) -> Result<String, &'static str> {
     let no_name = "it is not a name";
     let word = word.trim_end_matches('.');
     let name =
@@ -34,7 +40,8 @@ pub(super) fn usable(word: &str) -> Result<String, &'static str> {
     match () {
         () if name.len() > MAX_NAME || !name.split('.').all(is_label) => Err(no_name),
         () if is_own_name(&name) => Err("it is an address, or a name of the machine itself"),
-        () if !name.contains('.') => Err("a list cannot match a whole top-level domain"),
+        // Policy zones reserve these labels.
+        () if name.starts_with("rpz-") && !name.contains('.') => Err(no_name),
         () => Ok(name),
     }
 }

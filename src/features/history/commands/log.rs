@@ -170,7 +170,7 @@ mod tests {
         };
         let log = LogReport { origin: "example.".parse().expect("a name"), entries: vec![entry], more: true };
         let expected = "\
-7  1970-01-01T00:00:01Z  by alice on ns1, file: example.zone (-0 +12)
+7  1970-01-01T00:00:00Z  by alice on ns1, file: example.zone (-0 +12)
     +www.example. 60 IN A 192.0.2.1
     … and 11 more (--json has them all)
 (older entries: -n N)

@@ -110,7 +110,7 @@ impl UserChanges {
     fn may_include(&self, entry: &HistoryEntry) -> bool {
         let (zone, state) = (&entry.zone, self.zones.state());
         let is_generated = || {
-            list_of(zone).is_some() && state.is_private(zone)
+            list_of(zone).is_some() && state.is_managed(zone)
                 || state.tables().get::<CatalogZone>(&zone.to_string()).is_some()
                 || self.secondaries.contains(zone)
         };
@@ -119,7 +119,7 @@ impl UserChanges {
             (_, Some(source)) if source.origin == EditOrigin::Transfer => false,
             (_, Some(source)) if source.kind().is_by_user() => true,
             // The nodes create zones from the files that they find.
-            (Cause::Created(_), Some(source)) => source.who.is_empty() && !is_generated() && !state.is_private(zone),
+            (Cause::Created(_), Some(source)) => source.who.is_empty() && !is_generated() && !state.is_managed(zone),
             _ => false,
         }
     }
@@ -171,7 +171,7 @@ impl HistoryFeature {
                  that was up at the time, or `grapevine zone rollback`",
                 if entry.zone == catalog_name() {
                     "the cluster's configuration".to_owned()
-                } else if Caller::public_reader().may_list(&entry.zone) {
+                } else if Caller::public_reader().may_list(&self.cluster.zones.load(), &entry.zone) {
                     format!("zone {}", entry.zone)
                 } else {
                     // The client's permissions are not checked yet.

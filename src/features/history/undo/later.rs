@@ -118,12 +118,16 @@ pub(super) fn drop_reverted<'a>(
     revert: &mut Vec<Change>,
     later: impl Iterator<Item = &'a HistoryEntry>,
 ) -> BTreeSet<String> {
-    let (removed, added): (Vec<_>, Vec<_>) = later.map(|entry| net_changes(entry).into()).unzip();
+    let later = Vec::from_iter(later);
+    let written = later.iter().flat_map(|entry| &entry.delta).flat_map(|delta| &delta.added);
+    let ttls = BTreeSet::from_iter(written.map(|record| (&record.owner, record.rtype, record.ttl)));
+    let (removed, added): (Vec<_>, Vec<_>) = later.iter().map(|entry| net_changes(entry).into()).unzip();
     let [removed, added] =
         [removed, added].map(|keys: Vec<BTreeSet<RecordKey>>| BTreeSet::from_iter(keys.into_iter().flatten()));
     let is_made = |change: &Change| match change {
         Change::Remove(key) => removed.contains(key),
         Change::Add(record) => added.contains(&record.key()),
+        Change::Ttl { owner, rtype, ttl } => ttls.contains(&(owner, *rtype, *ttl)),
         _ => false,
     };
     let rrset = |change: &Change| change.owner().cloned().zip(change.rtype());

@@ -55,10 +55,10 @@ pub(super) struct Planner<'a> {
 /// Refuses a client that may not undo every part of a change. This comes first, because other refusals describe the change.
 /// The refusal names no zone that is hidden from the client.
 pub(super) fn check_rights(shared: &HistoryFeature, caller: &Caller, change: &RecordedChange) -> Result<(), ApiError> {
-    if change.entries.iter().any(|entry| !caller.may_list(&entry.zone)) {
+    let zones = shared.cluster.zones.load();
+    if change.entries.iter().any(|entry| !caller.may_list(&zones, &entry.zone)) {
         return Err(shared.permissions.lacks(caller, "the undo of this change", "edit"));
     }
-    let zones = shared.cluster.zones.load();
     let tables = zones.state().tables();
     let owned =
         &zones_of::<Subscription>(change, tables, list_origin) | &zones_of::<Group>(change, tables, group_origin);

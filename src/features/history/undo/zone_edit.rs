@@ -89,7 +89,7 @@ impl HistoryFeature {
 
     /// An undo that replaces records conflicts with a concurrent replacement. In a policy zone, the records of an RRset are unrelated.
     pub(super) fn terms_of_undo(&self, zone: &Name, changes: &[Change]) -> EditTerms {
-        if self.cluster.zones.load().state().is_private(zone) {
+        if self.cluster.zones.load().state().is_managed(zone) {
             EditTerms::default()
         } else {
             EditTerms::replacing(changes)

@@ -57,7 +57,9 @@ pub(super) struct Imported {
     pub(super) local_only: BTreeSet<Name>,
     /// Domains that are resolved as usual, despite a rule for a domain above.
     pub(super) forwarded: BTreeSet<Name>,
-    /// The same for single names.
+    /// The names whose allow rules only lift a block rule of the import, and not those of lists.
+    pub(super) lifted: BTreeSet<Name>,
+    /// The same as `forwarded` for single names.
     pub(super) excepted: BTreeSet<Name>,
     pub(super) zones: Vec<DeclareOne>,
 }
@@ -211,6 +213,10 @@ impl Imported {
         for (name, answers) in &self.names {
             if let Ok(owner) = format!("{name}{ZONE}").parse() {
                 kept.set(&owner, Vec::new());
+            }
+            if let Ok(marker) = format!("{name}rpz-lifted.{ZONE}").parse::<Name>() {
+                kept.set(&marker, Vec::new());
+                lines.extend(self.lifted.contains(name).then(|| format!("{marker} {REAL_ANSWER}\n")));
             }
             lines.extend(answers.iter().map(|answer| format!("{name}{ZONE} {answer}\n")));
         }

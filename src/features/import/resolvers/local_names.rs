@@ -49,6 +49,14 @@ impl Imported {
             self.report.note(why);
             return Vec::new();
         }
+        let blocked = self.local_only.iter().filter(|domain| !only.contains(domain)).count();
+        if blocked > 0 {
+            self.report.begin_key(&format!("{blocked} local-only domains without names"));
+            self.report.note(
+                "so many count as a blocklist and become block rules, whose names go upstream during a pause; \
+                 see `grapevine local --help` to keep one local",
+            );
+        }
         self.closed.retain(|domain| !only.contains(domain));
         let is_blocked =
             |name: &&Name| !names.contains(name) && self.names.get(name).is_some_and(|it| *it != [REAL_ANSWER]);
@@ -191,9 +199,10 @@ impl Imported {
         let owners: Vec<Name> = open.flat_map(|domain| domain.child(b"*").into_iter().chain([domain])).collect();
         for owner in owners {
             // A local name has no answers left here, and needs the rule for its other record types.
-            let answers = self.names.entry(owner).or_default();
+            let answers = self.names.entry(owner.clone()).or_default();
             if answers.is_empty() {
                 answers.push(REAL_ANSWER.to_owned());
+                self.lifted.insert(owner);
             }
         }
     }

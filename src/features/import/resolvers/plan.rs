@@ -8,7 +8,9 @@ use ipnet::IpNet;
 use super::existing_rules::ExistingRules;
 use super::imported::{Imported, ZONE, short_name};
 use super::report::OptionId;
+use super::rules::Scope;
 use super::settings::{WantedRoute, route_key};
+use crate::blocking::GroupMember;
 use crate::encryption::without_secrets;
 use crate::features::blocking::BlockingReport;
 use crate::features::devices::DeviceReport;
@@ -46,6 +48,16 @@ impl Existing {
             .map_or((None, false), |it| (it.value.as_deref(), it.change.is_some()))
     }
 
+    /// Whether a group of the cluster has clients, but none of these.
+    fn is_for_others(&self, group: &str, clients: &[String]) -> bool {
+        let Some(group) = self.blocking.groups.iter().find(|it| it.name == group) else { return false };
+        let named = self.devices.iter().filter(|it| it.group.as_ref() == Some(&group.name));
+        let addresses = named.flat_map(|it| it.addresses.iter().map(ToString::to_string).chain(it.hardware.clone()));
+        let own = group.clients.iter().map(ToString::to_string).chain(group.devices.clone()).chain(addresses);
+        let own = BTreeSet::from_iter(own.filter_map(|it| GroupMember::read(&it)));
+        !own.is_empty() && !clients.iter().filter_map(|it| GroupMember::read(it)).any(|it| own.contains(&it))
+    }
+
     fn list(&self, key: &str) -> Vec<String> {
         strings(self.setting(key).0).collect()
     }
@@ -54,6 +66,7 @@ impl Existing {
 impl Imported {
     /// Converts the import to changes, dependencies first.
     pub(super) fn take_pieces(&mut self, mut existing: Existing) -> Vec<Piece> {
+        self.separate_groups(&existing);
         let rules = self.take_rules(&existing.local.iter().map(|record| &record.name).collect());
         let local = self.take_local_names(&existing.local);
         self.settle();
@@ -75,6 +88,29 @@ impl Imported {
         pieces
             .extend(self.zones.drain(..).map(OneChange::Declare).chain(policy).map(|zone| (zone, OptionId::default())));
         pieces
+    }
+
+    /// Renames the groups whose names the cluster uses for other clients. Those would otherwise get the imported rules.
+    fn separate_groups(&mut self, existing: &Existing) {
+        for index in 0..self.groups.len() {
+            let (group, option) = &self.groups[index];
+            let is_taken = |name: &str| {
+                name != group.name && self.groups.iter().any(|(other, _)| other.name == name)
+                    || existing.is_for_others(name, &group.add)
+            };
+            if !is_taken(&group.name) {
+                continue;
+            }
+            let (old, new) = (group.name.clone(), short_name(&group.name, "group", is_taken));
+            let reason = format!("its name is {new} here, because the cluster has a group {old} with other clients");
+            self.report.at(*option).note_part(format!("the group {old}"), reason);
+            let of_lists = self.lists.iter_mut().flat_map(|(list, _)| &mut list.groups);
+            let of_filters = self.filters.iter_mut().flat_map(|(filter, _)| &mut filter.group);
+            let names = of_lists.chain(of_filters).chain([&mut self.groups[index].0.name]);
+            names.filter(|name| **name == old).for_each(|name| name.clone_from(&new));
+            let rules = self.rules.remove(&Scope::Group(old));
+            self.rules.extend(rules.map(|rules| (Scope::Group(new), rules)));
+        }
     }
 
     fn fit_routes(&mut self, existing: &Existing) {

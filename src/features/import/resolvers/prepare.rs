@@ -72,7 +72,8 @@ async fn refusal(client: &ControlClient, changes: &[OneChange]) -> Result<Option
 async fn existing(client: &ControlClient, imported: &mut Imported) -> Result<Existing, ClientError> {
     let local = client.send(LOCAL).await?.records;
     let blocking = client.send(BLOCKING).await?;
-    let needs_devices = !imported.devices.is_empty() || !blocking.device_rules.is_empty();
+    let needs_devices =
+        !imported.devices.is_empty() || !blocking.groups.is_empty() || !blocking.device_rules.is_empty();
     let devices = if needs_devices { client.send(DEVICES).await?.devices } else { Vec::new() };
     Ok(Existing {
         rules: ExistingRules::fetch(client, imported.rules.keys(), (&blocking, &devices)).await?,

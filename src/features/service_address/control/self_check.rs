@@ -13,6 +13,7 @@ use tokio::time::{Instant, timeout_at};
 
 use super::part::ServicePart;
 use crate::address_holder::{AnycastHandle, HolderState, LoopbackAddresses, ask_itself};
+use crate::cluster_state::ZoneOperation;
 use crate::metrics::Metrics;
 use crate::ports::{Published, publish};
 use crate::service_address::ServiceState;
@@ -102,8 +103,7 @@ impl SelfChecks {
     /// A zone that every client may query.
     fn zone(&self) -> Option<Name> {
         let zones = self.zones.load();
-        let answers_all =
-            |zone: &&Arc<Zone>| !zone.is_hidden() && !zone.is_overlay() && !zones.state().is_restricted(zone);
+        let answers_all = |zone: &&Arc<Zone>| zones.state().allows(zone, ZoneOperation::ReadPublicly);
         zones.iter().find(answers_all).map(|zone| zone.origin().clone())
     }
 }

@@ -98,7 +98,7 @@ fn resolve(answers: &[Arc<Answer>]) -> (Message<Vec<u8>>, Vec<String>) {
     response.opt(|_| Ok(())).expect("it fits");
     let mut response = response.finish();
     let question = Deferred::local(name("www.out.").as_slice(), RecordType::A, LIMIT);
-    let (mut path, mut asked) = (OutsidePath::new(&question), Vec::new());
+    let (mut path, mut asked) = (OutsidePath::new(&question, None), Vec::new());
     for answer in answers {
         let sources = OwnSources { zones: &zones, server: &server };
         let Some(next) = path.add(&sources, Arc::clone(answer)) else { break };

@@ -183,8 +183,8 @@ impl Prediction {
             }
             ["zone", "publish", ..] => self.leave_open(&["key", "access", "catalog"], ""),
             ["dnssec", "sign", origin] => {
-                self.must_succeed = self.facts.table("zone").any(|zone| zone.scope.starts_with(origin))
-                    && !self.facts.has("signed", &absolute(origin));
+                self.must_succeed =
+                    self.facts.has("zone", &absolute(origin)) && !self.facts.has("signed", &absolute(origin));
                 self.put("signed", &absolute(origin), "", "");
                 self.edit("remove", ("signed", &absolute(origin), "ending"), &[]);
             }
@@ -242,12 +242,7 @@ impl Prediction {
             }
             ["nsupdate", _, origin, verb, name, ref record @ ..] if view.is_some() => {
                 self.leave_open(&["record"], &scope(origin));
-                let has_own = self.facts.within("record", &scope(origin)).any(|it| it.key.starts_with(name));
-                let key = format!("{} TXT", owner(name, origin));
-                // The deletion of a view's last own record brings those of the base back.
-                if verb == "remove" && (!has_own || self.facts.values("composed", &scope(origin), &key).len() > 1) {
-                    self.edit_name(verb, ("composed", &scope(origin), &owner(name, origin)), record);
-                }
+                self.edit_name(verb, ("composed", &scope(origin), &owner(name, origin)), record);
             }
             ["nsupdate", _, origin, verb, name, ref record @ ..]
             | ["edit", origin, verb @ "add", name, ref record @ ..] => {

@@ -1,0 +1,146 @@
+//! Names at which zones, views, local names, devices and blocking meet.
+
+use super::fixture::*;
+use crate::world::{Message, Node, PRIMARY, UPSTREAM};
+
+/// A client in the view, and one outside.
+const INSIDE: &str = "10.1.0.9";
+const OUTSIDE: &str = "10.2.0.9";
+
+fn resolver(count: usize) -> Cluster {
+    let cluster = Cluster::start_each(count, |_| forwarding());
+    cluster.nodes[0].run_all("settings add resolver.allow 10.0.0.0/8\nview add inside 10.1.0.0/24");
+    cluster
+}
+
+#[track_caller]
+fn await_records(node: &Node, client: &str, (name, rtype): (&str, &str), expected: &[&str]) {
+    wait_for(&format!("{expected:?} at {name} for {client}"), || {
+        let answer = node.ask(client, name, rtype);
+        if answer.data(rtype) == expected { Ok(()) } else { Err(answer) }
+    });
+}
+
+#[test]
+fn a_local_name_in_a_zone_is_refused() {
+    let cluster = resolver(1);
+    let node = &cluster.nodes[0];
+    for flags in [&[][..], &["--view", "inside"]] {
+        let refused = node.ctl(&[&["local", "add", "nas.example.test", "A", "10.0.0.1"], flags].concat());
+        assert!(!refused.is_ok() && refused.stderr.contains("grapevine record add example.test."), "{refused:?}");
+    }
+    assert!(!node.run_all("local list").contains("nas.example"));
+    node.run_all("record add example.test lab NS ns.other.\nlocal add nas.lab.example.test A 10.0.0.1");
+    await_records(node, OUTSIDE, ("nas.lab.example.test", "A"), &["10.0.0.1"]);
+}
+
+#[test]
+fn a_bedtime_blocks_all_but_allowed_local_and_own_names() {
+    let cluster = resolver(1);
+    let node = &cluster.nodes[0];
+    let hour = |offset| format!("{:02}:00", (node.world.unix_time().as_secs() / 3600 + offset) % 24);
+    node.run_all(&format!(
+        "group add kids {INSIDE}\ngroup add later {OUTSIDE}\nlocal add nas.lan A 10.0.0.1\nallow --group kids school.example
+         allow homework.example\nblock --group kids * --from {} --to {}\nblock --group later * --from {} --to {}",
+        hour(23), hour(2), hour(3), hour(4)
+    ));
+    let names = ["games.example", "www.school.example", "homework.example", "nas.lan", "www.example.test"];
+    assert_eq!(names.map(|name| node.blocks(INSIDE, name, &[])), [true, false, false, false, false]);
+    assert!(!node.blocks(OUTSIDE, "games.example", &[]));
+}
+
+#[test]
+fn the_query_log_and_the_device_list_show_the_names_of_the_router() {
+    let cluster = resolver(2);
+    cluster.scene.world.outside().records.push("9.0.2.10.in-addr.arpa. 60 PTR laptop.box.".to_owned());
+    cluster.nodes[0]
+        .run_all(&format!("settings set queries.keep 1d\nsettings add resolver.routes 10.2.0.0/24={UPSTREAM}"));
+    cluster.nodes[0].ask(OUTSIDE, "www.example.net", "A");
+    for line in ["query list", "device list", "query list --client laptop"] {
+        wait_for(line, || Some(cluster.nodes[0].run_all(line)).filter(|it| !it.contains("laptop")).map_or(Ok(()), Err));
+    }
+    until("the name on the other node", || cluster.nodes[1].run_all("query list").contains("laptop"));
+}
+
+#[test]
+fn mx_records_follow_the_health_of_their_targets_in_each_view() {
+    let cluster = resolver(2);
+    let node = &cluster.nodes[0];
+    node.run_all(
+        "zone add shop.test --ns ns.other.\nrecord add shop.test @ MX 1 www.example.test.
+         record add shop.test @ MX 2 mail.example.test.\nrecord set example.test mail A 192.0.2.26 --view inside
+         record set example.test www A 192.0.2.81 --view inside\ncheck add www.example.test tcp:25 --interval 1s
+         check add mail.example.test tcp:25 --interval 1s --view inside",
+    );
+    let (www, mail, mx) = ("1 www.example.test.", "2 mail.example.test.", ("shop.test", "MX"));
+    let serial =
+        || node.ask(INSIDE, "shop.test", "SOA").data("SOA")[0].split(' ').nth(2).and_then(|it| it.parse::<u32>().ok());
+    let cases: [(&str, &[&str], &[&str]); 3] = [
+        ("192.0.2.26", &[www], &[www, mail]),
+        ("192.0.2.80", &[www, mail], &[mail]),
+        ("192.0.2.1", &[www, mail], &[www, mail]),
+    ];
+    for (dead, inside, outside) in cases {
+        let before = serial();
+        node.world.outside().dead = [dead.parse().expect("an address")].into();
+        for node in &cluster.nodes {
+            await_records(node, OUTSIDE, mx, outside);
+            await_records(node, INSIDE, mx, inside);
+        }
+        assert!(serial() > before);
+    }
+}
+
+#[test]
+fn an_update_in_a_view_has_the_result_of_one_in_its_whole_zone() {
+    let cluster = resolver(1);
+    let node = &cluster.nodes[0];
+    node.run_all(&format!(
+        "access add {INSIDE} update example.test --view inside\nrecord add example.test www AAAA 2001:db8::1
+         record add example.test mail A 10.0.0.25 --view inside"
+    ));
+    let mut id = 0;
+    let mut update = |is_addition, name: &str, data, expected: &[&str]| {
+        id += 1;
+        let message = Message::update(ORIGIN, is_addition, name, "A", data).with_id(id);
+        assert_eq!(node.exchange(INSIDE, &[message])[0].answer().rcode, "NOERROR");
+        assert_eq!(node.ask(INSIDE, name, "A").data("A"), expected);
+    };
+    update(true, "www.example.test", "10.0.0.80", &["10.0.0.80", "192.0.2.80"]);
+    update(false, "www.example.test", "192.0.2.80", &["10.0.0.80"]);
+    update(false, "www.example.test", "10.0.0.80", &[]);
+    update(false, "mail.example.test", "10.0.0.25", &[]);
+    await_records(node, INSIDE, ("www.example.test", "AAAA"), &["2001:db8::1"]);
+    await_records(node, OUTSIDE, ("www.example.test", "A"), &["192.0.2.80"]);
+}
+
+#[test]
+fn an_adoption_keeps_an_address_that_overrides_an_alias() {
+    let cluster = resolver(1);
+    let node = &cluster.nodes[0];
+    node.world.outside().records.push("cdn.example. 5 A 198.51.100.1".to_owned());
+    let records = [
+        "m.test. 60 SOA ns.test. host.test. 1 3600 600 86400 60",
+        "m.test. 60 NS ns.test.",
+        "a.m.test. 60 ALIAS cdn.example.",
+        "a.m.test. 60 A 198.51.100.1",
+        "b.m.test. 60 ALIAS cdn.example.",
+        "b.m.test. 60 A 192.0.2.7",
+    ];
+    node.world.outside().zones.insert("m.test.".to_owned(), records.map(str::to_owned).into());
+    node.run_all(&format!("zone mirror m.test {PRIMARY}"));
+    cluster.await_answer("b.m.test", "A", &["192.0.2.7"]);
+    node.run_all("zone adopt m.test --yes");
+    node.world.outside().records = vec!["cdn.example. 5 A 198.51.100.2".to_owned()];
+    wait_within(std::time::Duration::from_secs(90), "the new address", || {
+        if node.lookup("a.m.test", "A") == ["198.51.100.2"] { Ok(()) } else { Err(()) }
+    });
+    assert_eq!(node.lookup("b.m.test", "A"), ["192.0.2.7"]);
+}
+
+#[test]
+fn a_rule_for_the_name_of_a_key_outside_its_zone_gets_a_warning() {
+    let cluster = Cluster::start(1);
+    let said = |key| cluster.nodes[0].ctl(&["access", "add", key, "update", ORIGIN, "self"]).said();
+    assert_eq!(["laptop", "laptop.example.test"].map(|key| said(key).contains("self never matches")), [true, false]);
+}
