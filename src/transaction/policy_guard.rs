@@ -123,12 +123,11 @@ impl Transactions {
                     (is_stored && subscribed.contains(&list)).then(|| RowChange::discard::<RestrictedList>(&row.key())),
                 );
             } else if zones.state().blocking().list(&list).is_none_or(|known| known.source != url) {
-                if row.is_internal() {
+                if RestrictedList::is_internal(&url) {
                     let what = format!("a private address as the source of the list {list}");
                     return Err(self.permissions.lacks(caller, &what, "admin"));
                 }
-                let is_supported = self.cluster.status_handle.last_members().level >= RestrictedList::LEVEL;
-                rows.extend((is_supported && !is_stored).then(|| RowChange::put(&row)));
+                rows.extend((!is_stored).then(|| RowChange::put(&row)));
             }
         }
         Ok(rows)

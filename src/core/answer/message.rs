@@ -4,8 +4,9 @@ use smallvec::SmallVec;
 
 use super::compression::{Case, Compression, labels_at, name_at_equals, pointer_to};
 use super::edns::{ExtendedError, MIN_UDP_PAYLOAD, OptRecord};
+use super::name_buf::HEADER_LEN;
 use super::name_buf::{NameBuf, OwnerName};
-use super::query::{HEADER_LEN, QueryHeader, Question, TsigRecord};
+use super::query::{QueryHeader, Question, TsigRecord};
 use super::rcode::Rcode;
 use crate::zone::rdata::{Field, is_compressible, shape};
 use crate::zone::{Class, MAX_NAME, Name, NameEntry, RecordType, Rrset, Rrsets, Zone, wire_name_len};

@@ -1,7 +1,9 @@
 //! The name that is looked up, which changes as CNAMEs and DNAMEs are followed.
 
-use super::query::HEADER_LEN;
 use crate::zone::{Labels, MAX_NAME, copy_lower_case};
+
+/// The length of a message header. The name in the question follows it.
+pub(super) const HEADER_LEN: usize = 12;
 
 /// An uncompressed wire-form name, in its original case and in lower case, with the starts of its labels.
 #[derive(Clone, Copy)]

@@ -15,6 +15,7 @@ use super::canary::is_canary;
 use super::policies::{ClientZones, Consulted, Policies};
 use crate::blocking::{DeviceRule, NamePattern, PatternAction, PolicyZone};
 use crate::local::is_exception;
+use crate::zone::is_wire_at_or_below;
 use crate::zone::{
     Labels, MAX_NAME, Name, NameEntry, NameHash, PackedRule, RecordType, WILDCARD, Zone, ZoneSet, label_at,
 };
@@ -123,7 +124,10 @@ fn find_rule<'z, 'p>(zones: &'z ZoneSet, policies: ClientZones<'p>, name: &[u8])
         let action = if rule.is_allowed { PolicyAction::Pass } else { PolicyAction::NoName };
         Some(Decision { zone: zones.get(policies.main_zone())?, action, rule: MatchedRule::Device(rule) })
     });
-    let mut edited = of_device.chain(policies.zones().flat_map(of_zone));
+    // These are no sites. Many of them are answered on the node or by the router.
+    let is_infrastructure = || [&b"\x04arpa\0"[..], b"\x09localhost\0"].iter().any(|it| is_wire_at_or_below(name, it));
+    let edited = of_device.chain(policies.zones().flat_map(of_zone));
+    let mut edited = edited.filter(|it| !it.blocks_all() || !is_infrastructure());
     let lists = |only_allowlists: bool| {
         let lists = policies.lists().filter(move |list| list.is_allowlist || !only_allowlists);
         lists.map(|list| consulted(zones, list, name, policies.is_target))

@@ -1,11 +1,9 @@
 //! Reads a query (RFC 1035 §4.1) from the borrowed bytes of a message.
 
 use super::edns::Edns;
+use super::name_buf::HEADER_LEN;
 use super::rcode::Rcode;
 use crate::zone::{Class, RecordType, wire_name_len};
-
-/// The length of a message header.
-pub(super) const HEADER_LEN: usize = 12;
 
 const FLAG_QR: u16 = 0x8000;
 const FLAG_RD: u16 = 0x0100;

@@ -54,10 +54,14 @@ impl BlockingDraft {
             marks.iter().cloned().chain(addresses).chain(before.clone().map(GroupMember::Device)).collect();
         let groups = index.replace_members(&old, &[GroupMember::Device(name.to_owned())]);
         before.iter().for_each(|before| index.remove_device(before));
+        let condition = match marks.iter().any(|mark| matches!(mark, GroupMember::Hardware(_))) {
+            true => "whatever address it gets",
+            false => "but only at this address, because its MAC address is unknown",
+        };
         index.set_device(name, marks);
         self.move_device_rules(&old, &[GroupMember::Device(name.to_owned())]);
 
-        let stays = format!("it stays in the group {}, whatever address it gets\n", groups.join(", "));
+        let stays = format!("it stays in the group {}, {condition}\n", groups.join(", "));
         let lines = if groups.is_empty() { String::new() } else { stays };
         Ok(ChangeTexts::applied(format!("device {name}"), sentence, lines))
     }

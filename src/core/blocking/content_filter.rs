@@ -65,7 +65,9 @@ pub fn filter_url(list: &str, source: &str, directory: &str) -> Option<String> {
     let rewriting = REWRITING_FILTERS.iter().find(|(.., file)| file_name(source) == *file);
     let name = rewriting.map(|(name, ..)| *name).or(service_of(source))?;
     let filter = WantedFilter { name, group: None, periods: &[] };
-    (source.starts_with("http") && list.starts_with(&filter.names().next()?)).then(|| filter.source(directory))
+    let suffix = list.strip_prefix(&filter.names().next()?)?.split(FOR_GROUP).next()?;
+    let is_generated = suffix.is_empty() || suffix.strip_prefix('-').is_some_and(|number| number.parse::<u8>().is_ok());
+    (source.starts_with("http") && is_generated).then(|| filter.source(directory))
 }
 
 /// Whether a list is the filter of a service.

@@ -41,7 +41,9 @@ impl CheckUpkeep {
         for zone in editable.iter().filter(|_| has_checks) {
             self.0.insert(zone.origin().clone(), ServiceRecords::of(zone, known.remove(zone.origin())));
         }
-        let mut dead = self.dead_targets(zones, views);
+        // A view without overlays has the addresses of the base.
+        let mut used = BTreeSet::from_iter(editable.iter().filter_map(|zone| zone.origin().view()));
+        let mut dead = self.dead_targets(zones, &Vec::from_iter(views.iter().filter_map(|view| used.take(view))));
         let missing = dead.keys().filter(|origin| zones.get(origin).is_none());
         let missing = Vec::from_iter(missing.map(|origin| Arc::new(Zone::empty_overlay(origin.clone()))));
         for zone in editable.into_iter().chain(&missing) {

@@ -80,7 +80,7 @@ impl ZoneKind {
         row[operation as usize]
     }
 
-    /// The kind that a name suggests, for a zone that no longer exists. It never has a wider audience than the real one.
+    /// The kind that a name suggests, for a zone that no longer exists.
     pub fn of_name(origin: &Name) -> ZoneKind {
         match origin {
             _ if origin.has_view() => ZoneKind::Overlay,

@@ -12,8 +12,9 @@ use super::table::{DEFAULT_TTL, Lease};
 use crate::blocking::NamedDevice;
 use crate::devices::ValidLease;
 use crate::net::HardwareAddress;
+use crate::observation::OwnName;
 use crate::tables::{Kind, RowChange};
-use crate::zone::{Name, Record, RecordKey, Zone, address_record};
+use crate::zone::{Name, Record, RecordKey, Zone, ZoneSet, address_record};
 
 /// Clients send their traffic to hosts with these names (CERT VU#598349).
 const RESERVED: [&str; 3] = ["wpad", "isatap", "localhost"];
@@ -158,6 +159,13 @@ pub fn assign_device_names(
         names.push(DeviceName { host: host.clone(), is_given, addresses, refusal });
     }
     names
+}
+
+/// Why devices get no names in a domain, if it is in a signed one of these served zones.
+pub fn signed_device_domain(zones: &ZoneSet, domain: &Name) -> Option<String> {
+    let (OwnName::Found(zone, _) | OwnName::Missing(zone)) = OwnName::find(zones, None, domain) else { return None };
+    (zone.is_signed() || zone.signer().is_some())
+        .then(|| format!("devices get no names, because {domain} is in a signed zone; change devices.domain"))
 }
 
 /// The A, AAAA and PTR records for the result of [`assign_device_names`].

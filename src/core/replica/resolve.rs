@@ -90,10 +90,14 @@ impl ZoneState {
         }
         // Clients cannot see CHECK and HIDE records, so these outlast the deletion of their name.
         draft.rrsets.retain(|(_, rtype), _| !rtype.is_directive());
-        // In a view, the deletion of inherited records has become a HIDE record.
-        let hides =
-            |step: &&Change| matches!(step, Change::Add(it) if it.rtype == RecordType::HIDE && it.owner.has_view());
-        steps.iter().filter(hides).try_for_each(|step| draft.take(step))?;
+        // In a view, the translation of the update has hidden inherited records, or copied their health check.
+        let is_translated = |step: &&Change| match step {
+            Change::Add(Record { owner, rtype, .. }) | Change::Remove(RecordKey { owner, rtype, .. }) => {
+                rtype.is_directive() && owner.has_view()
+            }
+            _ => false,
+        };
+        steps.iter().filter(is_translated).try_for_each(|step| draft.take(step))?;
         draft.check().map_err(EditError::Invalid)?;
         Ok(draft.difference())
     }

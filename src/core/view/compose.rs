@@ -84,7 +84,11 @@ fn composed(base: Option<&Zone>, overlay: &Zone, (name, qualified): (&Name, &Nam
     let mut rrsets = Vec::from_iter(own.into_iter().flat_map(NameEntry::overlay_rrsets).map(RrsetBuf::from));
     let dead = overlay.has_view_targets(qualified).then(|| overlay.dead_targets(qualified));
     let written = base.and_then(Zone::derived_from).and_then(|written| written.get(name.as_wire()));
-    rrsets.extend(inherited(in_base, own).map(|rrset| match (&dead, rrset.rtype) {
+    // The addresses of a hidden alias go with it.
+    let hidden_alias =
+        written.filter(|it| it.alias().is_some() && own.is_some_and(|own| own.displaces(RecordType::ALIAS)));
+    let is_kept = |rrset: &Rrset<'_>| hidden_alias.is_none_or(|written| written.get(rrset.rtype).is_some());
+    rrsets.extend(inherited(in_base, own).filter(is_kept).map(|rrset| match (&dead, rrset.rtype) {
         (Some(dead), rtype @ (RecordType::MX | RecordType::SRV)) => {
             without_targets(written.and_then(|it| it.get(rtype)).unwrap_or(rrset), dead)
         }

@@ -1,12 +1,13 @@
 //! Translates a dynamic update of a view's zone (RFC 2136 §3.4.2) into changes of its overlay.
 //!
 //! An inherited RRset is copied when a part of it changes, and hidden when it is deleted. A copy that equals the base again is
-//! dropped. Addresses are copied with their health check.
+//! dropped. Addresses are copied with their health check and their observations.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::compose::inherited;
 use super::table::ViewRefusal;
+use crate::observation::{Observation, replace_observations};
 use crate::zone::rdata::canonical;
 use crate::zone::{ADDRESS_FAMILY, Change, Name, NameEntry, Rdata, Record, RecordType, Rrset, Soa, Zone, type_bitmap};
 
@@ -17,8 +18,11 @@ type Content = (u32, BTreeSet<Vec<u8>>);
 struct NameUpdate<'z> {
     owner: Name,
     base: NameEntry<'z>,
-    /// Whether the overlay has HIDE records here. Updates do not remove them.
-    has_hide: bool,
+    /// The data of the overlay's HIDE records here.
+    hides: Vec<&'z [u8]>,
+    /// The alias's addresses and the verdicts of the base, once its addresses are copied.
+    observations: Vec<Observation>,
+    base_zone: &'z Zone,
     /// The health check of the overlay.
     own_check: Option<Content>,
     own: BTreeMap<RecordType, Content>,
@@ -43,7 +47,7 @@ pub fn overlay_changes(changes: Vec<Change>, base: &Zone, overlay: &Zone) -> Res
         {
             return Err(ViewRefusal::Inherited(base.origin().clone(), RecordType::NS));
         }
-        names.entry(owner.clone()).or_insert_with(|| NameUpdate::new(owner, in_base, overlay)).apply(change);
+        names.entry(owner.clone()).or_insert_with(|| NameUpdate::new(owner, (base, in_base), overlay)).apply(change);
     }
     Ok(names.into_values().flat_map(NameUpdate::finish).chain(others).collect())
 }
@@ -63,12 +67,14 @@ pub fn displaced_by_cname(changes: &[Change], base: &Zone, overlay: &Zone) -> Ve
 }
 
 impl<'z> NameUpdate<'z> {
-    fn new(owner: Name, base: NameEntry<'z>, overlay: &'z Zone) -> NameUpdate<'z> {
+    fn new(owner: Name, (base_zone, base): (&'z Zone, NameEntry<'z>), overlay: &'z Zone) -> NameUpdate<'z> {
         let own = overlay.get(owner.as_wire());
         NameUpdate {
             owner,
             base,
-            has_hide: own.is_some_and(|own| own.get(RecordType::HIDE).is_some()),
+            hides: own.and_then(|own| own.get(RecordType::HIDE)).into_iter().flat_map(Rrset::rdatas).collect(),
+            observations: Vec::new(),
+            base_zone,
             own_check: own.and_then(|own| own.get(RecordType::CHECK)).map(content),
             own: own.into_iter().flat_map(NameEntry::overlay_rrsets).map(|it| (it.rtype, content(it))).collect(),
             inherited: inherited(Some(base), own).filter(|it| !it.rtype.is_directive()).collect(),
@@ -107,6 +113,11 @@ impl<'z> NameUpdate<'z> {
     fn detach(&mut self, rtype: RecordType) {
         for rrset in self.inherited.extract_if(.., |it| is_related(it.rtype, rtype)) {
             let is_checked = matches!(rrset.rtype, RecordType::A | RecordType::AAAA | RecordType::ALIAS);
+            if is_checked {
+                let all = self.base_zone.observation_marks(&self.base.name()).iter().filter_map(Observation::from_mark);
+                self.observations =
+                    all.filter(|it| matches!(it, Observation::Alias(_) | Observation::Verdict(_))).collect();
+            }
             if let Some(check) = self.base.get(RecordType::CHECK).filter(|_| is_checked && self.own_check.is_none()) {
                 self.changes.extend(records(&self.owner, check).map(Change::Add));
                 self.own_check = Some(content(check));
@@ -141,12 +152,20 @@ impl<'z> NameUpdate<'z> {
     }
 
     fn finish(mut self) -> Vec<Change> {
-        let mut hidden = BTreeSet::new();
+        let hide = |rtype| {
+            let (ttl, rdata) = (Soa::inherited().ttl, Rdata::new(type_bitmap(vec![rtype])));
+            Record { owner: self.owner.clone(), rtype: RecordType::HIDE, ttl, rdata }
+        };
+        // Updates write one HIDE record for each type. Others stay, and so the copies beside them must.
+        let is_single = |data: &&[u8]| self.base.rrsets().any(|it| hide(it.rtype).rdata.as_wire() == *data);
+        let (may_inherit, mut hidden) = (self.hides.iter().all(is_single), BTreeSet::new());
         for (rtype, deletes_base) in self.touched {
             let in_base = Vec::from_iter(self.base.rrsets().filter(|it| is_related(it.rtype, rtype)));
             let is_copy = self.own.keys().filter(|it| is_related(**it, rtype)).count() == in_base.len()
                 && in_base.iter().all(|it| self.own.get(&it.rtype) == Some(&content(*it)));
-            if is_copy && !self.has_hide && !in_base.is_empty() {
+            if is_copy && may_inherit && !in_base.is_empty() {
+                self.observations.retain(|_| !ADDRESS_FAMILY.contains(&rtype));
+                self.changes.extend(in_base.iter().map(|it| Change::Remove(hide(it.rtype).key())));
                 let is_copied =
                     |it: &Rrset<'_>| ADDRESS_FAMILY.contains(&rtype) && self.own_check == Some(content(*it));
                 let check = self.base.get(RecordType::CHECK).filter(is_copied);
@@ -174,11 +193,10 @@ impl<'z> NameUpdate<'z> {
             };
             hidden.extend(self.base.rrsets().map(|it| it.rtype).filter(returns));
         }
-        let hide = |rtype| {
-            let (ttl, rdata) = (Soa::inherited().ttl, Rdata::new(type_bitmap(vec![rtype])));
-            Change::Add(Record { owner: self.owner.clone(), rtype: RecordType::HIDE, ttl, rdata })
-        };
-        self.changes.extend(hidden.into_iter().map(hide));
+        self.changes.extend(hidden.into_iter().map(hide).map(Change::Add));
+        if !self.observations.is_empty() {
+            self.changes.push(replace_observations(&self.owner, [], self.observations));
+        }
         self.changes
     }
 }

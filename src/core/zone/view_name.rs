@@ -80,6 +80,14 @@ impl Name {
         self.view_label().map(|name| ViewName(name.into()))
     }
 
+    /// The origin of a zone in a sentence: `corp.example (view inside)` for an overlay.
+    pub fn for_people(&self) -> String {
+        match self.view_label() {
+            Some(view) => format!("{} (view {view})", self.without_view().to_string().trim_end_matches('.')),
+            None => self.to_string(),
+        }
+    }
+
     /// The name as DNS clients know it.
     pub fn without_view(&self) -> Name {
         let Some(view) = self.view_label() else { return self.clone() };

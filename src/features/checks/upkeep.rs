@@ -13,8 +13,6 @@ use crate::zone::Name;
 
 /// The pause after a run. A zone runs earlier as soon as it needs changes.
 const PAUSE: Duration = Duration::from_secs(3600);
-/// The first cluster level whose nodes keep the dead targets of inherited records in an overlay.
-const VIEW_LEVEL: u8 = 8;
 
 pub(super) struct CheckUpkeepJob {
     pub(super) cluster: Cluster,
@@ -42,9 +40,8 @@ impl Job for CheckUpkeepJob {
     const HAS_PUBLIC_ERRORS: bool = true;
 
     fn keys(&self, zones: &ClusterSnapshot) -> Vec<Name> {
-        let is_supported = self.cluster.status_handle.last_members().level >= VIEW_LEVEL;
         let mut due = self.due();
-        due.changes = due.upkeep.changes(zones, if is_supported { zones.views().names() } else { &[] });
+        due.changes = due.upkeep.changes(zones, zones.views().names());
         let checked = zones.iter().filter(|zone| zone.has_checks()).map(|zone| zone.origin());
         Vec::from_iter(checked.chain(due.changes.keys()).cloned().collect::<BTreeSet<Name>>())
     }

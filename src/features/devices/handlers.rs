@@ -176,6 +176,15 @@ impl DevicesFeature {
             let addresses = addresses.into_iter().map(|address| GroupMember::Network(address.into()));
             [GroupMember::Hardware(hardware)].into_iter().chain(addresses).collect()
         };
+        let of_host = || {
+            let is_meant = |device: &DeviceReport| {
+                device.name.as_deref().is_some_and(|it| [it, short(it)].iter().any(|it| it.eq_ignore_ascii_case(text)))
+            };
+            let Some(device) = self.known_devices().into_iter().find(is_meant) else { return Vec::new() };
+            let hardware = device.hardware.first().and_then(|it| it.parse().ok()).filter(|it| !devices.is_shared(*it));
+            let of_addresses = || device.addresses.iter().map(|it| GroupMember::Network((*it).into())).collect();
+            hardware.map_or_else(of_addresses, of_hardware)
+        };
         match GroupMember::read(text).map(|member| (member.address(), member)) {
             Some((_, GroupMember::Hardware(hardware))) => of_hardware(hardware),
             Some((Some(address), member)) if devices.is_disputed(address) => vec![member],
@@ -193,21 +202,10 @@ impl DevicesFeature {
                 };
                 device.map(|device| device.hardware).or_else(leased).map_or_else(|| vec![member], of_hardware)
             }
-            Some((_, GroupMember::Device(name))) => match zones.state().blocking().device(&name) {
-                Some(device) => device.marks().collect(),
-                None => {
-                    let is_meant = |device: &DeviceReport| {
-                        device.name.as_deref().is_some_and(|it| short(it).eq_ignore_ascii_case(&name))
-                    };
-                    let Some(device) = self.known_devices().into_iter().find(is_meant) else { return Vec::new() };
-                    let hardware =
-                        device.hardware.first().and_then(|it| it.parse().ok()).filter(|it| !devices.is_shared(*it));
-                    hardware.map_or_else(
-                        || device.addresses.iter().map(|it| GroupMember::Network((*it).into())).collect(),
-                        of_hardware,
-                    )
-                }
-            },
+            Some((_, GroupMember::Device(name))) => {
+                zones.state().blocking().device(&name).map_or_else(of_host, |device| device.marks().collect())
+            }
+            None => of_host(),
             _ => Vec::new(),
         }
     }

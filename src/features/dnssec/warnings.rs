@@ -3,6 +3,7 @@
 use super::nesting;
 use super::state::DnssecFeature;
 use crate::dnssec::{SigningPlan, Unserved};
+use crate::local::signed_device_domain;
 use crate::transaction::{Diagnostic, WarningCode, ZoneEffect};
 use crate::zone::{Name, Record, Zone};
 
@@ -22,9 +23,9 @@ impl DnssecFeature {
     pub(super) fn ended_device_names(&self, origin: &Name) -> Option<String> {
         let value = self.cluster.decisions().settings().usable_value("devices.domain", |_| true)?;
         let domain: Name = value.trim_matches('"').parse().ok()?;
-        (self.cluster.zones.load().find(domain.as_wire())?.origin() == origin).then(|| {
-            format!("devices get no names any more, because {domain} is in a signed zone; change devices.domain")
-        })
+        let zones = self.served.0.load();
+        signed_device_domain(&zones, &domain)
+            .filter(|_| zones.find(domain.as_wire()).is_some_and(|it| it.origin() == origin))
     }
 }
 

@@ -10,7 +10,6 @@ use crate::admin::routes::{ApiRoute, on};
 use crate::admin::{ApiError, ConsoleFile, console_file};
 use crate::cli::{CommandSpec, HelpGroup};
 use crate::cluster::{ClusterFacts, Notice, Parts, Status, Tasks};
-use crate::cluster_state::EntryChange;
 use crate::config::Config;
 use crate::features::Feature;
 use crate::node::Part;
@@ -46,15 +45,11 @@ impl Feature for LocalFeature {
     }
 
     fn warnings(&self, effect: &Effect<'_>) -> Vec<Diagnostic> {
-        let domain = effect.parts.iter().filter_map(Part::entry_change).find_map(|change| match change {
-            EntryChange::Set { change, .. } if change.key == "devices.domain" => {
-                change.value.as_deref()?.trim_matches('"').parse().ok()
-            }
-            _ => None,
-        });
-        let signed = WarningCode::NoEffect.all(domain.and_then(|domain| self.in_signed_zone(&domain)));
-        let hidden = WarningCode::HiddenLocalName.all(handlers::newly_hidden(effect));
-        hidden.into_iter().chain(signed).map(Diagnostic::restricted).collect()
+        WarningCode::HiddenLocalName
+            .all(handlers::newly_hidden(effect))
+            .into_iter()
+            .map(Diagnostic::restricted)
+            .collect()
     }
 
     fn notices(&self, _: &Status, _: &ClusterFacts, notices: &mut Vec<Notice>) {

@@ -11,11 +11,10 @@ use serde::{Deserialize, Serialize};
 use super::state::{Ctx, LocalFeature};
 use crate::admin::api_request::{ApiRequest, get};
 use crate::admin::{ApiError, Caller, Needs};
-use crate::answer::device_name_obstacle;
 use crate::cluster::{Notice, Problem, blocking};
 use crate::cluster_state::EntryChange;
 use crate::features::zones::{RecordVerb, RecordsRequest};
-use crate::local::{DeviceName, LocalDomain, LocalEdit, LocalRecord, NameRefusal};
+use crate::local::{DeviceName, LocalDomain, LocalEdit, LocalRecord, signed_device_domain};
 use crate::node::Part;
 use crate::tables::Tables;
 use crate::transaction::Effect;
@@ -137,18 +136,10 @@ impl LocalFeature {
                  `grapevine local show {name}`, and remove one"
             ))
         });
-        let signed = self.domain.borrow().as_ref().and_then(|domain| self.in_signed_zone(domain));
+        let signed =
+            self.domain.borrow().as_ref().and_then(|domain| signed_device_domain(&self.served.0.load(), domain));
         let hidden = Problem::LocalNames.says_all(hidden(&zones, names));
         Problem::LocalNames.says_all(signed).chain(conflicts).chain(hidden).collect()
-    }
-
-    /// Why devices get no names in a domain.
-    pub(super) fn in_signed_zone(&self, domain: &Name) -> Option<String> {
-        let (zones, server) = (self.served.0.load(), self.answers.server_without_devices());
-        // No device or record has this name.
-        let obstacle = device_name_obstacle(&zones, &server, &domain.child(b"-").ok()?, true);
-        (obstacle == Some(NameRefusal::SignedZone))
-            .then(|| format!("devices get no names, because {domain} is in a signed zone; change devices.domain"))
     }
 }
 

@@ -71,7 +71,12 @@ impl SecondaryFeature {
         let source = EditSource { who: caller.who().to_owned(), ..EditSource::new(EditOrigin::Api) };
         let was_following = cluster.zones.load().state().secondaries().contains(&origin);
         cluster.submit(Command::Unmirror { zone: origin.clone(), source: source.clone() }).await?;
-        let was_mirrored = self.stop_following(&origin, caller).await? || was_following;
+        let was_configured = self.stop_following(&origin, caller).await?;
+        if was_following && !was_configured {
+            // The member of a catalog has no row, whose removal would be in the history.
+            self.transactions.record_irreversible(caller, format!("zone {origin} adopted")).await?;
+        }
+        let was_mirrored = was_configured || was_following;
         let command = Command::Adopt { zone: origin.clone(), source };
         let applied = cluster.submit(command).await?;
         let mut removed = BTreeMap::new();

@@ -283,7 +283,7 @@ impl SettingsFeature {
         let [seen, wanted] = [&stored, &change.value].map(|value| value.as_deref().or(default.as_deref()));
         let edit = ListEdit::between(seen, wanted);
         let entry = Some(EntryChange::Set { change: change.clone(), edit, default });
-        let void = without_effect(key, change.value.as_deref(), &self.cluster.zones.load());
+        let void = without_effect(key, change.value.as_deref(), &self.served.0.load());
         let warning = readable.or(WarningCode::NoEffect.all(void).pop());
         Ok(CheckedSetting { change, entry, warning, losses })
     }

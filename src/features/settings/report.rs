@@ -130,7 +130,7 @@ impl SettingsFeature {
         let nodes: ByNode = facts.details().map(|(node, details)| (node.clone(), details.settings.clone())).collect();
         let keys: BTreeSet<&String> = nodes.values().flatten().map(|setting| &setting.key).collect();
         let (mut problems, mut meant) = (self.table_conflicts.table_problems(), Vec::new());
-        let zones = self.cluster.zones.load();
+        let zones = self.served.0.load();
         problems.extend(
             CHECKED_KEYS.iter().filter_map(|key| without_effect(key, self.value_of_cluster(key).as_deref(), &zones)),
         );

@@ -8,11 +8,13 @@ use tokio::sync::Mutex;
 use super::shared::SharedSettings;
 use super::table_conflicts::TableConflicts;
 use super::validator::SettingValidator;
+use crate::cluster::ServedZones;
 use crate::cluster::{Cluster, Component, Parts};
 use crate::transaction::{Transactions, UrlSealer};
 
 pub(crate) struct SettingsFeature {
     pub(super) cluster: Cluster,
+    pub(super) served: ServedZones,
     pub(super) transactions: Arc<Transactions>,
     pub(super) settings: Arc<dyn SharedSettings>,
     pub(super) urls: Arc<UrlSealer>,
@@ -29,6 +31,7 @@ impl Component for SettingsFeature {
     fn new(parts: &mut Parts) -> SettingsFeature {
         SettingsFeature {
             cluster: parts.get(),
+            served: parts.get(),
             transactions: parts.component(),
             settings: parts.get(),
             urls: parts.component(),

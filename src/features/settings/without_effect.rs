@@ -2,16 +2,17 @@
 
 use crate::blocking::GroupMember;
 use crate::cluster_state::ClusterSnapshot;
+use crate::local::signed_device_domain;
 use crate::net::{network, unmapped};
 use crate::observation::OwnName;
 use crate::settings::strings;
 use crate::zone::Name;
 
-/// The settings that the status checks. Devices have their own notice about `queries.ignore-clients`.
+/// The settings that the status checks. Other features report `devices.domain` and `queries.ignore-clients`.
 pub(super) const CHECKED_KEYS: [&str; 5] =
     ["resolver.dns64", "resolver.policies", "resolver.private-domains", "resolver.private-networks", "resolver.routes"];
 
-/// The warning for the elements of a value in TOML that match nothing.
+/// The warning for the elements of a value in TOML that match nothing. `zones` are the served ones.
 pub(super) fn without_effect(key: &str, value: Option<&str>, zones: &ClusterSnapshot) -> Option<String> {
     let blocking = zones.state().blocking();
     let setting = |other: &str| zones.state().decisions().settings().usable_value(other, |_| true);
@@ -28,6 +29,7 @@ pub(super) fn without_effect(key: &str, value: Option<&str>, zones: &ClusterSnap
         return Some(warning);
     }
     let (is_void, why): (&dyn Fn(&str) -> bool, _) = match key {
+        "devices.domain" => return signed_device_domain(zones, &value?.trim_matches('"').parse().ok()?),
         "queries.ignore-clients" => (
             &|text| {
                 GroupMember::read(text)

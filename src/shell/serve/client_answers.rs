@@ -10,9 +10,9 @@ use tokio::time::Instant;
 use super::outside::OwnSources;
 use super::responder::{Client, Responder};
 use crate::answer::{Outcome, PolicyRule, Server, Trace, TraceStep, Transport};
-use crate::net::is_public;
 use crate::net::reverse_zones;
 use crate::querylog::Modification;
+use crate::resolver::is_special_use;
 use crate::zone::{Name, RecordType, ViewName, Zone};
 
 /// The answers of the node's own servers, without a query over the network. They are neither counted nor logged.
@@ -58,10 +58,10 @@ impl ClientAnswers {
         TracedAnswer { response, steps: trace.into_steps(), modification }
     }
 
-    /// The name in the PTR record of a client. A public address is looked up only by a route, so that no upstream learns of it.
+    /// The name in the PTR record of a client. No upstream learns of the address, except by a route.
     pub async fn host_name(&self, address: IpAddr) -> Option<Name> {
         let reverse = reverse_zones(address.into()).pop().filter(|_| !address.is_loopback())?;
-        if is_public(address) && !self.0.now().sources().server.local.is_routed(reverse.as_wire()) {
+        if !is_special_use(&reverse) && !self.0.now().sources().server.local.is_routed(reverse.as_wire()) {
             return None;
         }
         let response = self.answer(&ClientAnswers::query(&reverse, RecordType::PTR), None).await.response?;

@@ -63,6 +63,13 @@ fn filters_are_checked_against_the_registry_and_follow_its_setting() {
     let enable = |name| json!({"changes": [{"filter": {"name": name, "enabled": true}}]}).to_string();
     assert_eq!(["vidoe", "video"].map(|name| node.control("POST", "/v1/changes", &enable(name)).status), [400, 200]);
     until("the filter", || is_blocked(node, "one.example"));
+    publish(
+        node,
+        "http://own.test/services.json#video",
+        r#"{"blocked_services":[{"id":"video","name":"V","rules":["||own.example^"]}]}"#,
+    );
+    node.run_all("blocklist add video-mine http://own.test/services.json#video");
+    until("the user's own list", || is_blocked(node, "own.example"));
     node.run_all("settings set resolver.filter-source http://two.test");
     until("the new mirror", || is_blocked(node, "two.example") && !is_blocked(node, "one.example"));
     assert!(node.run_all("blocklist list --json").contains("http://two.test/services.json"));
@@ -94,6 +101,10 @@ fn an_import_lifts_only_its_own_block_and_keeps_its_groups_apart() {
     }
     assert!(!node.run_all("group list").contains("kids-3"));
     assert_eq!(["10.0.0.1", "10.0.0.2"].map(|client| node.blocks(client, "ads.ok.corp.example", &[])), [true, false]);
+
+    let rules = "['||*^$client=10.0.0.3', '@@||school.example^$client=10.0.0.3']";
+    import("AdGuardHome.yaml", &format!("schema_version: 28\ndns: {{}}\nuser_rules: {rules}\n"));
+    assert_eq!(["games.example", "school.example"].map(|name| node.blocks("10.0.0.3", name, &[])), [true, false]);
 
     let domains = String::from_iter((0..101).map(|number| format!("local=/site{number}.example/\n")));
     assert!(import("dnsmasq.conf", &domains).contains("101 local-only domains"));

@@ -44,8 +44,8 @@ fn a_bedtime_blocks_all_but_allowed_local_and_own_names() {
          allow homework.example\nblock --group kids * --from {} --to {}\nblock --group later * --from {} --to {}",
         hour(23), hour(2), hour(3), hour(4)
     ));
-    let names = ["games.example", "www.school.example", "homework.example", "nas.lan", "www.example.test"];
-    assert_eq!(names.map(|name| node.blocks(INSIDE, name, &[])), [true, false, false, false, false]);
+    let names = ["games.example", "www.school.example", "homework.example", "nas.lan", "www.example.test", "localhost"];
+    assert_eq!(names.map(|name| node.blocks(INSIDE, name, &[])), [true, false, false, false, false, false]);
     assert!(!node.blocks(OUTSIDE, "games.example", &[]));
 }
 
@@ -56,7 +56,7 @@ fn the_query_log_and_the_device_list_show_the_names_of_the_router() {
     cluster.nodes[0]
         .run_all(&format!("settings set queries.keep 1d\nsettings add resolver.routes 10.2.0.0/24={UPSTREAM}"));
     cluster.nodes[0].ask(OUTSIDE, "www.example.net", "A");
-    for line in ["query list", "device list", "query list --client laptop"] {
+    for line in ["query list", "device list", "query list --client laptop", "query list --client laptop.box"] {
         wait_for(line, || Some(cluster.nodes[0].run_all(line)).filter(|it| !it.contains("laptop")).map_or(Ok(()), Err));
     }
     until("the name on the other node", || cluster.nodes[1].run_all("query list").contains("laptop"));
@@ -112,6 +112,52 @@ fn an_update_in_a_view_has_the_result_of_one_in_its_whole_zone() {
     update(false, "mail.example.test", "10.0.0.25", &[]);
     await_records(node, INSIDE, ("www.example.test", "AAAA"), &["2001:db8::1"]);
     await_records(node, OUTSIDE, ("www.example.test", "A"), &["192.0.2.80"]);
+    // The name inherits again once it has the records of the base.
+    node.run_all("record add example.test ns1 A 192.0.2.3");
+    update(false, "ns1.example.test", "192.0.2.3", &["192.0.2.1"]);
+    update(true, "ns1.example.test", "192.0.2.3", &["192.0.2.1", "192.0.2.3"]);
+    assert!(!node.run_all("zone show example.test --view inside").contains("ns1"));
+}
+
+#[test]
+fn an_update_in_a_view_keeps_what_checks_and_aliases_have_found() {
+    let cluster = resolver(1);
+    let node = &cluster.nodes[0];
+    node.world.outside().records.push("cdn.example. 300 A 198.51.100.1".to_owned());
+    node.world.outside().dead = ["192.0.2.81".parse().expect("an address")].into();
+    node.run_all(&format!(
+        "access add {INSIDE} update example.test --view inside\nrecord add example.test www A 192.0.2.81
+         check add www.example.test tcp:80 --interval 1s\nrecord add example.test a ALIAS cdn.example.
+         record add example.test b ALIAS cdn.example."
+    ));
+    await_records(node, INSIDE, ("www.example.test", "A"), &["192.0.2.80"]);
+    await_records(node, INSIDE, ("a.example.test", "A"), &["198.51.100.1"]);
+    for (id, (name, expected)) in (1..).zip([("www.example.test", "192.0.2.80"), ("a.example.test", "198.51.100.1")]) {
+        node.exchange(INSIDE, &[Message::update(ORIGIN, true, name, "AAAA", "2001:db8::1").with_id(id)]);
+        assert_eq!(
+            [node.ask(INSIDE, name, "A").data("A"), node.ask(INSIDE, name, "AAAA").data("AAAA")],
+            [[expected], ["2001:db8::1"]]
+        );
+    }
+    assert!(node.run_all("zone show example.test --view inside").contains("CHECK"));
+    node.exchange(INSIDE, &[Message::update(ORIGIN, false, "b.example.test", "ANY", "").with_id(9)]);
+    assert_eq!(node.ask(INSIDE, "b.example.test", "A").rcode, "NXDOMAIN");
+}
+
+#[test]
+fn an_undo_does_not_skip_the_adoption_of_a_catalog_member() {
+    let cluster = resolver(1);
+    let node = &cluster.nodes[0];
+    let zone = |origin: &str, more: &[&str]| {
+        let head = ["SOA ns.test. host.test. 1 3600 600 86400 60", "NS ns.test."].map(|it| format!("{origin} 60 {it}"));
+        (origin.to_owned(), head.into_iter().chain(more.iter().map(|it| (*it).to_owned())).collect())
+    };
+    let catalog = zone("cat.test.", &["version.cat.test. 60 TXT 2", "a.zones.cat.test. 60 PTR m.test."]);
+    node.world.outside().zones.extend([catalog, zone("m.test.", &[])]);
+    node.run_all(&format!("zone mirror cat.test {PRIMARY} --catalog"));
+    until("the member", || node.serial("m.test").is_some());
+    node.run_all("block ads.example\nzone adopt m.test --yes");
+    assert!(!node.ctl(&["undo"]).is_ok() && node.blocks(OUTSIDE, "ads.example", &[]));
 }
 
 #[test]

@@ -206,7 +206,7 @@ fn the_history_of_imported_shows_local_names_only_to_clients_that_may_read_them(
     node.run("undo");
     let diff = format!("/v1/zones/imported/diff?from={serial}");
     assert!(node.get(&diff).to_string().contains("192.0.2.99"));
-    for (path, status) in [(&diff[..], 403), ("/v1/zones/imported/log", 200), ("/v1/changes", 200)] {
+    for (path, status) in [(&diff[..], 403), ("/v1/zones/imported/log", 403), ("/v1/changes", 200)] {
         let response = node.http_as(token.trim(), "GET", path, "");
         assert!(response.status == status && !response.body.contains("nas.lan"), "{path}: {}", response.body);
     }

@@ -63,7 +63,7 @@ fn does(node: &Node, operation: &str, origin: &str) -> bool {
             !node.exchange(OUTSIDER, &[Message::query(name, "SOA").without_recursion()])[0].records().is_empty()
         }
         "list" => {
-            ["/v1/zones", "/v1/status"].iter().any(|path| node.http_as("", "GET", path, "").body.contains(&quoted))
+            ["/v1/zones", "/v1/changes"].iter().any(|path| node.http_as("", "GET", path, "").body.contains(&quoted))
         }
         "read" => node.http_as("", "GET", &format!("/v1/zones/{origin}/records"), "").status == 200,
         "export" => {

@@ -144,8 +144,18 @@ impl Run {
         }
         let lacks_base =
             |it: &Fact| it.scope.split_once('@').is_some_and(|(base, _)| !self.states[action.node].has("zone", base));
-        predictions[0].must_succeed =
-            verb == "undo" && later.is_empty() && change.is_reversible() && !change.removed.0.iter().any(lacks_base);
+        // The records of a concurrent edit can have outlasted an earlier removal of the view.
+        let is_used_view = |it: &Fact| {
+            it.table == "view"
+                && self.states[action.node]
+                    .table("record")
+                    .any(|record| record.scope.ends_with(&format!("@{}.", it.scope)))
+        };
+        predictions[0].must_succeed = verb == "undo"
+            && !change.added.0.iter().any(is_used_view)
+            && later.is_empty()
+            && change.is_reversible()
+            && !change.removed.0.iter().any(lacks_base);
         Some(Expectation { law, predictions, undoes: Some(index) })
     }
 

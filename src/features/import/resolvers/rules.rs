@@ -314,7 +314,9 @@ impl Imported {
     /// The subject with which a rule has its rank among its rivals. `None` if it goes into the policy zone.
     fn place_rule(&mut self, rule: &Rule, rivals: &[&Rule], may_use_zone: bool) -> Option<String> {
         let is_domain = |rule: &Rule| matches!(rule.pattern, Pattern::Domain(_));
-        let yields = !rule.rank.allows() && rivals.iter().any(|it| it.rank > rule.rank && !is_domain(it));
+        let yields = !rule.rank.allows()
+            && !rule.pattern.name().is_some_and(Name::is_root)
+            && rivals.iter().any(|it| it.rank > rule.rank && !is_domain(it));
         let beats_some = rivals.iter().any(|it| it.rank < rule.rank);
         self.report.at(rule.option);
         if rule.rank == Rank::ImportantBlock && beats_some && (yields || !is_domain(rule)) {

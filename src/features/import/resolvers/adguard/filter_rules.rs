@@ -103,7 +103,9 @@ fn rule(line: &str, clients: &[Client], rewritten: &BTreeSet<Name>, imported: &m
             .report
             .note("AdGuard Home ignores so short a pattern, and so does the import; use `grapevine block`");
     }
-    let Some(pattern) = pattern(text, text == line, imported) else { return };
+    let blocks_all = text.trim_matches(['|', '^']) == "*" && limit.is_some() && !is_exception && answer.is_none();
+    let all = blocks_all.then(|| Pattern::Domain(Name::root()));
+    let Some(pattern) = all.or_else(|| pattern(text, text == line, imported)) else { return };
     let scopes = limit.map_or(vec![Scope::All], |(kind, values)| devices(kind, values, clients, imported));
     let rank = match (answer.map(rewrite_data), is_exception, is_important) {
         (Some(Some(_)), ..) if text.trim_matches(['|', '^']).parse().is_ok_and(|it| is_rewritten(&it, rewritten)) => {
