@@ -49,7 +49,7 @@ fn a_request_that_is_not_dns_gets_a_status_that_says_why() {
     ] {
         assert_eq!(ask(path, more).trim_end(), status, "{path} {more:?}");
     }
-    let large = "x".repeat(20_000);
+    let large = "x".repeat(70_000);
     let post = ["--header", "content-type: application/dns-message", "--data", &large];
     assert_eq!(ask("/dns-query", &post).trim_end(), "413");
 }

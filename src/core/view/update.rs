@@ -23,6 +23,8 @@ struct NameUpdate<'z> {
     /// The alias's addresses and the verdicts of the base, once its addresses are copied.
     observations: Vec<Observation>,
     base_zone: &'z Zone,
+    /// Whether the overlay has had records of the address family.
+    has_addresses: bool,
     /// The health check of the overlay.
     own_check: Option<Content>,
     own: BTreeMap<RecordType, Content>,
@@ -75,6 +77,7 @@ impl<'z> NameUpdate<'z> {
             hides: own.and_then(|own| own.get(RecordType::HIDE)).into_iter().flat_map(Rrset::rdatas).collect(),
             observations: Vec::new(),
             base_zone,
+            has_addresses: own.is_some_and(|own| ADDRESS_FAMILY.iter().any(|it| own.get(*it).is_some())),
             own_check: own.and_then(|own| own.get(RecordType::CHECK)).map(content),
             own: own.into_iter().flat_map(NameEntry::overlay_rrsets).map(|it| (it.rtype, content(it))).collect(),
             inherited: inherited(Some(base), own).filter(|it| !it.rtype.is_directive()).collect(),
@@ -109,19 +112,18 @@ impl<'z> NameUpdate<'z> {
         self.changes.push(change);
     }
 
-    /// Copies the inherited records of a type and its family.
+    /// Copies the inherited records of a type and its family. The view's first addresses get the health check of the base.
     fn detach(&mut self, rtype: RecordType) {
-        for rrset in self.inherited.extract_if(.., |it| is_related(it.rtype, rtype)) {
-            let is_checked = matches!(rrset.rtype, RecordType::A | RecordType::AAAA | RecordType::ALIAS);
-            if is_checked {
-                let all = self.base_zone.observation_marks(&self.base.name()).iter().filter_map(Observation::from_mark);
-                self.observations =
-                    all.filter(|it| matches!(it, Observation::Alias(_) | Observation::Verdict(_))).collect();
-            }
-            if let Some(check) = self.base.get(RecordType::CHECK).filter(|_| is_checked && self.own_check.is_none()) {
+        if ADDRESS_FAMILY.contains(&rtype) && !std::mem::replace(&mut self.has_addresses, true) {
+            let all = self.base_zone.observation_marks(&self.base.name()).iter().filter_map(Observation::from_mark);
+            self.observations =
+                all.filter(|it| matches!(it, Observation::Alias(_) | Observation::Verdict(_))).collect();
+            if let Some(check) = self.base.get(RecordType::CHECK).filter(|_| self.own_check.is_none()) {
                 self.changes.extend(records(&self.owner, check).map(Change::Add));
                 self.own_check = Some(content(check));
             }
+        }
+        for rrset in self.inherited.extract_if(.., |it| is_related(it.rtype, rtype)) {
             self.changes
                 .extend(records(&self.owner, rrset).flat_map(|it| [Change::Disinherit(it.key()), Change::Add(it)]));
             self.own.insert(rrset.rtype, content(rrset));

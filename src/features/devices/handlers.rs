@@ -178,7 +178,9 @@ impl DevicesFeature {
         };
         let of_host = || {
             let is_meant = |device: &DeviceReport| {
-                device.name.as_deref().is_some_and(|it| [it, short(it)].iter().any(|it| it.eq_ignore_ascii_case(text)))
+                device.name.as_deref().is_some_and(|it| {
+                    [it, short(it)].iter().any(|it| it.eq_ignore_ascii_case(text.trim_end_matches('.')))
+                })
             };
             let Some(device) = self.known_devices().into_iter().find(is_meant) else { return Vec::new() };
             let hardware = device.hardware.first().and_then(|it| it.parse().ok()).filter(|it| !devices.is_shared(*it));

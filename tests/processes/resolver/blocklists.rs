@@ -84,7 +84,11 @@ fn one_node_fetches_a_blocklist_for_all_and_any_node_blocks_its_names() {
     assert!(of_group("mail.corp.example").contains("(Blocked)"));
     second.told(&["blocklist", "add", "good", text(&good), "--allow", "--group", "kids"]);
     until("the allowed name", || of_group("mail.corp.example").contains("NOERROR"));
-    assert!(second.told(&["blocklist", "check", "good"]).contains("\n  0.0.0.0 com: a list cannot match"));
+    assert!(
+        second
+            .told(&["blocklist", "check", "good"])
+            .contains("\n  0.0.0.0 com: a whole top-level domain needs an explicit rule")
+    );
     let names: String = (0..100).map(|number| format!("n{number}.corp.example\n")).collect();
     std::fs::write(&good, names).expect("it is ours");
     until("the longer list", || {

@@ -191,7 +191,7 @@ fn cnames_lead_between_local_names_zones_and_upstreams() {
     assert!(said(&node.ctl(&["record", "add", ORIGIN, "app ALIAS www.corp.example."])).contains("has no address"));
     assert!(command(&node, "explain own.lan").contains("local name nas.corp.example."));
     assert!(said(&node.ctl(&["local", "add", "out.lan", "TXT", "x"])).contains("CNAME beside"));
-    assert!(said(&node.ctl(&["local", "add", "x.example.test", "TXT", "x"])).contains("not answered"));
+    assert!(said(&node.ctl(&["local", "add", "x.example.test", "TXT", "x"])).contains("cannot be a local name"));
 }
 
 #[test]

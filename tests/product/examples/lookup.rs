@@ -113,7 +113,7 @@ fn an_update_in_a_view_has_the_result_of_one_in_its_whole_zone() {
     await_records(node, INSIDE, ("www.example.test", "AAAA"), &["2001:db8::1"]);
     await_records(node, OUTSIDE, ("www.example.test", "A"), &["192.0.2.80"]);
     // The name inherits again once it has the records of the base.
-    node.run_all("record add example.test ns1 A 192.0.2.3");
+    node.run_all("record set example.test ns1 60 A 192.0.2.1 192.0.2.3");
     update(false, "ns1.example.test", "192.0.2.3", &["192.0.2.1"]);
     update(true, "ns1.example.test", "192.0.2.3", &["192.0.2.1", "192.0.2.3"]);
     assert!(!node.run_all("zone show example.test --view inside").contains("ns1"));
@@ -140,6 +140,11 @@ fn an_update_in_a_view_keeps_what_checks_and_aliases_have_found() {
         );
     }
     assert!(node.run_all("zone show example.test --view inside").contains("CHECK"));
+    node.run_all("check add mail.example.test tcp:25 --interval 1s");
+    for (id, (is_addition, data)) in (3..).zip([(false, ""), (true, "192.0.2.80"), (true, "192.0.2.81")]) {
+        node.exchange(INSIDE, &[Message::update(ORIGIN, is_addition, "mail.example.test", "A", data).with_id(id)]);
+    }
+    await_records(node, INSIDE, ("mail.example.test", "A"), &["192.0.2.80"]);
     node.exchange(INSIDE, &[Message::update(ORIGIN, false, "b.example.test", "ANY", "").with_id(9)]);
     assert_eq!(node.ask(INSIDE, "b.example.test", "A").rcode, "NXDOMAIN");
 }

@@ -19,7 +19,9 @@ impl Planner<'_> {
     pub(super) async fn rows(&mut self, rows: RowDelta, what: String) -> Result<Vec<Name>, ApiError> {
         let tables = self.shared.cluster.zones.load().state().tables().clone();
         if rows.writes::<Irreversible>(&tables) {
-            return Err(not_undone("key rotations, forgotten members and dropped incarnations cannot be undone"));
+            return Err(not_undone(
+                "key rotations, adopted zones, forgotten members and dropped incarnations cannot be undone",
+            ));
         }
         let reversals = rows.inverse(&tables).map_err(not_undone)?;
         if !reversals.is_empty() && reversals.iter().all(|reversal| reversal.rows::<ListRefresh>().is_some()) {

@@ -67,6 +67,7 @@ impl Pattern {
     /// The pattern as `grapevine block` takes it.
     pub(super) fn subject(&self) -> String {
         match self {
+            Pattern::Domain(name) if name.is_root() => "*".to_owned(),
             Pattern::Domain(name) => Subject::Domain(name.clone()).to_text(),
             other => other.expression(),
         }

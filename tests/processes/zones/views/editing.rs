@@ -90,7 +90,7 @@ fn an_update_changes_the_view_of_its_rule_and_sees_inherited_records() {
     let replace = "prereq yxrrset www.example.test A 192.0.2.80\nadd www.example.test 60 A 10.0.0.2";
     assert_eq!(update(replace) + &update("add www.example.test 60 TXT acme"), "");
     assert!(update(replace).contains("NXRRSET"));
-    expect(node.dns, INSIDE, WWW, "10.0.0.2");
+    expect(node.dns, INSIDE, WWW, "10.0.0.2 192.0.2.80");
     expect(node.dns, OUTSIDE, WWW, "192.0.2.80");
     expect(node.dns, OUTSIDE, "www.example.test TXT", "\"acme\"");
 }
