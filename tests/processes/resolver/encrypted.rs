@@ -72,6 +72,18 @@ fn discovery_at_a_virtual_ip_names_only_that_address() {
 }
 
 #[test]
+fn discovery_works_with_a_wildcard_certificate() {
+    let scene = Scene::new();
+    let [certificate, key] = ["server.pem", "server.key"].map(|file| scene.path(file));
+    let request = "req -x509 -newkey ed25519 -nodes -subj /CN=wildcard -addext subjectAltName=DNS:*.example.net";
+    let files = ["-out", text(&certificate), "-keyout", text(&key)];
+    assert!(run("openssl", &Vec::from_iter(request.split(' ').chain(files))).status.success());
+    let (node, ..) = encrypted(&scene, scene.node("n1").flag("--upstream", "127.0.0.1:9"));
+    let found = dig(node.dns, &["+short", "_dns.resolver.arpa", "SVCB"]);
+    assert!(found.contains("1 dns.example.net. alpn=") && found.contains("ipv4hint=127.0.0.1"), "{found}");
+}
+
+#[test]
 fn upstreams_and_clients_use_encryption_and_clients_find_it() {
     let scene = Scene::new();
     certify(&scene);

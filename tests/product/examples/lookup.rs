@@ -1,11 +1,16 @@
 //! Names at which zones, views, local names, devices and blocking meet.
 
+use std::time::Duration;
+
 use super::fixture::*;
 use crate::world::{Message, Node, PRIMARY, UPSTREAM};
 
 /// A client in the view, and one outside.
 const INSIDE: &str = "10.1.0.9";
 const OUTSIDE: &str = "10.2.0.9";
+/// The EDNS options with which a forwarder names its client.
+const SUBNET: u16 = 8;
+const MAC: u16 = 65001;
 
 fn resolver(count: usize) -> Cluster {
     let cluster = Cluster::start_each(count, |_| forwarding());
@@ -183,7 +188,7 @@ fn an_adoption_keeps_an_address_that_overrides_an_alias() {
     cluster.await_answer("b.m.test", "A", &["192.0.2.7"]);
     node.run_all("zone adopt m.test --yes");
     node.world.outside().records = vec!["cdn.example. 5 A 198.51.100.2".to_owned()];
-    wait_within(std::time::Duration::from_secs(90), "the new address", || {
+    wait_within(Duration::from_secs(90), "the new address", || {
         if node.lookup("a.m.test", "A") == ["198.51.100.2"] { Ok(()) } else { Err(()) }
     });
     assert_eq!(node.lookup("b.m.test", "A"), ["192.0.2.7"]);
@@ -194,4 +199,49 @@ fn a_rule_for_the_name_of_a_key_outside_its_zone_gets_a_warning() {
     let cluster = Cluster::start(1);
     let said = |key| cluster.nodes[0].ctl(&["access", "add", key, "update", ORIGIN, "self"]).said();
     assert_eq!(["laptop", "laptop.example.test"].map(|key| said(key).contains("self never matches")), [true, false]);
+}
+
+#[test]
+fn the_soa_of_a_negative_answer_lasts_no_longer_than_its_minimum() {
+    let cluster = resolver(1);
+    cluster.scene.world.outside().records.push(". 900 SOA a.invalid. b.invalid. 1 1 1 1 30".to_owned());
+    // The second answer is from the cache, and the third from the zone.
+    for (name, minimum) in [("none.example.net", 30), ("none.example.net", 30), ("none.example.test", 300)] {
+        let response = cluster.nodes[0].exchange(OUTSIDE, &[Message::query(name, "A")]).remove(0);
+        let message = domain::base::Message::from_slice(&response.0).expect("a message");
+        let soa = message.authority().expect("a section").next().expect("a record").expect("it is valid");
+        assert!((minimum - 1..=minimum).contains(&soa.ttl().as_secs()), "{name}: {:?}", soa.ttl());
+    }
+}
+
+#[test]
+fn a_malformed_client_subnet_gets_formerr() {
+    let cluster = resolver(1);
+    let rcode = |option: &[u8]| {
+        let query = Message::query("www.example.test", "A").with_options(&[(SUBNET, option)]);
+        cluster.nodes[0].exchange(OUTSIDE, &[query])[0].answer().rcode
+    };
+    assert_eq!([rcode(&[0, 1, 24, 0, 192, 0, 2]), rcode(&[0, 1, 0, 0])], ["NOERROR"; 2]);
+    for malformed in [&[0, 1][..], &[0, 3, 8, 0, 1], &[0, 1, 24, 0, 192, 0], &[0, 1, 23, 0, 192, 0, 3]] {
+        assert_eq!(rcode(malformed), "FORMERR", "{malformed:?}");
+    }
+}
+
+#[test]
+fn a_node_that_returns_from_a_partition_learns_the_new_address_of_a_device_at_once() {
+    let cluster = resolver(2);
+    let [first, second] = &cluster.nodes[..] else { unreachable!() };
+    first.run_all(
+        "settings set devices.forwarders 127.0.0.1\ngroup add kids 00:00:5e:00:53:01\nblock --group kids games.example",
+    );
+    cluster.await_equal();
+    second.isolate();
+    until("the partition", || first.sees_alive(1));
+    let address = (SUBNET, &[0, 1, 32, 0, 10, 2, 0, 77][..]);
+    assert!(first.blocks(CLIENT, "games.example", &[address, (MAC, &[0, 0, 0x5e, 0, 0x53, 1])]));
+    cluster.scene.world.heal();
+    until("the cluster", || cluster.running().all(|node| node.sees_alive(2)));
+    wait_within(Duration::from_secs(5), "the group", || {
+        second.blocks(CLIENT, "games.example", &[address]).then_some(()).ok_or(())
+    });
 }

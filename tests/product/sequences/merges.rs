@@ -80,8 +80,13 @@ impl Run {
         for (index, change) in self.changes.iter().enumerate().skip(self.unmerged) {
             let others =
                 self.changes.iter().enumerate().filter(|(other, _)| *other != index && !change.seen.contains(other));
+            // A request that was repeated at a node which had not seen it is still one change.
+            let is_same = |other: &usize| {
+                *other == index
+                    || change.command.contains("--request-id") && self.changes[*other].command == change.command
+            };
             let (later, concurrent): (Vec<_>, Vec<_>) =
-                others.map(|(_, it)| it).partition(|it| it.seen.contains(&index));
+                others.map(|(_, it)| it).partition(|it| it.seen.iter().any(is_same));
             let mut report = |what: &str, fact: &Fact| {
                 if !is_listed(&conflicts, fact) {
                     let rivals = Vec::from_iter(concurrent.iter().map(|it| &it.command));

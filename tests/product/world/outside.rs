@@ -65,7 +65,10 @@ impl Outside {
                 (response, name) = (response.with_record(1, alias), field(alias, 3).to_owned());
             } else if found.is_empty() {
                 response.0[3] |= if at_name.is_empty() && name != "." { 3 } else { 0 };
-                return Ok(response.with_record(2, ". 3600 SOA a.invalid. b.invalid. 1 1 1 1 3600").0);
+                let own = records.iter().find(|record| (field(record, 0), field(record, 2)) == (".", "SOA"));
+                return Ok(response
+                    .with_record(2, own.map_or(". 3600 SOA a.invalid. b.invalid. 1 1 1 1 3600", |it| it))
+                    .0);
             } else {
                 return Ok(found.into_iter().fold(response, |response, record| response.with_record(1, record)).0);
             }
