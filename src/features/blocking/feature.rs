@@ -113,6 +113,7 @@ impl Feature for BlockingFeature {
         [
             self.overridden(effect),
             warnings::of_local_names(effect),
+            warnings::of_undone_groups(effect),
             warnings::ignored(effect),
             warnings::left_rules(effect),
         ]

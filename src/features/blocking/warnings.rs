@@ -11,6 +11,7 @@ use crate::blocking::{
     BlockingChange, DeviceRule, ForWhom, ListPurpose, PolicyZone, Subject, device_rules, group_of, is_generated,
     policy_zone, row_of, rule_count,
 };
+use crate::blocking::{Group, group_origin};
 use crate::cluster_state::{ClusterSnapshot, EntryChange};
 use crate::host::unix_time;
 use crate::local::{LocalEdit, LocalRecord};
@@ -168,6 +169,25 @@ pub(super) fn without_group(zones: &ClusterSnapshot) -> Vec<String> {
         })
     };
     zones.iter().filter_map(orphan).take(MAX_WARNINGS).collect()
+}
+
+/// The warnings about the groups that an undo removes, while rules that they had before stay.
+pub(super) fn of_undone_groups(Effect { parts, zones, dry_run, .. }: &Effect<'_>) -> Vec<Diagnostic> {
+    let (state, mut texts) = (zones.state(), Vec::new());
+    for change in parts.iter().filter_map(Part::entry_change) {
+        let EntryChange::Undo { rows, .. } = change else { continue };
+        let inverse = || Vec::from_iter(rows.inverse(state.tables()).into_iter().flatten().map(|it| it.change));
+        let previewed = dry_run.then(|| state.blocking_after(&inverse(), &[]).ok()).flatten();
+        let (after, added) = (previewed.as_ref().unwrap_or(state.blocking()), rows.added(state.tables()));
+        let removed = added.all::<Group>().filter(|group| after.group(&group.name).is_none());
+        let has_rules =
+            |name: &str| group_origin(name).and_then(|it| zones.get(&it)).is_some_and(|it| rule_count(it) > 0);
+        let left = removed.filter(|group| has_rules(&group.name));
+        texts.extend(
+            left.map(|group| format!("the rules of the group {} stay in its zone, without effect", group.name)),
+        );
+    }
+    WarningCode::NoEffect.about(&policy_zone(), texts).into_iter().map(Diagnostic::restricted).collect()
 }
 
 /// The warning that the deletion of the zone `rpz` leaves the rules of its groups.

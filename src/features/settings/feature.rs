@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use super::state::SettingsFeature;
+use super::without_effect::newly_hidden_routes;
 use super::{change, commands, report};
 use crate::admin::Needs::{Admin, PolicyReader};
 use crate::admin::routes::{ApiRoute, on};
@@ -13,6 +14,7 @@ use crate::features::Feature;
 use crate::inquiry::UsedSettings;
 use crate::report::{NodeDetails, NodeReport};
 use crate::settings::ValueSource;
+use crate::transaction::{Diagnostic, Effect, WarningCode};
 
 impl Feature for SettingsFeature {
     fn routes() -> Vec<ApiRoute> {
@@ -34,6 +36,10 @@ impl Feature for SettingsFeature {
 
     fn start(self: Arc<Self>, _: &Config, parts: &mut Parts, tasks: &mut Tasks) {
         parts.component::<Reports>().follow(self.settings.changes(), tasks);
+    }
+
+    fn warnings(&self, effect: &Effect<'_>) -> Vec<Diagnostic> {
+        WarningCode::NoEffect.all(newly_hidden_routes(effect)).into_iter().map(Diagnostic::restricted).collect()
     }
 
     fn report(&self, _: &mut NodeReport, details: &mut NodeDetails) {

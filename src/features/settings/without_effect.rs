@@ -6,7 +6,11 @@ use crate::local::signed_device_domain;
 use crate::net::{network, unmapped};
 use crate::observation::OwnName;
 use crate::settings::strings;
-use crate::zone::Name;
+use crate::transaction::Effect;
+use crate::zone::{Name, ZoneSet};
+
+/// The most warnings about one change.
+const MAX_WARNINGS: usize = 10;
 
 /// The settings that the status checks. Other features report `devices.domain` and `queries.ignore-clients`.
 pub(super) const CHECKED_KEYS: [&str; 5] =
@@ -58,8 +62,18 @@ pub(super) fn without_effect(key: &str, value: Option<&str>, zones: &ClusterSnap
     Some(format!("{} in {key} has no effect: {why}", void.split('=').next().unwrap_or_default()))
 }
 
+/// The warnings about the routes that new zones hide.
+pub(super) fn newly_hidden_routes(Effect { zones, edits, .. }: &Effect<'_>) -> Vec<String> {
+    let created = ZoneSet::new(edits.iter().filter(|edit| edit.is_created).map(|edit| edit.zone.clone()));
+    let routes = created
+        .iter()
+        .next()
+        .and_then(|_| zones.state().decisions().settings().usable_value("resolver.routes", |_| true));
+    strings(routes.as_deref()).filter_map(|route| hidden_route(&route, &created)).take(MAX_WARNINGS).collect()
+}
+
 /// The warning for a route to a domain in a zone of the cluster. It would still apply below a delegation.
-fn hidden_route(route: &str, zones: &ClusterSnapshot) -> Option<String> {
+fn hidden_route(route: &str, zones: &ZoneSet) -> Option<String> {
     let domain: Name = route.split('=').next().filter(|it| !it.contains('/'))?.parse().ok()?;
     let (OwnName::Found(zone, _) | OwnName::Missing(zone)) = OwnName::find(zones, None, &domain) else { return None };
     let origin = zone.origin();

@@ -152,12 +152,16 @@ impl ViewsFeature {
     fn still_inherited(&self, origin: &Name, changes: &[Change]) -> Option<String> {
         let served = self.served_zone(origin)?;
         changes.iter().filter(|it| !matches!(it, Change::Add(_) | Change::AddDefault(_))).find_map(|change| {
-let (owner, overlay) = (change.owner()?, served.overlay()?);
-let (name, own) = (owner.without_view(), overlay.get(owner.as_wire()));
-let mut types = served.get(name.as_wire())?.rrsets().map(|rrset| rrset.rtype);
-types.find(|it| change.rtype().is_none_or(|rtype| rtype == *it) && own.is_none_or(|own| !own.displaces(*it)))?;
-let rtype = change.rtype().map(|rtype| format!(" {rtype}")).unwrap_or_default();
-Some(format!("the view inherits {name}{rtype} from the base; `grapevine record add {origin} '{name}' HIDE{rtype}` hides it")) })
+            let owner = change.owner()?;
+            let (name, own) = (owner.without_view(), served.overlay().and_then(|it| it.get(owner.as_wire())));
+            let mut types = served.get(name.as_wire())?.rrsets().map(|rrset| rrset.rtype);
+            types.find(|it| {
+                change.rtype().is_none_or(|rtype| rtype == *it) && own.is_none_or(|own| !own.displaces(*it))
+            })?;
+            let rtype = change.rtype().map(|rtype| format!(" {rtype}")).unwrap_or_default();
+            let remedy = format!("`grapevine record add {origin} '{name}' HIDE{rtype}` hides it");
+            Some(format!("the view inherits {name}{rtype} from the base; {remedy}"))
+        })
     }
 }
 

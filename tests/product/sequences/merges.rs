@@ -97,7 +97,17 @@ impl Run {
             // A restored zone also gets the edits that were concurrent with its removal.
             let is_restore = change.verb.contains("undo") && change.added.has_any("zone");
             let lost = if is_restore { Facts::default() } else { change.added.without(facts) };
-            lost.0.iter().filter(|it| !may_be_lost(it, &later, &concurrent)).for_each(|it| report("lost", it));
+            // An update in a view copies the other records of an RRset, which a concurrent one can delete.
+            let is_deleted_copy = |it: &&Fact| {
+                let composed = Fact { table: "composed", ..(*it).clone() };
+                change.verb == "nsupdate"
+                    && change.command.contains(" remove ")
+                    && concurrent.iter().any(|other| other.intent.dropped.0.contains(&composed))
+            };
+            lost.0
+                .iter()
+                .filter(|it| !is_deleted_copy(it) && !may_be_lost(it, &later, &concurrent))
+                .for_each(|it| report("lost", it));
             let removed = change.removed.0.iter().chain(change.intent.dropped.table("composed"));
             let returned = removed.filter(|it| facts.0.contains(it) && !may_return(it, &later, &concurrent));
             returned.for_each(|it| report("returned", it));
