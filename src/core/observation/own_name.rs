@@ -53,14 +53,18 @@ impl<'z> OwnName<'z> {
     /// Follows DNAMEs, and the CNAME or ALIAS of each name that `is_passed`. `None` for a loop.
     pub fn follow(
         zones: &'z ZoneSet,
-        view: Option<&ViewName>,
+        mut view: Option<&ViewName>,
         name: &Name,
         is_passed: impl Fn(NameEntry<'_>) -> bool,
     ) -> Option<OwnName<'z>> {
         let mut found = OwnName::find(zones, view, name);
         for _ in 0..MAX_HOPS {
             let next = match &found {
-                OwnName::Found(_, entry) if is_passed(*entry) => next_name(*entry),
+                OwnName::Found(zone, entry) if is_passed(*entry) => {
+                    // An inherited alias has the addresses that it has in the base.
+                    view = view.filter(|_| zone.is_overlay() || entry.alias().is_none());
+                    next_name(*entry)
+                }
                 OwnName::Redirected(_, next) => Some(next.clone()),
                 _ => None,
             };
