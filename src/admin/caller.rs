@@ -275,7 +275,7 @@ impl Caller {
 
     /// The zones whose records the client may read, in no particular order.
     pub(crate) fn readable<'z>(&self, zones: &'z ClusterSnapshot) -> impl Iterator<Item = &'z Arc<Zone>> {
-        zones.iter().filter(|zone| !zone.is_hidden() && self.may_read(zones, zone.origin()))
+        zones.of_kinds(ZoneKind::is_zone).filter(|zone| self.may_read(zones, zone.origin()))
     }
 
     /// Whether its scope for records names a zone.

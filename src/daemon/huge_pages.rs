@@ -52,7 +52,7 @@ impl HugePages {
         }
         loop {
             sleep(PERIOD).await;
-            self.set(zones.load().iter().map(|zone| zone.record_count()).sum::<usize>() >= MIN_RECORDS);
+            self.set(zones.load().of_kinds(|_| true).map(|zone| zone.record_count()).sum::<usize>() >= MIN_RECORDS);
         }
     }
 

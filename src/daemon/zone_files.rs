@@ -23,7 +23,7 @@ use crate::metrics::Metrics;
 use crate::ports::{
     BarrierRequest, CommandRequest, DecisionRequest, FilesHandle, FirstText, Published, SharingPort, VersionRequest,
 };
-use crate::replica::{FileNote, StoredState, Write, without_alias_addresses};
+use crate::replica::{FileNote, StoredState, Write, written_zones};
 use crate::secret_files::SecretFiles;
 use crate::store::Store;
 use crate::working_copy::{DirectoryKind, FileRemarks, HeldFile};
@@ -62,25 +62,14 @@ fn follow_written(
     mut published: watch::Receiver<Arc<ZoneSet>>,
     stop: CancellationToken,
 ) -> watch::Receiver<Arc<ZoneSet>> {
-    let (passed_on, zones) = watch::channel(written(&published.borrow_and_update().clone()));
+    let (passed_on, zones) = watch::channel(written_zones(&published.borrow_and_update().clone()));
     tokio::spawn(stop.run_until_cancelled_owned(async move {
         while published.changed().await.is_ok() {
             let newest = published.borrow_and_update().clone();
-            passed_on.send_replace(written(&newest));
+            passed_on.send_replace(written_zones(&newest));
         }
     }));
     zones
-}
-
-fn written(zones: &Arc<ZoneSet>) -> Arc<ZoneSet> {
-    let mut all = Arc::clone(zones);
-    for zone in zones.iter().filter(|zone| zone.has_aliases()) {
-        let written = without_alias_addresses(zones, zone);
-        if !Arc::ptr_eq(zone, &written) {
-            Arc::make_mut(&mut all).insert(written);
-        }
-    }
-    all
 }
 
 /// The name of the cache for the directory that people edit.
@@ -122,7 +111,7 @@ pub(super) struct ToNode {
 impl FilesTask {
     /// The task, the channels to it, and the one that tells whether the files contained zones, once these are served.
     pub(super) fn new(mut start: FilesStart) -> (FilesTask, FilesHandle, oneshot::Receiver<bool>) {
-        start.stored = written(&start.stored);
+        start.stored = written_zones(&start.stored);
         let (held, held_out) = watch::channel(Arc::default());
         let (remarks, remarks_out) = watch::channel(Arc::default());
         let (requests, decisions) = mpsc::channel(1);

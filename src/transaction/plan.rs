@@ -8,9 +8,8 @@ use axum::http::StatusCode;
 use super::diagnostic::{Diagnostic, WarningCode};
 use super::state::Transactions;
 use crate::admin::{ApiError, Caller, Needs};
-use crate::blocking::{BlockingChange, is_generated, list_of, zone_of_removed};
-use crate::cluster_state::ZoneOperation;
-use crate::cluster_state::{ClusterChange, ClusterSnapshot, ZoneKind};
+use crate::blocking::{BlockingChange, zone_of_removed};
+use crate::cluster_state::{ClusterChange, ClusterSnapshot, ZoneKind, ZoneOperation, is_disposable};
 use crate::node::{Part, Transaction};
 use crate::zone::{Change, Name};
 
@@ -80,8 +79,8 @@ impl Transactions {
             };
             plan.warnings.extend(WarningCode::UnencryptedSecret.about(&zone, readable));
         }
-        leftovers
-            .extend(transaction.parts.iter().filter_map(|part| self.leftover(part)).filter(|it| list_of(it).is_some()));
+        let of_removed = transaction.parts.iter().filter_map(|part| self.leftover(part));
+        leftovers.extend(of_removed.filter(|it| ZoneKind::of_name(it) == ZoneKind::List));
         transaction.parts.extend(leftovers.into_iter().map(Part::Delete));
         Ok(plan)
     }
@@ -114,7 +113,7 @@ impl Transactions {
     /// The zone that is deleted with a list or a group, unless a user has written it.
     fn leftover(&self, part: &Part) -> Option<Name> {
         let (origin, zones) = (zone_of_removed(part.blocking_change()?)?, self.cluster.zones.load());
-        zones.get(&origin).is_some_and(|zone| is_generated(zone) || list_of(&origin).is_some()).then_some(origin)
+        zones.get(&origin).is_some_and(|zone| is_disposable(zone)).then_some(origin)
     }
 }
 

@@ -103,10 +103,10 @@ impl Transactions {
 }
 
 /// The zones as they would be after a dry run.
-fn preview(before: &ZoneSet, parts: &[Part], results: &[(Name, Applied)]) -> ZoneSet {
+fn preview(before: &ClusterSnapshot, parts: &[Part], results: &[(Name, Applied)]) -> ZoneSet {
     let deleted = BTreeSet::from_iter(parts.iter().filter(|part| matches!(part, Part::Delete(_))).map(Part::zone));
-    let kept = before.iter().filter(|zone| !deleted.contains(zone.origin()));
-    let mut after = if deleted.is_empty() { before.clone() } else { ZoneSet::new(kept.cloned()) };
+    let kept = before.of_kinds(|_| true).filter(|zone| !deleted.contains(zone.origin()));
+    let mut after = if deleted.is_empty() { ZoneSet::clone(before) } else { ZoneSet::new(kept.cloned()) };
     for (origin, detail) in results.iter().filter_map(|(origin, it)| Some((origin, it.detail.as_deref()?))) {
         let new_overlay = || origin.has_view().then(|| Arc::new(Zone::empty_overlay(origin.clone())));
         if let Some(zone) = before.get(origin).cloned().or_else(new_overlay).filter(|_| !detail.changes.is_empty()) {

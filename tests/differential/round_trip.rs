@@ -29,7 +29,7 @@ fn a_zone_comes_back_the_same_from_every_stock_secondary() {
     let ours = Ours::start(zones.clone());
     for kind in KINDS {
         let secondary = Stock::start(kind, &Zones::Primary(ours.address, &origins));
-        for held in zones.iter() {
+        for held in zones.iter_in_tests() {
             let expected = records(held);
             let came_back = wait_for_transfer(&secondary, held.origin());
             let (missing, extra): (Vec<_>, Vec<_>) =

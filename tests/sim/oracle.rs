@@ -152,7 +152,7 @@ impl Oracle {
     }
 
     pub(crate) fn published(&mut self, machine: usize, replica: &Replica, before: &ZoneSet, after: &ZoneSet) {
-        for zone in after.iter() {
+        for zone in after.iter_in_tests() {
             if before.get(zone.origin()).is_some_and(|old| Arc::ptr_eq(old, zone)) {
                 continue;
             }

@@ -310,7 +310,7 @@ impl Run {
     pub(crate) fn outdated_file(&self) -> Option<String> {
         for (index, machine) in self.world.machines.iter().enumerate().filter(|(_, machine)| machine.is_up()) {
             let Some(desk) = &machine.desk else { continue };
-            for zone in machine.served.iter().filter(|zone| !zone.is_hidden()) {
+            for zone in machine.served.iter_in_tests().filter(|zone| !zone.is_hidden()) {
                 let page = desk.files.get(zone.origin());
                 if page.is_none_or(|page| *page.text.zone != **zone || page.text.zone.soa() != zone.soa()) {
                     let origin = zone.origin();

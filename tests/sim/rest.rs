@@ -153,7 +153,7 @@ impl Run {
                 oracle.violations.push(format!("zone {} is listed and nobody holds it", member.origin));
             }
         }
-        let signed = first.served.iter().find(|zone| zone.is_signed());
+        let signed = first.served.iter_in_tests().find(|zone| zone.is_signed());
         oracle.violations.extend(oracle.versions.wrong_at_rest(signed.map(|zone| &**zone)));
         oracle.check_told(replica);
         oracle.check_untold(replica);
@@ -259,11 +259,11 @@ fn has_batch(held: &ZoneReplica, dot: Dot) -> bool {
 /// A zone that is missing in one set, or differs between them.
 fn unlike(a: &ZoneSet, b: &ZoneSet, differ: impl Fn(&Zone, &Zone) -> bool) -> Option<String> {
     let differs = |zone: &&Arc<Zone>| b.get(zone.origin()).is_none_or(|other| differ(zone, other));
-    if let Some(zone) = a.iter().find(differs) {
+    if let Some(zone) = a.iter_in_tests().find(differs) {
         let serial = b.get(zone.origin()).map(|other| other.serial());
         return Some(format!("{} at {} against {serial:?}", zone.origin(), zone.serial()));
     }
-    let more = b.iter().find(|zone| a.get(zone.origin()).is_none())?;
+    let more = b.iter_in_tests().find(|zone| a.get(zone.origin()).is_none())?;
     Some(format!("{} at {} against nothing", more.origin(), more.serial()))
 }
 
@@ -324,7 +324,7 @@ fn restarted_differs(index: usize, machine: &Machine, running: &Replica) -> Opti
 fn different_answers(machines: &[&Machine]) -> Vec<String> {
     let mut wrong = Vec::new();
     // More zones would only take time: all nodes are known to serve equal zones.
-    for zone in machines[0].served.iter().filter(|zone| *zone.origin() != catalog_name()).take(10) {
+    for zone in machines[0].served.iter_in_tests().filter(|zone| *zone.origin() != catalog_name()).take(10) {
         for node in zone.sorted() {
             let owner = &node.name();
             let types = node.rrsets().map(|rrset| rrset.rtype).chain([RecordType::AAAA, RecordType::ANY]);

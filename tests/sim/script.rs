@@ -232,7 +232,7 @@ impl Run {
         let index = self.any();
         let machine = &self.world.machines[index];
         let Some(node) = &machine.node else { return };
-        for zone in machine.served.iter().take(10) {
+        for zone in machine.served.iter_in_tests().take(10) {
             let (origin, serial, version) = (zone.origin(), zone.serial(), zone.version());
             self.world.note(|| format!("the secondary takes {origin} at {serial} {version:?} from node {index}"));
             self.world.oracle.transfer(index, node.replica(), zone, |query| machine.disk.history(query));

@@ -32,7 +32,7 @@ impl Run {
             return;
         }
         let mut zones: Vec<&Name> =
-            machine.served.iter().filter(|zone| !zone.is_hidden()).map(|z| z.origin()).collect();
+            machine.served.iter_in_tests().filter(|zone| !zone.is_hidden()).map(|z| z.origin()).collect();
         zones.sort_unstable();
         let Some(zone) = zones.choose(&mut self.world.rng).map(|zone| (*zone).clone()) else { return };
         self.edit_zone(index, &zone);
@@ -126,7 +126,7 @@ impl Run {
             terms: EditTerms::default(),
         };
         let mut parts: Vec<Part> =
-            served.iter().filter(|zone| !zone.is_hidden()).map(|zone| edit(zone.origin())).collect();
+            served.iter_in_tests().filter(|zone| !zone.is_hidden()).map(|zone| edit(zone.origin())).collect();
         let rule = format!("10.0.0.{} transfer all", ticket.0 % 256).parse().expect("a rule");
         parts.push(Part::Config(EntryChange::add_rule(&rule).into()));
         self.world.report.count("changes of several zones as one");

@@ -426,7 +426,7 @@ impl World {
                     let shown = |zone: &Arc<Zone>| format!("{} at {}", zone.origin(), zone.serial());
                     format!(
                         "node {index} serves {}",
-                        zones.iter().filter(is_new).map(shown).collect::<Vec<_>>().join(", ")
+                        zones.iter_in_tests().filter(is_new).map(shown).collect::<Vec<_>>().join(", ")
                     )
                 });
                 let machine = &mut self.machines[index];

@@ -271,7 +271,7 @@ impl Bench {
                         let result = search.run(|query| Ok(self.store.history(&query)));
                         events.push(Event::VersionRead { id, result });
                     }
-                    Effect::Publish(zones) => zones.iter().for_each(|zone| {
+                    Effect::Publish(zones) => zones.iter_in_tests().for_each(|zone| {
                         assert!(zone.apex().get(RecordType::SOA).is_some_and(|soa| soa.count() == 1), "one SOA");
                         assert!(zone.apex().get(RecordType::NS).is_some() || zone.is_hidden(), "name servers");
                     }),

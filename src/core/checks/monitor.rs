@@ -11,6 +11,7 @@ use std::time::Duration;
 use super::verdict::{flaps_after, votes_needed};
 use super::{CheckedName, ProbeNetworks, ProbeTarget, Probers, TargetId, Vote, probed_zones};
 use crate::clock::Now;
+use crate::cluster_state::ClusterSnapshot;
 use crate::observation::{NameAddresses, Observation, ProbeFailure, Verdict, replace_observations};
 use crate::rendezvous::weight;
 use crate::zone::{Change, Name, Zone, ZoneSet};
@@ -73,7 +74,7 @@ struct Progress {
 
 impl CheckMonitor {
     /// Takes the current written zones, members and permitted networks.
-    pub fn update(&mut self, zones: &ZoneSet, probers: Probers, networks: ProbeNetworks, now: Duration) {
+    pub fn update(&mut self, zones: &ClusterSnapshot, probers: Probers, networks: ProbeNetworks, now: Duration) {
         let checked = probed_zones(zones);
         let has_same_zones = checked.len() == self.zones.len()
             && checked.iter().zip(&self.zones).all(|(new, old)| has_same_targets(old, new));

@@ -4,8 +4,8 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::replica::following_zones;
-use crate::zone::{Name, Probe, ProbeProtocol, Zone, ZoneSet};
+use crate::cluster_state::{ClusterSnapshot, ZoneOperation};
+use crate::zone::{Name, Probe, ProbeProtocol, Zone};
 
 /// The longest time that a probe may take. A shorter interval limits it too.
 const TIMEOUT: Duration = Duration::from_secs(5);
@@ -73,13 +73,9 @@ fn host_of(owner: &Name) -> String {
     owner.without_view().labels().map(label).collect::<Vec<String>>().join(".")
 }
 
-/// The zones whose checks are probed. Secondary zones and zones that are signed elsewhere cannot record verdicts.
-pub fn probed_zones(zones: &ZoneSet) -> Vec<&Arc<Zone>> {
-    let mut checked: Vec<_> = zones.iter().filter(|zone| zone.has_checks() && !zone.is_signed()).collect();
-    if !checked.is_empty() {
-        let secondary = following_zones(zones);
-        checked.retain(|zone| !secondary.contains(zone.origin()));
-    }
+/// The zones whose checks are probed.
+pub fn probed_zones(zones: &ClusterSnapshot) -> Vec<&Arc<Zone>> {
+    let mut checked = Vec::from_iter(zones.allowing(ZoneOperation::Observe).filter(|zone| zone.has_checks()));
     checked.sort_by(|a, b| a.origin().cmp(b.origin()));
     checked
 }

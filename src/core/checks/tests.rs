@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use super::*;
 use crate::clock::Now;
+use crate::cluster_state::ClusterSnapshot;
 use crate::master::ZoneFile;
 use crate::observation::{NameAddresses, ProbeFailure};
 use crate::zone::{Change, Name, Zone, ZoneSet};
@@ -46,7 +47,7 @@ impl Bench {
     }
 
     fn step(&mut self, member: usize, fails: impl Fn(&str, Duration) -> bool) {
-        let zones = ZoneSet::new([Arc::new(self.zone.clone())]);
+        let zones = ClusterSnapshot::from(ZoneSet::new([Arc::new(self.zone.clone())]));
         let now = Now { mono: self.now, wall_ms: self.now.as_millis() as u64 };
         let (probers, monitor) = &mut self.members[member];
         monitor.update(&zones, probers.clone(), ProbeNetworks::default(), now.mono);

@@ -7,8 +7,8 @@ use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
 use super::Conclusions;
+use crate::cluster_state::{ClusterSnapshot, ZoneOperation};
 use crate::observation::{NameAddresses, Observation, OwnName, checked_end, replace_observations};
-use crate::replica::following_zones;
 use crate::zone::{Change, Name, NameEntry, RecordType, ViewName, Zone, ZoneSet, service_target};
 
 /// Computes the changes that are due. It remembers the MX and SRV records of each zone, so an edit costs no scan of its zone.
@@ -28,16 +28,13 @@ type DeadTargets = HashMap<Name, BTreeSet<Name>>;
 impl CheckUpkeep {
     /// The changes for all written zones that can record observations, and for overlays that have to be created. `views` are those in
     /// which inherited records are compared.
-    pub fn changes(&mut self, zones: &ZoneSet, views: &[ViewName]) -> Conclusions {
+    pub fn changes(&mut self, zones: &ClusterSnapshot, views: &[ViewName]) -> Conclusions {
         let (mut known, mut all) = (std::mem::take(&mut self.0), Conclusions::new());
         let has_checks = zones.iter().any(|zone| zone.has_checks());
         if !has_checks && !zones.iter().any(|zone| zone.has_observations()) {
             return all;
         }
-        let secondary = following_zones(zones);
-        let editable = Vec::from_iter(
-            zones.iter().filter(|it| !it.is_hidden() && !it.is_signed() && !secondary.contains(it.origin())),
-        );
+        let editable = Vec::from_iter(zones.allowing(ZoneOperation::Observe));
         for zone in editable.iter().filter(|_| has_checks) {
             self.0.insert(zone.origin().clone(), ServiceRecords::of(zone, known.remove(zone.origin())));
         }

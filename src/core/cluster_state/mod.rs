@@ -23,4 +23,4 @@ pub use decisions::Decisions;
 pub use entry_change::{EntryChange, EntryDraft};
 pub use snapshot::ClusterSnapshot;
 pub use state::ClusterState;
-pub use zone_kind::{ZoneKind, ZoneOperation};
+pub use zone_kind::{ZoneKind, ZoneOperation, is_disposable};

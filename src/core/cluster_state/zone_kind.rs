@@ -103,6 +103,11 @@ impl ZoneKind {
         self.is_managed() || matches!(self, ZoneKind::Policy | ZoneKind::PolicyFeed)
     }
 
+    /// Whether it is any zone but the catalog.
+    pub fn is_zone(self) -> bool {
+        self != ZoneKind::Catalog
+    }
+
     /// The kind of the same zone if it is transferred from a primary.
     fn as_secondary(self) -> ZoneKind {
         match self {
@@ -111,6 +116,11 @@ impl ZoneKind {
             other => other,
         }
     }
+}
+
+/// Whether a zone can be deleted with its list or its group: a user has not written it.
+pub fn is_disposable(zone: &Zone) -> bool {
+    is_generated(zone) || list_of(zone.origin()).is_some()
 }
 
 /// The facts that decide the kinds, besides the zones themselves and the blocking configuration.
@@ -209,6 +219,16 @@ impl ClusterSnapshot {
     /// The zones that an operation applies to, in no particular order.
     pub fn allowing(&self, operation: ZoneOperation) -> impl Iterator<Item = &Arc<Zone>> {
         self.iter().filter(move |zone| self.state().allows(zone, operation))
+    }
+
+    /// The zones of some kinds, in no particular order. Outside the core, zones can be listed only by kind or by operation.
+    pub fn of_kinds(&self, is_wanted: impl Fn(ZoneKind) -> bool) -> impl Iterator<Item = &Arc<Zone>> {
+        self.iter().filter(move |zone| is_wanted(self.state().kind(zone)))
+    }
+
+    /// The overlays of all views.
+    pub fn overlays(&self) -> impl Iterator<Item = &Arc<Zone>> {
+        self.iter().filter(|zone| zone.is_overlay())
     }
 
     /// The cluster's catalog for the secondaries that get this snapshot. It lists the zones that they are meant to serve.

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Batch, ChangeKey, Dot, EditSource, Hlc, IncarnationId, VersionHash, VersionVector};
 use crate::replica::ChangeKind;
-use crate::zone::{DeltaRecorder, Name, Zone, ZoneDelta};
+use crate::zone::{DeltaRecorder, Name, Zone, ZoneDelta, catalog_name};
 
 /// The most bytes of records in one entry by default, which is also the store's default for the whole history. For a
 /// larger change only the counts are kept.
@@ -196,6 +196,11 @@ pub enum HistoryError {
 }
 
 impl HistoryEntry {
+    /// Whether it is a change of the cluster's configuration, which the catalog holds.
+    pub fn is_configuration(&self) -> bool {
+        self.zone == catalog_name()
+    }
+
     /// Whether it changed only observations. Such entries serve IXFR, and the store joins old ones without their delta.
     pub fn is_observation(&self) -> bool {
         matches!(&self.cause, Cause::Edit(made) if made.source.kind() == ChangeKind::Observation)

@@ -89,6 +89,18 @@ pub fn without_alias_addresses(zones: &ZoneSet, zone: &Arc<Zone>) -> Arc<Zone> {
     Arc::new(written)
 }
 
+/// The same for all zones.
+pub fn written_zones(zones: &Arc<ZoneSet>) -> Arc<ZoneSet> {
+    let mut all = Arc::clone(zones);
+    for zone in zones.iter().filter(|zone| zone.has_aliases()) {
+        let written = without_alias_addresses(zones, zone);
+        if !Arc::ptr_eq(zone, &written) {
+            Arc::make_mut(&mut all).insert(written);
+        }
+    }
+    all
+}
+
 /// Removes the address records of aliases from an older version of a zone. Their notes may be gone, so the history decides:
 /// by the edit that added a record, or if that is unknown, by a later one that removed it. `history` returns the entries
 /// before the one with a number, the newest first.

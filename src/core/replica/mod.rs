@@ -94,7 +94,9 @@ pub use history::{
 };
 pub use id::{ActorId, Dot, Hlc, IncarnationId, Stamp};
 pub use inspect::{ShadowRule, Shadowed, Standing};
-pub use legacy_aliases::{AliasNote, alias_conversions, remove_former_alias_addresses, without_alias_addresses};
+pub use legacy_aliases::{
+    AliasNote, alias_conversions, remove_former_alias_addresses, without_alias_addresses, written_zones,
+};
 pub use marks::signing_plans;
 pub use notes::{ZoneNote, has_notes, is_note, rrset_notes, zone_notes};
 pub use packed::{is_added_since, is_bound_to_declaration, is_declared};

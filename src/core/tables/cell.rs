@@ -46,7 +46,7 @@ impl Author {
 }
 
 /// The place of a value in a row. Concurrent writes leave several cells in one register.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub(super) struct Register {
     pub(super) instance: String,
     pub(super) field: String,

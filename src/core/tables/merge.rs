@@ -2,7 +2,7 @@
 //!
 //! Each field and each list element is a multi-value register (Shapiro et al. 2011). A tombstone wins over concurrent values.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use serde_json::Value;
 
@@ -29,36 +29,41 @@ pub struct Overruled {
     pub author: Author,
 }
 
+/// The instance, the field and the element of a [`Register`].
+type RegisterKey<'c> = (&'c str, &'c str, Option<&'c str>);
+
 /// The cells of one key.
 pub(super) struct Registers<'c> {
     schema: &'c Schema,
-    cells: BTreeMap<Register, Vec<&'c Cell>>,
+    /// In the order of the keys.
+    registers: Vec<(RegisterKey<'c>, Vec<&'c Cell>)>,
 }
 
 impl<'c> Registers<'c> {
     pub(super) fn new(schema: &'c Schema, all: impl IntoIterator<Item = &'c Cell> + Clone) -> Registers<'c> {
         let presence = all.clone().into_iter().filter(|cell| cell.register.field == PRESENCE);
         let instances: BTreeSet<&str> = presence.map(|cell| cell.register.instance.as_str()).collect();
-        let mut cells = BTreeMap::<Register, Vec<&Cell>>::new();
-        for cell in all {
-            let mut register = cell.register.clone();
+        let keyed = |cell: &'c Cell| {
+            let Register { instance, field, element } = &cell.register;
             // The row was rewritten in an old form, which has no instances, while this cell was written.
-            if !instances.contains(register.instance.as_str()) {
-                register.instance.clear();
-            }
-            cells.entry(register).or_default().push(cell);
-        }
-        Registers { schema, cells }
+            let instance = instances.get(instance.as_str()).copied().unwrap_or_default();
+            ((instance, field.as_str(), element.as_deref()), cell)
+        };
+        let mut cells = Vec::from_iter(all.into_iter().map(keyed));
+        cells.sort_by_key(|(key, _)| *key);
+        let registers = cells.chunk_by(|one, other| one.0 == other.0);
+        Registers { schema, registers: registers.map(|it| (it[0].0, it.iter().map(|it| it.1).collect())).collect() }
     }
 
     /// All cells of a register, also those that are overridden.
     pub(super) fn stored(&self, register: &Register) -> &[&'c Cell] {
-        self.cells.get(register).map_or(&[], Vec::as_slice)
+        let wanted = (register.instance.as_str(), register.field.as_str(), register.element.as_deref());
+        self.registers.binary_search_by(|(key, _)| key.cmp(&wanted)).map_or(&[], |index| &self.registers[index].1)
     }
 
     /// All cells of an instance.
     pub(super) fn cells_of(&self, instance: Option<&str>) -> impl Iterator<Item = &'c Cell> {
-        let of_instance = self.cells.iter().filter(move |(register, _)| Some(register.instance.as_str()) == instance);
+        let of_instance = self.registers.iter().filter(move |((own, ..), _)| Some(*own) == instance);
         of_instance.flat_map(|(_, cells)| cells).copied()
     }
 
@@ -72,8 +77,11 @@ impl<'c> Registers<'c> {
 
     /// The concurrent cells of a register, the latest last.
     pub(super) fn current(&self, register: &Register) -> Vec<&'c Cell> {
-        let stored = self.stored(register);
-        let all_apply = self.schema.field(&register.field).is_some_and(|field| matches!(field.merge, Merge::All));
+        self.current_among(&register.field, self.stored(register))
+    }
+
+    fn current_among(&self, field: &str, stored: &[&'c Cell]) -> Vec<&'c Cell> {
+        let all_apply = self.schema.field(field).is_some_and(|field| matches!(field.merge, Merge::All));
         let is_overridden = |cell: &Cell| {
             if !cell.is_old && !all_apply {
                 return false;
@@ -95,26 +103,27 @@ impl<'c> Registers<'c> {
     }
 
     /// The latest cell of a register, unless it has a tombstone.
-    fn live(&self, register: &Register) -> Option<&'c Cell> {
-        let current = self.current(register);
+    fn live(&self, field: &str, stored: &[&'c Cell]) -> Option<&'c Cell> {
+        let current = self.current_among(field, stored);
         current.last().copied().filter(|_| current.iter().all(|cell| cell.value.is_some()))
     }
 
     /// The instances that exist, the latest first.
     pub(super) fn instances(&self) -> Vec<&str> {
-        let presence = self.cells.keys().filter(|register| register.field == PRESENCE);
-        let mut live: Vec<_> = presence.filter_map(|it| Some((&self.live(it)?.author, it.instance.as_str()))).collect();
+        let presence = self.registers.iter().filter(|((_, field, _), _)| *field == PRESENCE);
+        let live =
+            presence.filter_map(|((instance, ..), cells)| Some((&self.live(PRESENCE, cells)?.author, *instance)));
+        let mut live = Vec::from_iter(live);
         live.sort_unstable();
         live.into_iter().rev().map(|(_, instance)| instance).collect()
     }
 
     /// The elements of a list in their order, each in JSON and with its position.
     pub(super) fn elements(&self, instance: &str, field: &str) -> Vec<(&str, i64)> {
-        let registers = self.cells.range(Register::new(instance, field, None)..).map(|(register, _)| register);
-        let of_list = registers.take_while(|register| register.instance == instance && register.field == field);
+        let of_list = self.registers.iter().filter(|(key, _)| key.0 == instance && key.1 == field);
         let mut elements = Vec::new();
-        for register in of_list {
-            if let Some((element, cell)) = register.element.as_deref().zip(self.live(register)) {
+        for ((.., element), cells) in of_list {
+            if let Some((element, cell)) = element.zip(self.live(field, cells)) {
                 let position = cell.value.as_deref().and_then(|text| text.parse().ok()).unwrap_or(i64::MAX);
                 elements.push((position, cell.author.at_ms, element));
             }
@@ -132,7 +141,7 @@ impl<'c> Registers<'c> {
         let is_unknown =
             |field: &str| field != PRESENCE && !field.starts_with('_') && self.schema.field(field).is_none();
         let is_readable =
-            |instance: &str| !self.cells.keys().any(|it| it.instance == instance && is_unknown(&it.field));
+            |instance: &str| !self.registers.iter().any(|((own, field, _), _)| *own == instance && is_unknown(field));
         let of_instance = |instance: &&str| match self.images(instance, &instances).filter(|_| is_readable(instance)) {
             Some(images) => images.into_iter().map(Some).collect(),
             None => vec![None],

@@ -1,7 +1,7 @@
 //! Everything that is stored under one key of a table, and the typed rows that it stands for.
 
 use std::any::Any;
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashSet};
 use std::ops::Deref;
 use std::sync::Arc;
 
@@ -159,8 +159,11 @@ impl<'r> Decoded<'r> {
     pub(super) fn tombstones(&self) -> impl Iterator<Item = (u64, &'r RecordKey)> {
         let is_tombstone = |(cell, _): &&(Cell, _)| cell.value.is_none();
         let (tombstones, values): (Vec<_>, Vec<_>) = self.cells.iter().partition(is_tombstone);
-        let used: BTreeSet<_> = values.into_iter().map(|(cell, _)| &cell.register).collect();
-        let unused = tombstones.into_iter().filter(move |(cell, _)| !used.contains(&cell.register));
+        let mut registers = HashSet::<_>::from_iter(tombstones.iter().map(|(cell, _)| &cell.register));
+        for (cell, _) in values {
+            registers.remove(&cell.register);
+        }
+        let unused = tombstones.into_iter().filter(move |(cell, _)| registers.contains(&cell.register));
         unused.filter_map(|(cell, record)| Some((cell.author.at_ms, (*record)?)))
     }
 }

@@ -38,6 +38,7 @@ pub use includes::{BaseOffset, IncludeBases, UnknownBase};
 pub use machine::{DirectoryKind, FileEffect, FileEvent, WorkingCopy};
 pub use note::accepted_note;
 pub use origin::unlikely;
+pub use published::replicated_zones;
 pub use shared::SharedFile;
 pub use text::{Arrival, SavedText, Text, TextHash};
 use version::soa_signature;

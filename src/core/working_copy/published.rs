@@ -29,7 +29,7 @@ impl WorkingCopy {
             let before = before.get(origin).map(|zone| zone.serial());
             (origin.clone(), FileEvent::Served { before })
         };
-        let gone = before.iter().filter(|zone| is_replicated(zone) && self.served(zone.origin()).is_none());
+        let gone = replicated_zones(&before).filter(|zone| self.served(zone.origin()).is_none());
         // Observations do not concern the file.
         let is_observed = |old: &Zone, new: &Zone| {
             new.edited_version() != new.version() && new.edited_version() == old.edited_version()
@@ -37,7 +37,7 @@ impl WorkingCopy {
         let is_news = |zone: &&Arc<Zone>| {
             !before.get(zone.origin()).is_some_and(|old| Arc::ptr_eq(old, zone) || is_observed(old, zone))
         };
-        let news = self.zones.iter().filter(|zone| is_replicated(zone)).filter(is_news);
+        let news = replicated_zones(&self.zones).filter(is_news);
         let has_new_settings = self.zones.get(&catalog_name()).is_some_and(|catalog| is_news(&catalog));
         let is_concerned =
             |origin: &Name| has_new_settings || self.zones.get(origin).is_some_and(|zone| is_news(&zone));
@@ -132,4 +132,9 @@ impl WorkingCopy {
         effects.push(FileEffect::Outdated);
         effects
     }
+}
+
+/// The zones that have files.
+pub fn replicated_zones(zones: &ZoneSet) -> impl Iterator<Item = &Arc<Zone>> {
+    zones.iter().filter(|zone| is_replicated(zone))
 }

@@ -98,8 +98,14 @@ impl ZoneSet {
     }
 
     /// Every zone in no particular order. In the set of a view, only those that differ from the base.
-    pub fn iter(&self) -> impl Iterator<Item = &Arc<Zone>> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &Arc<Zone>> {
         self.zones.iter()
+    }
+
+    /// The same for simulators and fuzzers. The program lists zones by their kinds, in a snapshot.
+    #[doc(hidden)]
+    pub fn iter_in_tests(&self) -> impl Iterator<Item = &Arc<Zone>> {
+        self.iter()
     }
 
     /// The number of zones.

@@ -188,5 +188,5 @@ impl Job for AliasCleanupJob {
 
 /// The zones with a property, as far as they can record observations.
 fn editable(zones: &ClusterSnapshot, has: fn(&Zone) -> bool) -> Vec<&Arc<Zone>> {
-    zones.iter().filter(|zone| has(zone) && zones.state().allows(zone, ZoneOperation::Observe)).collect()
+    zones.allowing(ZoneOperation::Observe).filter(|zone| has(zone)).collect()
 }

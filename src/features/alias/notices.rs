@@ -10,6 +10,7 @@ use super::state::AliasFeature;
 use crate::admin::Caller;
 use crate::cluster::Gauge;
 use crate::cluster_state::ClusterSnapshot;
+use crate::cluster_state::ZoneKind;
 use crate::cluster_state::ZoneOperation;
 use crate::host::unix_time;
 use crate::observation::{AliasObservation, AliasTarget, NameAddresses};
@@ -107,8 +108,9 @@ impl AliasFeature {
     /// A notice about each alias whose target has a problem, in the public or in the restricted zones.
     pub(crate) fn alias_notices(&self, is_public: bool) -> Vec<String> {
         let (zones, anonymous) = (self.cluster.zones.load(), Caller::public_reader());
-        let with =
-            zones.iter().filter(|zone| zone.has_aliases() && anonymous.may_read(&zones, zone.origin()) == is_public);
+        let with = zones
+            .of_kinds(ZoneKind::is_zone)
+            .filter(|zone| zone.has_aliases() && anonymous.may_read(&zones, zone.origin()) == is_public);
         with.flat_map(|zone| {
             let of = |alias: Alias| self.alias_problem(&zones, zone, &alias, &zone.alias_observation(&alias)?);
             zone.aliases().filter_map(of).take(MAX_TOLD).collect::<Vec<_>>()

@@ -12,6 +12,7 @@ use crate::blocking::{
     policy_zone, row_of, rule_count,
 };
 use crate::blocking::{Group, group_origin};
+use crate::cluster_state::ZoneKind;
 use crate::cluster_state::{ClusterSnapshot, EntryChange};
 use crate::host::unix_time;
 use crate::local::{LocalEdit, LocalRecord};
@@ -168,7 +169,7 @@ pub(super) fn without_group(zones: &ClusterSnapshot) -> Vec<String> {
             )
         })
     };
-    zones.iter().filter_map(orphan).take(MAX_WARNINGS).collect()
+    zones.of_kinds(|it| it == ZoneKind::Group).filter_map(orphan).take(MAX_WARNINGS).collect()
 }
 
 /// The warnings about the groups that an undo removes, while rules that they had before stay.
@@ -193,7 +194,7 @@ pub(super) fn of_undone_groups(Effect { parts, zones, dry_run, .. }: &Effect<'_>
 /// The warning that the deletion of the zone `rpz` leaves the rules of its groups.
 pub(super) fn left_rules(Effect { parts, zones, .. }: &Effect<'_>) -> Vec<Diagnostic> {
     let is_deleted = parts.iter().any(|part| matches!(part, Part::Delete(zone) if *zone == policy_zone()));
-    let has_rules = || zones.iter().any(|it| group_of(it.origin()).is_some() && is_generated(it) && rule_count(it) > 0);
+    let has_rules = || zones.of_kinds(|it| it == ZoneKind::Group).any(|it| is_generated(it) && rule_count(it) > 0);
     let text = "the rules of its groups stay in their zones, without effect; `grapevine status` lists them".to_owned();
     WarningCode::NoEffect.about(&policy_zone(), (is_deleted && has_rules()).then_some(text))
 }

@@ -12,6 +12,7 @@ use super::probe::{ProbeError, probe};
 use super::state::{ChecksFeature, ProbeSockets};
 use crate::checks::{Probers, TargetId, Vote};
 use crate::clock::Now;
+use crate::cluster_state::{ClusterSnapshot, ZoneOperation};
 use crate::host::wall_ms;
 use crate::node::NodeStatus;
 use crate::pace::pause_after;
@@ -81,8 +82,8 @@ impl Probing {
 
     /// Passes the zones, the members and the setting to the monitor. Returns the time that it took, without waiting.
     async fn read_cluster(&mut self) -> Duration {
-        let zones = self.checks.cluster.zones.load().zones().clone();
-        if zones.iter().any(|zone| zone.has_checks()) {
+        let zones = ClusterSnapshot::clone(&self.checks.cluster.zones.load());
+        if zones.allowing(ZoneOperation::Observe).any(|zone| zone.has_checks()) {
             self.status = self.recent.get().await;
         }
         let (began, networks) = (Instant::now(), self.checks.networks().clone());

@@ -20,7 +20,7 @@ use crate::features::zones::TextSearch;
 use crate::master::rdata_to_text;
 use crate::node::{NodeStatus, ZoneStatus};
 use crate::replica::HistoryEntry;
-use crate::zone::{Name, RecordType, Zone, catalog_name};
+use crate::zone::{Name, RecordType, Zone};
 
 /// The number of zones in a page.
 const USUAL_LIMIT: usize = 100;
@@ -166,7 +166,7 @@ impl ConsoleFeature {
     async fn last_changes(&self) -> Result<HashMap<Name, LastChange>, ApiError> {
         let page = self.history.read_changes(None, None, CHANGES_READ).await?;
         let mut last = HashMap::new();
-        for (_, entry) in page.entries.iter().filter(|(_, entry)| entry.zone != catalog_name()) {
+        for (_, entry) in page.entries.iter().filter(|(_, entry)| !entry.is_configuration()) {
             last.entry(entry.zone.clone()).or_insert_with(|| LastChange::of(entry));
         }
         Ok(last)

@@ -5,6 +5,7 @@ use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
 use super::state::{DnssecFeature, now_s};
+use crate::cluster_state::ZoneKind;
 use crate::dnssec::{Departure, ParentAnswer, ParentNote, ParentRecords};
 use crate::node::{Command, Configure};
 use crate::replica::{EditOrigin, EditSource, EntryEdit, NoteKind, catalog_notes};
@@ -39,7 +40,7 @@ impl DnssecFeature {
     /// The externally signed zones.
     pub(super) fn zones_signed_elsewhere(&self) -> Vec<Name> {
         let zones = self.cluster.zones.load();
-        zones.iter().filter(|zone| zone.is_signed()).map(|zone| zone.origin().clone()).collect()
+        zones.of_kinds(ZoneKind::is_zone).filter(|zone| zone.is_signed()).map(|zone| zone.origin().clone()).collect()
     }
 
     /// The unsigned zones for which validators expect signatures.

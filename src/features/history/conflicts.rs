@@ -12,6 +12,7 @@ use crate::admin::api_request::{ApiRequest, get, post};
 use crate::admin::{ApiError, Caller, Needs, parse_origin};
 use crate::blocking::policy_zone;
 use crate::cluster::{EditIndex, contested_report, edits_of, standing, zone_argument};
+use crate::cluster_state::ZoneOperation;
 use crate::features::blocking::broken_warning;
 use crate::features::settings::ConfigurationConflict;
 use crate::master::rdata_to_text;
@@ -51,8 +52,8 @@ impl HistoryFeature {
     /// The zones whose PowerDNS settings or metadata were changed concurrently, each with its notes. The last one applies.
     pub(super) fn contested_notes(&self) -> Vec<(Name, Vec<ZoneNote>)> {
         let zones = self.cluster.zones.load();
-        let notes =
-            zones.iter().filter(|_| has_notes(&zones)).map(|zone| (zone.origin(), zone_notes(&zones, zone.origin())));
+        let with_notes = zones.allowing(ZoneOperation::PowerDns).filter(|_| has_notes(&zones));
+        let notes = with_notes.map(|zone| (zone.origin(), zone_notes(&zones, zone.origin())));
         notes.filter(|(_, notes)| notes.len() > 1).map(|(origin, notes)| (origin.clone(), notes)).collect()
     }
 

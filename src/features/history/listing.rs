@@ -3,8 +3,9 @@
 use super::log::log_entry;
 use super::state::HistoryFeature;
 use crate::admin::ApiError;
-use crate::blocking::{changed_rules, group_of, policy_zone};
+use crate::blocking::{changed_rules, policy_zone};
 use crate::cluster::LogEntry;
+use crate::cluster_state::ZoneKind;
 use crate::replica::{HistoryEntry, is_note};
 use crate::tables::{Tables, is_policy_cell};
 use crate::zone::{Record, ZoneDelta, catalog_name};
@@ -31,10 +32,8 @@ impl HistoryFeature {
         let (zone, state) = (policy_zone(), self.cluster.zones.load().state().clone());
         for (logged, (_, entry)) in logged.iter_mut().zip(entries) {
             match small_delta(entry) {
-                Some(delta) if entry.zone == catalog_name() => logged.rows = state.tables().changed_rows(delta),
-                Some(delta)
-                    if entry.zone == zone || group_of(&entry.zone).is_some() && state.is_managed(&entry.zone) =>
-                {
+                Some(delta) if entry.is_configuration() => logged.rows = state.tables().changed_rows(delta),
+                Some(delta) if ZoneKind::of_name(&entry.zone) != ZoneKind::List && state.is_managed(&entry.zone) => {
                     logged.rules = changed_rules(&entry.zone, delta);
                 }
                 _ => {}
@@ -50,7 +49,7 @@ impl HistoryFeature {
 
     /// Whether an entry of a zone stands for this entry of the catalog. The former is missing if the zone has arrived in bulk.
     pub(super) async fn is_listed_elsewhere(&self, entry: &HistoryEntry) -> Result<bool, ApiError> {
-        let (Some(key), Some(delta)) = (entry.set_key().filter(|_| entry.zone == catalog_name()), &entry.delta) else {
+        let (Some(key), Some(delta)) = (entry.set_key().filter(|_| entry.is_configuration()), &entry.delta) else {
             return Ok(false);
         };
         let records = || delta.removed.iter().chain(&delta.added).filter(|it| !is_note(it.owner.as_wire()));

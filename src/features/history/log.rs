@@ -18,7 +18,7 @@ use crate::admin::{ApiError, Caller, JSON, parse_origin, streamed};
 use crate::master::{record_to_text, render, view_comment};
 use crate::node::{CommandError, Inspection, InspectionResult};
 use crate::replica::{HistoryEntry, HistoryPage};
-use crate::zone::{Name, NameEntry, Rdata, Record, RecordType, Rrset, Zone, catalog_name, served_serial};
+use crate::zone::{Name, NameEntry, Rdata, Record, RecordType, Rrset, Zone, served_serial};
 
 use super::state::{Ctx, HistoryFeature};
 use crate::admin::api_request::{ApiRequest, get, post};
@@ -61,7 +61,7 @@ pub(crate) async fn log(
 pub(crate) fn log_entry(number: u64, entry: &HistoryEntry, most: usize) -> LogEntry {
     let all = entry.removed + entry.added;
     // Those of the catalog have hashes and sealed texts, and the note says what they mean.
-    let most = if entry.zone == catalog_name() { 0 } else { most };
+    let most = if entry.is_configuration() { 0 } else { most };
     let (changes, count) = match &entry.delta {
         Some(delta) => delta_lines(&entry.zone, delta, most),
         None => (Vec::new(), all),

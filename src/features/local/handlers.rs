@@ -19,6 +19,7 @@ use crate::node::Part;
 use crate::tables::Tables;
 use crate::transaction::Effect;
 
+use crate::cluster_state::ClusterSnapshot;
 use crate::observation::OwnName;
 use crate::zone::{Name, ViewName, ZoneSet};
 
@@ -198,9 +199,9 @@ pub(super) fn newly_hidden(Effect { parts, zones, edits, .. }: &Effect<'_>) -> V
 }
 
 /// One warning for each zone of the cluster that hides some of these local names.
-fn hidden<'n>(zones: &ZoneSet, names: impl Iterator<Item = &'n Name>) -> Vec<String> {
+fn hidden<'n>(zones: &ClusterSnapshot, names: impl Iterator<Item = &'n Name>) -> Vec<String> {
     let mut reported = BTreeSet::new();
-    let view_zones = zones.iter().filter(|zone| zone.is_overlay() && !zone.inherits_soa()).map(|zone| zone.origin());
+    let view_zones = zones.overlays().filter(|zone| !zone.inherits_soa()).map(|zone| zone.origin());
     let view_zones = BTreeMap::from_iter(
         view_zones.filter(|it| zones.get(&it.without_view()).is_none()).map(|it| (it.without_view(), it)),
     );

@@ -49,12 +49,10 @@ pub(crate) async fn list(
     let wanted = query.zone.map(|name| name.parse::<Name>().map_err(|_| invalid(name))).transpose()?;
     let is_wanted = |zone: &Zone| {
         // external-dns reads every listed zone, and stops at the first error.
-        caller.may_read(&zones, zone.origin())
-            && zones.state().allows(zone, ZoneOperation::PowerDns)
-            && wanted.as_ref().is_none_or(|wanted| wanted == zone.origin())
+        caller.may_read(&zones, zone.origin()) && wanted.as_ref().is_none_or(|wanted| wanted == zone.origin())
     };
     let mirrors = mirrors(&zones);
-    let described = zones.iter().filter(|zone| is_wanted(zone)).map(|zone| {
+    let described = zones.allowing(ZoneOperation::PowerDns).filter(|zone| is_wanted(zone)).map(|zone| {
         let mut described = describe(zone, &zones, &mirrors);
         described["dnssec"] = json!(shared.is_signed(zone.origin()));
         described

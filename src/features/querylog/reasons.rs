@@ -3,7 +3,8 @@
 use domain::base::iana::Rcode;
 use serde::{Deserialize, Serialize};
 
-use crate::blocking::{group_of, list_of, policy_zone};
+use crate::blocking::{group_of, list_of};
+use crate::cluster_state::ZoneKind;
 use crate::querylog::{AnswerSource, KeptQuery, Modification};
 use crate::text::shell_word;
 use crate::zone::{Name, ViewName};
@@ -47,10 +48,10 @@ impl AnswerCause {
     }
 
     fn policy(zone: Name, is_rewrite: bool) -> AnswerCause {
-        match (list_of(&zone), group_of(&zone)) {
-            (Some(list), _) => AnswerCause::List { list, is_rewrite },
-            (None, None) if zone != policy_zone() => AnswerCause::PolicyZone { zone, is_rewrite },
-            (None, group) => AnswerCause::Rule { group, is_rewrite },
+        match list_of(&zone) {
+            Some(list) => AnswerCause::List { list, is_rewrite },
+            None if ZoneKind::of_name(&zone).is_managed() => AnswerCause::Rule { group: group_of(&zone), is_rewrite },
+            None => AnswerCause::PolicyZone { zone, is_rewrite },
         }
     }
 }

@@ -16,6 +16,7 @@ use super::name_servers::{self, NameServers};
 use super::notify_message::{code_of, exchange, notify_message, serial_in, soa_query};
 use crate::access::{ClientAction, CredentialKind, Requester};
 use crate::audit::AuditJournal;
+use crate::cluster_state::ZoneKind;
 use crate::host::random;
 use crate::metrics::Metrics;
 use crate::node::NodeStatus;
@@ -160,8 +161,8 @@ impl Work {
     fn changed_zones(&mut self) -> Vec<Name> {
         self.notifier.zones.mark_unchanged();
         let served = self.notifier.served.load();
-        let zones =
-            served.iter().chain(served.of_views().iter().flat_map(|view| view.iter())).filter(|zone| !zone.is_hidden());
+        let snapshots = std::iter::once(&***served).chain(served.of_views());
+        let zones = snapshots.flat_map(|it| it.of_kinds(ZoneKind::is_zone));
         let serials = zones.map(|zone| (zone.overlay().unwrap_or(zone).origin().clone(), zone.serial()));
         let before = std::mem::replace(&mut self.serials, serials.collect());
         self.serials

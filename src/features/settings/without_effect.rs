@@ -65,10 +65,8 @@ pub(super) fn without_effect(key: &str, value: Option<&str>, zones: &ClusterSnap
 /// The warnings about the routes that new zones hide.
 pub(super) fn newly_hidden_routes(Effect { zones, edits, .. }: &Effect<'_>) -> Vec<String> {
     let created = ZoneSet::new(edits.iter().filter(|edit| edit.is_created).map(|edit| edit.zone.clone()));
-    let routes = created
-        .iter()
-        .next()
-        .and_then(|_| zones.state().decisions().settings().usable_value("resolver.routes", |_| true));
+    let settings = (!created.is_empty()).then(|| zones.state().decisions().settings());
+    let routes = settings.and_then(|it| it.usable_value("resolver.routes", |_| true));
     strings(routes.as_deref()).filter_map(|route| hidden_route(&route, &created)).take(MAX_WARNINGS).collect()
 }
 

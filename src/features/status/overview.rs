@@ -171,7 +171,14 @@ fn summary(
     }
     let zones = node_status.zones.iter().filter(|zone| is_own_zone(zones, &zone.origin)).count();
     let counted = match zones {
-        0 => return format!("there are no zones yet{missing}"),
+        0 if here.len() == 1 && away.is_empty() => return "there are no zones yet".to_owned(),
+        0 => {
+            return format!(
+                "there are no zones yet; {} of {} nodes are up{missing}",
+                here.len(),
+                here.len() + away.len()
+            );
+        }
         1 => "zone".to_owned(),
         count => format!("{count} zones"),
     };

@@ -103,9 +103,7 @@ impl ViewsFeature {
             let networks = networks.iter().map(IpNet::to_string).collect();
             views.insert(name.clone(), ViewReport { name: name.clone(), networks, zones: Vec::new(), local_names: 0 });
         }
-        for (origin, overlay) in
-            BTreeMap::from_iter(zones.iter().filter(|it| it.is_overlay()).map(|it| (it.origin().clone(), it)))
-        {
+        for (origin, overlay) in BTreeMap::from_iter(zones.overlays().map(|it| (it.origin().clone(), it))) {
             let Some(view) = origin.view().and_then(|view| views.get_mut(&view)) else { continue };
             let serial =
                 self.served_zone(&origin).filter(|zone| zone.overlay().is_some()).map(|zone| zone.soa().serial);
@@ -133,31 +131,32 @@ impl ViewsFeature {
                 format!("the view gets records of an earlier view {name}; `grapevine view show {name}` lists them");
             warnings.extend(WarningCode::ConcurrentChange.all([text]));
         }
-        let (is_empty, edit) =
-            match verb {
-                ViewVerb::Add => (before + view.networks.len() == 0, ViewEdit::Add(view)),
-                ViewVerb::Set => (view.networks.is_empty(), ViewEdit::Set(view)),
-                ViewVerb::Remove => (before == view.networks.len(), ViewEdit::Remove(view)),
-                ViewVerb::Delete if !view.networks.is_empty() => {
-                    return Err(ApiError::new(
-                        StatusCode::UNPROCESSABLE_ENTITY,
-                        "`delete` takes no networks; `remove` does",
-                    ));
-                }
-                ViewVerb::Delete => {
-                    let rules = decisions.rules().into_iter().filter(|rule| rule.ends_with(&format!(" view={name}")));
-                    warnings.extend(WarningCode::AffectsClients.all(
+        let (is_empty, edit) = match verb {
+            ViewVerb::Add => (before + view.networks.len() == 0, ViewEdit::Add(view)),
+            ViewVerb::Set => (view.networks.is_empty(), ViewEdit::Set(view)),
+            ViewVerb::Remove => (before == view.networks.len(), ViewEdit::Remove(view)),
+            ViewVerb::Delete if !view.networks.is_empty() => {
+                return Err(ApiError::new(
+                    StatusCode::UNPROCESSABLE_ENTITY,
+                    "`delete` takes no networks; `remove` does",
+                ));
+            }
+            ViewVerb::Delete => {
+                let rules = decisions.rules().into_iter().filter(|rule| rule.ends_with(&format!(" view={name}")));
+                warnings.extend(
+                    WarningCode::AffectsClients.all(
                         rules.map(|rule| format!("the client of the access rule `{rule}` is refused from now on")),
-                    ));
-                    let zones = self.cluster.zones.load();
-                    let overlays =
-                        zones.iter().map(|zone| zone.origin().clone()).filter(|it| it.view().as_ref() == Some(&name));
-                    return Ok(overlays
-                        .map(Part::Delete)
-                        .chain([Part::from(EntryChange::RemoveView(name.clone()))])
-                        .collect());
-                }
-            };
+                    ),
+                );
+                let zones = self.cluster.zones.load();
+                let overlays =
+                    zones.overlays().map(|zone| zone.origin().clone()).filter(|it| it.view().as_ref() == Some(&name));
+                return Ok(overlays
+                    .map(Part::Delete)
+                    .chain([Part::from(EntryChange::RemoveView(name.clone()))])
+                    .collect());
+            }
+        };
         warnings.extend(
             WarningCode::NoEffect
                 .all(is_empty.then(|| format!("the view {name} has no network, so only access rules can select it"))),

@@ -24,7 +24,7 @@ impl ViewsFeature {
     /// The views that do not apply as written.
     pub(super) fn problems(&self) -> Vec<Notice> {
         let zones = self.cluster.zones.load();
-        let overlays = Vec::from_iter(zones.iter().filter(|zone| zone.is_overlay() && zone.written_count() > 0));
+        let overlays = Vec::from_iter(zones.overlays().filter(|zone| zone.written_count() > 0));
         let orphans = local_names(zones.state().tables())
             .filter(|name| name.view().is_some_and(|view| zones.views().position(&view).is_none()));
         let orphans = orphans
@@ -60,7 +60,7 @@ impl ViewsFeature {
     /// The removed views that still have records or local names, which were added concurrently.
     pub(super) fn leftovers(&self) -> BTreeSet<ViewName> {
         let zones = self.cluster.zones.load();
-        let origins = zones.iter().filter(|zone| zone.written_count() > 0).map(|zone| zone.origin());
+        let origins = zones.overlays().filter(|zone| zone.written_count() > 0).map(|zone| zone.origin());
         let views = origins.chain(local_names(zones.state().tables())).filter_map(Name::view);
         views.filter(|view| zones.views().position(view).is_none()).collect()
     }

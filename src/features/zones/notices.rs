@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use super::state::ZonesFeature;
 use crate::cluster::{Notice, Problem};
+use crate::cluster_state::ZoneKind;
 use crate::host::unix_time;
 use crate::replica::no_server;
 use crate::text::span;
@@ -20,7 +21,7 @@ impl ZonesFeature {
             let servers = zone.apex().get(RecordType::NS);
             servers.is_some_and(|servers| servers.rdatas().any(|rdata| rdata == invented.as_wire()))
         };
-        let without = zones.iter().filter(|zone| is_invented(zone)).map(|zone| {
+        let without = zones.of_kinds(ZoneKind::is_zone).filter(|zone| is_invented(zone)).map(|zone| {
             let origin = zone.origin();
             Problem::NoNameServer { zone: origin.clone() }.says(format!(
                 "{origin} has no NS record, and is served with a placeholder; run `grapevine record add {origin} '@ \
@@ -43,7 +44,7 @@ impl ZonesFeature {
             expirations.max()
         };
         let mut notices = Vec::new();
-        for zone in zones.iter().filter(|zone| zone.is_signed()) {
+        for zone in zones.of_kinds(ZoneKind::is_zone).filter(|zone| zone.is_signed()) {
             let Some(left) = soonest(zone).filter(|left| *left < SIGNATURE_TIME.as_secs() as i64) else { continue };
             let (zone, at_ms) = (zone.origin().clone(), now.as_secs().saturating_add_signed(left) * 1000);
             let text = match u64::try_from(left) {

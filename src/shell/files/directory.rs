@@ -31,7 +31,7 @@ use crate::metrics::Metrics;
 use crate::ports::Published;
 use crate::replica::FileNote;
 use crate::secret_files::SecretFiles;
-use crate::working_copy::{Arrival, DirectoryKind, HoldReason, WorkingCopy, is_replicated};
+use crate::working_copy::{Arrival, DirectoryKind, HoldReason, WorkingCopy, replicated_zones};
 use crate::zone::{Name, ViewName, ZoneSet};
 
 /// The arguments of [`ZoneFiles::open`].
@@ -182,7 +182,7 @@ impl ZoneFiles {
     /// Remembers the files of stored zones that were here and are gone. They must not be written anew.
     fn remember_missing(&mut self, stored: &ZoneSet) {
         let context = Arc::clone(&self.context);
-        for zone in stored.iter().filter(|zone| context.kind == DirectoryKind::Edited && is_replicated(zone)) {
+        for zone in replicated_zones(stored).filter(|_| context.kind == DirectoryKind::Edited) {
             let is_here = self.entries.get(zone.origin()).is_some();
             let agreed = if is_here { None } else { context.cache.agreed(zone.origin()) };
             if let Some(agreed) = agreed.filter(|agreed| agreed.is_in(&context.directory)) {
@@ -202,7 +202,11 @@ impl ZoneFiles {
     /// The views that exist, or whose overlays still do.
     fn wanted_views(&self) -> BTreeSet<ViewName> {
         let cluster = self.cluster.load();
-        cluster.iter().filter_map(|zone| zone.origin().view()).chain(cluster.views().names().iter().cloned()).collect()
+        cluster
+            .overlays()
+            .filter_map(|zone| zone.origin().view())
+            .chain(cluster.views().names().iter().cloned())
+            .collect()
     }
 
     /// Plans a scan if the views have changed since the last one.

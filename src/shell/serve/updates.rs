@@ -13,6 +13,7 @@ use tokio::time::Instant;
 
 use crate::access::{Access, ClientAction, CredentialKind, PermittedUpdate, RefusalReason, Requester};
 use crate::audit::{AuditJournal, RefusedClient};
+use crate::cluster_state::ZoneKind;
 use crate::metrics::Metrics;
 use crate::node::{Applied, CommandError, Part, Transaction, Wait};
 use crate::ports::{CommandRequest, Published};
@@ -21,7 +22,7 @@ use crate::secondary::all_mirrored_zones;
 use crate::text::shell_words;
 use crate::update::{ZoneUpdate, ZoneUpdateError};
 use crate::view::overlay_prerequisites;
-use crate::zone::{Change, Name, Prerequisite, Zone, catalog_name, served_serial};
+use crate::zone::{Change, Name, Prerequisite, Zone, served_serial};
 
 /// How long the node may take for an edit, besides waiting for members. Clients give up earlier.
 const EDIT_TIME: Duration = Duration::from_secs(30);
@@ -137,8 +138,8 @@ impl Updates {
         let access = zones.state().decisions().access();
         let view = access.view_for_update(requester, &zone, &changes);
         let unknown = || (Rcode::NOTAUTH, format!("{zone} is not a zone of this server"));
-        let origin =
-            zone.in_view(view).ok().filter(|_| zone != catalog_name() && !zone.has_view()).ok_or_else(unknown)?;
+        let is_internal = matches!(zones.kind_of(&zone), ZoneKind::Catalog | ZoneKind::Overlay);
+        let origin = zone.in_view(view).ok().filter(|_| !is_internal).ok_or_else(unknown)?;
         let base = zones.get(&zone);
         let written = zones
             .get(&origin)

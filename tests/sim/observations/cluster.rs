@@ -7,6 +7,7 @@ use std::time::Duration;
 use grapevine::alias::{AliasEnd, AliasFollower, AliasStep, TargetLook, alias_end, stale_alias_observations};
 use grapevine::checks::{CheckMonitor, CheckUpkeep, ProbeNetworks, Probers};
 use grapevine::clock::Now;
+use grapevine::cluster_state::ClusterSnapshot;
 use grapevine::master::{EditLines, rdata_to_text, record_to_text};
 use grapevine::node::{Command, DirectEdit, Edit, Ticket};
 use grapevine::observation::{DerivedZones, Observation, ProbeFailure, derive, replace_observations};
@@ -132,7 +133,8 @@ impl Cluster {
         self.world.run_until(self.world.now + TICK);
         for node in 0..self.observers.len() {
             let machine = &self.world.machines[node];
-            let (now, zones) = (machine.clock(self.world.now), Arc::clone(&machine.served));
+            let (now, zones) =
+                (machine.clock(self.world.now), ClusterSnapshot::default().next(Arc::clone(&machine.served)));
             let (Some(process), Some(zone)) = (&machine.node, self.written(node)) else { continue };
             let status = process.node_status(now);
             self.serve(node);
@@ -188,7 +190,8 @@ impl Cluster {
     }
 
     fn probe(&mut self, node: usize, probers: Probers, now: Now) -> Vec<Change> {
-        let (zones, monitor) = (&self.world.machines[node].served, &mut self.observers[node].monitor);
+        let zones = &ClusterSnapshot::default().next(Arc::clone(&self.world.machines[node].served));
+        let monitor = &mut self.observers[node].monitor;
         let network = (!self.without_networks.contains(&node)).then(|| "127.0.68.0/24".parse().expect("a network"));
         monitor.update(zones, probers, ProbeNetworks(Vec::from_iter(network)), now.mono);
         while let Some((id, target)) = monitor.start_probe(zones, now) {

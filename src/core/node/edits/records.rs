@@ -103,13 +103,13 @@ impl Edits {
                 Some(version_with(batch))
             }
             (None, Some(zone)) => Some((zone.state().incarnation(), zone.state().version().clone())),
+            (_, None) if *zone != catalog_name() => None,
             // The catalog is replicated, but not served.
-            (Some(batch), None) if *zone == catalog_name() => Some(version_with(batch)),
-            (None, None) if *zone == catalog_name() => state
+            (Some(batch), None) => Some(version_with(batch)),
+            (None, None) => state
                 .replica
                 .get(state.replica.catalog_id())
                 .map(|catalog| (catalog.state().incarnation(), catalog.state().version().clone())),
-            (_, None) => None,
         };
         let stated = match &batch {
             Some(batch) => stated.after(batch),

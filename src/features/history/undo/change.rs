@@ -7,8 +7,9 @@ use axum::http::StatusCode;
 
 use super::fetch::FetchedVersions;
 use crate::admin::{ApiError, Caller, not_undone};
-use crate::blocking::{list_of, policy_zone};
+use crate::blocking::policy_zone;
 use crate::cluster::by;
+use crate::cluster_state::ZoneKind;
 use crate::features::history::state::HistoryFeature;
 use crate::inquiry::{ChangeName, ChangeOutline, OutlineChange};
 use crate::ports::PublishedZones;
@@ -58,7 +59,7 @@ impl RecordedChange {
             (cause, ..) => format!("zone {} {cause}", entry.zone),
         };
         // The note of the catalog has the whole change if it is an undo, and otherwise also its creations and deletions.
-        let whole = self.entries.iter().find(|entry| entry.zone == catalog_name()).map(describe).unwrap_or_default();
+        let whole = self.entries.iter().find(|entry| entry.is_configuration()).map(describe).unwrap_or_default();
         if self.made.source.kind() == ChangeKind::Undo && !whole.is_empty() {
             return whole;
         }
@@ -110,7 +111,7 @@ impl UserChanges {
     fn may_include(&self, entry: &HistoryEntry) -> bool {
         let (zone, state) = (&entry.zone, self.zones.state());
         let is_generated = || {
-            list_of(zone).is_some() && state.is_managed(zone)
+            ZoneKind::of_name(zone) == ZoneKind::List && state.is_managed(zone)
                 || state.tables().get::<CatalogZone>(&zone.to_string()).is_some()
                 || self.secondaries.contains(zone)
         };
@@ -169,7 +170,7 @@ impl HistoryFeature {
             return Err(not_undone(format_args!(
                 "this node got {} in bulk, so its history does not have the single changes; use `grapevine change list` on a node \
                  that was up at the time, or `grapevine zone rollback`",
-                if entry.zone == catalog_name() {
+                if entry.is_configuration() {
                     "the cluster's configuration".to_owned()
                 } else if Caller::public_reader().may_list(&self.cluster.zones.load(), &entry.zone) {
                     format!("zone {}", entry.zone)

@@ -82,7 +82,7 @@ impl Planner<'_> {
             Some(Part::Records { changes, .. }) => zone.preview(changes).written_count() > 0,
             _ => zone.written_count() > 0,
         };
-        let overlays = zones.iter().filter(|zone| zone.is_overlay()).filter(keeps_records).map(|zone| zone.origin());
+        let overlays = zones.overlays().filter(keeps_records).map(|zone| zone.origin());
         let local = after
             .all::<LocalRecord>()
             .map(|row| &row.value.name)

@@ -13,7 +13,7 @@ use crate::features::history::state::HistoryFeature;
 use crate::inquiry::{ChangeName, FetchChange};
 use crate::node::MemberStatus;
 use crate::replica::{Authorship, Cause, HistoryEntry};
-use crate::zone::{Name, Rdata, Record, RecordType, Zone, ZoneContent, catalog_name, served_serial};
+use crate::zone::{Name, Rdata, Record, RecordType, Zone, ZoneContent, served_serial};
 
 /// The maximum size in bytes of a change that is sent to a member. A larger one is undone on a node that has it.
 const MAX_BYTES: usize = 8 << 20;
@@ -38,7 +38,7 @@ pub(super) struct FetchedVersions {
 
 impl FetchedVersions {
     fn of(entry: &HistoryEntry, records: Vec<Record>) -> Option<FetchedVersions> {
-        let delta = entry.delta.as_ref().filter(|_| entry.zone != catalog_name())?;
+        let delta = entry.delta.as_ref().filter(|_| !entry.is_configuration())?;
         let mut content = ZoneContent::new(entry.zone.clone(), delta.after.clone());
         for record in records {
             content.add(record);

@@ -4,18 +4,17 @@ use std::collections::BTreeSet;
 
 use super::plan::Planner;
 use crate::admin::{ApiError, Needs, not_undone};
+use crate::cluster_state::ZoneKind;
 use crate::node::Part;
 use crate::replica::{HistoryEntry, ZoneNote, is_note, rrset_notes, zone_notes};
 use crate::secondary::member_owner;
-use crate::zone::{Change, Name, Record, catalog_name};
+use crate::zone::{Change, Name, Record};
 
 impl Planner<'_> {
     /// Restores the notes. It comes last, because their zone must exist.
     pub(super) fn notes(&mut self) -> Result<(), ApiError> {
         let (mut removed, mut added) = (Vec::new(), Vec::new());
-        for delta in
-            self.change.entries.iter().filter(|it| it.zone == catalog_name()).filter_map(|it| it.delta.as_ref())
-        {
+        for delta in self.change.entries.iter().filter(|it| it.is_configuration()).filter_map(|it| it.delta.as_ref()) {
             let is_note = |record: &&Record| is_note(record.owner.as_wire());
             removed.extend(delta.removed.iter().filter(is_note).cloned());
             added.extend(delta.added.iter().filter(is_note).cloned());
@@ -24,7 +23,10 @@ impl Planner<'_> {
             return Ok(());
         }
         let (zones, permissions) = (self.shared.cluster.zones.load(), &self.shared.permissions);
-        let known = zones.iter().map(|zone| zone.origin().clone()).chain(self.plan.parts.iter().map(Part::zone));
+        let known = zones
+            .of_kinds(ZoneKind::is_zone)
+            .map(|zone| zone.origin().clone())
+            .chain(self.plan.parts.iter().map(Part::zone));
         let mut origins = ZoneNote::zones_of(removed.iter().chain(&added), known.collect());
         if origins.is_empty() {
             return Err(not_undone(

@@ -9,9 +9,10 @@ use super::later::drop_reverted;
 
 use crate::admin::{ApiError, Caller, Needs, Remedy, not_undone};
 use crate::blocking::{
-    BlockingUndo, ClientGroup, Group, Subscription, group_origin, is_generated, list_of, list_origin, policy_zone,
+    BlockingUndo, ClientGroup, Group, Subscription, group_origin, is_generated, list_origin, policy_zone,
 };
 use crate::cluster::versions;
+use crate::cluster_state::is_disposable;
 
 use crate::encryption::KeySealer;
 use crate::features::blocking::{broken_warning, stale_warning};
@@ -20,7 +21,7 @@ use crate::node::{Part, ZoneStatus};
 use crate::replica::{Cause, EditOrigin, EditTerms, HistoryEntry, change_key, is_note};
 use crate::settings::ClusterSetting;
 use crate::tables::{DeletedZone, Kind, Permission, PolicyRecord, RowDelta, Tables};
-use crate::zone::{Change, Name, RecordType, Zone, ZoneDelta, catalog_name, rdata, served_serial};
+use crate::zone::{Change, Name, RecordType, Zone, ZoneDelta, rdata, served_serial};
 
 /// The inverse of a change.
 #[derive(Default)]
@@ -64,8 +65,8 @@ pub(super) fn check_rights(shared: &HistoryFeature, caller: &Caller, change: &Re
         &zones_of::<Subscription>(change, tables, list_origin) | &zones_of::<Group>(change, tables, group_origin);
     change.entries.iter().try_for_each(|entry| match entry.cause {
         // `Planner::notes` checks the permission for notes.
-        _ if entry.zone == catalog_name() && entry.delta.as_ref().is_some_and(has_only_notes) => Ok(()),
-        _ if entry.zone == catalog_name() => match rows_of(slice::from_ref(entry)).permission() {
+        _ if entry.is_configuration() && entry.delta.as_ref().is_some_and(has_only_notes) => Ok(()),
+        _ if entry.is_configuration() => match rows_of(slice::from_ref(entry)).permission() {
             Permission::EditPolicy => shared.permissions.check_right(caller, Needs::Editor, Some(&policy_zone())),
             _ => shared.permissions.check_right(caller, Needs::Admin, None),
         },
@@ -74,11 +75,7 @@ pub(super) fn check_rights(shared: &HistoryFeature, caller: &Caller, change: &Re
         }
         Cause::Edit(_) => shared.permissions.check_right(caller, Needs::RecordEditor, Some(&entry.zone)),
         // The commands that remove a list or a group delete its zone too.
-        _ if owned.contains(&entry.zone)
-            && zones.get(&entry.zone).is_none_or(|zone| is_generated(zone) || list_of(&entry.zone).is_some()) =>
-        {
-            Ok(())
-        }
+        _ if owned.contains(&entry.zone) && zones.get(&entry.zone).is_none_or(|zone| is_disposable(zone)) => Ok(()),
         _ => shared.permissions.check_right(caller, Needs::Editor, Some(&entry.zone)),
     })
 }
@@ -96,8 +93,8 @@ pub(super) fn has_locked_url(change: &Change, sealer: &KeySealer) -> bool {
 
 /// The net effect of history entries on the tables.
 pub(super) fn rows_of(entries: &[HistoryEntry]) -> RowDelta {
-    let (mut rows, catalog) = (RowDelta::default(), catalog_name());
-    let deltas = entries.iter().filter(|entry| entry.zone == catalog).filter_map(|entry| entry.delta.as_ref());
+    let mut rows = RowDelta::default();
+    let deltas = entries.iter().filter(|entry| entry.is_configuration()).filter_map(|entry| entry.delta.as_ref());
     deltas.for_each(|delta| rows.append(delta));
     rows
 }
@@ -119,7 +116,7 @@ impl Planner<'_> {
         change: &RecordedChange,
         accept_loss: bool,
     ) -> Result<Plan, ApiError> {
-        if change.entries.iter().any(|entry| entry.zone == catalog_name() && entry.delta.is_none()) {
+        if change.entries.iter().any(|entry| entry.is_configuration() && entry.delta.is_none()) {
             return Err(not_undone("the history has only the size of this change, because the disk was full"));
         }
         let rows = rows_of(&change.entries);
@@ -135,7 +132,7 @@ impl Planner<'_> {
         };
         let secondaries = planner.rows(rows.clone(), change.description()).await?;
         let downloads = zones_of::<Subscription>(change, shared.cluster.zones.load().state().tables(), list_origin);
-        for (index, entry) in change.entries.iter().enumerate().filter(|(_, entry)| entry.zone != catalog_name()) {
+        for (index, entry) in change.entries.iter().enumerate().filter(|(_, entry)| !entry.is_configuration()) {
             planner.fetched = change.fetched.as_ref().map(|versions| versions[index].as_ref());
             if downloads.contains(&entry.zone) && !matches!(entry.cause, Cause::Edit(_)) {
                 planner.download(entry).await;

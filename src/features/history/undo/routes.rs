@@ -237,8 +237,8 @@ fn keep_deletion(change: &mut RecordedChange, zone: &Name, tables: &Tables) -> R
         *zone == policy_zone() && is_policy_cell(it.owner.as_wire())
             || !ZoneNote::among(slice::from_ref(it), zone).is_empty()
     };
-    change.entries.retain_mut(|entry| match &mut entry.delta {
-        Some(delta) if entry.zone == catalog_name() => {
+    change.entries.retain_mut(|entry| match (entry.is_configuration(), &mut entry.delta) {
+        (true, Some(delta)) => {
             [&mut delta.removed, &mut delta.added].into_iter().for_each(|records| records.retain(is_its));
             !delta.removed.is_empty()
         }

@@ -17,7 +17,7 @@ use crate::cluster_state::ZoneOperation;
 use crate::metrics::Metrics;
 use crate::ports::{Published, publish};
 use crate::service_address::ServiceState;
-use crate::zone::{Name, Zone};
+use crate::zone::Name;
 
 const ASK_EVERY: Duration = Duration::from_millis(500);
 /// How often a failed virtual IP is tested, and for how long. Programs on this machine reach only this node there
@@ -103,7 +103,6 @@ impl SelfChecks {
     /// A zone that every client may query.
     fn zone(&self) -> Option<Name> {
         let zones = self.zones.load();
-        let answers_all = |zone: &&Arc<Zone>| zones.state().allows(zone, ZoneOperation::ReadPublicly);
-        zones.iter().find(answers_all).map(|zone| zone.origin().clone())
+        zones.allowing(ZoneOperation::ReadPublicly).next().map(|zone| zone.origin().clone())
     }
 }
