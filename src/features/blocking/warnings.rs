@@ -15,7 +15,7 @@ use crate::blocking::{Group, group_origin};
 use crate::cluster_state::ZoneKind;
 use crate::cluster_state::{ClusterSnapshot, EntryChange};
 use crate::host::unix_time;
-use crate::local::{LocalEdit, LocalRecord};
+use crate::local::LocalRecord;
 use crate::node::Part;
 use crate::text::shell_word;
 use crate::transaction::{Diagnostic, Effect, WarningCode, ZoneEffect, pauses_message};
@@ -130,9 +130,14 @@ fn unblockable(zones: &ClusterSnapshot, rules: &[NewRule<'_>]) -> Vec<String> {
 
 /// The block rules for the names of new local records, which come first.
 pub(super) fn of_local_names(Effect { parts, zones, .. }: &Effect<'_>) -> Vec<Diagnostic> {
-    let edits = parts.iter().filter_map(Part::entry_change);
-    let edits = edits.filter_map(|change| if let EntryChange::Local(edit) = change { Some(edit) } else { None });
-    let names = BTreeSet::from_iter(edits.flat_map(LocalEdit::added_owners).map(Name::without_view));
+    let owners = |change: &EntryChange| match change {
+        EntryChange::Local(edit) => Vec::from_iter(edit.added_owners().map(Name::without_view)),
+        EntryChange::Undo { rows, .. } => {
+            Vec::from_iter(rows.removed(zones.state().tables()).all::<LocalRecord>().map(|it| it.name.without_view()))
+        }
+        _ => Vec::new(),
+    };
+    let names = BTreeSet::from_iter(parts.iter().filter_map(Part::entry_change).flat_map(owners));
     let all = || zones.state().clients().group_zones().chain([zones.state().policy_zone()]);
     let pairs = names.iter().flat_map(|name| all().map(move |zone| (name, zone))).take(MAX_LOOKUPS);
     let blocked =

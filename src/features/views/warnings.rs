@@ -11,7 +11,7 @@ use crate::local::has_addresses;
 use crate::master::record_warnings;
 use crate::node::Part;
 use crate::transaction::{Diagnostic, Effect, WarningCode, ZoneEffect};
-use crate::view::{overlay_obstacle, preview};
+use crate::view::{ViewRefusal, overlay_obstacle, preview};
 use crate::zone::{
     ADDRESS_FAMILY, Change, Name, NameEntry, Rdata, Record, RecordType, Rrset, ViewName, Zone, ZoneSet,
     is_wire_occluded,
@@ -93,6 +93,15 @@ impl ViewsFeature {
         let mut found = Vec::new();
         for edit in effect.edits.iter().filter(|edit| edit.zone.is_overlay()) {
             let (origin, zones) = (edit.zone.origin(), &effect.zones);
+            let obstacle = overlay_obstacle(&edit.zone, zones, zones.views(), zones.state().secondaries());
+            // In a dry run, a view that the same change adds does not exist yet.
+            let obstacle =
+                obstacle.filter(|it| edit.zone.written_count() > 0 && !matches!(it, ViewRefusal::NoSuchView(_)));
+            if let Some(reason) = obstacle {
+                let text = format!("the records of {origin} are not served: {}", reason.with_remedy());
+                found.extend(WarningCode::NoEffect.about(origin, [text]));
+                continue;
+            }
             let previewed = || Some(preview(zones.get(&origin.without_view()), &edit.zone));
             let Some(served) = (if effect.dry_run { previewed() } else { self.served_zone(origin) }) else { continue };
             found.extend(WarningCode::ViewMismatch.about(origin, self.mismatches(zones, edit, &served)));

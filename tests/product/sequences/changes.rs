@@ -77,10 +77,18 @@ impl Run {
         self.check_credentials(action, &outcome, has_fault);
         self.synchronise(node);
         let observer = next.filter(|next| side.contains(next)).unwrap_or(node);
-        let (after, is_predicted) = self.check_effect(observer, action, &expectation, &outcome, has_fault);
+        let (mut after, is_predicted) = self.check_effect(observer, action, &expectation, &outcome, has_fault);
+        if self.has_diverged && expectation.undoes.is_some() && outcome.said.contains("created") {
+            // A restored zone then gets the edits that were concurrent with its removal.
+            self.world.run_for(UPKEEP_TIME);
+            after = self.listings.read(&self.nodes[observer]);
+        }
         self.note_state(node, &after);
         // The responses of the PowerDNS API have no place for a warning.
-        if outcome.verdict == Verdict::Done && !outcome.said.contains("warning") && !command.contains(" /api/") {
+        // `/v1/changes/undo` appends its warnings to its only string.
+        let has_warned =
+            outcome.said.contains("warning") || command.contains("/v1/changes/undo") && outcome.said.contains("; ");
+        if outcome.verdict == Verdict::Done && !has_warned && !command.contains(" /api/") {
             self.check_new_orphans(&expectation.law, &before, &after);
         }
         self.check_permission(action, &outcome, &before, &after);
@@ -249,7 +257,11 @@ impl Run {
             (["apply", origin, file], _) if is_sure => {
                 Some((absolute(origin), self.declared.insert(absolute(origin), zone_file_records(file, origin))))
             }
-            (_, Some((origin, Some(earlier)))) if is_sure && undoes == Some(self.changes.len() - 1) => {
+            (_, Some((origin, Some(earlier))))
+                if is_sure
+                    && undoes == Some(self.changes.len() - 1)
+                    && !outcome.said.contains("differs from its last") =>
+            {
                 Some((origin.clone(), self.declared.insert(origin, earlier)))
             }
             (["apply" | "save" | "undo" | "zone", ..], _) => {

@@ -12,6 +12,7 @@ use super::run::Run;
 
 /// How long jobs may take after a merge, for example to apply the edits of a restored zone.
 const UPKEEP_TIME: Duration = Duration::from_secs(10);
+const REPAIR_TIME: Duration = Duration::from_secs(3);
 
 /// Whether a fact ends with another one: a record with its zone, or a member with its group.
 pub(super) fn depends_on(fact: &Fact, owner: &Fact) -> bool {
@@ -43,6 +44,10 @@ impl Run {
     /// Checks a cluster whose nodes all run and reach each other.
     pub(super) fn check_whole_cluster(&mut self) {
         (0..3).for_each(|node| self.synchronise(node));
+        if self.sequential > self.unmerged {
+            // One member repairs the results of the merge, such as the rules of a renamed device.
+            self.world.run_for(REPAIR_TIME);
+        }
         let problems = self.world.clone().eventually(UPKEEP_TIME, || {
             self.states = [0, 1, 2].map(|node| self.listings.read(&self.nodes[node]));
             let problems = [self.differences(), self.losses()].concat();
@@ -106,7 +111,7 @@ impl Run {
             };
             lost.0
                 .iter()
-                .filter(|it| !is_deleted_copy(it) && !may_be_lost(it, &later, &concurrent))
+                .filter(|it| !is_deleted_copy(it) && !may_be_lost(it, change, &later, &concurrent))
                 .for_each(|it| report("lost", it));
             let removed = change.removed.0.iter().chain(change.intent.dropped.table("composed"));
             let returned = removed.filter(|it| facts.0.contains(it) && !may_return(it, &later, &concurrent));
@@ -133,7 +138,8 @@ impl Run {
 }
 
 /// A later change has overwritten it, or a concurrent one has removed it or what it belongs to.
-fn may_be_lost(fact: &Fact, later: &[&Change], concurrent: &[&Change]) -> bool {
+fn may_be_lost(fact: &Fact, change: &Change, later: &[&Change], concurrent: &[&Change]) -> bool {
+    let is_moved = |old: &Fact| change.removed.0.contains(old) && (&old.key, &old.value) == (&fact.key, &fact.value);
     let removes_owner = |it: &&Change| {
         it.removed.0.iter().any(|owner| depends_on(fact, owner))
             || POLICY.contains(&fact.table) && it.command.contains("remove rpz")
@@ -148,6 +154,8 @@ fn may_be_lost(fact: &Fact, later: &[&Change], concurrent: &[&Change]) -> bool {
     let removes = |it: &&Change| match fact.table {
         "record" => false,
         "access" | "member" => it.removed.0.contains(fact),
+        // A rename moves the rule, which can have been removed under the old name.
+        "device-rule" => it.removed.table("device-rule").any(|other| other.has_key_of(fact) || is_moved(other)),
         _ => it.removed.0.iter().any(|other| other.has_key_of(fact)),
     };
     later.iter().any(overwrites) || later.iter().chain(concurrent).any(removes_owner) || concurrent.iter().any(removes)

@@ -198,7 +198,7 @@ impl Run {
             let key = (responses.node, probe.clone());
             let serial = answer.data("SOA").first().and_then(|soa| soa.split(' ').nth(2)?.parse::<u32>().ok());
             if !is_followed {
-                self.probes.serials.remove(&key);
+                self.probes.serials.retain(|(_, other), _| other != probe);
             } else if let Some(serial) = serial
                 && let Some(last) =
                     self.probes.serials.insert(key, serial).filter(|last| serial.wrapping_sub(*last) > 1 << 31)

@@ -7,6 +7,7 @@ use super::plan::Planner;
 use crate::access::Rule;
 use crate::admin::{ApiError, not_undone};
 use crate::blocking::{Blocking, ClientGroup, GroupMember, device_rules, listed_names};
+use crate::features::history::state::HistoryFeature;
 use crate::local::{LocalDomain, LocalRecord};
 use crate::node::Part;
 use crate::replica::HistoryEntry;
@@ -43,21 +44,14 @@ impl Planner<'_> {
         Ok(())
     }
 
-    /// Refuses to remove the name of a device that a rule or the query log uses. `rules` is the zone `rpz` after the undo.
-    pub(super) fn check_removed_devices(&self, after: &Blocking, rules: &Zone) -> Result<(), ApiError> {
-        let zones = self.shared.cluster.zones.load();
-        let is_lost = |member: &GroupMember| match member {
-            GroupMember::Device(name) => {
-                zones.state().blocking().device(name).is_some() && after.device(name).is_none()
-            }
-            _ => false,
-        };
-        let of_rules = device_rules(rules).into_iter().map(|rule| (rule.client, "a rule"));
-        let unlogged = self.shared.devices.unlogged().into_iter().map(|client| (client, "queries.ignore-clients"));
-        match of_rules.chain(unlogged).find(|(client, _)| is_lost(client)) {
-            Some((device, user)) => Err(not_undone(format_args!(
-                "{user} uses the name of the device {device} by now; undo that change first"
-            ))),
+    /// Refuses to restore the records of a view that does not exist.
+    pub(super) fn check_restored_overlays(&self) -> Result<(), ApiError> {
+        let (zones, restored) =
+            (self.shared.cluster.zones.load(), self.rows.removed(self.shared.cluster.decisions().tables()));
+        let created = self.plan.parts.iter().filter(|part| matches!(part, Part::Restore(_) | Part::Create(_)));
+        let mut views = created.filter_map(|part| part.zone().view());
+        match views.find(|it| zones.views().position(it).is_none() && restored.get::<View>(it.as_str()).is_none()) {
+            Some(view) => Err(not_undone(format_args!("the view {view} has been removed since; add it again first"))),
             None => Ok(()),
         }
     }
@@ -95,5 +89,30 @@ impl Planner<'_> {
             ))),
             None => Ok(()),
         }
+    }
+}
+
+impl HistoryFeature {
+    /// Refuses to remove the name of a device that a rule or the query log uses. `rules` is the zone `rpz` after the undo.
+    pub(super) fn check_removed_devices(&self, after: &Blocking, rules: &Zone) -> Result<(), ApiError> {
+        match self.lost_device(after, rules) {
+            Some(user) => Err(not_undone(format_args!("{user} by now; undo that change first"))),
+            None => Ok(()),
+        }
+    }
+
+    /// The description of such a use.
+    pub(super) fn lost_device(&self, after: &Blocking, rules: &Zone) -> Option<String> {
+        let zones = self.cluster.zones.load();
+        let is_lost = |member: &GroupMember| match member {
+            GroupMember::Device(name) => {
+                zones.state().blocking().device(name).is_some() && after.device(name).is_none()
+            }
+            _ => false,
+        };
+        let of_rules = device_rules(rules).into_iter().map(|rule| (rule.client, "a rule"));
+        let unlogged = self.devices.unlogged().into_iter().map(|client| (client, "queries.ignore-clients"));
+        let (device, user) = of_rules.chain(unlogged).find(|(client, _)| is_lost(client))?;
+        Some(format!("{user} uses the name of the device {device}"))
     }
 }

@@ -40,8 +40,10 @@ impl Planner<'_> {
             if before == after {
                 continue;
             }
-            permissions.check_right(self.caller, Needs::RecordEditor, Some(&zone))?;
             let rrsets = BTreeSet::from_iter((&before ^ &after).into_iter().map(|note| note.rrset));
+            // The note about the zone itself has its metadata.
+            let needs = if rrsets.contains(&None) { Needs::Editor } else { Needs::RecordEditor };
+            permissions.check_right(self.caller, needs, Some(&zone))?;
             let named = rrsets.iter().flatten().cloned().map(|(owner, rtype)| Change::RemoveRrset { owner, rtype });
             permissions.permitted(self.caller, &zone, named.collect())?;
             let present = BTreeSet::from_iter([zone_notes(&zones, &zone), rrset_notes(&zones, &zone)].concat());

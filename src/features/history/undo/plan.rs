@@ -142,6 +142,7 @@ impl Planner<'_> {
         }
         planner.check_removed_groups().await?;
         planner.check_removed_views()?;
+        planner.check_restored_overlays()?;
         for deletion in change.entries.iter().filter(|entry| matches!(entry.cause, Cause::Deleted(_))) {
             planner.catalog_properties(deletion).await?;
         }
@@ -282,7 +283,7 @@ impl Planner<'_> {
                 "a later change depends on it, so undo that one first; the result would be {problem}"
             )));
         }
-        self.check_removed_devices(&after, &zone.preview(revert))?;
+        self.shared.check_removed_devices(&after, &zone.preview(revert))?;
         self.plan.warnings.extend(after.stale_since(now).map(stale_warning));
         self.removed_groups.extend(now.groups.iter().filter(|group| after.group(&group.name).is_none()).cloned());
         let removed = now.lists.iter().filter(|list| after.list(&list.name).is_none());

@@ -178,6 +178,9 @@ impl HistoryFeature {
             zones.state().blocking_after(&undo.rows, &undo.records).map_err(|error| not_undone(error.with_remedy()))?;
         undo.report.warnings.extend(after.broken_since(now).map(broken_warning));
         undo.report.warnings.extend(after.stale_since(now).map(stale_warning));
+        let rules = zones.get(&policy_zone()).filter(|_| !undo.rows.is_empty() && zones.state().is_managed(&undo.zone));
+        let lost = rules.and_then(|rules| self.lost_device(&after, &rules.preview(&undo.records)));
+        undo.report.warnings.extend(lost.map(|user| format!("{user}, so it has no effect any more")));
         let is_removed = |group: &&ClientGroup| after.group(&group.name).is_none();
         for group in
             now.groups.iter().filter(is_removed).filter(|it| zones.get(&it.zone).is_some_and(|it| rule_count(it) > 0))
