@@ -11,6 +11,7 @@ use crate::admin::{ApiError, Caller, Needs};
 use crate::blocking::{BlockingChange, zone_of_removed};
 use crate::cluster_state::{ClusterChange, ClusterSnapshot, ZoneKind, ZoneOperation, is_disposable};
 use crate::node::{Part, Transaction};
+use crate::replica::{rrset_notes, zone_notes};
 use crate::zone::{Change, Name};
 
 /// Where the parts of a transaction come from.
@@ -51,10 +52,11 @@ impl Transactions {
         if origin == PartsOrigin::Request {
             plan = self.translate(caller, transaction)?;
             self.validators().find_map(|it| it.refusal(&transaction.parts)).map_or(Ok(()), Err)?;
-            let deleted = transaction.parts.iter().filter(|part| matches!(part, Part::Delete(_))).map(Part::zone);
-            for zone in Vec::from_iter(deleted) {
-                transaction.parts.extend(self.validators().filter_map(|it| it.deleted_with(&zone, caller)));
-            }
+            transaction.parts.extend(self.orphaned_notes(&transaction.parts));
+        }
+        let deleted = transaction.parts.iter().filter(|part| matches!(part, Part::Delete(_))).map(Part::zone);
+        for zone in Vec::from_iter(deleted.filter(|_| matches!(origin, PartsOrigin::Request | PartsOrigin::Undo))) {
+            transaction.parts.extend(self.validators().filter_map(|it| it.deleted_with(&zone, caller)));
         }
         for part in &mut transaction.parts {
             let zone = part.zone();
@@ -108,6 +110,18 @@ impl Transactions {
             // Access rules decide about a dynamic update.
             Part::Config(ClusterChange::Entry(_)) | Part::Update(_) => Ok(()),
         }
+    }
+
+    /// Removes the comments and metadata that new zones would inherit. They were written concurrently with a deletion.
+    fn orphaned_notes(&self, parts: &[Part]) -> Vec<Part> {
+        let zones = self.cluster.zones.load();
+        let created = parts.iter().filter(|part| matches!(part, Part::Declare(_) | Part::Create(_))).map(Part::zone);
+        let has_own = |zone: &Name| parts.iter().any(|it| matches!(it, Part::Notes { .. }) && it.zone() == *zone);
+        let removal = |zone: Name| {
+            let remove = [zone_notes(&zones, &zone), rrset_notes(&zones, &zone)].concat();
+            (!remove.is_empty() && !has_own(&zone)).then_some(Part::Notes { zone, remove, add: Vec::new() })
+        };
+        created.filter(|zone| zones.get(zone).is_none()).filter_map(removal).collect()
     }
 
     /// The zone that is deleted with a list or a group, unless a user has written it.

@@ -169,6 +169,8 @@ fn may_return(fact: &Fact, later: &[&Change], concurrent: &[&Change]) -> bool {
                 || it.command.contains(" add ")
                 || later.iter().any(|it| it.has_effect())
         }
+        // An overlay that is restored without records adds no fact.
+        "record" if fact.scope.contains('@') && it.is_undo() && !it.has_effect() => true,
         _ => it
             .added
             .0

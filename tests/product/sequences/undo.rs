@@ -16,7 +16,7 @@ const IRREVERSIBLE: &str = "dnssec, zone mirror, zone adopt, zone incarnation, k
 const OTHER_TABLES: &[&str] = &["view", "local", "domain", "setting", "key", "access", "token", "user"];
 
 impl Change {
-    fn is_undo(&self) -> bool {
+    pub(super) fn is_undo(&self) -> bool {
         self.verb.contains("undo") || self.verb.contains("rollback")
     }
 
