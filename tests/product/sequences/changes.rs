@@ -78,7 +78,11 @@ impl Run {
         self.synchronise(node);
         let observer = next.filter(|next| side.contains(next)).unwrap_or(node);
         let (mut after, is_predicted) = self.check_effect(observer, action, &expectation, &outcome, has_fault);
-        if self.has_diverged && expectation.undoes.is_some() && outcome.said.contains("created") {
+        let is_restore = ["undo", "restore", "apply"].iter().any(|verb| action.verb().contains(verb));
+        if self.has_diverged
+            && is_restore
+            && (outcome.said.contains("created") || after.without(&before).has_any("zone"))
+        {
             // A restored zone then gets the edits that were concurrent with its removal.
             self.world.run_for(UPKEEP_TIME);
             after = self.listings.read(&self.nodes[observer]);

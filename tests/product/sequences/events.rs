@@ -38,6 +38,7 @@ impl Run {
             (["recover"], _) => return self.recover(),
             (["rebuild", _], Some((index, _))) => self.replace(index, Disk::default()),
             (["backup", _], Some((index, node))) => {
+                self.commands_in_backup = self.seen[index].iter().map(|it| self.changes[*it].command.clone()).collect();
                 self.backup =
                     node.is_running().then(|| (node.backup(), node.cluster_key(), self.states[index].clone()));
                 return;
@@ -46,6 +47,8 @@ impl Run {
             (["restore", _], Some((index, _))) => self.replace(index, self.backup.clone().expect("it was checked").0),
             (["restore", "all"], _) => self.restore_all(),
             (["jump", days, "days"], _) => {
+                // Nodes that have only just started could not renew their signatures before the next downtime.
+                self.world.run_for(POLL_TIME);
                 let running = Vec::from_iter(self.nodes.iter().filter(|node| node.is_running()));
                 running.iter().for_each(|node| node.kill());
                 self.world.jump(DAY * number(days));
@@ -101,6 +104,7 @@ impl Run {
         self.nodes.iter().for_each(Node::start);
         (self.changes, self.seen, self.unmerged) = Default::default();
         self.declared.clear();
+        self.restored_commands.clone_from(&self.commands_in_backup);
         self.expect_restored("a restore", &facts, &[0, 1, 2]);
     }
 

@@ -100,14 +100,12 @@ impl Run {
                 }
             };
             // A restored zone also gets the edits that were concurrent with its removal.
-            let is_restore = change.verb.contains("undo") && change.added.has_any("zone");
+            let is_restore = (change.is_undo() || change.verb.contains("restore")) && change.added.has_any("zone");
             let lost = if is_restore { Facts::default() } else { change.added.without(facts) };
-            // An update in a view copies the other records of an RRset, which a concurrent one can delete.
+            // An update in a view copies the inherited records of an RRset, which a concurrent one can delete.
             let is_deleted_copy = |it: &&Fact| {
                 let composed = Fact { table: "composed", ..(*it).clone() };
-                change.verb == "nsupdate"
-                    && change.command.contains(" remove ")
-                    && concurrent.iter().any(|other| other.intent.dropped.0.contains(&composed))
+                change.verb == "nsupdate" && concurrent.iter().any(|other| other.intent.dropped.0.contains(&composed))
             };
             lost.0
                 .iter()

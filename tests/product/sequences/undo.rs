@@ -175,8 +175,17 @@ impl Run {
     /// No effect, if the node knows the action's request ID, and the zone is still the same.
     pub(super) fn expect_retry(&self, action: &Action<'_>) -> Option<Expectation> {
         let is_same = |index: &&usize| self.changes[**index].command == action.command;
-        let first = *self.seen[action.node].iter().find(is_same).filter(|_| action.command.contains("request"))?;
         let mut prediction = Prediction::of(&self.states[action.node]);
+        if action.command.contains("request") && self.restored_commands.iter().any(|it| it == action.command) {
+            // The model has no history from before the restore, so it does not know whether the zone is still the same.
+            let mut repeated = prediction.clone();
+            action.meaning().iter().for_each(|words| repeated.apply(words));
+            repeated.must_succeed = false;
+            repeated.leave_open(&["ttl"], "");
+            let law = format!("law 3: retry after a restore of {}", action.verb());
+            return Some(Expectation { law, predictions: vec![prediction, repeated], undoes: None });
+        }
+        let first = *self.seen[action.node].iter().find(is_same).filter(|_| action.command.contains("request"))?;
         let replaces_zones =
             |it: &Change| ["zone", "view"].iter().any(|table| it.added.has_any(table) || it.removed.has_any(table));
         let place = if first < self.replaced_at[action.node] { " at a new machine" } else { "" };

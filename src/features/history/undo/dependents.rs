@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::plan::Planner;
 use crate::access::Rule;
 use crate::admin::{ApiError, not_undone};
-use crate::blocking::{Blocking, ClientGroup, GroupMember, device_rules, listed_names};
+use crate::blocking::{Blocking, ClientGroup, DeviceRule, GroupMember, device_rules, listed_names};
 use crate::features::history::state::HistoryFeature;
 use crate::local::{LocalDomain, LocalRecord};
 use crate::node::Part;
@@ -101,7 +101,19 @@ impl HistoryFeature {
         }
     }
 
-    /// The description of such a use.
+    /// A warning if an undo restores a rule for a device that has been renamed or removed since.
+    pub(super) fn restored_for_unknown_device(after: &Blocking, [now, undone]: [&Zone; 2]) -> Option<String> {
+        let unknown = |zone: &Zone| {
+            let is_unknown =
+                |it: &DeviceRule| matches!(&it.client, GroupMember::Device(name) if after.device(name).is_none());
+            Vec::from_iter(device_rules(zone).into_iter().filter(is_unknown))
+        };
+        let known = unknown(now);
+        let device = unknown(undone).into_iter().find(|rule| !known.contains(rule))?.client;
+        Some(format!("no device is named {device} any more, so its rule has no effect"))
+    }
+
+    /// The description of a use of a device's name that an undo removes.
     pub(super) fn lost_device(&self, after: &Blocking, rules: &Zone) -> Option<String> {
         let zones = self.cluster.zones.load();
         let is_lost = |member: &GroupMember| match member {

@@ -10,7 +10,7 @@ use crate::blocking::{
     Blocking, BlockingUndo, ClientGroup, Subscription, imported_zone, policy_zone, row_of, rule_count,
 };
 use crate::cluster::{request_of, source_of};
-use crate::cluster_state::EntryChange;
+use crate::cluster_state::{EntryChange, ZoneKind};
 use crate::encryption::KeySealer;
 use crate::features::blocking::{broken_warning, stale_warning};
 use crate::features::history::state::HistoryFeature;
@@ -178,9 +178,11 @@ impl HistoryFeature {
             zones.state().blocking_after(&undo.rows, &undo.records).map_err(|error| not_undone(error.with_remedy()))?;
         undo.report.warnings.extend(after.broken_since(now).map(broken_warning));
         undo.report.warnings.extend(after.stale_since(now).map(stale_warning));
-        let rules = zones.get(&policy_zone()).filter(|_| !undo.rows.is_empty() && zones.state().is_managed(&undo.zone));
-        let lost = rules.and_then(|rules| self.lost_device(&after, &rules.preview(&undo.records)));
-        undo.report.warnings.extend(lost.map(|user| format!("{user}, so it has no effect any more")));
+        if let Some(rules) = zones.get(&undo.zone).filter(|it| zones.state().kind(it) == ZoneKind::Rules) {
+            let undone = rules.preview(&undo.records);
+            let lost = self.lost_device(&after, &undone).map(|user| format!("{user}, so it has no effect any more"));
+            undo.report.warnings.extend(lost.or_else(|| Self::restored_for_unknown_device(&after, [rules, &undone])));
+        }
         let is_removed = |group: &&ClientGroup| after.group(&group.name).is_none();
         for group in
             now.groups.iter().filter(is_removed).filter(|it| zones.get(&it.zone).is_some_and(|it| rule_count(it) > 0))
