@@ -57,7 +57,9 @@ impl Refresher {
             return Ok(Refreshed::default());
         };
         self.metrics.transfers_received.inc();
-        if was_configured && !is_configured() {
+        // The zone can also have been removed before this refresh began.
+        let may_be_member = || !was_configured && self.cluster.decisions().mirrors().any(|it| it.is_catalog);
+        if !is_configured() && !may_be_member() {
             return Ok(Refreshed::default());
         }
         let members = if mirror.is_catalog { self.update_members(&zone, from).await } else { Refreshed::default() };

@@ -77,16 +77,7 @@ impl Run {
         self.check_credentials(action, &outcome, has_fault);
         self.synchronise(node);
         let observer = next.filter(|next| side.contains(next)).unwrap_or(node);
-        let (mut after, is_predicted) = self.check_effect(observer, action, &expectation, &outcome, has_fault);
-        let is_restore = ["undo", "restore", "apply"].iter().any(|verb| action.verb().contains(verb));
-        if self.has_diverged
-            && is_restore
-            && (outcome.said.contains("created") || after.without(&before).has_any("zone"))
-        {
-            // A restored zone then gets the edits that were concurrent with its removal.
-            self.world.run_for(UPKEEP_TIME);
-            after = self.listings.read(&self.nodes[observer]);
-        }
+        let (after, is_predicted) = self.check_effect(observer, action, &expectation, &outcome, has_fault);
         self.note_state(node, &after);
         // The responses of the PowerDNS API have no place for a warning.
         // `/v1/changes/undo` appends its warnings to its only string.
@@ -99,6 +90,7 @@ impl Run {
         if is_predicted {
             early.iter().for_each(|responses| self.check_answers(responses, Some((&expectation.law, &before))));
         }
+        let after = self.after_missed_edits(action, &outcome, &before, after);
 
         if outcome.verdict != Verdict::Refused || after.without(&before) != before.without(&after) {
             let (added, removed, seen) = (after.without(&before), before.without(&after), self.seen[node].clone());
@@ -121,6 +113,19 @@ impl Run {
                 self.sequential = self.changes.len();
             }
         }
+    }
+
+    /// The facts once a restored zone has the edits that were concurrent with its removal.
+    fn after_missed_edits(&mut self, action: &Action<'_>, outcome: &Outcome, before: &Facts, after: Facts) -> Facts {
+        let may_restore = ["undo", "restore", "apply"].iter().any(|verb| action.verb().contains(verb));
+        let has_created = outcome.said.contains("created") || after.without(before).has_any("zone");
+        if !(self.has_diverged && may_restore && has_created) {
+            return after;
+        }
+        self.world.run_for(UPKEEP_TIME);
+        let after = self.listings.read(&self.nodes[action.node]);
+        self.note_state(action.node, &after);
+        after
     }
 
     fn expectation(&mut self, action: &Action<'_>, command: &str, target: Option<usize>) -> Expectation {

@@ -163,6 +163,13 @@ impl Run {
         let (change, later) = (&self.changes[index], &self.changes[index + 1..]);
         let mut inverse = Prediction::of(&self.states[node]);
         change.added.table("zone").for_each(|zone| inverse.remove_zone(&zone.scope));
+        // The zone `rpz` is in no listing. Its deletion takes all rules with it.
+        if change.is_undo()
+            && !later.is_empty()
+            && self.changes[..index].iter().any(|it| it.command.contains("remove rpz"))
+        {
+            inverse.leave_open(POLICY, "");
+        }
         let is_untouched = |fact: &Fact| !later.iter().any(|it| it.touches(fact));
         inverse.drop_all(|fact| change.added.0.contains(fact) && is_untouched(fact));
         change.removed.0.iter().filter(|fact| is_untouched(fact)).for_each(|fact| inverse.state(fact.clone()));

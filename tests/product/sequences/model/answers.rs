@@ -350,8 +350,9 @@ impl<'f> Lookup<'f> {
         // Groups and rules keep a device that has lost its name.
         let device = is_leased.then(|| self.device().unwrap_or(Lease::MAC));
         self.is_observed |= device.is_some() || name.starts_with("ads");
-        let members = facts.table("member").filter(|it| Some(&*it.value) == device || contains(&it.value, self.client));
-        let group = members.min_by_key(|it| (Some(&*it.value) != device, it.value.contains('/'))).map(|it| &*it.scope);
+        let is_device = |client: &str| Some(client) == device || is_leased && client == Lease::MAC;
+        let members = facts.table("member").filter(|it| is_device(&it.value) || contains(&it.value, self.client));
+        let group = members.min_by_key(|it| (!is_device(&it.value), it.value.contains('/'))).map(|it| &*it.scope);
         if facts.has("pause", "") || group.is_some_and(|group| facts.has("pause", group)) {
             return Some("");
         }
@@ -373,6 +374,7 @@ impl<'f> Lookup<'f> {
         let is_exempt = group.is_some_and(|group| !facts.values("group", group, "exempt").is_empty());
         let effects = [
             rule("device-rule", device.unwrap_or(self.client)),
+            rule("device-rule", Lease::MAC).filter(|_| is_leased),
             group.and_then(|group| rule("rule", group)),
             rule("rule", "").filter(|_| !is_exempt),
             group.and_then(|group| list(Some(group))),
