@@ -15,6 +15,7 @@ use crate::admin::{ApiError, Caller, Needs};
 use crate::blocking::{imported_zone, policy_zone};
 use crate::cluster::request_of;
 use crate::cluster_state::ClusterChange;
+use crate::cluster_state::ZoneKind;
 use crate::node::{Part, Transaction};
 use crate::tables::Tables;
 use crate::zone::{Change, Name};
@@ -95,9 +96,9 @@ impl Transactions {
 
     /// The rows that count as content of a zone, as lines of its file, as far as the caller may read them.
     pub(crate) fn row_lines(&self, caller: &Caller, zone: &Name, tables: &Tables) -> Vec<String> {
-        match zone {
-            zone if *zone == policy_zone() => self.policy_lines(caller, tables),
-            zone if *zone == imported_zone() => imported::lines(caller, tables),
+        match ZoneKind::of_name(zone) {
+            ZoneKind::Rules => self.policy_lines(caller, tables),
+            ZoneKind::Policy => imported::lines(caller, tables),
             _ => Vec::new(),
         }
     }

@@ -10,8 +10,8 @@ use super::state::Transactions;
 use crate::admin::{ApiError, Caller, Needs};
 use crate::blocking::{BlockingChange, zone_of_removed};
 use crate::cluster_state::{ClusterChange, ClusterSnapshot, ZoneKind, ZoneOperation, is_disposable};
-use crate::node::{Part, Transaction};
-use crate::replica::{rrset_notes, zone_notes};
+use crate::node::{Declare, Part, Transaction};
+use crate::replica::{ZoneNote, rrset_notes, zone_notes};
 use crate::zone::{Change, Name};
 
 /// Where the parts of a transaction come from.
@@ -52,7 +52,10 @@ impl Transactions {
         if origin == PartsOrigin::Request {
             plan = self.translate(caller, transaction)?;
             self.validators().find_map(|it| it.refusal(&transaction.parts)).map_or(Ok(()), Err)?;
-            transaction.parts.extend(self.orphaned_notes(&transaction.parts));
+            // A caller with rights for records cannot create a zone, which is checked only for a single deployment.
+            if caller.record_rights().is_none() {
+                transaction.parts.extend(self.orphaned_notes(&transaction.parts));
+            }
         }
         let deleted = transaction.parts.iter().filter(|part| matches!(part, Part::Delete(_))).map(Part::zone);
         for zone in Vec::from_iter(deleted.filter(|_| matches!(origin, PartsOrigin::Request | PartsOrigin::Undo))) {
@@ -112,15 +115,22 @@ impl Transactions {
         }
     }
 
-    /// Removes the comments and metadata that new zones would inherit. They were written concurrently with a deletion.
+    /// Removes the comments and metadata that new zones would inherit. They were written concurrently with a deletion, or a node of
+    /// an earlier release has left them.
     fn orphaned_notes(&self, parts: &[Part]) -> Vec<Part> {
         let zones = self.cluster.zones.load();
-        let created = parts.iter().filter(|part| matches!(part, Part::Declare(_) | Part::Create(_))).map(Part::zone);
-        let has_own = |zone: &Name| parts.iter().any(|it| matches!(it, Part::Notes { .. }) && it.zone() == *zone);
+        let may_create = |part: &&Part| matches!(part, Part::Create(_) | Part::Declare(Declare { expect: None, .. }));
         let removal = |zone: Name| {
-            let remove = [zone_notes(&zones, &zone), rrset_notes(&zones, &zone)].concat();
-            (!remove.is_empty() && !has_own(&zone)).then_some(Part::Notes { zone, remove, add: Vec::new() })
+            let is_stated = |note: &ZoneNote| {
+                parts
+                    .iter()
+                    .any(|it| matches!(it, Part::Notes { zone: own, add, .. } if *own == zone && add.contains(note)))
+            };
+            let mut remove = [zone_notes(&zones, &zone), rrset_notes(&zones, &zone)].concat();
+            remove.retain(|note| !is_stated(note));
+            (!remove.is_empty()).then_some(Part::Notes { zone, remove, add: Vec::new() })
         };
+        let created = parts.iter().filter(may_create).map(Part::zone);
         created.filter(|zone| zones.get(zone).is_none()).filter_map(removal).collect()
     }
 

@@ -4,7 +4,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::cluster_state::{ClusterSnapshot, ZoneOperation};
+use crate::cluster_state::ClusterSnapshot;
 use crate::zone::{Name, Probe, ProbeProtocol, Zone};
 
 /// The longest time that a probe may take. A shorter interval limits it too.
@@ -75,7 +75,7 @@ fn host_of(owner: &Name) -> String {
 
 /// The zones whose checks are probed.
 pub fn probed_zones(zones: &ClusterSnapshot) -> Vec<&Arc<Zone>> {
-    let mut checked = Vec::from_iter(zones.allowing(ZoneOperation::Observe).filter(|zone| zone.has_checks()));
+    let mut checked = Vec::from_iter(zones.observable(Zone::has_checks));
     checked.sort_by(|a, b| a.origin().cmp(b.origin()));
     checked
 }

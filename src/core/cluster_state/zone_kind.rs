@@ -149,9 +149,14 @@ impl ClusterState {
 
     /// Whether an operation applies to a zone.
     pub fn allows(&self, zone: &Zone, operation: ZoneOperation) -> bool {
+        self.has_kind(zone, |kind| kind.allows(operation))
+    }
+
+    /// Scans the catalog only if the result depends on it. Queries must not wait for that.
+    fn has_kind(&self, zone: &Zone, is_wanted: impl Fn(ZoneKind) -> bool) -> bool {
         let kind = self.kind_by_content(zone);
-        // Queries must not wait for a scan of the catalog.
-        kind.allows(operation) && (kind.as_secondary().allows(operation) || self.kind(zone).allows(operation))
+        let result = is_wanted(kind);
+        if result == is_wanted(kind.as_secondary()) { result } else { is_wanted(self.kind(zone)) }
     }
 
     /// The origins of the secondary zones.
@@ -223,7 +228,12 @@ impl ClusterSnapshot {
 
     /// The zones of some kinds, in no particular order. Outside the core, zones can be listed only by kind or by operation.
     pub fn of_kinds(&self, is_wanted: impl Fn(ZoneKind) -> bool) -> impl Iterator<Item = &Arc<Zone>> {
-        self.iter().filter(move |zone| is_wanted(self.state().kind(zone)))
+        self.iter().filter(move |zone| self.state().has_kind(zone, &is_wanted))
+    }
+
+    /// The zones with a property, as far as they can record observations.
+    pub fn observable(&self, has: fn(&Zone) -> bool) -> impl Iterator<Item = &Arc<Zone>> {
+        self.iter().filter(move |zone| has(zone) && self.state().allows(zone, ZoneOperation::Observe))
     }
 
     /// The overlays of all views.

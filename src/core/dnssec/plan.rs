@@ -128,7 +128,17 @@ impl SigningPlan {
     pub fn concurrent(plans: &[SigningPlan]) -> Option<SigningPlan> {
         let ended = Vec::from_iter(plans.iter().filter(|plan| plan.keys.is_empty()).flat_map(|plan| &plan.gone));
         let is_ended = |plan: &SigningPlan| plan.keys.iter().any(|it| ended.contains(&&fingerprint(it.key.dnskey())));
-        SigningPlan::joined(plans.iter().filter(|plan| !is_ended(plan)))
+        let mut joined = SigningPlan::joined(plans.iter().filter(|plan| !is_ended(plan)))?;
+        // So does an end that still waits for caches, over a rollover of its keys.
+        let is_rollover = |ending: &SigningPlan, other: &SigningPlan| {
+            let is_known = |planned: &PlannedKey| ending.keys.iter().any(|it| it.key == planned.key);
+            other.keys.iter().any(is_known) && !other.keys.iter().all(is_known)
+        };
+        if plans.iter().any(|ending| ending.is_ending() && plans.iter().any(|other| is_rollover(ending, other))) {
+            joined.keys.iter_mut().for_each(|planned| planned.is_for = KeyUse::Past);
+            joined.is_joined = true;
+        }
+        Some(joined)
     }
 
     /// Merges several plans. A later one supersedes an earlier one. If partitioned members created plans, the keys of

@@ -12,7 +12,6 @@ use crate::clock::Now;
 use crate::cluster::jobs::{Job, Owner};
 use crate::cluster::{Cluster, CommandFailed};
 use crate::cluster_state::ClusterSnapshot;
-use crate::cluster_state::ZoneOperation;
 use crate::host::wall_ms;
 use crate::jobs::Limits;
 use crate::observation::{AliasObservation, Observation, replace_observations};
@@ -188,5 +187,5 @@ impl Job for AliasCleanupJob {
 
 /// The zones with a property, as far as they can record observations.
 fn editable(zones: &ClusterSnapshot, has: fn(&Zone) -> bool) -> Vec<&Arc<Zone>> {
-    zones.allowing(ZoneOperation::Observe).filter(|zone| has(zone)).collect()
+    zones.observable(has).collect()
 }

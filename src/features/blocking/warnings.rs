@@ -197,8 +197,8 @@ pub(super) fn of_undone_groups(Effect { parts, zones, dry_run, .. }: &Effect<'_>
 }
 
 /// The warning that the deletion of the zone `rpz` leaves the rules of its groups.
-pub(super) fn left_rules(Effect { parts, zones, .. }: &Effect<'_>) -> Vec<Diagnostic> {
-    let is_deleted = parts.iter().any(|part| matches!(part, Part::Delete(zone) if *zone == policy_zone()));
+pub(super) fn left_rules(effect @ Effect { zones, .. }: &Effect<'_>) -> Vec<Diagnostic> {
+    let is_deleted = effect.deleted().any(|zone| ZoneKind::of_name(zone) == ZoneKind::Rules);
     let has_rules = || zones.of_kinds(|it| it == ZoneKind::Group).any(|it| is_generated(it) && rule_count(it) > 0);
     let text = "the rules of its groups stay in their zones, without effect; `grapevine status` lists them".to_owned();
     WarningCode::NoEffect.about(&policy_zone(), (is_deleted && has_rules()).then_some(text))

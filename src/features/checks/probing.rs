@@ -12,11 +12,12 @@ use super::probe::{ProbeError, probe};
 use super::state::{ChecksFeature, ProbeSockets};
 use crate::checks::{Probers, TargetId, Vote};
 use crate::clock::Now;
-use crate::cluster_state::{ClusterSnapshot, ZoneOperation};
+use crate::cluster_state::ClusterSnapshot;
 use crate::host::wall_ms;
 use crate::node::NodeStatus;
 use crate::pace::pause_after;
 use crate::ports::{RecentStatus, StatusScope};
+use crate::zone::Zone;
 
 /// How often the zones and the members are read.
 const READ_EVERY: Duration = Duration::from_millis(250);
@@ -83,7 +84,7 @@ impl Probing {
     /// Passes the zones, the members and the setting to the monitor. Returns the time that it took, without waiting.
     async fn read_cluster(&mut self) -> Duration {
         let zones = ClusterSnapshot::clone(&self.checks.cluster.zones.load());
-        if zones.allowing(ZoneOperation::Observe).any(|zone| zone.has_checks()) {
+        if zones.observable(Zone::has_checks).next().is_some() {
             self.status = self.recent.get().await;
         }
         let (began, networks) = (Instant::now(), self.checks.networks().clone());

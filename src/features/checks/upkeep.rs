@@ -8,9 +8,9 @@ use crate::checks::{CheckUpkeep, Conclusions};
 use crate::cluster::jobs::{Job, Owner};
 use crate::cluster::{Cluster, CommandFailed};
 use crate::cluster_state::ClusterSnapshot;
-use crate::cluster_state::ZoneOperation;
 use crate::node::Command;
 use crate::zone::Name;
+use crate::zone::Zone;
 
 /// The pause after a run. A zone runs earlier as soon as it needs changes.
 const PAUSE: Duration = Duration::from_secs(3600);
@@ -43,7 +43,7 @@ impl Job for CheckUpkeepJob {
     fn keys(&self, zones: &ClusterSnapshot) -> Vec<Name> {
         let mut due = self.due();
         due.changes = due.upkeep.changes(zones, zones.views().names());
-        let checked = zones.allowing(ZoneOperation::Observe).filter(|zone| zone.has_checks()).map(|zone| zone.origin());
+        let checked = zones.observable(Zone::has_checks).map(|zone| zone.origin());
         Vec::from_iter(checked.chain(due.changes.keys()).cloned().collect::<BTreeSet<Name>>())
     }
 

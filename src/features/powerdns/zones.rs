@@ -24,7 +24,7 @@ use crate::admin::{ApiError, Caller, read};
 use crate::features::zones::handlers;
 use crate::master::ZoneFile;
 use crate::node::Part;
-use crate::replica::{NO_SERVER, rrset_notes, zone_notes};
+use crate::replica::{NO_SERVER, zone_notes};
 use crate::secondary::all_mirrored_zones;
 use crate::zone::{Name, RecordType, Zone, catalog_name};
 
@@ -71,10 +71,9 @@ pub(crate) async fn create(
     let content = parse(&origin, &text_of(&origin, &request)?, request.zone.as_ref().is_some_and(|it| !it.is_empty()))?;
     let mut notes = comments_of(&request.rrsets, Comments::default())?.notes();
     notes.extend((kept != KeptSettings::default()).then(|| kept.note()));
-    // A node of an earlier release leaves the notes about a zone that it deletes.
-    let old = [zone_notes(&zones, &origin), rrset_notes(&zones, &origin)].concat();
 
-    let parts = [vec![Part::Create(Box::new(content))], parts_of(&origin, Vec::new(), None, (old, notes))].concat();
+    let parts =
+        [vec![Part::Create(Box::new(content))], parts_of(&origin, Vec::new(), None, (Vec::new(), notes))].concat();
     let headers = shared.commit(&caller, &origin, parts, deadline).await?;
     shared
         .change_rules(rules.unwrap_or_default(), &caller)

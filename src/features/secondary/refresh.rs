@@ -58,7 +58,9 @@ impl Refresher {
         };
         self.metrics.transfers_received.inc();
         // The zone can also have been removed before this refresh began.
-        let may_be_member = || !was_configured && self.cluster.decisions().mirrors().any(|it| it.is_catalog);
+        let may_list = |catalog: &MirroredZone| catalog.is_catalog && catalog.primaries == mirror.primaries;
+        let may_be_member =
+            || !was_configured && !mirror.is_catalog && self.cluster.decisions().mirrors().any(may_list);
         if !is_configured() && !may_be_member() {
             return Ok(Refreshed::default());
         }

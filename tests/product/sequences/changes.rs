@@ -14,6 +14,7 @@ use super::step::{Action, node_index};
 const UPKEEP_TIME: Duration = Duration::from_secs(3);
 
 /// An action that was not refused.
+#[derive(Clone)]
 pub(super) struct Change {
     pub(super) node: usize,
     pub(super) command: String,

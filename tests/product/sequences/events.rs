@@ -38,7 +38,7 @@ impl Run {
             (["recover"], _) => return self.recover(),
             (["rebuild", _], Some((index, _))) => self.replace(index, Disk::default()),
             (["backup", _], Some((index, node))) => {
-                self.commands_in_backup = self.seen[index].iter().map(|it| self.changes[*it].command.clone()).collect();
+                self.changes_in_backup = self.seen[index].iter().map(|it| self.changes[*it].clone()).collect();
                 self.backup =
                     node.is_running().then(|| (node.backup(), node.cluster_key(), self.states[index].clone()));
                 return;
@@ -104,7 +104,7 @@ impl Run {
         self.nodes.iter().for_each(Node::start);
         (self.changes, self.seen, self.unmerged) = Default::default();
         self.declared.clear();
-        self.restored_commands.clone_from(&self.commands_in_backup);
+        self.restored_changes.clone_from(&self.changes_in_backup);
         self.expect_restored("a restore", &facts, &[0, 1, 2]);
     }
 

@@ -152,6 +152,8 @@ fn may_be_lost(fact: &Fact, change: &Change, later: &[&Change], concurrent: &[&C
     let removes = |it: &&Change| match fact.table {
         "record" => false,
         "access" | "member" => it.removed.0.contains(fact),
+        // The end of signing does not cover the keys of a concurrent start.
+        "signed" if fact.key == "ending" && it.verb == "dnssec sign" && it.added.has("signed", &fact.scope) => true,
         // A rename moves the rule, which can have been removed under the old name.
         "device-rule" => it.removed.table("device-rule").any(|other| other.has_key_of(fact) || is_moved(other)),
         _ => it.removed.0.iter().any(|other| other.has_key_of(fact)),
@@ -168,7 +170,9 @@ fn may_return(fact: &Fact, later: &[&Change], concurrent: &[&Change]) -> bool {
                 || later.iter().any(|it| it.has_effect())
         }
         // An overlay that is restored without records adds no fact.
-        "record" if fact.scope.contains('@') && it.is_undo() && !it.has_effect() => true,
+        "record" if fact.scope.contains('@') && it.verb == "undo" && !it.has_effect() => concurrent
+            .iter()
+            .any(|other| other.node == it.node && other.verb == "zone remove" && other.command.contains("--view")),
         _ => it
             .added
             .0

@@ -56,10 +56,10 @@ pub(super) struct Run {
     pub(super) has_diverged: bool,
     /// A store with the cluster key and the facts of its time.
     pub(super) backup: Option<(Disk, String, Facts)>,
-    /// The commands before that backup. It has their request IDs.
-    pub(super) commands_in_backup: Vec<String>,
+    /// The changes before that backup. It has their request IDs.
+    pub(super) changes_in_backup: Vec<Change>,
     /// The same for the backup that the cluster was restored from.
-    pub(super) restored_commands: Vec<String>,
+    pub(super) restored_changes: Vec<Change>,
     pub(super) violations: Vec<Violation>,
     pub(super) step: usize,
 }
@@ -108,8 +108,8 @@ impl Run {
             lease_end: None,
             has_diverged: false,
             backup: None,
-            commands_in_backup: Vec::new(),
-            restored_commands: Vec::new(),
+            changes_in_backup: Vec::new(),
+            restored_changes: Vec::new(),
             violations: Vec::new(),
             step: 0,
         };

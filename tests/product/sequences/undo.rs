@@ -163,11 +163,9 @@ impl Run {
         let (change, later) = (&self.changes[index], &self.changes[index + 1..]);
         let mut inverse = Prediction::of(&self.states[node]);
         change.added.table("zone").for_each(|zone| inverse.remove_zone(&zone.scope));
+        let is_undone_deletion = |it: &Change| it.command.contains("remove rpz") && it.removed == change.added;
         // The zone `rpz` is in no listing. Its deletion takes all rules with it.
-        if change.is_undo()
-            && !later.is_empty()
-            && self.changes[..index].iter().any(|it| it.command.contains("remove rpz"))
-        {
+        if change.is_undo() && !later.is_empty() && self.changes[..index].iter().any(is_undone_deletion) {
             inverse.leave_open(POLICY, "");
         }
         let is_untouched = |fact: &Fact| !later.iter().any(|it| it.touches(fact));
@@ -183,18 +181,18 @@ impl Run {
     pub(super) fn expect_retry(&self, action: &Action<'_>) -> Option<Expectation> {
         let is_same = |index: &&usize| self.changes[**index].command == action.command;
         let mut prediction = Prediction::of(&self.states[action.node]);
-        if action.command.contains("request") && self.restored_commands.iter().any(|it| it == action.command) {
-            // The model has no history from before the restore, so it does not know whether the zone is still the same.
-            let mut repeated = prediction.clone();
-            action.meaning().iter().for_each(|words| repeated.apply(words));
-            repeated.must_succeed = false;
-            repeated.leave_open(&["ttl"], "");
-            let law = format!("law 3: retry after a restore of {}", action.verb());
-            return Some(Expectation { law, predictions: vec![prediction, repeated], undoes: None });
-        }
-        let first = *self.seen[action.node].iter().find(is_same).filter(|_| action.command.contains("request"))?;
         let replaces_zones =
             |it: &Change| ["zone", "view"].iter().any(|table| it.added.has_any(table) || it.removed.has_any(table));
+        let restored = self.restored_changes.iter().position(|it| it.command == action.command);
+        if let Some(first) = restored.filter(|_| action.command.contains("request")) {
+            let since = &self.restored_changes[first..];
+            if !since[0].has_effect() || since.iter().chain(&self.changes).any(replaces_zones) {
+                [OF_ZONE, POLICY, OTHER_TABLES].iter().for_each(|tables| prediction.leave_open(tables, ""));
+            }
+            let law = format!("law 3: retry after a restore of {}", action.verb());
+            return Some(Expectation { law, predictions: vec![prediction], undoes: None });
+        }
+        let first = *self.seen[action.node].iter().find(is_same).filter(|_| action.command.contains("request"))?;
         let place = if first < self.replaced_at[action.node] { " at a new machine" } else { "" };
         if !self.changes[first].has_effect() || self.changes[first..].iter().any(replaces_zones) {
             [OF_ZONE, POLICY, OTHER_TABLES].iter().for_each(|tables| prediction.leave_open(tables, ""));
