@@ -100,7 +100,8 @@ impl Run {
                 }
             };
             // A restored zone also gets the edits that were concurrent with its removal.
-            let is_restore = (change.is_undo() || change.verb.contains("restore")) && change.added.has_any("zone");
+            let is_restore = (change.is_undo() || change.verb.contains("restore"))
+                && ["zone", "view"].iter().any(|it| change.added.has_any(it));
             let lost = if is_restore { Facts::default() } else { change.added.without(facts) };
             // An update in a view copies the inherited records of an RRset, which a concurrent one can delete.
             let is_deleted_copy = |it: &&Fact| {

@@ -284,7 +284,9 @@ impl HistoryFeature {
         let (author, node_status) = (&change.made.source.node, self.cluster.node_status().await);
         let is_single_edit =
             change.made.source.set().is_none() && !matches!(change.entries[0].cause, Cause::Created(_));
-        if is_single_edit || *author == node_status.name && !change.is_followed_by_gap {
+        // The author can have been replaced by a machine with its name, which has received only a part.
+        let is_complete = *author == node_status.name && !change.is_followed_by_gap && !change.lacks_policy_edit();
+        if is_single_edit || is_complete {
             return Ok(None);
         }
         let (own, others) = (change.outline(), self.outlines(Some(change.id.clone())).await);
