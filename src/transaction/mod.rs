@@ -1,5 +1,5 @@
 //! The one write path for clients. Handlers translate their requests into a [`Transaction`](crate::node::Transaction), and
-//! [`Transactions::commit`] does the rest. It must not name a feature. See `docs/internals/transactions.md`.
+//! `Transactions::commit` does the rest. It must not name a feature. See `docs/internals/transactions.md`.
 //!
 //! ```text
 //! commit        the steps, in their order
