@@ -47,8 +47,6 @@ impl Run {
             (["restore", _], Some((index, _))) => self.replace(index, self.backup.clone().expect("it was checked").0),
             (["restore", "all"], _) => self.restore_all(),
             (["jump", days, "days"], _) => {
-                // Nodes that have only just started could not renew their signatures before the next downtime.
-                self.world.run_for(POLL_TIME);
                 let running = Vec::from_iter(self.nodes.iter().filter(|node| node.is_running()));
                 running.iter().for_each(|node| node.kill());
                 self.world.jump(DAY * number(days));
