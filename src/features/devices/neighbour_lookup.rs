@@ -8,6 +8,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use crate::answer::NotYetKnown;
+use crate::host::simulation;
 use crate::net::HardwareAddress;
 use crate::netlink::{Link, Netlink, links, neighbour_at};
 
@@ -39,7 +40,8 @@ impl NeighbourLookup {
     /// The MAC address of a client. `None` if it is in no local network, or if the rate limit is reached.
     pub(super) fn hardware_of(&mut self, client: IpAddr) -> Result<Option<HardwareAddress>, NotYetKnown> {
         let now = Instant::now();
-        if self.read_at.is_none_or(|read_at| now - read_at > LINKS_AGE) {
+        // A simulated machine has none of the real interfaces.
+        if simulation().is_none() && self.read_at.is_none_or(|read_at| now - read_at > LINKS_AGE) {
             // Without the list, clients are told by their addresses.
             (self.links, self.read_at) = (links().unwrap_or_default(), Some(now));
         }
