@@ -121,12 +121,13 @@ impl Sequence {
     /// Removes steps and remarks as long as a violation of this kind remains (delta debugging).
     pub(super) fn shrink(&self, violation: &Violation) -> (Sequence, Violation) {
         let mut best = (self.clone(), violation.clone());
-        best.0.steps.truncate(violation.step + 1);
         let try_steps = |best: &mut (Sequence, Violation), steps: Vec<String>| {
             let candidate = Sequence { seed: self.seed, steps };
             let found = candidate.run().violations.into_iter().find(|it| it.kind == violation.kind);
             found.map(|found| *best = (candidate, found)).is_some()
         };
+        // Later steps select probes too, and so affect the timing.
+        try_steps(&mut best, self.steps.iter().take(violation.step + 1).cloned().collect());
         for size in [8, 3, 1] {
             let mut end = best.0.steps.len();
             while end > 0 && size < best.0.steps.len() {

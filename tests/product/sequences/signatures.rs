@@ -32,8 +32,9 @@ pub(super) fn validate(response: &Message, origin: &str, keys: &Message, now_s: 
     for ((owner, rtype), mut rrset) in rrsets {
         let mut is_valid = |signature: &ParsedRecord<'_>| {
             let ZoneRecordData::Rrsig(signature) = signature.data() else { return false };
+            // The period includes its last second (RFC 4035 §5.3.1).
             let (mut signed, period) =
-                (Vec::new(), signature.inception().into_int()..signature.expiration().into_int());
+                (Vec::new(), signature.inception().into_int()..=signature.expiration().into_int());
             signature.signed_data(&mut signed, &mut rrset).expect("a vector grows");
             let verifies = |key: &ParsedRecord<'_>| matches!(key.data(), ZoneRecordData::Dnskey(key) if signature.verify_signed_data(key, &signed).is_ok());
             signature.type_covered() == rtype && period.contains(&now_s) && keys.iter().any(verifies)
