@@ -52,6 +52,11 @@ groups:
         for: 15s
         labels: { severity: critical }
         annotations: { summary: 'No address of {{ or $labels.name "a name in a view" }} works.' }
+      - alert: GrapevineAliasDown
+        expr: min by (name) (grapevine_alias_up) == 0
+        for: 2m
+        labels: { severity: warning }
+        annotations: { summary: "The target of the alias {{ $labels.name }} cannot be resolved, or has no address." }
       - alert: GrapevineEditsRefused
         expr: increase(grapevine_edits_refused_total[5m]) > 0
         labels: { severity: critical }

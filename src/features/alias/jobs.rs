@@ -66,7 +66,7 @@ impl Job for AliasJob {
     const LIMITS: Limits = Limits { total: MAX_UPDATES, per_lane: MAX_UPDATES };
 
     fn keys(&self, zones: &ClusterSnapshot) -> Vec<ZoneAlias> {
-        let with = editable(zones, Zone::has_aliases).into_iter();
+        let with = zones.observable(Zone::has_aliases);
         with.flat_map(|zone| zone.aliases().map(|alias| (zone.origin().clone(), alias))).collect()
     }
 
@@ -166,7 +166,7 @@ impl Job for AliasCleanupJob {
     const HAS_PUBLIC_ERRORS: bool = true;
 
     fn keys(&self, zones: &ClusterSnapshot) -> Vec<Name> {
-        let observed = editable(zones, Zone::has_observations).into_iter();
+        let observed = zones.observable(Zone::has_observations);
         observed.filter(|zone| !stale_alias_observations(zone).is_empty()).map(|zone| zone.origin().clone()).collect()
     }
 
@@ -183,9 +183,4 @@ impl Job for AliasCleanupJob {
         self.0.observe(origin, changes.unwrap_or_default()).await?;
         Ok(SOON)
     }
-}
-
-/// The zones with a property, as far as they can record observations.
-fn editable(zones: &ClusterSnapshot, has: fn(&Zone) -> bool) -> Vec<&Arc<Zone>> {
-    zones.observable(has).collect()
 }

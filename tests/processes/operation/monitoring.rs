@@ -78,7 +78,7 @@ fn promtool_finds_nothing_wrong_with_the_metrics_and_the_alerts() {
 
 #[test]
 #[ignore = "only with --all: runs promtool"]
-fn the_alerts_fire_for_failing_checks_that_the_scraper_may_not_see() {
+fn the_alerts_fire_for_aliases_and_for_failing_checks_that_the_scraper_may_not_see() {
     let (scene, alerts) = (Scene::new(), packaged("alerts.yaml"));
     let series = ["names", "addresses"]
         .map(|it| json!({"series": format!("grapevine_check_hidden_{it}_down"), "values": "2x5"}));
@@ -94,6 +94,12 @@ fn the_alerts_fire_for_failing_checks_that_the_scraper_may_not_see() {
         let alert = json!({"exp_labels": {"severity": severity}, "exp_annotations": {"summary": summary}});
         json!({"eval_time": "3m", "alertname": name, "exp_alerts": [alert]})
     });
+    let summary = "The target of the alias a.test. cannot be resolved, or has no address.";
+    let alert =
+        json!({"exp_labels": {"severity": "warning", "name": "a.test."}, "exp_annotations": {"summary": summary}});
+    let alert = json!({"eval_time": "3m", "alertname": "GrapevineAliasDown", "exp_alerts": [alert]});
+    let alias = json!({"series": r#"grapevine_alias_up{zone="test.",name="a.test."}"#, "values": "0x5"});
+    let (series, expected) = ([&series[..], &[alias]].concat(), [&expected[..], &[alert]].concat());
     let test = json!({"rule_files": [alerts], "tests": [{"interval": "1m", "input_series": series, "alert_rule_test": expected}]});
     fs::write(scene.path("test.yaml"), test.to_string()).expect("the directory is ours");
     let tested = run("promtool", &["test", "rules", text(&scene.path("test.yaml"))]);
