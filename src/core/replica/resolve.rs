@@ -34,6 +34,8 @@ struct DraftRrset {
     additions: usize,
     /// The TTL set by the edit, or the present one.
     ttl: Option<u32>,
+    /// Whether the edit adds a record that is not served. It can be stored already, and be shadowed.
+    adds_unserved: bool,
 }
 
 impl DraftRrset {
@@ -216,7 +218,12 @@ impl<'s> EditDraft<'s> {
         crate::zone::rdata::check(key.rtype, key.rdata.as_wire())
             .map_err(|error| EditError::Invalid(format!("{}: {error}", key.owner)))?;
         let new = canonical(key.rtype, key.rdata.as_wire());
+        let served = self.state.served().get(key.owner.as_wire()).and_then(|entry| entry.get(key.rtype));
+        // Of several CNAME or DNAME records, one is served. Other RRsets are shadowed as a whole.
+        let is_served =
+            served.is_some_and(|it| it.rdatas().nth(1).is_some() || it.rdatas().any(|it| it == key.rdata.as_wire()));
         let rrset = self.rrset(&key.owner, key.rtype);
+        rrset.adds_unserved |= !is_served;
         rrset.ttl = ttl.or(rrset.ttl);
         if !rrset.records.contains_key(&new) {
             rrset.insert(new, key.rdata.clone());
@@ -263,7 +270,8 @@ impl<'s> EditDraft<'s> {
         let mut owners = BTreeSet::new();
         for ((owner, rtype), rrset) in &self.rrsets {
             let before = self.state.rdatas(owner, *rtype);
-            if rrset.rdatas().into_iter().all(|rdata| before.contains(rdata)) {
+            let adds_shadowed = rrset.adds_unserved && rrset.count > 0;
+            if !adds_shadowed && rrset.rdatas().into_iter().all(|rdata| before.contains(rdata)) {
                 continue;
             }
             if !owner.is_at_or_below(&self.state.zone) {
