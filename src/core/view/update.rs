@@ -94,6 +94,12 @@ impl<'z> NameUpdate<'z> {
                     return;
                 }
                 self.detach(*rtype);
+                // The client's own record is no copy, which a concurrent deletion would remove.
+                if self.base.holds(*rtype, rdata.as_wire()) {
+                    self.changes.retain(
+                        |it| !matches!(it, Change::Disinherit(key) if (&key.rtype, &key.rdata) == (rtype, rdata)),
+                    );
+                }
                 let own = self.own.entry(*rtype).or_default();
                 own.0 = *ttl;
                 let is_single = matches!(*rtype, RecordType::CNAME | RecordType::DNAME);

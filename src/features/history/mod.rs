@@ -13,7 +13,7 @@ pub(crate) mod tables;
 pub(crate) mod undo;
 
 pub(crate) use change_set::COMMIT_SET;
-pub use change_set::{ChangeSet, DeclareOne, NamesFor, OneChange};
+pub use change_set::{ChangeSet, DeclareOne, EditOne, NamesFor, OneChange};
 pub(crate) use commands::blame::origin_of;
 pub use conflicts::CONFLICTS;
 pub(crate) use log::SHOW;

@@ -13,7 +13,8 @@ use crate::blocking::IMPORTED_ZONE;
 use crate::blocking::new_policy_zone;
 use crate::features::blocking::{FilterRequest, GroupRequest, ListRequest};
 use crate::features::devices::NameDevice;
-use crate::features::history::{DeclareOne, OneChange};
+use crate::features::history::{DeclareOne, EditOne, OneChange};
+use crate::features::zones::RecordVerb;
 use crate::local::{LocalRecord, check_local_record};
 use crate::master::{rdata_to_text, render};
 use crate::net::reverse_zones;
@@ -206,29 +207,27 @@ impl Imported {
         self.follow_aliases();
     }
 
-    /// The deployment of the policy zone. The names of an existing one stay, unless the import has them.
-    pub(super) fn policy_change(&self, existing: Option<Zone>) -> OneChange {
-        let (zone, expect): (Name, _) = (ZONE.parse().expect("a name"), existing.as_ref().map(|it| it.soa().serial));
-        let (mut kept, mut lines) = (existing.unwrap_or_else(|| new_policy_zone(&zone)), String::new());
+    /// The creation or the edit of the policy zone. The names of an existing one stay, unless the import has them.
+    pub(super) fn policy_change(&self, existing: Option<Zone>) -> Option<OneChange> {
+        let (zone, mut owners, mut records): (Name, _, _) = (ZONE.parse().expect("a name"), Vec::new(), Vec::new());
         for (name, answers) in &self.names {
-            if let Ok(owner) = format!("{name}{ZONE}").parse() {
-                kept.set(&owner, Vec::new());
-            }
-            if let Ok(marker) = format!("{name}rpz-lifted.{ZONE}").parse::<Name>() {
-                kept.set(&marker, Vec::new());
-                lines.extend(self.lifted.contains(name).then(|| format!("{marker} {REAL_ANSWER}\n")));
-            }
-            lines.extend(answers.iter().map(|answer| format!("{name}{ZONE} {answer}\n")));
+            let marker = format!("{name}rpz-lifted.{ZONE}").parse::<Name>().ok();
+            records
+                .extend(marker.iter().filter(|_| self.lifted.contains(name)).map(|it| format!("{it} {REAL_ANSWER}\n")));
+            records.extend(answers.iter().map(|answer| format!("{name}{ZONE} {answer}\n")));
+            owners.extend(marker.into_iter().chain(format!("{name}{ZONE}").parse()));
         }
-        let content = text_of(&render(&kept, None)) + &lines;
-        OneChange::Declare(DeclareOne {
-            zone,
-            content,
-            source: None,
-            prune: expect.is_some(),
-            may_shrink: true,
-            expect,
-        })
+        let Some(existing) = existing else {
+            let content = text_of(&render(&new_policy_zone(&zone), None)) + &records.concat();
+            let declare = DeclareOne { zone, content, source: None, prune: false, may_shrink: true, expect: None };
+            return Some(OneChange::Declare(declare));
+        };
+        // A deployment would write the other records again, and so override their concurrent removal.
+        owners.retain(|owner| existing.get(owner.as_wire()).is_some_and(|entry| entry.rrsets().len() > 0));
+        let removals = owners.iter().map(|owner| format!("remove {owner}\n"));
+        let lines: String = removals.chain(records.iter().map(|record| format!("add {record}"))).collect();
+        let edit = EditOne { zone, verb: RecordVerb::Batch, lines, ttl: None, expect: None };
+        (!edit.lines.is_empty()).then_some(OneChange::Records(edit))
     }
 }
 

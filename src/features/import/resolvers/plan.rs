@@ -84,7 +84,8 @@ impl Imported {
         pieces.extend(rules.into_iter().filter(|rule| !existing.rules.contradict(rule, &mut self.report)));
         pieces.extend(local.into_iter().map(|(request, option)| (OneChange::Local(request), option)));
         let policy = (has_rules || existing.zone.is_some() && !self.names.is_empty())
-            .then(|| self.policy_change(existing.zone.take()));
+            .then(|| self.policy_change(existing.zone.take()))
+            .flatten();
         pieces
             .extend(self.zones.drain(..).map(OneChange::Declare).chain(policy).map(|zone| (zone, OptionId::default())));
         pieces
