@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::{Authorship, Cause, HistoryEntry, HistoryHead, IncarnationId, Replica, Write, ZoneReplica};
+use super::{Authorship, Batch, Cause, HistoryEntry, HistoryHead, IncarnationId, Replica, Write, ZoneReplica};
 use crate::tables::{is_logged, is_policy_cell};
-use crate::zone::{Name, RecordKey, Zone, ZoneSet, catalog_name};
+use crate::zone::{Name, RecordKey, RecordType, Zone, ZoneSet, catalog_name};
 
 impl Replica {
     /// Records the changes that a crash kept from the history, such as stored edits or new zones. To be called once at
@@ -101,13 +101,12 @@ impl Replica {
     /// Records that a zone was created, deleted or replaced by another incarnation.
     fn record_transition(&mut self, origin: &Name, before: Option<&Zone>) -> Vec<Write> {
         let after = self.served_incarnation(origin).map(|(id, zone)| (zone.snapshot().clone(), id));
-        let made = match &after {
-            Some((_, id)) => self.catalog().get(*id).map(|member| member.listing()),
-            None => self.catalog().stub_key(origin),
+        let batch = match &after {
+            Some((_, id)) => self.catalog().get(*id).and_then(|member| self.batch_adding(&member.listing())),
+            None => self.batch_deleting(origin),
         };
-        let made = made.and_then(|key| {
-            self.who_listed(&key, &format!("zone {origin} {}", if after.is_some() { "created" } else { "deleted" }))
-        });
+        let what = format!("zone {origin} {}", if after.is_some() { "created" } else { "deleted" });
+        let made = batch.map(|batch| self.authorship(&batch, &what));
         let cause = match (before, &after) {
             (Some(_), Some(_)) => Cause::Switched(made),
             (None, Some(_)) => Cause::Created(made),
@@ -125,17 +124,32 @@ impl Replica {
         vec![Write::History { entry: Arc::new(entry), head }]
     }
 
-    /// The edit of the catalog that added a record, if it is recent. `what` replaces a note that also describes other configuration.
-    fn who_listed(&mut self, key: &RecordKey, what: &str) -> Option<Authorship> {
+    /// The edit of the catalog that added a record, if it is recent.
+    fn batch_adding(&self, key: &RecordKey) -> Option<Arc<Batch>> {
         let catalog = self.get(self.catalog_id())?;
-        let dot = catalog.state().stamps(key).last()?.dot;
-        let batch = Arc::clone(catalog.batch(dot)?);
+        catalog.batch(catalog.state().stamps(key).last()?.dot).cloned()
+    }
+
+    /// The edit of the catalog that deleted a zone, if it is recent. If the zone had outlived a concurrent deletion, its stub is
+    /// from that one.
+    fn batch_deleting(&self, origin: &Name) -> Option<Arc<Batch>> {
+        let of_stub = self.catalog().stub_key(origin).and_then(|key| self.batch_adding(&key));
+        let is_listing = |key: &RecordKey| key.rtype == RecordType::PTR && key.rdata.as_wire() == origin.as_wire();
+        let is_later = |batch: &&Arc<Batch>| of_stub.as_ref().is_none_or(|it| it.dot != batch.dot);
+        let mut later = self.get(self.catalog_id())?.newest_batches().take_while(is_later);
+        let last = later.find(|batch| batch.adds.iter().chain(batch.removes.iter().map(|it| &it.0)).any(is_listing));
+        last.filter(|batch| !batch.adds.iter().any(is_listing)).cloned().or(of_stub.clone())
+    }
+
+    /// The author of an edit of the catalog. `what` replaces a note that also describes other configuration.
+    fn authorship(&mut self, batch: &Batch, what: &str) -> Authorship {
+        let dot = batch.dot;
         let is_row = |key: &RecordKey| is_logged(key.owner.as_wire()) && !is_policy_cell(key.owner.as_wire());
         let known = self.last_listing.filter(|(last, _)| *last == dot).map(|(_, has_rows)| has_rows);
         let has_rows = known.unwrap_or_else(|| batch.source.set().is_some() && batch.adds.iter().any(is_row));
         self.last_listing = Some((dot, has_rows));
-        let made = Authorship::by(&batch);
-        Some(if has_rows { Authorship { source: made.source.described_as(what), ..made } } else { made })
+        let made = Authorship::by(batch);
+        if has_rows { Authorship { source: made.source.described_as(what), ..made } } else { made }
     }
 
     /// Moves the end of a name's history to the served version; `None` if no zone is served.
