@@ -291,9 +291,10 @@ impl DeskState {
         Ok(plan.filter(|plan| !plan.keys.is_empty()))
     }
 
-    /// The plan for a version that has none itself: an earlier one, or the first after the zone was recreated.
+    /// The plan for a version that has none itself: an earlier one, or the first after the zone was recreated. A pre-signed
+    /// zone has none.
     fn plan_for_serial(&self, zone: &Zone) -> Option<SigningPlan> {
-        let plans = self.plans.get(zone.origin())?.values();
+        let plans = self.plans.get(zone.origin()).filter(|_| !zone.is_signed())?.values();
         SigningPlan::for_serial(plans, zone.soa().serial).filter(|plan| !plan.keys.is_empty())
     }
 

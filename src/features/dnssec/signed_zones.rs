@@ -1,5 +1,6 @@
 //! Maps the written zones to their derived and signed versions, which are served to clients.
 
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -52,10 +53,18 @@ pub(crate) fn served(zones: &Published, signing: Arc<Signer>, were_signed: Vec<N
     zones.follow(move |snapshot| {
         let decisions = snapshot.state().decisions();
         let (known, derived, views) = &mut *state.lock().unwrap_or_else(PoisonError::into_inner);
-        if !known.as_ref().is_some_and(|known| Arc::ptr_eq(known, decisions)) {
+        // The keys of a deleted zone must not sign a secondary zone with its name.
+        let is_secondary = |origin: &Name| snapshot.state().secondaries().contains(origin);
+        let is_current = |(known, origins): &(Arc<_>, BTreeMap<Name, bool>)| {
+            Arc::ptr_eq(known, decisions) && origins.iter().all(|(origin, was)| is_secondary(origin) == *was)
+        };
+        if !known.as_ref().is_some_and(is_current) {
             let texts: Vec<String> = decisions.tables().all::<SigningKeys>().map(|keys| keys.plan.clone()).collect();
-            signing.set_plans(signing.read(&texts).into_iter().flatten().collect());
-            *known = Some(Arc::clone(decisions));
+            let mut plans = Vec::from_iter(signing.read(&texts).into_iter().flatten());
+            let origins = plans.iter().map(|plan| (plan.origin.clone(), is_secondary(&plan.origin))).collect();
+            plans.retain(|plan| !is_secondary(&plan.origin));
+            signing.set_plans(plans);
+            *known = Some((Arc::clone(decisions), origins));
         }
         let before = signing.failed();
         let served = views.of(&derived.of(snapshot.zones()), snapshot.views(), &signing);
