@@ -1,6 +1,7 @@
 //! Commits a client's transaction: plans it, has the node store it, waits for members, and collects the warnings.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use tokio::sync::MutexGuard;
 use tokio::time::Instant;
@@ -18,7 +19,7 @@ use crate::host::wall_ms;
 use crate::node::{Applied, Declare, Part, Transaction, Wait};
 use crate::replica::{EditOrigin, EditSource};
 use crate::tables::{Irreversible, RowChange};
-use crate::zone::{Name, catalog_name};
+use crate::zone::{Change, Name, catalog_name};
 
 /// The options that few callers need.
 #[derive(Default)]
@@ -57,7 +58,7 @@ impl Transactions {
 
     /// Records a completed command that cannot be undone in the history.
     pub(crate) async fn record_irreversible(&self, caller: &Caller, what: String) -> Result<(), ApiError> {
-        let change = RowChange::put(&Irreversible { what: what.clone(), at_ms: wall_ms() }).into();
+        let change = irreversible(what.clone());
         self.commit_config(caller, change, None).await.map(drop).map_err(|error| error.after(&what))
     }
 
@@ -87,12 +88,13 @@ impl Transactions {
         if lock.is_none() && translating.is_none() {
             saves.apply_before_edit(self).await?;
         }
-        let results = self.store(caller, transaction, full_wait).await?;
+        let before = Arc::clone(&self.cluster.zones.load());
+        let (results, catalog_changes) = self.store(caller, transaction, full_wait).await?;
         drop((lock, translating));
 
         let deadline = wait.map(|wait| if is_deadline { began } else { Instant::now() } + wait.timeout);
         let (results, (found, observed)) = {
-            let effect = self.effect(&parts, &results, dry_run);
+            let effect = self.effect(&before, &parts, &results, dry_run.then_some(&catalog_changes));
             let limit = deadline.map(remaining);
             tokio::join!(self.confirm(&parts, &results, wait.zip(deadline)), async {
                 (self.warnings(&effect), self.observed_warnings(&effect, limit).await)
@@ -104,6 +106,8 @@ impl Transactions {
         translated.iter().for_each(|(zone, changes)| outcome.list_translated(zone, changes));
         saves.report(self, &mut outcome.zones).await?;
         warnings.extend(found.into_iter().chain(observed));
+        let mut seen = BTreeSet::new();
+        warnings.retain(|warning| seen.insert((warning.subject.clone(), warning.text.clone())));
         outcome.warn(warnings.into_iter().filter(|warning| warning.audience.includes(caller)));
         for Edited { origin, serial, changes, .. } in
             outcome.zones.iter().filter(|it| it.changed && !dry_run && !it.is_about_cluster())
@@ -113,13 +117,13 @@ impl Transactions {
         Ok(outcome)
     }
 
-    /// Has the node store a planned transaction. Returns the result for each zone.
+    /// Has the node store a planned transaction. Returns the result for each zone, and the changes of the catalog in a dry run.
     async fn store(
         &self,
         caller: &Caller,
         transaction: Transaction,
         wait: Option<Wait>,
-    ) -> Result<Vec<(Name, Applied)>, ApiError> {
+    ) -> Result<(Vec<(Name, Applied)>, Vec<Change>), ApiError> {
         let single = transaction.parts.first().filter(|_| !transaction.is_set()).map(Part::zone);
         self.create_policy_zones(caller, &transaction).await?;
         let applied = match caller.record_rights() {
@@ -129,8 +133,8 @@ impl Transactions {
             _ => self.submit_guarded(caller, transaction, wait).await?,
         };
         Ok(match applied.detail.as_deref().filter(|detail| !detail.parts.is_empty()) {
-            Some(detail) => detail.parts.clone(),
-            None => Vec::from_iter(single.map(|zone| (zone, applied))),
+            Some(detail) => (detail.parts.clone(), detail.catalog_changes.clone()),
+            None => (Vec::from_iter(single.map(|zone| (zone, applied))), Vec::new()),
         })
     }
 
@@ -148,4 +152,9 @@ impl Transactions {
         let parts = missing.iter().map(|zone| Part::Declare(Declare::of(new_policy_zone(zone)))).collect();
         self.cluster.submit(Transaction::new(parts, source).into_command(None)).await.map(drop)
     }
+}
+
+/// The change that stands in the history for a command that cannot be undone.
+pub(crate) fn irreversible(what: String) -> EntryChange {
+    RowChange::put(&Irreversible { what, at_ms: wall_ms() }).into()
 }

@@ -157,7 +157,7 @@ pub(super) fn remaining(deadline: Instant) -> Duration {
 fn is_in_catalog(part: &Part) -> bool {
     match part {
         Part::Config(change) => change.zone() == catalog_name() || change.edits_two_zones(),
-        Part::Delete(_) | Part::Notes { .. } => true,
+        Part::Delete(_) | Part::Notes { .. } | Part::Unmirror(_) => true,
         _ => false,
     }
 }

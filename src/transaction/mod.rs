@@ -27,7 +27,7 @@ mod secrets;
 mod state;
 mod validator;
 
-pub(crate) use commit::CommitOptions;
+pub(crate) use commit::{CommitOptions, irreversible};
 pub(crate) use confirmation::ALL_MEMBERS;
 pub use confirmation::Confirmation;
 pub use diagnostic::{Diagnostic, WarningCode};

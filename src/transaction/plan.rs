@@ -54,7 +54,10 @@ impl Transactions {
             self.validators().find_map(|it| it.refusal(&transaction.parts)).map_or(Ok(()), Err)?;
             // A caller with rights for records cannot create a zone, which is checked only for a single deployment.
             if caller.record_rights().is_none() {
-                transaction.parts.extend(self.orphaned_notes(&transaction.parts));
+                for (zone, remove) in self.orphaned_notes(&transaction.parts) {
+                    transaction.parts.extend(self.validators().filter_map(|it| it.deleted_with(&zone, caller)));
+                    transaction.parts.push(Part::Notes { zone, remove, add: Vec::new() });
+                }
             }
         }
         let deleted = transaction.parts.iter().filter(|part| matches!(part, Part::Delete(_))).map(Part::zone);
@@ -111,13 +114,13 @@ impl Transactions {
                 require(Needs::Editor, &origin)
             }
             // Access rules decide about a dynamic update.
-            Part::Config(ClusterChange::Entry(_)) | Part::Update(_) => Ok(()),
+            Part::Config(ClusterChange::Entry(_)) | Part::Unmirror(_) | Part::Update(_) => Ok(()),
         }
     }
 
-    /// Removes the comments and metadata that new zones would inherit. They were written concurrently with a deletion, or a node of
+    /// The comments and metadata that new zones would inherit. They were written concurrently with a deletion, or a node of
     /// an earlier release has left them.
-    fn orphaned_notes(&self, parts: &[Part]) -> Vec<Part> {
+    fn orphaned_notes(&self, parts: &[Part]) -> Vec<(Name, Vec<ZoneNote>)> {
         let zones = self.cluster.zones.load();
         let may_create = |part: &&Part| matches!(part, Part::Create(_) | Part::Declare(Declare { expect: None, .. }));
         let removal = |zone: Name| {
@@ -128,7 +131,7 @@ impl Transactions {
             };
             let mut remove = [zone_notes(&zones, &zone), rrset_notes(&zones, &zone)].concat();
             remove.retain(|note| !is_stated(note));
-            (!remove.is_empty()).then_some(Part::Notes { zone, remove, add: Vec::new() })
+            (!remove.is_empty()).then_some((zone, remove))
         };
         let created = parts.iter().filter(may_create).map(Part::zone);
         created.filter(|zone| zones.get(zone).is_none()).filter_map(removal).collect()

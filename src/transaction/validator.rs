@@ -27,7 +27,9 @@ pub(crate) type Observed<'a> = Option<BoxFuture<'a, Vec<Diagnostic>>>;
 /// The effect of a transaction, or that which a dry run would have.
 pub(crate) struct Effect<'a> {
     pub(crate) parts: &'a [Part],
-    /// The written zones after it. In a dry run, the configuration is that before it.
+    /// The written zones and the configuration before it.
+    pub(crate) before: &'a ClusterSnapshot,
+    /// The same after it.
     pub(crate) zones: ClusterSnapshot,
     /// The zones that it has created or edited, also without a change.
     pub(crate) edits: Vec<ZoneEffect<'a>>,
@@ -67,8 +69,8 @@ impl Transactions {
     }
 
     /// The warnings about a zone that the approval of its missing file has deleted.
-    pub(crate) fn deletion_warnings(&self, caller: &Caller, zone: Name) -> Vec<String> {
-        let warnings = self.warnings(&self.effect(&[Part::Delete(zone)], &[], false));
+    pub(crate) fn deletion_warnings(&self, caller: &Caller, zone: Name, before: &ClusterSnapshot) -> Vec<String> {
+        let warnings = self.warnings(&self.effect(before, &[Part::Delete(zone)], &[], None));
         warnings.into_iter().filter(|warning| warning.audience.includes(caller)).map(|warning| warning.text).collect()
     }
 
@@ -76,11 +78,18 @@ impl Transactions {
         self.validators.get().into_iter().flatten().filter_map(Weak::upgrade)
     }
 
-    pub(super) fn effect<'a>(&self, parts: &'a [Part], results: &'a [(Name, Applied)], dry_run: bool) -> Effect<'a> {
+    /// A dry run has `catalog_changes`, which it would make.
+    pub(super) fn effect<'a>(
+        &self,
+        before: &'a ClusterSnapshot,
+        parts: &'a [Part],
+        results: &'a [(Name, Applied)],
+        catalog_changes: Option<&[Change]>,
+    ) -> Effect<'a> {
         let mut zones = ClusterSnapshot::clone(&self.cluster.zones.load());
         let changes = |applied: &'a Applied| applied.detail.as_deref().map_or(&[][..], |detail| &detail.changes);
-        if dry_run {
-            zones = zones.with_zones(Arc::new(preview(&zones, parts, results)));
+        if let Some(catalog_changes) = catalog_changes {
+            zones = zones.previewing(preview(&zones, parts, results), catalog_changes);
         }
         let deployed = BTreeSet::from_iter(parts.iter().filter(|it| matches!(it, Part::Declare(_))).map(Part::zone));
         let edits = results.iter().filter_map(|(origin, applied)| {
@@ -88,7 +97,7 @@ impl Transactions {
             let is_deployed = is_created || deployed.contains(origin);
             Some(ZoneEffect { zone: zones.get(origin)?.clone(), changes: changes(applied), is_created, is_deployed })
         });
-        Effect { parts, edits: edits.collect(), zones, dry_run }
+        Effect { parts, before, edits: edits.collect(), zones, dry_run: catalog_changes.is_some() }
     }
 
     pub(super) fn warnings(&self, effect: &Effect<'_>) -> Vec<Diagnostic> {

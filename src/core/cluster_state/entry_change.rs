@@ -169,6 +169,8 @@ pub struct EntryDraft<'z> {
     /// The size of the edit if no change has an effect.
     idle_size: usize,
     observed: Vec<Change>,
+    /// The former secondary zones. The notes about their primaries are removed in one pass.
+    unfollowed: BTreeSet<Name>,
     notes: Vec<String>,
 }
 
@@ -178,8 +180,8 @@ impl EntryDraft<'_> {
         let mut rows = TableDraft::new(tables, author);
         // This fails only if a later release has written it.
         let _ = rows.change(&RowChange::put(&Format {}));
-        let (views, local, observed, notes) = Default::default();
-        EntryDraft { zones, idle_size: rows.size(), rows, views, local, observed, notes }
+        let (views, local, observed, unfollowed, notes) = Default::default();
+        EntryDraft { zones, idle_size: rows.size(), rows, views, local, observed, unfollowed, notes }
     }
 
     /// Makes a change.
@@ -216,10 +218,7 @@ impl EntryDraft<'_> {
             }
             EntryChange::StopFollowing(origin) => {
                 self.change(&RowChange::discard::<MirroredZone>(&origin.to_string()))?;
-                for kind in [NoteKind::Silent, NoteKind::Expired] {
-                    let remove = catalog_notes_of(self.zones, kind, origin);
-                    self.observed.extend(EntryEdit { kind, remove, add: Vec::new() }.changes());
-                }
+                self.unfollowed.insert(origin.clone());
             }
             EntryChange::Undo { rows, what } => {
                 let before = self.rows.tables().clone();
@@ -268,6 +267,10 @@ impl EntryDraft<'_> {
             self.change(&row)?;
         }
         self.write_local()?;
+        for kind in [NoteKind::Silent, NoteKind::Expired].into_iter().filter(|_| !self.unfollowed.is_empty()) {
+            let remove = catalog_notes_of(self.zones, kind, |zone| self.unfollowed.contains(zone));
+            self.observed.extend(EntryEdit { kind, remove, add: Vec::new() }.changes());
+        }
         let EntryDraft { rows, idle_size, mut observed, mut notes, .. } = self;
         if rows.size() != idle_size {
             observed.extend(rows.finish());

@@ -8,7 +8,7 @@ use super::ClusterState;
 use crate::access::Revocations;
 use crate::encryption::KeySealer;
 use crate::view::Views;
-use crate::zone::{Name, ViewName, Zone, ZoneSet};
+use crate::zone::{Change, Name, ViewName, Zone, ZoneSet, catalog_name};
 
 /// One version of all zones, with the decisions that stand in them. So an answer never mixes two versions.
 #[derive(Clone, Debug)]
@@ -40,6 +40,17 @@ impl ClusterSnapshot {
     /// The snapshot with a later version of the zones.
     pub fn next(&self, zones: Arc<ZoneSet>) -> ClusterSnapshot {
         ClusterSnapshot { state: self.state.after(&zones), zones, of_views: None }
+    }
+
+    /// The snapshot that a dry run would lead to, from its zones and its changes of the catalog.
+    pub fn previewing(&self, mut zones: ZoneSet, catalog_changes: &[Change]) -> ClusterSnapshot {
+        if let Some(catalog) = self.get(&catalog_name()).filter(|_| !catalog_changes.is_empty()) {
+            let mut changed = catalog.preview(catalog_changes);
+            // The configuration is read again only from another version.
+            changed.set_version(catalog.version().map(|byte| !byte));
+            zones.insert(Arc::new(changed));
+        }
+        self.next(Arc::new(zones))
     }
 
     /// The same snapshot without these credentials and sessions. `None` if it refuses all of them already. Later snapshots

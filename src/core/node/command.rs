@@ -114,13 +114,6 @@ pub enum Command {
     },
     /// Store a note about a file; nothing else changes.
     Note(FileNote),
-    /// Let a zone not follow a primary outside the cluster any more.
-    Unmirror {
-        /// The zone's origin.
-        zone: Name,
-        /// Where the request comes from.
-        source: EditSource,
-    },
     /// Change what the nodes themselves note for the whole cluster.
     Configure(Configure),
 }
@@ -172,7 +165,6 @@ impl Command {
             | Command::Remember { zone, .. }
             | Command::DropOutdated { zone }
             | Command::Withdraw { zone }
-            | Command::Unmirror { zone, .. }
             | Command::Adopt { zone, .. } => zone.clone(),
         }
     }
@@ -281,6 +273,8 @@ pub struct Detail {
     pub said: Vec<ChangeOutcome>,
     /// The results of the parts of a transaction, by zone.
     pub parts: Vec<(Name, Applied)>,
+    /// The changes that the dry run of a transaction would make in the catalog. They are not for clients.
+    pub catalog_changes: Vec<Change>,
 }
 
 /// The result of a command: the zone as it is now on this node's disk.

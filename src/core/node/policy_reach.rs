@@ -45,7 +45,7 @@ impl PolicyReach {
                 self.add_zone(content)
             }
             Part::Config(change) => self.add_decision(change),
-            Part::Delete(_) | Part::Notes { .. } => {}
+            Part::Delete(_) | Part::Notes { .. } | Part::Unmirror(_) => {}
         }
     }
 

@@ -43,6 +43,8 @@ pub enum Part {
     Restore(Box<Zone>),
     /// Deletes a zone on every node.
     Delete(Name),
+    /// Makes a zone refuse further transfers. It keeps its content.
+    Unmirror(Name),
     /// Changes the cluster's configuration.
     Config(ClusterChange),
     /// Changes the notes of external tools about a zone that exists, or that an earlier part creates.
@@ -138,7 +140,7 @@ impl Part {
                 content.origin().clone()
             }
             Part::Config(change) => change.zone(),
-            Part::Notes { .. } => catalog_name(),
+            Part::Notes { .. } | Part::Unmirror(_) => catalog_name(),
         }
     }
 }

@@ -90,9 +90,10 @@ pub fn catalog_notes(zones: &ZoneSet, kind: NoteKind) -> Vec<String> {
     texts.into_iter().flat_map(|rrset| rrset.rdatas()).filter_map(rdata::joined_strings).collect()
 }
 
-/// Those that concern this zone: they begin with its name.
-pub fn catalog_notes_of(zones: &ZoneSet, kind: NoteKind, origin: &Name) -> Vec<String> {
-    let concerns = |text: &String| text.split(' ').next().and_then(|name| name.parse().ok()).as_ref() == Some(origin);
+/// Those that concern some zones. A note begins with the name of its zone.
+pub fn catalog_notes_of(zones: &ZoneSet, kind: NoteKind, is_wanted: impl Fn(&Name) -> bool) -> Vec<String> {
+    let concerns =
+        |text: &String| text.split(' ').next().and_then(|name| name.parse().ok()).is_some_and(|zone| is_wanted(&zone));
     catalog_notes(zones, kind).into_iter().filter(concerns).collect()
 }
 
@@ -207,6 +208,11 @@ impl Catalog {
     /// All listed names with their incarnations.
     pub fn origins(&self) -> impl Iterator<Item = (&Name, impl Iterator<Item = &ListedZone>)> {
         self.by_origin.keys().map(|origin| (origin, self.of(origin)))
+    }
+
+    /// Whether an overlay of this zone is listed or was deleted.
+    pub(super) fn has_had_overlay(&self, origin: &Name) -> bool {
+        self.by_origin.keys().chain(self.stubs.keys()).any(|it| it.has_view() && it.without_view() == *origin)
     }
 
     /// The note about a deleted zone of this name.

@@ -125,7 +125,9 @@ impl Replica {
 
     /// Notes the deletion of a zone that is not listed, because another node may be creating it.
     pub fn draft_early_deletion(&self, draft: &mut CatalogDraft, origin: &Name) {
-        draft.changes.extend(self.catalog().delist(origin, self.stub_at(origin, 0)));
+        draft
+            .changes
+            .extend(self.catalog().delist(origin, Stub { generation: self.next_generation(origin), serial: 0 }));
     }
 
     /// The edit that makes these changes of the catalog again. It keeps the zones that they list.

@@ -184,11 +184,8 @@ impl Replica {
         removed.map(|(incarnation, zone)| Write::Forget { zone: zone.state().zone().clone(), incarnation }).collect()
     }
 
-    /// The stub for a deleted zone that had this serial here. With serial 0, it is for a zone whose first version may be on its way.
+    /// The stub for a deleted zone that had this serial here.
     pub(super) fn stub_at(&self, origin: &Name, serial: u64) -> Stub {
-        if serial == 0 {
-            return Stub { generation: self.next_generation(origin), serial };
-        }
         let known = self.catalog().stub(origin).unwrap_or(Stub { generation: 1, serial });
         Stub { serial: serial.max(known.serial), ..known }
     }

@@ -77,7 +77,11 @@ pub fn alias_conversions(
 
 /// A zone without the address records that the notes list.
 pub fn without_alias_addresses(zones: &ZoneSet, zone: &Arc<Zone>) -> Arc<Zone> {
-    let texts = if zone.has_aliases() { catalog_notes_of(zones, NoteKind::Alias, zone.origin()) } else { Vec::new() };
+    let texts = if zone.has_aliases() {
+        catalog_notes_of(zones, NoteKind::Alias, |it| it == zone.origin())
+    } else {
+        Vec::new()
+    };
     let notes: Vec<AliasNote> = texts.iter().filter_map(|text| text.parse().ok()).collect();
     let noted = notes.iter().flat_map(|note| note.addresses.iter().map(|it| address_record(&note.owner, *it)));
     let records: BTreeSet<RecordKey> = noted.filter(|record| zone.has(record)).collect();

@@ -266,7 +266,7 @@ impl Replica {
     }
 
     /// Whether this incarnation was deleted, although a node that did not know it has listed it again.
-    pub(super) fn was_deleted(&self, incarnation: IncarnationId) -> bool {
+    pub fn was_deleted(&self, incarnation: IncarnationId) -> bool {
         let catalog = self.catalog();
         catalog
             .get(incarnation)

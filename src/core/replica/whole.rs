@@ -10,10 +10,11 @@ use std::cmp::Ordering;
 use std::collections::BTreeSet;
 
 use super::replica::check_content;
+use super::serial_falls::with_fall_counted;
 use super::state::ZoneState;
 use super::{
-    ActorId, Catalog, Changed, EditError, EditMode, EditRequest, EditSource, IncarnationId, ListedZone, Replica,
-    StageError, Staged, Wanted, Write, ZoneReplica,
+    ActorId, Catalog, CatalogDraft, Changed, EditError, EditMode, EditRequest, EditSource, IncarnationId, ListedZone,
+    Replica, StageError, Staged, Wanted, Write, ZoneReplica,
 };
 use crate::zone::{Name, Zone, serial_gt, served_serial};
 
@@ -79,16 +80,10 @@ impl Replica {
         zone.snapshot().is_signed() || self.catalog().is_mirrored(zone.state().incarnation())
     }
 
-    /// Stages that a whole zone gets no versions from elsewhere any more. If it is not signed, it is edited by records from then on.
+    /// Drafts that a whole zone gets no versions from elsewhere any more. If it is not signed, it is edited by records from then on.
     ///
     /// The incarnation is listed with the next generation, so a concurrent version neither removes nor outranks it.
-    pub fn stage_unmirror(
-        &mut self,
-        origin: &Name,
-        source: &EditSource,
-        actor: ActorId,
-        wall_ms: u64,
-    ) -> Result<Staged, StageError> {
+    pub fn draft_adoption(&self, draft: &mut CatalogDraft, origin: &Name) {
         let (catalog, mut changes) = (self.catalog(), Vec::new());
         let served = self.serving(origin).and_then(|zone| catalog.get(zone.state().incarnation()));
         if let Some(member) = served.or(catalog.of(origin).next()).filter(|_| self.is_whole(origin)) {
@@ -96,9 +91,7 @@ impl Replica {
             changes.extend(Catalog::list(&adopted).into_iter().chain(catalog.remove(member)));
             changes.extend(catalog.is_deployed(member.incarnation).then(|| Catalog::list_as_deployed(&adopted)));
         }
-        let source = EditSource { note: format!("zone {origin} follows no primary any more"), ..source.clone() };
-        let request = EditRequest { changes: &changes, mode: EditMode::Unordered, serial: None, source: &source };
-        self.stage_catalog(&request, actor, wall_ms)
+        draft.extend(changes);
     }
 
     /// Stages a version of a whole zone, with exactly the serial of its SOA. It replaces the served version, or creates
@@ -216,8 +209,9 @@ impl Replica {
     /// The same, also if clients see a lower serial than before.
     fn any_serial(&self, content: &Zone) -> u64 {
         let given = content.soa().serial;
-        let last = self.last_serial(content.origin());
-        last.map_or(given.into(), |last| last + u64::from(given.wrapping_sub(served_serial(last))))
+        let Some(last) = self.last_serial(content.origin()) else { return given.into() };
+        let serial = last + u64::from(given.wrapping_sub(served_serial(last)));
+        with_fall_counted(serial, last, || self.catalog().has_had_overlay(content.origin()))
     }
 
     /// The highest known serial of a name.
@@ -263,7 +257,9 @@ impl Replica {
     /// Requests an edit if the catalog lists versions that lost, or if a merge has brought records or the zone back.
     pub(super) fn note_contested(&mut self, origin: &Name) {
         let zone = || origin.clone();
-        if self.serving(origin).is_some_and(|served| self.was_deleted(served.state().incarnation())) {
+        let may_be_unused =
+            |id| self.was_deleted(id) || self.catalog().is_mirrored(id) && self.catalog().stub(origin).is_some();
+        if self.serving(origin).is_some_and(|served| may_be_unused(served.state().incarnation())) {
             self.wanted.insert(Wanted::DeleteIfUnused { zone: zone() });
         }
         let is_outdated = !self.outdated(origin).is_empty()

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::zone::MirroredZone;
 use crate::cluster_state::ClusterSnapshot;
-use crate::replica::{NoteKind, catalog_notes, following_zones};
+use crate::replica::{NoteKind, catalog_notes, following_zones, is_deleted};
 use crate::zone::{Name, NameEntry, RecordType, Zone, rdata};
 
 /// The label of the property that names the next catalog of a zone (RFC 9432 §4.3.1).
@@ -172,10 +172,33 @@ pub fn abandoned_zones(zones: &ClusterSnapshot) -> BTreeSet<Name> {
     abandoned
 }
 
-/// Those of them that a catalog lists.
-pub fn abandoned_members(zones: &ClusterSnapshot, catalog: &Zone) -> BTreeSet<Name> {
-    let listed = BTreeSet::from_iter(members(catalog).into_keys());
-    if listed.is_empty() { listed } else { &listed & &abandoned_zones(zones) }
+/// The members of a catalog that nothing else refreshes. Some can have arrived after its adoption, or not yet.
+pub fn dependent_members(zones: &ClusterSnapshot, catalog: &Name) -> Vec<Name> {
+    let listed = zones.get(catalog).map(|zone| members(zone)).unwrap_or_default();
+    if listed.is_empty() {
+        return Vec::new();
+    }
+    let (followed, named) = (FollowedCatalogs::read(zones), named_zones(&mirrored_zones(zones)));
+    let is_secondary = |zone: &Name| match zones.get(zone) {
+        Some(_) => zones.state().secondaries().contains(zone),
+        None => followed.is_followed(catalog),
+    };
+    let has_other_source =
+        |zone: &Name| named.contains(zone) || followed.listing(zone).any(|(other, _)| other.origin != *catalog);
+    listed.into_keys().filter(|zone| is_secondary(zone) && !has_other_source(zone)).collect()
+}
+
+/// Whether a transfer is still wanted at its end. The zone or its catalog can have been removed meanwhile.
+pub fn is_still_followed(zones: &ClusterSnapshot, mirror: &MirroredZone) -> bool {
+    let (decisions, origin) = (zones.state().decisions(), &mirror.origin);
+    let may_list = |catalog: &MirroredZone| catalog.is_catalog && catalog.primaries == mirror.primaries;
+    // Reading the catalogs for each of their members would take quadratic time.
+    let is_removed = || {
+        zones.get(origin).is_none()
+            && is_deleted(zones, origin) == Some(true)
+            && mirrored_catalog_of(zones, origin).is_none()
+    };
+    decisions.mirror(origin).is_some() || !mirror.is_catalog && decisions.mirrors().any(may_list) && !is_removed()
 }
 
 /// The zones that a consumed catalog lists and does not own, each with the catalog that had it first.

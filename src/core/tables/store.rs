@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use rpds::{RedBlackTreeMapSync as Map, RedBlackTreeSetSync as Set};
 
-use super::cell::{places, table_at};
+use super::cell::{PRESENCE, places, table_at};
 use super::kind::{Kind, Schema};
 use super::migration;
 use super::slot::{Context, Decoded, Row, Slot, StoredRow, Trouble};
@@ -294,6 +294,12 @@ impl Tables {
     pub fn has_key(&self, id: &RowId) -> bool {
         let is_hidden = |trouble: &Trouble| matches!(trouble, Trouble::Invalid | Trouble::Later);
         self.slot(id).is_some_and(|slot| !slot.rows.is_empty() || slot.troubles.iter().any(is_hidden))
+    }
+
+    /// Whether the addition of a row has lost to a concurrent removal.
+    pub fn has_lost_addition(&self, id: &RowId) -> bool {
+        let cells = || Decoded::new(id.schema(), self.records(id), self.context()).cells;
+        !self.has_key(id) && cells().iter().any(|(it, _)| it.register.field == PRESENCE && it.value.is_some())
     }
 
     /// Whether a key is in use, or has the tombstone of a row.

@@ -7,7 +7,7 @@ use super::compose::Composition;
 use super::networks::Views;
 use super::table::ViewRefusal;
 use crate::dnssec::{SignedVersion, Signer};
-use crate::replica::{Stub, deleted_zones, following_zones};
+use crate::replica::{Stub, deleted_zones, following_zones, serial_in_views};
 use crate::zone::{Name, Soa, Zone, ZoneSet, catalog_name};
 
 /// The distance between the serials of a base zone and of its views. An IXFR query with a view's serial then finds no version of the
@@ -149,6 +149,7 @@ fn sum_of_serials(deleted: &BTreeMap<Name, Stub>, origin: &Name, [base, overlay]
         let stub = deleted.get(origin);
         Some(zone.map(|zone| zone.serial()).or(stub.map(|it| it.serial))? + stub.map_or(0, |it| it.generation))
     };
-    let of_base = of_part(&origin.without_view(), base).map_or(0, |serial| serial + u64::from(SERIAL_OFFSET));
+    let of_base =
+        of_part(&origin.without_view(), base).map_or(0, |serial| serial_in_views(serial) + u64::from(SERIAL_OFFSET));
     of_base + of_part(origin, overlay).unwrap_or_default()
 }

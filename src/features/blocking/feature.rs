@@ -110,14 +110,7 @@ impl Feature for BlockingFeature {
     }
 
     fn warnings(&self, effect: &Effect<'_>) -> Vec<Diagnostic> {
-        [
-            self.overridden(effect),
-            warnings::of_local_names(effect),
-            warnings::of_undone_groups(effect),
-            warnings::ignored(effect),
-            warnings::left_rules(effect),
-        ]
-        .concat()
+        [self.overridden(effect), warnings::of_local_names(effect), warnings::newly_ineffective(effect)].concat()
     }
 
     fn report(&self, _: &mut NodeReport, details: &mut NodeDetails) {
@@ -125,7 +118,8 @@ impl Feature for BlockingFeature {
     }
 
     fn notices(&self, _: &Status, facts: &ClusterFacts, notices: &mut Vec<Notice>) {
-        let unused = Problem::Zones.says_all(warnings::without_group(&self.cluster.zones.load()));
+        let zones = self.cluster.zones.load();
+        let unused = Problem::Zones.says_all(warnings::without_group(&zones).take(warnings::MAX_WARNINGS));
         notices.extend(self.failing_lists(facts).into_iter().chain(unused).map(Notice::restricted));
     }
 }

@@ -13,7 +13,7 @@ pub(super) fn with_remedy(mut ignored: IgnoredRecord) -> IgnoredRecord {
     ignored
 }
 
-/// The warning for a reference that an undo breaks.
+/// The warning for a part of the configuration that has no effect.
 pub(crate) fn broken_warning(ignored: &IgnoredRecord) -> String {
     let IgnoredRecord { record, why, .. } = with_remedy(ignored.clone());
     format!("{record}: {why}")

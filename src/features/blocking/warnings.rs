@@ -9,20 +9,18 @@ use super::state::BlockingFeature;
 use crate::answer::PolicyEffect;
 use crate::blocking::{
     BlockingChange, DeviceRule, ForWhom, ListPurpose, PolicyZone, Subject, device_rules, group_of, is_generated,
-    policy_zone, row_of, rule_count,
+    policy_zone, rule_count,
 };
-use crate::blocking::{Group, group_origin};
-use crate::cluster_state::ZoneKind;
-use crate::cluster_state::{ClusterSnapshot, EntryChange};
+use crate::cluster_state::{ClusterSnapshot, EntryChange, ZoneKind};
 use crate::host::unix_time;
 use crate::local::LocalRecord;
 use crate::node::Part;
 use crate::text::shell_word;
-use crate::transaction::{Diagnostic, Effect, WarningCode, ZoneEffect, pauses_message};
+use crate::transaction::{Diagnostic, Effect, WarningCode, pauses_message};
 use crate::zone::{Name, Zone};
 
 /// The most overriding rules that an outcome names.
-const MAX_WARNINGS: usize = 10;
+pub(super) const MAX_WARNINGS: usize = 10;
 
 /// The most lookups of new rules in the zones of groups. Further names are not compared, so that the node does not stall.
 const MAX_LOOKUPS: usize = 1_000_000;
@@ -147,23 +145,21 @@ pub(super) fn of_local_names(Effect { parts, zones, .. }: &Effect<'_>) -> Vec<Di
     WarningCode::Overridden.about(&policy_zone(), texts).into_iter().map(Diagnostic::restricted).collect()
 }
 
-/// The parts of the configuration that have no effect after an edit of its records in the zone `rpz`.
-pub(super) fn ignored(Effect { parts, zones, edits, .. }: &Effect<'_>) -> Vec<Diagnostic> {
-    // An undo and a command report this themselves.
-    let is_written = |part: &Part| matches!(part, Part::Records { .. } | Part::Declare(_));
-    if !parts.iter().all(is_written) {
+/// The rules, groups, devices and lists that have no effect after a change of any kind, unless they had none before it.
+pub(super) fn newly_ineffective(Effect { parts, before, zones, .. }: &Effect<'_>) -> Vec<Diagnostic> {
+    let has_rules = |part: &Part| matches!(ZoneKind::of_name(&part.zone()), ZoneKind::Rules | ZoneKind::Group);
+    if Arc::ptr_eq(before.state().blocking(), zones.state().blocking()) && !parts.iter().any(has_rules) {
         return Vec::new();
     }
-    let has_rows = |edit: &&ZoneEffect<'_>| {
-        *edit.zone.origin() == policy_zone() && edit.changes.iter().any(|it| row_of(it).is_some())
+    let ineffective = |zones: &ClusterSnapshot| {
+        BTreeSet::from_iter(zones.state().ignored().iter().map(broken_warning).chain(without_group(zones)))
     };
-    let after = edits.iter().find(has_rows).and_then(|edit| zones.state().blocking_after(&[], edit.changes).ok());
-    let ignored = after.iter().flat_map(|after| &after.ignored).take(MAX_WARNINGS).map(broken_warning);
-    WarningCode::NoEffect.about(&policy_zone(), ignored).into_iter().map(Diagnostic::restricted).collect()
+    let texts = (&ineffective(zones) - &ineffective(before)).into_iter().take(MAX_WARNINGS);
+    WarningCode::NoEffect.about(&policy_zone(), texts).into_iter().map(Diagnostic::restricted).collect()
 }
 
 /// The zones whose rules have no effect, because their group does not exist.
-pub(super) fn without_group(zones: &ClusterSnapshot) -> Vec<String> {
+pub(super) fn without_group(zones: &ClusterSnapshot) -> impl Iterator<Item = String> {
     let orphan = |zone: &Arc<Zone>| {
         let group = group_of(zone.origin()).filter(|it| zones.state().blocking().group(it).is_none())?;
         (is_generated(zone) && rule_count(zone) > 0).then(|| {
@@ -174,34 +170,7 @@ pub(super) fn without_group(zones: &ClusterSnapshot) -> Vec<String> {
             )
         })
     };
-    zones.of_kinds(|it| it == ZoneKind::Group).filter_map(orphan).take(MAX_WARNINGS).collect()
-}
-
-/// The warnings about the groups that an undo removes, while rules that they had before stay.
-pub(super) fn of_undone_groups(Effect { parts, zones, dry_run, .. }: &Effect<'_>) -> Vec<Diagnostic> {
-    let (state, mut texts) = (zones.state(), Vec::new());
-    for change in parts.iter().filter_map(Part::entry_change) {
-        let EntryChange::Undo { rows, .. } = change else { continue };
-        let inverse = || Vec::from_iter(rows.inverse(state.tables()).into_iter().flatten().map(|it| it.change));
-        let previewed = dry_run.then(|| state.blocking_after(&inverse(), &[]).ok()).flatten();
-        let (after, added) = (previewed.as_ref().unwrap_or(state.blocking()), rows.added(state.tables()));
-        let removed = added.all::<Group>().filter(|group| after.group(&group.name).is_none());
-        let has_rules =
-            |name: &str| group_origin(name).and_then(|it| zones.get(&it)).is_some_and(|it| rule_count(it) > 0);
-        let left = removed.filter(|group| has_rules(&group.name));
-        texts.extend(
-            left.map(|group| format!("the rules of the group {} stay in its zone, without effect", group.name)),
-        );
-    }
-    WarningCode::NoEffect.about(&policy_zone(), texts).into_iter().map(Diagnostic::restricted).collect()
-}
-
-/// The warning that the deletion of the zone `rpz` leaves the rules of its groups.
-pub(super) fn left_rules(effect @ Effect { zones, .. }: &Effect<'_>) -> Vec<Diagnostic> {
-    let is_deleted = effect.deleted().any(|zone| ZoneKind::of_name(zone) == ZoneKind::Rules);
-    let has_rules = || zones.of_kinds(|it| it == ZoneKind::Group).any(|it| is_generated(it) && rule_count(it) > 0);
-    let text = "the rules of its groups stay in their zones, without effect; `grapevine status` lists them".to_owned();
-    WarningCode::NoEffect.about(&policy_zone(), (is_deleted && has_rules()).then_some(text))
+    zones.of_kinds(|it| it == ZoneKind::Group).filter_map(orphan)
 }
 
 /// The pauses that still apply to these groups. `None` stands for all clients.

@@ -1,5 +1,6 @@
 //! Creates a new signing plan for a zone, which all members adopt at the same serial.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::http::StatusCode;
@@ -8,12 +9,12 @@ use super::handlers::{refused, unusable};
 use super::nesting::denied_zones;
 use super::state::{DnssecFeature, now_s};
 use crate::admin::{ApiError, Caller};
-use crate::cluster_state::EntryChange;
+use crate::cluster_state::{EntryChange, ZoneOperation};
 use crate::dnssec::{ClosedPlan, SigningKeys, SigningPlan};
 use crate::node::{Part, Transaction, Wait, WaitFor};
-use crate::replica::{EditSource, EditTerms, TAKEN_OVER, signing_plans};
+use crate::replica::{EditSource, EditTerms, TAKEN_OVER, deleted_zones, signing_plans};
 use crate::tables::{Kind, RowChange};
-use crate::zone::{Change, Name, serial_gt, served_serial};
+use crate::zone::{Change, Name, catalog_name, serial_gt, served_serial};
 
 /// How long live members may take to receive a new plan before the zone changes.
 const SPREAD_TIME: Duration = Duration::from_secs(5);
@@ -31,8 +32,6 @@ impl DnssecFeature {
 
     /// Whether the zone has left the plan `base`, or is about to leave it for another plan than `next`.
     fn is_superseded(&self, base: &SigningPlan, next: &SigningPlan) -> bool {
-        // A plan that is not activated in this time was abandoned.
-        let is_recent = |plan: &SigningPlan| u64::from(now_s().abs_diff(plan.changed_s)) <= 2 * SPREAD_TIME.as_secs();
         let is_rival = |(plan, _): &(SigningPlan, String)| {
             plan.origin == base.origin
                 && serial_gt(plan.from_serial, base.from_serial)
@@ -71,7 +70,7 @@ impl DnssecFeature {
         let source = EditSource::dnssec(caller.who(), !plan.keys.is_empty(), step);
         let plan = self.publish_plan(plan, source.clone()).await?;
         let record_warnings = match step == TAKEN_OVER {
-            true => self.secondary.take_over(plan.origin.clone(), caller).await?.record_warnings,
+            true => self.secondary.take_over(plan.origin.clone(), &[], caller).await?.record_warnings,
             false => Vec::new(),
         };
         let plan = self.activate_plan(plan, source).await?;
@@ -90,6 +89,30 @@ impl DnssecFeature {
             return Ok(false);
         }
         self.activate_plan(next, source).await.map(|_| true)
+    }
+
+    /// Activates the plans that a crash has left for the next serial of a zone without a plan of its own. Otherwise an unrelated edit
+    /// would.
+    pub(super) async fn finish_interrupted(&self, is_mine: &(dyn Fn(&Name) -> bool + Sync)) {
+        for (plan, _) in self.sealed_plans() {
+            let zones = Arc::clone(&self.cluster.zones.load());
+            let is_pending = zones.get(&plan.origin).is_some_and(|zone| {
+                served_serial(zone.serial() + 1) == plan.from_serial
+                    && signing_plans(zone).is_empty()
+                    && zones.state().allows(zone, ZoneOperation::Observe)
+            });
+            let is_of_deleted_zone = || {
+                let stub = zones.get(&catalog_name()).and_then(|catalog| deleted_zones(catalog).remove(&plan.origin));
+                stub.is_some_and(|stub| !serial_gt(plan.from_serial, served_serial(stub.serial)))
+            };
+            if is_pending && !is_recent(&plan) && is_mine(&plan.origin) && !is_of_deleted_zone() {
+                let (zone, source) = (plan.origin.clone(), EditSource::dnssec("", !plan.keys.is_empty(), ""));
+                match self.activate_plan(plan, source).await {
+                    Ok(_) => tracing::info!(%zone, "an interrupted DNSSEC command was completed"),
+                    Err(error) => tracing::error!(%zone, %error, "an interrupted DNSSEC command cannot be completed"),
+                }
+            }
+        }
     }
 
     /// Stores a plan in the catalog, and waits until the members have it. The last plans stay, for secondaries that have earlier
@@ -145,4 +168,9 @@ impl DnssecFeature {
         let has_plan = self.cluster.zones.load().get(origin).is_some_and(|zone| signing_plans(zone).contains(&in_zone));
         if has_plan { Ok(plan) } else { touched.map(|_| plan) }
     }
+}
+
+/// Whether the author of a published plan may still activate it.
+fn is_recent(plan: &SigningPlan) -> bool {
+    u64::from(now_s().abs_diff(plan.changed_s)) <= 2 * SPREAD_TIME.as_secs()
 }

@@ -1,6 +1,10 @@
 //! Registers DNSSEC signing.
 
 use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::FutureExt;
+use futures_util::future::join_all;
 
 use super::renewal::RenewalJob;
 use super::state::DnssecFeature;
@@ -11,7 +15,7 @@ use crate::cli::{CommandSpec, HelpGroup};
 use crate::cluster::{ClusterFacts, Notice, Parts, Status, Tasks};
 use crate::config::Config;
 use crate::features::Feature;
-use crate::transaction::{Diagnostic, Effect};
+use crate::transaction::{Diagnostic, Effect, Observed};
 
 impl Feature for DnssecFeature {
     fn routes() -> Vec<ApiRoute> {
@@ -34,6 +38,11 @@ impl Feature for DnssecFeature {
 
     fn warnings(&self, effect: &Effect<'_>) -> Vec<Diagnostic> {
         effect.edits.iter().flat_map(|edit| self.of_change(edit)).collect()
+    }
+
+    fn observed_warnings<'a>(&'a self, effect: &'a Effect<'a>, limit: Option<Duration>) -> Observed<'a> {
+        let created = effect.edits.iter().filter(|edit| edit.is_created && !effect.dry_run);
+        Some(Box::pin(join_all(created.map(|it| self.await_renewal(it.zone.origin(), limit))).map(|all| all.concat())))
     }
 
     fn notices(&self, _: &Status, _: &ClusterFacts, notices: &mut Vec<Notice>) {

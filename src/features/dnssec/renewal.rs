@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::{StreamExt, stream};
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep};
 
 use super::handlers::refused;
 
@@ -20,11 +20,14 @@ use crate::dnssec::{
 use crate::host::random;
 use crate::node::NodeStatus;
 use crate::rendezvous::choose_member;
-use crate::zone::{Name, catalog_name};
+use crate::transaction::{Diagnostic, WarningCode};
+use crate::zone::{Name, catalog_name, serial_gt};
 
 /// How often the plans are checked. A changed plan or a due step triggers an earlier check.
 const LOOK_EVERY: Duration = Duration::from_secs(60);
 const CHECK_EVERY: Duration = Duration::from_secs(1);
+/// How long a command waits for a renewal.
+const RENEWAL_TIME: Duration = Duration::from_secs(3);
 /// The intervals of DS queries to the parent: normally, and while a change is pending.
 const ASK_PARENT_EVERY: Duration = Duration::from_secs(600);
 const ASK_PARENT_SOON: Duration = Duration::from_secs(10);
@@ -68,6 +71,19 @@ impl Observed {
 }
 
 impl DnssecFeature {
+    /// Waits for the renewal of a restored zone whose signatures have expired since its deletion.
+    pub(super) async fn await_renewal(&self, origin: &Name, limit: Option<Duration>) -> Vec<Diagnostic> {
+        let has_expired =
+            || matches!(self.present_plan(origin), Ok(Some(plan)) if serial_gt(now_s(), plan.expiration_s()));
+        let deadline = Instant::now() + limit.unwrap_or(RENEWAL_TIME).min(RENEWAL_TIME);
+        while has_expired() && Instant::now() < deadline {
+            sleep(CHECK_EVERY / 4).await;
+        }
+        let warning =
+            || format!("the signatures of {origin} have expired; validating clients get SERVFAIL until their renewal");
+        WarningCode::AffectsClients.about(origin, has_expired().then(warning))
+    }
+
     /// Maintains the zones that this node is responsible for. Returns when the next step of one is due.
     async fn look_after_signed_zones(
         &self,
@@ -80,6 +96,7 @@ impl DnssecFeature {
         }
         let node_status = self.cluster.node_status().await;
         let is_mine = |zone: &Name| choose_member(zone, node_status.names_alive()) == Some(&node_status.name);
+        self.finish_interrupted(&is_mine).await;
         let parents = self.ask_parents(&plans, &is_mine, observed).await;
         if plans.is_empty() {
             return LOOK_EVERY;

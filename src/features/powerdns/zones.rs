@@ -63,7 +63,9 @@ pub(crate) async fn create(
     let origin = whole_name(&request.name).ok_or_else(not_canonical)?;
     let mut kept = request.settings.applied_to(KeptSettings::default(), None)?;
     let keys = request.settings.master_tsig_key_ids.as_ref().filter(|keys| !keys.is_empty());
-    let rules = keys.map(|keys| shared.plan_rules(TRANSFER_KEYS, &origin, keys, &mut kept, &caller)).transpose()?;
+    let plan_rules =
+        |kept: &mut _| keys.map(|keys| shared.plan_rules(TRANSFER_KEYS, &origin, keys, kept, &caller)).transpose();
+    plan_rules(&mut kept)?;
     let zones = shared.cluster.zones.load().zones().clone();
     if zones.get(&origin).is_some() {
         return Err(ApiError::new(StatusCode::CONFLICT, format!("Domain '{origin}' already exists")));
@@ -75,6 +77,8 @@ pub(crate) async fn create(
     let parts =
         [vec![Part::Create(Box::new(content))], parts_of(&origin, Vec::new(), None, (Vec::new(), notes))].concat();
     let headers = shared.commit(&caller, &origin, parts, deadline).await?;
+    // The creation can have removed rules of an earlier zone with this name.
+    let rules = plan_rules(&mut kept)?;
     shared
         .change_rules(rules.unwrap_or_default(), &caller)
         .await

@@ -1,6 +1,6 @@
 //! Turns a secondary zone, or one that was signed elsewhere, into a zone that the cluster edits.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use axum::http::StatusCode;
@@ -8,12 +8,14 @@ use serde::{Deserialize, Serialize};
 
 use super::state::SecondaryFeature;
 use crate::admin::{ApiError, Caller};
-use crate::cluster_state::EntryChange;
+use crate::cluster::source_of;
+use crate::cluster_state::{ClusterSnapshot, EntryChange};
 use crate::features::alias::adopt_aliases;
-use crate::node::Command;
+use crate::node::{Command, Part, Transaction};
 use crate::replica::{EditOrigin, EditSource};
-use crate::secondary::{MirroredZone, abandoned_members, all_mirrored_zones};
+use crate::secondary::{MirroredZone, dependent_members};
 use crate::tables::RowId;
+use crate::transaction::irreversible;
 use crate::zone::{Change, Name, served_serial};
 
 /// The zone is not signed any more, so its records can be edited on any node.
@@ -33,50 +35,49 @@ pub struct Adopted {
     /// The aliases that were converted, and the records that have no effect here.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub record_warnings: Vec<String>,
+    /// The member zones that were adopted with a catalog zone.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub members: Vec<Name>,
 }
 
 impl SecondaryFeature {
     /// Adopts a zone. The unsigned members of a catalog zone are adopted with it, because nothing would refresh them.
     pub(crate) async fn adopt(&self, origin: Name, caller: &Caller) -> Result<Adopted, ApiError> {
-        let followed =
-            || BTreeSet::from_iter(all_mirrored_zones(&self.cluster.zones.load()).into_iter().map(|it| it.origin));
-        let (zones, mut members) = (Arc::clone(&self.cluster.zones.load()), followed());
-        // These have arrived after an earlier adoption of the catalog.
-        members.extend(zones.get(&origin).map(|catalog| abandoned_members(&zones, catalog)).unwrap_or_default());
-        let mut adopted = self.take_over(origin, caller).await?;
-        members.remove(&adopted.origin);
-        for member in &members - &followed() {
-            if self.cluster.zones.load().get(&member).is_none_or(|zone| zone.is_signed()) {
-                adopted.record_warnings.push(format!(
-                    "the member {member} is signed or not transferred yet, so it is neither adopted nor refreshed"
-                ));
-            } else {
-                let outcome =
-                    self.take_over(member, caller).await.map_err(|error| error.after("the catalog is adopted"));
-                adopted.record_warnings.extend(outcome?.record_warnings);
-            }
+        let zones = Arc::clone(&self.cluster.zones.load());
+        let is_unsigned = |member: &Name| zones.get(member).is_some_and(|zone| !zone.is_signed());
+        let (members, left): (Vec<_>, _) = dependent_members(&zones, &origin).into_iter().partition(is_unsigned);
+        let mut adopted = self.take_over(origin, &members, caller).await?;
+        adopted.record_warnings.extend(left.iter().map(|member| {
+            format!("the member {member} is signed or not transferred yet, so it is neither adopted nor refreshed")
+        }));
+        for member in &members {
+            let warnings = adopt_aliases(&self.aliases, member).await;
+            adopted.record_warnings.extend(warnings.map_err(|error| error.after("the catalog is adopted"))?);
         }
         Ok(adopted)
     }
 
-    /// Removes the secondary configuration and all DNSSEC records.
-    pub(crate) async fn take_over(&self, origin: Name, caller: &Caller) -> Result<Adopted, ApiError> {
-        let cluster = &self.cluster;
-        let zones = cluster.zones.load();
+    /// Ends the transfers of a zone and of these member zones in one transaction. Then it removes the zone's DNSSEC records.
+    pub(crate) async fn take_over(&self, origin: Name, members: &[Name], caller: &Caller) -> Result<Adopted, ApiError> {
+        let (cluster, zones) = (&self.cluster, Arc::clone(&self.cluster.zones.load()));
         if zones.get(&origin).is_none() && zones.state().decisions().mirror(&origin).is_some() {
             let message = format!("zone {origin} was not transferred yet; `grapevine zone mirror` shows why");
             return Err(ApiError::new(StatusCode::CONFLICT, message));
         }
-        drop(zones);
         let source = EditSource { who: caller.who().to_owned(), ..EditSource::new(EditOrigin::Api) };
-        let was_following = cluster.zones.load().state().secondaries().contains(&origin);
-        cluster.submit(Command::Unmirror { zone: origin.clone(), source: source.clone() }).await?;
-        let was_configured = self.stop_following(&origin, caller).await?;
-        if was_following && !was_configured {
-            // The member of a catalog has no row, whose removal would be in the history.
-            self.transactions.record_irreversible(caller, format!("zone {origin} adopted")).await?;
-        }
-        let was_mirrored = was_configured || was_following;
+        let was_configured = is_configured(&zones, &origin);
+        let was_mirrored = was_configured || zones.state().secondaries().contains(&origin);
+        let parts_of =
+            |zone: &Name| self.removal_of_configuration(zone).into_iter().chain([Part::Unmirror(zone.clone())]);
+        let mut parts = Vec::from_iter([&origin].into_iter().chain(members).flat_map(parts_of));
+        // The member of a catalog has no row, whose removal would be in the history.
+        let unrecorded = (was_mirrored && !was_configured).then_some(&origin).into_iter().chain(members);
+        parts.extend(match Vec::from_iter(unrecorded)[..] {
+            [] => None,
+            [zone] => Some(irreversible(format!("zone {zone} adopted")).into()),
+            _ => Some(irreversible(format!("{} member zones of {origin} adopted", members.len())).into()),
+        });
+        self.transactions.commit(caller, Transaction::new(parts, source_of(caller)), None).await?;
         let command = Command::Adopt { zone: origin.clone(), source };
         let applied = cluster.submit(command).await?;
         let mut removed = BTreeMap::new();
@@ -85,25 +86,26 @@ impl SecondaryFeature {
                 *removed.entry(key.rtype.to_string()).or_default() += 1;
             }
         }
-        let changed = applied.changed || was_mirrored;
+        let changed = applied.changed || was_mirrored || !members.is_empty();
         let record_warnings = if changed { adopt_aliases(&self.aliases, &origin).await? } else { Vec::new() };
         let serial =
             served_serial(cluster.zones.load().get(&origin).map_or(0, |zone| zone.serial()).max(applied.serial));
         if applied.changed {
             tracing::info!(zone = %origin, serial, "the zone is edited here from now on");
         }
-        Ok(Adopted { origin, serial, changed, removed, warning: None, record_warnings })
+        Ok(Adopted { origin, serial, changed, removed, warning: None, record_warnings, members: members.to_vec() })
     }
 
-    /// Removes a zone's secondary configuration. Returns whether it had one.
-    pub(crate) async fn stop_following(&self, origin: &Name, caller: &Caller) -> Result<bool, ApiError> {
-        let zones = Arc::clone(&self.cluster.zones.load());
+    /// The part that removes a zone's secondary configuration and the notes about its primaries, if it has any.
+    pub(crate) fn removal_of_configuration(&self, origin: &Name) -> Option<Part> {
+        let zones = self.cluster.zones.load();
         let known = zones.state().decisions();
         let is_noted = known.silent().contains_key(origin) || known.expired().contains(origin);
-        let is_configured = known.tables().has_key(&RowId::of::<MirroredZone>(&origin.to_string()));
-        if is_noted || is_configured {
-            self.transactions.commit_config(caller, EntryChange::StopFollowing(origin.clone()), None).await?;
-        }
-        Ok(is_configured)
+        (is_noted || is_configured(&zones, origin)).then(|| EntryChange::StopFollowing(origin.clone()).into())
     }
+}
+
+/// Whether a secondary zone has a row, even one that a merge has made invalid.
+fn is_configured(zones: &ClusterSnapshot, origin: &Name) -> bool {
+    zones.state().tables().has_key(&RowId::of::<MirroredZone>(&origin.to_string()))
 }

@@ -11,9 +11,11 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
+use super::properties::{parts_of, removed_properties, undone_deletion};
 use crate::access::{ClientAction, Requester};
+use crate::admin::ApiError;
+use crate::cluster::Cluster;
 use crate::cluster::jobs::{Job, Owner};
-use crate::cluster::{Cluster, CommandFailed};
 use crate::cluster_state::ClusterSnapshot;
 use crate::cluster_state::ZoneOperation;
 use crate::node::{Command, Declare, Edit, Part};
@@ -36,7 +38,7 @@ impl Job for CatalogJob {
     type Key = Name;
     /// The generation of the zones at the last comparison, and its time.
     type State = Option<(u64, Instant)>;
-    type Error = CommandFailed;
+    type Error = ApiError;
     const NAME: &'static str = "catalog update";
     const HAS_PUBLIC_ERRORS: bool = true;
 
@@ -58,7 +60,7 @@ impl Job for CatalogJob {
         })
     }
 
-    async fn run(&self, origin: &Name, seen: &mut Self::State) -> Result<Duration, CommandFailed> {
+    async fn run(&self, origin: &Name, seen: &mut Self::State) -> Result<Duration, ApiError> {
         let zones = Arc::clone(&self.0.zones.load());
         *seen = Some((zones.generation(), Instant::now()));
         let catalogs = zones.state().decisions().catalogs();
@@ -66,14 +68,36 @@ impl Job for CatalogJob {
             return Ok(LONGEST_PAUSE);
         }
         let members = members_by_part(origin, &catalogs, &zones);
-        let overlays = zones.views().names().iter().filter_map(|view| origin.in_view(Some(view)).ok());
-        for part in Vec::from_iter([origin.clone()].into_iter().chain(overlays)) {
+        for part in parts_of(origin, &zones) {
+            let lacks = |owner: &Name| {
+                zones
+                    .get(&part)
+                    .is_some_and(|it| it.get(owner.as_wire()).is_none_or(|it| it.get(RecordType::PTR).is_none()))
+            };
+            for (_, zone) in members.get(&part).into_iter().flatten().filter(|(owner, _)| lacks(owner)) {
+                self.restore_properties(origin, &zone.in_view(part.view().as_ref()).unwrap_or(zone.clone())).await?;
+            }
             if let Some(command) = command_for(&part, &members, &zones) {
-                self.0.execute(command).await?;
+                self.0.submit(command).await?;
             }
         }
         Ok(LONGEST_PAUSE)
     }
+}
+
+impl CatalogJob {
+    /// An undo restores the properties of a zone, but this job can have removed them concurrently.
+    async fn restore_properties(&self, catalog: &Name, member: &Name) -> Result<(), ApiError> {
+        let Some(deletion) = undone_deletion(&self.0, member).await? else { return Ok(()) };
+        for (zone, changes) in removed_properties(&self.0, catalog, &deletion).await? {
+            self.0.submit(Part::records(zone, changes).into_command(source())).await?;
+        }
+        Ok(())
+    }
+}
+
+fn source() -> EditSource {
+    EditSource { who: "catalog".to_owned(), ..EditSource::new(EditOrigin::System) }
 }
 
 /// The member zones of a catalog, by the owners of their records.
@@ -104,7 +128,6 @@ fn members_by_part(origin: &Name, catalogs: &BTreeSet<Name>, zones: &PublishedZo
 
 /// The command that brings a catalog or one of its overlays up to date. `None` if it already is.
 fn command_for(origin: &Name, parts: &BTreeMap<Name, Members>, zones: &PublishedZones) -> Option<Command> {
-    let source = EditSource { who: "catalog".to_owned(), ..EditSource::new(EditOrigin::System) };
     let (members, in_base) = (parts.get(origin).cloned().unwrap_or_default(), parts.get(&origin.without_view()));
     let is_listed =
         |owner: &Name| members.contains_key(owner) || in_base.is_some_and(|it| it.contains_key(&owner.without_view()));
@@ -119,7 +142,7 @@ fn command_for(origin: &Name, parts: &BTreeMap<Name, Members>, zones: &Published
             content.add(record(owner, RecordType::PTR, zone.as_wire()));
         }
         let declare = Declare { may_shrink: true, ..Declare::of(Zone::from_content(&content)) };
-        return Some(Part::Declare(declare).into_command(source));
+        return Some(Part::Declare(declare).into_command(source()));
     };
     let mut changes = Vec::new();
     let above = origin.child(b"zones").ok()?;
@@ -144,7 +167,7 @@ fn command_for(origin: &Name, parts: &BTreeMap<Name, Members>, zones: &Published
             changes.push(Change::Add(record(owner, RecordType::PTR, zone.as_wire())));
         }
     }
-    (!changes.is_empty()).then(|| Command::Edit(Edit { zone: origin.clone(), changes, serial: None, source }))
+    (!changes.is_empty()).then(|| Command::Edit(Edit { zone: origin.clone(), changes, serial: None, source: source() }))
 }
 
 fn empty_catalog(origin: &Name) -> Option<ZoneContent> {

@@ -7,7 +7,7 @@ use super::notices::{mirror_notices, missing_keys};
 use super::notifier::Notifier;
 use super::refresh_job::RefreshJob;
 use super::state::{NotifiedZones, SecondaryFeature};
-use super::{commands, handlers};
+use super::{commands, handlers, warnings};
 use crate::admin::Needs::{Admin, Reader};
 use crate::admin::routes::{ApiRoute, on};
 use crate::cli::CommandSpec;
@@ -18,6 +18,7 @@ use crate::host::unix_time;
 use crate::inquiry::FailingSecondaries;
 use crate::report::{NodeDetails, NodeReport};
 use crate::secondary::SecondarySettings;
+use crate::transaction::{Diagnostic, Effect};
 
 impl Feature for SecondaryFeature {
     fn routes() -> Vec<ApiRoute> {
@@ -64,6 +65,10 @@ impl Feature for SecondaryFeature {
         let (own, shared) = (config.dns.listen.clone(), config.dns.shared());
         let (notify, also_notify) = (config.dns.notify, config.dns.also_notify.clone());
         self.settings.send_replace(SecondarySettings { notify, also_notify, own, shared });
+    }
+
+    fn warnings(&self, effect: &Effect<'_>) -> Vec<Diagnostic> {
+        warnings::of_deletions(effect)
     }
 
     fn report(&self, _: &mut NodeReport, details: &mut NodeDetails) {

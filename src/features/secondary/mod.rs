@@ -13,12 +13,15 @@ mod notices;
 mod notifier;
 mod notify_message;
 mod primary;
+mod properties;
 mod refresh;
 mod refresh_job;
 mod state;
+mod warnings;
 
 pub use adoption::Adopted;
 pub(crate) use handlers::{KEEP_CATALOG, MIRROR, follow_command};
 pub use handlers::{MirrorReport, MirrorRequest};
 pub use notifier::Notifier;
+pub(crate) use properties::removed_properties;
 pub(crate) use state::{NotifiedZones, SecondaryFeature};

@@ -1,6 +1,7 @@
 //! One refresh of a secondary zone from its primaries, and the effect of a new catalog zone version on its member
 //! zones.
 
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
@@ -10,9 +11,9 @@ use crate::access::{CredentialKind, TsigKey};
 use crate::audit::AuditJournal;
 use crate::cluster::{Cluster, CommandFailed};
 use crate::metrics::Metrics;
-use crate::node::{Command, Configure, Part};
+use crate::node::{Command, Configure, Part, Transaction};
 use crate::replica::{EditOrigin, EditSource, EntryEdit, NoteKind, WholeSource};
-use crate::secondary::{CatalogUpdate, MirroredZone, clashing_zones, is_catalog, lists};
+use crate::secondary::{CatalogUpdate, MirroredZone, clashing_zones, is_catalog, is_still_followed, lists};
 use crate::zone::{Name, Zone};
 
 /// Transfers zones from their primaries to this node.
@@ -51,17 +52,12 @@ impl Refresher {
     pub(super) async fn refresh(&self, mirror: &MirroredZone, begins_anew: bool) -> Result<Refreshed, RefreshError> {
         // Like BIND, the cluster takes any version of a zone that has expired.
         let is_expired = self.cluster.zones.load().state().decisions().expired().contains(&mirror.origin);
-        let is_configured = || self.cluster.decisions().mirror(&mirror.origin).is_some();
-        let (begins_anew, was_configured) = (begins_anew || is_expired, is_configured());
+        let begins_anew = begins_anew || is_expired;
         let Some((Received { zone, left_out }, from)) = self.newest(mirror, begins_anew).await? else {
             return Ok(Refreshed::default());
         };
         self.metrics.transfers_received.inc();
-        // The zone can also have been removed before this refresh began.
-        let may_list = |catalog: &MirroredZone| catalog.is_catalog && catalog.primaries == mirror.primaries;
-        let may_be_member =
-            || !was_configured && !mirror.is_catalog && self.cluster.decisions().mirrors().any(may_list);
-        if !is_configured() && !may_be_member() {
+        if !is_still_followed(&self.cluster.zones.load(), mirror) {
             return Ok(Refreshed::default());
         }
         let members = if mirror.is_catalog { self.update_members(&zone, from).await } else { Refreshed::default() };
@@ -144,8 +140,8 @@ impl Refresher {
             note: format!("it left the catalog {}", catalog.origin()),
             ..EditSource::new(EditOrigin::Transfer)
         };
-        for zone in &update.gone {
-            self.delete(zone, &source).await;
+        if let Err(error) = delete_members(&self.cluster, &update.gone, &source).await {
+            tracing::error!(catalog = %catalog.origin(), %error, "zones left the consumed catalog, and cannot be deleted");
         }
         let gone = update.gone.into_iter().chain(update.gone_before).map(|zone| (zone, source.clone())).collect();
         Refreshed { look_at, gone, left_out: None }
@@ -171,13 +167,6 @@ impl Refresher {
         }
     }
 
-    async fn delete(&self, zone: &Name, source: &EditSource) {
-        match self.cluster.execute(Part::Delete(zone.clone()).into_command(source.clone())).await {
-            Err(error) => tracing::error!(%zone, %error, "a zone left the consumed catalog, and cannot be deleted"),
-            Ok(_) => tracing::info!(%zone, reason = source.note, "a secondary zone was deleted"),
-        }
-    }
-
     /// Publishes a new version to the cluster.
     async fn replace(&self, zone: Zone, source: WholeSource, from: SocketAddr) -> Result<(), RefreshError> {
         let (origin, serial) = (zone.origin().clone(), zone.soa().serial);
@@ -193,4 +182,21 @@ impl Refresher {
         }
         Ok(())
     }
+}
+
+/// Deletes zones that have left their catalog, in one transaction. The node keeps those that have been adopted meanwhile.
+pub(super) async fn delete_members(
+    cluster: &Cluster,
+    zones: &BTreeSet<Name>,
+    source: &EditSource,
+) -> Result<(), CommandFailed> {
+    if zones.is_empty() {
+        return Ok(());
+    }
+    let parts = zones.iter().cloned().map(Part::Delete).collect();
+    let applied = cluster.execute(Command::Commit(Transaction::new(parts, source.clone()))).await?;
+    for (zone, _) in applied.detail.iter().flat_map(|detail| &detail.parts) {
+        tracing::info!(%zone, reason = source.note, "a secondary zone was deleted");
+    }
+    Ok(())
 }

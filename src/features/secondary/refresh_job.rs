@@ -18,7 +18,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::Instant;
 
 use super::incoming_zone::SkippedRecords;
-use super::refresh::{RefreshError, Refreshed, Refresher};
+use super::refresh::{RefreshError, Refreshed, Refresher, delete_members};
 use crate::audit::AuditJournal;
 use crate::cluster::jobs::{Job, Owner};
 use crate::cluster::{Cluster, CommandFailed};
@@ -26,7 +26,7 @@ use crate::cluster_state::ClusterSnapshot;
 use crate::host::unix_time;
 use crate::jobs::{Backoff, Limits};
 use crate::metrics::Metrics;
-use crate::node::{Command, CommandError, Configure, Part};
+use crate::node::{Command, Configure};
 use crate::replica::{EditOrigin, EditSource, EntryEdit, NoteKind};
 use crate::secondary::{MirrorState, MirroredZone, abandoned_zones, all_mirrored_zones};
 use crate::zone::Name;
@@ -252,8 +252,8 @@ impl Job for RefreshJob {
 }
 
 impl LateZonesJob {
-    /// The commands that delete them.
-    fn deletions(&self) -> Vec<Command> {
+    /// The zones to delete, each with the source for the history.
+    fn deletions(&self) -> Vec<(Name, EditSource)> {
         let (mut gone, zones) = (lock(&self.gone), self.cluster.zones.load());
         gone.zones.retain(|_, (at, _)| at.elapsed() < LONGEST_TRANSFER);
         if gone.zones.is_empty() || gone.seen.replace(zones.generation()) == Some(zones.generation()) {
@@ -261,12 +261,10 @@ impl LateZonesJob {
         }
         // One that is listed again may leave in another way.
         all_mirrored_zones(&zones).iter().for_each(|zone| drop(gone.zones.remove(&zone.origin)));
-        let delete = |zone: Name| {
-            let (_, source) = gone.zones.get(&zone)?;
-            tracing::info!(%zone, reason = source.note, "a zone that was on its way is deleted");
-            Some(Part::Delete(zone).into_command(source.clone()))
-        };
-        abandoned_zones(&zones).into_iter().filter_map(delete).collect()
+        abandoned_zones(&zones)
+            .into_iter()
+            .filter_map(|zone| Some((zone.clone(), gone.zones.get(&zone)?.1.clone())))
+            .collect()
     }
 }
 
@@ -288,13 +286,11 @@ impl Job for LateZonesJob {
 
     async fn run(&self, (): &(), (): &mut ()) -> Result<Duration, CommandFailed> {
         let mut result = Ok(Duration::from_millis(250));
-        for command in self.deletions() {
-            match self.cluster.execute(command).await {
-                Ok(_) | Err(CommandFailed::Refused(CommandError::NoSuchZone(_))) => {}
-                Err(error) => {
-                    lock(&self.gone).seen = None;
-                    result = result.and(Err(error));
-                }
+        for (zone, source) in self.deletions() {
+            tracing::info!(%zone, reason = source.note, "a zone that was on its way is deleted");
+            if let Err(error) = delete_members(&self.cluster, &[zone].into(), &source).await {
+                lock(&self.gone).seen = None;
+                result = result.and(Err(error));
             }
         }
         result

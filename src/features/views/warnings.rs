@@ -11,7 +11,7 @@ use crate::local::has_addresses;
 use crate::master::record_warnings;
 use crate::node::Part;
 use crate::transaction::{Diagnostic, Effect, WarningCode, ZoneEffect};
-use crate::view::{ViewRefusal, overlay_obstacle, preview};
+use crate::view::{overlay_obstacle, preview};
 use crate::zone::{
     ADDRESS_FAMILY, Change, Name, NameEntry, Rdata, Record, RecordType, Rrset, ViewName, Zone, ZoneSet,
     is_wire_occluded,
@@ -94,10 +94,7 @@ impl ViewsFeature {
         for edit in effect.edits.iter().filter(|edit| edit.zone.is_overlay()) {
             let (origin, zones) = (edit.zone.origin(), &effect.zones);
             let obstacle = overlay_obstacle(&edit.zone, zones, zones.views(), zones.state().secondaries());
-            // In a dry run, a view that the same change adds does not exist yet.
-            let obstacle =
-                obstacle.filter(|it| edit.zone.written_count() > 0 && !matches!(it, ViewRefusal::NoSuchView(_)));
-            if let Some(reason) = obstacle {
+            if let Some(reason) = obstacle.filter(|_| edit.zone.written_count() > 0) {
                 let text = format!("the records of {origin} are not served: {}", reason.with_remedy());
                 found.extend(WarningCode::NoEffect.about(origin, [text]));
                 continue;

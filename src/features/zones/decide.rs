@@ -1,5 +1,7 @@
 //! Approves or rejects held zone files on any node.
 
+use std::sync::Arc;
+
 use axum::Json;
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
@@ -35,12 +37,12 @@ pub(crate) async fn approve(
     query: Query<DecisionQuery>,
 ) -> Result<Json<DecisionReport>, ApiError> {
     let origin = parse_origin(&origin)?;
-    let exists = || shared.cluster.zones.load().get(&origin).is_some();
-    let (existed, mut report) = (exists(), shared.decide(&origin, Decision::Approve, query.0).await?);
-    if existed && !exists() {
+    let before = Arc::clone(&shared.cluster.zones.load());
+    let mut report = shared.decide(&origin, Decision::Approve, query.0).await?;
+    if before.get(&origin).is_some() && shared.cluster.zones.load().get(&origin).is_none() {
         let members = shared.transactions.await_members(catalog_name(), ALL_MEMBERS).await;
         report.outcome = format!("the zone is deleted on {}", members.nodes());
-        report.warnings = shared.transactions.deletion_warnings(&caller, origin.clone());
+        report.warnings = shared.transactions.deletion_warnings(&caller, origin.clone(), &before);
     }
     Ok(Json(report))
 }

@@ -8,12 +8,13 @@ use axum::http::StatusCode;
 
 use super::state::Ctx;
 use crate::admin::api_request::{ApiRequest, get};
-use crate::admin::{ApiError, Caller, ErrorCode, parse_origin};
+use crate::admin::{ApiError, Caller, parse_origin};
 use crate::blocking::policy_zone;
 use crate::cluster::{Deleted, SoaReport, ZoneReport, source_of};
 use crate::features::secondary::follow_command;
-use crate::node::{Command, CommandError, Part, Transaction, ZoneStatus};
+use crate::node::{CommandError, Part, Transaction, ZoneStatus};
 use crate::secondary::{all_mirrored_zones, mirrored_catalog_of};
+use crate::transaction::Edited;
 use crate::working_copy::HeldOn;
 use crate::zone::{NameEntry, RecordType};
 
@@ -82,17 +83,10 @@ pub(crate) async fn delete(
     let expected =
         if shared.dnssec.has_signatures(&origin) { shared.dnssec.reason_to_stay_signed(&origin).await } else { None };
     let followed = all_mirrored_zones(&shared.cluster.zones.load()).into_iter().find(|mirror| mirror.origin == origin);
-    let caller = if followed.is_some() { caller.in_one_change() } else { caller };
-    shared.secondary.stop_following(&origin, &caller).await?;
-    let transaction = Transaction::new(vec![Part::Delete(origin.clone())], source_of(&caller));
-    let (serial, still_served, warnings) = match shared.transactions.commit(&caller, transaction, None).await {
-        // No version has arrived from the primary, but another node may be transferring one.
-        Err(error) if error.code() == ErrorCode::NoSuchZone && followed.is_some() => {
-            shared.cluster.submit(Command::Remember { zone: origin.clone(), serial: 0 }).await?;
-            (0, false, Vec::new())
-        }
-        outcome => outcome.map(|it| it.into_zone(&origin)).map(|it| (it.serial, !it.served, it.warnings))?,
-    };
+    let parts = shared.secondary.removal_of_configuration(&origin).into_iter().chain([Part::Delete(origin.clone())]);
+    let transaction = Transaction::new(parts.collect(), source_of(&caller));
+    let Edited { serial, served, warnings, .. } =
+        shared.transactions.commit(&caller, transaction, None).await?.into_zone(&origin);
     let restore = match followed {
         Some(mirror) => follow_command(&mirror),
         // Its groups, devices, lists and pauses are not records.
@@ -100,5 +94,5 @@ pub(crate) async fn delete(
         None => format!("grapevine zone show {origin} --at {serial} | grapevine apply {origin} -"),
     };
     let warning = expected.into_iter().chain(warnings).reduce(|one, other| format!("{one}; {other}"));
-    Ok(Json(Deleted { origin, serial, still_served, restore: Some(restore), warning }))
+    Ok(Json(Deleted { origin, serial, still_served: !served, restore: Some(restore), warning }))
 }

@@ -321,3 +321,42 @@ fn the_last_change_of_a_group_holds_although_both_sides_use_the_names_of_a_devic
         }
     }
 }
+
+#[test]
+fn a_new_zone_does_not_inherit_a_transfer_rule_that_was_concurrent_with_a_deletion() {
+    let cluster = Cluster::start(2);
+    let path = "/api/v1/servers/localhost/zones/example.test./metadata/ALLOW-AXFR-FROM";
+    cluster.apart(|side, node| match side {
+        0 => drop(node.run("zone remove example.test --yes")),
+        _ => assert_eq!(node.control("PUT", path, r#"{"metadata":["192.0.2.0/24"]}"#).status, 200),
+    });
+    cluster.nodes[0].run("zone add example.test");
+    assert_eq!(cluster.nodes[0].ask("192.0.2.1", ORIGIN, "AXFR").rcode, "REFUSED");
+}
+
+#[test]
+fn a_restored_zone_keeps_the_catalog_properties_that_another_node_removes_concurrently() {
+    for undoer in 0..2 {
+        let cluster = Cluster::start(2);
+        let node = &cluster.nodes[undoer];
+        node.run_all("view add inside 127.1.0.0/16\nzone catalog cat.example");
+        let catalog = |node: &Node| node.ctl(&["zone", "show", "cat.example"]).stdout;
+        let line =
+            wait_for("the member", || catalog(node).lines().find(|it| it.contains("PTR")).map(str::to_owned).ok_or(()));
+        let owner = format!("group.{}", line.split_whitespace().next().expect("an owner"));
+        node.run_all(&format!(
+            "record add cat.example {owner} TXT blue\nrecord add cat.example {owner} TXT red --view inside"
+        ));
+        node.run("zone remove example.test --yes");
+        until("the deletion", || cluster.running().all(|node| node.serial(ORIGIN).is_none()));
+        node.isolate();
+        node.run("undo --yes");
+        until("the removal", || !catalog(&cluster.nodes[1 - undoer]).contains("blue"));
+        cluster.scene.world.heal();
+        cluster.await_equal();
+        let has_both = |node: &Node| {
+            catalog(node).contains("blue") && node.run("zone show cat.example --view inside").contains("red")
+        };
+        until("the properties", || cluster.running().all(has_both));
+    }
+}

@@ -84,3 +84,73 @@ fn an_expired_zone_begins_anew_with_a_lower_serial() {
     node.told(&["zone", "mirror", OLD, PRIMARY]);
     until("the primary's new version", || node.serial(OLD) == Some(1));
 }
+
+/// Lets the primary serve the catalog `feed.example` with this number of members.
+fn serve_catalog(scene: &Scene, serial: u32, members: usize) {
+    let apex = |zone: &str| vec![format!("{zone} 60 SOA ns. host. {serial} 2 2 86400 60"), format!("{zone} 60 NS ns.")];
+    let (mut outside, mut catalog) = (scene.world.outside(), apex("feed.example."));
+    catalog.push("version.feed.example. 60 TXT 2".to_owned());
+    for index in 0..members {
+        let member = format!("m{index}.example.");
+        catalog.push(format!("m{index}.zones.feed.example. 60 PTR {member}"));
+        outside.zones.insert(member.clone(), apex(&member));
+    }
+    outside.zones.insert("feed.example.".to_owned(), catalog);
+}
+
+#[test]
+fn members_that_leave_a_catalog_are_deleted_at_once_and_the_others_are_adopted_with_it() {
+    let scene = Scene::new();
+    let node = scene.serving_node("one");
+    let served = || (0..40).filter(|index| node.serial(&format!("m{index}.example")).is_some()).count();
+    serve_catalog(&scene, 1, 40);
+    node.run_all(&format!("zone mirror feed.example {PRIMARY} --catalog"));
+    until("the members", || served() == 40);
+    serve_catalog(&scene, 2, 2);
+    until("the first deletion", || served() < 40);
+    assert!(node.run_all("zone adopt feed.example --yes").contains("its member m1.example. is adopted"));
+    assert_eq!(served(), 2);
+    assert!(node.run_all("change list").contains("2 member zones"));
+    node.run_all("record add m1.example www A 192.0.2.1");
+    assert_eq!(node.lookup("www.m1.example", "A"), ["192.0.2.1"]);
+}
+
+#[test]
+fn the_keys_of_a_deleted_zone_do_not_sign_an_adopted_one_by_themselves() {
+    let cluster = Cluster::start(1);
+    let node = &cluster.nodes[0];
+    serve(&cluster.scene, 1);
+    node.run_all(&format!("zone add {OLD}\ndnssec sign {OLD}\nzone remove {OLD} --yes\nzone mirror {OLD} {PRIMARY}"));
+    until("the zone", || all_answer(&cluster, "NOERROR"));
+    node.run_all(&format!("zone adopt {OLD} --yes"));
+    cluster.scene.world.run_for(std::time::Duration::from_secs(130));
+    assert_eq!(node.lookup(OLD, "DNSKEY"), [""; 0]);
+}
+
+#[test]
+fn the_removal_of_a_zone_warns_if_it_returns_or_leaves_members() {
+    let scene = Scene::new();
+    let node = scene.serving_node("one");
+    serve_catalog(&scene, 1, 2);
+    node.run_all(&format!("zone mirror feed.example {PRIMARY} --catalog\nzone catalog cat.example"));
+    until("the zones", || ["m0.example", "m1.example", "cat.example"].iter().all(|zone| node.zone(zone).is_some()));
+    node.run_all("zone adopt m0.example --yes");
+    for (zone, warning) in [("m0", "returns with its"), ("cat", "returns without"), ("feed", "its members, such as")] {
+        let said = node.ctl(&["zone", "remove", &format!("{zone}.example"), "--yes"]).said();
+        assert!(said.contains(warning), "{said}");
+    }
+}
+
+#[test]
+fn the_keys_of_a_deleted_zone_sign_a_secondary_zone_only_after_its_adoption() {
+    let cluster = Cluster::start(1);
+    let node = &cluster.nodes[0];
+    serve(&cluster.scene, 7);
+    node.run_all(&format!("zone add {OLD}\ndnssec sign {OLD}"));
+    let keys = node.lookup(OLD, "DNSKEY");
+    node.run_all(&format!("zone remove {OLD} --yes\nzone mirror {OLD} {PRIMARY}"));
+    until("the zone", || node.serial(OLD) == Some(7));
+    assert_eq!(node.lookup(OLD, "DNSKEY"), [""; 0]);
+    node.run_all(&format!("zone adopt {OLD} --yes"));
+    assert_eq!(node.lookup(OLD, "DNSKEY"), keys);
+}

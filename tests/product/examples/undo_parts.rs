@@ -250,3 +250,15 @@ fn an_undo_gives_no_network_to_a_second_view() {
     node.run("view add office 10.1.0.0/16");
     assert!(refused(node, &removal).contains("belongs to the view office"));
 }
+
+#[test]
+fn an_undo_asks_before_it_deletes_a_catalog_with_later_records() {
+    let node = &start();
+    node.run("zone catalog cat.example");
+    until("the catalog", || node.serial("cat.example").is_some());
+    let changes = node.get("/v1/changes");
+    let change = changes.as_array().expect("a list").iter().find(|it| it["via"] != "system").expect("the command");
+    node.run("record add cat.example note.ext TXT mine");
+    let said = node.ctl(&["undo", "--id", &word(&change["id"])]).said();
+    assert!(said.contains("edited since") && node.serial("cat.example").is_some(), "{said}");
+}

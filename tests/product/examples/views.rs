@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::fixture::*;
-use crate::world::Node;
+use crate::world::{Node, PRIMARY};
 
 const INSIDE: &str = "127.1.0.1";
 const OUTSIDE: &str = "127.9.0.1";
@@ -47,4 +47,22 @@ fn an_overlay_without_records_has_no_authors() {
     node.run("record add example.test www A 10.0.0.1 --view inside");
     node.run("record remove example.test www --view inside");
     assert_eq!(node.get("/v1/zones/example.test.@inside./blame")["records"], serde_json::json!([]));
+}
+
+#[test]
+fn the_serial_of_a_view_rises_when_a_primary_supplies_its_base_with_a_lower_one() {
+    let scene = Scene::new();
+    let node = scene.serving_node("one");
+    node.run_all("view add inside 127.1.0.0/16\nrecord add example.test www A 10.0.0.1 --view inside");
+    let serial = |client| node.ask(client, ORIGIN, "SOA").data("SOA").first()?.split(' ').nth(2)?.parse::<u32>().ok();
+    for given in [2_027_010_100, 2_027_010_099, 5, u32::MAX - 5, (1 << 31) - 9, 7, 1] {
+        let before = serial(INSIDE).expect("the view has the zone");
+        let records = [format!("SOA ns.test. admin.test. {given} 60 60 86400 60"), "NS ns.test.".to_owned()];
+        let records = records.map(|record| format!("{ORIGIN}. 60 {record}"));
+        scene.world.outside().zones.insert(format!("{ORIGIN}."), records.to_vec());
+        node.run_all(&format!("zone remove {ORIGIN} --yes\nzone mirror {ORIGIN} {PRIMARY}"));
+        until("the primary's serial", || serial(OUTSIDE) == Some(given));
+        let after = serial(INSIDE).expect("the view has the zone");
+        assert!((1..1 << 31).contains(&after.wrapping_sub(before)), "at {given}: {before}, then {after}");
+    }
 }

@@ -137,10 +137,9 @@ impl Run {
         };
         for (what, marker) in SECRETS.iter().chain(RESTRICTED.iter().filter(|_| !may_read)) {
             // An error may repeat the request.
-            for (place, path, page) in
-                pages.iter().filter(|(_, path, page)| !path.contains(marker) && page.contains(marker))
-            {
-                let at = page.find(marker).unwrap_or_default();
+            for (place, path, page) in pages.iter().filter(|(_, path, _)| !path.contains(marker)) {
+                let mut places = page.match_indices(marker).map(|(at, _)| at);
+                let Some(at) = places.find(|at| marker.len() > 4 || !is_in_base64(page, *at)) else { continue };
                 let excerpt = page.get(at.saturating_sub(80)..at + marker.len()).unwrap_or(page);
                 let place = if path.contains(CATALOG) || excerpt.contains(CATALOG) { "the catalog" } else { place };
                 self.violate(format!("law 4: {audience} sees {what} in {place}"), format!("{path}: …{excerpt}"));
@@ -174,4 +173,10 @@ fn paths(route: &str, origins: &[&str]) -> Vec<String> {
         _ => origins,
     };
     values.iter().map(|value| format!("{start}{value}{}", end.replace("{kind}", "TSIG-ALLOW-AXFR"))).collect()
+}
+
+/// Whether a position is in a key or a signature, which can contain a short marker by chance.
+fn is_in_base64(page: &str, at: usize) -> bool {
+    let is_digit = |it: &char| it.is_ascii_alphanumeric() || "+/\\".contains(*it);
+    page[..at].chars().rev().take_while(is_digit).count() + page[at..].chars().take_while(is_digit).count() >= 40
 }

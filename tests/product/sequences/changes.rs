@@ -12,6 +12,8 @@ use super::step::{Action, node_index};
 
 /// How long a job may take to complete a change, for example in a catalog zone.
 const UPKEEP_TIME: Duration = Duration::from_secs(3);
+/// The same for a DNSSEC command that a crash has interrupted.
+const DNSSEC_JOB_TIME: Duration = Duration::from_secs(75);
 
 /// An action that was not refused.
 #[derive(Clone)]
@@ -63,6 +65,10 @@ impl Run {
         if self.is_stale {
             self.observe_sides();
         }
+        // The property of a missing zone lasts until the next run of a job, which the model cannot predict.
+        if action.remark("like property").is_some() && !self.states[node].has("zone", "z0.example.") {
+            return;
+        }
         if let Some(caller) = action.command.strip_prefix("crawl ") {
             return self.crawl(node, caller);
         }
@@ -80,11 +86,11 @@ impl Run {
         let observer = next.filter(|next| side.contains(next)).unwrap_or(node);
         let (after, is_predicted) = self.check_effect(observer, action, &expectation, &outcome, has_fault);
         self.note_state(node, &after);
-        // The responses of the PowerDNS API have no place for a warning.
+        // The responses of the PowerDNS API have no place for a warning, and a saved file gets no response.
         // `/v1/changes/undo` appends its warnings to its only string.
         let has_warned =
             outcome.said.contains("warning") || command.contains("/v1/changes/undo") && outcome.said.contains("; ");
-        if outcome.verdict == Verdict::Done && !has_warned && !command.contains(" /api/") {
+        if outcome.verdict == Verdict::Done && !has_warned && !command.contains(" /api/") && action.verb() != "save" {
             self.check_new_orphans(&expectation.law, &before, &after);
         }
         self.check_permission(action, &outcome, &before, &after);
@@ -144,11 +150,13 @@ impl Run {
             prediction.apply(words);
         }
         // Signing resumes with the keys that concurrent rollovers had left before it was to end.
-        if action.verb() == "dnssec sign" {
-            let ended = self.changes.iter().flat_map(|it| it.removed.table("signed"));
-            let several =
-                ended.filter(|it| it.key == "several new keys" && self.states[action.node].has("signed", &it.scope));
-            several.for_each(|it| prediction.leave_open(&["signed"], &it.scope));
+        if action.verb() == "dnssec sign" && self.has_diverged {
+            let ending = self.states[action.node].table("signed").filter(|it| it.key == "ending");
+            ending.for_each(|it| prediction.leave_open(&["signed"], &it.scope));
+        }
+        // Only an administrator's deletion of a zone removes its access rules.
+        if action.verb().ends_with("zone remove") && action.token.is_some_and(|name| name != "admin") {
+            prediction.keep("access");
         }
         // After concurrent edits, nodes can have reached a serial in different ways.
         prediction.must_succeed &=
@@ -181,6 +189,10 @@ impl Run {
             self.world.run_for(delay);
             node.kill();
             node.start();
+            let is_ending = self.states[action.node].table("signed").any(|it| it.key == "ending");
+            if action.verb().starts_with("dnssec") && !is_ending && outcome.verdict == Verdict::Unknown {
+                self.world.run_for(DNSSEC_JOB_TIME);
+            }
         }
         if full.is_some() || crash.is_some() {
             (0..3).for_each(|node| self.synchronise(node));
@@ -248,7 +260,14 @@ impl Run {
 
     /// A success without a warning leaves nothing without effect that had one, and adds nothing without effect.
     fn check_new_orphans(&mut self, law: &str, before: &Facts, after: &Facts) {
-        let known = orphans(before);
+        // A secondary zone hides routes and local names before its adoption too.
+        let mut adopted = before.clone();
+        adopted.0.retain(|it| it.table != "secondary");
+        before
+            .table("secondary")
+            .filter(|it| it.scope != "feed.example.")
+            .for_each(|it| adopted.put("zone", &it.scope, "", ""));
+        let known = &orphans(before) | &orphans(&adopted);
         for (problem, fact) in orphans(after).into_iter().filter(|(problem, _)| known.iter().all(|it| it.0 != *problem))
         {
             self.violate(format!("{law}: no warning: {problem}"), format!("{fact:?}"));

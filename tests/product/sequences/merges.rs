@@ -12,7 +12,7 @@ use super::run::Run;
 
 /// How long jobs may take after a merge, for example to apply the edits of a restored zone.
 const UPKEEP_TIME: Duration = Duration::from_secs(10);
-const REPAIR_TIME: Duration = Duration::from_secs(3);
+pub(super) const REPAIR_TIME: Duration = Duration::from_secs(3);
 
 /// Whether a fact ends with another one: a record with its zone, or a member with its group.
 pub(super) fn depends_on(fact: &Fact, owner: &Fact) -> bool {
@@ -85,10 +85,13 @@ impl Run {
         for (index, change) in self.changes.iter().enumerate().skip(self.unmerged) {
             let others =
                 self.changes.iter().enumerate().filter(|(other, _)| *other != index && !change.seen.contains(other));
-            // A request that was repeated at a node which had not seen it is still one change.
+            // A request that was repeated at a node which had not seen it is still one change. So is the creation of an equal zone.
             let is_same = |other: &usize| {
                 *other == index
-                    || change.command.contains("--request-id") && self.changes[*other].command == change.command
+                    || change.command.contains("request") && self.changes[*other].command == change.command
+                    || change.added.has_any("zone")
+                        && !change.seen.contains(other)
+                        && self.changes[*other].added == change.added
             };
             let (later, concurrent): (Vec<_>, Vec<_>) =
                 others.map(|(_, it)| it).partition(|it| it.seen.iter().any(is_same));
@@ -102,11 +105,17 @@ impl Run {
             // A restored zone also gets the edits that were concurrent with its removal.
             let is_restore = (change.is_undo() || change.verb.contains("restore"))
                 && ["zone", "view"].iter().any(|it| change.added.has_any(it));
-            let lost = if is_restore { Facts::default() } else { change.added.without(facts) };
+            let was_edited = |fact: &Fact| {
+                let mut edits = self.changes.iter().filter(|it| !it.removed.has("zone", &fact.scope));
+                edits.any(|it| it.removed.0.iter().any(|other| other.has_key_of(fact)))
+            };
+            let mut lost = change.added.without(facts);
+            lost.0.retain(|fact| !(is_restore && (fact.table == "ttl" || was_edited(fact))));
             // An update in a view copies the inherited records of an RRset, which a concurrent one can delete.
             let is_deleted_copy = |it: &&Fact| {
                 let composed = Fact { table: "composed", ..(*it).clone() };
-                change.verb == "nsupdate" && concurrent.iter().any(|other| other.intent.dropped.0.contains(&composed))
+                let is_copy = change.verb == "nsupdate" && !change.intent.stated.0.contains(&composed);
+                is_copy && concurrent.iter().any(|other| other.intent.dropped.0.contains(&composed))
             };
             lost.0
                 .iter()
@@ -152,7 +161,13 @@ fn may_be_lost(fact: &Fact, change: &Change, later: &[&Change], concurrent: &[&C
     // Records survive a removal that had not seen them. In the configuration, the removal wins.
     let removes = |it: &&Change| match fact.table {
         "record" => false,
-        "access" | "member" => it.removed.0.contains(fact),
+        "access" => it.removed.0.contains(fact),
+        // The device can have left the group under its old name.
+        "member" => it.removed.within("member", &fact.scope).any(|old| {
+            old == fact
+                || change.removed.0.contains(old)
+                    && [&change.added, &change.removed].iter().any(|it| it.has_any("device"))
+        }),
         // The end of signing does not cover the keys of a concurrent start.
         "signed" if fact.key == "ending" && it.verb == "dnssec sign" && it.added.has("signed", &fact.scope) => true,
         // A rename moves the rule, which can have been removed under the old name.
@@ -170,6 +185,10 @@ fn may_return(fact: &Fact, later: &[&Change], concurrent: &[&Change]) -> bool {
                 || it.command.contains(" add ")
                 || later.iter().any(|it| it.has_effect())
         }
+        // Every added record comes with the TTL of its RRset.
+        "ttl" if it.added.0.iter().any(|other| other.has_key_of(fact)) => true,
+        // Each side's rollover has added a key.
+        "signed" if fact.key == "several new keys" && it.verb == "dnssec roll" => true,
         // An overlay that is restored without records adds no fact.
         "record" if fact.scope.contains('@') && it.verb == "undo" && !it.has_effect() => concurrent
             .iter()

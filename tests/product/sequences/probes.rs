@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::facts::Facts;
+use super::facts::{Fact, Facts};
+use super::merges::REPAIR_TIME;
 use super::model::{Expected, Lease, Surroundings, expect_answer, view_of};
 use super::run::Run;
 use super::signatures::validate;
@@ -120,6 +121,11 @@ fn simplified(Answer { rcode, records }: &Answer) -> Answer {
     Answer { rcode: rcode.clone(), records: records.iter().map(record).collect() }
 }
 
+/// A transferred record of a zone that has no primary.
+fn unfollowed(facts: &Facts) -> Option<&Fact> {
+    facts.table("fetched").find(|it| it.scope.ends_with("0.example.") && !facts.has("secondary", &it.scope))
+}
+
 impl Run {
     pub(super) fn expect(&self, facts: &Facts, (client, name, rtype): &Probe) -> Expected {
         let around = Surroundings { outside: &self.world.outside(), lease: self.lease() };
@@ -142,9 +148,18 @@ impl Run {
     /// Observations may follow later. Without a change, all answers may.
     pub(super) fn check_answers(&mut self, early: &Responses, change: Option<(&str, &Facts)>) {
         let (node, mut facts, (law, before)) = (early.node, self.states[early.node].clone(), change.unzip());
-        let is_followed = |origin: &str| !origin.ends_with("0.example.") || facts.has("secondary", origin);
-        if let Some(fetched) = facts.table("fetched").find(|it| !is_followed(&it.scope)) {
-            self.violate("law 2: a transfer overrides a removal or an adoption".to_owned(), format!("{fetched:?}"));
+        if unfollowed(&facts).is_some() {
+            // A transfer was under way on another node, and the repair follows the merge.
+            self.world.run_for(REPAIR_TIME);
+            let repaired = self.listings.read(&self.nodes[node]);
+            if let Some(fetched) = unfollowed(&repaired) {
+                self.violate("law 2: a transfer overrides a removal or an adoption".to_owned(), format!("{fetched:?}"));
+            }
+            self.note_state(node, &repaired);
+            facts = repaired;
+        }
+        if let Some(zone) = facts.table("signed").find(|it| facts.has("fetched", &it.scope)) {
+            self.violate("law 5: the cluster signs a secondary zone".to_owned(), format!("{zone:?}"));
         }
         self.check_serials(early, &facts);
         self.check_signatures(early, &facts);

@@ -151,7 +151,12 @@ impl Run {
                     .table("record")
                     .any(|record| record.scope.ends_with(&format!("@{}.", it.scope)))
         };
+        // A rule can be older than the name of its device.
+        let is_used_device = |it: &Fact| {
+            self.states[action.node].within("device-rule", &it.scope).any(|rule| !change.added.0.contains(rule))
+        };
         predictions[0].must_succeed = verb == "undo"
+            && !change.added.table("device").any(is_used_device)
             && !change.added.0.iter().any(is_used_view)
             && later.is_empty()
             && change.is_reversible()
@@ -163,6 +168,14 @@ impl Run {
         let (change, later) = (&self.changes[index], &self.changes[index + 1..]);
         let mut inverse = Prediction::of(&self.states[node]);
         change.added.table("zone").for_each(|zone| inverse.remove_zone(&zone.scope));
+        if change.added.has_any("catalog") {
+            inverse.leave_open(&["property"], "");
+        }
+        let is_removed_group = |it: &Fact| change.added.within("group", &it.scope).any(|group| group.key.is_empty());
+        self.states[node]
+            .table("pause")
+            .filter(|it| is_removed_group(it))
+            .for_each(|it| inverse.leave_open(&["pause"], &it.scope));
         let is_undone_deletion = |it: &Change| it.command.contains("remove rpz") && it.removed == change.added;
         // The zone `rpz` is in no listing. Its deletion takes all rules with it.
         if change.is_undo() && !later.is_empty() && self.changes[..index].iter().any(is_undone_deletion) {
@@ -173,6 +186,10 @@ impl Run {
         change.removed.0.iter().filter(|fact| is_untouched(fact)).for_each(|fact| inverse.state(fact.clone()));
         for fact in change.added.0.iter().chain(&change.removed.0).filter(|fact| !is_untouched(fact)) {
             inverse.leave_open(&[fact.table], &fact.scope);
+            if fact.table == "record" {
+                // A TTL ends with the last record of its RRset.
+                inverse.leave_open(&["ttl"], &fact.scope);
+            }
         }
         inverse
     }

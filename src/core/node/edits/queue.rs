@@ -283,7 +283,6 @@ fn may_be_staged(state: &NodeState, command: &Command, zone: &Name, sorted: &Sor
         | Command::Remember { .. }
         | Command::Config(_)
         | Command::Configure(_)
-        | Command::Unmirror { .. }
         | Command::DropOutdated { .. } => is_catalog_free && sorted.creations.is_empty() && !is_edited,
     }
 }

@@ -11,7 +11,7 @@ use crate::node::{Command, CommandError, ConfigChange, Detail, Edit, Ticket};
 use crate::replica::{
     CatalogDraft, ClientRequest, EditOrigin, EditRequest, EditSource, Wanted, rrset_notes, zone_label, zone_notes,
 };
-use crate::secondary::{MirroredZone, lists};
+use crate::secondary::MirroredZone;
 use crate::tables::RowId;
 use crate::zone::Name;
 
@@ -153,10 +153,6 @@ impl Edits {
                 let source = state.signed(source).or_noted(note);
                 state.replica.stage_draft(CatalogDraft::of_entries(edits), &source, actor, now)
             }
-            Command::Unmirror { zone, source } => {
-                let source = state.signed(source);
-                state.replica.stage_unmirror(zone, &source, actor, now)
-            }
             Command::DropOutdated { zone } if state.replica.is_contested_list(zone) => {
                 let is_subscribed = self.blocking(state).lists.iter().any(|list| list.zone == *zone);
                 let source = state.signed(&EditSource::new(EditOrigin::System));
@@ -213,16 +209,15 @@ impl Edits {
     /// Whether a zone was made for a secondary zone, a group or a list that no longer exists. `None` while a zone that could name
     /// it has not arrived.
     fn is_unused(&mut self, state: &mut NodeState, origin: &Name) -> Option<bool> {
-        let (is_named, tables, replica) =
-            (self.blocking(state).has_zone(origin), state.tables().clone(), &state.replica);
-        let arrived = |name: &Name| Some(replica.serving(name)).filter(|it| it.is_some() || state.is_new(name));
-        let Some(zone) = replica.serving(origin) else { return Some(false) };
-        if replica.catalog().is_mirrored(zone.state().incarnation()) {
-            let catalogs = tables.all::<MirroredZone>().filter(|it| it.is_catalog).map(|it| arrived(&it.origin));
-            let is_listed =
-                catalogs.collect::<Option<Vec<_>>>()?.iter().flatten().any(|it| lists(it.snapshot(), origin));
-            return Some(!is_listed && !tables.has_key(&RowId::of::<MirroredZone>(&origin.to_string())));
+        let (Some(zone), row) = (state.replica.serving(origin), RowId::of::<MirroredZone>(&origin.to_string())) else {
+            return Some(false);
+        };
+        let (incarnation, zone) = (zone.state().incarnation(), zone.snapshot().clone());
+        if state.replica.catalog().is_mirrored(incarnation) {
+            let is_removed = state.replica.was_deleted(incarnation) || state.tables().has_lost_addition(&row);
+            return if is_removed { state.has_primary(origin).map(|has| !has) } else { Some(false) };
         }
-        arrived(&policy_zone()).map(|_| is_generated(zone.snapshot()) && !zone.snapshot().has_name_set() && !is_named)
+        let is_named = self.blocking(state).has_zone(origin);
+        state.has_arrived(&policy_zone()).then(|| is_generated(&zone) && !zone.has_name_set() && !is_named)
     }
 }

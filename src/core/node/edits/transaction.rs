@@ -10,7 +10,7 @@ use super::{Edits, Expected, applied, refusal};
 use crate::blocking::{
     BlockingChange, BlockingDraft, ChangeOutcome, CheckedChange, imported_zone, policy_zone, zone_of_removed,
 };
-use crate::cluster_state::{ClusterChange, EntryDraft};
+use crate::cluster_state::{ClusterChange, EntryChange, EntryDraft};
 use crate::node::state::NodeState;
 use crate::node::{Applied, CommandError, Declare, Detail, Part, Ticket, Transaction};
 use crate::replica::{Batch, CatalogDraft, ChangeKind, EditMode, EditRequest, EditSource, Staged, ZoneReplica};
@@ -59,13 +59,16 @@ impl Edits {
         };
         let outcome = draft.stage(&transaction.parts, policies);
         let Draft { mut staged, results, .. } = draft;
+        let previewed = staged.iter().filter(|_| transaction.dry_run).flat_map(Staged::batches);
+        let catalog_changes =
+            previewed.filter(|it| it.zone == catalog_name()).flat_map(|it| state.changes(&it)).collect();
         if outcome.is_err() || transaction.dry_run {
             staged.drain(..).for_each(|staged| state.replica.abandon(&staged));
         }
         match outcome {
             Err(refused) => self.done(state, ticket, Err(refused)),
             Ok(()) if staged.is_empty() => {
-                let answer = state.set_result(results);
+                let answer = state.set_result(results, Detail { catalog_changes, ..Detail::default() });
                 self.done(state, ticket, Ok(answer));
             }
             Ok(()) => {
@@ -86,7 +89,7 @@ impl Edits {
     pub(super) fn answer_set(&mut self, state: &mut NodeState, waiters: Vec<Waiter>) {
         for ticket in waiters.into_iter().filter_map(|waiter| waiter.ticket) {
             let parts = self.expected.remove(&ticket).map(|expected| expected.parts).unwrap_or_default();
-            let answer = state.set_result(parts);
+            let answer = state.set_result(parts, Detail::default());
             self.done(state, Some(ticket), Ok(answer));
         }
     }
@@ -119,19 +122,17 @@ impl NodeState {
             let detail = Detail { repeated: true, changes, ..Detail::default() };
             PartResult { zone, changed: false, detail }
         };
-        let answer = self.set_result(known.into_iter().map(part).collect());
-        let detail = answer.detail.as_deref().cloned().unwrap_or_default();
-        Some(Ok(Applied { detail: Some(Arc::new(Detail { repeated: true, ..detail })), ..answer }))
+        Some(Ok(self.set_result(known.into_iter().map(part).collect(), Detail { repeated: true, ..Detail::default() })))
     }
 
     /// The answer for the zones as they are now.
-    fn set_result(&self, parts: Vec<PartResult>) -> Applied {
+    fn set_result(&self, parts: Vec<PartResult>, detail: Detail) -> Applied {
         let changed = parts.iter().any(|part| part.changed);
         let parts = parts.into_iter().map(|PartResult { zone, changed, detail }| {
             let now = Applied { detail: Some(Arc::new(detail)), ..applied(self, &zone, changed) };
             (zone, now)
         });
-        let detail = Detail { parts: parts.collect(), ..Detail::default() };
+        let detail = Detail { parts: parts.collect(), ..detail };
         Applied { detail: Some(Arc::new(detail)), ..applied(self, &catalog_name(), changed) }
     }
 }
@@ -155,6 +156,17 @@ impl Draft<'_> {
                 Part::Notes { zone, remove, add } => {
                     catalog.change_notes(zone, remove, add);
                     self.results.push(PartResult { zone: catalog_name(), changed: true, detail: Detail::default() });
+                    Ok(())
+                }
+                Part::Unmirror(origin) => {
+                    self.state.replica.draft_adoption(&mut catalog, origin);
+                    Ok(())
+                }
+                Part::Delete(_) if self.state.is_outdated_deletion(&zone, &self.source) => Ok(()),
+                // No version has arrived from the primary, but another node may be transferring one.
+                Part::Delete(_) if self.state.is_new(&zone) && parts.iter().any(|it| stops_following(it, &zone)) => {
+                    self.state.replica.draft_early_deletion(&mut catalog, &zone);
+                    self.results.push(PartResult { zone: zone.clone(), changed: true, detail: Detail::default() });
                     Ok(())
                 }
                 _ if policies.edits(&zone) || !seen.insert(zone.clone()) => Err(CommandError::Twice(zone.clone())),
@@ -283,7 +295,8 @@ impl Draft<'_> {
 
     fn delete(&mut self, catalog: &mut CatalogDraft, zone: &Name) -> Result<(), CommandError> {
         self.state.replica.draft_deletion(catalog, zone).map_err(|error| refusal(error, zone))?;
-        let detail = Detail { said: vec![ChangeOutcome::Done(format!("zone {zone} deleted\n"))], ..Detail::default() };
+        let verb = if self.dry_run { "would be deleted" } else { "deleted" };
+        let detail = Detail { said: vec![ChangeOutcome::Done(format!("zone {zone} {verb}\n"))], ..Detail::default() };
         self.results.push(PartResult { zone: zone.clone(), changed: true, detail });
         Ok(())
     }
@@ -348,6 +361,10 @@ impl Draft<'_> {
         policies.apply(change, edited).map_err(CommandError::Decision)?;
         if edited.is_none() && !self.dry_run { Err(CommandError::NoSuchZone(zone.clone())) } else { Ok(()) }
     }
+}
+
+fn stops_following(part: &Part, zone: &Name) -> bool {
+    matches!(part.entry_change(), Some(EntryChange::StopFollowing(origin)) if origin == zone)
 }
 
 /// Names the zone of a refused part, unless it is the only one.

@@ -8,6 +8,8 @@ use crate::cluster_state::ClusterChange;
 use crate::node::state::NodeState;
 use crate::node::{Applied, Command, CommandError, ConfigChange, Detail, DirectEdit, Edit, Severity};
 use crate::replica::{EditOrigin, EditSource, Replacement, Staged, WholeSource};
+use crate::secondary::{MirroredZone, lists};
+use crate::tables::RowId;
 use crate::view::ViewRefusal;
 use crate::zone::{Change, Name, Record, RecordKey, RecordType, Zone};
 
@@ -54,6 +56,30 @@ impl NodeState {
         })
     }
 
+    /// Whether a zone is here, unless the cluster has none with this name.
+    pub(super) fn has_arrived(&self, origin: &Name) -> bool {
+        self.is_new(origin) || self.replica.serving(origin).is_some()
+    }
+
+    /// Whether a row or a consumed catalog makes this a secondary zone. `None` while a catalog has not arrived.
+    pub(super) fn has_primary(&mut self, origin: &Name) -> Option<bool> {
+        let tables = self.tables().clone();
+        if tables.has_key(&RowId::of::<MirroredZone>(&origin.to_string())) {
+            return Some(true);
+        }
+        let catalogs = || tables.all::<MirroredZone>().filter(|it| it.is_catalog);
+        let is_listed =
+            || catalogs().filter_map(|it| self.replica.serving(&it.origin)).any(|it| lists(it.snapshot(), origin));
+        catalogs().all(|it| self.has_arrived(&it.origin)).then(is_listed)
+    }
+
+    /// Whether a consumed catalog would delete a zone that has been adopted or deleted meanwhile.
+    pub(super) fn is_outdated_deletion(&self, origin: &Name, source: &EditSource) -> bool {
+        let catalog = self.replica.catalog();
+        let is_mirrored = || catalog.of(origin).map(|it| catalog.is_mirrored(it.incarnation)).min() == Some(true);
+        source.origin == EditOrigin::Transfer && !is_mirrored()
+    }
+
     /// Refuses the content of a new or whole zone that is pre-signed, and is an overlay or has CHECK records.
     pub(in crate::node) fn refuses_new_zone(&self, content: &Zone) -> Option<CommandError> {
         if content.is_overlay() && content.is_signed() {
@@ -96,6 +122,12 @@ impl NodeState {
         source: &EditSource,
     ) -> Result<Option<Staged>, CommandError> {
         self.refuses_new_zone(content).filter(|_| from == WholeSource::Signer).map_or(Ok(()), Err)?;
+        let row = RowId::of::<MirroredZone>(&content.origin().to_string());
+        let was_configured = from != WholeSource::Signer && self.tables().has_had_key(&row);
+        if was_configured && self.has_primary(content.origin()) == Some(false) {
+            // The zone was removed during its transfer.
+            return Ok(None);
+        }
         let (actor, zone, source) = (self.actor(), content.origin(), self.signed(source));
         let replacement = self.replica.stage_replace(content, from, &source, actor, self.out.now().wall_ms);
         let Replacement { staged, same_serial } = replacement.map_err(|error| refusal(error, zone))?;

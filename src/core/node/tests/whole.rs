@@ -116,7 +116,7 @@ fn a_mirrored_zone_has_the_versions_of_its_primary_until_it_is_edited_here() {
     assert!(matches!(world.command(0, mirrored(2029, 1)), Err(CommandError::OldSerial { .. })));
     let edit = [Change::AddDefault(a("new.corp.example.", 7))];
     assert!(matches!(world.edit(1, &edit), Err(CommandError::Whole(_))));
-    world.command(1, Command::Unmirror { zone: name(ZONE), source }).expect("it is mirrored");
+    world.command(1, crate::node::Part::Unmirror(name(ZONE)).into_command(source)).expect("it is mirrored");
     world.edit(1, &edit).expect("it is an ordinary zone now");
     world.run_until(|world| world.is_equal() && served(world, 2031));
     assert!((0..3).all(|at| world.records(at).iter().any(|record| record.starts_with("new."))));

@@ -63,8 +63,7 @@ impl RecordedChange {
         if self.made.source.kind() == ChangeKind::Undo && !whole.is_empty() {
             return whole;
         }
-        let is_own =
-            |(entry, text): &(&HistoryEntry, String)| matches!(entry.cause, Cause::Edit(_)) || !whole.contains(text);
+        let is_own = |(entry, text): &(&HistoryEntry, String)| entry.is_configuration() || !whole.contains(text);
         let mut parts =
             Vec::from_iter(self.entries.iter().map(|it| (it, describe(it))).filter(is_own).map(|(_, text)| text));
         parts.dedup();

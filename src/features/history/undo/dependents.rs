@@ -95,26 +95,14 @@ impl Planner<'_> {
 impl HistoryFeature {
     /// Refuses to remove the name of a device that a rule or the query log uses. `rules` is the zone `rpz` after the undo.
     pub(super) fn check_removed_devices(&self, after: &Blocking, rules: &Zone) -> Result<(), ApiError> {
-        match self.lost_device(after, rules) {
+        match self.lost_device(after, device_rules(rules)) {
             Some(user) => Err(not_undone(format_args!("{user} by now; undo that change first"))),
             None => Ok(()),
         }
     }
 
-    /// A warning if an undo restores a rule for a device that has been renamed or removed since.
-    pub(super) fn restored_for_unknown_device(after: &Blocking, [now, undone]: [&Zone; 2]) -> Option<String> {
-        let unknown = |zone: &Zone| {
-            let is_unknown =
-                |it: &DeviceRule| matches!(&it.client, GroupMember::Device(name) if after.device(name).is_none());
-            Vec::from_iter(device_rules(zone).into_iter().filter(is_unknown))
-        };
-        let known = unknown(now);
-        let device = unknown(undone).into_iter().find(|rule| !known.contains(rule))?.client;
-        Some(format!("no device is named {device} any more, so its rule has no effect"))
-    }
-
-    /// The description of a use of a device's name that an undo removes.
-    pub(super) fn lost_device(&self, after: &Blocking, rules: &Zone) -> Option<String> {
+    /// Describes how one of these rules, or the query log, uses a device name that an undo removes.
+    pub(super) fn lost_device(&self, after: &Blocking, rules: Vec<DeviceRule>) -> Option<String> {
         let zones = self.cluster.zones.load();
         let is_lost = |member: &GroupMember| match member {
             GroupMember::Device(name) => {
@@ -122,7 +110,7 @@ impl HistoryFeature {
             }
             _ => false,
         };
-        let of_rules = device_rules(rules).into_iter().map(|rule| (rule.client, "a rule"));
+        let of_rules = rules.into_iter().map(|rule| (rule.client, "a rule"));
         let unlogged = self.devices.unlogged().into_iter().map(|client| (client, "queries.ignore-clients"));
         let (device, user) = of_rules.chain(unlogged).find(|(client, _)| is_lost(client))?;
         Some(format!("{user} uses the name of the device {device}"))

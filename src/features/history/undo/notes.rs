@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use super::plan::Planner;
 use crate::admin::{ApiError, Needs, not_undone};
 use crate::cluster_state::ZoneKind;
+use crate::features::secondary::removed_properties;
 use crate::node::Part;
 use crate::replica::{HistoryEntry, ZoneNote, is_note, rrset_notes, zone_notes};
-use crate::secondary::member_owner;
-use crate::zone::{Change, Name, Record};
+use crate::zone::{Change, Record};
 
 impl Planner<'_> {
     /// Restores the notes. It comes last, because their zone must exist.
@@ -67,36 +67,15 @@ impl Planner<'_> {
     /// Restores the records of a deleted zone in the generated catalogs, if a node has removed them since. Those that the change itself
     /// has removed return with its edit.
     pub(super) async fn catalog_properties(&mut self, deletion: &HistoryEntry) -> Result<(), ApiError> {
-        let zones = self.shared.cluster.zones.load().clone();
-        for catalog in zones.state().decisions().catalogs().into_iter().filter(|it| zones.get(it).is_some()) {
-            let Some(member) = member_owner(&catalog, &deletion.zone).filter(|_| !deletion.zone.has_view()) else {
-                continue;
-            };
-            if self.change.entries.iter().any(|entry| entry.zone == catalog) {
-                continue;
-            }
-            let records = self.removed_below(&catalog, &member, deletion.at_ms).await?;
-            // The nodes list the zone itself.
-            if records.iter().all(|record| record.owner == member) {
-                continue;
-            }
-            let additions = records.into_iter().map(Change::Add);
-            match self.plan.parts.iter_mut().find(|part| part.zone() == catalog) {
-                Some(Part::Records { changes, .. }) => changes.extend(additions),
-                Some(_) => {}
-                None => self.plan.parts.push(Part::records(catalog, additions.collect())),
+        for catalog in self.shared.cluster.decisions().catalogs() {
+            for (zone, additions) in removed_properties(&self.shared.cluster, &catalog, deletion).await? {
+                match self.plan.parts.iter_mut().find(|part| part.zone() == zone) {
+                    Some(Part::Records { changes, .. }) => changes.extend(additions),
+                    Some(_) => {}
+                    None => self.plan.parts.push(Part::records(zone, additions)),
+                }
             }
         }
         Ok(())
-    }
-
-    /// The records at and below a name that the last edit since this time has removed from a zone together with that name.
-    async fn removed_below(&self, zone: &Name, name: &Name, since_ms: u64) -> Result<Vec<Record>, ApiError> {
-        let visit = |_, entry: HistoryEntry| {
-            let mut removed = entry.delta.map(|delta| delta.removed).unwrap_or_default();
-            removed.retain(|record| record.owner.is_at_or_below(name) && entry.at_ms >= since_ms);
-            (entry.at_ms < since_ms || removed.iter().any(|record| record.owner == *name)).then_some(removed)
-        };
-        Ok(self.shared.cluster.search_history(Some(zone), None, visit).await?.unwrap_or_default())
     }
 }

@@ -283,9 +283,7 @@ impl Planner<'_> {
                 "a later change depends on it, so undo that one first; the result would be {problem}"
             )));
         }
-        let undone = zone.preview(revert);
-        self.shared.check_removed_devices(&after, &undone)?;
-        self.plan.warnings.extend(HistoryFeature::restored_for_unknown_device(&after, [zone, &undone]));
+        self.shared.check_removed_devices(&after, &zone.preview(revert))?;
         self.plan.warnings.extend(after.stale_since(now).map(stale_warning));
         self.removed_groups.extend(now.groups.iter().filter(|group| after.group(&group.name).is_none()).cloned());
         let removed = now.lists.iter().filter(|list| after.list(&list.name).is_none());

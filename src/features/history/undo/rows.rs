@@ -35,8 +35,9 @@ impl Planner<'_> {
         self.settings(&rows.added(&tables)).await?;
         for (present, _) in reversals.iter().filter_map(Reversal::rows::<CatalogZone>) {
             if let Some(CatalogZone { origin }) = present
-                && self.is_generated_catalog(&origin).await?
+                && let Some(is_edited) = self.generated_catalog(&origin).await?
             {
+                self.plan.deleted.extend(is_edited.then(|| (origin.clone(), true)));
                 self.plan.parts.push(Part::Delete(origin));
             }
         }
@@ -110,15 +111,20 @@ impl Planner<'_> {
         Ok(())
     }
 
-    /// Whether the nodes have created this zone as a catalog zone. A zone that a user created stays.
-    async fn is_generated_catalog(&self, zone: &Name) -> Result<bool, ApiError> {
+    /// If the nodes have created this zone as a catalog zone, whether a user has edited it. A zone that a user created stays.
+    async fn generated_catalog(&self, zone: &Name) -> Result<Option<bool>, ApiError> {
+        let mut is_edited = false;
         let creator = |_, entry: HistoryEntry| match entry.cause {
             Cause::Created(made) => {
                 Some(made.is_some_and(|made| made.source.origin == EditOrigin::System && !made.source.who.is_empty()))
             }
             Cause::Deleted(_) => Some(false),
-            _ => None,
+            cause => {
+                is_edited |= cause.made().is_some_and(|made| made.source.kind().is_by_user());
+                None
+            }
         };
-        Ok(self.shared.cluster.search_history(Some(zone), None, creator).await?.unwrap_or(false))
+        let is_generated = self.shared.cluster.search_history(Some(zone), None, creator).await?;
+        Ok((is_generated == Some(true)).then_some(is_edited))
     }
 }

@@ -6,13 +6,11 @@ use std::collections::BTreeSet;
 use super::change::CLOCK_OFFSET_MS;
 use super::plan::{has_locked_url, rows_of};
 use crate::admin::{ApiError, Caller, Needs, Remedy, not_undone};
-use crate::blocking::{
-    Blocking, BlockingUndo, ClientGroup, Subscription, imported_zone, policy_zone, row_of, rule_count,
-};
+use crate::blocking::{Blocking, BlockingUndo, Subscription, imported_zone, policy_zone, row_of};
 use crate::cluster::{request_of, source_of};
-use crate::cluster_state::{EntryChange, ZoneKind};
+use crate::cluster_state::EntryChange;
 use crate::encryption::KeySealer;
-use crate::features::blocking::{broken_warning, stale_warning};
+use crate::features::blocking::stale_warning;
 use crate::features::history::state::HistoryFeature;
 use crate::local::{LocalRecord, check_undo};
 use crate::node::{Part, Transaction};
@@ -176,21 +174,9 @@ impl HistoryFeature {
         let now: &Blocking = zones.state().blocking();
         let after =
             zones.state().blocking_after(&undo.rows, &undo.records).map_err(|error| not_undone(error.with_remedy()))?;
-        undo.report.warnings.extend(after.broken_since(now).map(broken_warning));
         undo.report.warnings.extend(after.stale_since(now).map(stale_warning));
-        if let Some(rules) = zones.get(&undo.zone).filter(|it| zones.state().kind(it) == ZoneKind::Rules) {
-            let undone = rules.preview(&undo.records);
-            let lost = self.lost_device(&after, &undone).map(|user| format!("{user}, so it has no effect any more"));
-            undo.report.warnings.extend(lost.or_else(|| Self::restored_for_unknown_device(&after, [rules, &undone])));
-        }
-        let is_removed = |group: &&ClientGroup| after.group(&group.name).is_none();
-        for group in
-            now.groups.iter().filter(is_removed).filter(|it| zones.get(&it.zone).is_some_and(|it| rule_count(it) > 0))
-        {
-            undo.report
-                .warnings
-                .push(format!("the rules of the group {} stay in the zone {}, without effect", group.name, group.zone));
-        }
+        let lost = self.lost_device(&after, Vec::new());
+        undo.report.warnings.extend(lost.map(|user| format!("{user}, so it has no effect any more")));
         for group in
             after.groups.iter().filter(|group| now.group(&group.name).is_none() && zones.get(&group.zone).is_none())
         {

@@ -35,17 +35,18 @@ pub(crate) fn run(args: &ZoneAdoptArgs) -> Result<Exit, CommandFailure> {
 }
 
 fn render(adopted: &Adopted) -> String {
-    let Adopted { origin, serial, changed, removed, warning, .. } = adopted;
+    let Adopted { origin, serial, changed, removed, warning, members, .. } = adopted;
     if !changed {
         return format!("no change needed: {origin} is edited here already\n");
     }
     let removed: Vec<String> = removed.iter().map(|(rtype, count)| format!("{count} {rtype}")).collect();
+    let members = String::from_iter(members.iter().map(|member| format!("its member {member} is adopted too\n")));
     if removed.is_empty() {
-        return format!("{origin} can be edited on any node from serial {serial} on\n");
+        return format!("{origin} can be edited on any node from serial {serial} on\n{members}");
     }
     let warning = warning.as_ref().map(|warning| wrap(&format!("warning: {warning}"), "")).unwrap_or_default();
     let removed = removed.join(", ");
-    format!("{origin} can be edited on any node from serial {serial} on; removed: {removed}\n{warning}")
+    format!("{origin} can be edited on any node from serial {serial} on; removed: {removed}\n{members}{warning}")
 }
 
 #[cfg(test)]
@@ -62,6 +63,7 @@ mod tests {
             removed,
             warning: None,
             record_warnings: Vec::new(),
+            members: Vec::new(),
         };
         let expected = "a.org. can be edited on any node from serial 8 on; removed: 2 DNSKEY, 9 RRSIG\n";
         assert_eq!(render(&adopted), expected);

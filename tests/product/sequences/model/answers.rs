@@ -273,7 +273,10 @@ impl<'f> Lookup<'f> {
             self.causes.push("expired lease");
         }
         let is_answered = self.around.lease == Lease::Valid && !self.facts.has("signed", domain) && self.may_resolve();
-        let hosts = self.device().into_iter().chain(["tv"]).filter(|_| is_answered);
+        let is_routed = self.zone_of(domain).is_none()
+            && self.facts.within("setting", "resolver.routes").any(|it| it.value.starts_with(domain));
+        let announced = (!is_routed).then_some("tv");
+        let hosts = self.device().into_iter().chain(announced).filter(|_| is_answered);
         hosts.map(|host| format!("{host}.{domain}")).collect()
     }
 

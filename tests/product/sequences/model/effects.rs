@@ -58,6 +58,8 @@ impl Prediction {
         };
         let differences = self.facts.0.symmetric_difference(&observed.0);
         let differences = differences.filter(|it| it.table != "fetched" && !(it.table == "comment" && is_hidden(it)));
+        // New keys become current by themselves.
+        let differences = differences.filter(|it| it.key != "several new keys" || observed.0.contains(it));
         let errors = differences.filter(|it| !is_open(it) || self.stated.0.contains(it) || self.dropped.0.contains(it));
         errors.map(|it| (if observed.0.contains(it) { "unexpected" } else { "missing" }, it.clone())).collect()
     }
@@ -114,6 +116,11 @@ impl Prediction {
         }
     }
 
+    /// Takes back the predicted removals from a table.
+    pub(crate) fn keep(&mut self, table: &str) {
+        self.facts.0.extend(self.dropped.0.extract_if(.., |it| it.table == table));
+    }
+
     /// Adds the effect of a command.
     pub(crate) fn apply(&mut self, words: &Words<'_>) {
         match words.plain[0] {
@@ -134,10 +141,14 @@ impl Prediction {
             self.leave_open(&["property"], "");
         }
         // A zone that is created again keeps its keys.
-        if let ["zone", "add", origin] | ["apply" | "save", origin, _] = words.plain[..]
+        if let ["zone", "add" | "adopt", origin] | ["apply" | "save", origin, _] = words.plain[..]
             && !self.facts.has("zone", &scope(origin))
         {
             self.leave_open(&["signed"], &scope(origin));
+            // It does not keep the transfer rule of a deletion that was concurrent with it.
+            if self.facts.table("access").any(|it| it.value.starts_with(POWERDNS_CLIENT)) {
+                self.leave_open(&["access"], "");
+            }
         }
         match words.plain[..] {
             ["zone", "add", origin] => {
@@ -203,6 +214,8 @@ impl Prediction {
             !facts.values("record", &absolute(origin), &format!("{} CNAME", owner(name, origin))).is_empty()
         };
         match words.plain[..] {
+            // A save of a secondary zone succeeds only if it changes nothing. Its metadata are not observed.
+            ["edit", origin, ..] | ["metadata", _, origin, ..] if self.facts.has("secondary", &scope(origin)) => {}
             ["record", verb, origin, name, ref record @ ..] => {
                 self.must_succeed = (verb, record.first(), view) == ("add", Some(&"TXT"), None)
                     && self.facts.has("zone", &scope(origin))
@@ -351,11 +364,17 @@ impl Prediction {
                 }
             }
             ["device", "set", old, new] if old.starts_with("dev") => {
-                let is_of_old = |it: &Fact| it.scope == old || it.table == "member" && it.value == old;
+                // References to its address get the name too.
+                let names =
+                    Vec::from_iter(self.facts.values("device", old, "").into_iter().chain([old]).map(str::to_owned));
+                let is_of_old =
+                    |it: &Fact| names.contains(&it.scope) || it.table == "member" && names.contains(&it.value);
                 let moved = Vec::from_iter(self.facts.0.iter().filter(|it| is_of_old(it)).cloned());
                 self.drop_all(is_of_old);
-                let renamed =
-                    |it: Fact| fact(it.table, &it.scope.replace(old, new), &it.key, &it.value.replace(old, new));
+                let renamed = |it: Fact| match it.table {
+                    "member" => Fact { value: new.to_owned(), ..it },
+                    _ => Fact { scope: new.to_owned(), ..it },
+                };
                 moved.into_iter().for_each(|it| self.state(renamed(it)));
             }
             ["device", "set", address, name] => {
