@@ -1,5 +1,6 @@
 //! Creates a new signing plan for a zone, which all members adopt at the same serial.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -113,6 +114,29 @@ impl DnssecFeature {
                 }
             }
         }
+    }
+
+    /// Gives adopted zones the last plans of deleted ones with their names, under a new serial. Otherwise the primary's serial
+    /// would select one of the earlier plans. Returns a warning for each zone that is signed now.
+    pub(crate) async fn resume_signing(&self, adopted: BTreeSet<&Name>) -> Result<Vec<String>, ApiError> {
+        let (mut kept, mut warnings) = (BTreeMap::<Name, Vec<SigningPlan>>::new(), Vec::new());
+        let zones = Arc::clone(&self.cluster.zones.load());
+        let lacks_plan = |origin: &Name| {
+            adopted.contains(origin) && zones.get(origin).is_some_and(|it| signing_plans(it).is_empty())
+        };
+        for (plan, _) in self.sealed_plans().into_iter().filter(|(plan, _)| lacks_plan(&plan.origin)) {
+            kept.entry(plan.origin.clone()).or_default().push(plan);
+        }
+        for plan in kept.values().filter_map(SigningPlan::joined) {
+            let (origin, is_signed) = (&plan.origin, !plan.keys.is_empty());
+            let source = EditSource::dnssec("", is_signed, "");
+            let renewed = self.publish_plan(plan.renewed(now_s()), source.clone()).await?;
+            self.activate_plan(renewed, source).await?;
+            warnings.extend(is_signed.then(|| {
+                format!("{origin} is signed with the keys of a deleted zone with its name; `grapevine dnssec unsign {origin}` ends that")
+            }));
+        }
+        Ok(warnings)
     }
 
     /// Stores a plan in the catalog, and waits until the members have it. The last plans stay, for secondaries that have earlier

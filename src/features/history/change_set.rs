@@ -107,6 +107,9 @@ pub struct EditOne {
     /// The expected serial. If another one is served, nothing is changed.
     #[serde(default)]
     pub expect: Option<u32>,
+    /// Whether the added records count as declared, so that a later deployment without them removes them.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub declare: bool,
 }
 
 /// The deployment of a zone.
@@ -261,8 +264,13 @@ impl HistoryFeature {
         }
         let config = |change: BlockingChange| Part::Config(change.into());
         Ok(vec![match change {
-            OneChange::Records(EditOne { zone, verb, lines, ttl, expect }) => {
-                RecordsRequest { verb, lines, ttl, expect, ..RecordsRequest::default() }.part(&zone)?
+            OneChange::Records(EditOne { zone, verb, lines, ttl, expect, declare }) => {
+                let mut part = RecordsRequest { verb, lines, ttl, expect, ..RecordsRequest::default() }.part(&zone)?;
+                if declare && let Part::Records { terms, .. } = &mut part {
+                    self.permissions.check_right(caller, Needs::Editor, Some(&zone))?;
+                    terms.is_declaring = true;
+                }
+                part
             }
             OneChange::Declare(DeclareOne { zone, content, source, prune, may_shrink, expect }) => {
                 // A large zone is parsed only for a client that may deploy it.

@@ -40,5 +40,10 @@ pub(crate) async fn adopt(
         );
         return Err(ApiError::new(StatusCode::CONFLICT, message));
     }
-    Ok(Json(Adopted { warning, ..shared.secondary.adopt(origin, &caller).await? }))
+    let mut adopted = shared.secondary.adopt(origin, &caller).await?;
+    if adopted.changed {
+        let resumed = shared.dnssec.resume_signing(adopted.members.iter().chain([&adopted.origin]).collect()).await;
+        adopted.record_warnings.extend(resumed.map_err(|error| error.after("the zone is adopted"))?);
+    }
+    Ok(Json(Adopted { warning, ..adopted }))
 }

@@ -116,18 +116,6 @@ fn members_that_leave_a_catalog_are_deleted_at_once_and_the_others_are_adopted_w
 }
 
 #[test]
-fn the_keys_of_a_deleted_zone_do_not_sign_an_adopted_one_by_themselves() {
-    let cluster = Cluster::start(1);
-    let node = &cluster.nodes[0];
-    serve(&cluster.scene, 1);
-    node.run_all(&format!("zone add {OLD}\ndnssec sign {OLD}\nzone remove {OLD} --yes\nzone mirror {OLD} {PRIMARY}"));
-    until("the zone", || all_answer(&cluster, "NOERROR"));
-    node.run_all(&format!("zone adopt {OLD} --yes"));
-    cluster.scene.world.run_for(std::time::Duration::from_secs(130));
-    assert_eq!(node.lookup(OLD, "DNSKEY"), [""; 0]);
-}
-
-#[test]
 fn the_removal_of_a_zone_warns_if_it_returns_or_leaves_members() {
     let scene = Scene::new();
     let node = scene.serving_node("one");
@@ -143,14 +131,17 @@ fn the_removal_of_a_zone_warns_if_it_returns_or_leaves_members() {
 
 #[test]
 fn the_keys_of_a_deleted_zone_sign_a_secondary_zone_only_after_its_adoption() {
-    let cluster = Cluster::start(1);
-    let node = &cluster.nodes[0];
-    serve(&cluster.scene, 7);
-    node.run_all(&format!("zone add {OLD}\ndnssec sign {OLD}"));
-    let keys = node.lookup(OLD, "DNSKEY");
-    node.run_all(&format!("zone remove {OLD} --yes\nzone mirror {OLD} {PRIMARY}"));
-    until("the zone", || node.serial(OLD) == Some(7));
-    assert_eq!(node.lookup(OLD, "DNSKEY"), [""; 0]);
-    node.run_all(&format!("zone adopt {OLD} --yes"));
-    assert_eq!(node.lookup(OLD, "DNSKEY"), keys);
+    // The deleted zone is signed from serial 2 on.
+    for serial in [1, 7] {
+        let cluster = Cluster::start(1);
+        let node = &cluster.nodes[0];
+        serve(&cluster.scene, serial);
+        node.run_all(&format!("zone add {OLD}\ndnssec sign {OLD}"));
+        let keys = node.lookup(OLD, "DNSKEY");
+        node.run_all(&format!("zone remove {OLD} --yes\nzone mirror {OLD} {PRIMARY}"));
+        until("the zone", || node.serial(OLD) == Some(serial));
+        assert_eq!(node.lookup(OLD, "DNSKEY"), [""; 0]);
+        assert!(node.ctl(&["zone", "adopt", OLD, "--yes"]).said().contains("is signed with the keys"));
+        assert_eq!((node.lookup(OLD, "DNSKEY"), node.serial(OLD)), (keys, Some(serial + 1)));
+    }
 }

@@ -221,3 +221,21 @@ fn a_rollback_of_imported_restores_no_record_beside_a_later_local_name() {
     assert_eq!(node.ctl(&["zone", "rollback", "imported", &serial, "--yes"]).exit, Exit::Refused);
     assert_eq!(node.lookup("nas.lan.", "A"), ["192.0.2.3"]);
 }
+
+#[test]
+fn a_deployment_removes_the_rules_of_a_second_import_that_it_omits() {
+    let scene = Scene::new();
+    let (node, file) = (scene.serving_node("one"), scene.path("AdGuardHome.yaml"));
+    for name in ["first", "second"] {
+        let rules =
+            format!("user_rules: ['|{name}.example^']\ndns:\n  upstream_dns: [198.51.100.53]\nschema_version: 28\n");
+        std::fs::write(&file, rules).expect("the directory is ours");
+        node.told(&["resolver", "import", text(&file)]);
+    }
+    let zone = node.run("zone show imported");
+    assert!(zone.contains("second.example"), "{zone}");
+    let kept = String::from_iter(zone.split_inclusive('\n').filter(|line| !line.contains("second")));
+    assert!(node.command(&["apply", "imported", "-", "--force"], &kept).is_ok());
+    let zone = node.run("zone show imported");
+    assert!(zone.contains("first.example") && !zone.contains("second.example"), "{zone}");
+}

@@ -154,6 +154,11 @@ impl Run {
             let ending = self.states[action.node].table("signed").filter(|it| it.key == "ending");
             ending.for_each(|it| prediction.leave_open(&["signed"], &it.scope));
         }
+        // A new zone does not inherit a transfer rule that was concurrent with a deletion.
+        let has_rule = self.changes.iter().any(|it| it.command.contains("ALLOW-AXFR-FROM"));
+        if self.has_diverged && has_rule && prediction.stated.without(&self.states[action.node]).has_any("zone") {
+            prediction.leave_open(&["access"], "");
+        }
         // Only an administrator's deletion of a zone removes its access rules.
         if action.verb().ends_with("zone remove") && action.token.is_some_and(|name| name != "admin") {
             prediction.keep("access");

@@ -226,7 +226,14 @@ impl Imported {
         owners.retain(|owner| existing.get(owner.as_wire()).is_some_and(|entry| entry.rrsets().len() > 0));
         let removals = owners.iter().map(|owner| format!("remove {owner}\n"));
         let lines: String = removals.chain(records.iter().map(|record| format!("add {record}"))).collect();
-        let edit = EditOne { zone, verb: RecordVerb::Batch, lines, ttl: None, expect: None };
+        let edit = EditOne {
+            zone,
+            verb: RecordVerb::Batch,
+            lines,
+            ttl: Some(existing.soa().ttl),
+            expect: None,
+            declare: true,
+        };
         (!edit.lines.is_empty()).then_some(OneChange::Records(edit))
     }
 }

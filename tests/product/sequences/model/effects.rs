@@ -145,10 +145,6 @@ impl Prediction {
             && !self.facts.has("zone", &scope(origin))
         {
             self.leave_open(&["signed"], &scope(origin));
-            // It does not keep the transfer rule of a deletion that was concurrent with it.
-            if self.facts.table("access").any(|it| it.value.starts_with(POWERDNS_CLIENT)) {
-                self.leave_open(&["access"], "");
-            }
         }
         match words.plain[..] {
             ["zone", "add", origin] => {
