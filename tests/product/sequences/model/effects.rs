@@ -116,7 +116,7 @@ impl Prediction {
         }
     }
 
-    /// Takes back the predicted removals from a table.
+    /// Reverts the predicted removals from a table.
     pub(crate) fn keep(&mut self, table: &str) {
         self.facts.0.extend(self.dropped.0.extract_if(.., |it| it.table == table));
     }
