@@ -99,7 +99,7 @@ impl Marker {
     }
 
     /// The first marker of a text and its position, without the remark that somebody wrote behind it.
-    pub(crate) fn find(text: &[u8]) -> Option<(Marker, Range<usize>)> {
+    pub fn find(text: &[u8]) -> Option<(Marker, Range<usize>)> {
         let mut start = if text.starts_with(BOM) { BOM.len() } else { 0 };
         while start < text.len() {
             let length = text[start..].iter().position(|&byte| byte == b'\n').unwrap_or(text.len() - start);

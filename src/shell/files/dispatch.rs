@@ -203,7 +203,9 @@ impl ZoneFiles {
         }
         if outcome.is_gone {
             requests.forget(FileNote { zone: origin.clone(), note: None });
-            for schedule in [&mut self.due, &mut self.retries, &mut self.outdated] {
+            // A save that is under way keeps its time.
+            let reading = outcome.reload_at.is_none().then_some(&mut self.due);
+            for schedule in [&mut self.retries, &mut self.outdated].into_iter().chain(reading) {
                 schedule.remove(&origin);
             }
         }

@@ -7,10 +7,12 @@ use std::{fs, io};
 use tokio::time::Instant;
 
 use super::atomic_write;
+use super::delays::QUIET;
 use super::read::read_opened;
 use super::work::{FileWork, Steps};
+use crate::master::Marker;
 use crate::node::{Applied, CommandError};
-use crate::working_copy::{FileEffect, FileEvent};
+use crate::working_copy::{Arrival, FileEffect, FileEvent};
 use crate::zone::{Name, served_serial};
 
 impl FileWork {
@@ -109,10 +111,21 @@ impl FileWork {
         }
     }
 
-    /// Moves the file of a deleted zone away, so that the zone does not come back.
+    /// Moves the file of a deleted zone away, so that the zone does not come back. A new text without a marker
+    /// stays, and creates the zone again: it can have been saved after the deletion.
     fn move_aside(&mut self) {
-        let (origin, path) = (&self.origin, self.path());
+        let (origin, path, entry) = (&self.origin, self.path(), self.entry.take());
+        // A decision still gets its answer.
+        self.steps = Steps { decision: self.steps.decision, ..Steps::default() };
+        self.outcome.is_gone = true;
         let moved = match self.access(&path).open_to_replace(&path).and_then(|opened| read_opened(&opened.file)) {
+            Ok((text, stamp))
+                if entry.as_ref().is_some_and(|it| it.has_unread_save(stamp)) && Marker::find(&text).is_none() =>
+            {
+                self.context.cache.forget(origin);
+                self.entry_at(&path, Arrival::Written);
+                return self.reload_after(QUIET);
+            }
             Ok((text, _)) => atomic_write::copy_aside(&path, &text, "deleted")
                 .and_then(|aside| fs::remove_file(&path).map(|()| aside)),
             // Only the link is renamed, and its target is not copied.
@@ -132,10 +145,6 @@ impl FileWork {
             }
         }
         self.context.cache.forget(origin);
-        self.entry = None;
-        // A decision still gets its answer.
-        self.steps = Steps { decision: self.steps.decision, ..Steps::default() };
-        self.outcome.is_gone = true;
     }
 }
 

@@ -189,7 +189,9 @@ impl ZoneFiles {
 
     /// Starts everything that can be done now.
     fn work(&mut self, now: Instant, inputs: &mut TaskInputs) {
-        if inputs.next_published.is_some_and(|at| now >= at) {
+        // A save must not be compared with a zone that is deleted by now.
+        let is_deleted = |origin| self.copy.served(origin).is_some() && inputs.zones.borrow().get(origin).is_none();
+        if inputs.next_published.is_some_and(|at| now >= at) || self.due.due(now).next_back().is_some_and(is_deleted) {
             self.take_published(inputs);
         }
         if now >= inputs.next_rescan {

@@ -80,7 +80,11 @@ impl FileStamp {
 
     /// Whether the file certainly has not changed since it had these attributes.
     pub(super) fn proves_unchanged(self, now: Option<FileStamp>) -> bool {
-        !self.fresh && now.is_some_and(|now| FileStamp { fresh: false, ..now } == self)
+        !self.fresh && now.is_some_and(|now| self.has_attributes_of(now))
+    }
+
+    pub(super) fn has_attributes_of(self, other: FileStamp) -> bool {
+        FileStamp { fresh: self.fresh, ..other } == self
     }
 }
 

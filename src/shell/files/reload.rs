@@ -61,7 +61,10 @@ impl FileWork {
         match reading {
             Err(Unread::TooLong) => Err(TooLong),
             Err(Unread::Missing) => match fs::read_dir(&self.context.directory) {
-                Ok(_) => Ok(Some(FileEvent::Missing)),
+                Ok(_) => {
+                    self.entry_at(&path, Arrival::Found).was_missing = true;
+                    Ok(Some(FileEvent::Missing))
+                }
                 // If the directory is gone, the file does not count as missing: nothing is known about it.
                 Err(error) => {
                     self.outcome.directory_error = Some(error);

@@ -32,6 +32,8 @@ pub(super) struct TrackedFile {
     pub claims: Vec<Instant>,
     /// How the present text arrived, if it is another one than at the last reload.
     pub arrival: Arrival,
+    /// True if it has been missing at some time.
+    pub was_missing: bool,
     /// The zone in the last text that this node accepted or wrote. Only large files have one, because only their
     /// changes are parsed. It shares most of its memory with the served zone.
     pub last_parsed: Option<Box<(Hash, Zone)>>,
@@ -62,6 +64,7 @@ impl TrackedFile {
             formerly_included: None,
             claims: Vec::new(),
             arrival,
+            was_missing: false,
             last_parsed: None,
             reading: None,
             emptied: None,
@@ -89,6 +92,14 @@ impl TrackedFile {
         let Some(stamp) = reading.emptied(&self.sources) else { return false };
         self.emptied.take_if(|(seen, _)| *seen != stamp);
         began < self.emptied.get_or_insert((stamp, Instant::now())).1 + pause
+    }
+
+    /// Whether the file may have got these attributes from a save that the node has not read yet.
+    pub(super) fn has_unread_save(&self, now: FileStamp) -> bool {
+        match self.sources.first() {
+            Some(main) => main.signature.is_none_or(|known| !known.has_attributes_of(now)),
+            None => self.was_missing || self.arrival == Arrival::Written,
+        }
     }
 
     /// Whether the file may be written only to replace another node's marker.

@@ -270,6 +270,7 @@ fn only_the_command_deletes_a_zone_and_then_it_is_gone_everywhere() {
     // Even after a restart, a lost file is not a request to delete the zone.
     cluster.nodes[0].kill();
     cluster.nodes[0].start();
+    until("the missing file to be shown again", || held(&cluster.nodes[0]) == 1);
     cluster.await_equal();
     cluster.await_answer("www.example.test.", RecordType::A, &["192.0.2.80"]);
 
