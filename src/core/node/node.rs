@@ -147,7 +147,7 @@ impl Node {
         state.follow_level();
         state.with_membership(|membership, now, out| membership.start(now, out));
         // Before any sync: a member that was upgraded earlier has deleted the notes that identify this node's legacy records.
-        for command in state.convert_aliases(|_| true) {
+        for command in state.convert_aliases(|_| true).into_iter().chain(state.withdraw_verdicts()) {
             self.edits.enqueue(state, None, command);
         }
         self.make_wanted();

@@ -1,17 +1,18 @@
 //! The node's tables, and the upkeep that one member does for all.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use super::edits::Edits;
 use super::renames::Renames;
 use super::state::NodeState;
-use super::{Command, Part, Transaction};
+use super::{Command, Edit, Part, Transaction};
 use crate::blocking::{BlockingChange, policy_zone};
 use crate::cluster_state::{EntryChange, EntryDraft};
 use crate::rendezvous::choose_member;
 use crate::replica::{AliasNote, ClientRequest, EditOrigin, EditSource, EditTerms, alias_conversions};
 use crate::tables::{Author, Tables, Trouble};
-use crate::zone::ZoneSet;
+use crate::zone::{Zone, ZoneSet};
 
 /// How long tombstones are kept. After that, a removal no longer wins over a concurrent undo or addition of the same row.
 const TOMBSTONE_MS: u64 = 400 * 24 * 3600 * 1000;
@@ -56,6 +57,16 @@ impl NodeState {
             commands.push(Command::Commit(Transaction { parts, dry_run: false, source }));
         }
         commands
+    }
+
+    /// The commands that withdraw the "works" verdicts of this node's last run. They would win over a newer, concurrent "dead".
+    pub(super) fn withdraw_verdicts(&self) -> Vec<Command> {
+        let withdraw = |zone: &Arc<Zone>| {
+            let (changes, source) = (zone.withdrawals_of(&self.config.name), EditSource::observation());
+            (!changes.is_empty()).then(|| Edit { zone: zone.origin().clone(), changes, serial: None, source })
+        };
+        let zones = self.replica.served().iter().filter(|_| !self.facts.peers.is_empty());
+        zones.filter_map(withdraw).map(Command::Edit).collect()
     }
 
     /// Whether this node is the live member that does a task.

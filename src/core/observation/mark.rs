@@ -186,6 +186,17 @@ impl Zone {
         verdicts.min_by_key(|verdict| (verdict.failure.is_some(), verdict.since_s.is_none(), verdict.since_s))
     }
 
+    /// The changes that withdraw each "works" that only this member has seen.
+    pub(crate) fn withdrawals_of(&self, member: &str) -> Vec<Change> {
+        let is_own =
+            |it: &Observation| matches!(it, Observation::Verdict(it) if it.failure.is_none() && it.nodes == [member]);
+        let withdrawal = |owner| {
+            let own = Vec::from_iter(self.observations(owner).filter(is_own));
+            (!own.is_empty()).then(|| replace_observations(owner, own, []))
+        };
+        self.observed_names().filter_map(withdrawal).collect()
+    }
+
     /// The targets of a name's MX and SRV records that have no working address.
     pub fn dead_targets(&self, owner: &Name) -> BTreeSet<Name> {
         let target = |observation| if let Observation::DeadTarget(target) = observation { Some(target) } else { None };

@@ -1,6 +1,7 @@
 //! Health checks while nodes fail and restart, and during a maintenance.
 
 use std::fs;
+use std::time::Duration;
 
 use serde_json::Value;
 
@@ -44,6 +45,28 @@ fn the_survivor_of_two_machines_removes_the_address_of_the_other() {
     set_dead(&cluster, &[ONE, TWO]);
     until("the warning", || cluster.nodes[0].ctl(&["status"]).said().contains("health checks find no address dead"));
     assert_eq!(cluster.nodes[0].lookup(WWW, "A"), [ONE]);
+}
+
+#[test]
+fn a_node_that_has_failed_during_a_partition_does_not_revive_a_dead_address() {
+    for count in [2, 3] {
+        let cluster = Cluster::start(count);
+        let (survivor, failed) = (&cluster.nodes[0], &cluster.nodes[1]);
+        check(survivor, &[ONE, TWO], "tcp:80");
+        await_states(survivor, &["up"; 2]);
+        failed.isolate();
+        until("the others to be down", || failed.members().iter().any(|(_, state)| state == "down"));
+        failed.kill();
+        set_dead(&cluster, &[TWO]);
+        cluster.await_answer(WWW, "A", &[ONE]);
+        cluster.scene.world.heal();
+        failed.launch();
+        for _ in 0..2000 {
+            cluster.scene.world.run_for(Duration::from_millis(1));
+            assert_eq!(survivor.lookup(WWW, "A"), [ONE]);
+        }
+        assert_eq!(failed.lookup(WWW, "A"), [ONE]);
+    }
 }
 
 #[test]
