@@ -23,6 +23,8 @@ pub struct EditTerms {
     pub seen: Vec<RecordKey>,
     /// Whether it changes the declared records, like a deployment: the added ones are declared, and the removed ones no longer.
     pub is_declaring: bool,
+    /// The time of the edit that it reverts. The records which that edit has only uncovered are shadowed again, and not removed.
+    pub reverts: Option<Hlc>,
 }
 
 impl EditTerms {
@@ -80,6 +82,9 @@ impl ZoneState {
         };
         let resolved = match edit.mode {
             EditMode::Unordered => None,
+            EditMode::OnTerms(EditTerms { reverts: Some(time), .. }) => {
+                Some(self.keeping_uncovered(self.resolve(edit.changes)?, *time))
+            }
             EditMode::InOrder | EditMode::OnTerms(_) => Some(self.resolve(edit.changes)?),
             EditMode::Update(prerequisites) => Some(self.resolve_update(prerequisites, edit.changes)?),
         };
@@ -107,6 +112,20 @@ impl ZoneState {
             batch.removes.extend(disinherited.into_iter().map(|key| (key.clone(), Vec::new())));
         }
         self.finish_batch(batch, edit.serial)
+    }
+
+    /// Drops the removals of records that an edit before `time` has added. The history has the difference of the served records,
+    /// in which an uncovered record looks like an added one.
+    fn keeping_uncovered(&self, mut changes: Vec<Change>, time: Hlc) -> Vec<Change> {
+        let (owners, genesis) = (OwnerCache::new(self), self.incarnation.genesis_stamp());
+        let additions = changes.iter().filter(|change| matches!(change, Change::Add(_)));
+        let covered = BTreeSet::from_iter(additions.filter_map(Change::owner).cloned());
+        // The records of a restored zone all have its first stamp.
+        let is_uncovered = |key: &RecordKey| {
+            covered.contains(&key.owner) && owners.stamps(key).iter().all(|it| it.hlc < time && *it != genesis)
+        };
+        changes.retain(|change| !matches!(change, Change::Remove(key) if is_uncovered(key)));
+        changes
     }
 
     /// The packed rules of a blocklist change only with the list.

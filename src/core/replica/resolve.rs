@@ -156,6 +156,8 @@ impl<'s> EditDraft<'s> {
     fn can_have(&mut self, step: &Change) -> bool {
         let zone = &self.state.zone;
         match step {
+            // The client cannot see shadowed records, so a conflict with them is refused later, and not ignored.
+            Change::Add(Record { owner, .. }) if self.had_data_beside_cname(owner) => true,
             Change::Add(Record { owner, rtype: RecordType::CNAME, .. }) => {
                 if owner == zone {
                     return false;
@@ -184,6 +186,15 @@ impl<'s> EditDraft<'s> {
             }
             _ => true,
         }
+    }
+
+    /// Whether a merge has left a CNAME beside other data.
+    fn had_data_beside_cname(&self, owner: &Name) -> bool {
+        let live = self.owners.live(owner);
+        !live.records(RecordType::CNAME).is_empty()
+            && live
+                .iter()
+                .any(|(rtype, it)| rtype != RecordType::CNAME && !rtype.may_accompany_cname() && !it.records.is_empty())
     }
 
     fn take(&mut self, step: &Change) -> Result<(), EditError> {

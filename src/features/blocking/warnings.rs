@@ -126,8 +126,8 @@ fn unblockable(zones: &ClusterSnapshot, rules: &[NewRule<'_>]) -> Vec<String> {
     local.chain(exempt).take(MAX_WARNINGS).collect()
 }
 
-/// The block rules for the names of new local records, which come first.
-pub(super) fn of_local_names(Effect { parts, zones, .. }: &Effect<'_>) -> Vec<Diagnostic> {
+/// The block rules for local names, if one of the two is new. The local name comes first.
+pub(super) fn of_local_names(Effect { parts, before, zones, .. }: &Effect<'_>) -> Vec<Diagnostic> {
     let owners = |change: &EntryChange| match change {
         EntryChange::Local(edit) => Vec::from_iter(edit.added_owners().map(Name::without_view)),
         EntryChange::Undo { rows, .. } => {
@@ -136,18 +136,33 @@ pub(super) fn of_local_names(Effect { parts, zones, .. }: &Effect<'_>) -> Vec<Di
         _ => Vec::new(),
     };
     let names = BTreeSet::from_iter(parts.iter().filter_map(Part::entry_change).flat_map(owners));
+    let mut blocked = blocked_among(zones, &names);
+    // An undo or a deployment has records in place of rules.
+    if parts.iter().any(|part| has_rules(part) && part.blocking_change().is_none()) {
+        let all = zones.state().tables().all::<LocalRecord>().map(|it| it.name.without_view()).collect();
+        let now = blocked_among(zones, &all);
+        blocked.extend(&now - &blocked_among(before, &now));
+    }
+    let warning = |name| format!("the local name {name} is answered despite the rule that blocks it");
+    let texts = blocked.into_iter().take(MAX_WARNINGS).map(warning);
+    WarningCode::Overridden.about(&policy_zone(), texts).into_iter().map(Diagnostic::restricted).collect()
+}
+
+/// The names that a rule blocks for all clients or for a group.
+fn blocked_among(zones: &ClusterSnapshot, names: &BTreeSet<Name>) -> BTreeSet<Name> {
     let all = || zones.state().clients().group_zones().chain([zones.state().policy_zone()]);
     let pairs = names.iter().flat_map(|name| all().map(move |zone| (name, zone))).take(MAX_LOOKUPS);
     let blocked =
         pairs.filter(|(name, zone)| zone.effect_on(zones, name).is_some_and(|it| it != PolicyEffect::Allowed));
-    let warning = |name| format!("the local name {name} is answered despite the rule that blocks it");
-    let texts = BTreeSet::from_iter(blocked.map(|(name, _)| name).take(MAX_WARNINGS)).into_iter().map(warning);
-    WarningCode::Overridden.about(&policy_zone(), texts).into_iter().map(Diagnostic::restricted).collect()
+    blocked.map(|(name, _)| name.clone()).collect()
+}
+
+fn has_rules(part: &Part) -> bool {
+    matches!(ZoneKind::of_name(&part.zone()), ZoneKind::Rules | ZoneKind::Group)
 }
 
 /// The rules, groups, devices and lists that have no effect after a change of any kind, unless they had none before it.
 pub(super) fn newly_ineffective(Effect { parts, before, zones, .. }: &Effect<'_>) -> Vec<Diagnostic> {
-    let has_rules = |part: &Part| matches!(ZoneKind::of_name(&part.zone()), ZoneKind::Rules | ZoneKind::Group);
     if Arc::ptr_eq(before.state().blocking(), zones.state().blocking()) && !parts.iter().any(has_rules) {
         return Vec::new();
     }

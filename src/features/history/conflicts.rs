@@ -57,7 +57,8 @@ impl HistoryFeature {
         notes.filter(|(_, notes)| notes.len() > 1).map(|(origin, notes)| (origin.clone(), notes)).collect()
     }
 
-    /// The clients, lists and networks that belong to two rows or to none. Only a merge leaves those in the tables.
+    /// The clients, lists and networks that belong to two rows or to none, and the local records that exclude each other.
+    /// Only a merge leaves those in the tables.
     fn broken_references(&self, caller: &Caller) -> Vec<ConfigurationConflict> {
         let zones = self.cluster.zones.load();
         let conflict =
@@ -75,7 +76,14 @@ impl HistoryFeature {
                 format!("{network} is also in the view {first}, which applies; remove it from one"),
             )
         });
-        of_blocking.chain(of_views).filter(|_| caller.may(Needs::PolicyReader, None)).collect()
+        let of_local_names = zones.state().decisions().local().conflicts().map(|name| {
+            conflict(
+                "local name",
+                name.to_string(),
+                "a CNAME beside another record is not answered; remove one".to_owned(),
+            )
+        });
+        of_blocking.chain(of_views).chain(of_local_names).filter(|_| caller.may(Needs::PolicyReader, None)).collect()
     }
 
     fn metadata_conflicts(&self, caller: &Caller) -> Vec<ConfigurationConflict> {

@@ -127,7 +127,7 @@ impl RecordsRequest {
         replaced.extend(added.filter(is_probe).map(|key| (key.owner, key.rtype)));
         let seen = parse_lines("seen", &self.seen, zone, Some(Verb::Delete), None)?.changes.into_iter();
         let seen = seen.filter_map(|change| if let Change::Remove(key) = change { Some(key) } else { None }).collect();
-        let terms = EditTerms { whole: replaced, expect: self.expect, seen, is_declaring: false };
+        let terms = EditTerms { whole: replaced, expect: self.expect, seen, ..EditTerms::default() };
         Ok(Part::Records { zone: zone.clone(), changes, serial, terms })
     }
 

@@ -5,15 +5,18 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use super::entrances::{Outcome, Verdict};
-use super::facts::Facts;
+use super::facts::{Fact, Facts};
+use super::listings::{items, text};
 use super::model::{Prediction, absolute, orphans, zone_file_records};
 use super::run::Run;
 use super::step::{Action, node_index};
 
 /// How long a job may take to complete a change, for example in a catalog zone.
 const UPKEEP_TIME: Duration = Duration::from_secs(3);
-/// The same for a DNSSEC command that a crash has interrupted.
-const DNSSEC_JOB_TIME: Duration = Duration::from_secs(75);
+/// The same for a DNSSEC step, such as the rest of a command that a crash has interrupted.
+pub(super) const DNSSEC_JOB_TIME: Duration = Duration::from_secs(75);
+/// How long the jobs of aliases and health checks may take to react to an edit.
+const OBSERVER_DELAY: Duration = Duration::from_millis(300);
 
 /// An action that was not refused.
 #[derive(Clone)]
@@ -28,6 +31,8 @@ pub(super) struct Change {
     pub(super) added: Facts,
     pub(super) removed: Facts,
     pub(super) intent: Prediction,
+    /// True once days have passed. Pauses end, and so does the signing of a zone that is to be unsigned.
+    pub(super) has_aged: bool,
     /// The zone that it deployed, with the records of the deployment before.
     pub(super) deployed: Option<(String, Option<Facts>)>,
 }
@@ -98,6 +103,11 @@ impl Run {
             early.iter().for_each(|responses| self.check_answers(responses, Some((&expectation.law, &before))));
         }
         let after = self.after_missed_edits(action, &outcome, &before, after);
+        // For `--expect`, an observation that is concurrent with the next edit would count as an edit too.
+        let is_observed = |it: &Fact| it.key.ends_with("ALIAS") || it.key.ends_with("CHECK");
+        if self.expects_serials && before != after && before.0.union(&after.0).any(is_observed) {
+            self.world.run_for(OBSERVER_DELAY);
+        }
 
         if outcome.verdict != Verdict::Refused || after.without(&before) != before.without(&after) {
             let (added, removed, seen) = (after.without(&before), before.without(&after), self.seen[node].clone());
@@ -113,6 +123,7 @@ impl Run {
                 added,
                 removed,
                 intent,
+                has_aged: false,
                 deployed,
             });
             self.has_diverged |= !self.is_whole();
@@ -148,6 +159,22 @@ impl Run {
                 prediction.drop_all(|fact| omitted.0.contains(fact));
             }
             prediction.apply(words);
+        }
+        // A shadowed record excludes additions at its name, and a removal can uncover it.
+        if self.has_diverged && self.changes.iter().chain(&self.restored_changes).any(|it| it.command.contains("CNAME"))
+        {
+            let conflicts = self.nodes[action.node].get("/v1/conflicts");
+            for zone in items(&conflicts["zones"]).filter(|it| it["shadowed"][0].is_object() && command.contains("app"))
+            {
+                prediction.leave_open(&["record"], text(&zone["origin"]));
+                prediction.must_succeed = false;
+            }
+        }
+        // The edit of a held file can also apply the saves before it.
+        if let ["edit", origin, ..] = meaning[0].plain[..]
+            && items(&self.nodes[action.node].get("/v1/status")["held"]).any(|it| it["origin"] == absolute(origin))
+        {
+            prediction.leave_open(&["record"], &absolute(origin));
         }
         // Signing resumes with the keys that concurrent rollovers had left before it was to end.
         if action.verb() == "dnssec sign" && self.has_diverged {

@@ -3,6 +3,7 @@
 use std::net::IpAddr;
 use std::time::Duration;
 
+use super::changes::DNSSEC_JOB_TIME;
 use super::facts::{Fact, Facts};
 use super::model::Lease;
 use super::run::{Run, SYNC_TIME};
@@ -46,17 +47,7 @@ impl Run {
             (["restore", ..], _) if self.backup.is_none() => return,
             (["restore", _], Some((index, _))) => self.replace(index, self.backup.clone().expect("it was checked").0),
             (["restore", "all"], _) => self.restore_all(),
-            (["jump", days, "days"], _) => {
-                let running = Vec::from_iter(self.nodes.iter().filter(|node| node.is_running()));
-                running.iter().for_each(|node| node.kill());
-                self.world.jump(DAY * number(days));
-                running.iter().for_each(|node| node.start());
-                // Pauses end, and so does the signing of a zone that is to be unsigned.
-                self.changes
-                    .iter_mut()
-                    .for_each(|it| it.added.0.retain(|fact| !["pause", "signed"].contains(&fact.table)));
-                self.sequential = self.changes.len();
-            }
+            (["jump", days, "days"], _) => self.jump(DAY * number(days)),
             (["wait", seconds, "s"], _) => self.world.run_for(Duration::from_secs(number(seconds).into())),
             (["lossy", "network"], _) => return self.world.degrade_network(),
             _ => self.change_outside(event),
@@ -65,9 +56,27 @@ impl Run {
             return self.check_whole_cluster();
         }
         self.observe_sides();
-        if let Some(node) = (0..3).find(|node| self.nodes[*node].is_running()) {
+        for node in Vec::from_iter((0..3).filter(|node| self.side(*node).first() == Some(node))) {
             let responses = self.probes.ask(node, &self.nodes);
             self.check_answers(&responses, None);
+        }
+    }
+
+    /// Restarts the running nodes after some time.
+    fn jump(&mut self, time: Duration) {
+        let running = Vec::from_iter(self.nodes.iter().filter(|node| node.is_running()));
+        running.iter().for_each(|node| node.kill());
+        self.world.jump(time);
+        running.iter().for_each(|node| node.start());
+        self.await_dnssec_steps();
+        self.changes.iter_mut().for_each(|it| it.has_aged = true);
+        self.sequential = self.changes.len();
+    }
+
+    /// Lets the nodes take the DNSSEC steps that are due and change a listing.
+    fn await_dnssec_steps(&self) {
+        if self.states.iter().flat_map(|facts| facts.table("signed")).any(|it| !it.key.is_empty()) {
+            self.world.run_for(DNSSEC_JOB_TIME);
         }
     }
 

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::changes::Change;
 use super::facts::{Fact, Facts, POLICY, fact};
-use super::listings::items;
+use super::listings::{CATALOG, items};
 use super::model::{Lease, orphans};
 use super::run::Run;
 
@@ -31,6 +31,7 @@ pub(super) fn depends_on(fact: &Fact, owner: &Fact) -> bool {
 fn is_listed(conflicts: &Value, fact: &Fact) -> bool {
     let zone = match fact.table {
         "rule" if !fact.scope.is_empty() => format!("{}.group.", fact.scope),
+        "property" if items(&conflicts["configuration"]).any(|it| it["name"] == CATALOG) => return true,
         table if POLICY.contains(&table) => "rpz.".to_owned(),
         _ => fact.scope.clone(),
     };
@@ -111,6 +112,7 @@ impl Run {
             };
             let mut lost = change.added.without(facts);
             lost.0.retain(|fact| !(is_restore && (fact.table == "ttl" || was_edited(fact))));
+            lost.0.retain(|fact| !(change.has_aged && ["pause", "signed"].contains(&fact.table)));
             // An update in a view copies the inherited records of an RRset, which a concurrent one can delete.
             let is_deleted_copy = |it: &&Fact| {
                 let composed = Fact { table: "composed", ..(*it).clone() };
@@ -234,10 +236,15 @@ fn united<'c>(
     let is_replacement =
         |it: &Change| it.intent.is_replacement && it.command.starts_with("grapevine") && it.has_effect();
     let stands = |it: &Change, fact: &Fact| it.added.0.contains(fact) && facts.0.contains(fact);
+    // An undo that replaces nothing is an addition. Those conflict only if they exclude each other.
+    let adds_again = |it: &Change, fact: &Fact| {
+        it.is_undo() && it.added.0.contains(fact) && it.removed.0.is_empty() && !fact.key.ends_with("CNAME")
+    };
     let is_settled = |fact: &Fact| {
-        later.iter().any(|it| {
-            it.intent.stated.0.iter().chain(&it.removed.0).chain(&it.added.0).any(|other| other.has_key_of(fact))
-        })
+        concurrent.iter().any(|it| adds_again(it, fact))
+            || later.iter().any(|it| {
+                it.intent.stated.0.iter().chain(&it.removed.0).chain(&it.added.0).any(|other| other.has_key_of(fact))
+            })
     };
     let rivals = concurrent.iter().filter(|it| is_replacement(change) && is_replacement(it));
     let values = rivals.flat_map(|rival| rival.added.0.iter().filter(move |fact| stands(rival, fact)));

@@ -54,6 +54,8 @@ pub(super) struct Run {
     pub(super) lease_end: Option<Duration>,
     /// Whether nodes have ever accepted changes that others could not see.
     pub(super) has_diverged: bool,
+    /// True if a step has `--expect`.
+    pub(super) expects_serials: bool,
     /// A store with the cluster key and the facts of its time.
     pub(super) backup: Option<(Disk, String, Facts)>,
     /// The changes before that backup. It has their request IDs.
@@ -107,6 +109,7 @@ impl Run {
             login: Default::default(),
             lease_end: None,
             has_diverged: false,
+            expects_serials: sequence.contains("--expect"),
             backup: None,
             changes_in_backup: Vec::new(),
             restored_changes: Vec::new(),

@@ -246,7 +246,8 @@ impl Planner<'_> {
                  not remove the restored records"
             ));
         }
-        let terms = EditTerms { is_declaring, ..self.shared.terms_of_undo(zone, &changes) };
+        let reverts = entry.cause.made().map(|made| made.hlc);
+        let terms = EditTerms { is_declaring, reverts, ..self.shared.terms_of_undo(zone, &changes) };
         self.plan.parts.push(Part::Records { zone: zone.clone(), changes, serial: None, terms });
         Ok(())
     }

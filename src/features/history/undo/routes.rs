@@ -75,6 +75,9 @@ pub struct RestoredZone {
     pub serial: u32,
     /// The number of its records, including the SOA.
     pub records: usize,
+    /// The consequences that may be unexpected.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
 }
 
 #[derive(Clone, Copy, Debug, Default, Deserialize, schemars::JsonSchema)]
@@ -144,9 +147,9 @@ pub(crate) async fn restore(
         let message = format!("zone {origin} exists; `grapevine zone rollback` leads back to an earlier version");
         return Err(ApiError::new(StatusCode::CONFLICT, message));
     }
-    shared.undo(&Selector::Deletion(origin.clone()), UndoOptions::default(), &caller).await?;
+    let (_, undone) = shared.undo(&Selector::Deletion(origin.clone()), UndoOptions::default(), &caller).await?;
     let (serial, records) = served().unwrap_or_default();
-    Ok(Json(RestoredZone { origin, serial, records }))
+    Ok(Json(RestoredZone { origin, serial, records, warnings: undone.result.warnings }))
 }
 
 impl HistoryFeature {

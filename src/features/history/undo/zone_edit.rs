@@ -12,7 +12,7 @@ use super::zone_undo::ZoneUndo;
 use crate::admin::{ApiError, Caller, not_undone, parse_origin};
 use crate::cluster::{blocking, by, id_of, versions};
 use crate::node::CommandError;
-use crate::replica::{ChangeKind, EditTerms, HistoryEntry, without_alias_addresses};
+use crate::replica::{Cause, ChangeKind, EditTerms, HistoryEntry, without_alias_addresses};
 use crate::transaction::Edited;
 
 use crate::admin::api_request::{ApiRequest, post};
@@ -52,6 +52,7 @@ pub(crate) async fn undo(
     let (changes, stays) = shared.way_back([found.remove(0), found.remove(0)], &later, &caller).await?;
     let mut undo = ZoneUndo::new(origin.clone(), changes, format!("undo of serial {after}"));
     undo.undoes = entry.as_ref().and_then(HistoryEntry::change_id).filter(|_| stays.is_empty());
+    undo.reverts = entry.as_ref().and_then(|it| if let Cause::Edit(made) = &it.cause { Some(made.hlc) } else { None });
     shared.undo_rows(&mut undo, &caller, entry, &edit).await?;
     let mut edited = shared.apply_zone_undo(undo, &caller, query.dry_run.is_some_and(|value| value != "false")).await?;
     edited.stays.splice(..0, stays);

@@ -14,7 +14,7 @@ use crate::features::blocking::stale_warning;
 use crate::features::history::state::HistoryFeature;
 use crate::local::{LocalRecord, check_undo};
 use crate::node::{Part, Transaction};
-use crate::replica::{Cause, EditSource, HistoryEntry};
+use crate::replica::{Cause, EditSource, EditTerms, HistoryEntry, Hlc};
 use crate::tables::{Kind, PolicyRecord, RowChange, RowDelta, RowId, RowReversals, TableError};
 use crate::transaction::{CommitOptions, Edited, PartsOrigin, WarningCode};
 use crate::zone::{Change, Name, catalog_name, served_serial};
@@ -32,6 +32,8 @@ pub(crate) struct ZoneUndo {
     note: String,
     /// The id of the change, if all of it in this zone is reverted.
     pub(super) undoes: Option<String>,
+    /// The time of the edit, if it is a single one.
+    pub(super) reverts: Option<Hlc>,
     pub(crate) report: RowReport,
 }
 
@@ -54,6 +56,7 @@ impl ZoneUndo {
             left: BTreeSet::new(),
             note,
             undoes: None,
+            reverts: None,
             report: RowReport::default(),
         }
     }
@@ -199,9 +202,9 @@ impl HistoryFeature {
         caller: &Caller,
         dry_run: bool,
     ) -> Result<Edited, ApiError> {
-        let ZoneUndo { zone, records, note, rows, report, undoes, .. } = undo;
+        let ZoneUndo { zone, records, note, rows, report, undoes, reverts, .. } = undo;
         let caller = &if rows.is_empty() { caller.clone() } else { caller.in_one_change() };
-        let terms = self.terms_of_undo(&zone, &records);
+        let terms = EditTerms { reverts, ..self.terms_of_undo(&zone, &records) };
         let rows = (!rows.is_empty()).then(|| Part::from(EntryChange::Rows(rows)));
         let parts = [Part::Records { zone: zone.clone(), changes: records, serial: None, terms }]
             .into_iter()
