@@ -81,7 +81,7 @@ pub enum Command {
         /// Where it comes from.
         source: EditSource,
     },
-    /// Remove versions of a whole zone from the catalog that lost to the one served. Only the node itself requests it.
+    /// Remove the versions of a whole zone that lost to the one served, or all of an unused zone. Only the node itself requests it.
     DropOutdated {
         /// The zone's origin.
         zone: Name,

@@ -240,8 +240,13 @@ fn united<'c>(
     let adds_again = |it: &Change, fact: &Fact| {
         it.is_undo() && it.added.0.contains(fact) && it.removed.0.is_empty() && !fact.key.ends_with("CNAME")
     };
+    // The other side has deployed the value of this change, so the statements of both sides are equal.
+    let agrees = |it: &Change, fact: &Fact| {
+        let is_own = |stated: &Fact| stated.has_key_of(fact) && change.added.0.contains(stated);
+        ["apply", "save"].contains(&it.verb.as_str()) && it.added.0.iter().any(is_own)
+    };
     let is_settled = |fact: &Fact| {
-        concurrent.iter().any(|it| adds_again(it, fact))
+        concurrent.iter().any(|it| adds_again(it, fact) || agrees(it, fact))
             || later.iter().any(|it| {
                 it.intent.stated.0.iter().chain(&it.removed.0).chain(&it.added.0).any(|other| other.has_key_of(fact))
             })

@@ -153,6 +153,10 @@ impl Edits {
                 let source = state.signed(source).or_noted(note);
                 state.replica.stage_draft(CatalogDraft::of_entries(edits), &source, actor, now)
             }
+            Command::DropOutdated { .. } if self.is_unused(state, &zone) == Some(true) => {
+                let source = EditSource::new(EditOrigin::System);
+                return self.stage_catalog(state, ticket, &Command::Delete { zone, source });
+            }
             Command::DropOutdated { zone } if state.replica.is_contested_list(zone) => {
                 let is_subscribed = self.blocking(state).lists.iter().any(|list| list.zone == *zone);
                 let source = state.signed(&EditSource::new(EditOrigin::System));
@@ -191,7 +195,8 @@ impl Edits {
             Wanted::DropOutdated { zone } if state.is_in_charge_of(&zone) => Command::DropOutdated { zone },
             Wanted::Withdraw { zone } if state.may_withdraw_from(&zone) => Command::Withdraw { zone },
             Wanted::DeleteIfUnused { zone } => match self.is_unused(state, &zone) {
-                Some(true) => Command::Delete { zone, source: EditSource::new(EditOrigin::System) },
+                // The catalog can change while the command waits, so that decides again.
+                Some(true) => Command::DropOutdated { zone },
                 Some(false) => return,
                 None => return state.replica.postpone(Wanted::DeleteIfUnused { zone }),
             },
@@ -213,8 +218,14 @@ impl Edits {
             return Some(false);
         };
         let (incarnation, zone) = (zone.state().incarnation(), zone.snapshot().clone());
-        if state.replica.catalog().is_mirrored(incarnation) {
-            let is_removed = state.replica.was_deleted(incarnation) || state.tables().has_lost_addition(&row);
+        let (catalog, was_deleted) = (state.replica.catalog(), state.replica.was_deleted(incarnation));
+        // The deletion would also remove an adopted or new zone with this name, even one that has not arrived yet.
+        let is_disposable = |id| catalog.is_mirrored(id) || state.replica.was_deleted(id);
+        if !catalog.of(origin).all(|listed| is_disposable(listed.incarnation)) {
+            return Some(false);
+        }
+        if catalog.is_mirrored(incarnation) {
+            let is_removed = was_deleted || state.tables().has_lost_addition(&row);
             return if is_removed { state.has_primary(origin).map(|has| !has) } else { Some(false) };
         }
         let is_named = self.blocking(state).has_zone(origin);
