@@ -88,6 +88,9 @@ impl Transactions {
         if lock.is_none() && translating.is_none() {
             saves.apply_before_edit(self).await?;
         }
+        if !dry_run {
+            self.settle_before_deletion(&parts).await;
+        }
         let before = Arc::clone(&self.cluster.zones.load());
         let (results, catalog_changes) = self.store(caller, transaction, full_wait).await?;
         drop((lock, translating));

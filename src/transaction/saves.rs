@@ -24,6 +24,8 @@ const ASK_AGAIN: Duration = Duration::from_millis(200);
 const AT_ONCE: usize = 16;
 /// The least time for the second attempt, after the edit.
 const MIN_RETRY: Duration = Duration::from_millis(250);
+/// How long a deletion waits for saves. A file system that does not answer must not prevent it.
+const BEFORE_DELETION: Duration = Duration::from_secs(1);
 
 /// The saves of the zones of an edit.
 #[derive(Default)]
@@ -75,6 +77,16 @@ impl Saves {
 }
 
 impl Transactions {
+    /// Applies this node's saves of a zone that is about to be deleted. After the deletion, they would create it again.
+    pub(super) async fn settle_before_deletion(&self, parts: &[Part]) {
+        let deadline = Instant::now() + BEFORE_DELETION;
+        for zone in parts.iter().filter(|part| matches!(part, Part::Delete(_))).map(Part::zone) {
+            if timeout_at(deadline, self.files.await_saves(&zone)).await.is_err() {
+                return;
+            }
+        }
+    }
+
     /// Waits until all complete saves of the zone's file are applied on every live member, or until one member holds
     /// the file. `silent` keeps the members that have not answered.
     pub(crate) async fn settle_everywhere(

@@ -128,6 +128,12 @@ fn preview(before: &ClusterSnapshot, parts: &[Part], results: &[(Name, Applied)]
         {
             after.insert(Arc::new(Zone::clone(content)));
         }
+        // The result of an undo lacks the records that it shadows.
+        if let Part::Records { zone, changes, terms, .. } = part
+            && let Some(zone) = after.get(zone).filter(|_| terms.reverts.is_some())
+        {
+            after.insert(Arc::new(zone.preview(changes)));
+        }
     }
     after
 }

@@ -168,9 +168,10 @@ pub fn check_undo(change: &RowDelta, before: &Tables, after: &Tables) -> Result<
     let restored = removed.all::<LocalRecord>().filter(|row| is_gone(row)).map(|row| &row.value.name);
     for name in restored.collect::<BTreeSet<&Name>>() {
         let [written, result] = [&added, after].map(|tables| tables.with_prefix::<LocalRecord>(&format!("{name} ")));
-        if written.iter().any(|row| is_gone(row)) || check(name, result.iter().map(|row| row.value.clone())).is_err() {
+        if written.iter().any(|row| is_gone(row)) {
             return Err(LocalRefusal::ChangedSince(name.clone()));
         }
+        check(name, result.iter().map(|row| row.value.clone()))?;
     }
     Ok(())
 }

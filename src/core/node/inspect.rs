@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::node::Node;
 use super::{CommandError, NodeStatus};
 use crate::membership::MemberEvent;
-use crate::replica::{IncarnationId, LiveStatement, Shadowed, Standing, ZoneReplica};
+use crate::replica::{IncarnationId, LiveStatement, Shadowed, Stamp, Standing, UnservedRecords, ZoneReplica};
 use crate::report::DiskFault;
 use crate::zone::{Name, Rdata, Record, Zone};
 
@@ -23,6 +23,13 @@ pub enum Inspection {
         zone: Name,
         /// The name; `None` for all.
         owner: Option<Name>,
+    },
+    /// The records of an edit that its history entry can lack.
+    Unserved {
+        /// The zone.
+        zone: Name,
+        /// The edit.
+        edit: Stamp,
     },
     /// Everything that a person has to settle.
     Conflicts,
@@ -46,6 +53,8 @@ pub enum Inspection {
 pub enum InspectionResult {
     /// Live records.
     Standings(Vec<Standing>),
+    /// See [`Inspection::Unserved`].
+    Unserved(UnservedRecords),
     /// Conflicts, by zone.
     Conflicts(Vec<ZoneConflicts>),
     /// An incarnation.
@@ -123,6 +132,10 @@ impl Node {
     pub fn inspect(&self, question: &Inspection) -> Result<InspectionResult, CommandError> {
         match question {
             Inspection::Standings { zone, owner } => self.standings(zone, owner.as_ref()),
+            Inspection::Unserved { zone, edit } => {
+                let records = self.replica().serving(zone).map(|zone| zone.unserved_records(*edit));
+                Ok(InspectionResult::Unserved(records.unwrap_or_default()))
+            }
             Inspection::Conflicts => Ok(InspectionResult::Conflicts(self.conflicts())),
             Inspection::Incarnation { zone, id } => self.incarnation(zone, id),
             Inspection::Members => {

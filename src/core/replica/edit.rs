@@ -82,9 +82,7 @@ impl ZoneState {
         };
         let resolved = match edit.mode {
             EditMode::Unordered => None,
-            EditMode::OnTerms(EditTerms { reverts: Some(time), .. }) => {
-                Some(self.keeping_uncovered(self.resolve(edit.changes)?, *time))
-            }
+            EditMode::OnTerms(EditTerms { reverts: Some(time), .. }) => Some(self.resolve_undo(edit.changes, *time)?),
             EditMode::InOrder | EditMode::OnTerms(_) => Some(self.resolve(edit.changes)?),
             EditMode::Update(prerequisites) => Some(self.resolve_update(prerequisites, edit.changes)?),
         };
@@ -114,18 +112,19 @@ impl ZoneState {
         self.finish_batch(batch, edit.serial)
     }
 
-    /// Drops the removals of records that an edit before `time` has added. The history has the difference of the served records,
-    /// in which an uncovered record looks like an added one.
-    fn keeping_uncovered(&self, mut changes: Vec<Change>, time: Hlc) -> Vec<Change> {
+    /// Resolves the changes, without the removals of records that an edit before `time` has added. The history has the difference
+    /// of the served records, in which an uncovered record looks like an added one.
+    fn resolve_undo(&self, steps: &[Change], time: Hlc) -> Result<Vec<Change>, EditError> {
         let (owners, genesis) = (OwnerCache::new(self), self.incarnation.genesis_stamp());
-        let additions = changes.iter().filter(|change| matches!(change, Change::Add(_)));
-        let covered = BTreeSet::from_iter(additions.filter_map(Change::owner).cloned());
+        let additions = steps.iter().filter(|change| matches!(change, Change::Add(_)));
+        let covered = BTreeSet::from_iter(additions.filter_map(Change::owner));
         // The records of a restored zone all have its first stamp.
         let is_uncovered = |key: &RecordKey| {
             covered.contains(&key.owner) && owners.stamps(key).iter().all(|it| it.hlc < time && *it != genesis)
         };
+        let mut changes = self.resolve(steps)?;
         changes.retain(|change| !matches!(change, Change::Remove(key) if is_uncovered(key)));
-        changes
+        Ok(changes)
     }
 
     /// The packed rules of a blocklist change only with the list.

@@ -3,7 +3,7 @@
 use super::history::Authorship;
 use super::owner_state::LiveRecord;
 use super::{Stamp, ZoneReplica};
-use crate::zone::{NO_NAME, Name, NameEntry, Rdata, Record, RecordType};
+use crate::zone::{NO_NAME, Name, NameEntry, Rdata, Record, RecordKey, RecordType};
 
 /// A live record with its edits.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -40,7 +40,28 @@ pub enum ShadowRule {
     SameButForCase,
 }
 
+/// The records of one edit that are not served.
+#[derive(Clone, Debug, Default)]
+pub struct UnservedRecords {
+    /// The shadowed records that only this edit has added.
+    pub added: Vec<RecordKey>,
+    /// The records that it has removed, if it is still in the log.
+    pub removed: Vec<RecordKey>,
+}
+
 impl ZoneReplica {
+    /// The records of an edit that are not served.
+    pub fn unserved_records(&self, edit: Stamp) -> UnservedRecords {
+        let shadowed =
+            self.state().shadowed().into_iter().map(|(owner, rtype, rdata)| RecordKey { owner, rtype, rdata });
+        let removals = self.batch(edit.dot).filter(|it| it.hlc == edit.hlc).into_iter().flat_map(|it| &it.removes);
+        let removed = removals.filter(|(key, dots)| key.rtype != RecordType::RESERVED && !dots.is_empty());
+        UnservedRecords {
+            added: shadowed.filter(|key| self.state().stamps(key)[..] == [edit]).collect(),
+            removed: removed.map(|(key, _)| key.clone()).collect(),
+        }
+    }
+
     /// The live records of one owner, or of all owners in order; `None` if there are more than `limit`.
     pub fn standings(&self, owner: Option<&Name>, limit: usize) -> Option<Vec<Standing>> {
         let (state, served) = (self.state(), self.state().served());

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::sync::Arc;
 
 use super::{Batch, Dot, VersionVector};
-use crate::zone::RecordKey;
+use crate::zone::{Name, RecordKey, RecordType};
 
 /// The number of batches kept: some minutes of fast editing. A peer that lacks more receives the whole state.
 const MAX_BATCHES: usize = 4096;
@@ -25,10 +25,10 @@ pub(super) struct Log {
     by_request: HashMap<String, Dot>,
     /// Pairs of batches that two nodes made for the same request while they were separated.
     repeated: Vec<[Dot; 2]>,
-    /// The dynamic updates that have deleted inherited records of a view.
-    disinheriting: Vec<Arc<Batch>>,
-    /// Their records, each with a concurrent update that has copied it from the base zone.
+    /// The inherited records of a view that an update has deleted, each with a concurrent update that has copied it.
     copied: Vec<(RecordKey, Dot)>,
+    /// The RRsets of a view that were updated while their copies were dropped, each with the later of the two batches.
+    stranded: BTreeMap<(Name, RecordType), Dot>,
 }
 
 impl Log {
@@ -45,10 +45,12 @@ impl Log {
             };
             self.repeated.extend(earlier.filter(is_same).map(|earlier| [earlier, batch.dot]));
         }
-        self.copied.extend(self.disinheriting.iter().flat_map(|deletion| deletion.copied_by(&batch)));
-        if batch.zone.has_view() && !batch.disinherited(false).is_empty() {
-            self.copied.extend(self.by_dot.values().flat_map(|(_, copy)| batch.copied_by(copy)));
-            self.disinheriting.push(batch.clone());
+        if batch.may_change_copies() {
+            let mut concurrent = self.concurrent_with(&batch);
+            concurrent.retain(|other| other.may_change_copies());
+            self.copied.extend(concurrent.iter().flat_map(|it| [it.copied_by(&batch), batch.copied_by(it)].concat()));
+            let rrsets = concurrent.iter().flat_map(|it| batch.stranded_by(it).chain(it.stranded_by(&batch)));
+            self.stranded.extend(rrsets.map(|rrset| (rrset, batch.dot)));
         }
         self.by_dot.insert(batch.dot, (position, batch));
         let is_too_large = |log: &Log| log.records > MAX_RECORDS || log.bytes > MAX_BYTES;
@@ -58,14 +60,25 @@ impl Log {
             self.records -= weight(&oldest);
             self.bytes -= oldest.weight();
             self.repeated.retain(|pair| !pair.contains(&oldest.dot));
-            self.disinheriting.retain(|batch| batch.dot != oldest.dot);
             self.copied.retain(|(_, copy)| *copy != oldest.dot);
+            self.stranded.retain(|_, dot| *dot != oldest.dot);
             if let Some(request) = &oldest.source.request
                 && self.by_request.get(&request.id) == Some(&oldest.dot)
             {
                 self.by_request.remove(&request.id);
             }
         }
+    }
+
+    /// The batches that a new one has not seen. It visits only the newest ones of each actor.
+    fn concurrent_with(&self, batch: &Batch) -> Vec<Arc<Batch>> {
+        let (mut found, mut next) = (Vec::new(), self.by_dot.last_key_value());
+        while let Some((&dot, (_, other))) = next {
+            let is_seen = batch.deps.contains(dot);
+            found.extend(batch.is_concurrent_with(other).then(|| other.clone()));
+            next = self.by_dot.range(..if is_seen { Dot { seq: 0, ..dot } } else { dot }).next_back();
+        }
+        found
     }
 
     /// How many of the last of these batches can be added without dropping one that a version lacks.
@@ -98,6 +111,11 @@ impl Log {
     /// The inherited records that an update has deleted, each with a concurrent update that has copied it.
     pub(super) fn copied(&self) -> &[(RecordKey, Dot)] {
         &self.copied
+    }
+
+    /// See [`super::stranded`].
+    pub(super) fn stranded(&self) -> impl Iterator<Item = &(Name, RecordType)> {
+        self.stranded.keys()
     }
 
     /// The position of the oldest batch kept.

@@ -63,6 +63,7 @@ mod soa;
 mod stage;
 mod state;
 mod statements;
+mod stranded;
 mod transfer;
 mod version_patch;
 mod version_vector;
@@ -94,7 +95,7 @@ pub use history::{
     Authorship, Cause, HistoryEntry, HistoryError, HistoryHead, HistoryPage, HistoryQuery, HistoryWalk, Unreachable,
 };
 pub use id::{ActorId, Dot, Hlc, IncarnationId, Stamp};
-pub use inspect::{ShadowRule, Shadowed, Standing};
+pub use inspect::{ShadowRule, Shadowed, Standing, UnservedRecords};
 pub use legacy_aliases::{
     AliasNote, alias_conversions, remove_former_alias_addresses, without_alias_addresses, written_zones,
 };
@@ -113,6 +114,7 @@ pub use short_deps::DepsBase;
 pub use stage::{DropRefused, StageError, Staged, StagedGroup};
 pub use state::{ApplyError, ZoneState};
 pub use statements::StatedRrset;
+pub use stranded::StrandedUpdates;
 pub use transfer::{StateChunks, StateDecoder, StateError};
 pub use version_patch::{MalformedPatch, VersionPatch};
 pub use version_vector::VersionVector;

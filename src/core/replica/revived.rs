@@ -20,11 +20,8 @@ impl Batch {
         if is_copy { copies } else { &all - &copies }
     }
 
-    /// The deleted ones that another update has copied concurrently, each with the dot of that one.
+    /// The deleted ones that a concurrent update has copied, each with the dot of that one.
     pub(super) fn copied_by(&self, other: &Batch) -> Vec<(RecordKey, Dot)> {
-        if !self.is_concurrent_with(other) {
-            return Vec::new();
-        }
         self.disinherited(false)
             .intersection(&other.disinherited(true))
             .map(|key| ((*key).clone(), other.dot))

@@ -94,6 +94,16 @@ impl Replica {
         draft.extend(changes);
     }
 
+    /// The removal of the transferred versions of a zone, if the catalog also lists an adopted or new zone with its name.
+    pub fn draft_removal_of_transfers(&self, origin: &Name) -> Option<CatalogDraft> {
+        let catalog = self.catalog();
+        let (transfers, others): (Vec<_>, Vec<_>) =
+            catalog.of(origin).partition(|it| catalog.is_mirrored(it.incarnation));
+        let mut draft = CatalogDraft::of_entries(transfers.iter().flat_map(|listed| catalog.remove(listed)).collect());
+        draft.note(format!("transferred versions of zone {origin} dropped"));
+        (!transfers.is_empty() && !others.is_empty()).then_some(draft)
+    }
+
     /// Stages a version of a whole zone, with exactly the serial of its SOA. It replaces the served version, or creates
     /// the zone.
     pub fn stage_replace(
@@ -267,7 +277,8 @@ impl Replica {
             || self.is_contested_list(origin)
             || self.yielding(origin).next().is_some();
         let outdated = is_outdated.then(|| Wanted::DropOutdated { zone: zone() });
-        let returned = (!self.withdrawal(origin).is_empty()).then(|| Wanted::Withdraw { zone: zone() });
+        let is_wrong = !self.withdrawal(origin).is_empty() || !self.stranded_updates(origin).update.is_empty();
+        let returned = is_wrong.then(|| Wanted::Withdraw { zone: zone() });
         if outdated.is_some() || returned.is_some() {
             self.contested.insert(zone());
             self.wanted.extend(outdated.into_iter().chain(returned));

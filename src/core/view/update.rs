@@ -29,6 +29,8 @@ struct NameUpdate<'z> {
     own_check: Option<Content>,
     own: BTreeMap<RecordType, Content>,
     inherited: Vec<Rrset<'z>>,
+    /// The overlay's records before the update.
+    before: Option<NameEntry<'z>>,
     /// The types that the update changes, each with whether it deletes records of the base.
     touched: BTreeMap<RecordType, bool>,
     changes: Vec<Change>,
@@ -81,6 +83,7 @@ impl<'z> NameUpdate<'z> {
             own_check: own.and_then(|own| own.get(RecordType::CHECK)).map(content),
             own: own.into_iter().flat_map(NameEntry::overlay_rrsets).map(|it| (it.rtype, content(it))).collect(),
             inherited: inherited(Some(base), own).filter(|it| !it.rtype.is_directive()).collect(),
+            before: own,
             touched: BTreeMap::new(),
             changes: Vec::new(),
         }
@@ -187,7 +190,13 @@ impl<'z> NameUpdate<'z> {
             };
             let deleted =
                 self.base.get(rtype).filter(|_| deletes_base).into_iter().flat_map(|it| records(&self.owner, it));
-            let deleted = Vec::from_iter(deleted.filter(is_deleted).map(|record| Change::Disinherit(record.key())));
+            // An earlier deletion is not repeated, because it may have been undone concurrently.
+            let was_served = |it: &Record| {
+                self.before.is_none_or(|own| !own.displaces(rtype) || own.holds(rtype, it.rdata.as_wire()))
+            };
+            let deleted = Vec::from_iter(
+                deleted.filter(is_deleted).filter(was_served).map(|record| Change::Disinherit(record.key())),
+            );
             // Also beside a copy, which concurrent updates can empty.
             hidden.extend((!deleted.is_empty()).then_some(rtype));
             self.changes.extend(deleted);

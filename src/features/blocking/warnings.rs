@@ -117,7 +117,8 @@ fn unblockable(zones: &ClusterSnapshot, rules: &[NewRule<'_>]) -> Vec<String> {
     let (state, mut blocks) = (zones.state(), rules.iter().filter(|(.., action)| *action == ListPurpose::Block));
     let local = rules.iter().filter_map(|(_, subject, _)| {
         let Subject::Domain(name) = subject else { return None };
-        state.tables().with_prefix::<LocalRecord>(&format!("{name} ")).first()?;
+        let with = |end| Some(state.tables().with_prefix::<LocalRecord>(&format!("{name}{end}")).first()?.name.clone());
+        let name = with(' ').or_else(|| with('@'))?;
         Some(format!("the local name {name} is still answered; `grapevine local remove {name}` removes it"))
     });
     let is_for_all = blocks.any(|(place, ..)| **place == ForWhom::Everybody);

@@ -71,17 +71,17 @@ impl PowerDnsFeature {
         let options = CommitOptions { wait: Some(deadline.wait()), is_deadline: true, ..CommitOptions::default() };
         let commit = self.transactions.commit_with(caller, Transaction::new(parts, source_of(caller)), options);
         let edited = deadline.meet("the change is not stored", commit).await?.into_zone(zone);
-        Ok(headers(zone, &edited.members.unwrap_or_default().pending, &edited.warnings))
+        Ok(outcome_headers(zone, &edited.members.unwrap_or_default().pending, &edited.warnings))
     }
 
     /// Waits until the other members have a zone, or the catalog, as it is here.
     pub(super) async fn await_members(&self, zone: Name, deadline: Deadline) -> HeaderMap {
-        headers(&zone, &self.transactions.await_members(zone.clone(), deadline.wait()).await.pending, &[])
+        outcome_headers(&zone, &self.transactions.await_members(zone.clone(), deadline.wait()).await.pending, &[])
     }
 }
 
 /// The headers with the members that have not stored a change yet, and with its warnings.
-fn headers(zone: &Name, pending: &[String], warnings: &[String]) -> HeaderMap {
+pub(super) fn outcome_headers(zone: &Name, pending: &[String], warnings: &[String]) -> HeaderMap {
     let pending = Some(pending.join(", ")).filter(|names| !names.is_empty());
     if pending.is_some() {
         tracing::info!(%zone, members = pending, "an edit over PowerDNS' API is stored, but not on all members yet");

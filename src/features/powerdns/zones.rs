@@ -14,7 +14,7 @@ use super::apex::NO_SERVER_TTL;
 use super::change::{lines_of, owner_of, parts_of, type_of, whole_name};
 use super::comments::Comments;
 use super::content::with_short_strings;
-use super::deadline::Deadline;
+use super::deadline::{Deadline, outcome_headers};
 use super::describe::{ZoneQuery, id_of, is_id_of, mirrors};
 use super::forms::{PowerRrset, or_default, refusal};
 use super::rules::TRANSFER_KEYS;
@@ -233,8 +233,10 @@ pub(crate) async fn delete(
         }
     };
     let deletion = handlers::delete(State(shared.zones.clone()), caller, Path(origin.to_string()));
-    let _deleted = deadline.meet("the deletion is not stored", deletion).await?;
-    Ok((StatusCode::NO_CONTENT, shared.await_members(catalog_name(), deadline).await))
+    let Json(deleted) = deadline.meet("the deletion is not stored", deletion).await?;
+    let mut headers = shared.await_members(catalog_name(), deadline).await;
+    headers.extend(outcome_headers(&origin, &[], deleted.warning.as_slice()));
+    Ok((StatusCode::NO_CONTENT, headers))
 }
 
 /// Does nothing: only PowerDNS itself needs to rectify zones.

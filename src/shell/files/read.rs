@@ -80,11 +80,12 @@ impl FileStamp {
 
     /// Whether the file certainly has not changed since it had these attributes.
     pub(super) fn proves_unchanged(self, now: Option<FileStamp>) -> bool {
-        !self.fresh && now.is_some_and(|now| self.has_attributes_of(now))
+        !self.fresh && now.is_some_and(|now| FileStamp { fresh: false, ..now } == self)
     }
 
-    pub(super) fn has_attributes_of(self, other: FileStamp) -> bool {
-        FileStamp { fresh: self.fresh, ..other } == self
+    /// Whether a program has written or replaced the file since. A new link or mode does not count.
+    pub(super) fn was_saved(self, now: FileStamp) -> bool {
+        now.inode != self.inode || self.was_written_to(now)
     }
 }
 

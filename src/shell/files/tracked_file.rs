@@ -97,7 +97,7 @@ impl TrackedFile {
     /// Whether the file may have got these attributes from a save that the node has not read yet.
     pub(super) fn has_unread_save(&self, now: FileStamp) -> bool {
         match self.sources.first() {
-            Some(main) => main.signature.is_none_or(|known| !known.has_attributes_of(now)),
+            Some(main) => main.signature.is_none_or(|known| known.was_saved(now)),
             None => self.was_missing || self.arrival == Arrival::Written,
         }
     }

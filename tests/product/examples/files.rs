@@ -21,3 +21,27 @@ fn a_file_that_is_saved_right_after_the_deletion_of_its_zone_creates_it_again() 
         cluster.await_files(ORIGIN);
     }
 }
+
+#[test]
+fn a_file_that_is_saved_right_before_the_deletion_of_its_zone_goes_with_it() {
+    let cluster = Cluster::start(2);
+    let node = &cluster.nodes[0];
+    node.save_zone(ORIGIN, &ZONE.replace("192.0.2.80", "192.0.2.81"));
+    node.told(&["zone", "remove", ORIGIN, "--yes"]);
+    until("the files to be renamed", || cluster.running().all(|node| !node.file(ORIGIN).exists()));
+    cluster.await_answer("www.example.test.", "A", &[]);
+}
+
+#[test]
+fn hard_linked_files_go_with_their_zones() {
+    let (scene, origins) = (Scene::new(), ["a.test", "b.test"]);
+    let node = scene.node("node1");
+    node.save_zone(origins[0], "@ 60 SOA ns.example. admin.example. 1 1 1 1 1\n@ NS ns.example.\n");
+    fs::hard_link(node.file(origins[0]), node.file(origins[1])).expect("one file system");
+    node.start();
+    for origin in origins {
+        node.told(&["zone", "wait", origin, "--converged"]);
+        node.told(&["zone", "remove", origin, "--yes"]);
+        until("the file to be renamed", || !node.file(origin).exists());
+    }
+}

@@ -72,14 +72,15 @@ fn devices_get_their_names_on_all_nodes_until_their_leases_end() {
 fn an_undo_restores_no_record_beside_its_later_replacement() {
     let scene = Scene::new();
     let node = scene.serving_node("one");
-    for (name, undone, later) in
-        [("a.lan", "set a.lan A 10.0.0.2", "A 10.0.0.3"), ("b.lan", "remove b.lan", "CNAME a.lan")]
-    {
+    for (name, undone, later, reason) in [
+        ("a.lan", "set a.lan A 10.0.0.2", "A 10.0.0.3", "has changed since"),
+        ("b.lan", "remove b.lan", "CNAME a.lan", "cannot have a CNAME"),
+    ] {
         node.run_all(&format!("local add {name} A 10.0.0.1"));
         let changed: Value = serde_json::from_str(&node.run_all(&format!("local {undone} --json"))).expect("JSON");
         node.run_all(&format!("local set {name} {later}"));
         let refused = node.ctl(&["undo", "--set", &word(&changed["set"]), "--yes"]).said();
-        assert!(refused.contains("has changed since"), "{refused}");
+        assert!(refused.contains(reason), "{refused}");
         assert!(!answer(&node, name).contains("10.0.0.1"));
     }
 }

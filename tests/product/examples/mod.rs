@@ -28,6 +28,7 @@ mod partitions;
 mod powerdns;
 mod records;
 mod rotation;
+mod shadowed;
 mod transactions;
 mod undo;
 mod undo_parts;

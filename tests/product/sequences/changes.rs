@@ -163,9 +163,9 @@ impl Run {
         // A shadowed record excludes additions at its name, and a removal can uncover it.
         if self.has_diverged && self.changes.iter().chain(&self.restored_changes).any(|it| it.command.contains("CNAME"))
         {
+            let names_app = meaning.iter().flat_map(|it| &it.plain).any(|it| it.split('.').next() == Some("app"));
             let conflicts = self.nodes[action.node].get("/v1/conflicts");
-            for zone in items(&conflicts["zones"]).filter(|it| it["shadowed"][0].is_object() && command.contains("app"))
-            {
+            for zone in items(&conflicts["zones"]).filter(|it| it["shadowed"][0].is_object() && names_app) {
                 prediction.leave_open(&["record"], text(&zone["origin"]));
                 prediction.must_succeed = false;
             }
@@ -175,6 +175,9 @@ impl Run {
             && items(&self.nodes[action.node].get("/v1/status")["held"]).any(|it| it["origin"] == absolute(origin))
         {
             prediction.leave_open(&["record"], &absolute(origin));
+        }
+        if action.verb() == "device set" && self.may_lack_devices() {
+            prediction.leave_open(&["member"], "");
         }
         // Signing resumes with the keys that concurrent rollovers had left before it was to end.
         if action.verb() == "dnssec sign" && self.has_diverged {
@@ -300,7 +303,8 @@ impl Run {
             .filter(|it| it.scope != "feed.example.")
             .for_each(|it| adopted.put("zone", &it.scope, "", ""));
         let known = &orphans(before) | &orphans(&adopted);
-        for (problem, fact) in orphans(after).into_iter().filter(|(problem, _)| known.iter().all(|it| it.0 != *problem))
+        for (problem, fact) in
+            orphans(after).into_iter().filter(|new| known.iter().all(|it| it.0 != new.0 && it.1 != new.1))
         {
             self.violate(format!("{law}: no warning: {problem}"), format!("{fact:?}"));
         }

@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::changes::Change;
 use super::facts::{Fact, Facts, POLICY, fact};
 use super::listings::{CATALOG, items};
-use super::model::{Lease, orphans};
+use super::model::{Lease, orphans, zone_file_records};
 use super::run::Run;
 
 /// How long jobs may take after a merge, for example to apply the edits of a restored zone.
@@ -124,7 +124,18 @@ impl Run {
                 .filter(|it| !is_deleted_copy(it) && !may_be_lost(it, change, &later, &concurrent))
                 .for_each(|it| report("lost", it));
             let removed = change.removed.0.iter().chain(change.intent.dropped.table("composed"));
-            let returned = removed.filter(|it| facts.0.contains(it) && !may_return(it, &later, &concurrent));
+            // A dropped copy is made again for a concurrent update.
+            let updates_view = |it: &Change| it.verb == "nsupdate" && it.command.contains("--view");
+            let is_copied = |it: &Fact| {
+                let in_base = Fact { scope: it.scope.split('@').take(1).collect(), ..it.clone() };
+                (change.is_undo() || updates_view(change))
+                    && concurrent.iter().any(|other| updates_view(other))
+                    && it.table == "record"
+                    && in_base != *it
+                    && (it.key.ends_with("HIDE") || facts.0.contains(&in_base))
+            };
+            let returned =
+                removed.filter(|it| facts.0.contains(it) && !is_copied(it) && !may_return(it, &later, &concurrent));
             returned.for_each(|it| report("returned", it));
             united(change, facts, &later, &concurrent).for_each(|it| report("two values of", it));
             left_behind(change, facts, &later, &concurrent).for_each(|it| report("a concurrent rename strands", it));
@@ -151,7 +162,9 @@ impl Run {
 fn may_be_lost(fact: &Fact, change: &Change, later: &[&Change], concurrent: &[&Change]) -> bool {
     let is_moved = |old: &Fact| change.removed.0.contains(old) && (&old.key, &old.value) == (&fact.key, &fact.value);
     let removes_owner = |it: &&Change| {
-        it.removed.0.iter().any(|owner| depends_on(fact, owner))
+        // The removal of a secondary zone leaves an adopted or new zone with its name.
+        let is_spared = |owner: &Fact| owner.table == "secondary" && ["zone", "record"].contains(&fact.table);
+        it.removed.0.iter().any(|owner| depends_on(fact, owner) && !is_spared(owner))
             || POLICY.contains(&fact.table) && it.command.contains("remove rpz")
             || fact.scope.contains('@') && it.verb == "zone remove" && it.command.contains("--view")
     };
@@ -170,8 +183,8 @@ fn may_be_lost(fact: &Fact, change: &Change, later: &[&Change], concurrent: &[&C
                 || change.removed.0.contains(old)
                     && [&change.added, &change.removed].iter().any(|it| it.has_any("device"))
         }),
-        // The end of signing does not cover the keys of a concurrent start.
-        "signed" if fact.key == "ending" && it.verb == "dnssec sign" && it.added.has("signed", &fact.scope) => true,
+        // The zone stays signed, as if that command had come second.
+        "signed" if fact.key == "ending" && it.verb == "dnssec sign" => it.intent.stated.has("signed", &fact.scope),
         // A rename moves the rule, which can have been removed under the old name.
         "device-rule" => it.removed.table("device-rule").any(|other| other.has_key_of(fact) || is_moved(other)),
         _ => it.removed.0.iter().any(|other| other.has_key_of(fact)),
@@ -184,8 +197,14 @@ fn may_return(fact: &Fact, later: &[&Change], concurrent: &[&Change]) -> bool {
     later.iter().chain(concurrent).any(|it| match fact.table {
         "composed" => {
             it.verb != "nsupdate" && it.has_effect()
-                || it.command.contains(" add ")
+                || it.intent.stated.0.contains(fact)
+                || it.verb != "nsupdate" && it.command.contains(" add ")
                 || later.iter().any(|it| it.has_effect())
+        }
+        // A saved file without a marker declares all its records again.
+        "record" if it.verb == "save" => {
+            let words = Vec::from_iter(it.command.split(' '));
+            it.added.0.contains(fact) || zone_file_records(words[2], words[1]).0.contains(fact)
         }
         // Every added record comes with the TTL of its RRset.
         "ttl" if it.added.0.iter().any(|other| other.has_key_of(fact)) => true,

@@ -130,7 +130,8 @@ impl Run {
             return Some(Expectation { law, predictions: vec![any], undoes: None });
         }
         let records = || change.added.table("record");
-        if !change.added.has_any("zone") && records().any(is_reverted) && !later.iter().any(Change::is_undo) {
+        let is_creation = change.added.has_any("zone") || self.restored_overlay(index).is_some();
+        if !is_creation && records().any(is_reverted) && !later.iter().any(Change::is_undo) {
             return Some(Expectation {
                 law: format!("law 3: {verb} of a reverted change"),
                 predictions: Vec::new(),
@@ -155,7 +156,19 @@ impl Run {
         let is_used_device = |it: &Fact| {
             self.states[action.node].within("device-rule", &it.scope).any(|rule| !change.added.0.contains(rule))
         };
+        // Only a merge can leave a local name with a CNAME beside another record.
+        let local = Vec::from_iter(
+            self.states[action.node]
+                .table("local")
+                .filter(|it| !change.added.0.contains(it))
+                .chain(change.removed.table("local")),
+        );
+        let excludes = |cname: &&Fact| {
+            let Some(name) = cname.key.strip_suffix("CNAME") else { return false };
+            local.iter().any(|it| it != cname && it.scope == cname.scope && it.key.starts_with(name))
+        };
         predictions[0].must_succeed = verb == "undo"
+            && !(change.removed.has_any("local") && local.iter().any(excludes))
             && !change.added.table("device").any(is_used_device)
             && !change.added.0.iter().any(is_used_view)
             && later.is_empty()
@@ -164,12 +177,33 @@ impl Run {
         Some(Expectation { law, predictions, undoes: Some(index) })
     }
 
+    /// Whether a partial undo can have removed the name of a device that is in a group.
+    pub(super) fn may_lack_devices(&self) -> bool {
+        self.changes.iter().any(|it| it.verb.starts_with("zone") && it.is_undo() && it.removed.has_any("device"))
+    }
+
+    /// The overlay whose deletion a change has undone.
+    fn restored_overlay(&self, index: usize) -> Option<&str> {
+        let change = &self.changes[index];
+        let record = change.added.table("record").find(|it| change.is_undo() && it.scope.contains('@'))?;
+        let deletes =
+            |it: &Change| ["view remove", "zone remove"].contains(&&*it.verb) && it.removed.0.contains(record);
+        self.changes[..index].iter().any(deletes).then_some(&record.scope)
+    }
+
     fn inverse(&self, node: usize, index: usize) -> Prediction {
         let (change, later) = (&self.changes[index], &self.changes[index + 1..]);
         let mut inverse = Prediction::of(&self.states[node]);
         change.added.table("zone").for_each(|zone| inverse.remove_zone(&zone.scope));
-        if change.added.has_any("catalog") {
+        if let Some(overlay) = self.restored_overlay(index).filter(|_| !later.is_empty()) {
+            inverse.leave_open(&["record"], overlay);
+        }
+        // The listings lack the properties of a missing zone, and the members that name a missing device.
+        if change.added.has_any("catalog") || change.removed.has_any("zone") && !later.is_empty() {
             inverse.leave_open(&["property"], "");
+        }
+        if change.removed.has_any("device") && self.may_lack_devices() {
+            inverse.leave_open(&["member"], "");
         }
         let is_removed_group = |it: &Fact| change.added.within("group", &it.scope).any(|group| group.key.is_empty());
         self.states[node]
@@ -181,7 +215,9 @@ impl Run {
         if change.is_undo() && !later.is_empty() && self.changes[..index].iter().any(is_undone_deletion) {
             inverse.leave_open(POLICY, "");
         }
-        let is_untouched = |fact: &Fact| !later.iter().any(|it| it.touches(fact));
+        // No listing shows the undo of a property while its zone is missing.
+        let may_hide = |it: &Change, fact: &Fact| fact.table == "property" && it.is_undo() && !it.has_effect();
+        let is_untouched = |fact: &Fact| !later.iter().any(|it| it.touches(fact) || may_hide(it, fact));
         inverse.drop_all(|fact| change.added.0.contains(fact) && is_untouched(fact));
         change.removed.0.iter().filter(|fact| is_untouched(fact)).for_each(|fact| inverse.state(fact.clone()));
         for fact in change.added.0.iter().chain(&change.removed.0).filter(|fact| !is_untouched(fact)) {

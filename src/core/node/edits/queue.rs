@@ -175,10 +175,10 @@ impl Edits {
                 self.done_in(state, ticket, &zone, result);
             }
             Command::Withdraw { .. } => {
-                let edit = state.withdrawal(&zone);
+                let (edit, mode) = state.withdrawal(&zone);
                 // Later edits may add the same records for another reason.
                 sorted.blocked.insert(zone.clone());
-                sorted.edits.entry(zone).or_default().push(QueuedEdit { ticket, edit, mode: QueuedMode::Unordered });
+                sorted.edits.entry(zone).or_default().push(QueuedEdit { ticket, edit, mode });
             }
             Command::Adopt { source, .. } => match state.adoption(&zone, &source) {
                 Ok(Some(edit)) => {

@@ -12,7 +12,8 @@ use crate::blocking::ChangeOutcome;
 use crate::node::state::NodeState;
 use crate::node::wait::Wait;
 use crate::node::{Applied, CommandError, Detail, DirectEdit, Edit, Ticket};
-use crate::replica::{Batch, EditRequest, EditSource, IncarnationId, Stated, VersionVector};
+use crate::replica::{Batch, EditRequest, EditSource, IncarnationId, Stated, StrandedUpdates, VersionVector};
+use crate::view::overlay_changes;
 use crate::zone::{Change, Name, Record, RecordKey, RecordType, catalog_name};
 
 impl Edits {
@@ -158,13 +159,24 @@ impl NodeState {
         self.is_in_charge_of(zone) || self.rng.random_ratio(1, 4 * members)
     }
 
-    /// The edit that removes these records.
-    pub(super) fn withdrawal(&self, zone: &Name) -> Edit {
-        let source = EditSource::system("removed records that a concurrent retry or update had brought back");
+    /// The edit that removes these records, and repeats the stranded updates of a view.
+    pub(super) fn withdrawal(&self, zone: &Name) -> (Edit, QueuedMode) {
+        let StrandedUpdates { leftovers, update } = self.replica.stranded_updates(zone);
+        let (note, mode) = match update.is_empty() {
+            true => ("removed records that a concurrent retry or update had brought back", QueuedMode::Unordered),
+            false => ("concurrent updates applied to the inherited records", QueuedMode::InOrder),
+        };
+        let source = EditSource::system(note);
         let edit = Edit { zone: zone.clone(), changes: self.replica.withdrawal(zone), serial: None, source };
         // In a view, the RRset of the base must not take the place of the last removed record.
-        let mut in_view = edit.clone();
-        if zone.has_view() && self.translate_update(&mut in_view).is_ok() { in_view } else { edit }
+        if zone.has_view()
+            && let [Some(base), Some(overlay)] = [&zone.without_view(), zone].map(|it| self.replica.serving(it))
+            && let update = [update, edit.changes.clone()].concat()
+            && let Ok(changes) = overlay_changes(update, base.snapshot(), &overlay.snapshot().preview(&leftovers))
+        {
+            return (Edit { changes: [leftovers, changes].concat(), ..edit }, mode);
+        }
+        (edit, mode)
     }
 
     /// Works out an edit without making it.

@@ -155,7 +155,11 @@ impl Edits {
             }
             Command::DropOutdated { .. } if self.is_unused(state, &zone) == Some(true) => {
                 let source = EditSource::new(EditOrigin::System);
-                return self.stage_catalog(state, ticket, &Command::Delete { zone, source });
+                let Some(draft) = state.replica.draft_removal_of_transfers(&zone) else {
+                    return self.stage_catalog(state, ticket, &Command::Delete { zone, source });
+                };
+                let source = state.signed(&source);
+                state.replica.stage_draft(draft, &source, actor, now)
             }
             Command::DropOutdated { zone } if state.replica.is_contested_list(zone) => {
                 let is_subscribed = self.blocking(state).lists.iter().any(|list| list.zone == *zone);
@@ -218,15 +222,13 @@ impl Edits {
             return Some(false);
         };
         let (incarnation, zone) = (zone.state().incarnation(), zone.snapshot().clone());
-        let (catalog, was_deleted) = (state.replica.catalog(), state.replica.was_deleted(incarnation));
-        // The deletion would also remove an adopted or new zone with this name, even one that has not arrived yet.
-        let is_disposable = |id| catalog.is_mirrored(id) || state.replica.was_deleted(id);
-        if !catalog.of(origin).all(|listed| is_disposable(listed.incarnation)) {
-            return Some(false);
-        }
-        if catalog.is_mirrored(incarnation) {
-            let is_removed = was_deleted || state.tables().has_lost_addition(&row);
+        if state.replica.catalog().is_mirrored(incarnation) {
+            let is_removed = state.replica.was_deleted(incarnation) || state.tables().has_lost_addition(&row);
             return if is_removed { state.has_primary(origin).map(|has| !has) } else { Some(false) };
+        }
+        // The deletion would also remove a new zone with this name that has not arrived yet.
+        if !state.replica.catalog().of(origin).all(|listed| state.replica.was_deleted(listed.incarnation)) {
+            return Some(false);
         }
         let is_named = self.blocking(state).has_zone(origin);
         state.has_arrived(&policy_zone()).then(|| is_generated(&zone) && !zone.has_name_set() && !is_named)

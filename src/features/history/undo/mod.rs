@@ -8,6 +8,7 @@ mod fetch;
 mod later;
 mod notes;
 mod plan;
+mod revert;
 pub(crate) mod routes;
 mod rows;
 pub(crate) mod zone_edit;

@@ -6,6 +6,7 @@ use std::slice;
 use super::change::RecordedChange;
 use super::fetch::FetchedVersions;
 use super::later::drop_reverted;
+use super::revert::Revert;
 
 use crate::admin::{ApiError, Caller, Needs, Remedy, not_undone};
 use crate::blocking::{
@@ -222,7 +223,9 @@ impl Planner<'_> {
         let [before, after_it] = self.versions(zone, [before, after]).await?;
         let (edit, mut inverse) = ((*zone == policy_zone()).then(|| before.diff(&after_it)), after_it.diff(&before));
         let later = self.shared.later_changes(zone, entry).await?;
-        let (changes, mut edited_since) = self.shared.way_back([before, after_it], &later, self.caller).await?;
+        let Revert { changes, stays: mut edited_since, warning } =
+            self.shared.revert([before, after_it], Some(entry), &later, self.caller).await?;
+        self.plan.warnings.extend(warning);
         // The repetition of an undo has nothing left to do, so that a client can retry it.
         let own = Some(change_key(&self.change.id));
         let others = later.iter().filter(|it| it.cause.made().and_then(|made| made.source.undoes()) != own);

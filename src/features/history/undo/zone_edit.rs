@@ -1,25 +1,21 @@
 //! `zone undo`: reverts one edit of a zone, except for the RRsets that were edited since.
 
-use std::collections::BTreeSet;
-
 use axum::Json;
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use serde::Deserialize;
 
-use super::later::drop_reverted;
+use super::revert::Revert;
 use super::zone_undo::ZoneUndo;
-use crate::admin::{ApiError, Caller, not_undone, parse_origin};
-use crate::cluster::{blocking, by, id_of, versions};
-use crate::node::CommandError;
-use crate::replica::{Cause, ChangeKind, EditTerms, HistoryEntry, without_alias_addresses};
-use crate::transaction::Edited;
-
 use crate::admin::api_request::{ApiRequest, post};
+use crate::admin::{ApiError, Caller, parse_origin};
 use crate::blocking::policy_zone;
+use crate::cluster::{by, id_of, versions};
 use crate::features::history::state::{Ctx, HistoryFeature};
 use crate::inquiry::{By, EditId, FindSerial, KnownEdit};
-use crate::zone::{Change, Name, Record, RecordType, TakenBack, Zone, served_serial};
+use crate::replica::{Cause, HistoryEntry};
+use crate::transaction::Edited;
+use crate::zone::{Name, served_serial};
 
 #[derive(Debug, Deserialize, schemars::JsonSchema)]
 pub(crate) struct UndoQuery {
@@ -49,67 +45,16 @@ pub(crate) async fn undo(
     let with_serial = |_, entry: HistoryEntry| (entry.after.map(served_serial) == Some(after)).then_some(entry);
     let entry = shared.cluster.search_history(Some(&origin), None, with_serial).await?;
     let later = if let Some(entry) = &entry { shared.later_changes(&origin, entry).await? } else { Vec::new() };
-    let (changes, stays) = shared.way_back([found.remove(0), found.remove(0)], &later, &caller).await?;
+    let Revert { changes, stays, warning } =
+        shared.revert([found.remove(0), found.remove(0)], entry.as_ref(), &later, &caller).await?;
     let mut undo = ZoneUndo::new(origin.clone(), changes, format!("undo of serial {after}"));
     undo.undoes = entry.as_ref().and_then(HistoryEntry::change_id).filter(|_| stays.is_empty());
     undo.reverts = entry.as_ref().and_then(|it| if let Cause::Edit(made) = &it.cause { Some(made.hlc) } else { None });
+    undo.report.warnings.extend(warning);
     shared.undo_rows(&mut undo, &caller, entry, &edit).await?;
     let mut edited = shared.apply_zone_undo(undo, &caller, query.dry_run.is_some_and(|value| value != "false")).await?;
     edited.stays.splice(..0, stays);
     Ok(Json(edited))
-}
-
-impl HistoryFeature {
-    /// The changes that revert the edit from one version of a zone to another, and the RRsets that stay because they were edited since.
-    pub(super) async fn way_back(
-        &self,
-        [before, after]: [Zone; 2],
-        later: &[HistoryEntry],
-        caller: &Caller,
-    ) -> Result<(Vec<Change>, BTreeSet<String>), ApiError> {
-        let zone = &before.origin().clone();
-        if !before.has_same_name_set(&after) {
-            return Err(not_undone(format!(
-                "that edit changed the packed rules of {zone}; `grapevine allow` and `grapevine block` overrule single names"
-            )));
-        }
-        let zones = self.cluster.zones.load().zones().clone();
-        let now =
-            without_alias_addresses(&zones, zones.get(zone).ok_or_else(|| CommandError::NoSuchZone(zone.clone()))?);
-        let mut overrides = self.removed_by_adoption(&after).await?;
-        // A name that has lost its alias, or has other addresses by now, was edited since.
-        overrides.retain(|record| {
-            now.get(record.owner.as_wire()).is_some_and(|it| it.alias().is_some() && it.get(record.rtype).is_none())
-        });
-        let TakenBack { mut changes, stays } = blocking(move || now.taken_back(&before, &after)).await?;
-        changes.extend(overrides.into_iter().map(Change::Add));
-        let reverted = drop_reverted(&mut changes, later.iter());
-        let stays = stays.iter().map(|(owner, rtype)| format!("{owner} {rtype}")).chain(reverted).collect();
-        Ok((self.permissions.permitted(caller, zone, changes)?, stays))
-    }
-
-    /// An undo that replaces records conflicts with a concurrent replacement. In a policy zone, the records of an RRset are unrelated.
-    pub(super) fn terms_of_undo(&self, zone: &Name, changes: &[Change]) -> EditTerms {
-        if self.cluster.zones.load().state().is_managed(zone) {
-            EditTerms::default()
-        } else {
-            EditTerms::replacing(changes)
-        }
-    }
-
-    /// The address records that an adoption took for those of aliases, if that edit led to this version. No earlier version has
-    /// them, but a user may have written them at the primary.
-    async fn removed_by_adoption(&self, after: &Zone) -> Result<Vec<Record>, ApiError> {
-        if !after.has_aliases() {
-            return Ok(Vec::new());
-        }
-        let visit = |_, entry: HistoryEntry| Some(entry).filter(|entry| entry.after == Some(after.serial()));
-        let entry = self.cluster.search_history(Some(after.origin()), None, visit).await?;
-        let entry = entry
-            .filter(|entry| entry.cause.made().is_some_and(|made| made.source.kind() == ChangeKind::AdoptedAliases));
-        let removed = entry.iter().flat_map(|entry| &entry.delta).flat_map(|delta| &delta.removed);
-        Ok(removed.filter(|record| [RecordType::A, RecordType::AAAA].contains(&record.rtype)).cloned().collect())
-    }
 }
 
 /// An entry of this node's history.

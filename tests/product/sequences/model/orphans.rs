@@ -13,7 +13,7 @@ fn problem(facts: &Facts, Fact { table, scope, key, value }: &Fact) -> Option<&'
     let is_unknown_device = |name: &str| name.starts_with("dev") && !facts.has("device", name);
     let has_zone = |name: &str| facts.table("zone").any(|zone| name.ends_with(&zone.scope));
     let (name, (base, view)) = (key.split(' ').next()?, scope.split_once('@').unwrap_or((scope, "")));
-    let is_local = || !facts.values("local", "", &format!("{key}. A")).is_empty();
+    let is_local = || facts.table("local").any(|it| it.key == format!("{key}. A"));
     Some(match (*table, scope.as_str()) {
         ("member", _) if is_unknown_device(value) => "unknown device",
         ("device-rule", _) if is_unknown_device(scope) => "unknown device",

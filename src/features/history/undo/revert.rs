@@ -1,0 +1,104 @@
+//! The inverse of one edit of records, for `undo` and `zone undo`.
+
+use std::collections::BTreeSet;
+
+use super::later::drop_reverted;
+use crate::admin::{ApiError, Caller, not_undone};
+use crate::cluster::blocking;
+use crate::features::history::state::HistoryFeature;
+use crate::master::rdata_to_text;
+use crate::node::{CommandError, Inspection, InspectionResult};
+use crate::replica::{Cause, ChangeKind, EditTerms, HistoryEntry, Stamp, UnservedRecords, without_alias_addresses};
+use crate::zone::{Change, Name, Record, RecordKey, RecordType, TakenBack, Zone};
+
+/// The most records in a warning.
+const MAX_SHOWN: usize = 10;
+
+/// The inverse of an edit.
+pub(super) struct Revert {
+    pub(super) changes: Vec<Change>,
+    /// The RRsets that stay because they were edited since.
+    pub(super) stays: BTreeSet<String>,
+    pub(super) warning: Option<String>,
+}
+
+impl HistoryFeature {
+    /// Reverts the edit from one version of a zone to another.
+    pub(super) async fn revert(
+        &self,
+        [before, after]: [Zone; 2],
+        entry: Option<&HistoryEntry>,
+        later: &[HistoryEntry],
+        caller: &Caller,
+    ) -> Result<Revert, ApiError> {
+        let zone = &before.origin().clone();
+        if !before.has_same_name_set(&after) {
+            return Err(not_undone(format!(
+                "that edit changed the packed rules of {zone}; `grapevine allow` and `grapevine block` overrule single names"
+            )));
+        }
+        let zones = self.cluster.zones.load().zones().clone();
+        let now =
+            without_alias_addresses(&zones, zones.get(zone).ok_or_else(|| CommandError::NoSuchZone(zone.clone()))?);
+        let mut overrides = self.removed_by_adoption(&after).await?;
+        // A name that has lost its alias, or has other addresses by now, was edited since.
+        overrides.retain(|record| {
+            now.get(record.owner.as_wire()).is_some_and(|it| it.alias().is_some() && it.get(record.rtype).is_none())
+        });
+        let UnservedRecords { added, removed } = self.unserved_records(entry).await?;
+        let warning = lost_shadowed(&removed, &before).filter(|_| caller.may_read(&self.cluster.zones.load(), zone));
+        let TakenBack { mut changes, stays } = blocking(move || now.taken_back(&before, &after)).await?;
+        changes.extend(overrides.into_iter().map(Change::Add));
+        let reverted = drop_reverted(&mut changes, later.iter());
+        changes
+            .extend(added.into_iter().filter(|it| !stays.contains(&(it.owner.clone(), it.rtype))).map(Change::Remove));
+        let stays = stays.iter().map(|(owner, rtype)| format!("{owner} {rtype}")).chain(reverted).collect();
+        Ok(Revert { changes: self.permissions.permitted(caller, zone, changes)?, stays, warning })
+    }
+
+    /// The history has only served records, so the others come from the replica.
+    async fn unserved_records(&self, entry: Option<&HistoryEntry>) -> Result<UnservedRecords, ApiError> {
+        let Some(HistoryEntry { zone, cause: Cause::Edit(made), .. }) = entry else {
+            return Ok(UnservedRecords::default());
+        };
+        let edit = Stamp { hlc: made.hlc, dot: made.dot };
+        match self.cluster.inspect(Inspection::Unserved { zone: zone.clone(), edit }).await? {
+            InspectionResult::Unserved(records) => Ok(records),
+            _ => Err(ApiError::stopping()),
+        }
+    }
+
+    /// An undo that replaces records conflicts with a concurrent replacement. In a policy zone, the records of an RRset are unrelated.
+    pub(super) fn terms_of_undo(&self, zone: &Name, changes: &[Change]) -> EditTerms {
+        if self.cluster.zones.load().state().is_managed(zone) {
+            EditTerms::default()
+        } else {
+            EditTerms::replacing(changes)
+        }
+    }
+
+    /// The address records that an adoption took for those of aliases, if that edit led to this version. No earlier version has
+    /// them, but a user may have written them at the primary.
+    async fn removed_by_adoption(&self, after: &Zone) -> Result<Vec<Record>, ApiError> {
+        if !after.has_aliases() {
+            return Ok(Vec::new());
+        }
+        let visit = |_, entry: HistoryEntry| Some(entry).filter(|entry| entry.after == Some(after.serial()));
+        let entry = self.cluster.search_history(Some(after.origin()), None, visit).await?;
+        let entry = entry
+            .filter(|entry| entry.cause.made().is_some_and(|made| made.source.kind() == ChangeKind::AdoptedAliases));
+        let removed = entry.iter().flat_map(|entry| &entry.delta).flat_map(|delta| &delta.removed);
+        Ok(removed.filter(|record| [RecordType::A, RecordType::AAAA].contains(&record.rtype)).cloned().collect())
+    }
+}
+
+/// The warning about the removed records that were shadowed before. If they were added again, they would be served.
+fn lost_shadowed(removed: &[RecordKey], before: &Zone) -> Option<String> {
+    let was_shadowed = |key: &&RecordKey| {
+        let served = before.get(key.owner.as_wire()).filter(|it| it.rrsets().next().is_some() && !before.has(key));
+        served.is_some_and(|it| key.rtype == RecordType::CNAME || it.get(RecordType::CNAME).is_some())
+    };
+    let text = |it: &RecordKey| format!("{} {} {}", it.owner, it.rtype, rdata_to_text(it.rtype, it.rdata.as_wire()));
+    let lost = Vec::from_iter(removed.iter().filter(was_shadowed).take(MAX_SHOWN).map(text));
+    (!lost.is_empty()).then(|| format!("the undo does not restore records that were shadowed: {}", lost.join(", ")))
+}
