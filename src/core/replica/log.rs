@@ -3,8 +3,9 @@
 use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::sync::Arc;
 
+use super::stranded::CopiedSet;
 use super::{Batch, Dot, VersionVector};
-use crate::zone::{Name, RecordKey, RecordType};
+use crate::zone::RecordKey;
 
 /// The number of batches kept: some minutes of fast editing. A peer that lacks more receives the whole state.
 const MAX_BATCHES: usize = 4096;
@@ -28,7 +29,7 @@ pub(super) struct Log {
     /// The inherited records of a view that an update has deleted, each with a concurrent update that has copied it.
     copied: Vec<(RecordKey, Dot)>,
     /// The RRsets of a view that were updated while their copies were dropped, each with the later of the two batches.
-    stranded: BTreeMap<(Name, RecordType), Dot>,
+    stranded: BTreeMap<CopiedSet, Dot>,
 }
 
 impl Log {
@@ -114,7 +115,7 @@ impl Log {
     }
 
     /// See [`super::stranded`].
-    pub(super) fn stranded(&self) -> impl Iterator<Item = &(Name, RecordType)> {
+    pub(super) fn stranded(&self) -> impl Iterator<Item = &CopiedSet> {
         self.stranded.keys()
     }
 

@@ -177,6 +177,15 @@ impl Cluster {
         }
     }
 
+    /// Runs work on each of two nodes that cannot reach each other, and waits until they agree again.
+    pub(super) fn apart(&self, mut work: impl FnMut(usize, &Node)) {
+        self.await_equal();
+        self.nodes[1].isolate();
+        self.nodes.iter().enumerate().for_each(|(side, node)| work(side, node));
+        self.scene.world.heal();
+        until("the nodes to agree", || self.running().all(|node| node.sees_alive(2) && node.sees_all_in_sync()));
+    }
+
     /// Runs commands on each of two nodes while the other one is stopped, and waits until they agree again.
     pub(super) fn partition(&self, sides: [&[&str]; 2]) {
         self.partition_with(|side, node| sides[side].iter().for_each(|line| drop(node.run(line))));

@@ -9,15 +9,6 @@ const INSIDE: &str = "10.77.1.1";
 const TABLET: &str = "192.0.2.31";
 
 impl Cluster {
-    /// Runs work on each of two nodes that cannot reach each other, and waits until they agree again.
-    fn apart(&self, mut work: impl FnMut(usize, &Node)) {
-        self.await_equal();
-        self.nodes[1].isolate();
-        self.nodes.iter().enumerate().for_each(|(side, node)| work(side, node));
-        self.scene.world.heal();
-        until("the nodes to agree", || self.running().all(|node| node.sees_alive(2) && node.sees_all_in_sync()));
-    }
-
     fn run_apart(&self, sides: [&str; 2]) {
         self.apart(|side, node| drop(node.run_all(sides[side])));
     }
@@ -113,45 +104,6 @@ fn concurrent_updates_delete_inherited_records_of_a_view_as_in_its_base_zone() {
             cluster.running().all(|it| it.ask(INSIDE, "x.example.test", "TXT").data("TXT") == left)
         });
         assert_eq!(cluster.nodes[0].lookup("x.example.test.", "TXT").len(), inherited.len());
-    }
-}
-
-#[test]
-fn an_update_of_a_copy_applies_although_the_view_inherits_again_concurrently() {
-    // The base has the addresses 1, 2 and 3.
-    for (first, concurrent, result) in [
-        ("+4", ["-4", "+5"], "1235"),
-        ("+4", ["-4", "-2"], "13"),
-        ("-1", ["+1", "-2"], "13"),
-        ("-1", ["+1", "+5"], "1235"),
-        ("-1", ["undo", "-2"], "13"),
-        ("+4", ["undo", "+5"], "1235"),
-    ] {
-        let cluster = Cluster::start(2);
-        let step = |node: &Node, step: &str| {
-            if step == "undo" {
-                return drop(node.run("undo --yes"));
-            }
-            let update = Message::update(
-                ORIGIN,
-                step.starts_with('+'),
-                "x.example.test",
-                "A",
-                &format!("192.0.2.{}", &step[1..]),
-            );
-            assert_eq!(node.exchange(INSIDE, &[update])[0].answer().rcode, "NOERROR");
-        };
-        cluster.nodes[0].run(&format!("record set {ORIGIN} x 60 A 192.0.2.1 192.0.2.2 192.0.2.3"));
-        cluster.nodes[0]
-            .run_all(&format!("view add inside {INSIDE}\naccess add {INSIDE} update {ORIGIN} --view inside"));
-        step(&cluster.nodes[0], first);
-        cluster.apart(|side, node| step(node, concurrent[side]));
-        for node in cluster.running() {
-            wait_for(&format!("{result} after {first} and {concurrent:?}"), || {
-                let found = node.ask(INSIDE, "x.example.test", "A").data("A").concat().replace("192.0.2.", "");
-                if found == result { Ok(()) } else { Err(found) }
-            });
-        }
     }
 }
 

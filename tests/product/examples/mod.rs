@@ -33,6 +33,7 @@ mod transactions;
 mod undo;
 mod undo_parts;
 mod unworkable;
+mod view_copies;
 mod view_leaks;
 mod views;
 mod zone_kinds;

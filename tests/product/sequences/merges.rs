@@ -113,11 +113,12 @@ impl Run {
             let mut lost = change.added.without(facts);
             lost.0.retain(|fact| !(is_restore && (fact.table == "ttl" || was_edited(fact))));
             lost.0.retain(|fact| !(change.has_aged && ["pause", "signed"].contains(&fact.table)));
-            // An update in a view copies the inherited records of an RRset, which a concurrent one can delete.
+            // An update in a view copies the inherited records of an RRset, which a concurrent one can delete or inherit again.
             let is_deleted_copy = |it: &&Fact| {
                 let composed = Fact { table: "composed", ..(*it).clone() };
                 let is_copy = change.verb == "nsupdate" && !change.intent.stated.0.contains(&composed);
-                is_copy && concurrent.iter().any(|other| other.intent.dropped.0.contains(&composed))
+                let is_inherited = change.verb == "nsupdate" && facts.0.contains(&composed);
+                is_inherited || is_copy && concurrent.iter().any(|other| other.intent.dropped.0.contains(&composed))
             };
             lost.0
                 .iter()

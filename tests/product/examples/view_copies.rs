@@ -1,0 +1,67 @@
+//! Concurrent changes of a view's copy of inherited addresses.
+
+use std::time::Duration;
+
+use super::fixture::*;
+use crate::world::{Message, Node};
+
+const INSIDE: &str = "127.1.0.1";
+const NAME: &str = "x.example.test";
+
+/// Runs steps. `+1` and `-1` are updates in the view, `base+1` and `view-1` are commands. A digit stands for an IPv4 address, and a
+/// letter for an IPv6 address.
+fn run(node: &Node, steps: &str) {
+    for step in steps.split_whitespace() {
+        let (verb, last) = step.split_at(step.len() - 1);
+        let (rtype, address) =
+            if last < "a" { ("A", format!("192.0.2.{last}")) } else { ("AAAA", format!("2001:db8::{last}")) };
+        let command = match verb {
+            "+" | "-" => {
+                let update = Message::update(ORIGIN, verb == "+", NAME, rtype, &address);
+                assert_eq!(node.exchange(INSIDE, &[update])[0].answer().rcode, "NOERROR");
+                continue;
+            }
+            "base+" => format!("record add {ORIGIN} x 60 {rtype} {address}"),
+            "view+" => format!("record add {ORIGIN} x 60 {rtype} {address} --view inside"),
+            "view-" => format!("record remove {ORIGIN} x {rtype} {address} --view inside"),
+            _ => format!("{step} --yes"),
+        };
+        node.run(&command);
+    }
+}
+
+#[test]
+fn an_update_of_a_copy_applies_although_the_view_inherits_again_concurrently() {
+    // The base begins with the addresses 1 and 2.
+    for case @ (before, concurrent, result) in [
+        ("+4", ["-4", "+5"], "125"),
+        ("+4", ["-4", "-2"], "1"),
+        ("-1", ["+1", "-2"], "1"),
+        ("-1", ["+1", "+5"], "125"),
+        ("-1", ["undo", "-2"], "1"),
+        ("+4", ["undo", "+5"], "125"),
+        ("+4", ["-4", "+5 +6 undo"], "125"),
+        ("+4", ["-4", "+a"], "12a"),
+        ("+4", ["-4", "-1 -2 -4 +5"], "5"),
+        ("+4", ["-4", "-1 -2 -4"], ""),
+        ("base+a +4", ["-4", "-1 -2 +5"], "5a"),
+        ("base+a +4", ["-4", "+5 view-a"], "125"),
+        ("view+9 +a", ["-a", "+8 -9"], "8"),
+    ] {
+        let cluster = Cluster::start(2);
+        let node = &cluster.nodes[0];
+        node.run_all(&format!("view add inside {INSIDE}\naccess add {INSIDE} update {ORIGIN} --view inside"));
+        run(node, &format!("base+1 base+2 {before}"));
+        cluster.apart(|side, node| run(node, concurrent[side]));
+        for later in ["", "base+7"] {
+            run(node, later);
+            node.run(&format!("record add {ORIGIN} other TXT text{later} --view inside"));
+            // A wrong repair can follow a right answer.
+            cluster.scene.world.run_for(Duration::from_secs(5));
+            for node in cluster.running() {
+                let found = ["A", "AAAA"].map(|rtype| node.ask(INSIDE, NAME, rtype).data(rtype).concat()).concat();
+                assert_eq!(found.replace("192.0.2.", "").replace("2001:db8::", ""), result, "{case:?} {later}");
+            }
+        }
+    }
+}
