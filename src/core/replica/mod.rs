@@ -5,6 +5,7 @@
 //! Where to change what:
 //! - Conflicts between concurrent edits: `statements`; for zones that are signed elsewhere, `whole`; for large
 //!   blocklists, `list_versions`.
+//! - Repairs of records after a merge: `revived` and `stranded`.
 //! - Zones from the files of a node that did not know its cluster: `yielding`.
 //! - The additions and removals of a deployment: `declare` and `marks`.
 //! - Configuration changes in the history: `decided`.
