@@ -194,7 +194,8 @@ impl Run {
     fn inverse(&self, node: usize, index: usize) -> Prediction {
         let (change, later) = (&self.changes[index], &self.changes[index + 1..]);
         let mut inverse = Prediction::of(&self.states[node]);
-        change.added.table("zone").for_each(|zone| inverse.remove_zone(&zone.scope));
+        let created = change.added.table("zone").filter(|zone| self.states[node].0.contains(zone));
+        created.for_each(|zone| inverse.remove_zone(&zone.scope));
         if let Some(overlay) = self.restored_overlay(index).filter(|_| !later.is_empty()) {
             inverse.leave_open(&["record"], overlay);
         }

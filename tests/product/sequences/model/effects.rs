@@ -207,7 +207,8 @@ impl Prediction {
         let view = words.option("--view");
         let scope = |origin| absolute(origin) + &view.map_or(String::new(), |view| format!("@{view}."));
         let has_cname = |facts: &Facts, origin, name| {
-            !facts.values("record", &absolute(origin), &format!("{} CNAME", owner(name, origin))).is_empty()
+            let key = format!("{} CNAME", owner(name, origin));
+            [absolute(origin), scope(origin)].iter().any(|zone| !facts.values("record", zone, &key).is_empty())
         };
         match words.plain[..] {
             // A save of a secondary zone succeeds only if it changes nothing. Its metadata are not observed.
