@@ -73,7 +73,7 @@ impl World {
         for target in 0..self.machines.len() {
             if self.network.reaches(from, target, self.now) && !self.rng.random_bool(self.network.loss) {
                 let (at, address) = (self.arrival(from, target, 1), self.machines[from].addr);
-                self.schedule(at, target, Happening::Event(Event::Discovered(address)));
+                self.schedule(at, target, Happening::Event(Box::new(Event::Discovered(address))));
             }
         }
     }
@@ -135,7 +135,7 @@ impl World {
         self.traffic.count(payload.len() + STREAM_OVERHEAD);
         if let Some(target) = self.connect(from, to) {
             let (at, from) = (self.arrival(from, target, 2), self.machines[from].addr);
-            self.schedule(at, target, Happening::Event(Event::Datagram { from, payload }));
+            self.schedule(at, target, Happening::Event(Box::new(Event::Datagram { from, payload })));
         }
     }
 
@@ -148,17 +148,17 @@ impl World {
         let Some(target) = self.connect(from, to) else {
             let result = Err("unreachable".to_owned());
             let at = self.now + Duration::from_millis(50);
-            return self.schedule(at, from, Happening::Event(Event::Response { id, result }));
+            return self.schedule(at, from, Happening::Event(Box::new(Event::Response { id, result })));
         };
         self.next_inbound += 1;
         let inbound = InboundId(self.next_inbound);
         let run = self.machines[from].run;
         self.machines[target].inbound.insert(inbound, (from, run, id));
         let at = self.arrival(from, target, 2);
-        self.schedule(at, target, Happening::Event(Event::Request { inbound, payload }));
+        self.schedule(at, target, Happening::Event(Box::new(Event::Request { inbound, payload })));
         // If the target crashes before its answer, the stream breaks.
         let result = Err("no answer in time".to_owned());
-        self.schedule(self.now + REQUEST_TIMEOUT, from, Happening::Event(Event::Response { id, result }));
+        self.schedule(self.now + REQUEST_TIMEOUT, from, Happening::Event(Box::new(Event::Response { id, result })));
     }
 
     pub(crate) fn respond(&mut self, index: usize, inbound: InboundId, mut payload: Vec<u8>) {
@@ -178,6 +178,6 @@ impl World {
             true => (Ok(payload), self.arrival(index, asker, 1)),
             false => (Err("cut".to_owned()), self.now + REQUEST_TIMEOUT),
         };
-        self.schedule(at, asker, Happening::Event(Event::Response { id, result }));
+        self.schedule(at, asker, Happening::Event(Box::new(Event::Response { id, result })));
     }
 }

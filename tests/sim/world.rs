@@ -35,7 +35,7 @@ const STORM_PER_ZONE: u64 = 60;
 pub(crate) enum Happening {
     /// Ignored if the machine has set another timer since.
     Tick(u64),
-    Event(Event),
+    Event(Box<Event>),
     /// A datagram arrives, whatever has happened to the machine since.
     Packet(Packet),
     /// The disk has completed the oldest group.
@@ -51,8 +51,8 @@ impl Happening {
         match self {
             Happening::Tick(_) => "ticks",
             Happening::Packet(_) => "datagrams",
-            Happening::Event(Event::Request { .. }) => "requests",
-            Happening::Event(Event::Response { .. }) => "responses",
+            Happening::Event(event) if matches!(**event, Event::Request { .. }) => "requests",
+            Happening::Event(event) if matches!(**event, Event::Response { .. }) => "responses",
             Happening::Event(_) => "other events",
             Happening::Synced | Happening::Kept(..) => "writes",
             Happening::Chore(..) => "chores with files",
@@ -334,7 +334,7 @@ impl World {
                     self.handle(index, Event::Tick);
                 }
             }
-            Happening::Event(event) => self.handle(index, event),
+            Happening::Event(event) => self.handle(index, *event),
             Happening::Packet(packet) => self.receive(index, packet),
             Happening::Synced => {
                 let machine = &mut self.machines[index];
@@ -408,7 +408,7 @@ impl World {
                 let disk = &self.machines[index].disk;
                 let result = search.run(|query| Ok(disk.history(&query)));
                 let at = self.now + Duration::from_micros(self.rng.random_range(100..20_000));
-                self.schedule(at, index, Happening::Event(Event::VersionRead { id, result }));
+                self.schedule(at, index, Happening::Event(Box::new(Event::VersionRead { id, result })));
             }
             Effect::VersionFound { ticket, result } => {
                 self.note(|| format!("node {index} {ticket:?} {:?}", result.as_ref().map(|found| found.zone.serial())));
