@@ -167,8 +167,9 @@ impl Run {
             let Some(name) = cname.key.strip_suffix("CNAME") else { return false };
             local.iter().any(|it| it != cname && it.scope == cname.scope && it.key.starts_with(name))
         };
+        let restores_conflict = change.removed.has_any("local") && local.iter().any(excludes);
         predictions[0].must_succeed = verb == "undo"
-            && !(change.removed.has_any("local") && local.iter().any(excludes))
+            && !restores_conflict
             && !change.added.table("device").any(is_used_device)
             && !change.added.0.iter().any(is_used_view)
             && later.is_empty()
