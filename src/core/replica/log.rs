@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::sync::Arc;
 
-use super::stranded::CopiedSet;
+use super::copied_set::CopiedSet;
 use super::{Batch, Dot, VersionVector};
 use crate::zone::RecordKey;
 
@@ -114,7 +114,7 @@ impl Log {
         &self.copied
     }
 
-    /// See [`super::stranded`].
+    /// The copies that were dropped concurrently with an update.
     pub(super) fn stranded(&self) -> impl Iterator<Item = &CopiedSet> {
         self.stranded.keys()
     }

@@ -16,6 +16,7 @@ mod batch;
 mod catalog;
 mod catalog_draft;
 mod change;
+mod copied_set;
 mod decided;
 mod declare;
 mod digest;

@@ -6,8 +6,9 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::{Batch, ChangeKind, EditOrigin, Replica, ZoneReplica};
-use crate::zone::{ADDRESS_FAMILY, Change, Name, Rdata, Record, RecordKey, RecordType, Zone, type_bitmap};
+use super::copied_set::CopiedSet;
+use super::{Batch, Replica, ZoneReplica};
+use crate::zone::{Change, Name, Record, RecordKey, RecordType};
 
 /// The repair of an overlay.
 #[derive(Debug, Default)]
@@ -16,65 +17,6 @@ pub struct StrandedUpdates {
     pub leftovers: Vec<Change>,
     /// Their net effect, as one update.
     pub update: Vec<Change>,
-}
-
-/// The records that a view copies together: one RRset, or the address family with its health check.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(super) struct CopiedSet {
-    owner: Name,
-    types: Vec<RecordType>,
-}
-
-impl CopiedSet {
-    fn of(RecordKey { owner, rtype, .. }: &RecordKey) -> CopiedSet {
-        let addresses = Vec::from_iter(ADDRESS_FAMILY.into_iter().chain([RecordType::CHECK]));
-        CopiedSet { owner: owner.clone(), types: if addresses.contains(rtype) { addresses } else { vec![*rtype] } }
-    }
-
-    /// Whether a record has one of the types, or hides one.
-    fn has(&self, key: &RecordKey) -> bool {
-        let hides = |rtype| key.rtype == RecordType::HIDE && key.rdata.as_wire() == type_bitmap(vec![rtype]);
-        key.owner == self.owner && self.types.iter().any(|rtype| key.rtype == *rtype || hides(*rtype))
-    }
-
-    /// Its records at this name of the overlay or of the base, with the owner that they have in the view.
-    fn records(&self, zone: &Zone, name: &Name) -> Vec<Record> {
-        let rrsets = zone.get(name.as_wire()).into_iter().flat_map(|entry| entry.rrsets());
-        let all = rrsets.flat_map(|it| it.rdatas().map(move |rdata| (it.rtype, it.ttl, Rdata::new(rdata))));
-        let records = all.map(|(rtype, ttl, rdata)| Record { owner: self.owner.clone(), rtype, ttl, rdata });
-        records.filter(|record| self.has(&record.key())).collect()
-    }
-}
-
-impl Batch {
-    /// Whether the batch is an update, an undo or a repair in a view.
-    pub(super) fn may_change_copies(&self) -> bool {
-        let is_undo_or_repair = || matches!(self.source.kind(), ChangeKind::Undo | ChangeKind::Automatic);
-        self.zone.has_view() && (self.is_update() || is_undo_or_repair())
-    }
-
-    /// The copies that this update has changed, and a concurrent batch may have dropped.
-    pub(super) fn stranded_by(&self, other: &Batch) -> impl Iterator<Item = CopiedSet> {
-        let keys = self.is_update().then(|| self.named_records()).into_iter().flatten();
-        let common = keys.filter(|key| other.ttls.iter().any(|write| write.owner == key.owner));
-        common.map(CopiedSet::of).filter(|set| other.may_drop(set))
-    }
-
-    fn is_update(&self) -> bool {
-        self.source.origin == EditOrigin::Update
-    }
-
-    fn named_records(&self) -> impl Iterator<Item = &RecordKey> {
-        self.adds.iter().chain(self.removes.iter().map(|(key, _)| key))
-    }
-
-    /// Whether the batch empties an RRset of a copy, and deletes no inherited record.
-    fn may_drop(&self, set: &CopiedSet) -> bool {
-        let mut emptied = self.ttls.iter().filter(|write| write.ttl.is_none() && write.owner == set.owner);
-        (self.is_update() || self.source.kind() == ChangeKind::Undo)
-            && emptied.any(|write| set.types.contains(&write.rtype) || write.rtype == RecordType::HIDE)
-            && !self.adds.iter().chain(self.disinherited(false)).any(|key| set.has(key))
-    }
 }
 
 impl Replica {

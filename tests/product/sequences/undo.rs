@@ -130,7 +130,7 @@ impl Run {
             return Some(Expectation { law, predictions: vec![any], undoes: None });
         }
         let records = || change.added.table("record");
-        let is_creation = change.added.has_any("zone") || self.restored_overlay(index).is_some();
+        let is_creation = change.added.has_any("zone") || !self.restored_overlays(index).is_empty();
         if !is_creation && records().any(is_reverted) && !later.iter().any(Change::is_undo) {
             return Some(Expectation {
                 law: format!("law 3: {verb} of a reverted change"),
@@ -183,13 +183,16 @@ impl Run {
         self.changes.iter().any(|it| it.verb.starts_with("zone") && it.is_undo() && it.removed.has_any("device"))
     }
 
-    /// The overlay whose deletion a change has undone.
-    fn restored_overlay(&self, index: usize) -> Option<&str> {
+    /// The overlays whose deletion a change has undone, once for each record.
+    fn restored_overlays(&self, index: usize) -> Vec<&str> {
         let change = &self.changes[index];
-        let record = change.added.table("record").find(|it| change.is_undo() && it.scope.contains('@'))?;
-        let deletes =
-            |it: &Change| ["view remove", "zone remove"].contains(&&*it.verb) && it.removed.0.contains(record);
-        self.changes[..index].iter().any(deletes).then_some(&record.scope)
+        let was_deleted = |record: &&Fact| {
+            let mut deletions =
+                self.changes[..index].iter().filter(|it| ["view remove", "zone remove"].contains(&&*it.verb));
+            deletions.any(|it| it.removed.0.contains(record))
+        };
+        let records = change.added.table("record").filter(|it| change.is_undo() && it.scope.contains('@'));
+        records.filter(was_deleted).map(|it| it.scope.as_str()).collect()
     }
 
     fn inverse(&self, node: usize, index: usize) -> Prediction {
@@ -197,7 +200,7 @@ impl Run {
         let mut inverse = Prediction::of(&self.states[node]);
         let created = change.added.table("zone").filter(|zone| self.states[node].0.contains(zone));
         created.for_each(|zone| inverse.remove_zone(&zone.scope));
-        if let Some(overlay) = self.restored_overlay(index).filter(|_| !later.is_empty()) {
+        for overlay in self.restored_overlays(index).into_iter().filter(|_| !later.is_empty()) {
             inverse.leave_open(&["record"], overlay);
         }
         // The listings lack the properties of a missing zone, and the members that name a missing device.
