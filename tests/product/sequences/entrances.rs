@@ -37,9 +37,14 @@ impl Outcome {
     pub(super) fn warnings(&self) -> Vec<&str> {
         // A dry run sends nothing that members could confirm, and does not wait for the member that resolves an alias.
         let is_timeout = |line: &str| {
-            ["warning: not confirmed by", "has not confirmed the new value", "has no address yet"]
-                .iter()
-                .any(|it| line.contains(it))
+            [
+                "warning: not confirmed by",
+                "has not confirmed the new value",
+                "has no address yet",
+                ", which has no address: ",
+            ]
+            .iter()
+            .any(|it| line.contains(it))
         };
         let is_of_change = |line: &&str| line.starts_with("warning") && !is_timeout(line);
         self.said.lines().filter(is_of_change).collect()
