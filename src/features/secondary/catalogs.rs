@@ -128,9 +128,10 @@ fn members_by_part(origin: &Name, catalogs: &BTreeSet<Name>, zones: &PublishedZo
 
 /// The command that brings a catalog or one of its overlays up to date. `None` if it already is.
 fn command_for(origin: &Name, parts: &BTreeMap<Name, Members>, zones: &PublishedZones) -> Option<Command> {
-    let (members, in_base) = (parts.get(origin).cloned().unwrap_or_default(), parts.get(&origin.without_view()));
-    let is_listed =
-        |owner: &Name| members.contains_key(owner) || in_base.is_some_and(|it| it.contains_key(&owner.without_view()));
+    let members = parts.get(origin).cloned().unwrap_or_default();
+    // A view inherits the members and the properties of the base, so each can have the properties of the other's members.
+    let related = parts.iter().filter(|(part, _)| *part == origin || !part.has_view() || !origin.has_view());
+    let listed = BTreeSet::from_iter(related.flat_map(|(_, members)| members.keys().map(Name::without_view)));
 
     let Some(present) = zones.get(origin) else {
         let mut content = match origin.has_view() {
@@ -154,7 +155,7 @@ fn command_for(origin: &Name, parts: &BTreeMap<Name, Members>, zones: &Published
         let is_property = owner.is_at_or_below(&above)
             && std::iter::successors(owner.parent(), Name::parent)
                 .take_while(|name| *name != above)
-                .any(|name| name.parent().as_ref() == Some(&above) && !is_listed(&name));
+                .any(|name| name.parent().as_ref() == Some(&above) && !listed.contains(&name.without_view()));
         if is_gone || is_property {
             let keys = entry.rrsets().flat_map(|rrset| rrset.rdatas().map(move |rdata| (rrset.rtype, rdata)));
             changes.extend(keys.map(|(rtype, rdata)| {

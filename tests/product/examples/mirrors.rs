@@ -145,3 +145,28 @@ fn the_keys_of_a_deleted_zone_sign_a_secondary_zone_only_after_its_adoption() {
         assert_eq!((node.lookup(OLD, "DNSKEY"), node.serial(OLD)), (keys, Some(serial + 1)));
     }
 }
+
+#[test]
+fn a_catalog_keeps_the_property_of_a_zone_that_exists_only_in_a_view() {
+    let node = &Cluster::start_each(1, |_| forwarding()).nodes.remove(0);
+    node.run_all(
+        "view add inside 10.77.1.0/24\nzone add only.example --ns ns.example. --view inside\nzone catalog cat.example",
+    );
+    let member = wait_for("the member", || {
+        let overlay = node.ctl(&["zone", "show", "cat.example", "--view", "inside"]).stdout;
+        overlay
+            .lines()
+            .find(|it| it.contains("only.example"))
+            .and_then(|it| it.split(['.', ' ']).next())
+            .map(str::to_owned)
+            .ok_or(())
+    });
+    node.run_all(&format!(
+        "record add cat.example group.{member}.zones TXT signed\nzone add later.example --ns ns.example."
+    ));
+    let catalog = || node.run("zone show cat.example");
+    until("the next update of the catalog", || catalog().contains("later.example"));
+    assert!(catalog().contains("signed"));
+    node.run("zone remove only.example --view inside --yes");
+    until("the removal of the property", || !catalog().contains("signed"));
+}
