@@ -104,7 +104,10 @@ impl Run {
                 }
             };
             // A restored zone also gets the edits that were concurrent with its removal.
-            let is_restore = (change.is_undo() || change.verb.contains("restore"))
+            let has_deleted_it =
+                |it: &Change| it.removed.has_any("zone") && it.removed.table("record").eq(change.added.table("record"));
+            let is_redeployed = change.verb == "apply" && self.changes[..index].iter().any(has_deleted_it);
+            let is_restore = (change.is_undo() || change.verb.contains("restore") || is_redeployed)
                 && ["zone", "view"].iter().any(|it| change.added.has_any(it));
             let was_edited = |fact: &Fact| {
                 let mut edits = self.changes.iter().filter(|it| !it.removed.has("zone", &fact.scope));
