@@ -137,8 +137,17 @@ pub(crate) async fn sign(
     // A zone that comes here keeps its way to deny names, unless somebody wants another one.
     let was_hashed = dnssec.cluster.zones.load().get(&origin).is_some_and(|zone| zone.has_nsec3());
     let denial = denial.unwrap_or(if was_hashed { Denial::Nsec3 } else { Denial::Nsec });
+    // A member that has missed the end of an earlier signing must not bring its keys back.
+    let earlier = dnssec.sealed_plans();
+    let earlier = SigningPlan::joined(earlier.iter().map(|(plan, _)| plan).filter(|plan| plan.origin == origin));
+    let gone =
+        earlier.filter(|it| it.keys.is_empty()).map(|it| it.with_keys(keys.clone(), now_s).gone).unwrap_or_default();
     let Json(mut report) = dnssec
-        .change(SigningPlan::new(origin, now_s, keys, denial), if is_foreign { TAKEN_OVER } else { "" }, &caller)
+        .change(
+            SigningPlan { gone, ..SigningPlan::new(origin, now_s, keys, denial) },
+            if is_foreign { TAKEN_OVER } else { "" },
+            &caller,
+        )
         .await?;
     report.notes.extend(left_out);
     report.record_warnings.extend(dnssec.ended_device_names(&report.zone));
