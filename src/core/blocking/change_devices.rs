@@ -24,9 +24,23 @@ impl BlockingDraft {
         if !matches!(GroupMember::read(name), Some(GroupMember::Device(_))) || name == EXEMPT {
             return refuse(BlockingRefusal::ReservedDeviceName(name.to_owned()));
         }
+        // Concurrent changes can have given it several names. The choice of one renames the next other one.
+        let rows = self
+            .before
+            .rows
+            .devices
+            .iter()
+            .take_while(|_| !self.before.ignored.is_empty())
+            .filter(|(_, row)| row.addresses.contains(mark));
+        let mut names = Vec::from_iter(rows.map(|(name, _)| name.clone()));
         let index = self.clients();
-        let (before, shown) = (index.device_name(mark).cloned(), index.shown(mark));
+        names.retain(|known| index.device(known).is_some());
+        let rival = names.iter().find(|other| *other != name && names.iter().any(|own| own == name));
+        let (before, shown) = (rival.or(index.device_name(mark)).cloned(), index.shown(mark));
         let (mut marks, sentence) = match (&before, index.device(name)) {
+            (Some(before), Some(known)) if rival.is_some() => {
+                ([known, index.device(before).unwrap_or_default()].concat(), format!("{before} is {name} now"))
+            }
             (Some(before), _) if before == name => {
                 return Ok(ChangeTexts::done(String::new(), format!("{name} has that name already\n")));
             }
