@@ -148,6 +148,10 @@ fn save(node: &Node, origin: &str, edit: &[&str]) -> Outcome {
         (["add", name, record @ ..], Ok(text)) => {
             Some(format!("{text}{name}.{} {}\n", absolute(origin), record.join(" ")))
         }
+        // A held file without a marker is a deployment, which keeps the records of others. The model has no files.
+        (["replace", ..], Ok(text)) if !text.contains("; grapevine:") => {
+            return Outcome { verdict: Verdict::Refused, is_everywhere: false, said: "no marker".to_owned() };
+        }
         (["replace", old, new], Ok(text)) => Some(text.replace(old, new)),
         _ => None,
     };

@@ -65,6 +65,8 @@ pub(super) struct Probes {
     serials: BTreeMap<(usize, Probe), u32>,
     /// The wrong answers that were reported, and need no more waiting.
     known: BTreeSet<(Probe, Vec<String>)>,
+    /// The probes that each node has answered with an address.
+    resolved: BTreeSet<(usize, Probe)>,
 }
 
 /// The responses of one node at one moment.
@@ -161,6 +163,8 @@ impl Run {
         if let Some(zone) = facts.table("signed").find(|it| facts.has("fetched", &it.scope)) {
             self.violate("law 5: the cluster signs a secondary zone".to_owned(), format!("{zone:?}"));
         }
+        let resolved = early.all.iter().filter(|(_, _, answer)| !answer.data("A").is_empty());
+        self.probes.resolved.extend(resolved.map(|(probe, ..)| (node, probe.clone())));
         self.check_serials(early, &facts);
         self.check_signatures(early, &facts);
         let mut first = self.wrong_answers(&facts, early);
@@ -186,7 +190,11 @@ impl Run {
         };
         for wrong @ (probe, expected, found) in first.iter().filter(|it| lasting.iter().all(|other| other.0 != it.0)) {
             let has_address = |answer: Option<&Answer>| answer.is_some_and(|it| !it.data("A").is_empty());
-            let had_address = before.is_some_and(|before| has_address(self.expect(before, probe).answer.as_ref()));
+            // The first lookup of an alias may not have reached this node.
+            let is_resolved = self.probes.resolved.contains(&(node, probe.clone()));
+            let had_address = before
+                .map(|before| self.expect(before, probe))
+                .is_some_and(|it| has_address(it.answer.as_ref()) && (is_resolved || !it.causes.contains(&"alias")));
             if let Some(law) = law.filter(|_| !expected.is_observed) {
                 report(self, &format!("{law}: late answer"), wrong);
             } else if had_address
