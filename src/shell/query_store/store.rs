@@ -37,7 +37,7 @@ const WITH_FIGURES: u32 = 10;
 #[derive(Debug)]
 pub struct QueryStore {
     taker: Arc<Taker>,
-    taps: Mutex<Vec<Weak<QueryTap>>>,
+    taps: Mutex<Vec<Arc<QueryTap>>>,
     journal: Mutex<Journal>,
     /// Why the disk takes nothing, if it does not.
     problem: Mutex<Option<String>>,
@@ -99,14 +99,15 @@ impl QueryStore {
     pub fn new_tap(&self) -> Arc<QueryTap> {
         let tap = Arc::new(QueryTap::new(Arc::clone(&self.taker)));
         let mut taps = lock(&self.taps);
-        taps.retain(|tap| tap.strong_count() > 0);
-        taps.push(Arc::downgrade(&tap));
+        // The answers of a thread that has ended are still collected.
+        taps.retain(|tap| Arc::strong_count(tap) > 1 || !tap.is_empty());
+        taps.push(Arc::clone(&tap));
         tap
     }
 
     /// Takes the answers that wait.
     fn collect(&self, journal: &mut Journal) {
-        let taps: Vec<Arc<QueryTap>> = lock(&self.taps).iter().filter_map(Weak::upgrade).collect();
+        let taps = lock(&self.taps).clone();
         // Each tap continues with the memory of the one before.
         let (now_ms, mut answers) = (wall_ms(), std::mem::take(&mut journal.spare));
         for tap in taps {

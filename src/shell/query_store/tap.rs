@@ -77,6 +77,10 @@ impl QueryTap {
         Some(NotedBatch { tap: self, begin: waiting.len(), waiting })
     }
 
+    pub(super) fn is_empty(&self) -> bool {
+        lock(&self.waiting).is_empty()
+    }
+
     /// Fills an empty list with the answers that wait. Returns how many were left out.
     pub(super) fn take(&self, answers: &mut Vec<NotedAnswer>) -> u64 {
         std::mem::swap(&mut *lock(&self.waiting), answers);
