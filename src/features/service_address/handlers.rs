@@ -142,11 +142,9 @@ impl ServiceAddressFeature {
     /// Checks new service addresses. An error says why one of them cannot be used.
     pub(crate) async fn try_service_addresses(&self, new: Vec<IpAddr>) -> Result<(), TrialError> {
         let node_status = self.cluster.node_status().await;
-        let members = node_status.members.iter().map(|member| (member.name.clone(), member.gossip.ip()));
-        let members: Vec<(String, IpAddr)> = members.collect();
         let (announces, plan) = (self.routes.has_routers(), self.service.plan.borrow().clone());
         let checks = new.iter().map(|address| (*address, announces || plan.prefix(*address).is_some()));
-        try_here(checks, &members).await?;
+        try_here(checks, &node_status).await?;
         if new.is_empty() {
             return Ok(());
         }
@@ -167,7 +165,11 @@ impl ServiceAddressFeature {
     pub(crate) async fn try_for_member(&self, mut addresses: Vec<IpAddr>) -> Result<(), TrialError> {
         let plan = self.service.plan.borrow().clone();
         addresses.retain(|address| !plan.addresses.contains(address) && plan.prefix(*address).is_none());
-        try_here(addresses.into_iter().take(MAX_TRIED).map(|address| (address, true)), &[]).await
+        try_here(
+            addresses.into_iter().take(MAX_TRIED).map(|address| (address, true)),
+            &*self.cluster.node_status().await,
+        )
+        .await
     }
 }
 
@@ -184,13 +186,11 @@ pub(crate) enum TrialError {
 }
 
 /// Checks addresses on this machine, each with whether it may be outside the machine's LANs.
-async fn try_here(
-    addresses: impl Iterator<Item = (IpAddr, bool)>,
-    members: &[(String, IpAddr)],
-) -> Result<(), TrialError> {
+async fn try_here(addresses: impl Iterator<Item = (IpAddr, bool)>, status: &NodeStatus) -> Result<(), TrialError> {
+    let members = Vec::from_iter(status.members.iter().map(|member| (member.name.clone(), member.gossip.ip())));
     // Each check of a LAN address waits a second for another machine to answer.
     let checks = addresses.map(|(address, may_be_routed)| {
-        let members = members.to_vec();
+        let members = members.clone();
         spawn_blocking(move || refusal(address, &members, may_be_routed))
     });
     join_all(checks).await.into_iter().try_for_each(|refused| refused?.map_or(Ok(()), |reason| Err(reason.into())))

@@ -4,7 +4,7 @@ use std::net::IpAddr;
 
 use ipnet::IpNet;
 
-use crate::netlink::{Link, gateways, links, machine_with};
+use crate::netlink::{Link, gateways, links, machine_with, neighbours};
 
 /// Why an address cannot be a service address.
 #[derive(Debug, thiserror::Error)]
@@ -67,7 +67,10 @@ pub fn refusal(address: IpAddr, members: &[(String, IpAddr)], announces: bool) -
         return Some(UnusableAddress::Reserved(address, network.trunc()));
     }
     let machine = machine_with(address).ok().flatten()?.to_string();
-    Some(UnusableAddress::InUse { address, machine, link: link.name.clone() })
+    // The neighbour table remembers the last holder of a removed address. Each member checks its own interfaces.
+    let mut of_machine = neighbours().unwrap_or_default().into_iter().filter(|it| it.hardware.to_string() == machine);
+    let is_member = of_machine.any(|it| members.iter().any(|(_, own)| *own == it.address));
+    (!is_member).then(|| UnusableAddress::InUse { address, machine, link: link.name.clone() })
 }
 
 fn listed(networks: &[IpNet]) -> String {
