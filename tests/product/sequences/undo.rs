@@ -215,6 +215,8 @@ impl Run {
             .table("pause")
             .filter(|it| is_removed_group(it))
             .for_each(|it| inverse.leave_open(&["pause"], &it.scope));
+        // The undo of a restore deletes the group's zone again, after a confirmation if it has later rules.
+        inverse.drop_all(|it| change.is_undo() && it.table == "rule" && is_removed_group(it));
         let is_undone_deletion = |it: &Change| it.command.contains("remove rpz") && it.removed == change.added;
         // The zone `rpz` is in no listing. Its deletion takes all rules with it.
         if change.is_undo() && !later.is_empty() && self.changes[..index].iter().any(is_undone_deletion) {
