@@ -112,8 +112,8 @@ pub(super) fn import(lines: &Lines, hosts: &[(String, OptionId)], includes: &mut
     if !lines.has("bogus-priv") {
         imported.report.begin_key("no bogus-priv");
         imported.report.note(
-            "reverse names of private addresses are forwarded only by a route: `grapevine settings \
-             add resolver.routes NETWORK=ROUTER`",
+            "reverse names of private addresses are forwarded only by a route: add NETWORK=ROUTER to the \
+             setting resolver.routes",
         );
     }
 }

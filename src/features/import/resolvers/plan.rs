@@ -152,7 +152,7 @@ impl Imported {
         match self.settings.default_upstream {
             Some((upstream, option)) if old.iter().all(|it| it == upstream) => new.push((upstream.to_owned(), option)),
             Some((upstream, option)) => self.report.at(option).note(format!(
-                "the cluster keeps its upstreams; `grapevine settings add {UPSTREAMS} {upstream}` adds the old default"
+                "the cluster keeps its upstreams; for the old default, add `{upstream}` to the setting {UPSTREAMS}"
             )),
             None => {}
         }

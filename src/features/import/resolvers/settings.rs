@@ -147,7 +147,7 @@ impl Imported {
         self.allow_private();
         self.report.note(
             "the old server answered any client that reached it; nodes answer private networks and those of their \
-            interfaces. `grapevine settings add resolver.allow NETWORK` adds others",
+            interfaces. Add others to the setting resolver.allow",
         );
     }
 

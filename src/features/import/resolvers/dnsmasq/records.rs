@@ -191,7 +191,7 @@ pub(super) fn note_differences(imported: &mut Imported) {
         } else if ["A ", "AAAA ", "HTTPS "].map(has).windows(2).any(|pair| pair[0] != pair[1]) && !is_closed {
             report.note(
                 "A, AAAA and HTTPS records hide each other here; dnsmasq may forward the other address family \
-                 and HTTPS queries. Add missing records with `grapevine local add`",
+                 and HTTPS queries. Add missing records as local names",
             );
         }
     }
