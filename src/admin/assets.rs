@@ -11,17 +11,17 @@ pub(crate) struct ConsoleFile {
     pub(crate) name: &'static str,
     pub(crate) text: &'static str,
     is_preloaded: bool,
-    view: Option<NavigationEntry>,
+    entry: Option<NavigationEntry>,
 }
 
-/// A view in the navigation bar. Its script `NAME.js` exports `open`.
+/// A page in the sidebar. Its script `NAME.js` exports `open`.
 #[derive(Clone, Copy, Debug, Serialize)]
 struct NavigationEntry {
     position: u8,
     name: &'static str,
     title: &'static str,
-    /// The script for addresses below the view, such as one zone.
-    detail: Option<&'static str>,
+    /// The name of a symbol in `index.html`.
+    icon: &'static str,
 }
 
 /// A file in the folder `console` beside the calling file, or in another one.
@@ -37,18 +37,18 @@ pub(crate) use console_file;
 
 impl ConsoleFile {
     pub(crate) fn new(name: &'static str, text: &'static str) -> ConsoleFile {
-        ConsoleFile { name, text, is_preloaded: false, view: None }
+        ConsoleFile { name, text, is_preloaded: false, entry: None }
     }
 
-    /// The first view needs it, so the browser loads it at once.
+    /// The dashboard needs it, so the browser loads it at once.
     pub(crate) fn preloaded(self) -> ConsoleFile {
         ConsoleFile { is_preloaded: true, ..self }
     }
 
-    /// Lists it in the navigation bar, which is sorted by position.
-    pub(crate) fn view(self, position: u8, title: &'static str, detail: Option<&'static str>) -> ConsoleFile {
+    /// Lists it in the sidebar, which is sorted by position. Positions with the same tens form a section.
+    pub(crate) fn page(self, position: u8, title: &'static str, icon: &'static str) -> ConsoleFile {
         let name = self.name.trim_end_matches(".js");
-        ConsoleFile { view: Some(NavigationEntry { position, name, title, detail }), ..self }
+        ConsoleFile { entry: Some(NavigationEntry { position, name, title, icon }), ..self }
     }
 }
 
@@ -64,14 +64,14 @@ pub(crate) struct Assets {
 
 impl Assets {
     pub(crate) fn new(mut files: Vec<ConsoleFile>) -> Assets {
-        let mut views: Vec<NavigationEntry> = files.iter().filter_map(|file| file.view).collect();
-        views.sort_by_key(|view| view.position);
+        let mut entries: Vec<NavigationEntry> = files.iter().filter_map(|file| file.entry).collect();
+        entries.sort_by_key(|entry| entry.position);
         let preload = files.iter().filter(|file| file.is_preloaded);
         let preload = preload.map(|file| format!("<link rel=\"modulepreload\" href=\"/console/{}\">\n", file.name));
         let preload: String = preload.collect();
         let page: String = files.extract_if(.., |file| file.name == INDEX).map(|file| file.text).collect();
-        let views = serde_json::to_string(&views).unwrap_or_default();
-        let page = page.replace("<!-- modules -->\n", &preload).replace("<!-- views -->", &views);
+        let entries = serde_json::to_string(&entries).unwrap_or_default();
+        let page = page.replace("<!-- modules -->\n", &preload).replace("<!-- pages -->", &entries);
         let mut hasher = blake3::Hasher::new();
         for text in files.iter().map(|file| file.text).chain([page.as_str()]) {
             hasher.update(text.as_bytes());

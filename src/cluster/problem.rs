@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::admin::Caller;
 use crate::cluster_state::{ZoneKind, ZoneOperation};
+use crate::host::wall_ms;
 use crate::zone::Name;
 
 /// A problem of the cluster.
@@ -21,6 +22,9 @@ pub struct Notice {
     /// The callers that see it. The others see only the number of such problems.
     #[serde(default)]
     pub audience: Audience,
+    /// Whether clients get no answers, or a node cannot do its work.
+    #[serde(default)]
+    pub is_critical: bool,
 }
 
 impl Notice {
@@ -62,6 +66,8 @@ impl Audience {
 #[serde(tag = "kind", rename_all = "snake_case")]
 #[expect(missing_docs, reason = "each variant describes its fields")]
 pub enum Problem {
+    /// No upstream of these members responds. `cause` has the failure of each.
+    ResolutionFailing { nodes: Vec<String>, cause: String },
     /// A member has failed.
     MemberDown { node: String, since_ms: u64 },
     /// A member was stopped.
@@ -129,7 +135,13 @@ impl Problem {
     /// The notice with this text.
     pub(crate) fn says(self, text: String) -> Notice {
         let subject = self.subject().cloned();
-        let notice = Notice { text, problem: self, subject: None, audience: Audience::Public };
+        let is_critical = match self {
+            Problem::ResolutionFailing { .. } | Problem::AddressUnheld { .. } => true,
+            Problem::NameDown { is_down, .. } => is_down,
+            Problem::SignaturesExpire { at_ms, .. } => at_ms <= wall_ms(),
+            _ => false,
+        };
+        let notice = Notice { text, problem: self, subject: None, audience: Audience::Public, is_critical };
         subject.iter().fold(notice, Notice::about)
     }
 

@@ -62,6 +62,9 @@ pub struct Process {
     /// The certificate for DNS over TLS.
     #[serde(default)]
     pub certificate: Option<PathBuf>,
+    /// Its addresses for encrypted DNS, by protocol: `tls`, `https` or `quic`.
+    #[serde(default)]
+    pub encrypted: BTreeMap<String, Vec<SocketAddr>>,
     /// The addresses of its web console.
     #[serde(default)]
     pub http: Vec<SocketAddr>,
@@ -162,6 +165,9 @@ pub struct Overview {
     /// The same problems as data.
     #[serde(default)]
     pub problems: Vec<Notice>,
+    /// The same with the critical ones first, and with one entry for all members whose upstreams fail.
+    #[serde(default)]
+    pub ranked: Vec<Notice>,
     /// Warnings about zone files of this node that are served anyway.
     #[serde(default)]
     pub remarks: Vec<String>,

@@ -126,7 +126,38 @@ impl Config {
         let found = new.effective.iter().find(|entry| entry.setting == setting);
         let value = found.and_then(|entry| entry.value.clone()).unwrap_or_default();
         // A value that this node cannot use has given nothing to clients.
-        Ok(CheckedValue { value, losses: old.map_or(Vec::new(), |old| old.losses(&new)) })
+        let Ok(old) = old else { return Ok(CheckedValue { value, losses: Vec::new(), warning: None }) };
+        let ends_local =
+            new.resolver.is_some() && (key, before, &*value) == ("resolver.allow-local", Some("true"), "false");
+        let of_local =
+            "clients in the nodes' local networks lose recursive resolution, unless they are in resolver.allow";
+        Ok(CheckedValue {
+            value,
+            losses: old.losses(&new),
+            warning: old.warning(&new).or(ends_local.then_some(of_local)),
+        })
+    }
+
+    /// The loss by a new configuration that needs no confirmation.
+    fn warning(&self, new: &Config) -> Option<&'static str> {
+        let has_servers =
+            |it: &Config| it.resolver.as_ref().map(|it| [!it.upstreams.is_empty(), !it.fallback.is_empty()]);
+        let (old_log, new_log) = (&self.queries, &new.queries);
+        let is_log_reset =
+            !new_log.is_on() || new_log.addresses > old_log.addresses || old_log.is_on_disk && !new_log.is_on_disk;
+        match (has_servers(self), has_servers(new)) {
+            (Some([true, _] | [_, true]), Some([false, false])) => {
+                Some("no upstream remains, so clients lose recursive resolution")
+            }
+            (Some([true, _]), Some([false, true])) => {
+                Some("no upstream remains, so clients lose recursive resolution unless a fallback remains")
+            }
+            _ if old_log.is_on() && is_log_reset => {
+                Some("the query log and its statistics are deleted, and an undo does not restore them")
+            }
+            _ => (old_log.is_on() && (new_log.keep < old_log.keep || new_log.bytes < old_log.bytes))
+                .then_some("queries beyond the new limit are deleted, and an undo does not restore them"),
+        }
     }
 
     /// The answers that clients no longer get with a new configuration.
@@ -136,7 +167,7 @@ impl Config {
             (Some(_), None) => losses.push("names outside the cluster's zones get no answers any more".to_owned()),
             (Some(old), Some(new)) => losses.extend(
                 left_out(&old.allow, &new.allow)
-                    .map(|network| format!("clients in {network} get no answers about other names any more")),
+                    .map(|network| format!("clients in {network} lose recursive resolution")),
             ),
             (None, _) => {}
         }
@@ -311,7 +342,7 @@ mod tests {
             good("[\"192.0.2.3:53\", \"tls://192.0.2.4:853#a.example\"]", "")
         );
         assert_eq!(check("resolver.upstreams", Some(&["[\"192.0.2.3\"]"])), good("[\"192.0.2.3:53\"]", ""));
-        let lost = "clients in 192.0.2.0/24 get no answers about other names any more";
+        let lost = "clients in 192.0.2.0/24 lose recursive resolution";
         assert_eq!(check("resolver.allow", Some(&["10.0.0.0/8"])), good("[\"10.0.0.0/8\"]", lost));
         assert!(check("resolver.upstreams", None).is_ok_and(|(_, losses)| losses.contains("no answers any more")));
         for (key, value, part) in [

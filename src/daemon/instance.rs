@@ -150,6 +150,7 @@ fn provide_credentials(config: &Config, cookies: Arc<CookieRoots>, parts: &mut P
 fn process(config: &Config, dns: &[SocketAddr]) -> Process {
     let advertised =
         if let Some((OwnAddress::Literal(address), _)) = config.gossip.advertise { Some(address) } else { None };
+    let encrypted = config.dns.tls.iter().flat_map(|it| [("tls", &it.tls), ("https", &it.https), ("quic", &it.quic)]);
     Process {
         version: env!("CARGO_PKG_VERSION").to_owned(),
         pid: std::process::id(),
@@ -159,6 +160,7 @@ fn process(config: &Config, dns: &[SocketAddr]) -> Process {
         zones_dir: config.zones.clone(),
         data_dir: config.data.clone(),
         certificate: config.dns.tls.as_ref().map(|tls| tls.certificate.clone()),
+        encrypted: encrypted.map(|(protocol, addresses)| (protocol.to_owned(), addresses.clone())).collect(),
         http: config.http.listen.clone(),
         nat_address: advertised.filter(|address| std::net::UdpSocket::bind((*address, 0)).is_err()),
     }

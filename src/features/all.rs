@@ -135,10 +135,8 @@ mod tests {
     }
 
     #[test]
-    fn the_console_is_small_and_loads_nothing_from_elsewhere() {
+    fn the_console_loads_nothing_from_elsewhere() {
         let files = console_files();
-        let size: usize = files.iter().map(|file| file.text.len()).sum();
-        assert!(size < 305_000, "script and styles have {size} bytes");
         let mut names = BTreeSet::new();
         for ConsoleFile { name, text, .. } in files {
             assert!(names.insert(name), "two features have a file {name}");

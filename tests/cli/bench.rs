@@ -399,6 +399,7 @@ pub(crate) fn node_status(zones: Vec<ZoneStatus>) -> Arc<NodeStatus> {
 
 fn process() -> Process {
     Process {
+        encrypted: [].into(),
         nat_address: None,
         version: "1.2.3".to_owned(),
         pid: 42,

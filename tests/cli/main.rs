@@ -112,7 +112,10 @@ fn a_status_check_answers_with_its_exit_code() {
     daemon.hold(held("example.org."));
     let held = bench.run(&["status", "--check"]);
     let first = held.stdout.lines().next();
-    assert_eq!((held.code, first), (1, Some("2 of 2 nodes serve the same zone; 1 thing needs attention")));
+    assert_eq!(
+        (held.code, first),
+        (1, Some("the file of example.org. is held on n1; 2 of 2 nodes serve the same zone; 1 thing needs attention"))
+    );
     assert!(held.stdout.contains("it has errors; mend it and save"), "{}", held.stdout);
     assert_eq!(bench.run(&["status", "--check", "--json"]).code, 1);
     assert_eq!(bench.run(&["status"]).code, 0, "without --check, the answer is in the text");

@@ -2,7 +2,7 @@
 //! one.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::ops::Range;
+use std::ops::{AddAssign, Range};
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
@@ -44,6 +44,25 @@ pub struct FigureSum {
     pub clients: TopCounts<AskingClient>,
     /// The upstreams by address.
     pub upstreams: BTreeMap<Arc<str>, UpstreamFigures>,
+    /// The use of the cache. It is stored and sent separately, because release e8373fd lacks it.
+    #[serde(skip)]
+    pub cache: CacheCounts,
+}
+
+/// The recursive queries that got an answer.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct CacheCounts {
+    /// The number of answers from the cluster's cache.
+    pub hits: u64,
+    /// The number of answers from upstreams.
+    pub misses: u64,
+}
+
+impl AddAssign for CacheCounts {
+    fn add_assign(&mut self, other: CacheCounts) {
+        self.hits += other.hits;
+        self.misses += other.misses;
+    }
 }
 
 /// The statistics of one upstream.
@@ -58,7 +77,7 @@ pub struct UpstreamFigures {
 }
 
 /// The number of queries in one interval.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Traffic {
     /// Its start, in milliseconds since 1970.
     pub from_ms: u64,
@@ -66,6 +85,31 @@ pub struct Traffic {
     pub queries: u64,
     /// The number of blocked queries.
     pub blocked: u64,
+    /// They are sent separately, because release e8373fd lacks them.
+    #[serde(skip)]
+    pub details: TrafficDetails,
+}
+
+/// The further statistics of one interval.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct TrafficDetails {
+    /// The number of errors.
+    pub errors: u64,
+    /// The use of the cache.
+    pub cache: CacheCounts,
+    /// How long the answers took.
+    pub took: DurationSketch,
+}
+
+impl Traffic {
+    /// Adds the queries of another interval or node.
+    pub fn merge(&mut self, other: &Traffic) {
+        self.queries += other.queries;
+        self.blocked += other.blocked;
+        self.details.errors += other.details.errors;
+        self.details.cache += other.details.cache;
+        self.details.took.merge(&other.details.took);
+    }
 }
 
 /// The statistics of one node for a period.
@@ -97,6 +141,7 @@ impl FigureSum {
         self.queries += other.queries;
         self.blocked += other.blocked;
         self.errors += other.errors;
+        self.cache += other.cache;
         self.took.merge(&other.took);
         self.types.merge(&other.types);
         self.names.merge(&other.names);
@@ -146,7 +191,12 @@ impl FigureSum {
         let mut types = BTreeMap::<RecordType, u64>::new();
         for (kind, count) in kinds.iter().zip(of_kinds) {
             sum.queries += count;
-            sum.blocked += if matches!(kind.source, AnswerSource::Blocked(_)) { count } else { 0 };
+            match kind.source {
+                AnswerSource::Blocked(_) => sum.blocked += count,
+                AnswerSource::Cache => sum.cache.hits += count,
+                AnswerSource::Upstream(_) => sum.cache.misses += count,
+                _ => {}
+            }
             sum.errors += if is_error(kind.rcode) { count } else { 0 };
             *types.entry(kind.rtype).or_default() += count;
         }
@@ -239,6 +289,11 @@ impl Figures {
         self.sums.iter_mut().for_each(|sums| sums.retain(|(from, _)| *from <= newest_ms));
     }
 
+    /// The cache counts of all sums, in a fixed order.
+    pub fn cache_counts(&mut self) -> impl Iterator<Item = &mut CacheCounts> {
+        self.sums.iter_mut().flatten().map(|(_, sum)| &mut sum.cache)
+    }
+
     /// The clients in all sums, with duplicates.
     pub fn clients(&self) -> impl Iterator<Item = &AskingClient> {
         self.sums.iter().flatten().flat_map(|(_, sum)| sum.clients.iter().map(|(client, _)| client))
@@ -273,7 +328,8 @@ impl Figures {
         for (sums, (length, _)) in self.sums.iter().zip(LENGTHS).rev() {
             for (from, sum) in sums.iter().filter(|(from, _)| from + length > from_ms && *from < until_ms) {
                 total.merge(sum);
-                traffic.push(Traffic { from_ms: *from, queries: sum.queries, blocked: sum.blocked });
+                let details = TrafficDetails { errors: sum.errors, cache: sum.cache, took: sum.took.clone() };
+                traffic.push(Traffic { from_ms: *from, queries: sum.queries, blocked: sum.blocked, details });
             }
         }
         (total, traffic)

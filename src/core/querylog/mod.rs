@@ -24,7 +24,7 @@ pub use addresses::{PackedAddresses, addresses_in, sort_addresses, unpack_addres
 pub use block::{AnswerKind, BlockContent, BlockSpan, rows_before};
 pub use durations::{DurationSketch, shown_us};
 pub use exclusions::Exclusions;
-pub use figures::{FigureSum, Figures, NodeFigures, Traffic, UpstreamFigures};
+pub use figures::{CacheCounts, FigureSum, Figures, NodeFigures, Traffic, TrafficDetails, UpstreamFigures};
 pub use modification::Modification;
 pub use open_block::{NewQuery, OpenBlock};
 pub use policy_hits::{PolicyHits, add_policy_hits};

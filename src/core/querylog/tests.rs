@@ -305,13 +305,16 @@ fn the_golden_blocks_and_figures() {
     let mut figures = Figures::default();
     figures.add(&block, 0..usize::MAX).expect("it can be read");
     figures.add_upstream(NOW_MS, &"192.0.2.53".into(), Some(9000));
-    let (sum, traffic) = figures.between(0, u64::MAX);
+    let cache = Vec::from_iter(figures.cache_counts().map(std::mem::take));
+    let (sum, mut traffic) = figures.between(0, u64::MAX);
+    let details = Vec::from_iter(traffic.iter_mut().map(|it| std::mem::take(&mut it.details)));
     let kept = KeptSpan { since_ms: Some(NOW_MS), now_ms: NOW_MS, problem: None, gaps: Vec::new() };
 
     let mut golden = Golden::stored("queries");
     golden.value("AnswerKind", &block.kinds().expect("it can be read")[0]);
     golden.value("BlockSpan", &block.span());
     golden.value("Figures", &figures);
+    golden.value("CacheCounts", &cache[0]);
     let bytes = seal(&block).expect("it can be read");
     golden.value("SealedHead", &SealedHead::read(&bytes).expect("it is right").0);
     golden.readable("a sealed block", &bytes, |bytes| {
@@ -326,6 +329,7 @@ fn the_golden_blocks_and_figures() {
     golden.value("UpstreamFigures", &sum.upstreams.values().next().expect("there is one").clone());
     golden.value("FigureSum", &sum);
     golden.value("Traffic", &traffic[0]);
+    golden.value("TrafficDetails", &details[0]);
     golden.value("NodeFigures", &NodeFigures { sum, traffic, kept });
     golden.check();
 }

@@ -58,6 +58,8 @@ pub struct CheckedValue {
     pub value: String,
     /// The answers that clients no longer get after the change.
     pub losses: Vec<String>,
+    /// A loss that needs no confirmation, because scripts for earlier releases give none.
+    pub warning: Option<&'static str>,
 }
 
 impl ClusterSetting {

@@ -7,6 +7,7 @@ use super::state::AccessFeature;
 use super::{commands, credentials, handlers};
 use crate::admin::Needs::Admin;
 use crate::admin::routes::{ApiRoute, on};
+use crate::admin::{ConsoleFile, console_file};
 use crate::cli::{CommandSpec, HelpGroup};
 use crate::cluster::{Parts, Responders, Tasks};
 use crate::config::Config;
@@ -25,6 +26,10 @@ impl Feature for AccessFeature {
             on(credentials::CREDENTIALS, Admin, credentials::credentials),
             on(credentials::REFUSED, Admin, credentials::refused),
         ]
+    }
+
+    fn console() -> Vec<ConsoleFile> {
+        vec![console_file!("access.js")]
     }
 
     fn commands() -> Vec<CommandSpec> {

@@ -68,10 +68,11 @@ impl Feature for BlockingFeature {
 
     fn console() -> Vec<ConsoleFile> {
         vec![
-            console_file!("blocking.js").view(40, "Blocking", None),
+            console_file!("blocking.js").page(30, "Blocking", "shield"),
             console_file!("catalog.js"),
-            console_file!("clients.js"),
+            console_file!("clients.js").page(31, "Clients", "clients"),
             console_file!("filters.js"),
+            console_file!("groups.js"),
             console_file!("lists.js"),
             console_file!("pauses.js").preloaded(),
             console_file!("rules.js"),

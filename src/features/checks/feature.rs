@@ -42,7 +42,7 @@ impl Feature for ChecksFeature {
     }
 
     fn console() -> Vec<ConsoleFile> {
-        vec![console_file!("checks.js").view(70, "Checks", None)]
+        vec![console_file!("checks.js").page(23, "Health checks", "pulse")]
     }
 
     fn responders(on: &mut Responders<'_, Self>) {

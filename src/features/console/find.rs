@@ -35,6 +35,8 @@ const FOUND: usize = 10;
 pub(crate) struct ZonesQuery {
     /// A part of the name.
     text: Option<String>,
+    /// Only the zone with this name.
+    origin: Option<Name>,
     /// `signed`, `mirrored`, `reverse`, or `attention` for zones that need an operator.
     kind: Option<String>,
     /// `changed` for the last changed first, `name`, or `size` for the largest first.
@@ -123,6 +125,7 @@ pub(crate) async fn zones(
     };
     let mut found = Vec::from_iter(node_status.zones.iter().filter(|zone| is_listed(&zone.origin) && is_wanted(zone)));
     drop(is_wanted);
+    found.retain(|zone| query.origin.as_ref().is_none_or(|origin| zone.origin == *origin));
     found.retain(|zone| text.is_empty() || zone.origin.to_string().contains(text.text()));
     let mut last = HashMap::new();
     match query.order.as_deref().unwrap_or("changed") {

@@ -1,7 +1,7 @@
-//! The web console: its page, its search, and in `frame/` the scripts that all views share.
+//! The web console: its page, its search, and in `frame/` the scripts that all pages share.
 //!
-//! Each feature has its views in its own `console/` folder. All are served from one directory, and `jsconfig.json` lists the folders for the
-//! type checker. `frame/words.js` has all texts.
+//! Each feature has its pages in its own `console/` folder. All are served from one directory, and `jsconfig.json` lists the folders for the
+//! type checker.
 
 mod feature;
 pub(crate) mod find;

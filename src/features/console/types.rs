@@ -12,7 +12,7 @@ use crate::features::routes;
 const EVENTS: &str = "\
 export type PageState = {
   node: string, cluster: string, at_ms: number, overview: Overview, members: MemberView[], zones: ZoneView[], zone_count: number,
-  own_zone_count: number, pauses: PauseReport[], member_events: MemberEvent[], held: HeldOn[], changes: ZoneChange[],
+  own_zone_count: number, drained: string[], pauses: PauseReport[], member_events: MemberEvent[], held: HeldOn[], changes: ZoneChange[],
 };
 export type Child = Node | string | number | null | undefined | false | readonly Child[];
 ";

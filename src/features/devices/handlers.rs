@@ -302,6 +302,11 @@ impl DevicesFeature {
         present.or(client.address.filter(is_free))
     }
 
+    /// The group whose rules apply to a client now.
+    pub(crate) fn group_of(&self, client: IpAddr) -> Option<String> {
+        group_name(&self.cluster.zones.load(), client, self.known.known(client).as_deref())
+    }
+
     /// A note if the network's router forwards the queries of all devices behind it, so that they look like one.
     async fn hiding_router(&self) -> Option<String> {
         let gateways = crate::cluster::blocking(gateways).await.ok()?.ok()?;
@@ -494,11 +499,9 @@ fn describe(key: &RowKey, mut seen: Vec<&Sighting>, zones: &ClusterSnapshot, dev
     let device = newest
         .map(|hardware| crate::devices::ClientDevice { addresses: addresses.clone(), ..devices.device_with(hardware) });
     let client = addresses.first().copied().or(named_address);
-    let group = client.or(device.as_ref().map(|_| IpAddr::from([0, 0, 0, 0]))).and_then(|client| {
-        let rules = zones.state().clients().of(client, device.as_ref());
-        let own = rules.own.first()?;
-        Some(blocking.groups.iter().find(|group| group.zone == own.name)?.name.clone())
-    });
+    let group = client
+        .or(device.as_ref().map(|_| IpAddr::from([0, 0, 0, 0])))
+        .and_then(|client| group_name(zones, client, device.as_ref()));
     DeviceReport {
         name,
         is_named,
@@ -534,6 +537,14 @@ fn reverse_name(address: IpAddr, zones: &ClusterSnapshot) -> Option<String> {
 /// The first label of a name.
 fn short(name: &str) -> &str {
     name.split('.').next().unwrap_or_default()
+}
+
+fn group_name(
+    zones: &ClusterSnapshot,
+    client: IpAddr,
+    device: Option<&crate::devices::ClientDevice>,
+) -> Option<String> {
+    crate::blocking::group_of(&zones.state().clients().of(client, device).own.first()?.name)
 }
 
 #[cfg(test)]

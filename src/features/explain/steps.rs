@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::ask::{AskQuery, MemberAnswer, read};
 use super::state::{Ctx, ExplainFeature};
 use crate::admin::api_request::{ApiRequest, get};
-use crate::admin::{ApiError, Caller, parse_question};
+use crate::admin::{ApiError, Caller, Needs, parse_question};
 use crate::answer::{Match, PolicyEffect, PolicyRule, StepSource, TraceStep, ZoneMatch};
 use crate::blocking::{Hours, Schedule, group_of, list_of};
 use crate::cluster::{BlamedRecord, EditIndex, edits_of};
@@ -43,6 +43,10 @@ pub struct ExplainReport {
     /// The client's view, if it has one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub view: Option<ViewName>,
+    /// The registrable domain of the name by the Public Suffix List. `null` if the name is a public suffix, such as `co.uk`.
+    pub domain: Option<String>,
+    /// The client's group, for callers with the scope `queries`.
+    pub group: Option<String>,
 }
 
 /// One step of a lookup.
@@ -140,7 +144,9 @@ pub(crate) async fn explain(
     }
     let resolver = shared.resolver.get();
     let cached = first_outside.zip(resolver).map(|(name, resolver)| resolver.cached(&name)).unwrap_or_default();
-    Ok(Json(ExplainReport { answer: read(node, answer), steps, cached, view: served.view().cloned() }))
+    let domain = psl::domain_str(name.to_string().trim_end_matches('.')).map(str::to_owned);
+    let group = client.filter(|_| caller.may(Needs::QueryReader, None)).and_then(|it| shared.devices.group_of(it));
+    Ok(Json(ExplainReport { answer: read(node, answer), steps, cached, view: served.view().cloned(), domain, group }))
 }
 
 /// A step to a name that no zone of the cluster has.

@@ -59,7 +59,12 @@ impl Feature for HistoryFeature {
     }
 
     fn console() -> Vec<ConsoleFile> {
-        vec![console_file!("changes.js").view(50, "Changes", None)]
+        vec![
+            console_file!("change_list.js").preloaded(),
+            console_file!("conflicts.js"),
+            console_file!("history.js").page(41, "History", "history"),
+            console_file!("phrases.js").preloaded(),
+        ]
     }
 
     fn start(self: Arc<Self>, _: &Config, _: &mut Parts, tasks: &mut Tasks) {

@@ -149,6 +149,16 @@ pub struct ZoneChange {
     /// Whether the zone has the rules of blocking, of a group or of a list.
     #[serde(default)]
     pub is_policy: bool,
+    /// The group whose rules the zone has.
+    pub group: Option<String>,
+    /// The list whose rules the zone has.
+    pub list: Option<String>,
+    /// Whether the change reverts another one.
+    #[serde(default)]
+    pub is_undo: bool,
+    /// Whether it changes how a zone is signed, which cannot be undone.
+    #[serde(default)]
+    pub is_dnssec: bool,
     /// The change.
     #[serde(flatten)]
     pub entry: LogEntry,

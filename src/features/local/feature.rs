@@ -25,7 +25,7 @@ impl Feature for LocalFeature {
     }
 
     fn console() -> Vec<ConsoleFile> {
-        vec![console_file!("local.js").view(80, "Local", None)]
+        vec![console_file!("local.js").page(21, "Local names", "home")]
     }
 
     fn start(self: Arc<Self>, config: &Config, _: &mut Parts, tasks: &mut Tasks) {

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::list_hits::{CountHits, LIST_HITS, list_hits};
-use super::member_search::SearchWithAddresses;
+use super::member_search::{DetailedStatistics, SearchWithAddresses};
 use super::state::QueryLogFeature;
 use super::{commands, handlers};
 use crate::admin::Needs::QueryReader;
@@ -33,13 +33,19 @@ impl Feature for QueryLogFeature {
     }
 
     fn console() -> Vec<ConsoleFile> {
-        vec![console_file!("queries.js").view(30, "Queries", None)]
+        vec![
+            console_file!("explanation.js"),
+            console_file!("lookup.js"),
+            console_file!("queries.js").page(11, "Query log", "log"),
+            console_file!("query_export.js"),
+        ]
     }
 
     fn responders(on: &mut Responders<'_, Self>) {
         on.later(|log, CountHits(from_ms)| async move { log.policy_hits(from_ms).await.ok() });
         on.later(|log, SearchQueries(search)| async move { log.search_queries(search).await.ok() });
         on.later(|log, SearchWithAddresses(search)| async move { log.search_with_addresses(search).await });
+        on.later(|log, DetailedStatistics(search)| async move { log.detailed_figures(search).await });
         on.later(|log, QueryStatistics(search)| async move { Some(log.query_figures(search).await.ok()?.encode()) });
     }
 

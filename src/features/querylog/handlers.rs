@@ -10,21 +10,21 @@ use axum::http::StatusCode;
 use domain::base::iana::Rcode;
 use serde::{Deserialize, Serialize};
 
-use super::member_search::SEARCH_TIME;
+use super::member_search::DETAILS_LEVEL;
 use super::reasons::AnswerCause;
 use super::state::{Ctx, QueryLogFeature};
+use super::traffic::{TrafficPart, intervals};
 use crate::admin::ApiError;
 use crate::admin::api_request::{ApiRequest, get};
 use crate::cluster::{MemberReply, blocking};
 use crate::features::devices::DeviceNames;
 use crate::features::explain::PresentReason;
 use crate::host::wall_ms;
-use crate::inquiry::QueryStatistics;
 use crate::membership::MemberState;
 use crate::node::{MemberStatus, NodeStatus};
 use crate::querylog::{
-    AnswerSource, AskingClient, DurationSketch, FoundQueries, GapCause, KeptQuery, KeptSpan, Modification, NodeFigures,
-    QueryGap, QuerySearch, WantedAnswers, WantedNames, unpack_addresses,
+    AnswerSource, AskingClient, CacheCounts, DurationSketch, FoundQueries, GapCause, KeptQuery, KeptSpan, Modification,
+    NodeFigures, QueryGap, QuerySearch, WantedAnswers, WantedNames, unpack_addresses,
 };
 use crate::text::{QueryNameError, asked_name};
 use crate::zone::{Name, ViewName};
@@ -50,6 +50,8 @@ pub(crate) struct FiguresQuery {
     from: Option<u64>,
     /// Only queries before this time.
     until: Option<u64>,
+    /// The least length of an interval in `traffic`, in milliseconds.
+    interval: Option<u64>,
 }
 
 /// The filter for the query log.
@@ -157,6 +159,9 @@ pub struct FiguresReport {
     pub blocked: u64,
     /// The number of errors, such as SERVFAIL. NXDOMAIN is not an error.
     pub errors: u64,
+    /// The use of the cache. `null` during a rolling upgrade.
+    #[serde(default)]
+    pub cache: Option<CacheCounts>,
     /// The median latency, in microseconds.
     pub half_us: Option<u64>,
     /// The 99th percentile of the latency.
@@ -212,17 +217,6 @@ pub struct UpstreamCount {
     pub most_us: Option<u64>,
 }
 
-/// The traffic in one interval.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
-pub struct TrafficPart {
-    /// Its start, in milliseconds since 1970. It lasts a minute, an hour or a day.
-    pub from_ms: u64,
-    /// The number of queries.
-    pub queries: u64,
-    /// The number of blocked queries.
-    pub blocked: u64,
-}
-
 pub(crate) const QUERIES: ApiRequest<(), QueriesReport> =
     get("/v1/queries", "The query log of all nodes, the newest query first");
 
@@ -241,7 +235,7 @@ pub(crate) async fn queries(
     let limit = query.limit.unwrap_or(USUAL_LIMIT).clamp(1, MAX_LIMIT);
     let QueriesQuery { name, client, answers, from, until, .. } = query;
     shared.devices.prepare_filter(client.as_deref()).await;
-    let wanted = shared.query_search(&FiguresQuery { name, client, answers, from, until })?;
+    let wanted = shared.query_search(&FiguresQuery { name, client, answers, from, until, interval: None })?;
     let wanted = QuerySearch { limit, is_settled: after.is_some(), ..wanted };
     let node_status = shared.cluster.node_status().await;
     // A node that was away begins with what it has answered since the last one.
@@ -293,31 +287,16 @@ pub(crate) async fn figures(
         wanted.from_ms = wanted.until_ms.min(wall_ms()).saturating_sub(HOUR_MS);
     }
     let node_status = shared.cluster.node_status().await;
-    let request = QueryStatistics(wanted.clone());
-    let (own, others) = tokio::join!(
-        shared.query_figures(wanted),
-        shared.cluster.members.ask_each(&node_status, |_| request.clone(), SEARCH_TIME)
-    );
-    let NodeFigures { mut sum, traffic, kept } = own?;
-    let mut parts = BTreeMap::<u64, (u64, u64)>::new();
-    let mut nodes = absent(&node_status);
-    let mut add_traffic = |traffic: Vec<crate::querylog::Traffic>| {
-        for part in traffic {
-            let sum = parts.entry(part.from_ms).or_default();
-            (sum.0, sum.1) = (sum.0 + part.queries, sum.1 + part.blocked);
-        }
-    };
-    add_traffic(traffic);
+    let (own, others) =
+        tokio::join!(shared.query_figures(wanted.clone()), shared.figures_of_members(&node_status, &wanted));
+    let NodeFigures { mut sum, mut traffic, kept } = own?;
+    let (mut nodes, has_details) = (absent(&node_status), node_status.level >= DETAILS_LEVEL);
     nodes.push(kept_on(&node_status.name, kept, Duration::ZERO));
     for MemberReply { node, reply, took } in others {
-        let figures = match reply {
-            Ok(bytes) => NodeFigures::decode(&bytes).map_err(|error| error.to_string()),
-            Err(error) => Err(error.to_string()),
-        };
-        match figures {
-            Ok(NodeFigures { sum: other, traffic, kept }) => {
+        match reply.map_err(|error| error.to_string()).and_then(|it| it.map_err(|error| error.to_string())) {
+            Ok(NodeFigures { sum: other, traffic: parts, kept }) => {
                 sum.merge(&other);
-                add_traffic(traffic);
+                traffic.extend(parts);
                 nodes.push(kept_on(&node, kept, took));
             }
             Err(problem) => nodes.push(unheard(node, problem)),
@@ -362,10 +341,8 @@ pub(crate) async fn figures(
             .collect(),
         clients: together_by_device(sum.clients.iter().map(client_count)),
         upstreams,
-        traffic: parts
-            .into_iter()
-            .map(|(from_ms, (queries, blocked))| TrafficPart { from_ms, queries, blocked })
-            .collect(),
+        cache: has_details.then_some(sum.cache),
+        traffic: intervals(&traffic, query.interval.unwrap_or_default(), has_details),
         nodes,
     }))
 }

@@ -6,12 +6,15 @@ use serde::{Deserialize, Serialize};
 
 use super::state::QueryLogFeature;
 use crate::cluster::MemberReply;
-use crate::inquiry::NamedRequest;
+use crate::codec::DecodeError;
+use crate::inquiry::{NamedRequest, QueryStatistics};
 use crate::node::NodeStatus;
-use crate::querylog::{FoundQueries, QuerySearch};
+use crate::querylog::{FoundQueries, NodeFigures, QuerySearch, TrafficDetails};
 
 /// How long a node may search. A large store on a slow disk takes a while.
-pub(super) const SEARCH_TIME: Duration = Duration::from_secs(8);
+const SEARCH_TIME: Duration = Duration::from_secs(8);
+/// The cluster level from which all members answer [`DetailedStatistics`].
+pub(super) const DETAILS_LEVEL: u8 = 8;
 
 /// Like [`crate::inquiry::SearchQueries`], with the answered addresses of each query.
 #[derive(Clone, Serialize, Deserialize)]
@@ -22,7 +25,44 @@ impl NamedRequest for SearchWithAddresses {
     type Answer = (FoundQueries, Vec<Vec<u8>>);
 }
 
+/// Like [`QueryStatistics`], with the details of each interval.
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct DetailedStatistics(pub(super) QuerySearch);
+
+impl NamedRequest for DetailedStatistics {
+    const WIRE_NAME: &'static str = "queries.detailed-statistics";
+    type Answer = (NodeFigures, Vec<TrafficDetails>);
+}
+
 impl QueryLogFeature {
+    /// The statistics of each other member, or the reason why it has sent none.
+    pub(super) async fn figures_of_members(
+        &self,
+        status: &NodeStatus,
+        search: &QuerySearch,
+    ) -> Vec<MemberReply<Result<NodeFigures, DecodeError>>> {
+        let members = &self.cluster.members;
+        if status.level < DETAILS_LEVEL {
+            let replies = members.ask_each(status, |_| QueryStatistics(search.clone()), SEARCH_TIME).await;
+            return map_replies(replies, |bytes| NodeFigures::decode(&bytes));
+        }
+        let replies = members.ask_each(status, |_| DetailedStatistics(search.clone()), SEARCH_TIME).await;
+        map_replies(replies, |(mut figures, details)| {
+            for (part, details) in figures.traffic.iter_mut().zip(details) {
+                figures.sum.cache += details.cache;
+                part.details = details;
+            }
+            Ok(figures)
+        })
+    }
+
+    /// The answer to [`DetailedStatistics`].
+    pub(super) async fn detailed_figures(&self, search: QuerySearch) -> Option<(NodeFigures, Vec<TrafficDetails>)> {
+        let figures = self.query_figures(search).await.ok()?;
+        let details = figures.traffic.iter().map(|part| part.details.clone()).collect();
+        Some((figures, details))
+    }
+
     pub(super) async fn search_members(
         &self,
         status: &NodeStatus,
@@ -33,8 +73,7 @@ impl QueryLogFeature {
             found.queries.iter_mut().zip(addresses).for_each(|(query, packed)| query.addresses = packed);
             found
         };
-        let replies = members.ask_each(status, |node| SearchWithAddresses(search(node)), SEARCH_TIME).await;
-        replies.into_iter().map(|it| MemberReply { node: it.node, reply: it.reply.map(join), took: it.took }).collect()
+        map_replies(members.ask_each(status, |node| SearchWithAddresses(search(node)), SEARCH_TIME).await, join)
     }
 
     /// The answer to [`SearchWithAddresses`].
@@ -43,4 +82,8 @@ impl QueryLogFeature {
         let addresses = found.queries.iter_mut().map(|query| std::mem::take(&mut query.addresses)).collect();
         Some((found, addresses))
     }
+}
+
+fn map_replies<T, U>(replies: Vec<MemberReply<T>>, convert: impl Fn(T) -> U) -> Vec<MemberReply<U>> {
+    replies.into_iter().map(|it| MemberReply { node: it.node, reply: it.reply.map(&convert), took: it.took }).collect()
 }

@@ -7,6 +7,7 @@ mod list_hits;
 mod member_search;
 mod reasons;
 mod state;
+mod traffic;
 
 pub(crate) use commands::time_span::SpanArgs;
 pub(crate) use handlers::FIGURES;

@@ -7,6 +7,7 @@ use axum::Json;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
 
+use super::notices::RESOLUTION_FAILS;
 use super::state::{Ctx, ResolverFeature};
 use crate::admin::api_request::{ApiRequest, get, post};
 use crate::admin::{ApiError, parse_origin};
@@ -68,7 +69,7 @@ impl ResolverFeature {
         let Some(resolver) = self.resolver.get() else { return Vec::new() };
         if resolver.settings().is_without_system {
             let reason = "/etc/resolv.conf names no resolver except this node";
-            return vec![format!("recursive resolution fails: {reason}")];
+            return vec![format!("{RESOLUTION_FAILS}{reason}")];
         }
         let (upstreams, replaced) = (resolver.failing(), resolver.replaced_by_fallback());
         let by_domain = upstreams.chunk_by(|a, b| a.domain == b.domain).chain(replaced.chunk_by(|_, _| true));
@@ -84,7 +85,7 @@ impl ResolverFeature {
                 "." if resolver.is_relayed() => {
                     format!("other members resolve for it, because its upstreams fail: {problems}")
                 }
-                "." => format!("recursive resolution fails: {problems}"),
+                "." => format!("{RESOLUTION_FAILS}{problems}"),
                 domain => format!("names below {domain} do not resolve: {problems}"),
             })
         });

@@ -3,6 +3,7 @@
 pub(crate) mod commands;
 mod feature;
 pub(crate) mod handlers;
+pub(crate) mod notices;
 mod sharing;
 mod state;
 

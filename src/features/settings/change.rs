@@ -250,6 +250,7 @@ impl SettingsFeature {
         let last = log.last(key);
         let is_known = self.settings.known().iter().any(|(known, _)| *known == key);
         let (validator, mut value, mut losses) = (self.validator.get().and_then(Weak::upgrade), None, Vec::new());
+        let mut of_clients = None;
         // A setting of a later release can only be taken away.
         if is_known || words.is_some() || last.is_none() {
             let mut checked = self.settings.check(key, words, used.as_deref()).map_err(unprocessable)?;
@@ -262,6 +263,7 @@ impl SettingsFeature {
                 return Err(ApiError::new(status, message));
             }
             losses = checked.losses;
+            of_clients = WarningCode::AffectsClients.all(checked.warning.map(str::to_owned)).pop();
             let distinct = |elements| list(&OrderedSet::from_iter(elements).into_vec());
             value = words.is_some().then(|| elements(Some(&checked.value)).map_or(checked.value, distinct));
         }
@@ -284,7 +286,7 @@ impl SettingsFeature {
         let edit = ListEdit::between(seen, wanted);
         let entry = Some(EntryChange::Set { change: change.clone(), edit, default });
         let void = without_effect(key, change.value.as_deref(), &self.served.0.load());
-        let warning = readable.or(WarningCode::NoEffect.all(void).pop());
+        let warning = readable.or(of_clients).or(WarningCode::NoEffect.all(void).pop());
         Ok(CheckedSetting { change, entry, warning, losses })
     }
 

@@ -309,6 +309,7 @@ mod tests {
         let setting = |change: Option<ClusterSetting>, others: Vec<SettingOnNode>| SettingReport {
             key: change.as_ref().map_or("dns.rotate", |change| &change.key).to_owned(),
             help: String::new(),
+            json: serde_json::Value::Null,
             value: change.as_ref().map_or(Some("false".to_owned()), |change| change.value.clone()),
             change,
             others,

@@ -7,6 +7,7 @@ use super::without_effect::newly_hidden_routes;
 use super::{change, commands, report};
 use crate::admin::Needs::{Admin, PolicyReader};
 use crate::admin::routes::{ApiRoute, on};
+use crate::admin::{ConsoleFile, console_file};
 use crate::cli::{CommandSpec, HelpGroup};
 use crate::cluster::{Parts, Reports, Responders, Tasks};
 use crate::config::Config;
@@ -23,6 +24,16 @@ impl Feature for SettingsFeature {
             on(report::SETTINGS_LOG, PolicyReader, report::log),
             on(change::CHANGE_SETTING, Admin, change::change),
             on(change::UNDO_SETTING, Admin, change::undo),
+        ]
+    }
+
+    fn console() -> Vec<ConsoleFile> {
+        vec![
+            console_file!("providers.js").preloaded(),
+            console_file!("setting_drafts.js"),
+            console_file!("setting_fields.js"),
+            console_file!("setting_tabs.js"),
+            console_file!("settings.js").page(43, "Settings", "settings"),
         ]
     }
 

@@ -36,6 +36,9 @@ pub struct SettingReport {
     pub help: String,
     /// The value in TOML: the cluster's, or else the one that this node uses.
     pub value: Option<String>,
+    /// The same value in JSON.
+    #[serde(default)]
+    pub json: serde_json::Value,
     /// The change that gave the cluster its value. `None` if it has none.
     pub change: Option<ClusterSetting>,
     /// The nodes that use another value.
@@ -86,7 +89,8 @@ pub(crate) async fn settings(State(shared): Ctx, caller: Caller) -> Json<Setting
         others.iter_mut().for_each(|other| other.value = shown(&caller, other.value.take()));
         let change = change.map(|change| shown_change(&caller, change));
         let value = shown(&caller, value.or(here));
-        SettingReport { key: key.to_owned(), help: help.to_owned(), value, change, others }
+        let json = serde_json::json!(value.as_ref().and_then(|value| value.parse::<toml::Value>().ok()));
+        SettingReport { key: key.to_owned(), help: help.to_owned(), value, json, change, others }
     };
     Json(SettingsReport { settings: known.into_iter().chain(later).map(report).collect(), silent })
 }
@@ -137,10 +141,15 @@ impl SettingsFeature {
         for key in keys {
             let value = self.value_of_cluster(key);
             let value = value.as_ref();
-            for other in differing(&nodes, key, value) {
-                let is_problem = other.problem.is_some();
-                let text = describe(key, value, &other);
-                if is_problem { &mut problems } else { &mut meant }.push(text);
+            for same in differing(&nodes, key, value).chunk_by(|a, b| a.problem.is_some() && a.problem == b.problem) {
+                match (same, &same[0].problem) {
+                    (_, None) => meant.push(describe(key, value, &same[0])),
+                    ([only], _) => problems.push(describe(key, value, only)),
+                    (_, Some(problem)) => {
+                        let names = Vec::from_iter(same.iter().map(|it| it.node.as_str())).join(", ");
+                        problems.push(format!("{names} do not use the cluster's value of {key}: {problem}"));
+                    }
+                }
             }
         }
         (problems, meant)

@@ -17,12 +17,14 @@ use super::cached::CachedStatusJson;
 use super::overview::is_own_zone;
 use super::state::{Ctx, StatusFeature};
 use crate::admin::{ApiError, Caller};
+use crate::blocking::{group_of, list_of};
 use crate::cluster::{Overview, Refresh};
 use crate::features::blocking::PauseReport;
 use crate::features::history::ZoneChange;
 use crate::host::wall_ms;
-use crate::membership::{MemberEvent, MemberEventKind};
+use crate::membership::MemberEvent;
 use crate::node::{Inspection, InspectionResult, MemberStatus, ZoneStatus};
+use crate::replica::{ChangeKind, HistoryEntry};
 use crate::working_copy::HeldOn;
 
 /// The minimum interval between two snapshots.
@@ -50,6 +52,8 @@ struct PageState<'s> {
     at_ms: u64,
     overview: &'s Overview,
     members: &'s [MemberStatus],
+    /// The names of the drained members.
+    drained: &'s [&'s String],
     zones: &'s [&'s ZoneStatus],
     zone_count: usize,
     /// The number of zones without those of blocking and of views.
@@ -159,6 +163,8 @@ impl StatusFeature {
         zones.sort_by_key(|zone| zone.same_on >= zone.live && zone.conflicts + zone.shadowed + zone.contested == 0);
         let (snapshot, member_events) = (Arc::clone(&self.cluster.zones.load()), self.member_events().await);
         let own_zone_count = zones.iter().filter(|zone| is_own_zone(&snapshot, &zone.origin)).count();
+        let is_drained = |member: &&MemberStatus| member.report.as_ref().is_some_and(|report| report.is_drained);
+        let drained = Vec::from_iter(status.node_status.members.iter().filter(is_drained).map(|it| &it.name));
         let text_for = |caller: &Caller| {
             let zones = Vec::from_iter(zones.iter().copied().filter(|zone| caller.may_list(&snapshot, &zone.origin)));
             let held = status.held.iter().chain(&status.held_elsewhere).cloned();
@@ -170,6 +176,7 @@ impl StatusFeature {
                 at_ms: status.node_status.at_ms,
                 overview: if caller.is_public_reader() { &public } else { &status.overview },
                 members: &status.node_status.members,
+                drained: &drained,
                 zones: &zones[..zones.len().min(MAX_ZONES)],
                 zone_count: zones.len(),
                 own_zone_count,
@@ -204,11 +211,16 @@ impl StatusFeature {
         let page = self.history.read_changes(None, before, limit).await?;
         let logged = self.history.log_entries(&page.entries, RECORDS).await?;
         let zones = self.cluster.zones.load();
-        let origins = page.entries.into_iter().map(|(_, stored)| stored.zone);
-        Ok(origins
-            .zip(logged)
-            .map(|(origin, entry)| ZoneChange { is_policy: zones.kind_of(&origin).is_managed(), origin, entry })
-            .collect())
+        let change = |((_, stored), entry): ((u64, HistoryEntry), _)| ZoneChange {
+            is_policy: zones.kind_of(&stored.zone).is_managed(),
+            is_undo: stored.kind() == Some(ChangeKind::Undo),
+            is_dnssec: stored.kind().is_some_and(ChangeKind::is_dnssec),
+            group: group_of(&stored.zone),
+            list: list_of(&stored.zone),
+            origin: stored.zone,
+            entry,
+        };
+        Ok(page.entries.into_iter().zip(logged).map(change).collect())
     }
 
     /// The newest member events, oldest first.
@@ -217,8 +229,6 @@ impl StatusFeature {
         else {
             return Vec::new();
         };
-        let is_of_detection = |kind| matches!(kind, MemberEventKind::Suspected | MemberEventKind::Refuted);
-        events.retain(|event| !is_of_detection(event.kind));
         events.split_off(events.len().saturating_sub(MAX_MEMBER_EVENTS))
     }
 }

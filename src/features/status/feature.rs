@@ -35,9 +35,13 @@ impl Feature for StatusFeature {
 
     fn console() -> Vec<ConsoleFile> {
         vec![
-            console_file!("now.js").view(10, "Now", None).preloaded(),
+            console_file!("cluster.js").page(40, "Cluster", "cluster"),
+            console_file!("dashboard.js").page(10, "Dashboard", "dashboard").preloaded(),
+            console_file!("nodes.js").preloaded(),
+            console_file!("problems.js").preloaded(),
             console_file!("setup.js").preloaded(),
-            console_file!("cluster.js").view(60, "Cluster", None),
+            console_file!("statistics.js").preloaded(),
+            console_file!("topology.js"),
         ]
     }
 

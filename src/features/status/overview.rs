@@ -10,6 +10,7 @@ use crate::cluster::{
 };
 use crate::cluster_state::{ClusterSnapshot, ZoneKind, ZoneOperation};
 use crate::features::alias::all_remarks;
+use crate::features::resolver::notices::merge_resolution_failures;
 use crate::features::service_address::handlers;
 use crate::host::wall_ms;
 use crate::membership::MemberState;
@@ -30,7 +31,8 @@ impl StatusFeature {
         let has_reserved =
             !zones.views().names().is_empty() || zones.allowing(ZoneOperation::ListPublicly).count() < zones.len();
         let of_texts = if has_reserved { Audience::Read } else { Audience::Public };
-        let mut notices = of_members(&health, of_texts, |report| &report.health.problems);
+        let of_machines = of_members(&health, of_texts, |report| &report.health.problems);
+        let mut notices = Vec::from_iter(of_machines.into_iter().map(|notice| Notice { is_critical: true, ..notice }));
         notices.extend(lags.iter().skip(1).map(|lag| {
             let LagReport { node, zone, edits, .. } = lag.report();
             Problem::Lag { node, zone, edits }.says(lag.describe())
@@ -66,6 +68,7 @@ impl StatusFeature {
             is_well,
             notices: Vec::new(),
             problems: notices,
+            ranked: Vec::new(),
             remarks: Vec::new(),
             settings,
             health,
@@ -76,9 +79,11 @@ impl StatusFeature {
         (self.completed(whole, &Caller::default()), self.completed(public, &Caller::public_reader()))
     }
 
-    /// Adds the texts of the problems, and the pauses and the remarks that a caller may read.
+    /// Adds the texts and the ranking of the problems, and the pauses and the remarks that a caller may read.
     fn completed(&self, mut overview: Overview, caller: &Caller) -> Overview {
         overview.notices = overview.problems.iter().map(|notice| notice.text.clone()).collect();
+        overview.ranked = merge_resolution_failures(overview.problems.clone(), overview.health.len());
+        overview.ranked.sort_by_key(|notice| (!notice.is_critical, matches!(notice.problem, Problem::Drained { .. })));
         let zones = self.cluster.zones.load();
         let pauses = zones.state().blocking().pauses(wall_ms() / 1000);
         let pauses = pauses.filter(|(_, group)| group.is_none() || !caller.is_public_reader());

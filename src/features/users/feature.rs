@@ -38,7 +38,7 @@ impl Feature for UsersFeature {
     }
 
     fn console() -> Vec<ConsoleFile> {
-        vec![console_file!("access.js")]
+        vec![console_file!("users.js").page(42, "Users and tokens", "user")]
     }
 
     fn responders(on: &mut Responders<'_, Self>) {

@@ -24,7 +24,7 @@ impl Feature for ViewsFeature {
     }
 
     fn console() -> Vec<ConsoleFile> {
-        vec![console_file!("views.js").view(90, "Views", None)]
+        vec![console_file!("views.js").page(22, "Views", "views")]
     }
 
     fn start(self: Arc<Self>, _: &Config, parts: &mut Parts, tasks: &mut Tasks) {

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::held_report::{cut, reported};
 use super::state::ZonesFeature;
-use super::{adopt, commands, decide, declare, handlers, record_pages, records, text_edit, wait, warnings};
+use super::{adopt, commands, decide, declare, handlers, record_pages, records, template, text_edit, wait, warnings};
 use crate::admin::Needs::{Admin, Editor, Reader, RecordEditor};
 use crate::admin::routes::{ApiRoute, on};
 use crate::admin::{ConsoleFile, console_file};
@@ -27,6 +27,7 @@ impl Feature for ZonesFeature {
             on(record_pages::RECORDS, Reader, record_pages::records).query::<record_pages::RecordsQuery>(),
             on(wait::WAIT, Reader, wait::wait).query::<wait::WaitQuery>(),
             on(records::EDIT_RECORDS, RecordEditor, records::edit).takes_up_to(records::MAX_BODY).may_be_pending(),
+            on(template::TEMPLATE, Reader, template::template).query::<template::TemplateQuery>(),
             on(declare::DECLARE_ZONE, RecordEditor, declare::declare)
                 .query::<declare::DeclareQuery>()
                 .takes_up_to(declare::MAX_BODY)
@@ -61,12 +62,14 @@ impl Feature for ZonesFeature {
 
     fn console() -> Vec<ConsoleFile> {
         vec![
-            console_file!("zones.js").view(20, "Zones", Some("zone")),
-            console_file!("zone.js"),
+            console_file!("record_drafts.js"),
             console_file!("record_form.js"),
+            console_file!("records.js"),
             console_file!("signing.js"),
             console_file!("text_edit.js"),
             console_file!("upload.js"),
+            console_file!("zone.js"),
+            console_file!("zones.js").page(20, "Zones", "zones"),
         ]
     }
 

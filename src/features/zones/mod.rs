@@ -11,6 +11,7 @@ mod notices;
 pub(crate) mod record_pages;
 pub(crate) mod records;
 mod state;
+mod template;
 mod text_edit;
 mod text_search;
 pub(crate) mod wait;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::extract::State;
 use tokio_util::sync::CancellationToken;
 
-use crate::cluster::{Cluster, Component, Parts, Permissions, Reports};
+use crate::cluster::{Cluster, Component, Parts, Permissions, Process, Reports};
 use crate::features::dnssec::DnssecFeature;
 use crate::features::secondary::SecondaryFeature;
 use crate::ports::FilesHandle;
@@ -13,6 +13,7 @@ use crate::transaction::Transactions;
 
 pub(crate) struct ZonesFeature {
     pub(super) cluster: Cluster,
+    pub(super) process: Process,
     pub(super) secondary: Arc<SecondaryFeature>,
     pub(super) transactions: Arc<Transactions>,
     pub(super) files: FilesHandle,
@@ -28,6 +29,7 @@ impl Component for ZonesFeature {
     fn new(parts: &mut Parts) -> ZonesFeature {
         ZonesFeature {
             cluster: parts.get(),
+            process: parts.get(),
             secondary: parts.component(),
             transactions: parts.component(),
 

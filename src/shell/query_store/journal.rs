@@ -21,8 +21,8 @@ use crate::expiry_clock::ExpiryClock;
 use crate::metrics::UpstreamTime;
 use crate::ports::DeviceLookup;
 use crate::querylog::{
-    AskingClient, BlockContent, Figures, FoundQueries, GapCause, KeptQuery, KeptSpan, NewQuery, OpenBlock, PolicyHits,
-    QueryGap, QuerySearch, add_policy_hits, rows_before, seal, search, sort_addresses,
+    AskingClient, BlockContent, CacheCounts, Figures, FoundQueries, GapCause, KeptQuery, KeptSpan, NewQuery, OpenBlock,
+    PolicyHits, QueryGap, QuerySearch, add_policy_hits, rows_before, seal, search, sort_addresses,
 };
 
 /// The most bytes of sealed blocks that wait for the disk.
@@ -48,6 +48,22 @@ struct StoredFigures {
     /// The number of the block that grew, and its rows that are in them.
     counted: (u64, usize),
     gaps: VecDeque<QueryGap>,
+}
+
+impl StoredFigures {
+    fn encode(mut self) -> Vec<u8> {
+        let cache = Vec::from_iter(self.figures.cache_counts().map(|counts| *counts));
+        codec::encode(&(self, cache))
+    }
+
+    /// The files of release e8373fd end before the cache counts.
+    fn decode(bytes: &[u8]) -> Option<StoredFigures> {
+        let Ok((mut stored, cache)) = codec::decode_own::<(StoredFigures, Vec<CacheCounts>)>(bytes) else {
+            return codec::decode_own(bytes).ok();
+        };
+        stored.figures.cache_counts().zip(cache).for_each(|(counts, value)| *counts = value);
+        Some(stored)
+    }
 }
 
 /// The queries and figures.
@@ -100,7 +116,7 @@ impl Journal {
     fn read(settings: QuerySettings, now_ms: u64) -> Journal {
         let mut journal = Journal::empty(settings, now_ms);
         let Some(files) = journal.files() else { return journal };
-        let stored = files.figures().and_then(|bytes| codec::decode_own(&bytes).ok());
+        let stored = files.figures().and_then(|bytes| StoredFigures::decode(&bytes));
         let StoredFigures { since_ms, figures, counted, gaps } = stored.unwrap_or_default();
         (journal.figures, journal.gaps) = (figures, gaps);
         if since_ms > 0 {
@@ -305,7 +321,7 @@ impl Journal {
         self.trim(now_ms);
         let stored = || {
             let (figures, counted, gaps) = (self.figures.clone(), self.counted, self.gaps.clone());
-            codec::encode(&StoredFigures { since_ms: self.since_ms, figures, counted, gaps })
+            StoredFigures { since_ms: self.since_ms, figures, counted, gaps }.encode()
         };
         Some(Unwritten {
             files: self.files()?,

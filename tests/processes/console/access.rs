@@ -10,8 +10,9 @@ use super::{PASSWORD, add_person, cluster_with_pages, keep, logged_in, page_of, 
 /// Presses the Copy button in the dialog, and returns what the clipboard gets.
 pub(super) fn copied(browser: &Browser) -> String {
     browser.script("navigator.clipboard.writeText = async text => void (window.copied = text)");
-    browser.click("dialog button >> Copy");
-    browser.await_text("dialog[open]", "Copied");
+    browser.press("Copy");
+    browser.await_text("dialog", "Copied");
+    browser.press("Close");
     word(&browser.script("return window.copied"))
 }
 
@@ -22,24 +23,22 @@ fn a_user_can_be_removed_and_can_log_out() {
     add_person(node, "ann", "read");
     let login = format!(r#"{{"name": "ann", "password": {PASSWORD:?}}}"#);
     let can_log_in = || curl(&page_of(node), "v1/session", &["-d", &login]).0 == "200";
-    let browser = logged_in(node, "admin", "cluster");
-    browser.click("[data-key='person ann'] button");
-    browser.select("dialog select", "Administrator");
-    browser.click("dialog button.main");
+    let browser = logged_in(node, "admin", "users");
+    browser.press("Edit ann");
+    browser.select("Role", "Administrator");
+    browser.press("Save");
     undo(&browser, "the role", || node.told(&["user", "list"]).matches("admin").count() == 2);
-
-    browser.click("[data-key='person ann'] button");
-    browser.click("dialog button.bad");
-    browser.click("dialog[aria-label] button >> Cancel");
+    browser.press("Remove ann");
+    browser.press("Cancel");
     assert!(can_log_in());
-    browser.click("dialog button.bad");
-    browser.click("dialog[aria-label] button.main");
+    browser.press("Remove ann");
+    browser.press("Remove user");
     until("the removal", || !can_log_in());
 
-    browser.click("[data-key='person ops'] button");
-    browser.select("dialog select", "Viewer");
-    browser.click("dialog button.main");
-    browser.click("dialog[aria-label] button.main");
+    browser.press("Edit ops");
+    browser.select("Role", "Viewer");
+    browser.press("Save");
+    browser.press("Change role");
     until("the own role", || !node.told(&["user", "list"]).contains("admin"));
 
     // A check of the session is under way during the logout, and must not report an ended session.
@@ -49,12 +48,12 @@ fn a_user_can_be_removed_and_can_log_out() {
         dispatchEvent(new Event('reconnected'));
         window.fetch = send",
     );
-    browser.click(".who summary");
-    browser.click(".who button >> Log out");
-    browser.await_text("#log-in", "Log in");
+    browser.press("ops");
+    browser.press("Log out");
+    browser.await_text("banner", "Log in");
     browser.script("release(); return check.then(() => fetch('/v1/session')).then(it => it.text())");
-    browser.click("#log-in");
-    browser.click("dialog button >> Cancel");
+    browser.press("Log in");
+    browser.press("Cancel");
     assert!(browser.script("return fetch('/v1/session').then(it => it.json())")["who"].is_null());
 }
 
@@ -63,41 +62,92 @@ fn a_new_token_has_its_scope_until_it_is_removed() {
     let cluster = cluster_with_pages(1);
     let node = &cluster.nodes[0];
     node.told(&["zone", "add", "other.test"]);
-    let browser = logged_in(node, "admin", "cluster");
-    browser.click("main button >> New token");
-    browser.fill("dialog input", "ci");
-    browser.select("dialog select", "Edit zones");
-    browser.fill("dialog [name=zones]", &format!("example.test{ENTER}"));
+    let browser = logged_in(node, "admin", "users");
+    browser.press("Add token");
+    browser.select("Role", "Edit zones and blocking");
+    browser.submit(&[("Name", "ci"), ("Only in these zones", ORIGIN)], "Create token");
     let header = format!("Authorization: Bearer {}", copied(&browser));
-    browser.click("dialog button >> Close");
     let record = r#"{"verb": "add", "lines": "ci A 192.0.2.9"}"#;
     let edit = |zone: &str| curl(&page_of(node), &format!("v1/zones/{zone}/records"), &["-H", &header, "-d", record]).0;
     assert_eq!([ORIGIN, "other.test"].map(edit), ["200", "403"]);
-    browser.await_text("[data-key='token ci']", "(only example.test)");
-
-    browser.click("[data-key='token ci'] button");
-    browser.click("dialog button.main");
+    browser.await_text("API tokens", "(only example.test)");
+    browser.press("Remove ci");
+    browser.press("Remove token");
     until("the revocation", || edit(ORIGIN) == "401");
 }
 
 #[test]
-fn a_new_tsig_key_authenticates_queries_until_it_is_removed() {
+fn tsig_keys_and_access_rules_permit_transfers_and_updates() {
     let cluster = cluster_with_pages(1);
     let node = &cluster.nodes[0];
-    let browser = logged_in(node, "admin", "cluster");
-    browser.click("main button >> TSIG keys");
-    browser.fill("dialog input", &format!("xfr{ENTER}"));
-    browser.click("dialog summary >> Secret");
-    let key = format!("hmac-sha256:xfr:{}", copied(&browser));
-    browser.click("dialog button >> Cancel");
+    node.told(&["settings", "set", "dns.allow-transfer", "[]", "--yes"]);
+    let browser = logged_in(node, "admin", "users");
+    browser.click("link", "Updates and transfers");
+    browser.press("Add key");
+    browser.submit(&[("Name", "xfr")], "Add key");
     keep(&browser, "the key", || node.told(&["tsig", "list"]).contains("xfr"));
-    let is_accepted = || dig(node.dns, &["-y", &key, "www.example.test"]).contains("192.0.2.80");
-    assert!(is_accepted());
+    browser.press("Show secret of xfr");
+    let secret = copied(&browser);
+    let is_accepted = |key: &str, question: [&str; 2]| {
+        dig(node.dns, &["-y", &format!("{key}:{secret}"), question[0], question[1]]).contains("192.0.2.80")
+    };
+    let (www, may_transfer) = (["www.example.test", "A"], || is_accepted("hmac-sha256:xfr", [ORIGIN, "AXFR"]));
+    assert!(is_accepted("hmac-sha256:xfr", www) && !may_transfer());
+    browser.press("Add key");
+    browser.select("Algorithm", "hmac-sha512");
+    browser.submit(&[("Name", "other"), ("Secret", &secret)], "Add key");
+    undo(&browser, "the existing secret", || is_accepted("hmac-sha512:other", www));
 
-    node.told(&["access", "add", "xfr", "transfer", ORIGIN]);
-    browser.click("main button >> TSIG keys");
-    browser.click("dialog button >> Remove");
-    browser.await_text("dialog[aria-label]", "Its access rules stay");
-    browser.click("dialog[aria-label] button.main");
-    until("the removal", || !is_accepted());
+    browser.press("Add rule");
+    browser.select("Permission", "Zone transfers");
+    browser.select("Client", "TSIG key xfr");
+    browser.submit(&[("Zone", ORIGIN)], "Add rule");
+    keep(&browser, "the rule", may_transfer);
+    browser.press("Remove rule xfr*");
+    undo(&browser, "its removal", || !may_transfer());
+    browser.press("Add rule");
+    browser.select("Client", "An address or network");
+    browser.submit(
+        &[
+            ("Address or network", "127.0.0.0/24"),
+            ("Zone", ORIGIN),
+            ("Names", "*.dyn.example.test"),
+            ("Record types", "A, AAAA"),
+        ],
+        "Add rule",
+    );
+    browser.await_text("Access rules", "A,AAAA");
+    let update = |name: &str| {
+        let (file, server) = (cluster.scene.path("update"), format!("server {} {}", node.dns.ip(), node.dns.port()));
+        std::fs::write(&file, format!("{server}\nzone {ORIGIN}\nadd {name}.example.test 60 A 192.0.2.5\nsend\n"))
+            .expect("a file");
+        run("nsupdate", &[text(&file)]).status.success()
+    };
+    assert_eq!(["pc.dyn", "www"].map(update), [true, false]);
+
+    browser.press("Remove key xfr");
+    browser.await_text("dialog", "Its access rules stay");
+    browser.press("Remove key");
+    until("the removal", || !is_accepted("hmac-sha256:xfr", www));
+}
+
+#[test]
+fn a_viewer_changes_the_own_password_on_a_phone() {
+    let cluster = cluster_with_pages(1);
+    let (node, browser) = (&cluster.nodes[0], logged_in(&cluster.nodes[0], "read", "dashboard"));
+    let log_in = |password: &str| {
+        curl(&page_of(node), "v1/session", &["-d", &format!(r#"{{"name": "ops", "password": "{password}"}}"#)]).0
+    };
+    browser.resize(390, 844);
+    browser.press("Menu");
+    browser.press("Change password");
+    browser.submit(
+        &[("Current password", PASSWORD), ("New password", "battery staple"), ("Repeat new password", "battery")],
+        "Change password",
+    );
+    browser.await_text("dialog", "differ");
+    browser.fill("Repeat new password", &format!("battery staple{ENTER}"));
+    browser.await_text("toast", "Changed your password");
+    assert_eq!(["battery staple", PASSWORD].map(log_in), ["200", "401"]);
+    assert_eq!(browser.script("return fetch('/v1/session').then(it => it.json())")["who"], "ops");
 }

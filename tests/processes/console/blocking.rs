@@ -5,7 +5,7 @@ use crate::resolver::filters::hour_in;
 use crate::support::browser::ENTER;
 use crate::support::harness::*;
 
-use super::{cluster_with_pages, is_blocked, logged_in, page_of};
+use super::{cluster_with_pages, is_blocked, logged_in, page_of, undo, visit};
 
 /// Clients in the groups `kids` and `teens`, and in none.
 const KID: &str = "127.0.0.17";
@@ -36,12 +36,15 @@ fn a_list_keeps_its_purpose_and_its_schedule_when_it_gets_another_group() {
 
     // An editor may not name a local file, but may say whom an existing list is for.
     let browser = logged_in(node, "edit", "blocking");
-    browser.await_text("tr[data-key=good]", "allowlist");
-    for list in ["games", "good"] {
-        browser.click(&format!("[aria-label='{list} for teens'][aria-pressed=false]"));
-        let is_set = format!("return !!document.querySelector(\"[aria-label='{list} for teens'][aria-pressed=true]\")");
-        until("the group in the table", || browser.script(&is_set) == true);
-    }
+    browser.await_text("Blocklists", "Allowlist");
+    let flip = |list: &str, group: &str, row: &str| {
+        browser.press(&format!("Edit {list}"));
+        browser.click("switch", group);
+        browser.press("Save");
+        browser.await_text("Blocklists", row);
+    };
+    flip("games", "teens", "kids, teens");
+    flip("good", "teens", "kids, teens");
     until("the allow list to count for teens", || !is_blocked(node, TEEN, "school.example"));
     assert!(!is_blocked(node, KID, "school.example") && is_blocked(node, OTHER, "school.example"));
     assert!(!is_blocked(node, TEEN, "game.example") && !is_blocked(node, KID, "game.example"), "it is not time yet");
@@ -49,12 +52,11 @@ fn a_list_keeps_its_purpose_and_its_schedule_when_it_gets_another_group() {
     node.told(&["settings", "set", "resolver.time-zone", "Etc/GMT-6"]);
     until("the schedule to count", || is_blocked(node, TEEN, "game.example") && is_blocked(node, KID, "game.example"));
 
-    browser.click("[aria-label='games for kids']");
+    flip("games", "kids", "\tteens");
     until("the list to leave the group", || !is_blocked(node, KID, "game.example"));
-    browser.click("[aria-label='games for everybody']");
+    flip("games", "teens", &format!("All clients\n{later}"));
     until("the list to count for everybody", || is_blocked(node, OTHER, "game.example"));
-    browser.click("[aria-label='games for kids, as for everybody']");
-    browser.click("dialog button.main >> Only for kids");
+    flip("games", "kids", "\tkids\n");
     until("the list to leave the others", || !is_blocked(node, OTHER, "game.example"));
     assert!(is_blocked(node, KID, "game.example"));
 }
@@ -68,17 +70,22 @@ fn a_new_list_or_group_does_not_replace_one_with_the_same_name() {
     let browser = logged_in(node, "admin", "blocking");
     browser.await_text("main", "game.example");
     for name in ["one.example", "two.example"] {
-        until("an empty field", || browser.script("return document.querySelector('#list-source').value") == "");
-        browser.fill("#list-source", &format!("file://{}{}{ENTER}", node.name, list_file(&cluster.scene, name, name)));
+        until("an empty field", || browser.value("URL") == "");
+        browser.fill("URL", &format!("file://{}{}{ENTER}", node.name, list_file(&cluster.scene, name, name)));
         until("the list", || is_blocked(node, OTHER, name));
     }
     assert!(is_blocked(node, OTHER, "one.example"), "the first list stays");
 
-    browser.click("#new");
-    browser.keys("Kids");
-    browser.fill("dialog textarea", TEEN);
-    browser.click("dialog button.main");
-    browser.await_text("dialog[open]", "already exists");
+    browser.press("Edit hosts");
+    let third = format!("file://{}{}", node.name, list_file(&cluster.scene, "three", "three.example"));
+    browser.await_text("dialog", "List hosts");
+    browser.submit(&[("URL", &third)], "Save");
+    until("the other URL", || is_blocked(node, OTHER, "three.example") && !is_blocked(node, OTHER, "one.example"));
+
+    browser.click("link", "main > Clients");
+    browser.press("Add group");
+    browser.submit(&[("Name", "Kids"), ("Clients", TEEN)], "Save");
+    browser.await_text("dialog", "already exists");
     assert!(is_blocked(node, KID, "game.example") && !is_blocked(node, TEEN, "game.example"));
 }
 
@@ -92,7 +99,7 @@ fn allowing_a_name_for_a_device_does_not_put_it_into_a_group_of_the_same_name() 
     node.told(&["block", "ads.example"]);
     assert!(is_blocked(node, OTHER, "ads.example"));
     let browser = logged_in(node, "admin", &format!("queries?client={OTHER}"));
-    browser.click(".why button.main >> the device kids");
+    browser.press("Allow for device");
     until("the name to be allowed", || !is_blocked(node, OTHER, "ads.example"));
     assert!(is_blocked(node, KID, "ads.example"));
 }
@@ -103,7 +110,7 @@ fn a_device_rule_is_listed_and_can_be_removed() {
     let node = &cluster.nodes[0];
     [KID, TEEN].into_iter().for_each(|device| drop(node.told(&["block", "--device", device, "game.example"])));
     let browser = logged_in(node, "admin", "blocking");
-    browser.click(&format!("tr[data-key^='{KID} game.example'] button"));
+    browser.press(&format!("Remove game.example for device {KID}"));
     until("the rule to end", || !is_blocked(node, KID, "game.example"));
     assert!(is_blocked(node, TEEN, "game.example"));
 }
@@ -112,22 +119,23 @@ fn a_device_rule_is_listed_and_can_be_removed() {
 fn a_schedule_shows_its_time_zone_and_needs_a_start_and_an_end() {
     let cluster = cluster_with_pages(1);
     let node = &cluster.nodes[0];
-    let browser = logged_in(node, "admin", "now");
+    let browser = logged_in(node, "admin", "dashboard");
     browser.set_time_zone("Asia/Tokyo");
-    browser.click(".views a >> Blocking");
-    browser.await_text("main", "Schedules use the time zone UTC. This browser uses Asia/Tokyo.");
+    browser.click("link", "Blocking");
+    browser.press("Schedule");
+    browser.await_text("main", "Schedules use the time zone UTC.\nThis browser uses Asia/Tokyo.");
 
     // These hours include the present time in Tokyo, which is at UTC+9.
     let (from, to) = (hour_in(8), hour_in(11));
-    browser.fill("#block-name", "game.example");
-    browser.fill("[aria-label=from]", &format!("{from}{ENTER}"));
-    browser.await_text("main form .field-error", "needs a start and an end");
+    browser.fill("Domain", "game.example");
+    browser.fill("From", &format!("{from}{ENTER}"));
+    browser.await_text("Add rule", "needs a start and an end");
     assert!(!is_blocked(node, OTHER, "game.example"));
-    browser.fill("[aria-label=To]", &format!("{to}{ENTER}"));
-    browser.await_text("main", &format!("from {from} to {to} (UTC)"));
+    browser.fill("To", &format!("{to}{ENTER}"));
+    browser.await_text("main", &format!("{from} to {to}"));
     assert!(!is_blocked(node, OTHER, "game.example"));
-    browser.click("#time-zone button");
-    browser.await_text("main", &format!("from {from} to {to} (Asia/Tokyo)"));
+    browser.press("Use Asia/Tokyo");
+    browser.await_text("main", "the time zone Asia/Tokyo");
     until("the schedule to count", || is_blocked(node, OTHER, "game.example"));
 
     let token = format!("Authorization: Bearer {}", node.told(&["token", "add", "ci", "--scope", "edit"]).trim());
@@ -148,16 +156,15 @@ fn removing_a_rule_keeps_the_other_schedules_of_its_name() {
     node.told(&["block", "game.example", "--from", &end, "--to", &later, "--days", "mon,wed"]);
     node.told(&["allow", "school.example"]);
     let browser = logged_in(node, "edit", "blocking");
-    browser.await_text("tr[data-key*='school.example']", "allowed for everybody");
+    browser.await_text("Custom rules", "school.example");
     let remove = |hours: &str| {
-        let row = format!("tr[data-key=' game.example {hours}']");
-        browser.click(&format!("{row} button"));
-        until("the rule to go", || !browser.shows(&row, "game.example"));
+        browser.press(&format!("Remove game.example for all clients{hours}"));
+        browser.press("Dismiss");
         is_blocked(node, OTHER, "www.game.example")
     };
-    assert!(remove(&format!("from {end} to {later} on mon, wed")));
-    assert!(remove("null"));
-    assert!(!remove(&format!("from {start} to {end}")));
+    assert!(remove(&format!(", {end} to {later} on Mon, Wed")));
+    assert!(remove(""));
+    assert!(!remove(&format!(", {start} to {end}")));
 }
 
 #[test]
@@ -166,24 +173,21 @@ fn each_pause_is_shown_and_can_be_ended() {
     let node = &cluster.nodes[0];
     node.told(&["group", "add", "kids", KID]);
     node.told(&["block", "ads.example"]);
-    let browser = logged_in(node, "edit", "now");
+    let browser = logged_in(node, "edit", "dashboard");
     let blocked = || [KID, OTHER].map(|client| is_blocked(node, client, "ads.example"));
-    for view in ["Now", "Blocking"] {
-        browser.click(&format!(".views a >> {view}"));
-        browser.await_text("main", "Blocking is on");
+    for page in ["dashboard", "blocking"] {
+        visit(&browser, page, "Pause");
         node.told(&["pause", "1h", "--group", "kids"]);
-        node.told(&["pause", "10m"]);
-        browser.await_text("main", "Blocking is paused for everybody until");
-        browser.await_text("main", "Blocking is paused for kids until");
-        assert!(!browser.shows("main", "is on"), "{view}");
+        browser.click("switch", "Blocking");
+        browser.press("For 10 minutes");
+        browser.await_text("main", "Blocking is paused for all clients\nIt resumes in 10 min");
+        browser.await_text("main", "Blocking is paused for group kids");
         assert_eq!(blocked(), [false, false]);
-
-        browser.click("[data-key='pause '] button");
-        until("the end of the pause for everybody", || !browser.shows("main", "paused for everybody"));
+        browser.click("switch", "Blocking");
+        browser.await_no_text("main", "paused for all clients");
         assert_eq!(blocked(), [false, true]);
-        assert!(!browser.shows("main", "Blocking is on"), "{view}");
-        browser.click("[data-key='pause kids'] button");
-        browser.await_text("main", "Blocking is on");
+        browser.press("Resume for group kids");
+        browser.await_no_text("main", "is paused");
         assert_eq!(blocked(), [true, true]);
     }
 }
@@ -197,17 +201,13 @@ fn undo_restores_a_removed_list_and_a_removed_group_in_the_view_and_in_the_answe
     node.told(&["blocklist", "add", "ads", &list_file(&cluster.scene, "ads", "ads.example")]);
     until("the list", || is_blocked(node, KID, "ads.example"));
     let browser = logged_in(node, "admin", "blocking");
-    let undo = |row: &str, name: &str| {
-        until("the row to go", || !browser.shows(row, "Remove"));
-        assert!(!is_blocked(node, KID, name));
-        browser.click("#tray button >> Undo");
-        browser.await_text(row, "Remove");
-        until("the name to be blocked again", || is_blocked(node, KID, name));
-    };
-    browser.click("[aria-label='Remove the list ads']");
-    undo("tr[data-key=ads]", "ads.example");
-    browser.click("tr[data-key=kids] button");
-    browser.click("dialog button >> Remove the group");
-    browser.click("dialog[aria-label] button.main");
-    undo("tr[data-key^='kids game.example']", "game.example");
+    for (page, section, row, name) in
+        [("blocking", "Blocklists", "ads", "ads.example"), ("clients", "Groups", "kids", "game.example")]
+    {
+        visit(&browser, page, row);
+        browser.press(&format!("Remove {row}"));
+        browser.await_no_text(section, row);
+        undo(&browser, "the removal", || !is_blocked(node, KID, name));
+        browser.await_text(section, row);
+    }
 }

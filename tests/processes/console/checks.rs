@@ -1,9 +1,8 @@
-//! The controls of the view Checks do what they say, as DNS queries show.
+//! The controls of the Health checks page do what they say, as DNS queries show.
 
 use hickory_server::proto::rr::RecordType;
 
 use super::{answer, cluster_with_pages, keep, logged_in, undo};
-use crate::support::browser::ENTER;
 use crate::support::harness::*;
 use crate::support::web_server::{Behaviour, WebServer};
 
@@ -14,27 +13,28 @@ fn a_check_can_be_added_permitted_changed_and_removed() {
     let _server = WebServer::start(dead, port, Behaviour::Status(503));
     cluster.nodes[0].told(&["record", "set", ORIGIN, "www", "A", dead, alive]);
     let browser = logged_in(&cluster.nodes[0], "admin", "checks");
-    browser.click("#new");
-    browser.fill("#check-name", "www.example.test");
-    browser.fill("#check-probe", &format!("http:{port} interval=1s{ENTER}"));
-    browser.click("main button >> Permit probes");
+    browser.press("Add check");
+    browser.select("Protocol", "HTTP");
+    browser.submit(&[("Name", "www.example.test"), ("Port", &port.to_string()), ("Options", "interval=1s")], "Save");
+    browser.press("Allow probes*");
     await_answer(&[alive]);
-    browser.await_text("main tbody", "HTTP status 503");
-    browser.await_text("main tbody", "node1");
+    browser.await_text("main", "HTTP status 503");
+    browser.await_text("main", "node1");
 
     let has_both = || answer(&cluster.nodes[0], "www.example.test").lines().count() == 2;
     keep(&browser, "one address", || !has_both());
-    browser.click("main button >> Remove");
+    browser.press("Remove www.example.test");
     undo(&browser, "the removal", has_both);
-    browser.click("main button >> Change");
-    browser.fill("#check-probe", &format!("tcp:{port}{ENTER}"));
+    browser.press("Edit www.example.test");
+    browser.select("Protocol", "TCP");
+    browser.press("Save");
     keep(&browser, "the other probe", has_both);
-    browser.click("main button >> Start maintenance");
+    browser.press("Start maintenance*");
     keep(&browser, "the maintenance", || !has_both());
     await_answer(&[alive]);
-    browser.click("main button >> End maintenance");
+    browser.press("End maintenance*");
     undo(&browser, "its end", has_both);
-    browser.click("main button >> Remove");
-    browser.await_text("main", "No name has a health check");
+    browser.press("Remove www.example.test");
+    browser.await_text("main", "No health checks");
     assert!(!cluster.nodes[0].told(&["zone", "show", ORIGIN]).contains("CHECK"));
 }

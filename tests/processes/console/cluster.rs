@@ -1,99 +1,46 @@
-//! The controls of the Cluster page and of the first steps: settings, members, invitations and backups.
+//! The controls of the Cluster page and of the first steps: members, service addresses, invitations and backups.
 
-use serde_json::Value;
-
-use crate::support::browser::{Browser, ENTER};
+use crate::support::browser::Browser;
 use crate::support::client::dig;
 use crate::support::harness::*;
 use crate::support::network::Net;
 
 use super::access::copied;
 use super::journeys::empty_node;
+use super::settings::value;
 use super::{add_person, cluster_with_pages, keep, logged_in, type_password, undo, visit};
-
-/// The value of a setting, as the API reports it.
-fn value(node: &Node, key: &str) -> String {
-    let report: Value = serde_json::from_str(&node.told(&["settings", "--json"])).expect("JSON");
-    let setting = report["settings"].as_array().expect("a list").iter().find(|it| it["key"] == key);
-    setting.expect("a setting")["value"].to_string()
-}
-
-/// Accepts the warnings about a change, if it has any.
-fn accept(browser: &Browser) {
-    until("the change, or a question", || browser.shows("#tray", "Undo ") || browser.shows("dialog[open]", "Before"));
-    if !browser.shows("#tray", "Undo ") {
-        browser.click("dialog[aria-label] button.main");
-    }
-}
-
-#[test]
-fn each_word_of_the_sentences_changes_its_setting() {
-    let cluster = cluster_with_pages(1);
-    let node = &cluster.nodes[0];
-    let browser = logged_in(node, "admin", "cluster");
-    let assert_undone = |key: &str, wanted: &str| {
-        accept(&browser);
-        undo(&browser, key, || value(node, key).contains(wanted));
-    };
-    for (key, option, wanted) in [
-        ("resolver.order", "in this order", "given"),
-        ("resolver.validate", "by the nodes", "true"),
-        ("queries.addresses", "shortened addresses", "networks"),
-        ("queries.disk", "on disk", "true"),
-    ] {
-        assert!(!value(node, key).contains(wanted), "{key}");
-        browser.select(&format!("[aria-label='Change {key}']"), option);
-        assert_undone(key, wanted);
-    }
-    for (control, key, typed) in [
-        ("main button >> Change queries.keep", "queries.keep", "3d"),
-        ("main button >> Change queries.size", "queries.size", "64MiB"),
-        ("#add-resolver-routes", "resolver.routes", "corp.internal.=127.0.0.2:5"),
-        ("#add-resolver-allow", "resolver.allow", "198.51.100.0/24"),
-    ] {
-        browser.click(control);
-        browser.fill("#value", &format!("{typed}{ENTER}"));
-        assert_undone(key, typed);
-    }
-    node.told(&["settings", "set", "resolver.allow", "127.0.0.17", "127.0.0.18", "--yes"]);
-    browser.click("main .word >> 127.0.0.18");
-    browser.click("dialog button.main >> Remove");
-    browser.click("dialog button.main >> Do it all the same");
-    undo(&browser, "the refusal", || dig(node.dns, &["+rec", "-b", "127.0.0.18", "a.example"]).contains("REFUSED"));
-}
 
 #[test]
 fn the_cluster_page_invites_saves_a_backup_and_forgets_members() {
     let mut cluster = cluster_with_pages(2);
     let browser = logged_in(&cluster.nodes[0], "admin", "cluster");
-    browser.click("#new");
+    browser.press("Add node");
     let invitation = copied(&browser);
     assert!(invitation.starts_with("grapevine join 127.0.0.1 --token ") && invitation.len() > 50, "{invitation}");
-    browser.click("dialog button >> Close");
 
     browser.download_to(&cluster.scene.path("downloads"));
-    browser.click("main button >> Download a backup");
+    visit(&browser, "settings/backup", "Migration");
+    browser.press("Download backup");
     let backup = wait_for("the file", || {
         let files = std::fs::read_dir(cluster.scene.path("downloads")).into_iter().flatten().flatten();
         files.map(|file| file.path()).find(|path| path.extension().is_some_and(|it| it == "backup")).ok_or("none")
     });
     let shown = said(&run(PROGRAM, &["restore", "--list", text(&backup)]));
     assert!(shown.contains(ORIGIN), "{shown}");
-    browser.click("main button >> Import from another product");
-    browser.await_text("dialog[open]", "A backup of Pi-hole");
-    browser.click("dialog button >> Cancel");
-
-    for (view, is_killed) in [("cluster", true), ("now", false)] {
+    for (view, is_killed) in [("cluster", true), ("dashboard", false)] {
         visit(&browser, view, "node2");
         if is_killed {
             cluster.nodes[1].kill();
+            browser.await_text("Topology", "1 alive, 1 down");
+            browser.await_text("Member events", "Failed");
+            browser.await_text("Member events", "Suspected");
         } else {
             cluster.nodes[1].terminate();
             // The page can still show the earlier failure, whose button has the same label.
             browser.await_text("main", "node2 was stopped at");
         }
-        browser.click("main button >> Forget node2");
-        browser.click("dialog button.main");
+        browser.press(if is_killed { "Nodes > Remove… node2" } else { "Remove… node2" });
+        browser.press("Remove node");
         until("the removal", || !cluster.nodes[0].told(&["status"]).contains("node2 "));
         cluster.nodes[1].start();
         until("the return", || cluster.nodes.iter().all(|node| node.sees_alive(2)));
@@ -107,31 +54,33 @@ fn the_first_steps_subscribe_to_a_list_choose_a_provider_and_can_be_hidden() {
     let (scene, net) = (Scene::new(), Net::new(1));
     net.enter(0);
     let node = empty_node(&scene);
-    let browser = logged_in(&node, "admin", "now");
-    browser.click("#setup button >> Choose who resolves");
-    browser.select("dialog select", "Cloudflare");
-    browser.click("dialog [type=checkbox]");
-    browser.click("dialog button.main");
+    let browser = logged_in(&node, "admin", "dashboard");
+    browser.press("Choose upstreams");
+    browser.select("Provider", "Cloudflare (DoT)");
+    browser.click("switch", "Allow clients*");
+    browser.press("Save");
     until("the upstreams", || value(&node, "resolver.upstreams").contains("cloudflare-dns.com"));
     assert!(!value(&node, "resolver.allow-local").contains("true"));
     undo(&browser, "the upstreams", || value(&node, "resolver.upstreams").contains("cloudflare-dns.com"));
 
     let is_subscribed = || node.told(&["blocklist", "list"]).contains("hagezi");
-    browser.click("#setup button >> Choose a list");
-    browser.click("dialog button >> HaGeZi Multi Light");
+    browser.press("Choose a list");
+    browser.select("List", "HaGeZi Multi Light");
+    browser.press("Add list");
     undo(&browser, "the list", is_subscribed);
-    visit(&browser, "blocking", "Add the");
-    browser.click("main button >> choose a well-known list");
-    browser.click("dialog button >> HaGeZi Multi Normal");
-    keep(&browser, "the list", is_subscribed);
-
-    visit(&browser, "now", "Blocklist: done");
-    browser.click("#setup button >> Invite another machine");
+    node.told(&["group", "add", "kids"]);
+    visit(&browser, "blocking", "Blocklists");
+    browser.press("Choose a well-known list");
+    browser.await_text("dialog", "GPL-3.0");
+    browser.select("Applies to", "Group kids");
+    browser.press("Add list");
+    keep(&browser, "the list", || node.told(&["group", "list"]).contains("hagezi"));
+    visit(&browser, "dashboard", "Second node");
+    assert!(!browser.shows("Setup", "Blocklist"));
+    browser.press("Add node");
     assert!(copied(&browser).starts_with("grapevine join "));
-    browser.click("dialog button >> Close");
-    browser.click("#setup button >> Hide these steps");
-    browser.click("main .empty a >> New zone");
-    browser.await_text("dialog[open]", "Name of the zone");
+    browser.press("Hide setup");
+    browser.await_no_text("main", "Second node");
 }
 
 #[test]
@@ -163,34 +112,56 @@ fn a_virtual_ip_is_added_handed_over_and_takes_the_console_along() {
     let browser = Browser::start(false);
     browser.resize(1280, 900);
     browser.open("http://10.98.0.1:8053/#cluster");
-    browser.click("#log-in");
-    browser.click("dialog a >> https://");
+    browser.press("Log in");
+    browser.click("link", "https://*");
     until("HTTPS", || browser.script("return location.protocol") == "https:");
-    browser.click("#log-in");
+    browser.press("Log in");
     type_password(&browser, "ops");
-    browser.click("#add-dns-service");
-    browser.fill("#value", &format!("{VIRTUAL_IP}{ENTER}"));
-    accept(&browser);
-
-    for (view, remedy) in
-        [("cluster", "[aria-label^='Take some again']"), ("now", "main .note button >> Take some again")]
-    {
+    browser.press("Add address");
+    browser.submit(&[("IP address", VIRTUAL_IP)], "Add address");
+    keep(&browser, "a holder", || holder().is_some());
+    browser.press(&format!("Remove {VIRTUAL_IP}"));
+    browser.press("Continue anyway");
+    undo(&browser, "the removal", || net.holder(VIRTUAL_IP).is_none());
+    for page in ["cluster", "dashboard"] {
         let before = wait_for("a holder", || holder().ok_or("none"));
-        visit(&browser, "cluster", "Service addresses");
-        browser.click(&format!("[aria-label='Hand over the addresses of {}']", nodes[before].name));
+        visit(&browser, "cluster", &format!("VIP {VIRTUAL_IP}"));
+        browser.press(&format!("Drain {}", nodes[before].name));
         until("the other holder", || holder() == Some(1 - before));
-        visit(&browser, view, "Take some again");
-        browser.click(remedy);
+        browser.await_text("Service addresses", &format!("{} since", nodes[1 - before].name));
+        visit(&browser, page, "End drain");
+        browser.press("End drain*");
         until("the end of the drain", || !nodes[before].told(&["status"]).contains("drained"));
         // Until then, the next round would find this node's button.
-        browser.await_no_text("main", "Take some again");
+        browser.await_no_text("main", "End drain");
     }
 
-    browser.open(&format!("https://{VIRTUAL_IP}:8053/"));
-    browser.await_text("h1", "2 of 2 nodes");
+    browser.open(&format!("https://{VIRTUAL_IP}:8053/#zones/example.test."));
+    browser.fill("Name", "typed");
     let last = wait_for("a holder", || holder().ok_or("none"));
-    nodes[last].kill();
-    browser.await_text("#news", &format!("You are now on {}", nodes[1 - last].name));
-    browser.click("#news button >> Close");
-    browser.await_no_text("#news", "You are now on");
+    // The browser's connection stays open.
+    net.plug(last, false);
+    browser.await_text("toast", &format!("You are now connected to {}", nodes[1 - last].name));
+    assert_eq!(browser.value("Name"), "typed");
+}
+
+/// A test cannot start so many nodes, so the page gets a state with copies of a real member.
+#[test]
+fn the_topology_of_300_nodes_names_only_those_with_a_problem() {
+    let cluster = cluster_with_pages(1);
+    let browser = logged_in(&cluster.nodes[0], "admin", "cluster");
+    browser.script(
+        r#"return import("/console/api.js").then(({ live }) => {
+            const copy = (_, index) => ({ ...live.state.members[0], name: `ns${index}`, site: `site${index % 3}`,
+                this_node: index === 0, state: index === 277 ? "suspect" : "alive" });
+            const state = { ...live.state, members: Array.from({ length: 300 }, copy) };
+            Object.defineProperty(live, "state", { get: () => state, set() {} });
+        })"#,
+    );
+    browser.await_text("Topology", "ns277: Suspect");
+    assert!(browser.shows("Topology", "99 alive, 1 suspect") && !browser.shows("Topology", "ns276"));
+    assert!(browser.shows("Nodes", "ns277") && !browser.shows("Nodes", "ns99"));
+    assert_eq!(browser.locate("region('Topology').offsetHeight < innerHeight"), true);
+    browser.press("Nodes > Load more");
+    browser.await_text("Nodes", "ns99");
 }

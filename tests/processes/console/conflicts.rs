@@ -1,11 +1,12 @@
 //! The controls that resolve conflicts: between a draft and another user's edit, and between the sides of a partition.
 
-use crate::support::browser::Browser;
+use crate::support::browser::{Browser, TAB};
+use crate::support::client::dig;
 use crate::support::cluster::Cluster;
 use crate::support::harness::*;
 use crate::zones::views::clients::command;
 
-use super::{answer, cluster_with_pages, logged_in, undo};
+use super::{add_person, answer, cluster_with_pages, healthy_cluster, logged_in, undo, visit};
 
 fn www(node: &Node) -> String {
     let mut addresses = Vec::from_iter(answer(node, "www.example.test").lines().map(str::to_owned));
@@ -25,7 +26,7 @@ fn partition(cluster: &mut Cluster, lines: [&str; 2]) {
 }
 
 fn change_www(browser: &Browser, address: &str) {
-    browser.click("tr[data-key^='www.example.test. A '] .cell");
+    browser.press("Edit www A");
     browser.keys(address);
 }
 
@@ -36,13 +37,14 @@ fn a_draft_can_yield_to_another_edit_or_stand_beside_it() {
     let browser = logged_in(node, "edit", "zones/example.test.");
     change_www(&browser, "192.0.2.81");
     command(node, "record set example.test www A 192.0.2.98");
-    browser.click(".sides button >> Keep theirs");
+    browser.press("Show the conflict in www");
+    browser.press("Keep this value");
     browser.await_no_text("main", "192.0.2.81");
     assert_eq!(www(node), "192.0.2.98");
 
     change_www(&browser, "192.0.2.82");
     command(node, "record set example.test www A 192.0.2.99");
-    browser.click(".sides button >> Serve both");
+    browser.press("Keep both");
     undo(&browser, "both addresses", || www(node) == "192.0.2.82 192.0.2.99");
     assert_eq!(www(node), "192.0.2.99");
 }
@@ -58,11 +60,11 @@ fn the_edits_of_both_sides_of_a_partition_can_be_chosen() {
         ],
     );
     let [node, other] = [0, 1].map(|index| &cluster.nodes[index]);
-    let browser = logged_in(node, "edit", "changes");
-    browser.click("[data-key^=shadow] button >> Serve this instead");
+    let browser = logged_in(node, "edit", "history");
+    browser.press("Keep app.example.test. 3600 IN A 192.0.2.9");
     undo(&browser, "the address", || answer(other, "app.example.test") == "192.0.2.9");
     assert_eq!(www(other), "192.0.2.81 192.0.2.82");
-    browser.click("[data-key^=contest] button >> Serve this instead");
+    browser.press("Keep www*");
     undo(&browser, "one address", || !www(other).contains(' '));
 }
 
@@ -76,15 +78,81 @@ fn a_zone_that_was_created_twice_loses_one_version_and_a_held_file_is_applied() 
     one.terminate();
     one = one.joining(&two);
     one.start();
-    let browser = logged_in(&two, "admin", "changes");
-    browser.click("main button >> Drop the one that is not served");
+    let browser = logged_in(&two, "admin", "history");
+    browser.press("Delete other version");
     until("the removal", || one.told(&["conflict", "list"]) == "no conflicts\n");
     assert_eq!(www(&one), "192.0.2.99");
 
     std::fs::remove_file(two.file(ORIGIN)).expect("the node has the file");
-    browser.click("main .note button >> Delete the zone");
-    browser.click("dialog button.main");
+    browser.press("Delete zone…");
+    browser.press("Delete zone");
     until("the deletion", || one.zone(ORIGIN).is_none());
-    browser.click(".diary button >> deleted example.test");
+    browser.press("Undo Deleted zone example.test");
     until("the zone", || www(&one) == "192.0.2.99");
+}
+
+#[test]
+fn a_form_does_not_overwrite_what_another_user_has_changed_meanwhile() {
+    let cluster = cluster_with_pages(1);
+    let (node, browser) = (&cluster.nodes[0], logged_in(&cluster.nodes[0], "admin", "zones/example.test."));
+    browser.press("Edit www A");
+    browser.fill("TTL of www A", "77");
+    command(node, "record set example.test www 500 A 192.0.2.80");
+    browser.await_text("Records", "(TTL 500)");
+    browser.press("Keep this value");
+
+    command(node, "local add nas.lan A 10.0.0.1");
+    visit(&browser, "local", "nas.lan");
+    browser.press("Edit nas.lan A");
+    command(node, "local set nas.lan A 10.0.0.2");
+    browser.submit(&[("Value", "10.0.0.3")], "Save");
+    browser.await_text("dialog", "Another user");
+    assert_eq!(answer(node, "nas.lan"), "10.0.0.2");
+
+    add_person(node, "ann", "admin");
+    visit(&browser, "users", "ann");
+    browser.press("Edit ann");
+    command(node, "user set scope ann read");
+    browser.submit(&[("Password", "battery staple")], "Save");
+    browser.await_text("toast", "Saved the user");
+    assert_eq!(node.told(&["user", "list"]).matches("admin").count(), 1);
+}
+
+#[test]
+fn an_edit_in_the_table_conflicts_with_one_across_a_partition() {
+    let mut cluster = healthy_cluster(2);
+    cluster.nodes[1].terminate();
+    let browser = logged_in(&cluster.nodes[0], "edit", "zones/example.test.");
+    browser.await_text("banner", "1 stopped");
+    change_www(&browser, "192.0.2.81");
+    browser.press("Save changes");
+    browser.await_text("toast", "Saved on 1 of 2 nodes");
+    cluster.nodes[0].kill();
+    cluster.nodes[1].start();
+    command(&cluster.nodes[1], "record set example.test www A 192.0.2.82 --wait local");
+    cluster.nodes[0].start();
+    visit(&browser, "history", "was changed concurrently");
+}
+
+#[test]
+fn edits_in_an_rrset_keep_its_hidden_records_and_its_new_ttl() {
+    let cluster = cluster_with_pages(1);
+    let node = &cluster.nodes[0];
+    command(node, "record add example.test www A 192.0.2.71");
+    let browser = logged_in(node, "edit", "zones/example.test.?text=2.71");
+    change_www(&browser, "192.0.2.75");
+    until("the whole RRset", || {
+        browser.script("return performance.getEntries().some(it => it.name.includes('types=A'))") == true
+    });
+    command(node, "record remove example.test www A 192.0.2.71");
+    browser.press("Use my value");
+    until("both records", || www(node) == "192.0.2.75 192.0.2.80");
+    browser.await_text("toast", "Saved");
+
+    visit(&browser, "zones/example.test.", "192.0.2.80");
+    change_www(&browser, &format!("192.0.2.76{TAB}77"));
+    change_www(&browser, "192.0.2.70");
+    browser.press("Save changes");
+    until("both edits", || www(node) == "192.0.2.70 192.0.2.76");
+    assert!(dig(node.dns, &["www.example.test"]).contains("\t77\t"));
 }

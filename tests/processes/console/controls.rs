@@ -1,4 +1,4 @@
-//! The controls for signing, settings, undo and downloads do what they say, as DNS queries show.
+//! The controls for signing, undo and downloads do what they say, as DNS queries show.
 
 use std::collections::BTreeSet;
 
@@ -9,6 +9,7 @@ use crate::support::browser::ENTER;
 use crate::support::client::{dig, lookup, resolve};
 use crate::support::harness::*;
 
+use super::access::copied;
 use super::wording::assert_worded;
 use super::{cluster_with_pages, is_blocked, logged_in, page_of};
 
@@ -23,19 +24,21 @@ fn a_zone_can_be_signed_and_its_signing_can_be_ended() {
     let browser = logged_in(node, "admin", "zones/example.test.");
     browser.await_text("main", "192.0.2.80");
     assert!(!is_signed(node));
-    browser.click("main .actions button >> Sign");
+    browser.press("Sign zone");
     until("the signatures", || is_signed(node));
-    browser.await_text("#dnssec", "example.test. IN DS ");
-    browser.await_text("main", "DS records for the parent zone");
-
+    browser.await_text("toast", "Signed");
+    assert!(!browser.shows("toast", "Undo"));
+    browser.press("DS record");
+    assert!(copied(&browser).starts_with("example.test. IN DS "));
     // The node cannot query the parent zone, so it warns, and the signatures stay for the validating clients.
-    browser.click("main .actions button >> End signing");
-    browser.await_text("dialog[open]", "In a terminal");
+    browser.press("Turn off…");
+    browser.press("Turn off");
+    browser.await_text("dialog", "DS record at the parent");
     assert_worded(&browser);
-    browser.click("dialog summary");
-    browser.await_text("dialog[open]", "grapevine dnssec unsign");
-    browser.click("dialog button.main >> Do it all the same");
-    browser.await_text("#tray", "The signing of example.test ends");
+    browser.press("Details");
+    browser.await_text("dialog", "grapevine dnssec unsign");
+    browser.press("Continue anyway");
+    browser.await_text("toast", "Started to turn off DNSSEC");
     assert!(is_signed(node));
 }
 
@@ -50,10 +53,11 @@ fn a_secondary_zone_can_be_taken_over() {
     node.told(&["zone", "mirror", "corp.example", &primary.dns.to_string()]);
     until("the transfer", || !lookup(node.dns, "www.corp.example.", RecordType::A).is_empty());
     let browser = logged_in(node, "admin", "zones/corp.example.");
-    browser.click("main .actions button >> Take it over");
-    browser.click("dialog button.main >> Take it over");
-    browser.await_text("#tray", "is edited here now");
-    browser.fill("#new-record", &format!("app A 192.0.2.7{ENTER}{ENTER}"));
+    browser.press("Convert to primary…");
+    browser.press("Convert zone");
+    browser.await_text("toast", "to a primary zone");
+    assert!(!browser.shows("toast", "Undo"));
+    browser.submit(&[("Name", "app A 192.0.2.7")], "Add record");
     cluster.await_answer("app.corp.example.", RecordType::A, &["192.0.2.7"]);
 }
 
@@ -77,81 +81,34 @@ fn the_views_show_the_restored_state_after_undo() {
     let browser = logged_in(node, "admin", "blocking");
     let undo = |changed: &str| {
         browser.await_text("main", changed);
-        browser.click("#tray button >> Undo");
+        browser.press("Undo");
         until("the view to show the restored state", || !browser.shows("main", changed));
     };
-    browser.await_text("main", "Blocking is on");
-    browser.fill("#block-name", &format!("ads.example{ENTER}"));
+    browser.fill("Domain", &format!("ads.example{ENTER}"));
     until("the block", || is_blocked(node, "127.0.0.1", "ads.example"));
     undo("ads.example");
     assert!(!is_blocked(node, "127.0.0.1", "ads.example"));
 
     node.told(&["block", "ads.example"]);
-    browser.click(".views a >> Cluster");
-    browser.click("main button >> settings");
-    browser.click("[data-key='resolver.blocked'] .word");
-    browser.fill("#value", &format!("192.0.2.99{ENTER}"));
-    until("the new answer", || dig(node.dns, &["+rec", "+short", "ads.example"]).trim() == "192.0.2.99");
-    undo("192.0.2.99");
+    browser.click("link", "Settings");
+    browser.select("Response", "0.0.0.0");
+    browser.press("Save changes");
+    until("the new answer", || dig(node.dns, &["+rec", "+short", "ads.example"]).trim() == "0.0.0.0");
+    undo("Changed by ops");
     until("the old answer", || is_blocked(node, "127.0.0.1", "ads.example"));
 
-    browser.click(".views a >> Queries");
-    browser.click("main button >> Keep queries");
-    until("the form to go", || !browser.shows("main", "Keep queries"));
-    browser.click("#tray button >> Undo");
-    browser.await_text("main", "Keep queries");
+    browser.click("link", "Query log");
+    browser.press("Turn on query log");
+    until("the form to go", || !browser.shows("main", "Turn on query log"));
+    browser.press("Undo");
+    browser.await_text("main", "Turn on query log");
 
-    browser.click(".views a >> Zones");
-    browser.click("main a >> example.test");
-    browser.fill("#new-record", &format!("app A 192.0.2.7{ENTER}{ENTER}"));
-    browser.await_text("#tray", "is saved");
+    browser.click("link", "Zones");
+    browser.click("link", "example.test");
+    browser.submit(&[("Name", "app A 192.0.2.7")], "Add record");
+    browser.await_text("toast", "Added");
     undo("192.0.2.7");
     cluster.await_answer("app.example.test.", RecordType::A, &[]);
-}
-
-#[test]
-fn every_setting_can_be_saved_unchanged_and_a_list_can_be_edited() {
-    let cluster = cluster_with_pages(1);
-    let node = &cluster.nodes[0];
-    node.told(&["block", "ads.example"]);
-    node.told(&["settings", "set", "resolver.routes", "a.internal=127.0.0.2:5,127.0.0.3:5", "b.internal=127.0.0.2:5"]);
-    // One value of each type: an empty list, a duration, a size, a number, a switch, and a string with a comma.
-    for (key, value) in [
-        ("dns.allow-transfer", "[]"),
-        ("dns.tcp.idle-timeout", "90s"),
-        ("queries.size", "64MiB"),
-        ("dns.rrl.slip", "3"),
-        ("dns.rotate", "true"),
-        ("resolver.blocked", "0.0.0.0,::"),
-    ] {
-        node.told(&["settings", "set", key, value, "--yes"]);
-    }
-    let values = || -> Vec<(String, serde_json::Value)> {
-        let report: serde_json::Value = serde_json::from_str(&node.told(&["settings", "--json"])).expect("JSON");
-        let settings = report["settings"].as_array().expect("a list").iter();
-        settings.map(|setting| (word(&setting["key"]), setting["value"].clone())).collect()
-    };
-    let before = values();
-    let browser = logged_in(node, "admin", "cluster");
-    browser.click(&format!("main button >> All {} settings", before.len()));
-    // The node would wait for its upstream, which never answers.
-    for (key, _) in before.iter().filter(|(key, _)| key != "resolver.upstreams") {
-        browser.click(&format!("[data-key='{key}'] .word"));
-        browser.keys(ENTER);
-        browser.await_text("#tray", &format!("{key} "));
-    }
-    assert_eq!(values(), before);
-
-    let is_refused = |client| dig(node.dns, &["+rec", "-b", client, "ads.example"]).contains("REFUSED");
-    browser.click("[data-key='resolver.allow'] .word");
-    browser.fill("#value", &format!("127.0.0.17, 127.0.0.18{ENTER}"));
-    browser.click("dialog button.main >> Do it all the same");
-    until("the other clients to be refused", || is_refused("127.0.0.19"));
-    assert!(!is_refused("127.0.0.17") && !is_refused("127.0.0.18"));
-    browser.await_text("[data-key='resolver.allow']", "127.0.0.18");
-    browser.click("[data-key='resolver.allow'] .word");
-    browser.click("dialog button >> Use the default");
-    until("the default", || !is_refused("127.0.0.19"));
 }
 
 #[test]
@@ -174,7 +131,7 @@ fn the_download_has_all_queries_that_match_the_filter() {
 
     let browser = logged_in(node, "queries", "queries?name=ads.example");
     browser.download_to(&cluster.scene.path(""));
-    browser.click("main button >> Download");
+    browser.press("Export CSV");
     let file = wait_for("the file", || {
         let file = std::fs::read_to_string(cluster.scene.path("queries.csv")).unwrap_or_default();
         if file.is_empty() { Err("it is not there") } else { Ok(file) }

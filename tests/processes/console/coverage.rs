@@ -10,14 +10,13 @@ use regex::Regex;
 
 use crate::support::browser::operated_calls_file;
 
-/// The calls that create a control: `make` with its tag, and the helpers around it.
+/// The calls that create a control: `html` with its tag, and the functions of `controls.js` and `dialog.js`.
 const CONTROL: &str = r#"(?x) (?:function\ |\.)? (?-u:\b) (?:
-    (?:make|draw)\("(?:a|button|input|select|summary|textarea)" | make\("li"[^\n]*?onclick
-    | (?:[a-z][A-Za-z]*(?:Button|Dialog)|button|confirm|copyable|input|link|moreRows|nameCell|nameFilter|openPage|request|select)\(
-    | (?:choice|list|word)\(")"#;
-/// Methods, definitions, and other functions with the names of helpers.
-const OTHERS: [&str; 6] =
-    [".", "function ", "confirm(words.leaveDrafts", "input().", "request(\"GET\"", "request(\"POST\""];
+    html\(\s*"(?:a|button|input|select|summary|textarea)"
+    | (?:[a-z][A-Za-z]*(?:Button|Dialog)|button|checkbox|confirmAction|copyable|dialog|disclosure|dropdown|input|link|longValue
+        |moreRows|saveBar|searchBox|segments|select|textarea|toggle)\()"#;
+/// Methods and definitions with the same names.
+const OTHERS: [&str; 2] = [".", "function "];
 
 fn scripts_in(directory: &Path) -> Vec<PathBuf> {
     let paths = std::fs::read_dir(directory).expect("a directory").map(|entry| entry.expect("an entry").path());
@@ -31,14 +30,12 @@ fn controls() -> Vec<(String, String)> {
     for path in scripts_in(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src/features")) {
         let source = std::fs::read_to_string(&path).expect("text");
         let file = path.file_name().expect("a file").display();
-        for (number, line) in (1..).zip(source.lines()) {
-            for call in control.find_iter(line) {
-                let (before, rest) = line.split_at(call.start());
-                if OTHERS.iter().any(|other| rest.starts_with(other)) {
-                    continue;
-                }
-                let column = before.encode_utf16().count() + 1;
-                found.push((format!("{file}:{number}:{column}"), rest.chars().take(110).collect()));
+        for call in control.find_iter(&source) {
+            let (before, rest) = source.split_at(call.start());
+            if !OTHERS.iter().any(|other| rest.starts_with(other)) {
+                let (line, start) = (before.matches('\n').count() + 1, before.rsplit('\n').next().unwrap_or_default());
+                let position = format!("{file}:{line}:{}", start.encode_utf16().count() + 1);
+                found.push((position, Vec::from_iter(rest.split_whitespace().take(8)).join(" ")));
             }
         }
     }

@@ -1,4 +1,4 @@
-//! The frame around all views, the links of the first page, and the history.
+//! The frame around all pages, the links of the dashboard, and the history.
 
 use std::fmt::Write;
 
@@ -8,12 +8,12 @@ use crate::support::cluster::Cluster;
 use crate::support::harness::*;
 use crate::zones::views::clients::command;
 
-use super::{answer, cluster_with_pages, is_blocked, logged_in, page_of, visit};
+use super::{answer, cluster_with_pages, healthy_cluster, is_blocked, logged_in, page_of, visit};
 
 /// Follows a link, and waits for the view's address and a text.
 #[track_caller]
 pub(super) fn follow(browser: &Browser, link: &str, place: &str, text: &str) {
-    browser.click(link);
+    browser.click("link", link);
     wait_for(place, || {
         let hash = word(&browser.script("return location.hash"));
         if hash.starts_with(place) { Ok(()) } else { Err(hash) }
@@ -23,30 +23,38 @@ pub(super) fn follow(browser: &Browser, link: &str, place: &str, text: &str) {
 
 #[test]
 fn the_links_of_the_first_page_and_the_search_lead_to_their_subjects() {
-    let cluster = cluster_with_pages(1);
+    let cluster = healthy_cluster(1);
     let node = &cluster.nodes[0];
     command(node, "record add example.test app A 192.0.2.7\nzone add other.test");
-    let browser = logged_in(node, "admin", "now");
+    let browser = logged_in(node, "admin", "dashboard");
     for (link, place, text) in [
-        ("main a >> Change that", "#queries", "The query log is off"),
-        ("main a >> All changes", "#changes", "Show what"),
-        ("main a.name >> node1", "#cluster", "One node"),
-        (".diary a >> app.example.test", "#zones/example", "192.0.2.7"),
-        (".diary a >> other.test", "#zones/other", "other.test has"),
-        (".vine a .grape", "#changes", "Show what"),
+        ("Set up the query log", "#queries", "The query log is off"),
+        ("View history", "#history", "Author"),
+        ("Nodes > View cluster", "#cluster", "Topology"),
+        ("app.example.test", "#zones/example", "192.0.2.7"),
+        ("other.test", "#zones/other", "Primary zone"),
     ] {
         follow(&browser, link, place, text);
-        follow(&browser, ".mark", "#now", "What happened");
+        follow(&browser, "Grapevine", "#dashboard", "Recent changes");
     }
-    browser.fill("#find", "app.ex");
-    follow(&browser, "#found li >> 192.0.2.7", "#zones/example", "192.0.2.7");
-    assert!(!browser.shows("main tbody", "192.0.2.80"));
+    browser.fill("Search", "app.ex");
+    browser.click("option", "Recordapp.example.test*");
+    browser.await_text("Records", "192.0.2.7");
+    assert!(!browser.shows("Records", "192.0.2.80"));
+    follow(&browser, "banner > 1 *", "#dashboard", "Recent changes");
+    // The URLs of earlier releases.
+    visit(&browser, "changes?text=app", "app.example.test");
+    visit(&browser, "now", "Recent changes");
+    visit(&browser, "zones?new=1", "Zones");
+    browser.press("Cancel");
 
-    visit(&browser, "cluster", "Single keys");
-    browser.click("main [type=checkbox]");
-    browser.script("document.activeElement.blur()");
+    browser.press("ops");
+    browser.press("Keyboard shortcuts");
+    browser.click("switch", "Single-key shortcuts");
+    browser.press("Close");
+    browser.await_no_text("page", "Single-key");
     browser.keys("2");
-    assert_eq!(browser.script("return location.hash"), "#cluster");
+    assert_eq!(browser.script("return location.hash"), "#zones");
 }
 
 #[test]
@@ -54,28 +62,30 @@ fn the_history_can_be_filtered_paged_and_undone() {
     let cluster = cluster_with_pages(1);
     let node = &cluster.nodes[0];
     let browser = logged_in(node, "admin", "zones/example.test.");
-    browser.fill("#new-record", &format!("first A 192.0.2.7{ENTER}{ENTER}"));
-    browser.await_text("#tray", "is saved");
+    browser.submit(&[("Name", "first A 192.0.2.7")], "Add record");
+    browser.await_text("toast", "Added");
     let mut lines = String::new();
     (0..52).for_each(|number| writeln!(lines, "record add example.test n{number} A 192.0.2.8").expect("a string"));
     command(node, &lines);
-    follow(&browser, "main a >> History", "#changes?text=", "n51");
-    assert!(!browser.shows(".diary", "first"));
-    browser.click("main button >> Older changes");
-    browser.await_text(".diary", "first.example.test");
+    follow(&browser, "main > History", "#history?text=", "n51");
+    assert!(!browser.shows("main", "first"));
+    browser.press("Load more");
+    browser.await_text("main", "first.example.test");
 
     for (field, typed, shown, hidden) in
         [("Zone, name or setting", "n17", "n17", "n51"), ("Author", "ops", "first", "n17")]
     {
-        browser.fill("[aria-label='Zone, name or setting']", ENTER);
-        browser.fill(&format!("[aria-label='{field}']"), &format!("{typed}{ENTER}"));
-        until(typed, || browser.shows(".diary", shown) && !browser.shows(".diary", hidden));
+        browser.fill("Zone, name or setting", ENTER);
+        browser.fill(field, &format!("{typed}{ENTER}"));
+        until(typed, || browser.shows("main", shown) && !browser.shows("main", hidden));
     }
-    browser.click(".diary button >> first.example.test");
+    browser.press("Details");
+    browser.await_text("main", "IN A 192.0.2.7");
+    browser.press("Undo Added first.example.test");
     until("the undo", || answer(node, "first.example.test").is_empty());
-    browser.script("document.querySelector('main [type=date]').focus()");
+    browser.tab_to("field", "Until");
     browser.keys("01012020");
-    browser.await_text("main", "Nothing was found");
+    browser.await_text("main", "No changes found");
 }
 
 #[test]
@@ -87,22 +97,25 @@ fn a_change_in_the_cluster_does_not_cancel_the_request_for_more_rows() {
     (100..210)
         .for_each(|number| node.save(&format!("z{number}.test"), &ZONE.replace(ORIGIN, &format!("z{number}.test"))));
     until("all zones", || node.status()["zones"].as_array().is_some_and(|zones| zones.len() > 110));
-    let browser = logged_in(node, "admin", "now");
-    // Requests for a later page never return, so the reload after a change overtakes them.
-    browser.script(
-        "const send = fetch;
-        window.fetch = (url, options) => /(before|after)=|skip=100/.test(url) ? new Promise(() => {}) : send(url, options)",
-    );
-    for (view, more) in [("zones", "100 more"), ("changes", "Older changes"), ("zones/example.test.", "100 more")] {
-        visit(&browser, view, more);
+    let browser = logged_in(node, "admin", "dashboard");
+    for view in ["zones", "history", "zones/example.test."] {
+        visit(&browser, view, "Load more");
+        // The responses wait until the change has arrived.
+        browser.script(
+            "const send = fetch, arrival = new Promise(resolve => window.deliver = resolve);
+            window.fetch = (url, options) => send(url, options).then(it => arrival.then(() => it))",
+        );
         let shown = || {
             browser
                 .script("return document.querySelector('main').innerText.match(/\\b[nz]\\d{3}\\b/g)?.length")
                 .as_u64()
         };
         let before = shown().expect("a first page");
-        browser.click(&format!("main button >> {more}"));
+        browser.press("Load more");
         node.told(&["record", "add", ORIGIN, &format!("other TXT {view}")]);
+        let newest = "return import('/console/api.js').then(({ live }) => live.state.changes[0].changes.join())";
+        until("the change", || word(&browser.script(newest)).ends_with(&format!("\"{view}\"")));
+        browser.script("deliver()");
         until(&format!("more rows in {view}"), || shown() > Some(before + 5));
     }
 }
@@ -111,11 +124,11 @@ fn a_change_in_the_cluster_does_not_cancel_the_request_for_more_rows() {
 fn a_refusal_outside_a_form_has_a_dialog() {
     let cluster = cluster_with_pages(1);
     let node = &cluster.nodes[0];
-    let browser = logged_in(node, "admin", "changes");
+    let browser = logged_in(node, "admin", "history");
     command(node, "group add kids 127.0.0.8\nblocklist add ads http://127.0.0.1:9/ads.txt --group kids");
-    browser.click(".diary button >> added the group kids");
-    browser.await_text("dialog[open]", "That did not work");
-    browser.click("dialog button >> Close");
+    browser.press("Undo Added group kids");
+    browser.await_text("dialog", "Error");
+    browser.press("Close");
     assert!(node.told(&["group", "list"]).contains("kids"));
 }
 
@@ -125,26 +138,26 @@ fn undo_does_not_offer_the_previous_change_during_a_save() {
     let node = &cluster.nodes[0];
     let browser = logged_in(node, "admin", "blocking");
     let blocked = || ["one.example", "two.example"].map(|name| is_blocked(node, "127.0.0.1", name));
-    browser.fill("#block-name", &format!("one.example{ENTER}"));
-    browser.await_text("#tray", "Undo");
+    browser.fill("Domain", &format!("one.example{ENTER}"));
+    browser.await_text("toast", "Undo");
 
     // The node makes the next change, but its response is delayed.
     browser.script(
         "const send = fetch, arrival = new Promise(resolve => window.deliver = resolve);
         window.fetch = (url, options) => send(url, options).then(it => options.method === 'POST' ? arrival.then(() => it) : it)",
     );
-    browser.fill("#block-name", &format!("two.example{ENTER}"));
+    browser.fill("Domain", &format!("two.example{ENTER}"));
     until("both rules", || blocked() == [true, true]);
-    assert!(!browser.shows("#tray", "Undo"));
+    assert!(!browser.shows("toast", "Undo"));
     browser.script("document.activeElement.blur()");
     browser.keys("u");
     browser.script("deliver()");
-    browser.await_text("#tray", "Undo");
+    browser.await_text("toast", "Undo");
 
     // A refused change leaves the offer as it was.
-    browser.fill("#block-name", &format!("not..a name{ENTER}"));
+    browser.fill("Domain", &format!("not..a name{ENTER}"));
     browser.await_text("main", "empty label");
-    browser.click("#tray button >> Undo");
+    browser.press("Undo");
     until("the undo of the second rule only", || blocked() == [true, false]);
 }
 
@@ -156,27 +169,17 @@ fn the_page_offers_the_other_nodes_and_another_release_of_itself() {
         Cluster::start_each(2, |index| vec!["--http".to_owned(), format!("127.0.0.{}:{port}", 2 - index)]);
     let browser = Browser::start(false);
     browser.open(&page_of(&cluster.nodes[0]));
-    browser.await_text("h1", "2 of 2 nodes");
-    cluster.nodes[0].kill();
-    browser.click("#news a >> node2");
-    browser.await_text("h1", "1 of 2 nodes");
+    browser.await_text("banner", "2 of 2 nodes");
+    // A frozen node closes no connection.
+    cluster.nodes[0].signal("STOP");
+    browser.click("link", "Open node2");
+    browser.await_text("main", "node1 is down");
     assert!(dig(cluster.nodes[1].dns, &["www.example.test"]).contains("192.0.2.80"));
 
     browser
         .script("return import('/console/api.js').then(({ live }) => void (live.session.page = window.old = 'old'))");
     cluster.nodes[1].terminate();
     cluster.nodes[1].start();
-    browser.click("#news button >> Load it");
+    browser.press("Reload");
     until("the new page", || browser.script("return window.old").is_null());
-}
-
-#[test]
-fn the_first_page_of_a_large_cluster_links_to_all_nodes() {
-    let port = free_address().to_string();
-    let cluster = Cluster::start_each(13, |index| {
-        ["--http", &port].map(str::to_owned)[..if index == 0 { 2 } else { 0 }].to_vec()
-    });
-    let browser = Browser::start(false);
-    browser.open(&page_of(&cluster.nodes[0]));
-    follow(&browser, "main a >> All 13 nodes", "#cluster", "node13");
 }

@@ -13,7 +13,7 @@ use crate::zones::views::clients::{INSIDE, OUTSIDE, expect};
 
 use super::views::create_view;
 use super::wording::assert_worded;
-use super::{cluster_with_pages, logged_in, page_of};
+use super::{answer, cluster_with_pages, logged_in, page_of};
 
 const KID: &str = "127.0.0.17";
 
@@ -41,8 +41,8 @@ fn step(browser: &Browser, name: &str) {
 /// Undoes the last change, and checks the outcome of a question before and after that.
 fn undo(browser: &Browser, node: &Node, question: &str, [changed, restored]: [&str; 2]) {
     await_outcome(node, question, changed);
-    browser.click("#tray button >> Undo");
-    browser.await_text("#tray", "Undone");
+    browser.press("Undo");
+    browser.await_text("toast", "Undone");
     await_outcome(node, question, restored);
 }
 
@@ -52,70 +52,69 @@ fn a_household_gives_a_childs_device_evening_hours_and_safe_search() {
     let node = empty_node(&scene);
     let (registry, browser) = (Registry::start(&node), logged_in(&node, "admin", "cluster"));
     browser.set_time_zone("Etc/GMT-6");
-    browser.click(".views a >> Now");
-    browser.await_text("#setup", "as the DNS server in the DHCP settings");
+    browser.click("link", "Dashboard");
+    browser.await_text("Setup", "as the DNS server");
     step(&browser, "household-1-steps");
-
-    browser.click("#setup button >> Choose who resolves");
-    browser.fill("#own-upstreams", &format!("192.0.2.300{ENTER}"));
-    browser.await_text("dialog .field-error", "192.0.2.300");
+    browser.press("Choose upstreams");
+    browser.submit(&[("Other servers", "192.0.2.300")], "Save");
+    browser.await_text("dialog", "192.0.2.300");
     step(&browser, "household-2-error");
-    browser.fill("#own-upstreams", &format!("{}{ENTER}", registry.upstream.address));
+    browser.fill("Other servers", &format!("{}{ENTER}", registry.upstream.address));
     await_outcome(&node, "www.example", REAL);
-    browser.click("#setup button >> Etc/GMT-6");
-    browser.await_text("#setup", "Time zone: done");
-    browser.click("#setup button >> Choose a list");
-    browser.await_text("dialog[open]", "GPL-3.0");
-    step(&browser, "household-3-catalogue");
-    browser.click("dialog button >> Close");
+    browser.press("Use Etc/GMT-6");
+    browser.await_no_text("Setup", "Time zone");
+    browser.click("link", "Query log");
+    browser.press("Turn on query log");
+    browser.await_text("toast", "Turned on");
 
-    browser.click(".views a >> Queries");
-    browser.click("main button >> Keep queries");
-    browser.await_text("#tray", "Undo");
-    browser.click(".views a >> Blocking");
-    browser.fill("#list-source", &format!("{}/ads.txt{ENTER}", registry.url));
+    browser.click("link", "Blocking");
+    browser.fill("URL", &format!("{}/ads.txt{ENTER}", registry.url));
     await_outcome(&node, &format!("ads.example A {KID}"), "NXDOMAIN");
-    browser.click("#lists button >> Disable");
+    browser.click("switch", "ads");
     undo(&browser, &node, "ads.example", [REAL, "NXDOMAIN"]);
-    until("the hits", || browser.script("return Number(document.querySelector('.hits')?.innerText) > 0") == true);
+    until("the hits", || {
+        browser.script("return Number(document.querySelector('[data-label^=Hits]')?.innerText) > 0") == true
+    });
+    browser.click("link", "Clients");
+    browser.press("Add device");
+    browser.submit(&[("Name", "Kid's tablet"), ("MAC or IP address", KID)], "Save");
+    browser.select("Group of kids-tablet", "New group…");
+    browser.submit(&[("Name", "Kids")], "Save");
+    browser.await_text("Groups", "kids-tablet");
+    step(&browser, "household-3-clients");
 
-    browser.click("#devices button >> New device");
-    browser.fill("dialog input", "tablet");
-    browser.fill("dialog [name=address]", &format!("{KID}{ENTER}"));
-    browser.select("[aria-label='Group of tablet']", "a new group…");
-    browser.fill("dialog input", &format!("kids{ENTER}"));
-    browser.await_text("#groups", "tablet");
-
-    browser.click("[aria-label='Safe search for kids']");
-    browser.click("dialog button >> Turn on");
+    browser.click("link", "Blocking");
+    browser.select("Safe search and services > Applies to", "Group kids");
+    browser.click("switch", "Safe search");
     await_outcome(&node, &format!("search.example A {KID}"), SAFE);
-    browser.click("[aria-label='YouTube for kids']");
-    // The cluster is six hours ahead of UTC.
-    browser.fill("dialog [name=from]", &hour_in(5));
-    browser.fill("dialog [name=to]", &hour_in(8));
+    browser.press("Schedule… YouTube");
     step(&browser, "household-4-schedule");
-    browser.click("dialog button >> Turn on");
+    // The cluster is six hours ahead of UTC.
+    browser.submit(&[("From", &hour_in(5)), ("To", &hour_in(8))], "Save");
     await_outcome(&node, &format!("video.example A {KID}"), "NXDOMAIN");
     assert_outcomes(node.dns, &[("video.example", REAL), ("search.example", REAL)]);
-    browser.click("#filters button >> a service for kids");
-    browser.select("dialog select", "Epic Games");
-    browser.click("dialog button >> Turn on");
+    browser.press("Block another service…");
+    browser.select("Service", "Epic Games");
+    browser.press("Block service");
     undo(&browser, &node, &format!("games.example A {KID}"), ["NXDOMAIN", REAL]);
     step(&browser, "household-5-blocking");
-
-    browser.fill("[aria-label='How long']", &format!("7{ENTER}"));
-    browser.await_text("[role=timer]", "6:5");
+    browser.press("Pause");
+    browser.press("Custom…");
+    browser.submit(&[("Duration", "7")], "Pause blocking");
+    browser.await_text("main", "resumes in 7 min");
     undo(&browser, &node, &format!("ads.example A {KID}"), [REAL, "NXDOMAIN"]);
-    browser.script("location.hash = 'queries?client=tablet'");
-    browser.await_text(".why", "blocked by the list ads");
+
+    browser.click("link", "Clients");
+    browser.click("link", "kids-tablet");
+    browser.await_text("main", "Blocked by the list ads");
     step(&browser, "household-6-queries");
-    browser.click(".why button >> the device tablet");
+    browser.press("Allow for device");
     await_outcome(&node, &format!("ads.example A {KID}"), REAL);
     assert_eq!(node.told(&["group", "list"]).lines().count(), 2, "kids is the only group");
     undo(&browser, &node, &format!("ads.example A {KID}"), [REAL, "NXDOMAIN"]);
-    browser.click(".views a >> Now");
-    browser.await_text(".diary", "for tablet");
-    step(&browser, "household-7-now");
+    browser.click("link", "Dashboard");
+    browser.await_text("Recent changes", "Device kids-tablet");
+    step(&browser, "household-7-dashboard");
 }
 
 #[test]
@@ -127,23 +126,26 @@ fn another_products_configuration_is_previewed_imported_and_undone() {
     std::fs::write(&secret, "host-record=secret.lan,10.0.0.1\n").expect("the directory is ours");
     let config = format!("address=/ads.example/\nhost-record=nas.lan,10.0.0.9\nconf-file={}\n", text(&secret));
     std::fs::write(&file, config).expect("the directory is ours");
-    let browser = logged_in(&node, "admin", "now");
-    browser.click("#setup button >> Import");
-    until("the dialog", || browser.shows("dialog[open]", "Import from another product"));
-    browser.choose_file("#backup", text(&file));
-    browser.await_text("dialog[open]", "did not come with it");
-    browser.click("dialog summary >> to import");
-    browser.await_text("dialog details[open]", "address");
+    let browser = logged_in(&node, "admin", "dashboard");
+    browser.click("link", "Import from another product");
+    browser.press("Import…");
+    browser.choose_file("File", text(&file));
+    browser.press("Preview import");
+    browser.await_text("dialog", "did not come with it");
+    browser.press("1 option to import");
+    browser.await_text("dialog", "address");
     step(&browser, "household-import");
+    browser.press("Resulting changes");
+    browser.await_text("dialog", "nas.lan. A 10.0.0.9");
     assert_outcomes(node.dns, &[("nas.lan", REAL)]);
-    browser.click("dialog button.main");
+    browser.press("Import");
     await_outcome(&node, "nas.lan", "10.0.0.9");
     await_outcome(&node, "ads.example", "NXDOMAIN");
     // An upload does not read the node's files.
     assert_outcomes(node.dns, &[("secret.lan", REAL)]);
-    browser.click("#tray button >> Undo");
-    browser.await_text("dialog[open]", "If you continue, clients in 10.0.0.0/8");
-    browser.click("dialog button.main >> Do it all the same");
+    browser.press("Undo");
+    browser.await_text("dialog", "clients in 10.0.0.0/8");
+    browser.press("Continue anyway");
     await_outcome(&node, "nas.lan", REAL);
 }
 
@@ -152,14 +154,15 @@ fn an_operator_turns_a_zone_file_into_a_signed_zone_with_a_view_and_a_check() {
     let scene = Scene::new();
     let (node, file) = (empty_node(&scene), scene.path("corp.example.zone"));
     let zone = "$TTL 300\n@ SOA ns1 hostmaster 1 7200 900 604800 300\n@ NS ns1\nns1 A 192.0.2.1\nwww A 192.0.2.80\n";
-    std::fs::write(&file, zone).expect("the directory is ours");
+    std::fs::write(&file, [zone.as_bytes(), b"latin TXT caf\xe9\n"].concat()).expect("the directory is ours");
     let answer = |question: &[&str]| dig(node.dns, &[&["+short"], question].concat()).trim().to_owned();
     let browser = logged_in(&node, "admin", "zones");
-    browser.click("#new");
-    browser.choose_file("dialog input[type=file]", text(&file));
-    browser.await_text("dialog .diff", "192.0.2.80");
+    browser.press("Import");
+    browser.choose_file("Zone files", text(&file));
+    browser.await_text("dialog", "192.0.2.80");
     step(&browser, "operator-1-upload");
-    browser.click("dialog button.main");
+    browser.press("Import zone");
+    until("the byte", || answer(&["latin.corp.example", "TXT"]) == r#""caf\233""#);
 
     for (name, rtype, fields, expected) in [
         ("mx", "MX", &[("Mail server", "mail.example.net")][..], "10 mail.example.net."),
@@ -167,40 +170,32 @@ fn an_operator_turns_a_zone_file_into_a_signed_zone_with_a_view_and_a_check() {
         ("caa", "CAA", &[("Value", "ca.example.net")], "0 issue \"ca.example.net\""),
         ("txt", "TXT", &[("Text", "say \"hi\"; bye")], r#""say \"hi\"; bye""#),
         ("spf", "TXT", &[("Text", "\"v=spf1 -all\"")], "\"v=spf1 -all\""),
-        ("web", "HTTPS", &[("Protocols (ALPN)", "h3, h2")], "1 . alpn=\"h3,h2\""),
+        ("web", "HTTPS", &[("ALPN", "h3, h2")], "1 . alpn=\"h3,h2\""),
     ] {
-        browser.click("main button >> field by field");
-        browser.fill("dialog [name=name]", name);
-        browser.select("dialog select", rtype);
-        fields.iter().for_each(|(label, value)| browser.fill(&format!("dialog [name='{label}']"), value));
+        browser.fill("Name", name);
+        browser.select("Type", rtype);
         step(&browser, &format!("operator-2-{rtype}"));
-        browser.click("dialog button.main");
-        browser.click("#pending button.main");
+        browser.submit(fields, "Add record");
         until(rtype, || answer(&[&format!("{name}.corp.example"), rtype]) == expected);
-        browser.await_text("#tray", "is saved");
+        browser.await_text("toast", "Added");
     }
-    browser.fill("#new-record", &format!("app A 192.0.2.300{ENTER}"));
-    browser.await_text("main .note.bad", "not an IPv4 address");
-    browser.click("#pending button >> Correct app");
-    browser.fill("#new-record", &format!("app A 192.0.2.30{ENTER}{ENTER}"));
+    browser.submit(&[("Name", "app A 192.0.2.300")], "Add record");
+    browser.await_text("Add record", "not an IPv4 address");
+    browser.submit(&[("Name", "app A 192.0.2.30")], "Add record");
     until("the corrected record", || answer(&["app.corp.example"]) == "192.0.2.30");
 
-    browser.click("main button >> Sign");
-    browser.await_text("#dnssec", "corp.example. IN DS ");
-    browser.await_text("#dnssec", "Next step");
-    browser.click("#dnssec button >> Copy");
-    browser.await_text("#dnssec", "Copied");
+    browser.press("Sign zone");
+    browser.await_text("DNSSEC", "Next step");
     step(&browser, "operator-3-signed");
 
-    browser.click(".views a >> Views");
+    browser.click("link", "Views");
     create_view(&browser, "corp.example");
     expect(node.dns, INSIDE, "www.corp.example", "10.0.0.80");
     expect(node.dns, OUTSIDE, "www.corp.example", "192.0.2.80");
     step(&browser, "operator-4-view");
-    browser.click(".views a >> Checks");
-    browser.click("main button >> New check");
-    browser.fill("#check-name", "app.corp.example");
-    browser.fill("#check-probe", &format!("tcp:80{ENTER}"));
+    browser.click("link", "Health checks");
+    browser.press("Add check");
+    browser.submit(&[("Name", "app.corp.example")], "Save");
     browser.await_text("main", "192.0.2.30");
     step(&browser, "operator-5-check");
     assert!(dig(node.dns, &["+dnssec", "app.corp.example"]).contains("RRSIG"));
@@ -212,51 +207,53 @@ fn a_text_edit_keeps_the_edits_of_others_and_declares_nothing() {
     let node = &cluster.nodes[0];
     let browser = logged_in(node, "edit", "zones/example.test.");
     let replace = |old: &str, new: &str| {
-        browser.click("dialog textarea");
+        browser.click("field", "Zone file");
         browser.script(&format!("const it = document.activeElement; it.value = it.value.replace({old:?}, {new:?})"));
-        browser.click("dialog button >> Show the difference");
+        browser.press("Preview changes");
     };
-    browser.click("main button >> Edit as text");
-    browser.click("dialog textarea");
+    browser.press("Edit as text");
+    browser.click("field", "Zone file");
     node.told(&["record", "add", ORIGIN, "other A 192.0.2.7"]);
     replace("192.0.2.80", "192.0.2.81\nwww.example.tset. A 192.0.2.1");
-    browser.await_text("dialog[open]", "www.example.tset. is not in the zone");
-    browser.await_text("dialog[open]", "those changes stay");
-    browser.click("dialog button >> Save on all nodes");
+    browser.await_text("dialog", "www.example.tset. is not in the zone");
+    browser.await_text("dialog", "those changes stay");
+    browser.press("Save changes");
     await_outcome(node, "www.example.test", "192.0.2.81");
     assert_outcomes(node.dns, &[("other.example.test", "192.0.2.7")]);
     undo(&browser, node, "www.example.test", ["192.0.2.81", "192.0.2.80"]);
     assert!(!node.told(&["status"]).contains("declared"));
 
-    browser.click("main button >> Edit as text");
-    browser.click("dialog textarea");
+    browser.press("Edit as text");
+    browser.click("field", "Zone file");
     node.told(&["record", "set", ORIGIN, "other A 192.0.2.8"]);
     replace("192.0.2.7\n", "192.0.2.9\n");
-    browser.await_text("dialog .field-error", "has changed other.example.test. A");
+    browser.await_text("dialog", "has changed other.example.test. A");
     assert_eq!(browser.script("return document.querySelector('dialog textarea').value.includes('192.0.2.9')"), true);
     browser.script("window.confirm = () => !(window.asked = true); location.hash = 'zones'");
     until("the question", || browser.script("return window.asked") == true);
-    assert!(browser.shows("dialog[open]", "has changed other.example.test. A"));
+    assert!(browser.shows("dialog", "has changed other.example.test. A"));
 }
 
 #[test]
 fn bad_addresses_get_a_message_and_unsaved_records_one_question() {
     let cluster = cluster_with_pages(1);
     let browser = logged_in(&cluster.nodes[0], "edit", "nowhere");
-    browser.await_text("#news", "There is no page");
+    browser.await_text("main", "There is no page");
     for place in ["zones/%E0%A4%A", "zones/missing.example"] {
         browser.script(&format!("location.hash = {place:?}"));
-        browser.await_text("main", "Show all zones");
-        browser.click("main a >> Show all zones");
+        browser.await_text("main", "Zones /");
+        browser.await_no_text("main", "Loading…");
+        assert!(browser.shows("main", "zone"));
+        browser.click("link", "Breadcrumb > Zones");
+        browser.await_text("Zones", "example.test");
     }
-    browser.click("main a >> example.test");
-    browser.fill("#new-record", &format!("app A 192.0.2.7{ENTER}"));
-    browser.await_text("#pending", "192.0.2.7");
+    browser.click("link", "example.test");
+    browser.press("Delete www A");
     browser.script("window.questions = 0; window.confirm = () => ++window.questions > 1; history.back()");
     until("the question", || browser.script("return window.questions") == 1);
-    assert!(browser.shows("#pending", "192.0.2.7") && browser.script("return location.hash") != "#zones");
-    browser.click(".views a >> Changes");
-    browser.await_text(".views [aria-current]", "Changes");
+    assert!(browser.shows("main", "1 unsaved change") && browser.script("return location.hash") != "#zones");
+    browser.click("link", "History");
+    browser.await_text("Changes", "Author");
     assert_eq!(browser.script("return window.questions"), 2);
 }
 
@@ -289,30 +286,33 @@ fn a_device_that_is_named_by_its_address_has_it_after_a_restart() {
     node.told(&["device", "set", KID, "tablet"]);
     node.kill();
     node.start();
-    let browser = logged_in(&node, "admin", "blocking");
-    browser.click("#devices button >> tablet");
-    browser.fill("dialog input", &format!("phone{ENTER}"));
+    let browser = logged_in(&node, "admin", "clients");
+    browser.press("Rename tablet");
+    browser.submit(&[("Name", "phone")], "Save");
     until("the new name", || node.told(&["device", "list"]).lines().any(|it| it.contains("phone") && it.contains(KID)));
 }
 
 #[test]
-fn international_names_and_expressions_with_commas_work_as_typed() {
+fn urls_wildcards_expressions_and_international_names_work_as_typed() {
     let cluster = cluster_with_pages(1);
     let (node, browser) = (&cluster.nodes[0], logged_in(&cluster.nodes[0], "admin", "blocking"));
-    browser.fill("#block-name", &format!(r"/^ad[0-9]{{1,3}}\./{ENTER}"));
-    await_outcome(node, "ad12.example", "NXDOMAIN");
-    browser.click(".views a >> Local");
-    browser.click("main button >> New name");
-    browser.fill("#local-record", &format!("bücher.lan A 10.0.0.9{ENTER}"));
-    await_outcome(node, "xn--bcher-kva.lan", "10.0.0.9");
-    browser.click(".views a >> Zones");
-    browser.click("main button >> New zone");
-    browser.fill("#new-zone", &format!("bücher.test{ENTER}"));
-    until("the zone", || {
-        dig(node.dns, &["+short", "+noidnout", "xn--bcher-kva.test", "NS"]).contains("ns1.xn--bcher-kva.test.")
-    });
-    browser.fill("#new-record", &format!("@ TXT v=spf1 -all{ENTER}"));
-    browser.await_text("main", "Put the text of @ in quotes");
-    browser.fill("#new-record", &format!("@ CAA 0 issue “ca.example”{ENTER}"));
-    browser.await_text("main", "typographic quote");
+    for (typed, name) in [
+        (r"/^ad[0-9]{1,3}\./", "ad12.example"),
+        ("https://Shop.example:8443/a,b?c", "shop.example"),
+        ("*.games.example", "www.games.example"),
+        ("0.0.0.0 bücher.example", "xn--bcher-kva.example"),
+        ("*.example", "any.example"),
+    ] {
+        browser.submit(&[("Domain", typed)], "Add rule");
+        undo(&browser, node, name, ["NXDOMAIN", "SERVFAIL"]);
+    }
+
+    browser.click("link", "Zones");
+    browser.press("New zone");
+    browser.submit(&[("Name", "bücher.test")], "Create zone");
+    browser.await_text("Records", "ns1.xn--bcher-kva.test.");
+    browser.submit(&[("Name", "@ TXT v=spf1 -all")], "Add record");
+    until("one string", || answer(node, "xn--bcher-kva.test TXT") == "\"v=spf1 -all\"");
+    browser.submit(&[("Name", "@ CAA 0 issue “ca.example”")], "Add record");
+    browser.await_text("page", "typographic quote");
 }

@@ -8,6 +8,7 @@ mod cluster;
 mod conflicts;
 mod controls;
 mod coverage;
+mod dashboard;
 mod frame;
 mod groups;
 mod journeys;
@@ -18,6 +19,7 @@ mod queries;
 mod revocation;
 mod roles;
 mod sessions;
+mod settings;
 mod signing;
 mod tasks;
 mod views;
@@ -27,7 +29,7 @@ mod zones;
 use std::io::Write;
 use std::process::Stdio;
 
-use crate::support::browser::{Browser, ENTER};
+use crate::support::browser::{Browser, ENTER, TAB};
 use crate::support::client::dig;
 use crate::support::cluster::Cluster;
 use crate::support::harness::*;
@@ -57,13 +59,17 @@ fn cluster_with_pages(count: usize) -> Cluster {
     })
 }
 
-/// A browser in which a new user with these rights has opened a view.
-fn logged_in(node: &Node, rights: &str, view: &str) -> Browser {
+/// Nodes with pages and without an upstream, whose failure would be the worst problem.
+fn healthy_cluster(count: usize) -> Cluster {
+    Cluster::start_each(count, |_| vec!["--http".to_owned(), free_address().to_string()])
+}
+
+/// A browser in which a new user with these rights has opened a page.
+fn logged_in(node: &Node, rights: &str, page: &str) -> Browser {
     add_person(node, "ops", rights);
     let browser = Browser::start(false);
-    browser.resize(1280, 900);
-    browser.open(&format!("{}#{view}", page_of(node)));
-    browser.click("#log-in");
+    browser.open(&format!("{}#{page}", page_of(node)));
+    browser.press("Log in");
     type_password(&browser, "ops");
     browser
 }
@@ -77,25 +83,20 @@ fn is_blocked(node: &Node, client: &str, name: &str) -> bool {
 
 /// Logs in with the keyboard, once somebody is asked.
 fn type_password(browser: &Browser, name: &str) {
-    until("the question for a name", || browser.script("return document.activeElement.id") == "login-name");
-    browser.keys(name);
-    browser.tab_to("#login-secret");
-    browser.keys(&format!("{PASSWORD}{ENTER}"));
-    until("the name in the bar", || browser.shows(".who", name));
-    assert_eq!(browser.script("return document.querySelector('#login-secret')?.value ?? ''"), "");
+    browser.await_text("dialog", "User name");
+    browser.keys(&format!("{name}{TAB}{PASSWORD}{ENTER}"));
+    until("the end of the login", || browser.script("return document.querySelector('[type=password]')").is_null());
 }
 
 /// Undoes the last change. `is_changed` must hold before that, and not afterwards.
 #[track_caller]
 fn undo(browser: &Browser, what: &str, is_changed: impl Fn() -> bool) {
     until(what, &is_changed);
-    browser.click("#tray button >> Undo");
-    until("the undo, or a question", || {
-        browser.shows("#tray", "Undone") || browser.shows("dialog[open]", "Before you")
-    });
-    if !browser.shows("#tray", "Undone") {
-        browser.click("dialog button.main");
-        browser.await_text("#tray", "Undone");
+    browser.press("Undo");
+    until("the undo, or a question", || browser.shows("toast", "Undone") || browser.shows("dialog", "Confirmation"));
+    if !browser.shows("toast", "Undone") {
+        browser.press("Continue anyway");
+        browser.await_text("toast", "Undone");
     }
     until(&format!("the undo of {what}"), || !is_changed());
 }
@@ -104,17 +105,26 @@ fn undo(browser: &Browser, what: &str, is_changed: impl Fn() -> bool) {
 #[track_caller]
 fn keep(browser: &Browser, what: &str, is_changed: impl Fn() -> bool) {
     until(what, is_changed);
-    browser.await_text("#tray button", "Undo");
-    browser.click("#tray [aria-label=Close]");
+    browser.await_text("toast", "Undo");
+    browser.press("Dismiss");
 }
 
-/// Opens a view by its address, and waits for a text in it.
-fn visit(browser: &Browser, view: &str, ready: &str) {
-    browser.script(&format!("location.hash = {view:?}"));
+/// Opens a page by its address, and waits for a text in it.
+fn visit(browser: &Browser, page: &str, ready: &str) {
+    browser.script(&format!(
+        "window.former = location.hash !== '#{page}' && document.querySelector('h1'); location.hash = {page:?}"
+    ));
+    until(page, || browser.script("return !window.former?.isConnected") == true);
     browser.await_text("main", ready);
 }
 
 /// The short answer of `dig`.
 fn answer(node: &Node, question: &str) -> String {
     dig(node.dns, &Vec::from_iter(["+rec", "+short"].into_iter().chain(question.split(' ')))).trim().to_owned()
+}
+
+/// Waits until the page has one text, and lacks another.
+#[track_caller]
+fn shows_only(browser: &Browser, shown: &str, hidden: &str) {
+    until(&format!("{shown} without {hidden}"), || browser.shows("main", shown) && !browser.shows("main", hidden));
 }

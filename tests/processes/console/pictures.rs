@@ -1,99 +1,86 @@
 //! The pictures of the console in the documentation.
 
 use std::path::Path;
+use std::process::{Command, Stdio};
 
 use crate::support::browser::Browser;
-use crate::support::cluster::Cluster;
 use crate::support::harness::*;
+use crate::support::network::Net;
+use crate::zones::views::clients::command;
 
-use super::{add_person, page_of, type_password};
+use super::{add_person, type_password, visit};
 
-/// The pictures: name, view, width, height, and whether it is dark.
-const PICTURES: [(&str, &str, u32, u32, bool); 2] =
-    [("console-now", "now", 1280, 900, false), ("console-zone-dark", "zones/example.test.", 1280, 700, true)];
+const VIRTUAL_IP: &str = "10.98.0.53";
+/// The clients, with their queries per second and their names.
+const CLIENTS: [(&str, u32, &str); 3] = [
+    ("kitchen-tablet", 2, "video.example.net www.example.net video.example.net ads.example.net"),
+    ("living-room-tv", 5, "video.example.net cdn.example.net video.example.net cdn.example.net telemetry.example.net"),
+    ("laptop", 3, "www.example.test mail.example.net www.example.net"),
+];
+
+/// Sends queries from each client for some minutes.
+fn send_traffic(scene: &Scene, net: &Net, node: &Node) {
+    let clients = Vec::from_iter((6..).zip(CLIENTS).map(|(host, (name, rate, names))| {
+        let (address, file) = (format!("10.98.0.{}", host + 1), scene.path(name));
+        net.enter(host);
+        node.told(&["device", "set", &address, name]);
+        std::fs::write(&file, names.replace(' ', " A\n") + " A\n").expect("a file");
+        let arguments = ["-s", VIRTUAL_IP, "-a", &address, "-d", text(&file), "-Q", &rate.to_string(), "-l", "200"];
+        Command::new("dnsperf").args(arguments).stdout(Stdio::null()).spawn().expect("dnsperf is installed")
+    }));
+    clients.into_iter().for_each(|mut client| assert!(client.wait().expect("it ends").success()));
+}
 
 #[test]
-#[ignore = "manual: writes the pictures in the documentation"]
+#[ignore = "manual: writes the pictures in the documentation, as root"]
 fn the_documentation_shows_the_console() {
-    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/images");
-    std::fs::create_dir_all(&directory).expect("ours");
-    let scene = Scene::new();
-    let mut others = scene.node("others");
-    for zone in ["example.net", "example.org"] {
-        others.save(zone, "$TTL 300\n@ SOA ns hostmaster 1 2 3 4 5\n@ NS ns\nns A 192.0.2.9\n* A 192.0.2.10\n");
-    }
-    others.start();
-    let cluster = Cluster::start_each(5, |_| {
-        ["--http", &free_address().to_string(), "--upstream", &others.dns.to_string()].map(str::to_owned).to_vec()
-    });
-    let nodes = &cluster.nodes;
-    add_person(&nodes[0], "ops", "admin");
-    nodes[0].told(&["settings", "set", "queries.keep", "7d"]);
-    for (client, name) in [("127.0.0.31", "kitchen-tablet"), ("127.0.0.32", "tv-lounge"), ("127.0.0.33", "laptop")] {
-        nodes[0].told(&["device", "name", client, name]);
-    }
-    nodes[0].told(&["group", "add", "kids", "kitchen-tablet"]);
-    nodes[1].told(&["block", "ads.example.net", "telemetry.example.org"]);
-    nodes[2].told(&["record", "add", ORIGIN, "build", "A", "192.0.2.61"]);
-    nodes[3].told(&["record", "add", ORIGIN, "cdn", "CNAME", "edge.example.net."]);
-    nodes[4].told(&["record", "replace", ORIGIN, "www", "A", "192.0.2.81"]);
-    until("the names on all", || nodes.iter().all(|node| node.told(&["device"]).contains("laptop")));
-    // Some minutes of traffic, so that there is something to see.
-    for (minute, rate) in [12, 30, 44, 25].into_iter().enumerate() {
-        let clients =
-            [("127.0.0.31", 0, 1), ("127.0.0.32", 1, 4), ("127.0.0.33", 2, 2)].map(|(client, node, share)| {
-                let names = [
-                    "www.example.test",
-                    "mail.example.net",
-                    "cdn.example.test",
-                    "telemetry.example.org",
-                    "www.example.org",
-                ];
-                let names =
-                    if client == "127.0.0.31" { [&names[..], &["ads.example.net"]].concat() } else { names.to_vec() };
-                let queries = scene.path(&format!("queries{node}"));
-                std::fs::write(&queries, names.iter().map(|name| format!("{name} A\n")).collect::<String>())
-                    .expect("ours");
-                let (host, port) = (nodes[node].dns.ip().to_string(), nodes[node].dns.port().to_string());
-                let rate = (rate * share / 2 + minute).to_string();
-                let mut client_program = std::process::Command::new("dnsperf");
-                client_program.args([
-                    "-s",
-                    &host,
-                    "-p",
-                    &port,
-                    "-a",
-                    client,
-                    "-d",
-                    text(&queries),
-                    "-Q",
-                    &rate,
-                    "-l",
-                    "50",
-                ]);
-                client_program.stdout(std::process::Stdio::null()).spawn().expect("dnsperf is installed")
-            });
-        for mut client in clients {
-            client.wait().expect("it ends");
+    let (scene, net, mut nodes) = (Scene::new(), Net::new(9), Vec::<Node>::new());
+    for (index, site) in ["berlin", "berlin", "berlin", "paris", "paris"].into_iter().enumerate() {
+        let mut node = scene
+            .node(&format!("ns{}", index + 1))
+            .flag("--site", site)
+            .flag("--http", format!("10.98.0.{}:8053", index + 1));
+        net.place(&mut node, index, 53);
+        match nodes.first() {
+            Some(first) => node = node.joining(first),
+            None => node.save(ORIGIN, ZONE),
         }
+        node.start();
+        nodes.push(node);
     }
-    for (name, view, width, height, dark) in PICTURES {
-        let browser = Browser::start(dark);
-        browser.resize(width, height);
-        browser.open(&page_of(&nodes[0]));
-        browser.click("#log-in");
-        type_password(&browser, "ops");
-        browser.script(&format!("location.hash = {view:?}"));
-        let is_ready = "return !!document.querySelector('main .rows') && !document.querySelector('main .wait')";
-        until(name, || browser.script(is_ready) == true);
-        if view.starts_with("queries") {
-            until("the reason", || browser.shows(".why", "blocked by"));
+    let mut upstream = scene.node("upstream");
+    net.place(&mut upstream, 5, 53);
+    upstream.save("example.net", "$TTL 5\n@ SOA ns hostmaster 1 2 3 4 5\n@ NS ns\n* A 192.0.2.10\n");
+    upstream.start();
+    until("the cluster", || nodes.iter().all(|node| node.sees_alive(5)));
+    net.enter(5);
+    add_person(&nodes[0], "admin", "admin");
+    command(
+        &nodes[0],
+        "settings set resolver.upstreams 10.98.0.6\nsettings add resolver.allow 10.98.0.0/24\nsettings set queries.keep 7d",
+    );
+    command(
+        &nodes[0],
+        &format!("service add {VIRTUAL_IP}\nblock ads.example.net telemetry.example.net\ndnssec sign example.test"),
+    );
+    send_traffic(&scene, &net, &nodes[0]);
+
+    let holder = wait_for("a holder", || net.holder(VIRTUAL_IP).ok_or("none"));
+    for (name, page, ready, height) in [
+        ("dashboard", "dashboard?last=hour", "Top clients", 960),
+        ("zone-dark", "zones/example.test.", "Next step", 800),
+        ("cluster", "cluster", "is down", 960),
+    ] {
+        let browser = Browser::start(name.ends_with("dark"));
+        browser.resize(1280, height);
+        browser.open(&format!("https://10.98.0.{}:8053/", (holder + 1) % 5 + 1));
+        browser.press("Log in");
+        type_password(&browser, "admin");
+        browser.press("Hide setup");
+        if name == "cluster" {
+            nodes[holder].kill();
         }
-        if view == "now" {
-            browser.click("#setup button >> Hide these steps");
-            browser.script("scrollTo(0, 0)");
-            until("the figures", || browser.shows("main", "tv-lounge"));
-        }
-        browser.picture(&directory.join(format!("{name}.png")));
+        visit(&browser, page, ready);
+        browser.picture(&Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("docs/images/console-{name}.png")));
     }
 }

@@ -20,10 +20,10 @@ fn a_console_whose_token_or_session_was_revoked_asks_for_a_login() {
         let browser = Browser::start(false);
         browser.open(&format!("http://{address}/#zones"));
         if is_anonymous {
-            browser.click("#log-in");
+            browser.press("Log in");
         }
-        browser.fill("#login-secret", &format!("{}{ENTER}", token.trim()));
-        browser.await_text(".who", "wall");
+        browser.fill("Password", &format!("{}{ENTER}", token.trim()));
+        browser.await_text("banner", "wall");
 
         for revoke in [["token", "remove", "wall"], ["person", "remove", "ann"]] {
             browser.await_text("main", ORIGIN);
@@ -31,10 +31,11 @@ fn a_console_whose_token_or_session_was_revoked_asks_for_a_login() {
             // This closes the event stream, whether or not the revocation has done so.
             node.terminate();
             node.start();
-            browser.await_text("dialog[open]", "Log in again");
+            browser.await_text("dialog", "Log in again");
             until("only what visitors may see", || browser.shows("main", ORIGIN) == is_anonymous);
-            assert!(!browser.shows("#news", "No node answers"));
+            assert!(!browser.shows("main", "No connection"));
             if revoke[0] == "token" {
+                browser.click("field", "User name");
                 type_password(&browser, "ann");
             }
         }

@@ -12,12 +12,12 @@ fn a_rollover_is_finished_and_the_signatures_are_removed() {
     // A resolver knows without any upstream that `test` has no DS records.
     cluster.nodes[0].save("corp.example", &outside_zone());
     let browser = logged_in(&cluster.nodes[0], "admin", "zones/corp.example.");
-    browser.click("main button >> Sign");
-    browser.await_text("#dnssec", "Give the DS records to the parent zone");
+    browser.press("Sign zone");
+    browser.await_text("DNSSEC", "Give the DS records to the parent zone");
     cluster.nodes[1].kill();
-    browser.click("#dnssec button >> Forget node2");
-    browser.click("dialog button.main");
-    browser.await_no_text("#dnssec", "node2");
+    browser.press("Remove… node2");
+    browser.press("Remove node");
+    browser.await_no_text("DNSSEC", "node2");
 
     let node = &mut cluster.nodes[0];
     let keys = |node: &Node| answer(node, "corp.example DNSKEY").lines().count();
@@ -38,32 +38,36 @@ fn a_rollover_is_finished_and_the_signatures_are_removed() {
         });
     };
     await_step(node, "check_ds");
-    node.told(&["dnssec", "roll", "corp.example"]);
+    browser.press("Roll over key…");
+    browser.press("Roll over key");
+    browser.await_text("toast", "Started a key rollover");
     await_step(node, "finish_rollover");
     assert_eq!(keys(node), 2);
 
     visit(&browser, "zones", "corp.example");
-    browser.click("main a >> corp.example");
-    browser.click("#dnssec button >> Finish the rollover");
+    browser.click("link", "corp.example");
+    browser.press("Finish rollover…");
     assert_worded(&browser);
-    browser.click("dialog button.main");
+    browser.press("Finish rollover");
     until("one key", || keys(node) == 1);
-    browser.click("main button >> End signing");
-    browser.click("dialog button.main >> Do it all the same");
-    browser.click("main button >> Keep signing");
+    browser.press("Turn off…");
+    browser.press("Turn off");
+    browser.press("Continue anyway");
+    browser.press("Keep signing");
     until("the next step", || !node.told(&["dnssec", "list", "--json"]).contains("confirm_end"));
-    browser.click("main button >> End signing");
-    browser.click("dialog button.main >> Do it all the same");
-    browser.click("#dnssec button >> Remove the signatures");
+    browser.press("Turn off…");
+    browser.press("Turn off");
+    browser.press("Continue anyway");
+    browser.press("Remove signatures…");
     assert_worded(&browser);
-    browser.click("dialog button.main");
+    browser.press("Remove signatures");
     until("no key", || keys(node) == 0);
 }
 
 #[test]
 fn each_step_has_a_sentence_of_its_own() {
     let cluster = cluster_with_pages(1);
-    let browser = logged_in(&cluster.nodes[0], "admin", "now");
+    let browser = logged_in(&cluster.nodes[0], "admin", "dashboard");
     let texts = browser.script(
         r#"return Promise.all([fetch("/v1/openapi.json").then(it => it.json()), import("/console/signing.js")]).then(([api, { stepText }]) =>
             api.components.schemas.SigningStep.oneOf.map(({ properties: { kind } }) => {

@@ -17,40 +17,34 @@ struct Person<'b> {
 
 impl Person<'_> {
     /// Chooses something: one click, or as many keys as it takes.
-    fn choose(&self, what: &str) {
+    fn choose(&self, role: &str, name: &str) {
         if self.has_keyboard {
-            self.browser.tab_to(what);
-            self.browser.keys(ENTER);
+            self.browser.tab_to(role, name);
+            if role != "field" {
+                self.browser.keys(ENTER);
+            }
         } else {
-            self.browser.click(what);
+            self.browser.click(role, name);
             self.clicks.set(self.clicks.get() + 1);
         }
     }
 
-    /// Goes where one can type.
-    fn enter(&self, what: &str) {
-        if self.has_keyboard {
-            self.browser.tab_to(what);
+    /// Opens a page. The tap that shows the sidebar on a phone does not count.
+    fn view(&self, key: Option<char>, name: &str) {
+        if let Some(key) = key.filter(|_| self.has_keyboard) {
+            self.browser.keys(&format!("{ESCAPE}{key}"));
         } else {
-            self.choose(what);
+            if !self.has_keyboard {
+                self.browser.press("Menu");
+            }
+            self.choose("link", &format!("Main > {name}"));
         }
-    }
-
-    /// Opens a view.
-    fn view(&self, number: usize, name: &str) {
-        if self.has_keyboard {
-            self.browser.keys(ESCAPE);
-            self.browser.script("document.activeElement.blur()");
-            self.browser.keys(&number.to_string());
-        } else {
-            self.choose(&format!(".views a >> {name}"));
-        }
-        until(name, || self.browser.shows(".views [aria-current=page]", name));
+        until(name, || self.browser.script("return document.querySelector('h1').innerText") == name);
     }
 
     /// A task that may take so many clicks, beginning with the first view.
     fn task(&self, name: &str, most: usize, job: impl FnOnce()) {
-        self.view(1, "Now");
+        self.view(Some('1'), "Dashboard");
         self.clicks.set(0);
         job();
         assert!(self.clicks.get() <= most, "{name}: {} clicks, and not {most}", self.clicks.get());
@@ -76,116 +70,104 @@ fn each_task_works_by_keyboard_and_by_finger_in_few_clicks() {
         browser.resize(width, 900);
         browser.open(&page_of(one));
         let person = Person { browser: &browser, has_keyboard, clicks: Cell::new(0) };
-        until("the page", || browser.shows("h1", "2 of 2 nodes serve the same"));
+        until("the page", || browser.shows("Nodes", "2 of 2 nodes"));
         // Whoever wants to change something is asked who it is, and then it goes on.
-        person.choose("main button >> pause it");
+        person.choose("button", "Pause");
+        person.choose("button", "For 10 minutes");
         type_password(&browser, "ops");
-        until("the pause", || browser.shows("#tray", "is paused"));
-        until("the way back", || browser.shows("#tray", "Undo"));
-        person.choose("#tray button >> Undo");
-        until("the end of the pause", || browser.shows("#tray", "Undone"));
+        until("the pause", || browser.shows("toast", "Paused"));
+        until("the way back", || browser.shows("toast", "Undo"));
+        person.choose("button", "Undo");
+        until("the end of the pause", || browser.shows("toast", "Undone"));
         let own = |name: &str| format!("{name}{width}");
 
         person.task("add a record", 3, || {
-            person.view(2, "Zones");
-            person.choose("main a >> example.test");
-            person.enter("#new-record");
+            person.view(Some('3'), "Zones");
+            person.choose("link", "example.test");
+            person.choose("field", "Name");
             browser.keys(&format!("{} A 192.0.2.61{ENTER}", own("build")));
-            until("the change to be saved", || browser.shows("#pending", "192.0.2.61"));
-            browser.keys(ENTER);
             until("the record", || answer(&format!("{}.example.test", own("build"))) == "192.0.2.61");
         });
-        until("the way back", || browser.shows("#tray", "Undo"));
+        until("the way back", || browser.shows("toast", "Undo"));
         let before = person.clicks.get();
         if has_keyboard {
             browser.keys(ESCAPE);
             browser.keys("u");
         } else {
-            person.choose("#tray button >> Undo");
+            person.choose("button", "Undo");
         }
         until("the record to be gone", || answer(&format!("{}.example.test", own("build"))).is_empty());
         assert!(person.clicks.get() <= before + 1, "undo takes one click");
 
         let address = format!("192.0.2.{}", width % 100 + 10);
         person.task("change an address, and see who did", 3, || {
-            person.view(2, "Zones");
-            person.choose("main a >> example.test");
-            person.choose("tr[data-key^='www.example.test. A '] .cell");
+            person.view(Some('3'), "Zones");
+            person.choose("link", "example.test");
+            person.choose("button", "Edit www A");
             browser.keys(&format!("{address}{ENTER}"));
             until("the address", || answer("www.example.test") == address);
-            until("its author", || browser.shows("tr[data-key^='www.example.test. A ']", "ops"));
+            until("its author", || {
+                browser.shows("Records", &address) && (!has_keyboard || browser.shows("Records", "ops"))
+            });
         });
 
         let ads = own("ads") + ".example";
         one.told(&["block", &ads]);
         until("the blocked name", || blocked("127.0.0.17", &ads));
         person.task("find out why it is blocked on that device, and allow it", 3, || {
-            until("the device among the busiest", || {
-                person.view(5, "Changes");
-                person.view(1, "Now");
-                until("the figures", || browser.shows("main", "Busiest clients"));
-                let listed =
-                    "return [...document.querySelectorAll('main a.name')].some(it => it.innerText === 'tablet')";
-                browser.script(listed) == true
-            });
-            person.clicks.set(0);
-            person.choose("main a.name >> tablet");
-            until("the reason", || browser.shows(".why", "a rule for everybody"));
-            person.choose(".why button >> kids");
+            person.choose("link", "tablet");
+            until("the reason", || browser.shows("main", "a rule for all clients"));
+            person.choose("button", "Allow for group");
             until("the name to be allowed", || !blocked("127.0.0.17", &ads));
             assert!(blocked("127.0.0.18", &ads), "others do not get it");
         });
 
         let game = own("game") + ".example";
         person.task("block a site for a group", 4, || {
-            person.view(4, "Blocking");
+            person.view(Some('7'), "Blocking");
             until("the groups", || browser.shows("main", "kids"));
-            person.enter("#block-name");
+            person.choose("field", "Domain");
             browser.keys(&game);
-            browser.tab_to("select[aria-label=Whom]");
-            browser.keys("kids");
-            browser.tab_to("form.say button.main");
+            browser.tab_to("field", "Applies to");
+            browser.keys("Group");
+            browser.tab_to("button", "Add rule");
             browser.keys(ENTER);
             until("the block", || blocked("127.0.0.17", &game) && !blocked("127.0.0.18", &game));
         });
 
         person.task("see the busiest clients and the blocked names, and whether all nodes are well", 0, || {
-            until("the clients", || browser.shows("main", "Busiest clients") && browser.shows("main", "Blocked most"));
-            until("both to be well", || browser.shows(".mark", "2 of 2 nodes are well"));
+            until("the clients", || {
+                browser.shows("main", "Top clients") && browser.shows("main", "Top blocked domains")
+            });
+            until("both to be well", || browser.shows("Nodes", "2 of 2 nodes"));
         });
 
         person.task("create a zone from a file", 4, || {
-            person.view(2, "Zones");
-            person.choose("#new");
-            browser.choose_file("dialog input[type=file]", text(&zone_file));
-            until("what it would be", || browser.shows("dialog", "shop.example is new"));
-            person.choose("dialog button.main");
+            person.view(Some('3'), "Zones");
+            person.choose("button", "Import");
+            browser.choose_file("Zone files", text(&zone_file));
+            until("what it would be", || browser.shows("dialog", "The zone is new"));
+            person.choose("button", "Import zone");
             until("the zone", || answer("ns1.shop.example") == "192.0.2.1");
+            browser.await_text("Records", "SOA");
         });
         one.told(&["zone", "delete", "shop.example", "--yes"]);
 
         let upstream = free_address().to_string();
         person.task("add an upstream", 2, || {
-            person.view(6, "Cluster");
-            person.choose("#add-resolver-upstreams");
-            until("the question", || browser.script("return document.activeElement.id") == "value");
+            person.view(None, "Settings");
+            person.choose("button", "Add upstream");
             browser.keys(&format!("{upstream}{ENTER}"));
-            let confirm = "dialog button.main >> Do it";
-            until("the upstream, or what it costs", || {
-                browser.shows("dialog[open]", "Do it") || one.told(&["settings"]).contains(&upstream)
-            });
-            if browser.shows("dialog[open]", "Do it") {
-                browser.click(confirm);
-            }
+            browser.await_text("toast", "Saved Upstream servers");
             until("the upstream", || one.told(&["settings"]).contains(&upstream));
         });
 
         let list = cluster.scene.path(&own("ads"));
         std::fs::write(&list, "0.0.0.0 listed.example\n").expect("ours");
         person.task("add a blocklist", 2, || {
-            person.view(4, "Blocking");
+            person.view(Some('7'), "Blocking");
             until("the groups", || browser.shows("main", "kids"));
-            person.enter("#list-source");
+            person.choose("field", "URL");
             browser.keys(&format!("file://{}{}{ENTER}", one.name, text(&list)));
             until("the list", || one.told(&["blocklist", "list"]).contains(&own("ads")));
         });

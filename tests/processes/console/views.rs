@@ -8,13 +8,11 @@ use crate::zones::views::clients::{INSIDE, OUTSIDE, command};
 
 /// Creates the view `inside`, in which `www` of a zone is 10.0.0.80.
 pub(super) fn create_view(browser: &Browser, zone: &str) {
-    browser.click("main button >> New view");
-    browser.fill("[name=Name]", "inside");
-    browser.fill("[name=Networks]", &format!("{INSIDE}{ENTER}"));
-    browser.click("main button >> Add record");
-    browser.fill("[name=Zone]", zone);
-    browser.fill("[name=Record]", &format!("www A 10.0.0.80{ENTER}"));
-    browser.await_text("#tray", "is added");
+    browser.press("Add view");
+    browser.submit(&[("Name", "inside"), ("Networks", INSIDE)], "Save");
+    browser.press("Add record to inside");
+    browser.submit(&[("Zone", zone), ("Name", "www"), ("IPv4 address", "10.0.0.80")], "Add record");
+    browser.await_text("toast", "10.0.0.80");
 }
 
 #[test]
@@ -25,17 +23,17 @@ fn a_view_can_be_created_given_a_record_changed_and_removed() {
     let browser = logged_in(node, "admin", "views");
     create_view(&browser, "example.test");
     keep(&browser, "the record", || is_inside(INSIDE) && !is_inside(OUTSIDE));
-    browser.click("main button >> Networks");
-    browser.fill("[name=Networks]", &format!("{OUTSIDE}{ENTER}"));
+    browser.press("Edit inside");
+    browser.fill("Networks", &format!("{OUTSIDE}{ENTER}"));
     undo(&browser, "the networks", || is_inside(OUTSIDE) && !is_inside(INSIDE));
-    browser.click("main button >> Remove");
-    browser.click("dialog button.main");
+    browser.press("Remove inside");
+    browser.press("Remove view");
     undo(&browser, "the removal", || !is_inside(INSIDE));
 
-    follow(&browser, "main a >> example.test", "#zones/", "example.test in the view inside has");
+    follow(&browser, "example.test", "#zones/", "example.test (view inside)");
     command(node, "local add nas.lan.@inside A 10.0.0.9");
-    visit(&browser, "views", "local names (1)");
-    follow(&browser, "main a >> local names", "#local", "nas.lan in the view inside");
-    visit(&browser, "changes", "added the local name nas.lan in the view inside");
+    visit(&browser, "views", "1 local name");
+    follow(&browser, "1 local name", "#local", "nas.lan (view inside)");
+    visit(&browser, "history", "Added local name nas.lan (view inside)");
     assert_worded(&browser);
 }

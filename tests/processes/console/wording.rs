@@ -5,9 +5,9 @@ use crate::support::browser::Browser;
 use crate::support::harness::*;
 use crate::zones::views::clients::command;
 
-use super::{add_person, cluster_with_pages, logged_in};
+use super::{add_person, cluster_with_pages, logged_in, visit};
 
-/// Asserts that the page shows no raw timestamp, internal name or command. Folded advice is not shown.
+/// Asserts that the page shows no raw timestamp, internal name or command.
 #[track_caller]
 pub(super) fn assert_worded(browser: &Browser) {
     let raw = r"/.*(\d{4}-\d\d-\d\dT\d\d|\brpz\b|\.(list|group)\b|\.invalid\b|\.@|=>|grapevine [a-z]+|a decision|undefined|\bnull\b|\[object).*/";
@@ -19,49 +19,49 @@ pub(super) fn assert_worded(browser: &Browser) {
 fn each_kind_of_change_has_a_sentence() {
     let cluster = cluster_with_pages(1);
     let node = &cluster.nodes[0];
-    let (registry, browser) = (Registry::start(node), logged_in(node, "admin", "changes"));
+    let (registry, browser) = (Registry::start(node), logged_in(node, "admin", "history"));
     add_person(node, "ann", "read");
     for (line, sentence) in [
-        ("user set scope ann edit", "gave ann the role Editor"),
-        ("user remove ann", "removed the user ann"),
-        ("token add ci --scope read", "added the API token ci"),
-        ("tsig add xfr", "added the TSIG key xfr"),
-        ("access add xfr transfer example.test", "added the access rule xfr transfer example.test"),
-        ("settings set resolver.time-zone Europe/Berlin", "set the time zone to Europe/Berlin"),
-        ("settings add resolver.private-domains a.example", "added a.example. to the setting resolver.private-domains"),
-        ("settings reset resolver.time-zone", "reset the time zone to the default"),
-        ("device set 127.0.0.8 tv", "named the device 127.0.0.8 tv"),
-        ("group add kids tv", "added the group kids with tv"),
-        ("group add kids 127.0.0.9", "added 127.0.0.9 to the group kids"),
-        ("block a.example", "blocked a.example for everybody"),
+        ("user set scope ann edit", "Changed user ann\nEditor"),
+        ("user remove ann", "Removed user ann"),
+        ("token add ci --scope read", "Added API token ci"),
+        ("tsig add xfr", "Added TSIG key xfr"),
+        ("access add xfr transfer example.test", "Added access rule xfr transfer example.test"),
+        ("settings set resolver.time-zone Europe/Berlin", "Changed Time zone\nNow Europe/Berlin"),
+        ("settings add resolver.private-domains a.example", "Changed resolver.private-domains\nAdded a.example."),
+        ("settings reset resolver.time-zone", "Reset Time zone"),
+        ("device set 127.0.0.8 tv", "Added device tv\nAdded 127.0.0.8"),
+        ("group add kids tv", "Added group kids\nAdded tv"),
+        ("group add kids 127.0.0.9", "Changed group kids\nAdded 127.0.0.9"),
+        ("block a.example", "Blocked a.example\nAll clients"),
         (
             "block b.example --group kids --from 20:00 --to 07:00 --days weekdays",
-            "for kids from 20:00 to 07:00 on weekdays",
+            "Group kids, 20:00 to 07:00 on weekdays",
         ),
-        ("allow a.example --device tv", "allowed a.example for tv"),
-        ("unblock a.example", "removed the rule about a.example for everybody"),
-        ("pause 10m --group kids", "paused blocking for kids until"),
-        ("pause --end --group kids", "ended the pause for kids"),
-        (&format!("blocklist add ads {}/ads.txt", registry.url), "added the list ads for everybody"),
-        ("blocklist refresh ads", "refreshed the list ads"),
-        ("blocklist disable ads", "disabled the list ads"),
-        ("blocklist remove ads", "removed the list ads"),
-        ("filter add tiktok --group kids", "turned on the filter TikTok for kids"),
-        ("filter remove tiktok --group kids", "turned off the filter TikTok for kids"),
-        ("group remove kids", "removed the group kids"),
-        ("local add nas.lan A 10.0.0.9", "added the local name nas.lan A 10.0.0.9"),
-        ("local domain add lan", "added the local domain rule for lan"),
-        ("view add inside 10.0.0.0/8", "added the view inside"),
-        ("zone catalog cat.test", "added the catalog zone cat.test"),
-        ("zone mirror far.test 127.0.0.1:9", "added the secondary zone far.test"),
-        ("zone add new.test", "created new.test"),
-        ("zone remove new.test --yes", "deleted new.test"),
+        ("allow a.example --device tv", "Allowed a.example\nDevice tv"),
+        ("unblock a.example", "Removed the rule for a.example"),
+        ("pause 10m --group kids", "Paused blocking for kids\nUntil"),
+        ("pause --end --group kids", "Resumed blocking for kids"),
+        (&format!("blocklist add ads {}/ads.txt", registry.url), "Added list ads\nAll clients"),
+        ("blocklist refresh ads", "Updated list ads"),
+        ("blocklist disable ads", "Disabled list ads"),
+        ("blocklist remove ads", "Removed list ads"),
+        ("filter add tiktok --group kids", "Turned on filter TikTok\nGroup kids"),
+        ("filter remove tiktok --group kids", "Turned off filter TikTok\nGroup kids"),
+        ("group remove kids", "Removed group kids"),
+        ("local add nas.lan A 10.0.0.9", "Added local name nas.lan A 10.0.0.9"),
+        ("local domain add lan", "Added local domain lan"),
+        ("view add inside 10.0.0.0/8", "Added view inside"),
+        ("zone catalog cat.test", "Added catalog zone cat.test"),
+        ("zone mirror far.test 127.0.0.1:9", "Added secondary zone far.test"),
+        ("zone add new.test", "Created zone new.test"),
+        ("zone remove new.test --yes", "Deleted zone new.test"),
     ] {
         command(node, line);
-        browser.await_text(".diary", sentence);
+        browser.await_text("main", sentence);
         assert_worded(&browser);
     }
-    browser.click(".views a >> Zones");
+    browser.click("link", "Zones");
     browser.await_text("main", "example.test");
     assert_worded(&browser);
 }
@@ -69,7 +69,7 @@ fn each_kind_of_change_has_a_sentence() {
 #[test]
 fn problems_have_sentences_and_their_buttons_solve_them() {
     let mut cluster = cluster_with_pages(2);
-    let browser = logged_in(&cluster.nodes[0], "admin", "now");
+    let browser = logged_in(&cluster.nodes[0], "admin", "dashboard");
     command(
         &cluster.nodes[0],
         &format!(
@@ -80,17 +80,16 @@ fn problems_have_sentences_and_their_buttons_solve_them() {
     );
     cluster.nodes[1].kill();
     browser.await_text("main", "The list ads cannot be downloaded");
-    browser.await_text(".diary", "node2 failed");
     for (problem, remedy) in [
-        ("does not delegate lab.example.test", "Add the delegation"),
-        ("the TSIG key xfr does not exist", "Create the key"),
-        ("node2 has been down since", "Forget node2"),
+        ("does not delegate lab.example.test", "Add delegation"),
+        ("The TSIG key xfr does not exist", "Create key"),
+        ("node2 is down", "Remove… node2"),
     ] {
         browser.await_text("main", problem);
         assert_worded(&browser);
-        browser.click(&format!("main .note button >> {remedy}"));
-        if remedy.starts_with("Forget") {
-            browser.click("dialog button.main >> Forget");
+        browser.press(remedy);
+        if remedy.starts_with("Remove") {
+            browser.press("Remove node");
         }
         until(remedy, || !browser.shows("main", problem));
     }
@@ -102,30 +101,31 @@ fn problems_have_sentences_and_their_buttons_solve_them() {
 #[test]
 fn each_kind_of_problem_has_a_sentence() {
     let cluster = cluster_with_pages(1);
-    let browser = logged_in(&cluster.nodes[0], "admin", "now");
+    let browser = logged_in(&cluster.nodes[0], "admin", "dashboard");
     let notes = browser.script(
-        r#"return Promise.all([fetch("/v1/openapi.json").then(it => it.json()), import("/console/problems.js")]).then(([api, { problemNote }]) => {
+        r#"const modules = ["problems", "dom"].map(name => import(`/console/${name}.js`));
+        return Promise.all([fetch("/v1/openapi.json").then(it => it.json()), ...modules]).then(([api, { wordProblem }, { html }]) => {
             const example = ([name, it]) => [name, it.const ?? it.enum?.[0] ?? (name.endsWith("_ms") ? Date.now()
                 : it.type === "integer" ? 2 : it.type === "array" ? ["ns2"] : it.$ref ? "corp.example." : "sample")];
-            const problems = api.components.schemas.Problem.oneOf.map(it => Object.fromEntries(Object.entries(it.properties).map(example)));
-            const text = "it failed at 2026-01-01T00:00:00Z; `grapevine status --all` has the details";
-            const notes = problems.map((problem, index) => problemNote({ problem, text }, index));
-            document.body.append(...notes);
-            return notes.map((note, index) => [problems[index].kind, note.innerText]);
-        })"#,
-    );
-    let links = browser
-        .script("return [...document.querySelectorAll('body > .note a')].map(it => it.closest('.note').dataset.key)");
-    for key in links.as_array().expect("a list").iter().map(word) {
-        browser.script("location.hash = 'queries'");
-        browser.await_text("h1", "asked");
-        browser.click(&format!("body > [data-key='{key}'] a"));
-        until(&key, || !browser.shows("h1", "asked") && !browser.shows("#news", "There is no page"));
+            return api.components.schemas.Problem.oneOf.map(({ properties }) => {
+                const problem = Object.fromEntries(Object.entries(properties).map(example));
+                const { title, text, action } = wordProblem([{ problem, text: "it failed" }]);
+                const note = html("section", { "aria-label": problem.kind, style: "margin-left:15rem" }, title, text, action);
+                document.body.append(note);
+                return [problem.kind, note.innerText, Boolean(note.querySelector("a"))];
+            });
+        })"#);
+    let notes: Vec<(String, String, bool)> = serde_json::from_value(notes).expect("triples");
+    for (kind, ..) in notes.iter().filter(|(.., has_link)| *has_link) {
+        visit(&browser, "users", "API tokens");
+        browser.click("link", &format!("{kind} > *"));
+        browser.await_no_text("main", "API tokens");
+        assert!(!browser.shows("main", "Page not found"), "{kind}");
     }
-    let notes: Vec<(String, String)> = serde_json::from_value(notes).expect("pairs");
+    visit(&browser, "users", "API tokens");
     assert_worded(&browser);
-    // These name a page, and show the node's text without its command.
-    let general = notes.iter().filter(|(_, text)| text.contains("it failed")).map(|(kind, _)| kind.as_str());
+    // These name a page, and show the node's text.
+    let general = notes.iter().filter(|(_, text, _)| text.contains("it failed")).map(|(kind, ..)| kind.as_str());
     assert_eq!(Vec::from_iter(general), ["checks", "views", "local_names", "zones", "devices", "cluster"]);
-    assert!(notes.len() > 20 && notes.iter().all(|(_, text)| text.len() > 10), "{notes:?}");
+    assert!(notes.len() > 20 && notes.iter().all(|(_, text, _)| text.len() > 10), "{notes:?}");
 }

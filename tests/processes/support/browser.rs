@@ -15,7 +15,7 @@ use crate::support::stock::StockProgram;
 pub(crate) const ENTER: &str = "\u{e007}";
 pub(crate) const ESCAPE: &str = "\u{e00c}";
 const BACKSPACE: &str = "\u{e003}";
-const TAB: &str = "\u{e004}";
+pub(crate) const TAB: &str = "\u{e004}";
 /// How often Tab is pressed until the wanted place must have come.
 const MAX_TABS: usize = 150;
 
@@ -61,6 +61,7 @@ impl Browser {
         let session = call(&format!("{base}/session"), &json!({ "capabilities": { "alwaysMatch": wanted } }));
         let id = session["sessionId"].as_str().expect("a session").to_owned();
         let browser = Browser { session: format!("{base}/session/{id}"), _driver: driver, _scene: scene };
+        browser.resize(1280, 900);
         if operated_calls_file().is_some() {
             let params = json!({ "source": include_str!("record_controls.js") });
             browser
@@ -87,6 +88,14 @@ impl Browser {
         self.call("goog/cdp/execute", &body);
     }
 
+    pub(crate) fn disable_cache(&self) {
+        self.call("goog/cdp/execute", &json!({ "cmd": "Network.enable", "params": {} }));
+        self.call(
+            "goog/cdp/execute",
+            &json!({ "cmd": "Network.setCacheDisabled", "params": { "cacheDisabled": true } }),
+        );
+    }
+
     /// Puts the browser into a time zone, such as `Asia/Tokyo`.
     pub(crate) fn set_time_zone(&self, zone: &str) {
         let body = json!({ "cmd": "Emulation.setTimezoneOverride", "params": { "timezoneId": zone } });
@@ -104,60 +113,88 @@ impl Browser {
         self.call("execute/sync", &json!({ "script": body, "args": [] }))
     }
 
-    /// Whether a part of the page has this text.
-    pub(crate) fn shows(&self, selector: &str, words: &str) -> bool {
-        let found = self.script(&format!("return document.querySelector({selector:?})?.innerText ?? ''"));
-        found.as_str().is_some_and(|found| found.contains(words))
+    /// Evaluates an expression with the functions of `locate.js`.
+    pub(crate) fn locate(&self, expression: &str) -> Value {
+        self.script(&format!("{}\nreturn ({expression}) ?? null", include_str!("locate.js")))
     }
 
-    /// Waits until a part of the page has this text.
-    pub(crate) fn await_text(&self, selector: &str, words: &str) {
-        wait_for(&format!("{words:?} in {selector}"), || match self.shows(selector, words) {
-            true => Ok(()),
-            false => Err(self.script("return document.body.innerText")),
+    /// Whether a region has this text: `main`, `banner`, `dialog`, `toast`, `page`, or a section by its name.
+    pub(crate) fn shows(&self, region: &str, words: &str) -> bool {
+        self.locate(&format!("region({region:?})?.innerText")).as_str().is_some_and(|found| found.contains(words))
+    }
+
+    fn page_text(&self) -> Value {
+        self.locate("['dialog', 'toast', 'main'].map(it => region(it)?.innerText).join(' | ')")
+    }
+
+    #[track_caller]
+    pub(crate) fn await_text(&self, region: &str, words: &str) {
+        wait_for(&format!("{words:?} in {region}"), || {
+            self.shows(region, words).then_some(()).ok_or_else(|| self.page_text())
         });
     }
 
-    /// Waits until a part of the page lacks this text.
-    pub(crate) fn await_no_text(&self, selector: &str, words: &str) {
-        until(&format!("no {words:?} in {selector}"), || !self.shows(selector, words));
+    #[track_caller]
+    pub(crate) fn await_no_text(&self, region: &str, words: &str) {
+        until(&format!("no {words:?} in {region}"), || !self.shows(region, words));
+    }
+
+    /// Sends a command to an element, as soon as it exists and nothing covers it.
+    #[track_caller]
+    fn operate(&self, element: &str, command: &str, body: &Value) {
+        wait_for(element, || {
+            let found =
+                self.locate(&format!("[{element}].find(it => (it?.scrollIntoView({{ block: 'center' }}), it))"));
+            let id = found.as_object().and_then(|found| found.values().next()).and_then(Value::as_str);
+            let id = id.ok_or_else(|| self.page_text().to_string())?;
+            try_call(&format!("{}/element/{id}/{command}", self.session), body)
+        });
+    }
+
+    /// Clicks the control with this role and name. `locate.js` describes both.
+    #[track_caller]
+    pub(crate) fn click(&self, role: &str, name: &str) {
+        self.operate(&format!("control({role:?}, {name:?})"), "click", &json!({}));
+    }
+
+    /// Clicks a button.
+    #[track_caller]
+    pub(crate) fn press(&self, name: &str) {
+        self.click("button", name);
     }
 
     /// Replaces the text of a field by typing these keys.
-    pub(crate) fn fill(&self, selector: &str, keys: &str) {
-        self.click(selector);
+    #[track_caller]
+    pub(crate) fn fill(&self, label: &str, keys: &str) {
+        self.click("field", label);
         self.script("document.activeElement.select()");
         self.keys(&format!("{BACKSPACE}{keys}"));
     }
 
-    /// Clicks what this selects, as soon as nothing covers it. `SELECTOR >> TEXT` selects the first one with this text.
-    pub(crate) fn click(&self, what: &str) {
-        let (selector, words) = what.split_once(" >> ").unwrap_or((what, ""));
-        let find = format!(
-            "const found = [...document.querySelectorAll({selector:?})]
-                .find(it => (it.text ?? it.innerText ?? it.textContent).includes({words:?}) && (it.closest('select') ?? it).checkVisibility());
-            found?.scrollIntoView({{ block: 'center', behavior: 'instant' }});
-            return found ?? null"
-        );
-        wait_for(what, || {
-            let found = self.script(&find);
-            let id = found.as_object().and_then(|found| found.values().next()).and_then(Value::as_str);
-            let id = id.ok_or_else(|| "it is not there".to_owned())?;
-            try_call(&format!("{}/element/{id}/click", self.session), &json!({}))
-        });
+    /// Fills in fields, and presses a button.
+    #[track_caller]
+    pub(crate) fn submit(&self, fields: &[(&str, &str)], button: &str) {
+        for (label, keys) in fields {
+            self.fill(label, keys);
+        }
+        self.press(button);
     }
 
-    /// Chooses the option with this text in a list.
-    pub(crate) fn select(&self, selector: &str, option: &str) {
-        self.click(&format!("{selector} option >> {option}"));
+    /// Chooses the option with this text.
+    #[track_caller]
+    pub(crate) fn select(&self, label: &str, option: &str) {
+        let option = format!("[...control('field', {label:?})?.options ?? []].find(it => it.text === {option:?})");
+        self.operate(&option, "click", &json!({}));
     }
 
-    /// Puts the path of a file into an input for files.
-    pub(crate) fn choose_file(&self, selector: &str, path: &str) {
-        let find = json!({ "using": "css selector", "value": selector });
-        let found = wait_for(selector, || try_call(&format!("{}/element", self.session), &find));
-        let id = found.as_object().and_then(|found| found.values().next()).and_then(Value::as_str).expect("an element");
-        self.call(&format!("element/{id}/value"), &json!({ "text": path }));
+    /// The content of a field.
+    pub(crate) fn value(&self, label: &str) -> Value {
+        self.locate(&format!("control('field', {label:?})?.value"))
+    }
+
+    #[track_caller]
+    pub(crate) fn choose_file(&self, label: &str, path: &str) {
+        self.operate(&format!("control('field', {label:?})"), "value", &json!({ "text": path }));
     }
 
     /// Types these keys where the focus is.
@@ -170,17 +207,15 @@ impl Browser {
     }
 
     /// Presses Tab until this has the focus.
-    pub(crate) fn tab_to(&self, what: &str) {
-        let (selector, words) = what.split_once(" >> ").unwrap_or((what, ""));
-        let is_there = format!(
-            "const at = document.activeElement; return at.matches({selector:?}) && at.innerText.includes({words:?})"
-        );
-        until(what, || self.script(&format!("return !!document.querySelector({selector:?})")) == true);
+    #[track_caller]
+    pub(crate) fn tab_to(&self, role: &str, name: &str) {
+        let control = format!("control({role:?}, {name:?})");
+        until(name, || !self.locate(&control).is_null());
         let found = (0..MAX_TABS).any(|_| {
             self.keys(TAB);
-            self.script(&is_there) == true
+            self.locate(&format!("{control} === document.activeElement")) == true
         });
-        assert!(found, "the keyboard does not reach {what}");
+        assert!(found, "the keyboard does not reach {name}");
     }
 
     /// Writes a picture of the window.
@@ -202,9 +237,10 @@ impl Drop for Browser {
             let errors = entries.filter(|entry| entry["level"] == "SEVERE").map(|entry| word(&entry["message"]));
             return eprintln!("-- errors in the browser:\n{}", Vec::from_iter(errors).join("\n"));
         }
-        let Some(path) = operated_calls_file() else { return };
         let log = log.expect("the browser's log");
         let messages = log.as_array().expect("a list").iter().map(|entry| word(&entry["message"]));
+        assert_eq!(messages.clone().find(|it| it.contains("Uncaught") || it.contains("Content Security Policy")), None);
+        let Some(path) = operated_calls_file() else { return };
         let calls =
             String::from_iter(messages.filter_map(|it| Some(it.split_once("operated ")?.1.replace(' ', "\n") + "\n")));
         let mut file = File::options().append(true).open(path).expect("the script has created it");

@@ -13,7 +13,7 @@ for (const type of ["click", "input", "change"]) {
   addEventListener(type, event => {
     const calls = event.target.closest?.("[data-calls]")?.dataset.calls;
     // Cancelling a dialog does not operate it.
-    const own = calls?.split("\n").filter(call => event.target.textContent !== "Cancel" || /^(controls|login)\.js/.test(call));
+    const own = calls?.split("\n").filter(call => event.target.textContent !== "Cancel" || /^(controls|dialog)\.js/.test(call));
     if (own) console.warn(`operated ${own.join(" ")} .`);
   }, true);
 }

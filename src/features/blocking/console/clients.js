@@ -1,131 +1,164 @@
-/** Groups and devices. */
+/** The Clients page: groups and devices. */
 
-import { live, now, post } from "./api.js";
-import { blockingReport } from "./catalog.js";
-import { button, field, formDialog, input, may, moreRows, select } from "./controls.js";
-import { make } from "./dom.js";
-import { ago, shortClient } from "./format.js";
-import { close, confirm } from "./login.js";
-import { save } from "./tray.js";
-import { words } from "./words.js";
+import { commit, get, post, queryString } from "./api.js";
+import { loadBlocking } from "./catalog.js";
+import {
+  addButton,
+  button,
+  field,
+  iconButton,
+  input,
+  link,
+  pagedTable,
+  rowButton,
+  searchBox,
+  select,
+} from "./controls.js";
+import { confirmAction, dialog } from "./dialog.js";
+import { ago, shortList } from "./format.js";
+import { editGroup, groupRow, leaveGroups, loadGroups } from "./groups.js";
+import { clientOf, slug } from "./input.js";
+import { ACTIONS, bold, card, heading, small, soft } from "./layout.js";
+import { pauseBanners } from "./pauses.js";
+import { isOfConfiguration } from "./phrases.js";
+import { Resource } from "./resource.js";
+import { may } from "./roles.js";
+import { deviceId } from "./rules.js";
+import { save } from "./save.js";
+import { timeZoneNote } from "./schedule.js";
 
-/** @typedef {import("./blocking.js").Page} Page */
-/** @typedef {import("./types").GroupReport} Group */
-/** @typedef {import("./types").DeviceReport} Device */
+/** @import { Values } from "./controls.js" */
+/** @import { TableRow } from "./layout.js" */
+/** @import { Page } from "./router.js" */
+/** @import { DeviceReport, DevicesReport, GroupReport, PageState } from "./types" */
 
-/** @param {Group} [group] */
-const membersOf = group => [...(group?.devices ?? []), ...(group?.clients ?? []).map(shortClient)];
-
-/** The picker's value that creates a group. It is not a valid name. */
+const POLL_MS = 10000;
+/** The option that creates a group. It is not a valid name. */
 const NEW_GROUP = "+";
 
-/** The changes that remove a group with its content filters. @param {import("./types").BlockingReport} report @param {string} group */
-function removal(report, group) {
-  const own = report.lists.filter(it => it.groups.join() === group);
-  const kept = own.find(it => !it.filter);
-  if (kept) throw new Error(`The list ${kept.name} applies only to ${group}. Remove the list first, or give it to other clients.`);
-  return [...[...new Set(own.map(it => it.filter))].map(name => ({ filter: { name, group, enabled: false } })), { remove_group: group }];
+/**
+ * Names a device, or one that no node has seen yet.
+ * @param {DeviceReport[]} all
+ * @param {DeviceReport} [device]
+ */
+function nameDevice(all, device) {
+  const known = device && (device.hardware[0] ?? device.addresses[0]);
+  /** @param {Values} values */
+  async function submit(values) {
+    const [name, address] = [slug(values.name), known ?? values.address.toLowerCase()];
+    const others = all.filter((it) => it.is_named && it !== device);
+    if (others.some((it) => it.name === name)) {
+      await confirmAction(
+        "Name in use",
+        `Another device is named ${name}. Both will count as one device.`,
+        "Merge devices",
+      );
+    }
+    const owner = others.find((it) => it.name !== name && [...it.hardware, ...it.addresses].includes(address));
+    if (owner) await confirmAction("Address in use", `${address} is the device ${owner.name}.`, "Rename device");
+    await save(() => post("/v1/devices?wait=all", { device: address, name }), `Named ${address} “${name}”`);
+  }
+  return dialog(
+    known ? `Device ${known}` : "New device",
+    [
+      field(
+        "Name",
+        input({ name: "name", required: true, value: device?.name }),
+        "It is stored as a host name: “Kid’s tablet” becomes kids-tablet.",
+      ),
+      !known && field("MAC or IP address", input({ name: "address", required: true })),
+    ],
+    { label: "Save", submit },
+  );
 }
 
-/** @param {string} name */
-async function removeGroup(name) {
-  const changes = removal(await blockingReport(), name);
-  if (await confirm(`Remove the group ${name} with its rules and filters? Undo restores them.`, words.remove)) return post("/v1/changes", { wait: "all", changes });
-}
-
-/** Creates a group, or changes it. @param {Group} [group] */
-export function editGroup(group) {
-  const name = input({ required: true, value: group?.name ?? "", disabled: Boolean(group) });
-  const listed = new Set(membersOf(group));
-  const clients = make("textarea", { class: "plain-input", rows: 5, required: true, spellcheck: "false", placeholder: "kitchen-tablet\n192.0.2.0/24" }, [...listed].join("\n"));
-  const exempt = make("input", { type: "checkbox", checked: group?.exempt });
-  const store = async () => {
-    const [wanted, typed] = [name.value.trim(), new Set(clients.value.split(/[\s,]+/).filter(Boolean))];
-    const all = (await blockingReport()).groups;
-    const present = all.find(it => it.name === wanted.toLowerCase());
-    if (present && !group) throw new Error(words.groupExists(wanted));
-    const other = all.find(it => it !== present && membersOf(it).some(client => typed.has(client)));
-    if (other) throw new Error(`${membersOf(other).find(client => typed.has(client))} is in the group ${other.name}. Remove it there first, or move it in the table of devices.`);
-    // Only the edits in this form apply, because others can have changed the group since it opened.
-    const kept = membersOf(present ?? group).filter(client => typed.has(client) || !listed.has(client));
-    const added = [...typed].filter(client => !listed.has(client));
-    const isExempt = present && exempt.checked === group?.exempt ? present.exempt : exempt.checked;
-    return post("/v1/groups?wait=all", { name: wanted, clients: [...kept, ...added], exempt: isExempt });
-  };
-  const remove = async () => (await save(() => removeGroup(group?.name ?? ""), () => words.removed(`The group ${group?.name}`))) && close();
-  formDialog(group ? group.name : words.newGroup, [field(words.name, name), field(words.clientsOfGroup, clients), make("p", { class: "more" }, make("label", {}, exempt, " ", words.onlyOwnLists))],
-    () => save(store, () => `The group ${name.value.trim()} is saved.`), { further: group && make("button", { type: "button", class: "bad", onclick: remove }, words.removeGroup) });
-}
-
-/** A name that opens a dialog if the user may edit. @param {string} name @param {() => void} onclick @param {string} [label] */
-const nameCell = (name, onclick, label) => make("th", { scope: "row" },
-  may.editBlocking() ? make("button", { class: "cell name", type: "button", "aria-label": label, onclick }, name) : make("span", { class: "name" }, name));
-
-/** @param {Page} page */
-export const groups = page => make("section", { id: "groups" }, make("h2", {}, words.groups),
-  make("table", { class: "rows" }, make("tbody", {}, page.report.groups.map(group => make("tr", { "data-key": group.name }, nameCell(group.name, () => editGroup(group)),
-    make("td", { class: "break" }, membersOf(group).slice(0, 12).join(", "), group.exempt && [" ", make("span", { class: "tag" }, words.onlyOwn)]))))),
-  may.editBlocking() && make("p", { class: "more" }, make("button", { type: "button", id: "new", onclick: () => editGroup() }, words.newGroup)));
-
-/** @param {Device} device */
-const markOf = device => device.hardware[0] ?? device.addresses[0];
-
-/** Names a device, or one that no node has seen yet. @param {Page} page @param {Device} [device] */
-function nameDevice(page, device) {
-  const [name, address] = [input({ required: true, value: device?.name ?? "" }), input({ required: true, name: "address" })];
-  formDialog(device ? words.nameOfDevice(markOf(device)) : words.newDevice, [field(words.name, name), !device && field("MAC address or IP address", address)], async () => {
-    const [wanted, mark] = [name.value.trim().toLowerCase(), device ? markOf(device) : address.value.trim()];
-    const isTaken = wanted !== (device?.is_named && device.name) && page.devices.some(it => it.is_named && it.name === wanted);
-    if (isTaken && !(await confirm(words.deviceExists(wanted)))) return false;
-    const known = !device && page.devices.find(it => it.is_named && it.name !== wanted && [...it.hardware, ...it.addresses].includes(mark.toLowerCase()));
-    if (known && !(await confirm(`${mark} is the device ${known.name}. Rename it to ${wanted}?`, "Rename it"))) return false;
-    return save(() => post("/v1/devices?wait=all", { device: mark, name: wanted }), () => `${mark} is named ${wanted}.`);
-  });
-}
-
-/** Moves a device into a group, or out of all. @param {Device} device @param {string} group */
+/**
+ * Moves a device into a group, or out of all.
+ * @param {DeviceReport} device
+ * @param {string} group
+ */
 async function move(device, group) {
-  const client = device.is_named ? String(device.name) : markOf(device);
-  const marks = [client, ...device.hardware, ...device.addresses];
-  const report = await blockingReport();
-  const left = report.groups.filter(it => it.name !== group && membersOf(it).some(member => marks.includes(member)));
-  if (!group && !left.length) throw new Error(`${client} is in the group ${device.group} through its network. Put it into another group, or change that one.`);
-  const isEmptied = (/** @type {Group} */ it) => membersOf(it).every(member => marks.includes(member));
-  const changes = left.flatMap(/** @returns {unknown[]} */ it => (isEmptied(it) ? removal(report, it.name) : [{ group: { name: it.name, remove: membersOf(it).filter(member => marks.includes(member)) } }]));
-  const emptied = left.find(isEmptied)?.name;
-  if (emptied && !(await confirm(`${client} is the only client of ${emptied}, and a group cannot be empty. Remove ${emptied} with its rules and filters? Undo restores them.`, `Move it, and remove ${emptied}`))) return undefined;
-  return post("/v1/changes", { wait: "all", changes: [...changes, ...(group ? [{ group: { name: group, add: [client] } }] : [])] });
+  const id = deviceId(device);
+  if (group === NEW_GROUP) return editGroup(undefined, [id]);
+  const changes = leaveGroups(await loadBlocking(), [id, ...device.hardware, ...device.addresses], group);
+  if (group) changes.push({ group: { name: group, add: [id] } });
+  if (!changes.length)
+    throw new Error(
+      `${id} is in the group ${device.group} through its network. Edit that group, or choose another one.`,
+    );
+  return save(() => commit(...changes), group ? `Moved ${id} to the group ${group}` : `Removed ${id} from its group`);
 }
 
-/** @param {Device} device @param {string} name */
-function moveToNewGroup(device, name) {
-  const group = input({ required: true });
-  const wanted = () => group.value.trim().toLowerCase();
-  formDialog(`${words.newGroup} for ${name}`, field(words.name, group), () => save(() => move(device, wanted()), () => `${name} is in the group ${wanted()}.`));
-}
-
-/** @param {Page} page @param {Device} device */
-function row(page, device) {
+/** @param {DeviceReport} device @param {DeviceReport[]} all @param {GroupReport[]} groups @returns {TableRow} */
+function deviceRow(device, all, groups) {
   const name = device.name ?? device.addresses[0] ?? device.hardware[0];
-  /** @param {Event} event */
-  const pick = async event => {
-    const picker = /** @type {HTMLSelectElement} */ (event.target);
-    const group = picker.value;
-    if (group === NEW_GROUP) moveToNewGroup(device, name);
-    if (group === NEW_GROUP || !(await save(() => move(device, group), () => `${name} is in ${group ? `the group ${group}` : "no group"}.`))) picker.value = device.group ?? "";
+  const options = {
+    "": "No group",
+    ...Object.fromEntries(groups.map((it) => [it.name, it.name])),
+    [NEW_GROUP]: "New group…",
   };
-  return make("tr", { "data-key": [...device.hardware, ...device.addresses].join(" ") }, nameCell(name, () => nameDevice(page, device), words.nameOfDevice(name)),
-    make("td", {}, may.editBlocking() ? select(`Group of ${name}`, { ...page.whom, "": "no group", [NEW_GROUP]: "a new group…" }, device.group ?? "", pick) : device.group),
-    make("td", { class: "soft break" }, device.addresses.join(", ")), make("td", { class: "soft keep" }, device.hardware.join(", "), device.is_random && [" ", make("span", { class: "tag" }, "randomised")]),
-    make("td", { class: "soft number" }, device.seen_ms ? ago(device.seen_ms, now()) : "unknown"));
+  const forget = () => save(() => post("/v1/devices/forget?wait=all", name), `Removed the device name ${name}`);
+  return {
+    key: deviceId(device),
+    cells: [
+      bold(link(name, `#queries${queryString({ client: name })}`)),
+      may.editBlocking()
+        ? select(options, { "aria-label": `Group of ${name}`, value: device.group }, (group) => move(device, group))
+        : device.group,
+      [shortList(device.addresses, 3), small(shortList(device.hardware, 3), device.is_random && " (randomised)")],
+      device.seen_ms ? ago(device.seen_ms) : soft("–"),
+      may.editBlocking() && [
+        rowButton("Rename", name, () => nameDevice(all, device)),
+        device.is_named && iconButton("trash", `Forget ${name}`, forget),
+      ],
+    ],
+  };
 }
 
-/** Returns the function that renders the table of devices. @param {() => void} changed */
-export function devices(changed) {
-  let shown = 100;
-  return (/** @type {Page} */ page) => live.session?.sees_queries && make("section", { id: "devices", "data-key": "devices" }, make("h2", {}, words.devices),
-    page.devices.length === 0 ? make("p", { class: "more soft" }, "Devices appear here when they send their first query.") : make("table", { class: "rows fold" }, make("thead", {}, make("tr", {}, [words.name, "Group", "Addresses", "MAC address"].map(title => make("th", {}, title)), make("th", { class: "number" }, "Last activity"))),
-      make("tbody", {}, page.devices.slice(0, shown).map(device => row(page, device)))),
-    page.devices.length > shown && moreRows(shown, page.devices.length, () => { shown += 100; changed(); }),
-    may.editBlocking() && make("p", { class: "more" }, button(words.newDevice, () => nameDevice(page))));
+/** @returns {Page} */
+export function open() {
+  const groups = new Resource(loadGroups, { dependsOn: isOfConfiguration });
+  /** @type {Resource<DevicesReport>} */
+  const seen = new Resource(() => get("/v1/devices"), { pollMs: POLL_MS, dependsOn: isOfConfiguration });
+  const [timeZone, groupTable, deviceTable] = [timeZoneNote(), pagedTable(), pagedTable()];
+  let filter = "";
+  const matches = (/** @type {DeviceReport} */ it) =>
+    [it.name, it.group, ...it.addresses, ...it.hardware].join(" ").includes(clientOf(filter.trim()));
+  const mayEdit = () => groups.value && may.editBlocking();
+  const render = (/** @type {PageState} */ state) => [
+    heading(
+      "Clients",
+      "A group has its own rules, lists, filters and bedtime.",
+      mayEdit() && [
+        button("Add device", () => nameDevice(seen.value?.devices ?? []), { icon: "plus" }),
+        addButton("Add group", editGroup),
+      ],
+    ),
+    pauseBanners(state.pauses),
+    card(
+      "Groups",
+      {},
+      groups.show((all) =>
+        groupTable(
+          [["Group"], ["Clients"], ["Bedtime"], ACTIONS],
+          all,
+          (it) => groupRow(it, timeZone),
+          "No groups yet.",
+        ),
+      ),
+    ),
+    card(
+      "Devices",
+      { aside: searchBox("Filter devices", filter, (text) => (filter = text)) },
+      seen.show(({ devices }) =>
+        deviceTable(
+          [["Device"], ["Group", "", 12], ["Addresses"], ["Last seen"], ACTIONS],
+          devices.filter(matches),
+          (it) => deviceRow(it, devices, groups.value ?? []),
+          "No devices found. A device appears with its first query.",
+        ),
+      ),
+    ),
+  ];
+  return { render, create: () => mayEdit() && editGroup() };
 }

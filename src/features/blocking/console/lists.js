@@ -1,84 +1,135 @@
-/** The lists: the groups that each applies to, its state, and its hits. */
+/** The blocklists and allowlists: their state, their hits, and the clients that they apply to. */
 
-import { now, post } from "./api.js";
-import { blockingReport, has, openCatalog, subscribe } from "./catalog.js";
-import { button, may, select, submitted, take } from "./controls.js";
-import { grape } from "./diary.js";
-import { advice, make } from "./dom.js";
-import { ago, count } from "./format.js";
-import { confirm } from "./login.js";
-import { save } from "./tray.js";
-import { words } from "./words.js";
+import { commit, get, live, post } from "./api.js";
+import { groupOptions, isAssigned, loadBlocking, openCatalog, subscribe } from "./catalog.js";
+import {
+  button,
+  checkbox,
+  field,
+  form,
+  iconButton,
+  input,
+  rowButton,
+  select,
+  submitButton,
+  toggle,
+} from "./controls.js";
+import { dialog } from "./dialog.js";
+import { html } from "./dom.js";
+import { ago, count, scheduleText, segment, shortList } from "./format.js";
+import { ACTIONS, badge, card, footer, inline, nodeText, small, table } from "./layout.js";
+import { isOfConfiguration } from "./phrases.js";
+import { Resource } from "./resource.js";
+import { may } from "./roles.js";
+import { save } from "./save.js";
 
-/** @typedef {import("./blocking.js").Page} Page */
-/** @typedef {import("./types").ListReport} List */
+/** @import { Values } from "./controls.js" */
+/** @import { TableRow } from "./layout.js" */
+/** @import { BlockingReport, Child, ListHits, ListReport } from "./types" */
 
-/**
- * Gives a list to a group, or takes it away.
- * @param {string} name @param {string} group @param {boolean} isWanted
- */
-async function assignList(name, group, isWanted) {
-  const before = (await blockingReport()).lists.find(it => it.name === name)?.groups;
-  if (!before) throw new Error(words.listIsGone(name));
-  if (group && before.length === 0) throw new Error(words.listOfAllButExempt(name, group));
-  const groups = group ? [...before.filter(one => one !== group), ...(isWanted ? [group] : [])] : [];
-  if (!isWanted && groups.length === 0) throw new Error(words.listNeedsSomebody(name));
-  return setScope(name, groups);
+/** @param {BlockingReport} report @param {ListReport} list */
+async function editList(report, list) {
+  const { name } = list;
+  // The report hides the secrets in a URL.
+  const url = live.session?.is_admin ? await get(`/v1/blocklists/${segment(name)}/url`) : list.source;
+  /** @param {Values} values */
+  async function store(values) {
+    const present = (await loadBlocking()).lists.find((it) => it.name === name);
+    if (!present) throw new Error(`The list ${name} has been removed.`);
+    // Only the edits in this form apply, because another user can have changed the list.
+    const chosen = report.groups.map((it) => it.name).filter((it) => values[`group ${it}`]);
+    const kept = present.groups.filter((it) => chosen.includes(it) || !list.groups.includes(it));
+    const groups = [...new Set([...kept, ...chosen.filter((it) => !list.groups.includes(it))])];
+    if (values.source === url) return post("/v1/blocklists/groups?wait=all", { name, groups });
+    return commit({ list: { name, source: values.source, groups, allow: present.allow, hours: present.schedule } });
+  }
+  await dialog(
+    `List ${name}`,
+    [
+      field(
+        "URL",
+        input({ name: "source", value: url, required: true }),
+        !list.enabled && "A new URL enables the list.",
+      ),
+      report.groups.length > 0 &&
+        html(
+          "fieldset",
+          {},
+          html("legend", { class: "label" }, "Only for these groups"),
+          inline(report.groups.map((it) => checkbox(it.name, `group ${it.name}`, isAssigned(list, it.name)))),
+          small("Without a group, the list applies to all clients."),
+        ),
+    ],
+    { label: "Save", submit: (values) => save(() => store(values), `Saved the list ${name}`) },
+  );
 }
 
-/** Sets the groups of a list. Without any, it is for all clients. @param {string} name @param {string[]} groups */
-function setScope(name, groups) {
-  return post("/v1/blocklists/groups?wait=all", { name, groups });
-}
-
-/** @param {List} it @param {string} group @param {ReturnType<typeof has>} state */
-async function toggle(it, group, state) {
-  const done = () => `${it.name} ${state === "own" ? "no longer applies" : "applies"} to ${group || words.everybody}.`;
-  if (state !== "common") await save(() => assignList(it.name, group, state === "no"), done);
-  else if (await confirm(words.listOfAll(it.name, group), words.onlyFor(group))) await save(() => setScope(it.name, [group]), done);
-}
-
-/** @param {List} it */
-function actions({ name, enabled }) {
-  /** @param {string} verb @param {unknown} body @param {string} state */
-  const send = (verb, body, state) => () => save(() => post(`/v1/blocklists/${verb}?wait=all`, body), () => `The list ${name} is ${state}.`);
-  return make("div", { class: "actions" }, enabled && button("Refresh", send("refresh", [name], "being refreshed"), name),
-    button(enabled ? "Disable" : "Enable", send("switch", { name, enabled: !enabled }, enabled ? "disabled" : "enabled"), name),
-    make("button", { type: "button", "aria-label": words.removeList(name), onclick: send("remove", name, "removed") }, words.remove));
-}
-
-/** @param {Page} page @param {List} it */
-const row = ({ report, whom, hits, schedule }, it) => make("tr", { "data-key": it.name, class: it.enabled ? null : "off" },
-  make("th", { scope: "row" }, make("span", { class: "name", title: it.source }, it.name), it.allow && [" ", make("span", { class: "tag good" }, words.allowList)],
-    !it.enabled && [" ", make("span", { class: "tag" }, "disabled")], it.schedule && [" ", make("span", { class: "tag" }, schedule(it.schedule))], it.problem && make("div", { class: "warning small" }, advice(it.problem)),
-    may.editBlocking() && make("div", { class: "narrow-only small" }, actions(it))),
-  Object.entries(whom).map(([group, title]) => {
-    const state = has(report, it, group);
-    return make("td", {}, make("button", { class: "tick", type: "button", disabled: !may.editBlocking(), "aria-pressed": String(state !== "no"), "aria-label": (state === "common" ? words.listAsAll : words.listFor)(it.name, title), onclick: () => toggle(it, group, state) },
-      state === "own" ? grape(true) : make("span", { class: "soft", "aria-hidden": "true" }, state === "common" ? "✓" : "○")));
-  }),
-  make("td", { class: "number wide-only" }, it.rules === null ? "–" : count(it.rules)), hits && make("td", { class: "number hits" }, it.allow ? "–" : count(hits.hits[it.name] ?? 0)),
-  make("td", { class: "number soft wide-only" }, it.read_ms ? ago(it.read_ms, now()) : "–"), make("td", { class: "number wide-only" }, may.editBlocking() && actions(it)));
-
-/** Returns the function that renders the section. */
-export function lists() {
-  const form = { source: "", group: "", kind: "" };
-  const add = async () => {
-    if (!form.source.trim() || !(await subscribe({ source: form.source.trim(), group: form.group, allow: form.kind === "allow" }))) return;
-    /** @type {HTMLInputElement} */ (document.getElementById("list-source") ?? {}).value = form.source = form.kind = "";
+/** @param {BlockingReport} report @param {ListReport} list @param {ListHits | null} [hits] @returns {TableRow} */
+function listRow(report, list, hits) {
+  const { name, enabled, problem } = list;
+  /** @type {(verb: string, body: unknown, outcome: string) => unknown} */
+  const change = (verb, body, outcome) =>
+    save(() => post(`/v1/blocklists/${verb}?wait=all`, body), `${outcome} the list ${name}`);
+  const onSwitch = (/** @type {boolean} */ isOn) =>
+    change("switch", { name, enabled: isOn }, isOn ? "Enabled" : "Disabled");
+  return {
+    key: name,
+    cells: [
+      [
+        inline(
+          toggle(name, { checked: enabled, disabled: !may.editBlocking() }, onSwitch),
+          list.allow && badge("ok", "Allowlist"),
+        ),
+        small(list.source),
+      ],
+      [shortList(list.groups) || "All clients", list.schedule && small(scheduleText(list.schedule))],
+      list.rules === null ? "–" : count(list.rules),
+      hits?.is_logged && !list.allow ? count(hits.hits[name] ?? 0) : "–",
+      !enabled
+        ? badge("neutral", "Disabled")
+        : problem
+          ? [badge("bad", "Failed"), small(nodeText(problem))]
+          : list.read_ms
+            ? ago(list.read_ms)
+            : badge("neutral", "Downloading"),
+      may.editBlocking() && [
+        enabled && rowButton("Update", name, () => change("refresh", [name], "Started an update of")),
+        iconButton("edit", `Edit ${name}`, () => editList(report, list)),
+        iconButton("trash", `Remove ${name}`, () => change("remove", name, "Removed")),
+      ],
+    ],
   };
-  return (/** @type {Page} */ page) => {
-    const shown = page.report.lists.filter(it => !it.filter || it.allow || !it.enabled);
-    if (!(form.group in page.whom)) form.group = "";
-    return make("section", { id: "lists", "data-key": "lists" }, make("h2", {}, words.whoHasWhich),
-      make("div", {}, shown.length > 0 && [make("div", { class: "scroll", tabindex: 0, role: "region", "aria-label": words.whoHasWhich }, make("table", { class: "rows matrix" },
-        make("thead", {}, make("tr", {}, make("th", {}, words.list), Object.values(page.whom).map(one => make("th", {}, one)), make("th", { class: "number wide-only" }, words.names),
-          page.hits && make("th", { class: "number" }, "Hits in 24 h"), make("th", { class: "number wide-only" }, words.read), make("td", { class: "wide-only" }))),
-        make("tbody", {}, shown.map(it => row(page, it))))),
-      make("p", { class: "more soft" }, grape(true), ` ${words.setHere}`, Boolean(page.hits?.missing.length) && ` The hits lack the queries of ${page.hits?.missing.join(", ")}.`)]),
-      may.editBlocking() && make("form", { class: "say calm", "aria-label": words.addList, onsubmit: submitted(add) }, "Add the ",
-        select("Kind of list", { "": "blocklist", allow: "allowlist" }, form.kind, take(form, "kind")), " at ",
-        make("input", { id: "list-source", "aria-label": words.address, placeholder: "https://…", size: 28, value: form.source, autocapitalize: "none", spellcheck: "false", oninput: take(form, "source") }), ` ${words.for} `,
-        select(words.whom, page.whom, form.group, take(form, "group")), " ", make("button", {}, words.add), ", or ", button("choose a well-known list", () => openCatalog(form.group))));
-  };
+}
+
+/** @returns {(report: BlockingReport) => Child} */
+export function listsCard() {
+  /** @type {Resource<ListHits | null>} */
+  const hits = new Resource(async () => (live.session?.sees_queries ? get("/v1/figures/lists") : null), {
+    dependsOn: isOfConfiguration,
+  });
+  const add = (/** @type {Values} */ { source, group, type }) => subscribe({ source, group, allow: type === "allow" });
+  return (report) =>
+    card(
+      "Blocklists",
+      { aside: may.editBlocking() && button("Choose a well-known list", openCatalog, { style: "small" }) },
+      may.editBlocking() &&
+        form(
+          { class: "fields", "aria-label": "Add list" },
+          add,
+          field(
+            "URL",
+            input({ name: "source", class: "wide", placeholder: "https://…", required: true, "data-clear": true }),
+          ),
+          field("Type", select({ block: "Blocklist", allow: "Allowlist" }, { name: "type" })),
+          field("Applies to", select(groupOptions(report), { name: "group" })),
+          submitButton("Add list"),
+        ),
+      table(
+        [["List"], ["Applies to"], ["Rules", "number"], ["Hits in 24 h", "number"], ["Updated"], ACTIONS],
+        report.lists.filter((it) => !it.filter || it.allow || !it.enabled).map((it) => listRow(report, it, hits.value)),
+        "No lists yet.",
+      ),
+      Boolean(hits.value?.missing.length) &&
+        footer(`The hits lack the queries of ${shortList(hits.value?.missing ?? [])}.`),
+    );
 }

@@ -1,96 +1,190 @@
-/** The health checks: the state of each address, maintenance, and the probe of each name. */
+/** The Health checks page: the probe of each name, the state of its addresses, and maintenance. */
 
-import { get, now, post, query } from "./api.js";
-import { button, field, formDialog, input, may, moreRows, nameFilter, newButton } from "./controls.js";
-import { advice, make, prose, renew, unseen } from "./dom.js";
-import { ago, path, plain, titled } from "./format.js";
-import { save } from "./tray.js";
-import { waiting } from "./vine.js";
-import { words } from "./words.js";
+import { commit, get, post } from "./api.js";
+import { addButton, field, iconButton, input, moreRows, rowButton, searchBox, select } from "./controls.js";
+import { dialog } from "./dialog.js";
+import { html } from "./dom.js";
+import { displayName, moment, plain, segment, shortList } from "./format.js";
+import { domainOf, splitWords } from "./input.js";
+import {
+  ACTIONS,
+  badge,
+  card,
+  code,
+  empty,
+  heading,
+  inline,
+  small,
+  stateBadge,
+  table,
+  warningBanners,
+} from "./layout.js";
+import { PAGE_ROWS, Resource } from "./resource.js";
+import { may } from "./roles.js";
+import { save } from "./save.js";
 
-/** @typedef {import("./types").CheckReport} Check */
-/** @typedef {import("./types").CheckedAddress} Address */
+/** @import { Values } from "./controls.js" */
+/** @import { TableRow, Tone } from "./layout.js" */
+/** @import { Page } from "./router.js" */
+/** @import { AddressHealth, CheckReport, CheckedAddress, ChecksReport, Child } from "./types" */
 
-const TITLE = "Health checks";
-/** Probe results are not in the stream of events, so the view polls. */
+/** Probe results are not in the history, so the page polls. */
 const POLL_MS = 2000;
+/** @type {Record<AddressHealth, [Tone, string]>} */
+const STATES = {
+  up: ["ok", "Up"],
+  down: ["bad", "Down"],
+  unknown: ["neutral", "Unknown"],
+  not_probed: ["warn", "Not probed"],
+};
 
-/** @param {Check} check @param {string[]} lines */
-const edit = (check, lines) => post(`/v1/zones/${path(check.zone)}/records`,
-  { lines: lines.join("\n"), seen: check.probes.map(it => `${check.name} CHECK ${it}`).join("\n"), source: "check", wait: "all" });
+/** @param {CheckReport} check @param {string[]} lines @param {string} outcome */
+function change(check, lines, outcome) {
+  const seen = check.probes.map((it) => `${check.name} CHECK ${it}`).join("\n");
+  return save(
+    () =>
+      post(`/v1/zones/${segment(check.zone)}/records`, { lines: lines.join("\n"), seen, source: "check", wait: "all" }),
+    outcome,
+  );
+}
 
-/** Adds a check, or changes this one. @param {Check} [known] */
-function editProbe(known) {
-  const name = input({ required: true, id: "check-name", placeholder: "www.corp.example", value: known && plain(known.name), disabled: Boolean(known) });
-  const probe = input({ required: true, id: "check-probe", placeholder: "https:/healthz backup=192.0.2.99", value: known?.probes[0] });
-  const write = async () => {
-    const check = known ?? /** @type {Check} */ (await get(`/v1/checks/${path(name.value.trim())}`));
+/**
+ * The fields of a CHECK record such as `https:8443/healthz backup=192.0.2.9`.
+ * @param {string} data
+ * @returns {Values}
+ */
+function probeFields(data) {
+  const [probe, ...options] = data.replace(/^"|"$/g, "").split(" ");
+  const [, protocol, port, path] = /^(\w+):?(\d*)(.*)$/.exec(probe) ?? [];
+  const backup = options.find((it) => it.startsWith("backup=")) ?? "";
+  return {
+    protocol,
+    port,
+    path,
+    backup: backup.slice("backup=".length),
+    options: options.filter((it) => it !== backup).join(" "),
+  };
+}
+
+/** Adds a check, or changes this one. @param {CheckReport} [known] */
+function editCheck(known) {
+  const present = probeFields(known?.probes[0] ?? "https:/");
+  /** @param {Values} values */
+  async function submit({ name, port, path = "", backup, options }) {
+    const check = known ?? /** @type {CheckReport} */ (await get(`/v1/checks/${segment(domainOf(name))}`));
     if (!known && check.probes.length) throw new Error(`${plain(check.name)} already has a health check.`);
+    const probe = `${present.protocol}:${port}${present.protocol === "tcp" ? "" : path.replace(/^\/?/, "/")}`;
     // In quotes, a semicolon does not begin a comment.
-    return edit(check, [...check.probes.map(old => `remove ${check.name} CHECK ${old}`), `add ${check.name} CHECK ${JSON.stringify(probe.value.trim())}`]);
-  };
-  const help = prose("`tcp:PORT`, `http:/PATH` or `https:8443/PATH`, then any of `backup=`, `interval=`, `status=`, `host=` and `verify=`.");
-  formDialog("Health check", [field(words.name, name), field("Probe", probe), make("p", { class: "soft small" }, help)], () => save(write, () => `The check of ${name.value} is saved.`));
-}
-
-/** @param {Check} check @param {Address} it */
-function row(check, it) {
-  const differing = it.results.filter(result => result.failure !== it.reason).map(result => `${result.node} now: ${result.failure ?? "passes"}`);
-  const [verb, label, done] = it.is_in_maintenance ? ["remove", "End maintenance", "has ended"] : ["add", "Start maintenance", "has started"];
-  const toggle = () => save(() => edit(check, [`${verb} ${check.name} CHECK maintenance=${it.address}`]), () => `The maintenance of ${it.address} ${done}.`);
-  const permit = () => save(() => post("/v1/settings", { key: "checks.networks", add: [`${it.address}/${it.address.includes(":") ? 128 : 32}`] }), () => `${it.address} is probed now.`);
-  const tags = [it.is_backup && "backup", it.is_in_maintenance && "maintenance", !it.is_answered && "not answered"].filter(Boolean);
-  return make("tr", { "data-key": it.address }, make("th", { scope: "row", class: "name" }, it.address),
-    make("td", {}, make("span", { class: it.state === "up" ? "tag" : "tag warn" }, it.state.replace("_", " ")), tags.map(tag => [" ", make("span", { class: "tag" }, tag)])),
-    make("td", { class: "soft keep" }, it.since_ms ? ago(it.since_ms, now()) : ""), make("td", {}, it.nodes.join(", ")),
-    make("td", {}, [it.reason, ...differing].filter(Boolean).join("; ")),
-    make("td", { class: "number small" }, it.is_unlisted && may.administer() && [button("Permit probes", permit, `of ${it.address}`), " "], may.editZone(check.zone) && button(label, toggle, `of ${it.address}`)));
-}
-
-/** @param {Check} check */
-function section(check) {
-  const name = titled(check.name);
-  const remove = () => save(() => edit(check, [`remove ${check.name} CHECK`]), () => `The check of ${name} is removed.`);
-  return make("section", { "data-key": `${check.zone} ${name}` },
-    make("div", { class: "head" }, make("h2", {}, name),
-      may.editZone(check.zone) && make("div", { class: "actions small" }, button("Change", () => editProbe(check), `the check of ${name}`), button(words.remove, remove, `the check of ${name}`))),
-    make("p", {}, make("code", {}, check.probes[0] ?? "no probe")),
-    check.is_down && make("p", { class: "note bad" }, "No address works."),
-    check.warnings.map(warning => make("div", { class: "note" }, make("span", {}, advice(warning)))),
-    check.addresses.length > 0 && make("table", { class: "rows fold" },
-      make("thead", {}, make("tr", {}, ["Address", "State", "Since", "Seen by", "Details", unseen("Actions")].map(title => make("th", {}, title)))),
-      make("tbody", {}, check.addresses.map(it => row(check, it)))));
-}
-
-/** @param {HTMLElement} main */
-export function open(main) {
-  const wanted = { text: "", limit: 100 };
-  /** @type {import("./types").ChecksReport | null} */
-  let page = null;
-  let [turn, timer, failure] = [0, 0, ""];
-
-  async function load() {
-    const mine = ++turn;
-    clearTimeout(timer);
-    const next = await get(`/v1/checks${query(wanted)}`).catch(error => error);
-    if (mine !== turn) return;
-    [page, failure] = next instanceof Error ? [page, next.message] : [next, ""];
-    timer = setTimeout(load, POLL_MS);
-    show();
+    const data = JSON.stringify([probe, backup && `backup=${splitWords(backup)}`, options].filter(Boolean).join(" "));
+    const lines = [
+      ...check.probes.map((old) => `remove ${check.name} CHECK ${old}`),
+      `add ${check.name} CHECK ${data}`,
+    ];
+    await change(check, lines, `Saved the health check of ${displayName(check.name)}`);
   }
-  const filter = (/** @type {string} */ text) => {
-    wanted.text = text.trim();
-    load();
+  /** @type {(label: string, name: string, placeholder: string, help?: string) => Child} */
+  const text = (label, name, placeholder, help) =>
+    field(label, input({ name, value: present[name], placeholder, required: placeholder.startsWith("e.g.") }), help);
+  const content = () => [
+    !known &&
+      text("Name", "name", "e.g. www.corp.example", "A name in one of your zones. Each of its addresses is probed."),
+    html(
+      "div",
+      { class: "fields" },
+      field(
+        "Protocol",
+        select(
+          { https: "HTTPS", http: "HTTP", tcp: "TCP" },
+          { value: present.protocol },
+          (value) => (present.protocol = value),
+        ),
+      ),
+      text("Port", "port", present.protocol === "tcp" ? "e.g. 443" : "Default"),
+      present.protocol !== "tcp" && text("Path", "path", "/"),
+    ),
+    text("Backup addresses", "backup", "Optional", "They are served only while all other addresses are down."),
+    text("Options", "options", "Optional", "Such as interval=5s status=200-299 host=app.example verify=full"),
+  ];
+  return dialog(known ? `Health check of ${displayName(known.name)}` : "New health check", content, {
+    label: "Save",
+    submit,
+  });
+}
+
+/** @param {CheckReport} check @param {CheckedAddress} it @returns {TableRow} */
+function addressRow(check, it) {
+  const { address } = it;
+  const differing = it.results
+    .filter((result) => result.failure !== it.reason)
+    .map((result) => small(`${result.node} now: ${result.failure ?? "passes"}`));
+  const [verb, label] = it.is_in_maintenance ? ["remove", "End"] : ["add", "Start"];
+  const maintain = () =>
+    change(check, [`${verb} ${check.name} CHECK maintenance=${address}`], `${label}ed the maintenance of ${address}`);
+  const permit = () =>
+    save(() => commit({ setting: { key: "checks.networks", add: [address] } }), `Allowed probes of ${address}`);
+  const tags = [it.is_backup && "Backup", it.is_in_maintenance && "Maintenance", !it.is_answered && "Not served"];
+  return {
+    key: address,
+    cells: [
+      code(address),
+      [stateBadge(...STATES[it.state]), tags.map((tag) => tag && badge("neutral", tag))],
+      it.since_ms && moment(it.since_ms),
+      shortList(it.nodes),
+      [it.reason, differing],
+      [
+        it.is_unlisted && may.administer() && rowButton("Allow probes", `of ${address}`, permit),
+        may.editZone(check.zone) && rowButton(`${label} maintenance`, `of ${address}`, maintain),
+      ],
+    ],
   };
-  const create = () => editProbe();
-  const show = () => renew(main,
-    make("div", { class: "head" }, make("h1", { class: "title" }, TITLE), may.editZone() && newButton("New check", create)),
-    make("p", { class: "say" }, "Show checks with ", nameFilter("", filter)),
-    failure && make("div", { class: "note bad" }, make("span", {}, advice(failure))),
-    page ? page.checks.map(section) : waiting(3),
-    page?.total === 0 && make("p", { class: "empty lead" }, wanted.text ? "No checked name matches." : "No name has a health check. A checked name is answered with the addresses that work."),
-    page && page.checks.length < page.total && moreRows(page.checks.length, page.total, () => { wanted.limit += 100; load(); }));
-  show();
-  load();
-  return { reload: load, close: () => { turn++; clearTimeout(timer); }, create: () => may.editZone() && create(), title: () => TITLE };
+}
+
+/** @param {CheckReport} check */
+function checkCard(check) {
+  const name = displayName(check.name);
+  const remove = () => change(check, [`remove ${check.name} CHECK`], `Removed the health check of ${name}`);
+  const aside = inline(
+    code(check.probes[0]),
+    may.editZone(check.zone) && [
+      iconButton("edit", `Edit ${name}`, () => editCheck(check)),
+      iconButton("trash", `Remove ${name}`, remove),
+    ],
+  );
+  return card(
+    name,
+    { aside, mark: check.is_down && stateBadge("bad", "No address works") },
+    warningBanners(check.warnings),
+    table(
+      [["Address"], ["State"], ["Since"], ["Seen by"], ["Details"], ACTIONS],
+      check.addresses.map((it) => addressRow(check, it)),
+      "The name has no addresses.",
+    ),
+  );
+}
+
+/** @returns {Page} */
+export function open() {
+  const wanted = { text: "", limit: PAGE_ROWS };
+  /** @type {Resource<ChecksReport>} */
+  const report = new Resource(() => get("/v1/checks", wanted), { pollMs: POLL_MS });
+  const load = (/** @type {Partial<typeof wanted>} */ changes) => Object.assign(wanted, changes) && report.load();
+  const render = () => [
+    heading(
+      "Health checks",
+      "DNS failover: a checked name is answered only with the addresses that work.",
+      searchBox("Filter checks", wanted.text, (text) => load({ text })),
+      may.editZone() && addButton("Add check", editCheck),
+    ),
+    report.show(({ checks, total }) => [
+      checks.map(checkCard),
+      total === 0 && html("div", { class: "card" }, empty("No health checks found.")),
+      checks.length < total &&
+        html(
+          "div",
+          { class: "card" },
+          moreRows(checks.length, total, () => load({ limit: wanted.limit + PAGE_ROWS })),
+        ),
+    ]),
+  ];
+  return { render, create: () => may.editZone() && editCheck() };
 }

@@ -1,10 +1,18 @@
-/** Talks to the node: requests, and the state of the cluster as it changes. */
+/** The client of the HTTP API: requests, and the stream of the cluster's state. */
 
-/** @typedef {import("./types").SessionReport} Session */
-/** @typedef {import("./types").PageState} State */
+/** @import { ChangedSet, OneChange, PageState, SessionReport } from "./types" */
 
-/** A refusal, with its cause and the way out. */
-export class Refused extends Error {
+const TOKEN = "grapevine-token";
+const REQUEST_TIMEOUT_MS = 60000;
+const FIRST_STATE_MS = 20000;
+/** A node sends a state every second. Its connection stays open if its machine fails, or its address moves. */
+const SILENCE_MS = 2500;
+/** Larger clusters send fewer states. */
+const SILENCE_PER_MEMBER_MS = 20;
+const RECONNECT_MS = 400;
+
+/** An error response. The status is 0 if there was no response. */
+export class ApiError extends Error {
   /** @param {string} message @param {number} status */
   constructor(message, status) {
     super(message);
@@ -12,136 +20,123 @@ export class Refused extends Error {
   }
 }
 
-/** What the page knows: the state, who uses it, and since when no node answers. */
 export const live = {
-  /** @type {State | null} */ state: null,
-  /** @type {Session | null} */ session: null,
-  /** How far the clock of the cluster is ahead of this one. */ offset: 0,
-  /** @type {number | null} */ lostSince: null,
+  /** @type {PageState | null} */
+  state: null,
+  /** @type {SessionReport | null} */
+  session: null,
+  /** How far the cluster's clock is ahead of the browser's, in milliseconds. */
+  offset: 0,
+  /** When the stream was interrupted. @type {number | null} */
+  lostSince: null,
 };
 
-/** The time of the cluster, in milliseconds since 1970. */
+/** The cluster's time, in milliseconds since 1970. */
 export const now = () => Date.now() + live.offset;
 
-const TOKEN = "grapevine-token";
 export const token = {
   get: () => sessionStorage.getItem(TOKEN),
   /** @param {string | null} value */
-  set: value => (value ? sessionStorage.setItem(TOKEN, value) : sessionStorage.removeItem(TOKEN)),
+  set: (value) => (value ? sessionStorage.setItem(TOKEN, value) : sessionStorage.removeItem(TOKEN)),
 };
 
 /** @returns {Record<string, string>} */
-const headers = () => {
-  const own = token.get();
-  return own ? { authorization: `Bearer ${own}` } : {};
-};
+const credentials = () => (token.get() ? { authorization: `Bearer ${token.get()}` } : {});
 
 /**
- * @param {string} method
+ * Returns a successful response, or throws.
  * @param {string} url
- * @param {unknown} [body]
- * @returns {Promise<any>}
+ * @param {RequestInit} [options]
  */
-export async function request(method, url, body) {
-  let response, text;
-  try {
-    response = await fetch(url, {
-      method,
-      headers: headers(),
-      body: body === undefined ? undefined : JSON.stringify(body),
-      signal: AbortSignal.timeout(60000),
-    });
-    text = await response.text();
-  } catch {
-    throw new Refused("No node answers. Nothing was changed as far as this page knows; try again.", 0);
-  }
-  let answer;
-  try {
-    answer = JSON.parse(text);
-  } catch {
-    answer = { error: text };
-  }
-  const unconfirmed = ["pending", "down"].map(state => response.headers.get(`x-grapevine-${state}`)).filter(Boolean).join(", ");
-  if (response.ok) return unconfirmed && typeof answer === "object" ? { ...answer, unconfirmed } : answer;
-  throw new Refused(answer?.error || response.statusText, response.status);
+export async function send(url, options) {
+  const response = await fetch(url, { headers: credentials(), ...options }).catch(() => {
+    throw new ApiError("The node did not respond. If you made a change, check the history before you repeat it.", 0);
+  });
+  if (response.ok) return response;
+  const body = await response.json().catch(() => null);
+  throw new ApiError(body?.error ?? `The request failed with HTTP status ${response.status}.`, response.status);
 }
 
-/** @param {string} url */
-export const get = url => request("GET", url);
+/** @param {string} method @param {string} url @param {unknown} [body] @returns {Promise<any>} */
+async function request(method, url, body) {
+  const response = await send(url, {
+    method,
+    body: JSON.stringify(body),
+    signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS),
+  });
+  const result = await response.json();
+  const unconfirmed = ["pending", "down"]
+    .flatMap((state) => response.headers.get(`x-grapevine-${state}`) || [])
+    .join(", ");
+  return unconfirmed ? { ...(typeof result === "object" && result), unconfirmed } : result;
+}
+
+/** @param {string} url @param {Record<string, unknown>} [parameters] */
+export const get = (url, parameters = {}) => request("GET", url + queryString(parameters));
 /** @param {string} url @param {unknown} [body] */
 export const post = (url, body) => request("POST", url, body);
-
-/** The part of a URL after the question mark, without empty values. @param {Record<string, string | number | boolean | null | undefined>} values */
-export function query(values) {
-  const set = Object.entries(values).filter(([, value]) => value !== "" && value !== null && value !== undefined && value !== false);
-  return set.length ? `?${new URLSearchParams(set.map(([key, value]) => [key, String(value)]))}` : "";
-}
-
 /**
- * Returns a handler for new states that calls `load` whenever the history has a new relevant change.
- * @param {() => void} load
- * @param {(change: import("./types").ZoneChange) => boolean} [isRelevant]
+ * Makes several changes atomically, and waits for all nodes.
+ * @param {...OneChange} changes
+ * @returns {Promise<ChangedSet>}
  */
-export function onChange(load, isRelevant = () => true) {
-  let seen = live.state?.changes.find(isRelevant)?.number;
-  return (/** @type {State} */ state) => {
-    const newest = state.changes.find(isRelevant)?.number;
-    if (newest !== undefined && newest !== seen) load();
-    seen = newest;
-  };
+export const commit = (...changes) => post("/v1/changes", { wait: "all", changes });
+
+/** A query string without the empty values. @param {Record<string, unknown>} values */
+export function queryString(values) {
+  const pairs = Object.entries(values).filter(([, value]) => value || value === 0);
+  return pairs.length ? `?${new URLSearchParams(pairs.map(([key, value]) => [key, String(value)]))}` : "";
 }
 
-/** Asks again what this client may do. */
 export async function refreshSession() {
   live.session = await get("/v1/session");
   return live.session;
 }
 
-/** @type {AbortController | null} */
-let listening = null;
+/** @type {AbortController | undefined} */
+let subscription;
 
 /**
- * Follows the state of the cluster. The events are read with `fetch`, because `EventSource` cannot send a token.
- * @param {(state: State) => void} onState
- * @param {() => void} onLost
- * @param {() => void} onRefused called at the end, if the node does not accept the token or the session
+ * Follows the cluster's state, instead of any earlier call. It uses `fetch`, because `EventSource` cannot send a token.
+ * @param {(state: PageState) => void} onState
+ * @param {() => void} onRefused called at the end, if the node rejects the credentials
  */
-export async function follow(onState, onLost, onRefused) {
-  listening?.abort();
-  const mine = (listening = new AbortController());
-  while (!mine.signal.aborted) {
+export async function followState(onState, onRefused) {
+  subscription?.abort();
+  const { signal } = (subscription = new AbortController());
+  while (!signal.aborted) {
     try {
-      const response = await fetch("/v1/events", { signal: mine.signal, headers: headers() });
-      if (response.status === 401 || response.status === 403) {
-        live.lostSince = null;
-        return void onRefused();
-      }
-      if (!response.ok || !response.body) throw new Error(response.statusText);
+      const response = await send("/v1/events", { signal });
       // A node closes the stream of a revoked session, and may accept the next one as anonymous.
       if (live.lostSince !== null) dispatchEvent(new Event("reconnected"));
-      const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
-      for (let text = ""; ; ) {
-        // The node says something at least every 15 seconds.
-        const { value, done } = await Promise.race([reader.read(), silence(20000)]);
-        if (done) break;
-        text += value;
-        const events = text.split("\n\n");
-        text = events.pop() ?? "";
-        const newest = events.reverse().find(event => event.startsWith("data: "));
-        if (newest) {
-          live.lostSince = null;
-          onState(JSON.parse(newest.slice(6)));
-        }
+      live.lostSince = null;
+      await readStates(response, onState);
+    } catch (error) {
+      // After other errors, the same address may soon be at another node.
+      if (error instanceof ApiError && [401, 403].includes(error.status)) {
+        live.lostSince = null;
+        return onRefused();
       }
-    } catch {
-      /* The node is away. The same address may soon be at another one. */
     }
-    if (mine.signal.aborted) return;
+    if (signal.aborted) return;
     live.lostSince ??= Date.now();
-    onLost();
-    await new Promise(resolve => setTimeout(resolve, 400));
+    await new Promise((resolve) => setTimeout(resolve, RECONNECT_MS));
   }
 }
 
-/** @param {number} ms @returns {Promise<{ done: true, value: undefined }>} */
-const silence = ms => new Promise(resolve => setTimeout(() => resolve({ done: true, value: undefined }), ms));
+/** @param {Response} response @param {(state: PageState) => void} onState */
+async function readStates({ body }, onState) {
+  const reader = body?.pipeThrough(new TextDecoderStream()).getReader();
+  for (let rest = "", limit = FIRST_STATE_MS; reader; ) {
+    const began = Date.now();
+    const timeout = setTimeout(() => reader.cancel(), limit);
+    const { value, done } = await reader.read().finally(() => clearTimeout(timeout));
+    if (done) return;
+    const events = (rest + value).split("\n\n");
+    rest = events.pop() ?? "";
+    const newest = events.findLast((event) => event.startsWith("data: "));
+    if (newest) onState(JSON.parse(newest.slice("data: ".length)));
+    // A busy node gets more time.
+    limit = Math.max(SILENCE_MS, 2 * (Date.now() - began)) + SILENCE_PER_MEMBER_MS * (live.state?.members.length ?? 0);
+  }
+}

@@ -74,6 +74,10 @@ mod tests {
         let change = |origin: &str, number, note: &str, serial| ZoneChange {
             origin: origin.parse().expect("a name"),
             is_policy: false,
+            group: None,
+            list: None,
+            is_undo: false,
+            is_dnssec: false,
             entry: LogEntry {
                 rows: Vec::new(),
                 rules: Vec::new(),

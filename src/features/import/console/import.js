@@ -1,53 +1,55 @@
 /** Imports the backup or the configuration of another resolver, after a preview. */
 
 import { post } from "./api.js";
-import { field, formDialog } from "./controls.js";
-import { advice, make, renew } from "./dom.js";
-import { plural } from "./format.js";
-import { save } from "./tray.js";
-import { words } from "./words.js";
+import { disclosure, field, input } from "./controls.js";
+import { confirmAction, dialog } from "./dialog.js";
+import { groupBy, plural, shortList } from "./format.js";
+import { banner, code, nodeText, paragraph, preformatted, stacked } from "./layout.js";
+import { PAGE_ROWS } from "./resource.js";
+import { save } from "./save.js";
 
-/** @typedef {import("./types").ImportReport} Report */
-
-/** The most options that are shown for one reason. */
-const SHOWN = 10;
+/** @import { ImportReport, ImportedOption } from "./types" */
 
 /** @param {File} file @returns {Promise<string>} */
-const base64 = file => new Promise((settle, fail) => {
-  const reader = new FileReader();
-  reader.onload = () => settle(String(reader.result).replace(/^[^,]*,/, ""));
-  reader.onerror = () => fail(reader.error);
-  reader.readAsDataURL(file);
-});
+const base64 = (file) =>
+  new Promise((resolve, reject) => {
+    const reader = new FileReader();
+    reader.onload = () => resolve(String(reader.result).replace(/^[^,]*,/, ""));
+    reader.onerror = () => reject(reader.error);
+    reader.readAsDataURL(file);
+  });
 
-/** @param {Report} report */
+/** @param {ImportReport} report */
 function preview({ change, options }) {
-  /** @type {Map<string, string[]>} */
-  const reasons = new Map();
-  for (const { option, reason } of options.reported) (reasons.get(reason ?? "") ?? reasons.set(reason ?? "", []).get(reason ?? ""))?.push(option);
-  const names = (/** @type {string} */ title, /** @type {Report["options"]["imported"]} */ list) => list.length > 0
-    && make("details", { class: "more" }, make("summary", {}, `${plural(list.length, "option")} ${title}`), [...new Set(list.map(it => it.option))].join(", "));
-  return [
-    make("p", { class: "lead" }, change.changed ? "Nothing has changed yet. The import is one change, which you can undo." : "The file has nothing that the cluster lacks."),
-    names("to import", options.imported), names("without effect on answers", options.without_effect),
-    reasons.size > 0 && make("h3", { class: "more" }, "Imported with a difference, or not at all"),
-    [...reasons].map(([reason, all]) => make("div", { class: "note" },
-      make("pre", {}, all.slice(0, SHOWN).join("\n"), all.length > SHOWN && `\nand ${all.length - SHOWN} more`), make("span", {}, advice(words.capital(reason, true))))),
-  ];
+  const names = (/** @type {ImportedOption[]} */ list) => shortList([...new Set(list.map((it) => it.option))], 20);
+  const effects = change.zones.flatMap((it) => it.message?.trim().split("\n") ?? []);
+  return stacked(
+    paragraph(
+      change.changed ? "The import is one change, which you can undo." : "The file has nothing that the cluster lacks.",
+    ),
+    effects.length > 0 && disclosure("Resulting changes", preformatted(shortList(effects, PAGE_ROWS))),
+    Object.entries({ "to import": options.imported, "without effect": options.without_effect }).map(
+      ([title, list]) => list.length > 0 && disclosure(`${plural(list.length, "option")} ${title}`, names(list)),
+    ),
+    groupBy(options.reported, (it) => it.reason ?? "").map((list) =>
+      banner("warn", { text: [code(names(list)), paragraph(nodeText(list[0].reason ?? ""))] }),
+    ),
+  );
 }
 
-export function chooseBackup() {
-  const [file, result] = [make("input", { type: "file", id: "backup", required: true }), make("div", { "aria-live": "polite" })];
-  /** @param {boolean} dry_run @returns {Promise<Report>} */
-  const send = async dry_run => {
-    const chosen = /** @type {File} */ (file.files?.[0]);
-    return post("/v1/import", { name: chosen.name, content: await base64(chosen), dry_run });
-  };
-  file.onchange = async () => {
-    renew(result, file.files?.length ? make("p", { class: "more soft" }, "Reading the file…") : null);
-    const report = file.files?.length ? await send(true).catch(error => error) : null;
-    renew(result, report instanceof Error ? make("p", { class: "note bad", role: "alert" }, make("span", {}, advice(report.message))) : report && preview(report));
-  };
-  formDialog("Import from another product", [field("A backup of Pi-hole, AdGuardHome.yaml, dnsmasq.conf, unbound.conf, or the settings of Technitium", file), result],
-    () => save(async () => (await send(false)).change, change => (change.changed ? "The file is imported." : "Nothing was changed.")), { label: "Import on all nodes" });
+export function importResolver() {
+  const chooser = input({ type: "file", required: true });
+  async function submit() {
+    const [file] = chooser.files ?? [];
+    const request = { name: file.name, content: await base64(file) };
+    await confirmAction(
+      "Preview",
+      preview(await post("/v1/import", { ...request, dry_run: true })),
+      "Import",
+      "primary",
+    );
+    await save(async () => (await post("/v1/import", request)).change, `Imported ${file.name}`);
+  }
+  const help = "A Pi-hole backup, AdGuardHome.yaml, dnsmasq.conf, unbound.conf, or the settings of Technitium.";
+  return dialog("Import from another product", field("File", chooser, help), { label: "Preview import", submit });
 }

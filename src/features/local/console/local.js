@@ -1,75 +1,197 @@
-/** Local names: their records, the domain rules and the names of devices. */
+/** The Local names page: records without a zone, local-only domains, and the names of devices. */
 
-import { get, post, query } from "./api.js";
-import { button, field, formDialog, input, may, moreRows, nameFilter, newButton } from "./controls.js";
-import { advice, make, renew, unseen } from "./dom.js";
-import { titled, toAscii } from "./format.js";
-import { save } from "./tray.js";
-import { waiting } from "./vine.js";
-import { words } from "./words.js";
+import { commit, get } from "./api.js";
+import { button, field, form, iconButton, input, link, moreRows, searchBox, select, submitButton } from "./controls.js";
+import { dialog } from "./dialog.js";
+import { focusOn } from "./dom.js";
+import { displayName, plain, shortList } from "./format.js";
+import { addressType, domainOf, recordData, reverseName, ruleSubjects } from "./input.js";
+import { ACTIONS, badge, bold, card, code, heading, small, table, warningBanners } from "./layout.js";
+import { isOfConfiguration } from "./phrases.js";
+import { readRecord, recordFields, recordLine } from "./record_form.js";
+import { PAGE_ROWS, Resource } from "./resource.js";
+import { lacksAccess, may } from "./roles.js";
+import { save } from "./save.js";
 
-const TITLE = "Local names";
+/** @import { Values } from "./controls.js" */
+/** @import { TableRow } from "./layout.js" */
+/** @import { TypedRecord } from "./record_form.js" */
+/** @import { Page } from "./router.js" */
+/** @import { DomainMode, LocalDomain, LocalRecord, LocalReport, LocalRequest, NameRefusal } from "./types" */
 
-/** @typedef {import("./types").LocalRequest} Request */
+/** @type {Record<NameRefusal, string>} */
+const REFUSALS = {
+  invalid: "Invalid name",
+  reserved: "Reserved name",
+  written: "A record has this name",
+  taken: "Another device has this name",
+  routed: "The domain is forwarded",
+  signed_zone: "The zone is signed",
+};
+const MODES = { "local-only": "Local only", forward: "Forwarded" };
 
-/** @param {Request[]} requests @param {string} done */
-const change = (requests, done) => save(() => post("/v1/changes", { changes: requests.map(local => ({ local })) }), () => done);
+/** @param {string} outcome @param {...LocalRequest} requests */
+const change = (outcome, ...requests) => save(() => commit(...requests.map((local) => ({ local }))), outcome);
 
-/** Adds a record, or replaces the one that `removal` deletes. @param {string} [present] @param {Request} [removal] */
-function edit(present, removal) {
-  const line = input({ id: "local-record", required: true, placeholder: "nas.lan A 192.168.1.9", value: present });
-  formDialog("Local name", field("Name (NAME.@VIEW for one view), type and data", line), () => {
-    // Without quotes, a semicolon would end a text, and a space would split it.
-    const lines = line.value.trim().replace(/^\S+/, toAscii).replace(/^(\S+\s+(?:\d\w*\s+)?(?:IN\s+)?TXT\s+)([^"\s].*)/i, (_, head, text) => head + JSON.stringify(text));
-    return change([...(removal ? [removal] : []), { verb: "add", lines }], `${lines.replace(/^\S+/, titled)} is saved.`);
+/** @param {LocalRecord} record @returns {LocalRequest} */
+const removal = ({ name, data }) => ({ verb: "delete", lines: `${name} ${data}` });
+
+/** @param {TypedRecord} record @param {LocalRecord} [replaced] */
+async function store(record, replaced) {
+  if (!record.name) throw new Error("Fill in the field “Name”.");
+  if (replaced) {
+    const { records } = /** @type {LocalReport} */ (
+      await get("/v1/local", { text: plain(replaced.name), limit: 100 * PAGE_ROWS })
+    );
+    if (!records.some((it) => JSON.stringify(it) === JSON.stringify(replaced)))
+      throw new Error("Another user has changed this record. Cancel, and edit its current value.");
+  }
+  const name = domainOf(record.type === "PTR" ? reverseName(record.name) : record.name);
+  const outcome = `Saved “${recordLine({ ...record, name: displayName(name), ttl: "" })}”`;
+  return change(outcome, ...(replaced ? [removal(replaced)] : []), {
+    verb: "add",
+    lines: recordLine({ ...record, name }),
   });
 }
-const create = () => edit();
 
-/** @param {string} name @param {string} data @param {Request} [removal] @param {string} [line] */
-function row(name, data, removal, line) {
-  const subject = `${titled(name)} ${data}`;
-  return make("tr", { "data-key": subject }, make("th", { scope: "row", class: "name" }, titled(name)), make("td", {}, data),
-    make("td", { class: "number small" }, removal && may.administer()
-      && [line && [button("Change", () => edit(line, removal), subject), " "], button(words.remove, () => change([removal], `${subject} is removed.`), subject)]));
-}
-
-/** @param {import("./types").LocalReport} page */
-function table(page) {
-  const rows = [
-    ...page.domains.map(it => row(it.name, `${it.mode} domain`, { remove_domains: [it.name] })),
-    ...page.records.map(it => row(it.name, it.data, { verb: "delete", lines: `${it.name} ${it.data}` }, `${it.name} ${it.ttl} ${it.data}`)),
-    ...(page.devices ?? []).map(it => row(`${it.host}.${page.device_domain}`, `device ${it.addresses.join(" ")}${it.refusal ? `, refused: ${it.refusal}` : ""}`)),
+/** @param {LocalRecord} record @returns {TableRow} */
+function recordRow(record) {
+  const [name, [type]] = [displayName(record.name), record.data.split(" ")];
+  const value = record.data.slice(type.length + 1);
+  /** @param {Values} values */
+  const submit = (values) =>
+    store(
+      {
+        name: values.name,
+        ttl: values.ttl,
+        type: (addressType(value) && addressType(values.data)) || type,
+        data: recordData(type, values.data),
+      },
+      record,
+    );
+  const fields = [
+    ["Name", "name", plain(record.name)],
+    ["Value", "data", value],
+    ["TTL (s)", "ttl", String(record.ttl)],
   ];
-  if (!rows.length) return make("p", { class: "empty lead" }, "No local name was found.");
-  return make("table", { class: "rows fold" }, make("thead", {}, make("tr", {}, [words.name, "Data", unseen("Actions")].map(title => make("th", {}, title)))), make("tbody", {}, rows));
+  const edit = () =>
+    dialog(
+      `${type} record of ${name}`,
+      fields.map(([label, key, text]) => field(label, input({ name: key, value: text, required: true }))),
+      { label: "Save", submit },
+    );
+  return {
+    key: `${name} ${record.data}`,
+    cells: [
+      code(bold(name)),
+      type,
+      code(value),
+      record.ttl,
+      may.administer() && [
+        iconButton("edit", `Edit ${name} ${type}`, edit),
+        iconButton("trash", `Delete ${name} ${type}`, () => change(`Deleted ${name} ${type}`, removal(record))),
+      ],
+    ],
+  };
 }
 
-/** @param {HTMLElement} main */
-export function open(main) {
-  const wanted = { text: "", limit: 100 };
-  /** @type {import("./types").LocalReport | null} */
-  let page = null;
-  let [turn, failure] = [0, ""];
+/** @param {LocalDomain[]} domains */
+function domainsCard(domains) {
+  const submit = (/** @type {Values} */ { name, mode }) =>
+    change(`Saved the domain ${name}`, {
+      domains: ruleSubjects(name).map((it) => ({ name: it, mode: /** @type {DomainMode} */ (mode) })),
+    });
+  const add = () =>
+    dialog(
+      "New local domain",
+      [
+        field("Domain", input({ name: "name", required: true, placeholder: "e.g. lan" })),
+        field(
+          "Mode",
+          select(MODES, { name: "mode" }),
+          "“Forwarded” is an exception from a local-only domain above it.",
+        ),
+      ],
+      { label: "Add domain", submit },
+    );
+  const rows = domains.map(({ name, mode }) => ({
+    key: name,
+    cells: [
+      code(bold(displayName(name))),
+      MODES[mode],
+      may.administer() &&
+        iconButton("trash", `Remove ${displayName(name)}`, () =>
+          change(`Removed the domain ${displayName(name)}`, { remove_domains: [name] }),
+        ),
+    ],
+  }));
+  return card(
+    "Local domains",
+    { aside: may.administer() && button("Add domain", add, { style: "small" }) },
+    table(
+      [["Domain"], ["Mode"], ACTIONS],
+      rows,
+      "None. Names in a local-only domain are never sent to upstream servers.",
+    ),
+  );
+}
 
-  async function load() {
-    const mine = ++turn;
-    const next = await get(`/v1/local${query(wanted)}`).catch(error => error);
-    if (mine !== turn) return;
-    [page, failure] = next instanceof Error ? [null, next.message] : [next, ""];
-    show();
-  }
-  const filter = (/** @type {string} */ text) => {
-    wanted.text = text.trim();
-    load();
-  };
-  const show = () => renew(main,
-    make("div", { class: "head" }, make("h1", { class: "title" }, TITLE), may.administer() && newButton("New name", create)),
-    make("p", { class: "say" }, "Show local names with ", nameFilter("", filter)),
-    page?.warnings.map(warning => make("div", { class: "note" }, make("span", {}, advice(warning)))),
-    failure ? make("div", { class: "note bad" }, make("span", {}, advice(failure))) : page ? table(page) : waiting(3),
-    page?.more && moreRows(wanted.limit, null, () => { wanted.limit += 100; load(); }));
-  show();
-  load();
-  return { reload: load, close: () => { turn++; }, create: () => may.administer() && create(), title: () => TITLE };
+/** @param {LocalReport} report */
+function devicesCard({ devices, device_domain }) {
+  const rows = (devices ?? []).map(({ host, addresses, refusal }) => ({
+    key: host,
+    cells: [
+      code(bold(plain(`${host}.${device_domain}`))),
+      shortList(addresses),
+      refusal ? [badge("warn", "Not served"), small(REFUSALS[refusal])] : badge("ok", "Served"),
+    ],
+  }));
+  return card(
+    "Device names",
+    {},
+    table(
+      [["Name"], ["Addresses"], ["Status"]],
+      rows,
+      !device_domain
+        ? ["To resolve devices by name, set a device domain in the ", link("settings", "#settings"), "."]
+        : devices
+          ? "No device names found."
+          : lacksAccess("devices"),
+    ),
+  );
+}
+
+/** @returns {Page} */
+export function open() {
+  const wanted = { text: "", limit: PAGE_ROWS };
+  /** @type {Resource<LocalReport>} */
+  const names = new Resource(() => get("/v1/local", wanted), { dependsOn: isOfConfiguration });
+  const load = (/** @type {Partial<typeof wanted>} */ changes) => Object.assign(wanted, changes) && names.load();
+  const fields = recordFields("e.g. printer.lan", ["A", "AAAA", "CNAME", "MX", "PTR", "SRV", "TXT", "Other"]);
+  const render = () => [
+    heading("Local names", "DNS records and rewrites for your own clients, in any domain and without a zone."),
+    names.show((report) => [
+      warningBanners(report.warnings),
+      card(
+        "Records",
+        { aside: searchBox("Filter names", wanted.text, (text) => load({ text })) },
+        may.administer() &&
+          form(
+            { class: "add", "aria-label": "Add name" },
+            (values) => store(readRecord(values)),
+            fields(),
+            submitButton("Add name"),
+          ),
+        table(
+          [["Name"], ["Type"], ["Value"], ["TTL", "number"], ACTIONS],
+          report.records.map(recordRow),
+          "No local names found.",
+        ),
+        report.more && moreRows(wanted.limit, null, () => load({ limit: wanted.limit + PAGE_ROWS })),
+      ),
+      domainsCard(report.domains),
+      devicesCard(report),
+    ]),
+  ];
+  return { render, create: () => focusOn(".add input") };
 }

@@ -5,7 +5,7 @@ use std::fmt::Write;
 use crate::cli::{
     Colour, CommandFailure, ControlArgs, Exit, JsonArgs, ask, held, paint, print, print_json, span, wrap,
 };
-use crate::cluster::{STATUS, Status};
+use crate::cluster::{Problem, STATUS, Status};
 use crate::features::members::commands::members;
 use crate::features::zones::commands::list;
 use crate::host::wall_ms;
@@ -60,10 +60,37 @@ pub(crate) fn run(args: &StatusArgs) -> Result<Exit, CommandFailure> {
 /// One line for monitoring systems, which may show no other.
 fn headline(status: &Status) -> String {
     let Status { overview, held, held_elsewhere, .. } = status;
+    let summary = format!("{}{}", worst_problem(status).map(|it| it + "; ").unwrap_or_default(), overview.summary);
     match overview.notices.len() + held.len() + held_elsewhere.len() {
-        0 => format!("{}\n", overview.summary),
-        1 => format!("{}; 1 thing needs attention\n", overview.summary),
-        count => format!("{}; {count} things need attention\n", overview.summary),
+        0 => format!("{summary}\n"),
+        1 => format!("{summary}; 1 thing needs attention\n"),
+        count => format!("{summary}; {count} things need attention\n"),
+    }
+}
+
+/// The worst problem without its cause and remedy, unless the summary reports it.
+fn worst_problem(status: &Status) -> Option<String> {
+    let first_clause = |text: &str| text.split("; ").flat_map(|it| it.split(": ")).take(1).collect::<String>();
+    let held = status.held.iter().chain(&status.held_elsewhere).next();
+    match status.overview.ranked.first().map(|notice| (&notice.problem, &notice.text)) {
+        _ if !status.node_status.initialised => None,
+        Some((
+            Problem::MemberDown { .. }
+            | Problem::MemberStopped { .. }
+            | Problem::MemberUnreachable { .. }
+            | Problem::Lag { .. },
+            _,
+        )) => None,
+        None | Some((Problem::Drained { .. }, _)) => {
+            held.map(|it| format!("the file of {} is held on {}", it.held.origin, it.node))
+        }
+        Some((Problem::OfMember { node, .. }, _))
+            if status.overview.lags.first().is_some_and(|it| it.node == *node) =>
+        {
+            None
+        }
+        Some((Problem::OfMember { node, reason }, _)) => Some(format!("{node}: {}", first_clause(reason))),
+        Some((_, text)) => Some(first_clause(text)),
     }
 }
 
@@ -71,7 +98,8 @@ fn headline(status: &Status) -> String {
 pub(super) fn glance(status: &Status, now_ms: u64, all: bool) -> String {
     let overview = &status.overview;
     let colour = if overview.is_well { Colour::Green } else { Colour::Yellow };
-    let summary = paint(colour, wrap(&overview.summary, "").trim_end());
+    let worst = worst_problem(status).map(|problem| wrap(&problem, "")).unwrap_or_default();
+    let summary = paint(colour, (worst + &wrap(&overview.summary, "")).trim_end());
     let service: String =
         overview.service.iter().map(|address| format!("{}\n", service_holder(address, now_ms))).collect();
     format!("{summary}\n{service}{}", attention(status, now_ms, all))

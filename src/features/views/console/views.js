@@ -1,71 +1,118 @@
-/** Views (split horizon): their networks, and the zones that they change. */
+/** The Views page: the networks of each view, and the zones in which it has its own records. */
 
-import { get, post } from "./api.js";
-import { field, formDialog, input, may, newButton } from "./controls.js";
-import { advice, make, renew, unseen } from "./dom.js";
-import { path, plain, toAscii, withoutView } from "./format.js";
-import { confirm } from "./login.js";
-import { save } from "./tray.js";
-import { waiting } from "./vine.js";
-import { words } from "./words.js";
+import { commit, get } from "./api.js";
+import { addButton, field, iconButton, input, link, rowButton } from "./controls.js";
+import { confirmAction, dialog } from "./dialog.js";
+import { html } from "./dom.js";
+import { plain, plural, segment, shortList, withoutView } from "./format.js";
+import { domainOf, slug, splitWords } from "./input.js";
+import { ACTIONS, bold, card, code, heading, soft, table, warningBanners } from "./layout.js";
+import { addRecord, recordFields } from "./record_form.js";
+import { Resource } from "./resource.js";
+import { may } from "./roles.js";
+import { save } from "./save.js";
 
-/** @typedef {import("./types").ViewReport} View */
+/** @import { Values } from "./controls.js" */
+/** @import { TableRow } from "./layout.js" */
+/** @import { Page } from "./router.js" */
+/** @import { ViewReport, ViewsReport, ZonesPage } from "./types" */
 
-const TITLE = "Views";
+/** @returns {Promise<ViewsReport>} */
+const loadViews = () => get("/v1/views");
 
-/** @param {import("./types").OneChange} one @param {string} done */
-const change = (one, done) => save(() => post("/v1/changes", { changes: [one] }), () => done);
-const split = (/** @type {string} */ text) => text.split(/[\s,]+/).filter(Boolean);
-
-/** A dialog whose fields each have a label, an example and a value. @param {string} title @param {string[][]} fields @param {(...values: string[]) => Promise<unknown>} submit */
-function dialog(title, fields, submit) {
-  const inputs = fields.map(([name, placeholder, value]) => input({ name, required: true, placeholder, value }));
-  formDialog(title, inputs.map(it => field(it.name, it)), () => submit(...inputs.map(it => it.value.trim())));
-}
-
-const create = () => dialog("New view", [["Name", "inside"], ["Networks", "10.0.0.0/8 fd00::/8"]],
-  (name, networks) => save(async () => {
-    const { views } = /** @type {import("./types").ViewsReport} */ (await get("/v1/views"));
-    if (views.some(it => it.name === name.toLowerCase())) throw new Error(`The view ${name} already exists.`);
-    return post("/v1/changes", { changes: [{ view: { verb: "add", name, networks: split(networks) } }] });
-  }, () => `The view ${name} is saved.`));
-
-/** @param {View} view */
-function row({ name, networks, zones, local_names }) {
-  const actions = {
-    "Add record": () => dialog(`New record in ${name}`, [["Zone", "corp.example"], ["Record", "www A 10.0.0.80"]],
-      (zone, lines) => change({ records: { zone: `${plain(toAscii(zone))}.@${name}`, verb: "add", lines: lines.replace(/^\S+/, toAscii), ttl: null, expect: null } }, `${lines} is added.`)),
-    "Networks": () => dialog(`Networks of ${name}`, [["Networks", "10.0.0.0/8", networks.join(" ")]],
-      text => change({ view: { verb: "set", name, networks: split(text) } }, `The view ${name} is saved.`)),
-    [words.remove]: async () => await confirm(`Remove the view ${name} with its records and local names?`, words.remove)
-      && change({ view: { verb: "delete", name, networks: [] } }, `The view ${name} is removed.`),
-  };
-  const links = zones.map(zone => make("div", {}, make("a", { href: `#zones/${path(zone.origin)}` }, plain(withoutView(zone.origin))), ` (${zone.records})`));
-  return make("tr", { "data-key": name }, make("th", { scope: "row", class: "name" }, name), make("td", { class: "break" }, networks.join(" ")),
-    make("td", {}, links, local_names > 0 && make("a", { href: "#local" }, `local names (${local_names})`)),
-    make("td", {}, may.administer() && make("div", { class: "actions" }, Object.entries(actions).map(([label, onclick]) => make("button", { type: "button", class: "small", onclick }, label, unseen(name))))));
-}
-
-/** @param {View[]} views */
-function table(views) {
-  if (!views.length) return make("p", { class: "empty lead" }, "There are no views. A view gives the clients in some networks records of their own.");
-  return make("table", { class: "rows fold" }, make("thead", {}, make("tr", {}, [words.name, "Networks", "Records", unseen("Actions")].map(title => make("th", {}, title)))), make("tbody", {}, views.map(row)));
-}
-
-/** @param {HTMLElement} main */
-export function open(main) {
-  let turn = 0;
-  /** @param {import("./types").ViewsReport | Error} [page] */
-  const show = page => renew(main,
-    make("div", { class: "head" }, make("h1", { class: "title" }, TITLE), may.administer() && newButton("New view", create)),
-    page instanceof Error ? make("div", { class: "note bad" }, make("span", {}, advice(page.message)))
-      : page ? [...page.warnings.map(warning => make("div", { class: "note" }, make("span", {}, advice(warning)))), table(page.views)] : waiting(3));
-  async function load() {
-    const mine = ++turn;
-    const page = await get("/v1/views").catch(error => error);
-    if (mine === turn) show(page);
+/** Creates a view, or changes its networks. @param {ViewReport} [view] */
+function editView(view) {
+  /** @param {Values} values */
+  async function submit(values) {
+    const name = view?.name ?? slug(values.name);
+    const present = (await loadViews()).views.find((it) => it.name === name);
+    if (present && !view) throw new Error(`The view ${name} already exists.`);
+    // Only the edits in this form apply, because another user can have changed the view.
+    const isOld = (/** @type {string} */ network) => view?.networks.includes(network);
+    const typed = splitWords(values.networks).filter((it) => !isOld(it) || present?.networks.includes(it));
+    const networks = [...typed, ...(present?.networks.filter((it) => !isOld(it)) ?? [])];
+    await save(() => commit({ view: { verb: view ? "set" : "add", name, networks } }), `Saved the view ${name}`);
   }
-  show();
-  load();
-  return { reload: load, close: () => { turn++; }, create: () => may.administer() && create(), title: () => TITLE };
+  return dialog(
+    view ? `View ${view.name}` : "New view",
+    [
+      !view && field("Name", input({ name: "name", required: true, placeholder: "e.g. inside" })),
+      field(
+        "Networks",
+        input({
+          name: "networks",
+          required: true,
+          value: view?.networks.join(" "),
+          placeholder: "e.g. 10.0.0.0/8 fd00::/8",
+        }),
+      ),
+    ],
+    { label: "Save", submit },
+  );
+}
+
+/** @param {string} view */
+async function addViewRecord(view) {
+  const { zones } = /** @type {ZonesPage} */ (await get("/v1/find/zones", { without_policies: true }));
+  const [names, fields] = [[...new Set(zones.map((it) => plain(withoutView(it.origin))))], recordFields("www or @")];
+  const content = () => [
+    field("Zone", input({ name: "zone", required: true, list: "zone-names", value: names.length === 1 && names[0] })),
+    html(
+      "datalist",
+      { id: "zone-names" },
+      names.map((value) => html("option", { value })),
+    ),
+    html("div", { class: "add" }, fields()),
+  ];
+  await dialog(`New record in view ${view}`, content, {
+    label: "Add record",
+    submit: (values) => addRecord(`${plain(domainOf(values.zone)).toLowerCase()}.@${view}.`, values),
+  });
+}
+
+/** @param {ViewReport} view @returns {TableRow} */
+function viewRow(view) {
+  const { name, networks, zones, local_names } = view;
+  async function remove() {
+    await confirmAction("View removal", `The clients of ${name} lose its records and local names.`, "Remove view");
+    await save(() => commit({ view: { verb: "delete", name } }), `Removed the view ${name}`);
+  }
+  const links = zones.map((it) =>
+    html("div", {}, link(plain(withoutView(it.origin)), `#zones/${segment(it.origin)}`), soft(` (${it.records})`)),
+  );
+  return {
+    key: name,
+    cells: [
+      bold(name),
+      code(shortList(networks, 12)),
+      [links, local_names > 0 && link(plural(local_names, "local name"), "#local")],
+      may.administer() && [
+        rowButton("Add record", `to ${name}`, () => addViewRecord(name)),
+        iconButton("edit", `Edit ${name}`, () => editView(view)),
+        iconButton("trash", `Remove ${name}`, remove),
+      ],
+    ],
+  };
+}
+
+/** @returns {Page} */
+export function open() {
+  const report = new Resource(loadViews);
+  const mayAdd = () => report.value && may.administer();
+  const render = () => [
+    heading(
+      "Views",
+      "Split-horizon DNS: the clients in a view’s networks get its own records.",
+      mayAdd() && addButton("Add view", editView),
+    ),
+    warningBanners(report.value?.warnings),
+    card(
+      "All views",
+      {},
+      report.show(({ views }) =>
+        table([["View"], ["Networks"], ["Records"], ACTIONS], views.map(viewRow), "No views yet."),
+      ),
+    ),
+  ];
+  return { render, create: () => mayAdd() && editView() };
 }

@@ -1,53 +1,120 @@
-/** Builds the line of a record from one field for each part of its data. */
+/** The fields of a new record, one for each part of its data. Zones, views and local names use them. */
 
-import { field, formDialog, input, select } from "./controls.js";
-import { make, renew } from "./dom.js";
-import { toAscii } from "./format.js";
-import { words } from "./words.js";
+import { post } from "./api.js";
+import { field, input, select } from "./controls.js";
+import { html } from "./dom.js";
+import { displayName, segment } from "./format.js";
+import { addressType, ownerName, quoted, recordData, reverseName, splitWords, targetName } from "./input.js";
+import { save } from "./save.js";
 
-/** A text as character-strings (RFC 1035 §3.3). Providers often show it in that form already. @param {string} text */
-function quoted(text, maxBytes = 255) {
-  if (/^("([^"\\]|\\.)*"\s*)+$/.test(text)) return text;
-  const strings = [""];
-  for (const letter of text) {
-    if (new TextEncoder().encode(strings.at(-1) + letter).length > maxBytes) strings.push("");
-    strings[strings.length - 1] += letter;
-  }
-  return strings.map(it => `"${it.replace(/["\\]/g, "\\$&")}"`).join(" ");
-}
-/** A name with a dot is complete, and a single label is in the zone. @param {string} name */
-const host = name => toAscii(name.includes(".") ? name.replace(/\.?$/, ".") : name);
+/** @import { Values } from "./controls.js" */
 
-/** The parts of each type: label, example, default, and conversion. @type {Record<string, [string, string, string?, ((typed: string) => string)?][]>} */
-const PARTS = {
-  A: [["IPv4 address", "192.0.2.7"]],
-  AAAA: [["IPv6 address", "2001:db8::7"]],
-  CNAME: [["Target", "www.example.net", undefined, host]],
-  MX: [["Preference", "10", "10"], ["Mail server", "mail.example.net", undefined, host]],
-  TXT: [["Text", "v=spf1 mx -all", undefined, quoted]],
-  SRV: [["Priority", "0", "0"], ["Weight", "0", "0"], ["Port", "389"], ["Target", "ldap.example.net", undefined, host]],
-  CAA: [["Flags", "0", "0"], ["Tag", "issue", "issue"], ["Value", "letsencrypt.org", undefined, typed => quoted(typed, Infinity)]],
-  HTTPS: [["Priority", "1", "1"], ["Target", ".", ".", host], ["Protocols (ALPN)", "h3,h2", "", typed => typed && `alpn=${typed.replace(/\s/g, "")}`], ["Port", "443", "", typed => typed && `port=${typed}`]],
-  NS: [["Name server", "ns1.example.net", undefined, host]],
-  PTR: [["Host name", "nas.example.net", undefined, host]],
+/** @typedef {{ name: string, ttl: string, type: string, data: string }} TypedRecord */
+/** @typedef {{ label: string, example?: string, value?: string, convert?: (text: string) => string }} DataField */
+
+/** @type {(label: string, example: string) => DataField} */
+const host = (label, example) => ({ label, example, convert: targetName });
+
+/** A field with an empty `value` is optional. @type {Record<string, DataField[]>} */
+const DATA_FIELDS = {
+  A: [{ label: "IPv4 address", example: "192.0.2.80" }],
+  AAAA: [{ label: "IPv6 address", example: "2001:db8::80" }],
+  ALIAS: [host("Target", "www.example.net")],
+  CAA: [
+    { label: "Flags", value: "0" },
+    { label: "Tag", value: "issue" },
+    { label: "Value", example: "letsencrypt.org", convert: (text) => quoted(text, Infinity) },
+  ],
+  CNAME: [host("Target", "www.example.net")],
+  HTTPS: [
+    { label: "Priority", value: "1" },
+    { label: "Target", value: ".", convert: targetName },
+    { label: "ALPN", example: "h3,h2", value: "", convert: (text) => text && `alpn=${splitWords(text)}` },
+    { label: "Port", value: "", convert: (text) => text && `port=${text}` },
+  ],
+  MX: [{ label: "Priority", value: "10" }, host("Mail server", "mail.example.net")],
+  NS: [host("Name server", "ns1.example.net")],
+  PTR: [host("Host name", "nas.example.net")],
+  SRV: [
+    { label: "Priority", value: "0" },
+    { label: "Weight", value: "0" },
+    { label: "Port" },
+    host("Target", "ldap.example.net"),
+  ],
+  TXT: [{ label: "Text", example: "v=spf1 mx -all", convert: (text) => quoted(text) }],
+  Other: [{ label: "Type and data", example: "SSHFP 4 2 9f86d0…" }],
 };
 
-/** The highest value of each numeric part. @type {Record<string, number>} */
-const MAXIMA = { Preference: 65535, Priority: 65535, Weight: 65535, Port: 65535, Flags: 255 };
+/**
+ * A whole record in one field: a line of a zone file or of a hosts file, or a name and an address.
+ * @param {string} line
+ * @returns {TypedRecord}
+ */
+function parseLine(line) {
+  const words = line.split(/\s+/);
+  const address = words.length === 2 && words.find(addressType);
+  if (address)
+    return { name: words[1 - words.indexOf(address)], ttl: "", type: addressType(address) ?? "", data: address };
+  const [, name, ttl = "", type, data] = /^(\S+)\s+(?:(\d\w*)\s+)?(?:IN\s+)?([a-z]\w*)\s+(.+)$/i.exec(line) ?? [];
+  if (!name) throw new Error("A name cannot contain spaces.");
+  return { name, ttl, type: type.toUpperCase(), data: recordData(type.toUpperCase(), data) };
+}
 
-/** @param {(line: string) => Promise<unknown>} add */
-export function recordForm(add) {
-  const [name, ttl, box] = [input({ name: "name", pattern: "\\s*\\S*\\s*", title: "A name has no spaces.", placeholder: "@ for the zone itself" }), input({ name: "ttl", inputmode: "numeric", placeholder: "default" }), make("div", { class: "fields" })];
-  /** @type {HTMLInputElement[]} */
-  let parts = [];
-  const showParts = () => {
-    parts = PARTS[type.value].map(([label, placeholder, value]) => input({ name: label, placeholder, value, required: value !== "", ...(label in MAXIMA && { type: "number", min: 0, max: MAXIMA[label] }) }));
-    renew(box);
-    renew(box, parts.map(part => field(part.name, part)));
-  };
-  const type = select(words.type, Object.fromEntries(Object.keys(PARTS).map(it => [it, it])), "A", showParts);
-  showParts();
-  const data = () => PARTS[type.value].map(([, , , convert], index) => (convert ?? String)(parts[index].value.trim()));
-  formDialog("New record", [make("div", { class: "fields" }, field(words.name, name), field(words.type, type), field(words.ttl, ttl)), box],
-    () => add([toAscii(name.value.trim()) || "@", ttl.value.trim(), type.value, ...data()].filter(Boolean).join(" ")), { label: words.add });
+/** @param {Values} values @returns {TypedRecord} */
+export function readRecord(values) {
+  const { name, ttl, type } = values;
+  if (/\s/.test(name)) {
+    const record = parseLine(name);
+    return { ...record, ttl: record.ttl || ttl };
+  }
+  const parts = DATA_FIELDS[type].map(({ label, value, convert = String }) => {
+    if (!values[label] && value !== "") throw new Error(`Fill in the field “${label}”.`);
+    return convert(values[label]);
+  });
+  const data = parts.filter(Boolean).join(" ");
+  return { name, ttl, type: type === "Other" ? "" : (["A", "AAAA"].includes(type) && addressType(data)) || type, data };
+}
+
+/** @param {TypedRecord} record */
+export const recordLine = ({ name, ttl, type, data }) => [name, ttl, type, data].filter(Boolean).join(" ");
+
+/**
+ * Returns a function that renders the fields.
+ * @param {string} placeholder of the name
+ * @param {string[]} [types]
+ */
+export function recordFields(placeholder, types = Object.keys(DATA_FIELDS)) {
+  let type = "A";
+  const dataField = (/** @type {DataField} */ { label, example, value }) =>
+    field(
+      label,
+      input({
+        name: label,
+        class: example && "wide",
+        value,
+        placeholder: example && `e.g. ${example}`,
+        "data-clear": !value,
+      }),
+    );
+  return () => [
+    field("Name", input({ name: "name", placeholder, "data-clear": true })),
+    field(
+      "Type",
+      select(Object.fromEntries(types.map((it) => [it, it])), { name: "type", value: type }, (value) => (type = value)),
+    ),
+    html("div", { class: "fields" }, DATA_FIELDS[type].map(dataField)),
+    field("TTL (s)", input({ name: "ttl", inputmode: "numeric", placeholder: "Default" })),
+  ];
+}
+
+/** @param {string} zone @param {Values} values */
+export function addRecord(zone, values) {
+  const record = readRecord(values);
+  const lines = recordLine({
+    ...record,
+    name: ownerName(record.type === "PTR" ? reverseName(record.name) : record.name, zone),
+  });
+  const request = () =>
+    post(`/v1/zones/${segment(zone)}/records`, { verb: "add", lines, source: "record", wait: "all" });
+  return save(request, `Added “${lines.length > 80 ? `${lines.slice(0, 80)}…` : lines}” to ${displayName(zone)}`);
 }

@@ -1,127 +1,192 @@
-/** Which names do we serve, and who wrote them? */
+/** The Zones page. */
 
-import { get, live, now, onChange, post, query } from "./api.js";
-import { field, formDialog, input, may, moreRows, nameFilter, newButton, remember, select } from "./controls.js";
-import { noteOf } from "./diary.js";
-import { bold, make, prose, renew } from "./dom.js";
-import { ago, count, path, plain, titled, toAscii } from "./format.js";
-import { close } from "./login.js";
-import { heldFile } from "./settle.js";
-import { save } from "./tray.js";
-import { offerFiles } from "./upload.js";
-import { waiting } from "./vine.js";
-import { words } from "./words.js";
+import { get, live, post } from "./api.js";
+import { heldFileBanner } from "./conflicts.js";
+import { addButton, button, field, input, link, moreRows, select } from "./controls.js";
+import { dialog } from "./dialog.js";
+import { html } from "./dom.js";
+import { ago, count, displayName, plain, plural, segment } from "./format.js";
+import { domainOf, splitWords } from "./input.js";
+import { badge, bold, card, heading, soft, stateBadge, table } from "./layout.js";
+import { PAGE_ROWS, Resource } from "./resource.js";
+import { may } from "./roles.js";
+import { rememberFilters } from "./router.js";
+import { save } from "./save.js";
+import { chooseZoneFiles } from "./upload.js";
+import { openZone, zoneType } from "./zone.js";
 
-/** The timers of a new zone, as RIPE-203 recommends for small ones. */
-const TIMERS = "1 86400 7200 3600000 3600";
+/** @import { Values } from "./controls.js" */
+/** @import { TableRow } from "./layout.js" */
+/** @import { Page, Route } from "./router.js" */
+/** @import { MirrorReport, PageState, SharedKey, ZoneRow, ZoneTemplate, ZonesPage } from "./types" */
 
-/** Creates a secondary zone. For an existing one, the request would replace its primaries and drop its TSIG key. @param {string} zone @param {string} primary */
-async function newSecondary(zone, primary) {
-  const known = /** @type {import("./types").MirrorReport[]} */ (await get("/v1/mirrors"));
-  if (known.some(it => it.origin === zone.toLowerCase())) throw new Error(words.zoneExists(plain(zone)));
-  await post(`/v1/zones/${path(zone)}/mirror`, { primaries: [primary] });
-  return true;
+const KINDS = {
+  "": "All zones",
+  attention: "With problems",
+  signed: "Signed",
+  mirrored: "Secondary",
+  reverse: "Reverse",
+};
+const ORDERS = { changed: "Last changed", name: "Name", size: "Size" };
+/** The most zones that the API returns at once. */
+const MAX_PAGE = 1000;
+
+/** @param {Values} values */
+async function createZone({ name, servers = "", primaries, key }) {
+  /** @type {ZoneTemplate} */
+  const { origin, content } = await get("/v1/zone-template", {
+    name: domainOf(name),
+    ns: splitWords(servers).map(domainOf).join(" "),
+  });
+  const url = `/v1/zones/${segment(origin)}`;
+  async function request() {
+    if (!primaries) return post(`${url}/declare`, { content, only_create: true, wait: "all" });
+    // For an existing secondary zone, the request would replace its primaries and its TSIG key.
+    const known = /** @type {MirrorReport[]} */ (await get("/v1/mirrors"));
+    if (known.some((it) => it.origin === origin)) throw new Error(`The zone ${plain(origin)} already exists.`);
+    const keys = /** @type {SharedKey[]} */ (await get("/v1/tsig"));
+    if (key && !keys.some((it) => plain(it.name) === plain(key.toLowerCase())))
+      throw new Error(`There is no TSIG key ${key}. Add it under Settings first.`);
+    return post(`${url}/mirror`, { primaries: splitWords(primaries), key: key || null });
+  }
+  await save(request, `Created the zone ${displayName(origin)}`);
+  location.hash = `#zones/${segment(origin)}`;
 }
 
-/** Creates a zone, or lets one follow another server. */
-export function newZone() {
-  const [name, server] = [input({ id: "new-zone", required: true, placeholder: "corp.example" }), input({ name: "server", value: "ns1" })];
-  const primary = input({ name: "primary", placeholder: "192.0.2.1" });
-  const file = make("input", { type: "file", multiple: true, "aria-label": words.chooseFile });
-  file.onchange = () => {
-    close();
-    offerFiles([...(file.files ?? [])]);
-  };
-  const submit = async () => {
-    const zone = toAscii(name.value.trim()).replace(/\.?$/, ".");
-    const host = server.value.trim() || "ns1";
-    const content = `$ORIGIN ${zone}\n$TTL 3600\n@ SOA ${host} hostmaster ${TIMERS}\n@ NS ${host}\n`;
-    const done = await save(
-      () => (primary.value.trim()
-        ? newSecondary(zone, primary.value.trim())
-        : post(`/v1/zones/${path(zone)}/declare`, { content, only_create: true, wait: "all" })),
-      () => (primary.value.trim() ? words.follows(plain(zone), primary.value.trim()) : words.created(plain(zone))));
-    if (!done) return;
-    close();
-    location.hash = `#zones/${path(zone)}`;
-  };
-  formDialog(words.newZone, [make("div", { class: "fields" }, field(words.zoneName, name), field(words.nameServer, server)),
-    make("details", { class: "more" }, make("summary", {}, words.otherWays), may.administer() && field(words.followPrimary, primary), field(words.fromFiles, file))],
-  submit, { label: words.createEverywhere });
+function newZone() {
+  let type = "primary";
+  const content = () => [
+    field(
+      "Name",
+      input({ name: "name", required: true, placeholder: "e.g. corp.example" }),
+      "For a reverse zone, enter its network, such as 192.168.1.0/24.",
+    ),
+    may.administer() &&
+      field(
+        "Type",
+        select({ primary: "Primary", secondary: "Secondary" }, { value: type }, (value) => (type = value)),
+      ),
+    type === "primary"
+      ? field(
+          "Name servers",
+          input({ name: "servers", placeholder: "Optional" }),
+          "By default ns1 in the zone, with the address of this node.",
+        )
+      : [
+          field("Primary servers", input({ name: "primaries", required: true, placeholder: "e.g. 192.0.2.1" })),
+          field("TSIG key", input({ name: "key", placeholder: "Optional" })),
+        ],
+  ];
+  return dialog("New zone", content, { label: "Create zone", submit: createZone });
 }
 
-/** @param {HTMLElement} main @param {import("./main.js").Place} place */
-export function open(main, place) {
-  const wanted = { kind: "", text: place.params.get("text") ?? "", order: "changed" };
-  /** @type {import("./types").ZonesPage | null} */
-  let page = null;
-  let turn = 0;
-  /** The number of zones that was last requested. A reload keeps it, even if it supersedes that request. */
-  let size = 0;
+/** @param {string} origin */
+const zoneLink = (origin) => bold(link(displayName(origin), `#zones/${segment(origin)}`));
 
-  async function load(more = false, limit = 100) {
-    const mine = ++turn;
-    const skip = more && page ? page.zones.length : 0;
-    size = skip + limit;
-    const next = await get(`/v1/find/zones${query({ ...wanted, skip, limit, without_policies: true })}`);
-    if (mine !== turn) return;
-    page = more && page ? { ...next, zones: [...page.zones, ...next.zones] } : next;
-    show();
+/** @param {ZoneRow} zone @returns {TableRow} */
+const zoneRow = (zone) => ({
+  key: zone.origin,
+  cells: [
+    zoneLink(zone.origin),
+    [zoneType(zone), " ", zone.has_signatures && badge("accent", "DNSSEC")],
+    zone.conflicts + zone.shadowed + zone.contested > 0
+      ? stateBadge("warn", "Conflict")
+      : zone.same_on < zone.live
+        ? stateBadge("warn", `${zone.same_on} of ${zone.live} nodes`)
+        : stateBadge("ok", "In sync"),
+    count(zone.records),
+    zone.serial,
+    zone.last && soft([zone.last.who, ago(zone.last.at_ms)].filter(Boolean).join(", ")),
+  ],
+});
+
+/**
+ * A secondary zone before its first transfer.
+ * @param {MirrorReport} mirror
+ * @returns {TableRow}
+ */
+const pendingRow = ({ origin }) => ({
+  key: origin,
+  cells: [zoneLink(origin), "Secondary", stateBadge("warn", "Not transferred"), null, null, null],
+});
+
+/** @param {Values} filters @param {number} wanted */
+async function loadZones(filters, wanted) {
+  /** @type {ZoneRow[]} */
+  const zones = [];
+  const mirrors = /** @type {MirrorReport[]} */ (await get("/v1/mirrors"));
+  const pending = mirrors.filter((it) => it.serial === null && it.origin.includes(filters.text)).slice(0, PAGE_ROWS);
+  for (;;) {
+    const limit = Math.min(MAX_PAGE, wanted - zones.length);
+    const page = /** @type {ZonesPage} */ (
+      await get("/v1/find/zones", { ...filters, skip: zones.length, limit, without_policies: true })
+    );
+    zones.push(...page.zones);
+    if (page.zones.length < limit || zones.length >= wanted) return { ...page, zones, pending };
   }
+}
 
-  /** @param {import("./types").ZoneRow} zone */
-  const row = zone => {
-    const last = zone.last;
-    const isSame = zone.same_on >= zone.live;
-    return make("tr", { "data-key": zone.origin },
-      make("th", { scope: "row" }, make("a", { class: "name", href: `#zones/${path(zone.origin)}` }, titled(zone.origin)),
-        zone.has_signatures && [" ", make("span", { class: "tag" }, words.signed)], zone.mirrored && [" ", make("span", { class: "tag" }, words.mirror)],
-        !isSame && [" ", make("span", { class: "tag warn" }, words.sameOn(zone.same_on, zone.live))],
-        zone.conflicts + zone.shadowed + zone.contested > 0 && [" ", make("span", { class: "tag warn" }, words.toDecide)]),
-      make("td", { class: "number" }, count(zone.records)), make("td", { class: "soft keep" }, last ? ago(last.at_ms, now()) : ""),
-      make("td", {}, last && [last.who.replace(/^token /, "") || words.theNodes, noteOf(last)]),
-      make("td", { class: "number wide-only soft" }, zone.serial));
-  };
-
-  /** @param {"kind" | "text" | "order"} key @param {string} value */
-  function filter(key, value) {
-    wanted[key] = value;
-    remember({ text: wanted.text });
-    load();
+/** @param {Route} route @returns {Page} */
+export function open({ path, params }) {
+  if (path) return openZone(path, params);
+  const filters = { text: params.get("text") ?? "", kind: "", order: "changed" };
+  let wanted = PAGE_ROWS;
+  const list = new Resource(() => loadZones(filters, wanted), { pollMs: 10000 });
+  /** @param {Partial<Values>} changes */
+  function load(changes, size = PAGE_ROWS) {
+    wanted = size;
+    rememberFilters({ text: Object.assign(filters, changes).text });
+    list.load();
   }
-  const change = (/** @type {"kind" | "order"} */ key) => (/** @type {Event} */ event) => filter(key, /** @type {HTMLSelectElement} */ (event.target).value);
-  const mayCreate = () => may.createZone(zone => !page || page.found < page.total || page.zones.some(it => it.origin === zone));
-
-  function show() {
-    const held = live.state?.held ?? [];
-    renew(main,
-      make("div", { class: "head" }, make("h1", { class: "title" }, page ? words.zonesTitle(page.total) : words.zones),
-        mayCreate() && newButton(words.newZone, newZone)),
-      make("form", { class: "say", "aria-label": words.filter, onsubmit: (/** @type {Event} */ event) => event.preventDefault() },
-        words.show, " ", select(words.kind, words.zoneKinds, wanted.kind, change("kind")), ` ${words.with} `,
-        nameFilter(wanted.text, text => filter("text", text)), ", ",
-        select(words.order, words.zoneOrders, wanted.order, change("order"))),
-      held.map(heldFile),
-      make("section", {}, !page ? waiting(5) : page.zones.length === 0 && page.total === 0
-        ? make("div", { class: "empty" }, make("p", { class: "lead" }, bold(words.noZones), " ", words.dropOrName))
-        : make("table", { class: "rows fold" },
-          make("thead", {}, make("tr", {}, make("th", {}, words.zone), make("th", { class: "number" }, words.recordsTitle), make("th", {}, words.changed), make("th", {}, words.by), make("th", { class: "number wide-only" }, words.serial))),
-          make("tbody", {}, page.zones.map(row))),
-      page && page.zones.length < page.found && moreRows(page.zones.length, page.found, () => load(true))),
-      mayCreate() && make("p", { class: "soft more" }, prose(words.dropFiles)));
-  }
-  show();
-  load();
-  if (place.params.has("new")) {
-    remember({});
+  const mayCreate = () => may.createZone((zone) => live.state?.zones.some((it) => it.origin === zone) ?? false);
+  if (params.has("new")) {
+    rememberFilters({});
     newZone();
   }
-  const reload = () => load(false, size);
-  return {
-    reload,
-    update: onChange(reload),
-    close: () => void turn++,
-    create: () => mayCreate() && newZone(),
-    title: () => (page ? words.zonesTitle(page.total) : words.zones),
-  };
+  const render = (/** @type {PageState} */ state) => [
+    heading(
+      "Zones",
+      `Every node is authoritative for ${plural(state.own_zone_count, "zone")}.`,
+      mayCreate() && [button("Import", chooseZoneFiles, { icon: "upload" }), addButton("New zone", newZone)],
+    ),
+    state.held.map(heldFileBanner),
+    card(
+      "Zones",
+      { isUntitled: true },
+      html(
+        "div",
+        { class: "fields" },
+        field(
+          "Filter zones",
+          input({ type: "search", class: "wide", placeholder: "Any name", value: filters.text }, (text) =>
+            load({ text }),
+          ),
+        ),
+        field(
+          "Show",
+          select(KINDS, { value: filters.kind }, (kind) => load({ kind })),
+        ),
+        field(
+          "Sort by",
+          select(ORDERS, { value: filters.order }, (order) => load({ order })),
+        ),
+      ),
+      list.show(({ zones, pending, found, total }) => [
+        table(
+          [
+            ["Zone"],
+            ["Type"],
+            ["Status"],
+            ["Records", "number"],
+            ["Serial", "number optional"],
+            ["Last changed", "secondary"],
+          ],
+          [...pending.map(pendingRow), ...zones.map(zoneRow)],
+          total ? "No zones found." : "No zones yet. Create one, or drop a zone file on this page.",
+        ),
+        zones.length < found && moreRows(zones.length, found, () => load({}, wanted + PAGE_ROWS)),
+      ]),
+    ),
+  ];
+  return { render, create: () => mayCreate() && newZone() };
 }

@@ -1,0 +1,114 @@
+/** Makes a change, reports its outcome in a toast, and offers to undo it. */
+
+import { get, live, post } from "./api.js";
+import { button, iconButton } from "./controls.js";
+import { byId, html, update } from "./dom.js";
+import { icon, nodeText } from "./layout.js";
+import { authorised } from "./login.js";
+import { nodesOf } from "./nodes.js";
+import { changeTitle, isReversible } from "./phrases.js";
+import { refreshResources } from "./resource.js";
+
+/** @import { ChangedSet, Edited, ZoneChange } from "./types" */
+
+/** How long a toast without a warning or an undo stays. */
+const TOAST_MS = 8000;
+
+/** @type {{ text: string, warnings: string[], change?: ZoneChange } | null} */
+let toast = null;
+/** The number of changes in progress. Meanwhile, Undo would revert an earlier change than the user expects. */
+let running = 0;
+
+function renderToast() {
+  const shown = running ? null : toast;
+  byId("toast").className = shown ? "toast" : "";
+  update(
+    byId("toast"),
+    shown && [
+      icon(shown.warnings.length ? "warn" : "ok"),
+      html(
+        "span",
+        {},
+        shown.text,
+        shown.warnings.map((it) => html("span", { class: "warning" }, nodeText(it))),
+      ),
+      shown.change && button("Undo", undoLast, { style: "small" }),
+      iconButton("close", "Dismiss", dismissToast),
+    ],
+  );
+}
+
+export function dismissToast() {
+  toast = null;
+  renderToast();
+}
+
+/** @param {string} text @param {string[]} [warnings] @param {ZoneChange} [change] the change that Undo reverts */
+export function notify(text, warnings = [], change) {
+  const shown = (toast = { text, warnings, change });
+  if (!change && !warnings.length) setTimeout(() => toast === shown && dismissToast(), TOAST_MS);
+  renderToast();
+}
+
+/** @param {number} limit @returns {Promise<ZoneChange[] | null>} */
+const ownChanges = (limit) => get("/v1/changes", { limit, who: live.session?.who }).catch(() => null);
+
+/**
+ * @template T
+ * @param {(acceptsLoss: boolean) => Promise<T>} request
+ * @param {string | ((result: T) => string | Promise<string>)} message the outcome, without a full stop
+ */
+export async function save(request, message) {
+  running++;
+  renderToast();
+  try {
+    let before = Infinity;
+    const result = await authorised(async (acceptsLoss) => {
+      before = await get("/v1/changes", { limit: 1 }).then(
+        (changes) => changes[0]?.number ?? -1,
+        () => Infinity,
+      );
+      return request(acceptsLoss);
+    });
+    const outcome = /** @type {any} */ (result) ?? {};
+    // A request that changed nothing must not offer to undo another change.
+    const made = outcome.changed === false ? [] : (await ownChanges(10))?.filter((it) => it.number > before);
+    const change = made?.find((it) => !outcome.set || it.set === outcome.set);
+    const text = typeof message === "string" ? message : await message(result);
+    notify(
+      `${text}.${replicationText(outcome)}`,
+      warningsOf(outcome),
+      change && made && isReversible(made) ? change : undefined,
+    );
+    return result;
+  } finally {
+    running--;
+    renderToast();
+    refreshResources();
+  }
+}
+
+/** @param {Partial<Edited & ChangedSet>} outcome */
+function replicationText(outcome) {
+  const spread = outcome.spread ?? outcome.zones?.find((it) => it.spread)?.spread;
+  if (outcome.changed === false) return " Nothing had to change.";
+  // The outcome does not count stopped nodes.
+  const total = Math.max(spread?.live ?? 0, live.state ? nodesOf(live.state).length : 0);
+  return spread && total > 1 ? ` Saved on ${spread.seen} of ${total} nodes.` : "";
+}
+
+/** @param {{ warnings?: string[], record_warnings?: string[], warning?: string, unconfirmed?: string }} outcome */
+function warningsOf({ warnings = [], record_warnings = [], warning, unconfirmed }) {
+  const pending = unconfirmed && `Not confirmed by ${unconfirmed}. The change applies there once contact is restored.`;
+  return [...warnings, ...record_warnings, warning, pending].flatMap((it) => it || []);
+}
+
+/** @param {ZoneChange} change */
+export async function undoChange(change) {
+  const result = await authorised((accept_loss) => post("/v1/undo", { id: change.id, accept_loss }));
+  notify(`Undone: ${changeTitle([change])}.`, result.warnings);
+  refreshResources();
+}
+
+/** Undoes the change in the toast. */
+export const undoLast = () => !running && toast?.change && undoChange(toast.change);

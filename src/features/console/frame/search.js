@@ -1,0 +1,127 @@
+/** The search in the top bar, for pages, zones, records, clients and nodes. */
+
+import { get, queryString } from "./api.js";
+import { input } from "./controls.js";
+import { byId, html, redraw } from "./dom.js";
+import { displayName, plain, segment } from "./format.js";
+import { domainOf } from "./input.js";
+import { bold, icon, small, soft } from "./layout.js";
+import { may } from "./roles.js";
+import { PAGES } from "./router.js";
+
+/** @import { Child, FoundReport } from "./types" */
+
+/** @typedef {[kind: string, label: Child, href: string]} SearchResult */
+
+/** @type {SearchResult[]} */
+let results = [];
+let [typed, selected] = ["", 0];
+
+/** @param {string} text @returns {Promise<SearchResult[]>} */
+async function lookUp(text) {
+  /** @type {Partial<FoundReport>} */
+  const {
+    zones = [],
+    names = [],
+    devices = [],
+    nodes = [],
+  } = await get("/v1/find", { text, without_policies: true }).catch(() => ({}));
+  const clients = devices.slice(0, 4).map((it) => it.name ?? it.addresses[0]);
+  return /** @type {SearchResult[]} */ ([
+    ...zones.slice(0, 4).map((zone) => ["Zone", bold(displayName(zone)), `#zones/${segment(zone)}`]),
+    ...names
+      .slice(0, 6)
+      .map((it) => [
+        "Record",
+        [bold(displayName(it.name)), soft(` ${it.rtype} ${it.data}`)],
+        `#zones/${segment(it.zone)}${queryString({ text: plain(it.name) })}`,
+      ]),
+    ...clients.map((client) => ["Client", bold(client), `#queries${queryString({ client })}`]),
+    ...nodes.slice(0, 3).map((node) => ["Node", bold(node), "#cluster"]),
+    ...PAGES.filter((it) => it.title.toLowerCase().includes(text.toLowerCase())).map((it) => [
+      "Page",
+      bold(it.title),
+      `#${it.name}`,
+    ]),
+    ["Action", ["Look up ", bold(text)], `#queries${queryString({ why: text })}`],
+    ...(may.editBlocking()
+      ? [["Action", ["Block or allow ", bold(text)], `#blocking${queryString({ name: text })}`]]
+      : []),
+  ]);
+}
+
+/** The search for the latest input. */
+let searching = Promise.resolve();
+
+/** @param {string} text */
+async function search(text) {
+  typed = text;
+  const found = await (text.trim() ? lookUp(domainOf(text.trim())) : []);
+  if (typed !== text) return;
+  [results, selected] = [found, 0];
+  redraw();
+}
+
+/** @param {number} index */
+function choose(index) {
+  if (results[index]) location.hash = results[index][2];
+  byId("search").blur();
+}
+
+/** @param {KeyboardEvent} event */
+function onkeydown(event) {
+  const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
+  if (event.key === "Enter") searching.then(() => choose(selected));
+  if (!step || !results.length) return;
+  event.preventDefault();
+  selected = (selected + step + results.length) % results.length;
+  redraw();
+}
+
+export function globalSearch() {
+  const isOpen = results.length > 0;
+  const roles = {
+    role: "combobox",
+    "aria-label": "Search",
+    "aria-controls": "results",
+    "aria-expanded": String(isOpen),
+    "aria-activedescendant": isOpen && `result-${selected}`,
+  };
+  const options = results.map(([kind, label], index) =>
+    html(
+      "li",
+      {
+        role: "option",
+        id: `result-${index}`,
+        "aria-selected": String(index === selected),
+        onclick: () => choose(index),
+      },
+      small(kind),
+      html("span", { class: "clip" }, label),
+    ),
+  );
+  // A click on a result must not take the focus first, because that closes the list.
+  const onmousedown = (/** @type {Event} */ event) => event.preventDefault();
+  return html(
+    "div",
+    { class: "search", role: "search" },
+    icon("search"),
+    input(
+      {
+        id: "search",
+        value: typed,
+        placeholder: "Search zones, names, clients, nodes",
+        ...roles,
+        onkeydown,
+        onblur: () => search(""),
+      },
+      (text) => (searching = search(text)),
+    ),
+    html("kbd", { "aria-hidden": "true" }, "/"),
+    html(
+      "ul",
+      { id: "results", class: "results", role: "listbox", "aria-label": "Results", hidden: !isOpen, onmousedown },
+      options,
+    ),
+  );
+}
