@@ -196,10 +196,12 @@ impl Upstream {
 
     /// The question to try it with. One that refuses many names has to answer again what it has answered before.
     fn trial_question(&self) -> UpstreamQuery {
-        let refuses =
-            lock(&self.health).trouble().is_some_and(|trouble| trouble.fault == Fault::Unusable(Rcode::REFUSED));
-        let own = lock(&self.answered).clone().filter(|_| refuses);
-        own.unwrap_or_else(|| lock(&self.trial).clone())
+        let own = lock(&self.answered).clone();
+        own.filter(|_| self.is_refusing()).unwrap_or_else(|| lock(&self.trial).clone())
+    }
+
+    fn is_refusing(&self) -> bool {
+        lock(&self.health).trouble().is_some_and(|trouble| trouble.fault == Fault::Unusable(Rcode::REFUSED))
     }
 
     async fn request(&self, mut query: UpstreamQuery) -> Result<UpstreamReply, Fault> {
@@ -279,7 +281,9 @@ async fn try_until_back(upstream: Weak<Upstream>) {
     while let Some(next) = upstream.upgrade().and_then(|upstream| lock(&upstream.health).next_trial()) {
         sleep_until(next).await;
         let Some(upstream) = upstream.upgrade() else { return };
-        upstream.hear(upstream.try_once().await.map_or(Heard::Answer, Heard::TrialFault));
+        // A resolver for some names refuses the probe, so only the queries of clients show whether it refuses all.
+        let counts = |fault: &Fault| *fault != Fault::Unusable(Rcode::REFUSED) || upstream.is_refusing();
+        upstream.hear(upstream.try_once().await.filter(counts).map_or(Heard::Answer, Heard::TrialFault));
     }
     if let Some(upstream) = upstream.upgrade() {
         upstream.measure().await;

@@ -108,6 +108,25 @@ async fn an_upstream_that_fails_for_everything_is_named_and_one_that_fails_for_a
 }
 
 #[tokio::test]
+async fn an_upstream_that_refuses_only_the_probe_for_the_root_is_not_failing() {
+    let server = ScriptedServer::start(|asked| {
+        Some(MessageBuilder::new_vec().start_answer(asked.message, Rcode::REFUSED).unwrap().finish())
+    })
+    .await;
+    let settings = settings(&[server.address]);
+    let upstreams =
+        Upstreams::new(&[0], &settings.upstreams, None, &mut SharedByUpstreams::new(&settings, Arc::default()));
+    upstreams[0].note_silence();
+    while upstreams[0].is_suspect(UpstreamOrder::Fastest) {
+        assert!(!upstreams[0].is_failing());
+        sleep(Duration::from_millis(20)).await;
+    }
+    // Refusals of clients' queries count.
+    let second = ScriptedServer::start(normal).await;
+    ask_until(&start(&[&server, &second], UpstreamOrder::Given), "refused", |it| it[0].problem.is_some()).await;
+}
+
+#[tokio::test]
 async fn a_refused_connection_and_an_unfinished_handshake_are_told_apart() {
     let silent = ScriptedServer::start(|_| None).await;
     // A socket that is bound and does not listen refuses connections, and nobody else can get its port.
