@@ -3,7 +3,7 @@
 mod modified;
 
 use std::net::IpAddr;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use domain::base::iana::{Class, ExtendedErrorCode, OptionCode, Rcode, Rtype};
@@ -56,6 +56,9 @@ const ERROR_OPTION: usize = OPTION_HEADER + 2;
 const TRUNCATED: u8 = 0x02;
 const AUTHENTIC: u8 = 0x20;
 const CHECKING_DISABLED: u8 = 0x10;
+
+/// The upstream of a member's answer in the query log. Members do not report which one they have used.
+static OTHER_NODE: LazyLock<Arc<str>> = LazyLock::new(|| "via another node".into());
 
 /// The answer to a question, or the failure to get one.
 #[derive(Clone, Debug)]
@@ -111,7 +114,8 @@ impl Answer {
     pub(super) fn from_member(shared: &SharedAnswer, name: &[u8]) -> Option<Answer> {
         let message = Message::from_slice(&shared.message).ok()?;
         let received = Instant::now().checked_sub(Duration::from_millis(shared.age_ms))?;
-        Some(Answer { received, is_authentic: shared.is_authentic, ..Answer::read(message, name)? })
+        let upstream = Some(Arc::clone(&OTHER_NODE));
+        Some(Answer { received, upstream, is_authentic: shared.is_authentic, ..Answer::read(message, name)? })
     }
 
     /// The answer for another member. Failures and stale answers are not shared, nor those that this node has replaced: the
