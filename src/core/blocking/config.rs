@@ -136,7 +136,7 @@ impl Blocking {
     }
 
     /// The addresses that a member of a group stands for. A device with a name can have several.
-    pub(crate) fn marks_of(&self, member: &GroupMember) -> Vec<GroupMember> {
+    pub fn marks_of(&self, member: &GroupMember) -> Vec<GroupMember> {
         match member {
             GroupMember::Device(name) => self.device(name).into_iter().flat_map(NamedDevice::marks).collect(),
             other => vec![other.clone()],

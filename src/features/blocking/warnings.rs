@@ -8,7 +8,7 @@ use super::messages::broken_warning;
 use super::state::BlockingFeature;
 use crate::answer::PolicyEffect;
 use crate::blocking::{
-    BlockingChange, DeviceRule, ForWhom, ListPurpose, PolicyZone, Subject, device_rules, group_of, is_generated,
+    BlockingChange, DeviceRule, ForWhom, Hours, ListPurpose, PolicyZone, Subject, device_rules, group_of, is_generated,
     policy_zone, rule_count,
 };
 use crate::cluster_state::{ClusterSnapshot, EntryChange, ZoneKind};
@@ -30,9 +30,10 @@ impl BlockingFeature {
         let (mut rules, mut unused, mut paused) = (Vec::new(), BTreeSet::new(), BTreeSet::new());
         for change in parts.iter().filter_map(Part::blocking_change) {
             match change {
-                BlockingChange::Names { place, names, action, .. } => {
+                BlockingChange::Names { place, names, action, hours } => {
                     // A user who removes a rule expects the name to resolve.
-                    rules.extend(names.iter().map(|name| (place, name, action.unwrap_or(ListPurpose::Allow))));
+                    let (is_allowed, hours) = (*action != Some(ListPurpose::Block), *hours);
+                    rules.extend(names.iter().map(|subject| NewRule { place, subject, is_allowed, hours }));
                     let group = if let ForWhom::Group(group) = place { Some(group.to_ascii_lowercase()) } else { None };
                     paused.extend((*action == Some(ListPurpose::Block)).then_some(group));
                     let is_for_all = matches!(place, ForWhom::Everybody | ForWhom::Zone(_));
@@ -51,7 +52,7 @@ impl BlockingFeature {
         if rules.is_empty() && paused.is_empty() {
             return unused.collect();
         }
-        let overriding = [of_devices(zones, &rules), of_groups(zones, &rules), unblockable(zones, &rules)].concat();
+        let overriding = [of_devices(zones, &rules), of_zones(zones, &rules), unblockable(zones, &rules)].concat();
         unused
             .chain(WarningCode::Overridden.about(&policy_zone(), [overriding, pauses(zones, &paused)].concat()))
             .collect()
@@ -59,27 +60,43 @@ impl BlockingFeature {
 }
 
 /// A rule that a change sets.
-type NewRule<'a> = (&'a ForWhom, &'a Subject, ListPurpose);
+struct NewRule<'a> {
+    place: &'a ForWhom,
+    subject: &'a Subject,
+    is_allowed: bool,
+    hours: Option<Hours>,
+}
 
-/// The rules of devices that contradict those for all clients, or for their group.
+impl NewRule<'_> {
+    /// Whether a rule for the same clients takes precedence with this schedule, even if its domain is less specific.
+    fn yields_to(&self, hours: Option<Hours>) -> bool {
+        self.hours.is_none() && hours.is_some()
+    }
+}
+
+/// The rules of devices that override new ones.
 fn of_devices(zones: &ClusterSnapshot, rules: &[NewRule<'_>]) -> Vec<String> {
     let zone = zones.get(&policy_zone()).filter(|_| !zones.state().clients().device_rules.is_empty());
     let mut by_subject = BTreeMap::<String, Vec<DeviceRule>>::new();
     for rule in zone.into_iter().flat_map(|zone| device_rules(zone)) {
         by_subject.entry(rule.subject.to_text()).or_default().push(rule);
     }
-    let overriding = |&(place, subject, action): &NewRule<'_>| {
-        let mut covering = successors(Some(subject.clone()), |it| match it {
+    let overriding = |new: &NewRule<'_>| {
+        let mut covering = successors(Some(new.subject.clone()), |it| match it {
             Subject::Domain(name) => name.parent().map(Subject::Domain),
             Subject::Matching(_) => None,
         });
-        let is_affected = |rule: &&DeviceRule| match place {
+        let is_affected = |rule: &&DeviceRule| match new.place {
             ForWhom::Group(group) => {
                 zones.state().blocking().group(&group.to_ascii_lowercase()).is_some_and(|it| it.has(&rule.client))
             }
-            _ => *place == ForWhom::Everybody,
+            ForWhom::Device(client) => {
+                let marks = || zones.state().blocking().marks_of(&rule.client);
+                new.yields_to(rule.hours) && (rule.client == *client || marks().contains(client))
+            }
+            place => *place == ForWhom::Everybody,
         };
-        let contradicts = |rule: &&DeviceRule| rule.is_allowed != (action == ListPurpose::Allow);
+        let contradicts = |rule: &&DeviceRule| rule.is_allowed != new.is_allowed;
         let rule =
             covering.find_map(|it| by_subject.get(&it.to_text())?.iter().filter(contradicts).find(is_affected))?;
         let (device, name) = (rule.client.short_text(), rule.subject.to_text());
@@ -91,37 +108,46 @@ fn of_devices(zones: &ClusterSnapshot, rules: &[NewRule<'_>]) -> Vec<String> {
     rules.iter().filter(|_| !by_subject.is_empty()).filter_map(overriding).take(MAX_WARNINGS).collect()
 }
 
-/// The rules of groups that contradict those for all clients.
-fn of_groups(zones: &ClusterSnapshot, rules: &[NewRule<'_>]) -> Vec<String> {
-    let groups = Vec::from_iter(zones.state().clients().group_zones().filter(|it| zones.get(&it.name).is_some()));
-    let names = rules.iter().filter_map(|rule| match rule {
-        (ForWhom::Everybody, Subject::Domain(name), action) => Some((name, *action == ListPurpose::Allow)),
-        _ => None,
-    });
-    let overriding = |(name, is_allowed): (&Name, bool), zone: &PolicyZone| {
-        zone.effect_on(zones, name).filter(|effect| (*effect == PolicyEffect::Allowed) != is_allowed)?;
-        let (group, name) = (group_of(&zone.name)?, Subject::Domain(name.clone()).to_text());
-        let (verb, command) = if is_allowed { ("blocks", "allow") } else { ("allows", "block") };
-        let when = zone.hours.map(|hours| format!(" {hours}")).unwrap_or_default();
+/// The rules of groups and the scheduled rules that override new ones.
+fn of_zones(zones: &ClusterSnapshot, rules: &[NewRule<'_>]) -> Vec<String> {
+    let all = zones.state().clients().group_zones().chain(zones.state().policy_parts());
+    let all = Vec::from_iter(all.filter(|it| zones.get(&it.name).is_some()).map(|it| (it, group_of(&it.name))));
+    let overriding = |new: &NewRule<'_>, (zone, group): &(&PolicyZone, Option<String>)| {
+        let Subject::Domain(name) = new.subject else { return None };
+        let stronger = match (new.place, group) {
+            (ForWhom::Everybody, Some(_)) => "its own rules",
+            _ if !new.yields_to(zone.hours) => return None,
+            (ForWhom::Everybody, None) => "scheduled rules",
+            (ForWhom::Group(own), Some(group)) if own.eq_ignore_ascii_case(group) => "scheduled rules",
+            _ => return None,
+        };
+        zone.effect_on(zones, name).filter(|effect| (*effect == PolicyEffect::Allowed) != new.is_allowed)?;
+        let (verb, command) = if new.is_allowed { ("blocks", "allow") } else { ("allows", "block") };
+        let owner = group.as_ref().map_or("a rule".to_owned(), |group| format!("the group {group}"));
+        let (name, when) = (new.subject.to_text(), zone.hours.map(|hours| format!(" {hours}")).unwrap_or_default());
+        let mut options = String::from_iter(group.iter().map(|group| format!(" --group {group}")));
+        if let Some(schedule) = zone.hours.map(Hours::to_schedule) {
+            options += &format!(" --from {} --to {}", schedule.from, schedule.to);
+            options.extend(schedule.days.map(|days| format!(" --days {days}")));
+        }
         Some(format!(
-            "the group {group} still {verb} {name}{when}, because its own rules come first; `grapevine {command} {name} --group \
-             {group}` changes that"
+            "{owner} still {verb} {name}{when}, because {stronger} come first; `grapevine {command} {name}{options}` changes that"
         ))
     };
-    let pairs = names.flat_map(|name| groups.iter().map(move |zone| (name, *zone))).take(MAX_LOOKUPS);
-    pairs.filter_map(|(name, zone)| overriding(name, zone)).take(MAX_WARNINGS).collect()
+    let pairs = rules.iter().flat_map(|rule| all.iter().map(move |zone| (rule, zone))).take(MAX_LOOKUPS);
+    pairs.filter_map(|(rule, zone)| overriding(rule, zone)).take(MAX_WARNINGS).collect()
 }
 
 /// The local names, to which no rule applies, and the exempt groups, to which new block rules do not apply.
 fn unblockable(zones: &ClusterSnapshot, rules: &[NewRule<'_>]) -> Vec<String> {
-    let (state, mut blocks) = (zones.state(), rules.iter().filter(|(.., action)| *action == ListPurpose::Block));
-    let local = rules.iter().filter_map(|(_, subject, _)| {
-        let Subject::Domain(name) = subject else { return None };
+    let state = zones.state();
+    let local = rules.iter().filter_map(|rule| {
+        let Subject::Domain(name) = rule.subject else { return None };
         let with = |end| Some(state.tables().with_prefix::<LocalRecord>(&format!("{name}{end}")).first()?.name.clone());
         let name = with(' ').or_else(|| with('@'))?;
         Some(format!("the local name {name} is still answered; `grapevine local remove {name}` removes it"))
     });
-    let is_for_all = blocks.any(|(place, ..)| **place == ForWhom::Everybody);
+    let is_for_all = rules.iter().any(|rule| !rule.is_allowed && *rule.place == ForWhom::Everybody);
     let exempt = state.blocking().groups.iter().filter(|group| is_for_all && group.is_exempt);
     let exempt = exempt.map(|group| format!("the group {} is exempt from the rules for all clients", group.name));
     local.chain(exempt).take(MAX_WARNINGS).collect()

@@ -245,3 +245,41 @@ fn a_node_that_returns_from_a_partition_learns_the_new_address_of_a_device_at_on
         second.blocks(CLIENT, "games.example", &[address]).then_some(()).ok_or(())
     });
 }
+
+#[test]
+fn allow_warns_about_a_scheduled_block_and_suggests_a_command_that_works() {
+    let device = format!(" --device {INSIDE}");
+    for (blocked_for, allowed_for) in
+        [("", ""), (" --group kids", ""), (" --group kids", " --group kids"), (&device, &device)]
+    {
+        let cluster = resolver(1);
+        let node = &cluster.nodes[0];
+        let [from, to] = [23, 2].map(|offset| (node.world.unix_time().as_secs() / 3600 + offset) % 24);
+        node.run_all(&format!(
+            "group add kids {INSIDE}\nblock games.example{blocked_for} --from {from:02}:00 --to {to:02}:00"
+        ));
+        let warning = |line: &str| node.ctl(&Vec::from_iter(line.split_whitespace())).stderr;
+        let advice = warning(&format!("allow school.games.example{allowed_for}"));
+        assert!(node.blocks(INSIDE, "school.games.example", &[]));
+        let command = advice.split('`').nth(1).unwrap_or_else(|| panic!("no command in {advice:?}"));
+        assert_eq!(warning(command.trim_start_matches("grapevine")), "");
+        assert!(!node.blocks(INSIDE, "school.games.example", &[]), "{advice}");
+    }
+}
+
+#[test]
+fn an_answer_that_another_node_has_just_fetched_is_no_cache_hit() {
+    let cluster = resolver(3);
+    cluster.nodes[0].run_all("settings set queries.keep 1d");
+    cluster.await_equal();
+    let names = Vec::from_iter((0..20).map(|number| format!("n{number}.example.net")));
+    cluster.scene.world.outside().records.extend(names.iter().map(|name| format!("{name}. 3600 A 192.0.2.7")));
+    for (round, node) in cluster.nodes.iter().enumerate() {
+        names.iter().for_each(|name| drop(node.ask(OUTSIDE, name, "A")));
+        let log = wait_for("the queries", || {
+            let log = node.run_all("query list --limit 100");
+            if log.matches("example.net").count() == 20 * (round + 1) { Ok(log) } else { Err(log) }
+        });
+        assert_eq!(log.matches("cache").count(), 20 * round, "{log}");
+    }
+}
