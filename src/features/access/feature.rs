@@ -1,18 +1,22 @@
 //! Registers TSIG keys, access rules and revocations.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::revocation::LogoutJob;
 use super::state::AccessFeature;
 use super::{commands, credentials, handlers};
+use crate::access::AccessRule;
 use crate::admin::Needs::Admin;
 use crate::admin::routes::{ApiRoute, on};
 use crate::admin::{ConsoleFile, console_file};
 use crate::cli::{CommandSpec, HelpGroup};
 use crate::cluster::{Parts, Responders, Tasks};
+use crate::cluster_state::EntryChange;
 use crate::config::Config;
 use crate::features::Feature;
 use crate::inquiry::{ApplyRevocations, LastUses, ListRefusals, StoreRemoval};
+use crate::transaction::{Diagnostic, Effect, WarningCode};
 
 impl Feature for AccessFeature {
     fn routes() -> Vec<ApiRoute> {
@@ -48,6 +52,19 @@ impl Feature for AccessFeature {
         on.later(|access, StoreRemoval(removal, who)| async move {
             Some(access.store_removal(removal, who).await.map_err(|error| error.to_string()))
         });
+    }
+
+    fn warnings(&self, effect: &Effect<'_>) -> Vec<Diagnostic> {
+        let [before, after] = [effect.before, &effect.zones].map(|it| it.state().decisions());
+        if !effect.parts.iter().any(|part| matches!(part.entry_change(), Some(EntryChange::Undo { .. }))) {
+            return Vec::new();
+        }
+        let of_rules = after.rules().into_iter().filter_map(|it| it.parse::<AccessRule>().ok()?.key().cloned());
+        let mut used = BTreeSet::from_iter(of_rules.chain(after.mirrors().filter_map(|it| it.key.clone())));
+        used.retain(|key| before.key(key).is_some() && after.key(key).is_none());
+        let texts =
+            used.iter().map(|key| format!("the updates and transfers that use the TSIG key {key} fail without it"));
+        WarningCode::AffectsClients.all(texts).into_iter().map(Diagnostic::restricted).collect()
     }
 
     fn start(self: Arc<Self>, _: &Config, _: &mut Parts, tasks: &mut Tasks) {

@@ -262,3 +262,13 @@ fn an_undo_asks_before_it_deletes_a_catalog_with_later_records() {
     let said = node.ctl(&["undo", "--id", &word(&change["id"])]).said();
     assert!(said.contains("edited since") && node.serial("cat.example").is_some(), "{said}");
 }
+
+#[test]
+fn the_undo_of_a_tsig_key_warns_if_a_rule_uses_it() {
+    let node = Scene::new().serving_node("n1");
+    node.run_all("access add dhcp update example.test\ntsig add dhcp");
+    for command in [&["undo", "--dry-run"][..], &["undo"]] {
+        let undone = node.ctl(command);
+        assert!(undone.is_ok() && undone.stderr.contains("use the TSIG key dhcp."), "{undone:?}");
+    }
+}
