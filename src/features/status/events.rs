@@ -1,15 +1,16 @@
 //! Streams the cluster's state to open web consoles as server-sent events. All streams share the snapshots.
 
 use std::convert::Infallible;
+use std::future::ready;
 use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Json;
-use axum::body::Body;
 use axum::extract::{Query, State};
 use axum::http::header;
+use axum::response::sse::{Event, KeepAlive, Sse};
 use axum::response::{IntoResponse, Response};
-use futures_util::stream;
+use futures_util::{StreamExt, stream};
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep};
 
@@ -31,8 +32,8 @@ use crate::working_copy::HeldOn;
 const PERIOD: Duration = Duration::from_secs(1);
 /// The interval per member. A snapshot lists every member, so large clusters get fewer.
 const PERIOD_PER_MEMBER: Duration = Duration::from_millis(20);
-/// After this time without events, a comment shows the client that the connection is alive.
-const KEEP_ALIVE: Duration = Duration::from_secs(15);
+/// After this time without events, a comment shows the client that the connection is alive. The console reconnects if it misses three.
+const HEARTBEAT: Duration = Duration::from_millis(400);
 /// The maximum number of zones in a snapshot. Zones that differ between nodes or have conflicts come first.
 const MAX_ZONES: usize = 200;
 /// The number of changes in a snapshot.
@@ -66,35 +67,18 @@ struct PageState<'s> {
 
 /// Streams the states until the client disconnects or the node stops.
 pub(crate) async fn events(State(shared): Ctx, caller: Caller) -> Response {
-    let events = stream::unfold(None::<Arc<str>>, move |last| {
-        let (shared, caller) = (Arc::clone(&shared), caller.clone());
-        async move {
-            let next = tokio::select! {
-                () = shared.stop.cancelled() => return None,
-                next = next_event(&shared, &caller, last.clone()) => next,
-            };
-            let event = match &next {
-                Some(text) => format!("data: {text}\n\n"),
-                None => ": no news\n\n".to_owned(),
-            };
-            Some((Ok::<_, Infallible>(event), next.or(last)))
-        }
-    });
-    let headers = [(header::CONTENT_TYPE, "text/event-stream"), (header::CACHE_CONTROL, "no-store")];
-    (headers, Body::from_stream(events)).into_response()
-}
-
-/// The next state that differs from `last`; `None` if there is none for some time.
-async fn next_event(shared: &StatusFeature, caller: &Caller, last: Option<Arc<str>>) -> Option<Arc<str>> {
-    let began = Instant::now();
-    while began.elapsed() < KEEP_ALIVE {
-        let now = shared.cached_status(caller).await;
-        if last.as_ref() != Some(&now) {
-            return Some(now);
-        }
+    let first = shared.cached_status(&caller).await;
+    let stopped = shared.stop.clone().cancelled_owned();
+    let later = stream::unfold((shared, caller), async |(shared, caller)| {
         sleep(PERIOD).await;
-    }
-    None
+        Some((shared.cached_status(&caller).await, (shared, caller)))
+    });
+    let mut last = None;
+    let states = stream::iter([first]).chain(later);
+    let changed = states.filter(move |state| ready(last.replace(Arc::clone(state)).as_ref() != Some(state)));
+    let events = changed.map(|state| Ok::<_, Infallible>(Event::default().data(state))).take_until(stopped);
+    let heartbeat = KeepAlive::new().interval(HEARTBEAT).text("no news");
+    ([(header::CACHE_CONTROL, "no-store")], Sse::new(events).keep_alive(heartbeat)).into_response()
 }
 
 #[derive(Debug, Deserialize, schemars::JsonSchema)]

@@ -5,11 +5,9 @@
 const TOKEN = "grapevine-token";
 const REQUEST_TIMEOUT_MS = 60000;
 const FIRST_STATE_MS = 20000;
-/** A node sends a state every second. Its connection stays open if its machine fails, or its address moves. */
-const SILENCE_MS = 2500;
-/** Larger clusters send fewer states. */
-const SILENCE_PER_MEMBER_MS = 20;
-const RECONNECT_MS = 400;
+/** Three heartbeats of a node. Its connection stays open if its machine fails, or its address moves. */
+const SILENCE_MS = 1200;
+const RECONNECT_MS = 300;
 
 /** An error response. The status is 0 if there was no response. */
 export class ApiError extends Error {
@@ -137,6 +135,6 @@ async function readStates({ body }, onState) {
     const newest = events.findLast((event) => event.startsWith("data: "));
     if (newest) onState(JSON.parse(newest.slice("data: ".length)));
     // A busy node gets more time.
-    limit = Math.max(SILENCE_MS, 2 * (Date.now() - began)) + SILENCE_PER_MEMBER_MS * (live.state?.members.length ?? 0);
+    limit = Math.max(SILENCE_MS, 2 * (Date.now() - began));
   }
 }
