@@ -1,6 +1,6 @@
 /** The Clients page: groups and devices. */
 
-import { commit, get, post, queryString } from "./api.js";
+import { commit, get, live, post, queryString } from "./api.js";
 import { loadBlocking } from "./catalog.js";
 import {
   addButton,
@@ -15,7 +15,7 @@ import {
   select,
 } from "./controls.js";
 import { confirmAction, dialog } from "./dialog.js";
-import { ago, shortList } from "./format.js";
+import { ago, hostOf, shortList } from "./format.js";
 import { editGroup, groupRow, leaveGroups, loadGroups } from "./groups.js";
 import { clientOf, slug } from "./input.js";
 import { ACTIONS, bold, card, heading, small, soft } from "./layout.js";
@@ -97,11 +97,12 @@ function deviceRow(device, all, groups) {
     ...Object.fromEntries(groups.map((it) => [it.name, it.name])),
     [NEW_GROUP]: "New group…",
   };
+  const node = live.state?.members.find((it) => device.addresses.includes(hostOf(it.gossip).replace(/[[\]]/g, "")));
   const forget = () => save(() => post("/v1/devices/forget?wait=all", name), `Removed the device name ${name}`);
   return {
     key: deviceId(device),
     cells: [
-      bold(link(name, `#queries${queryString({ client: name })}`)),
+      [bold(link(name, `#queries${queryString({ client: name })}`)), node && small(`Node ${node.name}`)],
       may.editBlocking()
         ? select(options, { "aria-label": `Group of ${name}`, value: device.group }, (group) => move(device, group))
         : device.group,
