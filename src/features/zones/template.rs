@@ -84,7 +84,7 @@ pub(super) fn is_usual(label: &[u8]) -> bool {
     is_part || label.iter().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(byte))
 }
 
-/// The name in a URL or a mail address that somebody wrote instead of it.
+/// The name in a URL or a mail address that was entered in place of it.
 fn name_meant(origin: &str) -> Option<&str> {
     let text = origin.trim_end_matches('.');
     let name = name_within(text).trim_end_matches('.');
@@ -92,7 +92,7 @@ fn name_meant(origin: &str) -> Option<&str> {
     (name != text && name.contains('.') && !text.ends_with(".arpa")).then_some(name)
 }
 
-/// The network that somebody wrote instead of its zone, also without its zeros: `192.0.2`, `2001:db8:1`.
+/// The network that was entered in place of its reverse zone, also without its zeros: `192.0.2`, `2001:db8:1`.
 fn network_meant(origin: &Name) -> Option<IpNet> {
     let text = origin.to_string();
     let text = text.trim_end_matches('.');
