@@ -47,7 +47,7 @@ impl Planner<'_> {
             let named = rrsets.iter().flatten().cloned().map(|(owner, rtype)| Change::RemoveRrset { owner, rtype });
             permissions.permitted(self.caller, &zone, named.collect())?;
             let present = BTreeSet::from_iter([zone_notes(&zones, &zone), rrset_notes(&zones, &zone)].concat());
-            let (remove, add) =
+            let (remove, mut add) =
                 (Vec::from_iter(&(&after - &before) & &present), Vec::from_iter(&(&before - &after) - &present));
             if remove.is_empty() && add.is_empty() && !before.is_empty() {
                 continue;
@@ -58,6 +58,11 @@ impl Planner<'_> {
                 return Err(not_undone(format_args!(
                     "a later change has changed the comments or metadata of {zone}; undo that first"
                 )));
+            }
+            // Without a note of this side, a concurrent change of the metadata would win without a conflict.
+            let empty = ZoneNote { rrset: None, text: "{}".to_owned() };
+            if rrsets.contains(&None) && before.iter().all(|it| it.rrset.is_some()) && !remove.contains(&empty) {
+                add.push(empty);
             }
             self.plan.parts.push(Part::Notes { zone, remove, add });
         }
