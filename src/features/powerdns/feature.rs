@@ -1,10 +1,12 @@
 //! Registers the PowerDNS API.
 
+use super::rules::orphaned_rules;
 use super::state::PowerDnsFeature;
 use super::{metadata, tsig_keys};
 use crate::admin::Needs::{Admin, Editor, Reader, RecordEditor};
 use crate::admin::routes::{ApiRoute, delete, get, patch, post, put};
 use crate::admin::{Caller, Needs};
+use crate::cluster::{ClusterFacts, Notice, Problem, Status};
 use crate::features::Feature;
 use crate::node::Part;
 use crate::zone::Name;
@@ -12,6 +14,11 @@ use crate::zone::Name;
 impl Feature for PowerDnsFeature {
     fn deleted_with(&self, zone: &Name, caller: &Caller) -> Option<Part> {
         caller.may(Needs::Admin, None).then(|| self.granted_rules(zone))?
+    }
+
+    fn notices(&self, _: &Status, _: &ClusterFacts, notices: &mut Vec<Notice>) {
+        let texts = orphaned_rules(&self.cluster.zones.load());
+        notices.extend(texts.into_iter().map(|text| Problem::Zones.says(text).restricted()));
     }
 
     fn routes() -> Vec<ApiRoute> {

@@ -85,12 +85,7 @@ impl PowerDnsFeature {
 
     /// The removal of the rules that this API has added for a zone. As in PowerDNS, a later zone with its name must not inherit them.
     pub(super) fn granted_rules(&self, zone: &Name) -> Option<Part> {
-        let (kept, mut removed) =
-            (KeptSettings::read(&self.cluster.zones.load(), zone), self.cluster.decisions().rules());
-        let of_kind = |kind: RuleKind| {
-            kept.metadata.get(kind.name).into_iter().flatten().filter_map(move |it| kind.rule(zone, it))
-        };
-        let granted = BTreeSet::from_iter(RULE_KINDS.into_iter().flat_map(of_kind).map(|rule| rule.to_string()));
+        let (granted, mut removed) = (granted(&self.cluster.zones.load(), zone), self.cluster.decisions().rules());
         removed.retain(|rule| granted.contains(rule));
         (!removed.is_empty())
             .then(|| EntryChange::Rows(removed.iter().map(|it| RowChange::discard::<Rule>(it)).collect()).into())
@@ -106,4 +101,28 @@ impl PowerDnsFeature {
         }
         Ok(())
     }
+}
+
+/// The rules that this API has added for a zone, on any side of a partition.
+fn granted(zones: &ClusterSnapshot, zone: &Name) -> BTreeSet<String> {
+    let mut rules = BTreeSet::new();
+    for (name, values) in KeptSettings::versions(zones, zone).flat_map(|it| it.metadata) {
+        let kind = RULE_KINDS.into_iter().find(|kind| kind.name == name);
+        rules.extend(values.iter().filter_map(|value| Some(kind?.rule(zone, value)?.to_string())));
+    }
+    rules
+}
+
+/// The notices about rules that were added concurrently with the deletion of their zone.
+pub(super) fn orphaned_rules(zones: &ClusterSnapshot) -> BTreeSet<String> {
+    let notice = |rule: &String| {
+        let zone = rule.parse::<AccessRule>().ok()?.zone().filter(|zone| zones.get(zone).is_none())?.clone();
+        granted(zones, &zone).contains(rule).then(|| {
+            format!(
+                "the deleted zone {zone} still has access rules from the PowerDNS API, which a new zone would inherit; \
+                 see `grapevine access list`, and remove them"
+            )
+        })
+    };
+    zones.state().decisions().rules().iter().filter_map(notice).collect()
 }

@@ -61,8 +61,12 @@ pub(super) struct PowerSettings {
 
 impl KeptSettings {
     pub(super) fn read(zones: &ZoneSet, origin: &Name) -> KeptSettings {
-        let notes = zone_notes(zones, origin).into_iter();
-        notes.filter_map(|note| serde_json::from_str(&note.text).ok()).next_back().unwrap_or_default()
+        KeptSettings::versions(zones, origin).last().unwrap_or_default()
+    }
+
+    /// Concurrent changes leave several versions.
+    pub(super) fn versions(zones: &ZoneSet, origin: &Name) -> impl Iterator<Item = KeptSettings> {
+        zone_notes(zones, origin).into_iter().filter_map(|note| serde_json::from_str(&note.text).ok())
     }
 
     /// Replaces the values of a kind of metadata.

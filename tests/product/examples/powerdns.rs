@@ -1,6 +1,7 @@
 //! The PowerDNS API on several nodes.
 
 use super::fixture::*;
+use crate::world::Node;
 
 #[test]
 fn a_deleted_zone_is_gone_on_all_nodes_before_the_response() {
@@ -18,4 +19,31 @@ fn the_deletion_of_a_zone_logs_its_warnings() {
     node.run_all("view add inside 10.77.1.0/24\nrecord add example.test www A 10.66.0.1 --view inside");
     assert_eq!(node.control("DELETE", "/api/v1/servers/localhost/zones/example.test.", "").status, 204);
     assert!(node.log().lines().any(|line| line.contains("has a warning") && line.contains("inside")), "{}", node.log());
+}
+
+fn set_metadata(node: &Node, kind: &str, value: &str) {
+    let path = format!("/api/v1/servers/localhost/zones/example.test./metadata/{kind}");
+    assert_eq!(node.control("PUT", &path, &format!(r#"{{"metadata":["{value}"]}}"#)).status, 200);
+}
+
+#[test]
+fn a_deletion_removes_the_transfer_rules_from_both_sides_of_a_partition() {
+    let cluster = Cluster::start(2);
+    cluster.partition_with(|side, node| set_metadata(node, "ALLOW-AXFR-FROM", &format!("10.{side}.0.0/16")));
+    assert_eq!(cluster.nodes[0].run("access list").matches("transfer").count(), 2);
+    cluster.nodes[0].run("zone remove example.test --yes");
+    assert_eq!(cluster.nodes[0].get("/v1/access"), serde_json::json!([]));
+}
+
+#[test]
+fn status_reports_a_transfer_rule_that_was_concurrent_with_the_deletion_of_its_zone() {
+    let cluster = Cluster::start(2);
+    cluster.partition_with(|side, node| match side {
+        0 => set_metadata(node, "ALLOW-AXFR-FROM", "10.0.0.0/16"),
+        _ => drop(node.run("zone remove example.test --yes")),
+    });
+    let status = || cluster.nodes[1].ctl(&["status", "--check"]);
+    until("the notice", || status().said().contains("the deleted zone example.test. still has access rules"));
+    cluster.nodes[1].run("access remove 10.0.0.0/16 transfer example.test");
+    until("a clean status", || status().is_ok());
 }
