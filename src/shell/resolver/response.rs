@@ -58,7 +58,7 @@ const AUTHENTIC: u8 = 0x20;
 const CHECKING_DISABLED: u8 = 0x10;
 
 /// The upstream of a member's answer in the query log. Members do not report which one they have used.
-static OTHER_NODE: LazyLock<Arc<str>> = LazyLock::new(|| "via another node".into());
+static OTHER_NODE: LazyLock<Arc<str>> = LazyLock::new(|| "via cluster".into());
 
 /// The answer to a question, or the failure to get one.
 #[derive(Clone, Debug)]

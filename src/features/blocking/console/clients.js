@@ -91,13 +91,15 @@ async function move(device, group) {
 
 /** @param {DeviceReport} device @param {DeviceReport[]} all @param {GroupReport[]} groups @returns {TableRow} */
 function deviceRow(device, all, groups) {
-  const name = device.name ?? device.addresses[0] ?? device.hardware[0];
+  const addressOf = (/** @type {{ gossip: string }} */ it) => hostOf(it.gossip).replace(/[[\]]/g, "");
+  const node = live.state?.members.find((it) => device.addresses.includes(addressOf(it)));
+  // The first address of a node can be a virtual IP.
+  const name = device.name ?? (node ? addressOf(node) : device.addresses[0]) ?? device.hardware[0];
   const options = {
     "": "No group",
     ...Object.fromEntries(groups.map((it) => [it.name, it.name])),
     [NEW_GROUP]: "New group…",
   };
-  const node = live.state?.members.find((it) => device.addresses.includes(hostOf(it.gossip).replace(/[[\]]/g, "")));
   const forget = () => save(() => post("/v1/devices/forget?wait=all", name), `Removed the device name ${name}`);
   return {
     key: deviceId(device),
