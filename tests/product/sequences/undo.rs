@@ -61,9 +61,10 @@ impl Run {
             return Some((command, None));
         }
         if action.command.contains("$WRITTEN") {
-            let logs = self.side(action.node).into_iter().flat_map(|node| self.history(node, 100));
+            // Each node logs concurrent edits in its own order, so only its last one has the current serial.
+            let is_edit = |it: &Value| it["origin"] == "z0.example." && it["made_ms"].is_u64() && it["serial"].is_u64();
             let edits =
-                logs.filter(|it| it["origin"] == "z0.example." && it["made_ms"].is_u64() && it["serial"].is_u64());
+                self.side(action.node).into_iter().filter_map(|node| self.history(node, 100).into_iter().find(is_edit));
             let newest = edits.max_by_key(|it| it["made_ms"].as_u64())?;
             return Some((action.command.replace("$WRITTEN", &newest["serial"].to_string()), None));
         }
