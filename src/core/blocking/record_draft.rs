@@ -74,9 +74,11 @@ impl RecordDraft {
         let mut changes = Vec::new();
         for (owner, after) in self.owners {
             let before = stored(self.base.as_deref(), &owner);
-            let removed =
-                only_in(&before, &after).map(|(rtype, rdata)| RecordKey { owner: owner.clone(), rtype, rdata });
-            changes.extend(removed.map(Change::Remove));
+            changes.extend(only_in(&before, &after).map(|(rtype, rdata)| match rtype {
+                // A concurrent rule for the name can be shadowed, and would apply instead.
+                RecordType::CNAME => Change::RemoveRrset { owner: owner.clone(), rtype },
+                _ => Change::Remove(RecordKey { owner: owner.clone(), rtype, rdata }),
+            }));
             let record = |(rtype, rdata)| Record { owner: owner.clone(), rtype, ttl: TTL, rdata };
             changes.extend(only_in(&after, &before).map(record).map(Change::Add));
         }
