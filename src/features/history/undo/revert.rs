@@ -68,13 +68,16 @@ impl HistoryFeature {
         }
     }
 
-    /// An undo that replaces records conflicts with a concurrent replacement. In a policy zone, the records of an RRset are unrelated.
+    /// An undo that replaces records or a TTL conflicts with a concurrent replacement. In a policy zone, the records of an RRset are
+    /// unrelated.
     pub(super) fn terms_of_undo(&self, zone: &Name, changes: &[Change]) -> EditTerms {
         if self.cluster.zones.load().state().is_managed(zone) {
-            EditTerms::default()
-        } else {
-            EditTerms::replacing(changes)
+            return EditTerms::default();
         }
+        let mut terms = EditTerms::replacing(changes);
+        let ttls = changes.iter().filter(|it| matches!(it, Change::Ttl { .. }));
+        terms.whole.extend(ttls.filter_map(|it| it.owner().cloned().zip(it.rtype())));
+        terms
     }
 
     /// The address records that an adoption took for those of aliases, if that edit led to this version. No earlier version has
