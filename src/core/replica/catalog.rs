@@ -112,7 +112,7 @@ pub fn following_zones(zones: &ZoneSet) -> BTreeSet<Name> {
     }
     // After a merge, an adopted incarnation is served in place of a transferred one.
     for (_, adopted) in edited {
-        if following.get(&adopted.origin).is_some_and(|generation| adopted.generation >= *generation) {
+        if following.get(&adopted.origin).is_some_and(|generation| adopted.generation > *generation) {
             following.remove(&adopted.origin);
         }
     }
