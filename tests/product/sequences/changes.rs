@@ -31,6 +31,10 @@ pub(super) struct Change {
     pub(super) added: Facts,
     pub(super) removed: Facts,
     pub(super) intent: Prediction,
+    /// The output of the command.
+    pub(super) said: String,
+    /// True if it has ended a conflict of the configuration.
+    pub(super) resolves_conflict: bool,
     /// True once days have passed. Pauses end, and so does the signing of a zone that is to be unsigned.
     pub(super) has_aged: bool,
     /// The zone that it deployed, with the records of the deployment before.
@@ -80,6 +84,7 @@ impl Run {
         let Some((command, target)) = self.fill_in_variables(action) else { return };
         let (before, began_ms) = (self.states[node].clone(), self.world.unix_time().as_millis() as u64);
         let expectation = self.expectation(action, &command, target);
+        let conflicts = self.conflict_count(node);
         let (outcome, has_fault) = self.perform_with_remarks(action, &command);
         let time_ms = began_ms..=self.world.unix_time().as_millis() as u64 + 1;
 
@@ -123,6 +128,8 @@ impl Run {
                 added,
                 removed,
                 intent,
+                said: outcome.said,
+                resolves_conflict: conflicts > 0 && self.conflict_count(node) < conflicts,
                 has_aged: false,
                 deployed,
             });
@@ -131,6 +138,10 @@ impl Run {
                 self.sequential = self.changes.len();
             }
         }
+    }
+
+    fn conflict_count(&self, node: usize) -> usize {
+        if self.has_diverged { items(&self.nodes[node].get("/v1/conflicts")["configuration"]).count() } else { 0 }
     }
 
     /// The facts once a restored zone has the edits that were concurrent with its removal.

@@ -146,12 +146,16 @@ impl Run {
         }
         let lacks_base =
             |it: &Fact| it.scope.split_once('@').is_some_and(|(base, _)| !self.states[action.node].has("zone", base));
-        // The records of a concurrent edit can have outlasted an earlier removal of the view.
+        // The records and local names of a concurrent change can have outlasted an earlier removal of the view.
         let is_used_view = |it: &Fact| {
+            let facts = &self.states[action.node];
             it.table == "view"
-                && self.states[action.node]
-                    .table("record")
-                    .any(|record| record.scope.ends_with(&format!("@{}.", it.scope)))
+                && (facts.table("record").any(|record| record.scope.ends_with(&format!("@{}.", it.scope)))
+                    || facts
+                        .without(&change.added)
+                        .0
+                        .iter()
+                        .any(|name| ["local", "domain"].contains(&name.table) && name.scope == it.scope))
         };
         // A rule can be older than the name of its device.
         let is_used_device = |it: &Fact| {
@@ -171,6 +175,7 @@ impl Run {
         let restores_conflict = change.removed.has_any("local") && local.iter().any(excludes);
         predictions[0].must_succeed = verb == "undo"
             && !restores_conflict
+            && !change.resolves_conflict
             && !change.added.table("device").any(is_used_device)
             && !change.added.0.iter().any(is_used_view)
             && later.is_empty()
@@ -179,9 +184,9 @@ impl Run {
         Some(Expectation { law, predictions, undoes: Some(index) })
     }
 
-    /// Whether a partial undo can have removed the name of a device that is in a group.
+    /// Whether an undo has warned that a group refers to a missing device. The listings lack such members.
     pub(super) fn may_lack_devices(&self) -> bool {
-        self.changes.iter().any(|it| it.verb.starts_with("zone") && it.is_undo() && it.removed.has_any("device"))
+        self.changes.iter().chain(&self.restored_changes).any(|it| it.said.contains("there is no device"))
     }
 
     /// The overlays whose deletion a change has undone, once for each record.
