@@ -129,7 +129,14 @@ impl SigningPlan {
         let ended = Vec::from_iter(plans.iter().filter(|plan| plan.keys.is_empty()).flat_map(|plan| &plan.gone));
         let is_ended = |plan: &SigningPlan| plan.keys.iter().any(|it| ended.contains(&&fingerprint(it.key.dnskey())));
         let mut joined = SigningPlan::joined(plans.iter().filter(|plan| !is_ended(plan)))?;
-        // So does an end that still waits for caches, over a rollover of its keys.
+        // A renewal of signatures can have the higher serial, but does not revert a change of the same keys.
+        let has_same_keys =
+            |it: &&SigningPlan| it.keys.iter().map(|it| &it.key).eq(joined.keys.iter().map(|it| &it.key));
+        let changed = plans.iter().filter(has_same_keys).filter(|it| it.changed_s > joined.changed_s);
+        if let Some(changed) = changed.max_by_key(|it| it.changed_s) {
+            joined = SigningPlan { from_serial: joined.from_serial, periods: joined.periods, ..changed.clone() };
+        }
+        // An end that still waits for caches wins over a rollover of its keys.
         let is_rollover = |ending: &SigningPlan, other: &SigningPlan| {
             let is_known = |planned: &PlannedKey| ending.keys.iter().any(|it| it.key == planned.key);
             other.keys.iter().any(is_known) && !other.keys.iter().all(is_known)
