@@ -106,7 +106,15 @@ impl Search<'_> {
                 let missed = renames.iter().find(|it| it.batch.is_concurrent_with(batch))?;
                 let is_own =
                     |it: &&Rename<'_>| !it.batch.is_concurrent_with(batch) && it.batch.is_concurrent_with(missed.batch);
-                (!renames.iter().any(is_own)).then_some(*missed)
+                // Each side can have removed the name that the other one has given back to the device.
+                let is_nameless = || {
+                    self.names.iter().all(|(address, other)| *other != name && !missed.addresses.contains(address))
+                        && self
+                            .renames
+                            .iter()
+                            .any(|it| it.name != *name && it.addresses == missed.addresses && is_own(&it))
+                };
+                (!renames.iter().any(is_own) || is_nameless()).then_some(*missed)
             };
             for (key, reference) in batch.adds.iter().filter_map(|key| Some((key, Reference::of(key, self.tables)?))) {
                 let Some(rename) = missed(&reference) else { continue };
