@@ -71,7 +71,8 @@ impl Run {
             self.is_stale = true;
             return;
         }
-        if self.is_stale {
+        // The members of a catalog zone arrive between the steps.
+        if self.is_stale || action.verb() == "zone adopt" {
             self.observe_sides();
         }
         // The property of a missing zone lasts until the next run of a job, which the model cannot predict.
