@@ -216,6 +216,10 @@ impl Run {
         if change.removed.has_any("device") && self.may_lack_devices() {
             inverse.leave_open(&["member"], "");
         }
+        // Of two TSIG keys with one name, the listings lack the one that has lost.
+        if change.resolves_conflict && change.said.contains("key ") {
+            inverse.leave_open(&["key"], "");
+        }
         let is_removed_group = |it: &Fact| change.added.within("group", &it.scope).any(|group| group.key.is_empty());
         self.states[node]
             .table("pause")
