@@ -9,7 +9,7 @@ use futures_util::future::{BoxFuture, join_all};
 use super::diagnostic::Diagnostic;
 use super::state::Transactions;
 use crate::admin::{ApiError, Caller};
-use crate::cluster_state::ClusterSnapshot;
+use crate::cluster_state::{ClusterSnapshot, EntryChange};
 use crate::node::{Applied, Declare, Part};
 use crate::zone::{Change, Name, Record, Zone, ZoneSet};
 
@@ -56,6 +56,11 @@ impl ZoneEffect<'_> {
 }
 
 impl Effect<'_> {
+    /// True for the undo of a change of the configuration.
+    pub(crate) fn undoes_rows(&self) -> bool {
+        self.parts.iter().any(|part| matches!(part.entry_change(), Some(EntryChange::Undo { .. })))
+    }
+
     /// The zones that it has deleted.
     pub(crate) fn deleted(&self) -> impl Iterator<Item = &Name> {
         self.parts.iter().filter_map(|part| if let Part::Delete(zone) = part { Some(zone) } else { None })

@@ -12,7 +12,6 @@ use crate::admin::routes::{ApiRoute, on};
 use crate::admin::{ConsoleFile, console_file};
 use crate::cli::{CommandSpec, HelpGroup};
 use crate::cluster::{Parts, Responders, Tasks};
-use crate::cluster_state::EntryChange;
 use crate::config::Config;
 use crate::features::Feature;
 use crate::inquiry::{ApplyRevocations, LastUses, ListRefusals, StoreRemoval};
@@ -56,7 +55,7 @@ impl Feature for AccessFeature {
 
     fn warnings(&self, effect: &Effect<'_>) -> Vec<Diagnostic> {
         let [before, after] = [effect.before, &effect.zones].map(|it| it.state().decisions());
-        if !effect.parts.iter().any(|part| matches!(part.entry_change(), Some(EntryChange::Undo { .. }))) {
+        if !effect.undoes_rows() {
             return Vec::new();
         }
         let of_rules = after.rules().into_iter().filter_map(|it| it.parse::<AccessRule>().ok()?.key().cloned());

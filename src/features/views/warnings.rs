@@ -25,11 +25,7 @@ impl ViewsFeature {
     pub(super) fn problems(&self) -> Vec<Notice> {
         let zones = self.cluster.zones.load();
         let overlays = Vec::from_iter(zones.overlays().filter(|zone| zone.written_count() > 0));
-        let orphans = local_names(zones.state().tables())
-            .filter(|name| name.view().is_some_and(|view| zones.views().position(&view).is_none()));
-        let orphans = orphans
-            .take(MAX_WARNINGS)
-            .map(|name| format!("the view of the local name {name} does not exist; add the view, or remove the name"));
+        let orphans = names_without_view(&zones).take(MAX_WARNINGS);
         if overlays.is_empty() && zones.views().names().is_empty() {
             return Problem::Views.says_all(orphans).collect();
         }
@@ -113,6 +109,11 @@ impl ViewsFeature {
                 found.extend(WarningCode::NoEffect.about(zone, self.still_inherited(zone, changes)));
             }
         }
+        if effect.undoes_rows() {
+            let known = BTreeSet::from_iter(names_without_view(effect.before));
+            let restored = names_without_view(&effect.zones).filter(|it| !known.contains(it)).take(MAX_WARNINGS);
+            found.extend(WarningCode::NoEffect.all(restored).into_iter().map(Diagnostic::restricted));
+        }
         let orphans = |zone| WarningCode::NoEffect.about(zone, remaining_overlays(&effect.zones, zone));
         found.into_iter().chain(effect.deleted().flat_map(orphans).map(Diagnostic::restricted)).collect()
     }
@@ -169,6 +170,13 @@ impl ViewsFeature {
             Some(format!("the view inherits {name}{rtype} from the base; {remedy}"))
         })
     }
+}
+
+/// A warning for each local name whose view does not exist.
+fn names_without_view(zones: &ClusterSnapshot) -> impl Iterator<Item = String> {
+    local_names(zones.state().tables())
+        .filter(|name| name.view().is_some_and(|view| zones.views().position(&view).is_none()))
+        .map(|name| format!("the view of the local name {name} does not exist; add the view, or remove the name"))
 }
 
 /// A warning if the deletion of a base zone leaves overlays.
