@@ -130,7 +130,8 @@ pub(crate) async fn undo_decision(State(shared): Ctx, caller: Caller, body: Byte
     let options = UndoOptions { dry_run: false, accept_loss };
     let (confirmation, undone) = shared.undo(&Selector::CatalogEdit(actor, count), options, &caller).await?;
     // The answer is a string, which released clients print.
-    Ok((confirmation, Json([vec![undone.description], undone.result.warnings].concat().join("; "))))
+    let of_zones = undone.result.zones.into_iter().flat_map(|zone| zone.warnings).collect();
+    Ok((confirmation, Json([vec![undone.description], of_zones, undone.result.warnings].concat().join("; "))))
 }
 
 pub(crate) const RESTORE_ZONE: ApiRequest<(), RestoredZone> =
