@@ -25,14 +25,16 @@ pub(crate) async fn removed_properties(
     let (zones, mut all) = (Arc::clone(&cluster.zones.load()), Vec::new());
     for part in parts_of(catalog, &zones).into_iter().filter(|part| zones.get(part).is_some()) {
         let Some(member) = member_owner(&part, &deletion.zone.without_view()) else { continue };
-        let mut records = Vec::new();
+        let (mut records, mut by_users) = (Vec::new(), Vec::new());
         let visit = |_, entry: HistoryEntry| {
             let is_automatic = entry.cause.made().is_none_or(|made| !made.source.kind().is_by_user());
-            let removed = entry.delta.filter(|_| is_automatic && entry.at_ms >= deletion.at_ms).map(|it| it.removed);
-            records.extend(removed.into_iter().flatten().filter(|it| it.owner.is_at_or_below(&member)));
+            let removed = entry.delta.filter(|_| entry.at_ms >= deletion.at_ms).map(|it| it.removed);
+            let list = if is_automatic { &mut records } else { &mut by_users };
+            list.extend(removed.into_iter().flatten().filter(|it| it.owner.is_at_or_below(&member)));
             (entry.at_ms < deletion.at_ms).then_some(())
         };
         cluster.search_history(Some(&part), None, visit).await?;
+        records.retain(|it| it.owner == member || !by_users.contains(it));
         // The nodes list a zone without properties themselves.
         all.extend(
             records.iter().any(|it| it.owner != member).then(|| (part, records.into_iter().map(Change::Add).collect())),
