@@ -64,6 +64,10 @@ impl Run {
 
     /// Restarts the running nodes after some time.
     fn jump(&mut self, time: Duration) {
+        // Between two outages, the nodes run long enough to renew their signatures.
+        if self.changes.iter().any(|it| it.has_aged) && self.states.iter().any(|it| it.has_any("signed")) {
+            self.world.run_for(Duration::from_secs(2));
+        }
         let running = Vec::from_iter(self.nodes.iter().filter(|node| node.is_running()));
         running.iter().for_each(|node| node.kill());
         self.world.jump(time);

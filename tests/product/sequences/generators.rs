@@ -10,6 +10,9 @@ use rand::{RngExt, SeedableRng};
 /// The number of steps after the setup.
 const STEPS: usize = 30;
 
+/// The environment variable that selects [`Generator::focused`].
+const FOCUSED: &str = "GRAPEVINE_SIM_FOCUSED";
+
 pub(super) const TSIG_SECRET: &str = "c2ltdWxhdGVkLXRzaWctc2VjcmV0LW9mLTMyLWJ5dGU=";
 
 /// The variables in templates. `%I` is the number of the step.
@@ -100,6 +103,8 @@ struct Generator {
     undo: f64,
     token: f64,
     fault: f64,
+    /// The additional probability of the first alternative in a template.
+    first: f64,
 }
 
 /// The sequence of a seed.
@@ -122,9 +127,13 @@ pub(super) fn generate(seed: u64) -> Vec<String> {
     let templates = Vec::from_iter(templates.filter(|(at, _)| *at == 0 || rng.random_bool(share)).map(|(_, it)| *it));
     let token = if chosen.iter().any(|theme| theme.name == "tokens") { 0.4 } else { 0.0 };
     let [undos, fault, split, incident] = [0.3, 0.15, 0.5, 0.15].map(|it| if rng.random_bool(0.5) { it } else { 0.0 });
-    let (end, mut generator) = (lines.len() + STEPS, Generator { rng, lines, templates, undo: undos, token, fault });
+    let (end, mut generator) =
+        (lines.len() + STEPS, Generator { rng, lines, templates, undo: undos, token, fault, first: 0.45 });
     // The first template of a theme creates what the others need.
     chosen.iter().for_each(|theme| generator.push(theme.templates[0], 0));
+    if std::env::var_os(FOCUSED).is_some() {
+        return generator.focused(&chosen, undo);
+    }
     while generator.lines.len() < end {
         if generator.rng.random_bool(split) {
             generator.split(undo);
@@ -140,9 +149,30 @@ pub(super) fn generate(seed: u64) -> Vec<String> {
 }
 
 impl Generator {
+    /// A short sequence from four templates, with either many undos or two partitions. Most of its steps concern the same names.
+    fn focused(mut self, themes: &[&Theme], undo: &Theme) -> Vec<String> {
+        let templates = Vec::from_iter(themes.iter().flat_map(|theme| &theme.templates).copied());
+        self.templates = templates.sample(&mut self.rng, 4).copied().collect();
+        (self.first, self.token) = (0.65, 0.0);
+        let has_partitions = self.rng.random_bool(0.65);
+        for turn in 0..if has_partitions { 8 } else { 16 } {
+            self.undo = match turn {
+                _ if has_partitions => 0.25,
+                ..3 => 0.0,
+                _ => 0.45,
+            };
+            let node = self.rng.random_range(0..3);
+            match turn {
+                1 | 4 if has_partitions => self.split(undo),
+                _ => drop(self.act(node, undo)),
+            }
+        }
+        self.lines
+    }
+
     fn push(&mut self, template: &str, node: usize) {
         let rng = &mut self.rng;
-        let mut choose = |count| if rng.random_bool(0.45) { 0 } else { rng.random_range(0..count) };
+        let mut choose = |count| if rng.random_bool(self.first) { 0 } else { rng.random_range(0..count) };
         self.lines.push(expand(template, (node, self.lines.len()), &mut choose));
     }
 

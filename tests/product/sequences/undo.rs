@@ -132,7 +132,10 @@ impl Run {
         }
         let records = || change.added.table("record");
         let is_creation = change.added.has_any("zone") || !self.restored_overlays(index).is_empty();
-        if !is_creation && records().any(is_reverted) && !later.iter().any(Change::is_undo) {
+        if !is_creation
+            && records().any(is_reverted)
+            && !later.iter().any(|it| it.is_undo() || it.verb.contains("restore"))
+        {
             return Some(Expectation {
                 law: format!("law 3: {verb} of a reverted change"),
                 predictions: Vec::new(),
@@ -213,7 +216,7 @@ impl Run {
         if change.added.has_any("catalog") || change.removed.has_any("zone") && !later.is_empty() {
             inverse.leave_open(&["property"], "");
         }
-        if change.removed.has_any("device") && self.may_lack_devices() {
+        if ["device", "group"].iter().any(|it| change.removed.has_any(it)) && self.may_lack_devices() {
             inverse.leave_open(&["member"], "");
         }
         // Of two TSIG keys with one name, the listings lack the one that has lost.
@@ -225,11 +228,12 @@ impl Run {
             .table("pause")
             .filter(|it| is_removed_group(it))
             .for_each(|it| inverse.leave_open(&["pause"], &it.scope));
-        // The undo of a restore deletes the group's zone again, after a confirmation if it has later rules.
-        inverse.drop_all(|it| change.is_undo() && it.table == "rule" && is_removed_group(it));
         let is_undone_deletion = |it: &Change| it.command.contains("remove rpz") && it.removed == change.added;
+        let restores_rpz = change.is_undo() && self.changes[..index].iter().any(is_undone_deletion);
+        // The undo of a restore deletes the group's zone again, after a confirmation if it has later rules.
+        inverse.drop_all(|it| change.is_undo() && !restores_rpz && it.table == "rule" && is_removed_group(it));
         // The zone `rpz` is in no listing. Its deletion takes all rules with it.
-        if change.is_undo() && !later.is_empty() && self.changes[..index].iter().any(is_undone_deletion) {
+        if restores_rpz && !later.is_empty() {
             inverse.leave_open(POLICY, "");
         }
         // No listing shows the undo of a property while its zone is missing.
