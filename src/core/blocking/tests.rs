@@ -98,6 +98,7 @@ impl Decisions {
             match change {
                 Change::Add(record) => content.add(record.clone()),
                 Change::Remove(key) => content.remove(key.clone()),
+                Change::RemoveRrset { owner, rtype } => content.rrsets.remove(&(owner.clone(), *rtype)).is_some(),
                 other => panic!("{other:?}"),
             };
         }
