@@ -13,6 +13,7 @@ use axum::response::{IntoResponse, Response};
 use futures_util::{StreamExt, stream};
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep};
+use tokio_util::task::AbortOnDropHandle;
 
 use super::cached::CachedStatusJson;
 use super::overview::is_own_zone;
@@ -69,9 +70,14 @@ struct PageState<'s> {
 pub(crate) async fn events(State(shared): Ctx, caller: Caller) -> Response {
     let first = shared.cached_status(&caller).await;
     let stopped = shared.stop.clone().cancelled_owned();
-    let later = stream::unfold((shared, caller), async |(shared, caller)| {
-        sleep(PERIOD).await;
-        Some((shared.cached_status(&caller).await, (shared, caller)))
+    let later = stream::unfold((), move |()| {
+        let (shared, caller) = (Arc::clone(&shared), caller.clone());
+        // The stream of a stalled client is not polled after a heartbeat, so it must not hold the lock of the shared state.
+        let state = AbortOnDropHandle::new(tokio::spawn(async move {
+            sleep(PERIOD).await;
+            shared.cached_status(&caller).await
+        }));
+        async { Some((state.await.ok()?, ())) }
     });
     let mut last = None;
     let states = stream::iter([first]).chain(later);
