@@ -329,7 +329,7 @@ pub enum CommandError {
     #[error("the edit is refused: {0}")]
     Invalid(String),
     /// No incarnation of a zone has an id with a prefix.
-    #[error("the edit is refused: zone {zone} has no incarnation {prefix:?}")]
+    #[error("zone {zone} has no incarnation {prefix:?}")]
     NoSuchIncarnation {
         /// The zone.
         zone: Name,

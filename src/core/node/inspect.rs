@@ -40,6 +40,8 @@ pub enum Inspection {
         /// The incarnation in hex, or enough of its first digits.
         id: String,
     },
+    /// Whether the served incarnation of a zone is a primary zone. If the catalog lists several, it does not show that.
+    IsPrimary(Name),
     /// The member event log.
     MemberEvents,
     /// The status without its zones, which can be many.
@@ -59,6 +61,8 @@ pub enum InspectionResult {
     Conflicts(Vec<ZoneConflicts>),
     /// An incarnation.
     Incarnation(Incarnation),
+    /// See [`Inspection::IsPrimary`].
+    IsPrimary(bool),
     /// The events, the oldest first.
     MemberEvents(Vec<MemberEvent>),
     /// The status without zones.
@@ -138,6 +142,9 @@ impl Node {
             }
             Inspection::Conflicts => Ok(InspectionResult::Conflicts(self.conflicts())),
             Inspection::Incarnation { zone, id } => self.incarnation(zone, id),
+            Inspection::IsPrimary(zone) => Ok(InspectionResult::IsPrimary(
+                self.replica().serving(zone).is_some() && !self.replica().is_whole(zone),
+            )),
             Inspection::Members => {
                 Ok(InspectionResult::Members(Box::new(self.status_of_members(self.state.out.now()))))
             }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use super::refresh::RefreshError;
 use crate::cluster::{Notice, Problem};
 use crate::cluster_state::ClusterSnapshot;
 use crate::secondary::{
@@ -131,6 +132,9 @@ fn describe(late: &[Late<'_>]) -> String {
     let zones: Vec<&Name> = late.iter().map(|late| late.zone).collect();
     let first = &late[0];
     let then = match first.left {
+        _ if first.reason == RefreshError::Displaced.to_string() => {
+            "keep it with `grapevine zone adopt ZONE`, or remove it and run `grapevine zone mirror` again".to_owned()
+        }
         None => "not served yet".to_owned(),
         Some(Duration::ZERO) => format!(
             "expired, so queries get SERVFAIL until a primary answers, or until `grapevine zone adopt {}`",

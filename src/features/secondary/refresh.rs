@@ -11,7 +11,7 @@ use crate::access::{CredentialKind, TsigKey};
 use crate::audit::AuditJournal;
 use crate::cluster::{Cluster, CommandFailed};
 use crate::metrics::Metrics;
-use crate::node::{Command, Configure, Part, Transaction};
+use crate::node::{Command, Configure, Inspection, InspectionResult, Part, Transaction};
 use crate::replica::{EditOrigin, EditSource, EntryEdit, NoteKind, WholeSource};
 use crate::secondary::{CatalogUpdate, MirroredZone, clashing_zones, is_catalog, is_still_followed, lists};
 use crate::zone::{Name, Zone};
@@ -32,6 +32,9 @@ pub(crate) enum RefreshError {
     /// The failure at each primary.
     #[error("{}", .0.join("; "))]
     Primaries(Vec<String>),
+    /// A concurrent primary zone has won the merge.
+    #[error("a primary zone with the same name is served")]
+    Displaced,
     #[error(transparent)]
     NotStored(#[from] CommandFailed),
 }
@@ -50,6 +53,10 @@ pub(super) struct Refreshed {
 impl Refresher {
     /// Checks for a new version, and serves it. If the content is reset, any serial is accepted.
     pub(super) async fn refresh(&self, mirror: &MirroredZone, begins_anew: bool) -> Result<Refreshed, RefreshError> {
+        let served = self.cluster.inspect(Inspection::IsPrimary(mirror.origin.clone())).await;
+        if matches!(served, Ok(InspectionResult::IsPrimary(true))) {
+            return Err(RefreshError::Displaced);
+        }
         // Like BIND, the cluster takes any version of a zone that has expired.
         let is_expired = self.cluster.zones.load().state().decisions().expired().contains(&mirror.origin);
         let begins_anew = begins_anew || is_expired;

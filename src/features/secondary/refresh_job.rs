@@ -237,6 +237,12 @@ impl Job for RefreshJob {
                 self.note_members(refreshed);
                 Ok(soa.map_or(LEAST_REFRESH, |soa| bounded(soa.refresh)))
             }
+            // A primary zone does not expire.
+            Err(error @ RefreshError::Displaced) => {
+                (state.contact, state.problem) = (None, Some(error.to_string()));
+                self.note_silence(origin, None, false);
+                Err(error)
+            }
             Err(error) => {
                 let (silence, problem) = (silent_before + contact.elapsed(), error.to_string());
                 let is_expired = soa.as_ref().is_some_and(|soa| silence >= Duration::from_secs(soa.expire.into()));

@@ -1,5 +1,7 @@
 //! Secondary zones whose primary fails, or returns with other data.
 
+use std::time::Duration;
+
 use super::fixture::*;
 use crate::world::PRIMARY;
 
@@ -41,6 +43,30 @@ fn a_mirrored_zone_expires_and_returns_with_its_primary() {
     }
     serve(&cluster.scene, 7);
     until("its return", || all_answer(&cluster, "NOERROR"));
+}
+
+#[test]
+fn a_primary_zone_that_won_over_a_secondary_one_does_not_expire_and_both_remedies_work() {
+    let mirror = format!("zone mirror {OLD} {PRIMARY}");
+    for (remedy, address) in
+        [(format!("zone adopt {OLD} --yes"), "192.0.2.99"), (format!("zone remove {OLD} --yes\n{mirror}"), "192.0.2.7")]
+    {
+        let cluster = Cluster::start(2);
+        serve(&cluster.scene, 7);
+        cluster.apart(|side, node| {
+            match side {
+                0 => node.save_zone(OLD, "@ 60 SOA ns1 host 50 2 2 12 60\n@ 60 NS ns1\nns1 60 A 192.0.2.99\n"),
+                _ => drop(node.run(&mirror)),
+            }
+            until("the zone", || node.serial(OLD).is_some());
+        });
+        cluster.scene.world.run_for(Duration::from_secs(60));
+        assert!(all_answer(&cluster, "NOERROR"));
+        assert!(cluster.nodes[0].run("zone mirror").contains("a primary zone with the same name is served"));
+        cluster.nodes[0].run_all(&remedy);
+        cluster.await_answer(&format!("ns1.{OLD}."), "A", &[address]);
+        until("a clean status", || cluster.running().all(|node| node.ctl(&["status", "--check"]).is_ok()));
+    }
 }
 
 #[test]
