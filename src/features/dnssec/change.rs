@@ -116,6 +116,28 @@ impl DnssecFeature {
         }
     }
 
+    /// Repeats an end of signing that has won over a concurrent plan with a higher serial. Otherwise a restored zone, which selects
+    /// its plan by serial, would be signed again.
+    pub(super) async fn repeat_merged_ends(&self, is_mine: &(dyn Fn(&Name) -> bool + Sync)) {
+        let (plans, zones) = (self.sealed_plans(), Arc::clone(&self.cluster.zones.load()));
+        let end_of = |origin: &Name| {
+            let zone = zones.get(origin).filter(|zone| signing_plans(zone).len() > 1 && is_mine(origin))?;
+            let (own, from_serial) =
+                (plans.iter().map(|it| &it.0).filter(|it| it.origin == *origin), zone.soa().serial);
+            let lost = SigningPlan::for_serial(own, from_serial).filter(|it| !it.keys.is_empty() && !is_recent(it))?;
+            let plan = SigningPlan { from_serial, ..lost.with_keys(Vec::new(), now_s()) }.to_string();
+            (self.signing.plan(&zones, origin) == Ok(None)).then(|| RowChange::put(&SigningKeys { plan }))
+        };
+        let ended = BTreeSet::from_iter(plans.iter().filter(|it| it.0.keys.is_empty()).map(|it| &it.0.origin));
+        let rows = Vec::from_iter(ended.into_iter().filter_map(end_of));
+        if !rows.is_empty() {
+            let transaction = Transaction::new(vec![EntryChange::Rows(rows).into()], EditSource::dnssec("", false, ""));
+            if let Err(error) = self.cluster.submit(transaction.into_command(None)).await {
+                tracing::error!(%error, "a merged end of signing cannot be stored");
+            }
+        }
+    }
+
     /// Gives adopted zones the last plans of deleted ones with their names, under a new serial. Otherwise the primary's serial
     /// would select one of the earlier plans. Returns a warning for each zone that is signed now.
     pub(crate) async fn resume_signing(&self, adopted: BTreeSet<&Name>) -> Result<Vec<String>, ApiError> {

@@ -97,6 +97,7 @@ impl DnssecFeature {
         let node_status = self.cluster.node_status().await;
         let is_mine = |zone: &Name| choose_member(zone, node_status.names_alive()) == Some(&node_status.name);
         self.finish_interrupted(&is_mine).await;
+        self.repeat_merged_ends(&is_mine).await;
         let parents = self.ask_parents(&plans, &is_mine, observed).await;
         if plans.is_empty() {
             return LOOK_EVERY;

@@ -269,7 +269,9 @@ fn left_behind<'c>(
         let renamed = |new: &str| fact(it.table, &it.scope.replace(&old, new), &it.key, &it.value.replace(&old, new));
         // The concurrent change can have removed the new name, which leaves the address.
         let name = if facts.has("device", new) { new } else { Lease::MAC };
-        it.table != "device" && renamed(name) != **it && !facts.0.contains(&renamed(name))
+        // The change can itself have given the old name back to the device.
+        let is_named_back = change.added.has("device", &old) && facts.has("device", &old) && facts.0.contains(*it);
+        it.table != "device" && !is_named_back && renamed(name) != **it && !facts.0.contains(&renamed(name))
     };
     Vec::from_iter(change.added.0.iter().filter(is_stranded)).into_iter()
 }
