@@ -4,6 +4,7 @@
 
 use std::collections::BTreeSet;
 
+use hashbrown::HashMap;
 use serde_json::Value;
 
 use super::cell::{Author, Cell, Override, PRESENCE, Register, digest};
@@ -35,30 +36,34 @@ type RegisterKey<'c> = (&'c str, &'c str, Option<&'c str>);
 /// The cells of one key.
 pub(super) struct Registers<'c> {
     schema: &'c Schema,
-    /// In the order of the keys.
+    /// In the order of the cells. Sorting them would be the largest cost of a change of a long list.
     registers: Vec<(RegisterKey<'c>, Vec<&'c Cell>)>,
+    positions: HashMap<RegisterKey<'c>, usize>,
 }
 
 impl<'c> Registers<'c> {
     pub(super) fn new(schema: &'c Schema, all: impl IntoIterator<Item = &'c Cell> + Clone) -> Registers<'c> {
         let presence = all.clone().into_iter().filter(|cell| cell.register.field == PRESENCE);
         let instances: BTreeSet<&str> = presence.map(|cell| cell.register.instance.as_str()).collect();
-        let keyed = |cell: &'c Cell| {
+        let (mut registers, mut positions) = (Vec::<(_, Vec<_>)>::new(), HashMap::new());
+        for cell in all {
             let Register { instance, field, element } = &cell.register;
             // The row was rewritten in an old form, which has no instances, while this cell was written.
             let instance = instances.get(instance.as_str()).copied().unwrap_or_default();
-            ((instance, field.as_str(), element.as_deref()), cell)
-        };
-        let mut cells = Vec::from_iter(all.into_iter().map(keyed));
-        cells.sort_by_key(|(key, _)| *key);
-        let registers = cells.chunk_by(|one, other| one.0 == other.0);
-        Registers { schema, registers: registers.map(|it| (it[0].0, it.iter().map(|it| it.1).collect())).collect() }
+            let key = (instance, field.as_str(), element.as_deref());
+            let position = *positions.entry(key).or_insert(registers.len());
+            match registers.get_mut(position) {
+                Some((_, cells)) => cells.push(cell),
+                None => registers.push((key, vec![cell])),
+            }
+        }
+        Registers { schema, registers, positions }
     }
 
     /// All cells of a register, also those that are overridden.
     pub(super) fn stored(&self, register: &Register) -> &[&'c Cell] {
         let wanted = (register.instance.as_str(), register.field.as_str(), register.element.as_deref());
-        self.registers.binary_search_by(|(key, _)| key.cmp(&wanted)).map_or(&[], |index| &self.registers[index].1)
+        self.positions.get(&wanted).map_or(&[], |index| &self.registers[*index].1)
     }
 
     /// All cells of an instance.

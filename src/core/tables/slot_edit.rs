@@ -91,8 +91,8 @@ impl<'d> SlotEdit<'d> {
                 self.set(Register::new(instance, field, Some(text)), Some(position.to_string()));
             }
         }
-        let gone: BTreeSet<String> = stored.into_keys().chain(dropped.iter().map(Value::to_string)).collect();
-        for text in gone.into_iter().filter(|text| !kept.contains(text)) {
+        let gone = stored.into_keys().chain(dropped.iter().map(Value::to_string)).filter(|text| !kept.contains(text));
+        for text in BTreeSet::from_iter(gone) {
             self.set(Register::new(instance, field, Some(text)), None);
         }
     }
