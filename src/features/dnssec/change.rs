@@ -122,9 +122,12 @@ impl DnssecFeature {
         let (plans, zones) = (self.sealed_plans(), Arc::clone(&self.cluster.zones.load()));
         let end_of = |origin: &Name| {
             let zone = zones.get(origin).filter(|zone| signing_plans(zone).len() > 1 && is_mine(origin))?;
-            let (own, from_serial) =
-                (plans.iter().map(|it| &it.0).filter(|it| it.origin == *origin), zone.soa().serial);
-            let lost = SigningPlan::for_serial(own, from_serial).filter(|it| !it.keys.is_empty() && !is_recent(it))?;
+            let (merged, from_serial) = (signing_plans(zone), zone.soa().serial);
+            // Any other plan with keys can belong to a command in progress.
+            let counts =
+                |plan: &&SigningPlan| plan.keys.is_empty() || merged.iter().any(|it| it.starts_with(&plan.id()));
+            let own = plans.iter().map(|(plan, _)| plan).filter(|plan| plan.origin == *origin).filter(counts);
+            let lost = SigningPlan::for_serial(own, from_serial).filter(|plan| !plan.keys.is_empty())?;
             let plan = SigningPlan { from_serial, ..lost.with_keys(Vec::new(), now_s()) }.to_string();
             (self.signing.plan(&zones, origin) == Ok(None)).then(|| RowChange::put(&SigningKeys { plan }))
         };
