@@ -80,7 +80,12 @@ fn generated_sequences_keep_the_laws() {
     while reports.is_empty() || began.elapsed() < limit {
         let seeds = (first + reports.len() as u64..).take(batch as usize);
         sequences.extend(seeds.map(|seed| Sequence { seed, steps: generate(seed) }));
-        reports.extend(in_parallel(&sequences[reports.len()..], Sequence::run));
+        let new = &sequences[reports.len()..];
+        for (Sequence { seed, .. }, report) in new.iter().zip(in_parallel(new, Sequence::run)) {
+            // A long run shows its failures before it ends.
+            report.violations.iter().for_each(|it| println!("found at seed {seed}: {}", it.kind));
+            reports.push(report);
+        }
     }
     let (count, seconds) = (sequences.len(), began.elapsed().as_secs_f64());
     println!("{count} sequences from seed {first} in {seconds:.1} s, {:.1} a minute", count as f64 * 60.0 / seconds);
