@@ -76,6 +76,11 @@ impl Cluster {
         Ok(ask(self.questions.send((question, reply)), answer).await??)
     }
 
+    /// Whether this node serves a zone as a primary zone. After a merge, it can also be configured as a secondary one.
+    pub(crate) async fn is_primary(&self, zone: &Name) -> bool {
+        matches!(self.inspect(Inspection::IsPrimary(zone.clone())).await, Ok(InspectionResult::IsPrimary(true)))
+    }
+
     /// Reads entries of the history from the store, without those of observations.
     pub(crate) async fn read_history(
         &self,

@@ -11,7 +11,7 @@ use crate::access::{CredentialKind, TsigKey};
 use crate::audit::AuditJournal;
 use crate::cluster::{Cluster, CommandFailed};
 use crate::metrics::Metrics;
-use crate::node::{Command, Configure, Inspection, InspectionResult, Part, Transaction};
+use crate::node::{Command, Configure, Part, Transaction};
 use crate::replica::{EditOrigin, EditSource, EntryEdit, NoteKind, WholeSource};
 use crate::secondary::{CatalogUpdate, MirroredZone, clashing_zones, is_catalog, is_still_followed, lists};
 use crate::zone::{Name, Zone};
@@ -53,8 +53,7 @@ pub(super) struct Refreshed {
 impl Refresher {
     /// Checks for a new version, and serves it. If the content is reset, any serial is accepted.
     pub(super) async fn refresh(&self, mirror: &MirroredZone, begins_anew: bool) -> Result<Refreshed, RefreshError> {
-        let served = self.cluster.inspect(Inspection::IsPrimary(mirror.origin.clone())).await;
-        if matches!(served, Ok(InspectionResult::IsPrimary(true))) {
+        if self.cluster.is_primary(&mirror.origin).await {
             return Err(RefreshError::Displaced);
         }
         // Like BIND, the cluster takes any version of a zone that has expired.

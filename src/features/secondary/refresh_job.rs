@@ -178,9 +178,10 @@ impl Job for RefreshJob {
         zone.primaries.first().copied()
     }
 
-    /// A zone that was deleted and is listed again has no version to serve meanwhile.
+    /// A zone that was deleted and is listed again has no version to serve meanwhile. A merge can replace a version that has expired.
     fn has_changed(&self, zone: &MirroredZone, state: &Followed, zones: &ClusterSnapshot) -> bool {
-        state.serial.is_some() && zones.get(&zone.origin).is_none()
+        let served = zones.get(&zone.origin).map(|zone| zone.soa().serial);
+        served != state.serial && (served.is_none() || state.problem.is_some())
     }
 
     fn retry_after(state: &Followed) -> Option<Duration> {
@@ -245,7 +246,11 @@ impl Job for RefreshJob {
             }
             Err(error) => {
                 let (silence, problem) = (silent_before + contact.elapsed(), error.to_string());
-                let is_expired = soa.as_ref().is_some_and(|soa| silence >= Duration::from_secs(soa.expire.into()));
+                let left = soa.as_ref().map(|soa| Duration::from_secs(soa.expire.into()).saturating_sub(silence));
+                let is_expired = left == Some(Duration::ZERO);
+                if !is_expired {
+                    state.retry = state.retry.min(left);
+                }
                 self.note_silence(origin, Some(silence), is_expired);
                 if state.problem.replace(problem.clone()).as_ref() != Some(&problem) {
                     let served = if soa.is_some() { "its last version is served" } else { "it is not served yet" };

@@ -73,6 +73,12 @@ pub(crate) async fn delete(
     Path(origin): Path<String>,
 ) -> Result<Json<Deleted>, ApiError> {
     let origin = parse_origin(&origin)?;
+    let mut followed = all_mirrored_zones(&shared.cluster.zones.load()).into_iter().find(|it| it.origin == origin);
+    // Otherwise an undo would restore the secondary zone that has lost a merge.
+    if followed.is_some() && shared.cluster.is_primary(&origin).await {
+        shared.secondary.take_over(origin.clone(), &[], &caller).await?;
+        followed = None;
+    }
     if let Some(catalog) = mirrored_catalog_of(&shared.cluster.zones.load(), &origin) {
         let message = format!(
             "zone {origin} would return, because the catalog zone {catalog} lists it; remove it from the catalog at \
@@ -82,7 +88,6 @@ pub(crate) async fn delete(
     }
     let expected =
         if shared.dnssec.has_signatures(&origin) { shared.dnssec.reason_to_stay_signed(&origin).await } else { None };
-    let followed = all_mirrored_zones(&shared.cluster.zones.load()).into_iter().find(|mirror| mirror.origin == origin);
     let parts = shared.secondary.removal_of_configuration(&origin).into_iter().chain([Part::Delete(origin.clone())]);
     let transaction = Transaction::new(parts.collect(), source_of(&caller));
     let Edited { serial, served, warnings, .. } =

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::fixture::*;
-use crate::world::PRIMARY;
+use crate::world::{Node, PRIMARY};
 
 const OLD: &str = "old.example";
 
@@ -45,21 +45,25 @@ fn a_mirrored_zone_expires_and_returns_with_its_primary() {
     until("its return", || all_answer(&cluster, "NOERROR"));
 }
 
+/// Creates [`OLD`] as a secondary zone, or as a primary zone with a higher serial.
+fn create(node: &Node, is_primary: bool) {
+    match is_primary {
+        true => node.save_zone(OLD, "@ 60 SOA ns1 host 50 2 2 12 60\n@ 60 NS ns1\nns1 60 A 192.0.2.99\n"),
+        false => drop(node.run(&format!("zone mirror {OLD} {PRIMARY}"))),
+    }
+    until("the zone", || node.serial(OLD).is_some());
+}
+
 #[test]
-fn a_primary_zone_that_won_over_a_secondary_one_does_not_expire_and_both_remedies_work() {
-    let mirror = format!("zone mirror {OLD} {PRIMARY}");
-    for (remedy, address) in
-        [(format!("zone adopt {OLD} --yes"), "192.0.2.99"), (format!("zone remove {OLD} --yes\n{mirror}"), "192.0.2.7")]
-    {
+fn a_primary_zone_that_won_over_a_secondary_one_does_not_expire_and_the_remedies_work() {
+    for (remedy, address) in [
+        (format!("zone adopt {OLD} --yes"), "192.0.2.99"),
+        (format!("zone remove {OLD} --yes\nzone mirror {OLD} {PRIMARY}"), "192.0.2.7"),
+        (format!("zone remove {OLD} --yes\nundo --yes"), "192.0.2.99"),
+    ] {
         let cluster = Cluster::start(2);
         serve(&cluster.scene, 7);
-        cluster.apart(|side, node| {
-            match side {
-                0 => node.save_zone(OLD, "@ 60 SOA ns1 host 50 2 2 12 60\n@ 60 NS ns1\nns1 60 A 192.0.2.99\n"),
-                _ => drop(node.run(&mirror)),
-            }
-            until("the zone", || node.serial(OLD).is_some());
-        });
+        cluster.apart(|side, node| create(node, side == 0));
         cluster.scene.world.run_for(Duration::from_secs(60));
         assert!(all_answer(&cluster, "NOERROR"));
         assert!(cluster.nodes[0].run("zone mirror").contains("a primary zone with the same name is served"));
@@ -67,6 +71,33 @@ fn a_primary_zone_that_won_over_a_secondary_one_does_not_expire_and_both_remedie
         cluster.await_answer(&format!("ns1.{OLD}."), "A", &[address]);
         until("a clean status", || cluster.running().all(|node| node.ctl(&["status", "--check"]).is_ok()));
     }
+}
+
+#[test]
+fn a_primary_zone_that_wins_over_an_expired_secondary_one_is_served_before_the_next_retry() {
+    for primary_side in 0..2 {
+        let cluster = Cluster::start(2);
+        let records = [format!("{OLD}. 60 SOA ns.test. host.test. 7 20 3600 8 60"), format!("{OLD}. 60 NS ns.test.")];
+        cluster.scene.world.outside().zones.insert(format!("{OLD}."), records.into());
+        cluster.apart(|side, node| {
+            create(node, side == primary_side);
+            if side != primary_side {
+                stop_primary(&cluster.scene);
+                until("the expiry", || node.query(OLD, "SOA").answer().rcode == "SERVFAIL");
+            }
+        });
+        cluster.await_answer(&format!("ns1.{OLD}."), "A", &["192.0.2.99"]);
+    }
+}
+
+#[test]
+fn a_secondary_zone_expires_between_two_retries() {
+    let cluster = Cluster::start(1);
+    let records = [format!("{OLD}. 60 SOA ns.test. host.test. 7 5 3600 20 60"), format!("{OLD}. 60 NS ns.test.")];
+    cluster.scene.world.outside().zones.insert(format!("{OLD}."), records.into());
+    create(&cluster.nodes[0], false);
+    stop_primary(&cluster.scene);
+    until("the expiry", || all_answer(&cluster, "SERVFAIL"));
 }
 
 #[test]
