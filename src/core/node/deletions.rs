@@ -3,6 +3,8 @@
 //! A deletion records the version that it saw. A node that has more edits adds their changes to that row. One member applies
 //! them once the zone is restored. Until then they are a conflict.
 
+use std::collections::BTreeSet;
+
 use super::authorship::repeat_edits;
 use super::state::NodeState;
 use super::{Command, Edit, Severity};
@@ -10,7 +12,7 @@ use crate::blocking::{new_policy_zone, policy_zone};
 use crate::cluster_state::EntryChange;
 use crate::replica::{EditMode, EditRequest, EditSource, VersionVector, ZoneReplica, ZoneState};
 use crate::tables::{DeletedZone, Deletion, Kind, MissedChange, RowChange};
-use crate::zone::{Change, Name, Zone};
+use crate::zone::{Change, Name, RecordKey, Zone};
 
 /// The deletions of one name that are remembered.
 const MAX_GENERATIONS: usize = 4;
@@ -18,6 +20,15 @@ const MAX_GENERATIONS: usize = 4;
 /// A hash of a zone's records that does not depend on its serial.
 fn content_hash(zone: &Zone) -> String {
     ZoneState::genesis(zone, 0, 0).incarnation().to_string()
+}
+
+/// The record that a change adds or removes, and whether it exists afterwards.
+fn presence(change: &Change) -> Option<(RecordKey, bool)> {
+    match change {
+        Change::Add(record) => Some((record.key(), true)),
+        Change::Remove(key) => Some((key.clone(), false)),
+        _ => None,
+    }
 }
 
 impl NodeState {
@@ -138,6 +149,10 @@ impl NodeState {
     pub(super) fn apply_missed(&self, DeletedZone { origin, generation, missed, .. }: DeletedZone) -> [Command; 2] {
         let source = EditSource::system("edits that were concurrent with the deletion of the zone");
         let mut changes: Vec<Change> = missed.iter().cloned().map(Change::from).collect();
+        // The restored content can have included them, and users can have reverted them since.
+        let later = self.replica.serving(&origin).map(|zone| zone.changes_since_import(zone.state().soa()));
+        let later = BTreeSet::from_iter(later.iter().flatten().filter_map(presence));
+        changes.retain(|it| presence(it).is_none_or(|(key, is_present)| !later.contains(&(key, !is_present))));
         let request = EditRequest { changes: &changes, mode: EditMode::Unordered, serial: None, source: &source };
         if self.replica.preview(&origin, &request).is_err() {
             // Together with later edits, the removals would take the zone's last NS record.
