@@ -88,12 +88,15 @@ impl NodeState {
         let (view, base, mut tables) = (origin.view()?, origin.without_view(), self.tables.clone());
         tables.advance(Some(self.replica.catalog_snapshot()));
         let is_internal = base.has_view() || [catalog_name(), policy_zone()].contains(&base);
+        let catalog = self.replica.catalog();
         let refusal = match self.replica.serving(&base) {
             _ if tables.get::<View>(view.as_str()).is_none() => ViewRefusal::NoSuchView(view),
             zone if is_internal || zone.is_some_and(|zone| is_generated(zone.snapshot())) => {
                 ViewRefusal::InternalBase(base)
             }
             _ if self.replica.is_whole(&base) => ViewRefusal::WholeBase(base),
+            // The listing of a secondary zone arrives before its records.
+            None if catalog.of(&base).any(|it| catalog.is_mirrored(it.incarnation)) => ViewRefusal::WholeBase(base),
             _ if needs_base && self.is_new(&base) => ViewRefusal::NoBase(base),
             _ => return None,
         };
