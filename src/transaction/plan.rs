@@ -55,7 +55,6 @@ impl Transactions {
             // A caller with permissions for records cannot create a zone, which is checked only for a single deployment.
             if caller.record_access().is_none() {
                 for (zone, remove) in self.orphaned_notes(&transaction.parts) {
-                    transaction.parts.extend(self.validators().filter_map(|it| it.deleted_with(&zone, caller)));
                     transaction.parts.push(Part::Notes { zone, remove, add: Vec::new() });
                 }
             }
@@ -119,7 +118,7 @@ impl Transactions {
     }
 
     /// The comments and metadata that new zones would inherit. They were written concurrently with a deletion, or a node of
-    /// an earlier release has left them.
+    /// an earlier release has left them. The node removes their access rules with them.
     fn orphaned_notes(&self, parts: &[Part]) -> Vec<(Name, Vec<ZoneNote>)> {
         let zones = self.cluster.zones.load();
         let may_create = |part: &&Part| matches!(part, Part::Create(_) | Part::Declare(Declare { expect: None, .. }));

@@ -8,6 +8,7 @@ mod blocking;
 mod confirmation;
 mod declare;
 mod file_notes;
+mod leftovers;
 mod overlays;
 mod queue;
 mod records;

@@ -102,7 +102,7 @@ pub use legacy_aliases::{
     AliasNote, alias_conversions, remove_former_alias_addresses, without_alias_addresses, written_zones,
 };
 pub use marks::signing_plans;
-pub use notes::{ZoneNote, has_notes, is_note, rrset_notes, zone_notes};
+pub use notes::{ZoneNote, change_notes, has_notes, is_note, rrset_notes, zone_notes};
 pub use packed::{is_added_since, is_bound_to_declaration, is_declared};
 pub use persist::{Facts, FileNote, LastEdits, STORE_FORMAT, SavedZone, StoredState, Write, WriteSet};
 pub use placeholder::{NO_SERVER, no_server};

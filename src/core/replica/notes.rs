@@ -44,7 +44,7 @@ pub fn is_note(owner: &[u8]) -> bool {
 }
 
 /// The changes of the catalog that remove and add notes about a zone.
-pub(super) fn change_notes(origin: &Name, remove: &[ZoneNote], add: &[ZoneNote]) -> Vec<Change> {
+pub fn change_notes(origin: &Name, remove: &[ZoneNote], add: &[ZoneNote]) -> Vec<Change> {
     let removed = remove.iter().filter(|note| !add.contains(note)).map(|note| Change::Remove(note.key(origin)));
     let added = add.iter().map(|note| {
         let RecordKey { owner, rtype, rdata } = note.key(origin);

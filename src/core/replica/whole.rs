@@ -16,7 +16,7 @@ use super::{
     ActorId, Catalog, CatalogDraft, Changed, EditError, EditMode, EditRequest, EditSource, IncarnationId, ListedZone,
     Replica, StageError, Staged, Wanted, Write, ZoneReplica,
 };
-use crate::zone::{Name, Zone, serial_gt, served_serial};
+use crate::zone::{Change, Name, Zone, serial_gt, served_serial};
 
 /// The number of serials (RFC 1982). That far above, the served serial is the same again.
 const SERIAL_ROUND: u64 = 1 << 32;
@@ -107,11 +107,12 @@ impl Replica {
     }
 
     /// Stages a version of a whole zone, with exactly the serial of its SOA. It replaces the served version, or creates
-    /// the zone.
+    /// the zone. `changes` are made in the same edit of the catalog.
     pub fn stage_replace(
         &mut self,
         content: &Zone,
         from: WholeSource,
+        mut changes: Vec<Change>,
         source: &EditSource,
         actor: ActorId,
         wall_ms: u64,
@@ -127,7 +128,7 @@ impl Replica {
         let before = self.current(origin).map(|zone| served_serial(zone.state().serial()));
         let outdated = self.outdated_by(origin, incarnation);
         let listed = ListedZone { origin: origin.clone(), generation, incarnation };
-        let mut changes = Catalog::list(&listed);
+        changes.extend(Catalog::list(&listed));
         changes.extend(from.is_primary().then(|| Catalog::list_as_mirrored(&listed)));
         changes.extend(outdated.iter().flat_map(|member| self.catalog().remove(member)));
         let given = content.soa().serial;

@@ -13,7 +13,7 @@ use crate::zone::Name;
 
 impl Feature for PowerDnsFeature {
     fn deleted_with(&self, zone: &Name, caller: &Caller) -> Option<Part> {
-        caller.may(Needs::Admin, None).then(|| self.granted_rules(zone))?
+        caller.may(Needs::Admin, None).then(|| self.rule_removal(zone))?
     }
 
     fn notices(&self, _: &Status, _: &ClusterFacts, notices: &mut Vec<Notice>) {

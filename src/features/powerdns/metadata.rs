@@ -12,9 +12,10 @@ use serde_json::{Value, json};
 use super::change::parts_of;
 use super::deadline::Deadline;
 use super::forms::refusal;
-use super::rules::{RULE_KINDS, RuleChanges};
+use super::rules::{RuleChanges, clients};
 use super::settings::KeptSettings;
 use super::state::{Ctx, PowerDnsFeature};
+use crate::access::RULE_KINDS;
 use crate::admin::{ApiError, Caller, read};
 use crate::replica::zone_notes;
 use crate::zone::Name;
@@ -81,7 +82,7 @@ impl PowerDnsFeature {
                 sent.get(&kind.rule(zone, &client).map(|it| it.to_string())).map_or(client, |it| (*it).clone())
             };
             metadata
-                .insert(kind.name.to_owned(), kind.clients(&zones, zone, caller).into_iter().map(spelled).collect());
+                .insert(kind.name.to_owned(), clients(kind, &zones, zone, caller).into_iter().map(spelled).collect());
         }
         metadata.insert("SOA-EDIT".to_owned(), soa_edit.filter(|it| !it.is_empty()).into_iter().collect());
         metadata.insert("SOA-EDIT-API".to_owned(), vec![soa_edit_api.unwrap_or_else(|| "DEFAULT".to_owned())]);

@@ -2,36 +2,17 @@
 
 use std::collections::BTreeSet;
 
-use super::describe::name_of;
 use super::forms::refusal;
 use super::settings::KeptSettings;
 use super::state::PowerDnsFeature;
-use crate::access::{AccessRule, ClientAction, Rule};
+use crate::access::{AccessRule, Rule, RuleKind, granted_rules};
 use crate::admin::{ApiError, Caller, Needs};
 use crate::cluster_state::{ClusterSnapshot, EntryChange};
 use crate::net::network;
 use crate::node::Part;
-use crate::replica::has_notes;
+use crate::replica::{has_notes, zone_notes};
 use crate::tables::RowChange;
 use crate::zone::Name;
-
-/// A kind of metadata whose values are the clients of rules for a whole zone.
-#[derive(Clone, Copy)]
-pub(super) struct RuleKind {
-    pub(super) name: &'static str,
-    action: ClientAction,
-    has_keys: bool,
-}
-
-/// It is also the zone's `master_tsig_key_ids`.
-pub(super) const TRANSFER_KEYS: RuleKind =
-    RuleKind { name: "TSIG-ALLOW-AXFR", action: ClientAction::Transfer, has_keys: true };
-
-pub(super) const RULE_KINDS: [RuleKind; 3] = [
-    RuleKind { name: "ALLOW-AXFR-FROM", action: ClientAction::Transfer, has_keys: false },
-    TRANSFER_KEYS,
-    RuleKind { name: "TSIG-ALLOW-DNSUPDATE", action: ClientAction::Update, has_keys: true },
-];
 
 /// The rules that a request adds and removes.
 #[derive(Default)]
@@ -40,21 +21,12 @@ pub(super) struct RuleChanges {
     removed: Vec<String>,
 }
 
-impl RuleKind {
-    /// The rule for a value. `None` if that is no key name or no network.
-    pub(super) fn rule(self, zone: &Name, value: &str) -> Option<AccessRule> {
-        let client =
-            if self.has_keys { name_of(value).parse::<Name>().ok()?.to_string() } else { network(value)?.to_string() };
-        format!("{client} {} {zone}", self.action).parse().ok()
-    }
-
-    /// The clients of a zone's rules. Only administrators see them.
-    pub(super) fn clients(self, zones: &ClusterSnapshot, zone: &Name, caller: &Caller) -> Vec<String> {
-        let rules = if caller.may(Needs::Admin, None) { zones.state().decisions().rules() } else { Vec::new() };
-        let suffix = format!(" {} {zone}", self.action);
-        let clients = rules.iter().filter_map(|rule| rule.strip_suffix(&suffix));
-        clients.filter(|client| network(client).is_none() == self.has_keys).map(str::to_owned).collect()
-    }
+/// The clients of a zone's rules. Only administrators see them.
+pub(super) fn clients(kind: RuleKind, zones: &ClusterSnapshot, zone: &Name, caller: &Caller) -> Vec<String> {
+    let rules = if caller.may(Needs::Admin, None) { zones.state().decisions().rules() } else { Vec::new() };
+    let suffix = format!(" {} {zone}", kind.action);
+    let clients = rules.iter().filter_map(|rule| rule.strip_suffix(&suffix));
+    clients.filter(|client| network(client).is_none() == kind.has_keys).map(str::to_owned).collect()
 }
 
 impl PowerDnsFeature {
@@ -78,15 +50,16 @@ impl PowerDnsFeature {
         };
         let mut added = values.iter().map(rule).collect::<Result<Vec<_>, _>>()?;
         kept.set_metadata(kind.name, values)?;
-        let old = kind.clients(&zones, zone, caller).into_iter().filter_map(|client| kind.rule(zone, &client));
+        let old = clients(kind, &zones, zone, caller).into_iter().filter_map(|client| kind.rule(zone, &client));
         let mut old = BTreeSet::from_iter(old.map(|rule| rule.to_string()));
         added.retain(|rule| !old.remove(&rule.to_string()));
         Ok(RuleChanges { added, removed: old.into_iter().collect() })
     }
 
     /// The removal of the rules that this API has added for a zone. As in PowerDNS, a later zone with its name must not inherit them.
-    pub(super) fn granted_rules(&self, zone: &Name) -> Option<Part> {
-        let (granted, mut removed) = (granted(&self.cluster.zones.load(), zone), self.cluster.decisions().rules());
+    pub(super) fn rule_removal(&self, zone: &Name) -> Option<Part> {
+        let granted = granted_rules(zone, &zone_notes(&self.cluster.zones.load(), zone));
+        let mut removed = self.cluster.decisions().rules();
         removed.retain(|rule| granted.contains(rule));
         (!removed.is_empty())
             .then(|| EntryChange::Rows(removed.iter().map(|it| RowChange::discard::<Rule>(it)).collect()).into())
@@ -104,23 +77,13 @@ impl PowerDnsFeature {
     }
 }
 
-/// The rules that this API has added for a zone, on any side of a partition.
-fn granted(zones: &ClusterSnapshot, zone: &Name) -> BTreeSet<String> {
-    let mut rules = BTreeSet::new();
-    for (name, values) in KeptSettings::versions(zones, zone).flat_map(|it| it.metadata) {
-        let kind = RULE_KINDS.into_iter().find(|kind| kind.name == name);
-        rules.extend(values.iter().filter_map(|value| Some(kind?.rule(zone, value)?.to_string())));
-    }
-    rules
-}
-
 /// The notices about rules that were added concurrently with the deletion of their zone.
 pub(super) fn orphaned_rules(zones: &ClusterSnapshot) -> BTreeSet<String> {
     let notice = |rule: &String| {
         let zone = rule.parse::<AccessRule>().ok()?.zone().filter(|zone| zones.get(zone).is_none())?.clone();
-        granted(zones, &zone).contains(rule).then(|| {
+        granted_rules(&zone, &zone_notes(zones, &zone)).contains(rule).then(|| {
             format!(
-                "the deleted zone {zone} still has access rules from the PowerDNS API, which a new zone would inherit; \
+                "the deleted zone {zone} still has access rules from the PowerDNS API, which were set concurrently; \
                  see `grapevine access list`, and remove them"
             )
         })

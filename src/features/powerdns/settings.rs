@@ -60,13 +60,13 @@ pub(super) struct PowerSettings {
 }
 
 impl KeptSettings {
+    /// Concurrent changes leave several versions, of which the last applies.
     pub(super) fn read(zones: &ZoneSet, origin: &Name) -> KeptSettings {
-        KeptSettings::versions(zones, origin).last().unwrap_or_default()
-    }
-
-    /// Concurrent changes leave several versions.
-    pub(super) fn versions(zones: &ZoneSet, origin: &Name) -> impl Iterator<Item = KeptSettings> {
-        zone_notes(zones, origin).into_iter().filter_map(|note| serde_json::from_str(&note.text).ok())
+        zone_notes(zones, origin)
+            .iter()
+            .rev()
+            .find_map(|note| serde_json::from_str(&note.text).ok())
+            .unwrap_or_default()
     }
 
     /// Replaces the values of a kind of metadata.

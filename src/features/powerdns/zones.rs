@@ -17,9 +17,10 @@ use super::content::with_short_strings;
 use super::deadline::{Deadline, outcome_headers};
 use super::describe::{ZoneQuery, id_of, is_id_of, mirrors};
 use super::forms::{PowerRrset, or_default, refusal};
-use super::rules::TRANSFER_KEYS;
+use super::rules::clients;
 use super::settings::{KeptSettings, PowerSettings};
 use super::state::Ctx;
+use crate::access::TRANSFER_KEYS;
 use crate::admin::{ApiError, Caller, read};
 use crate::features::zones::handlers;
 use crate::master::ZoneFile;
@@ -196,7 +197,7 @@ pub(crate) async fn configure(
         .settings
         .master_tsig_key_ids
         .as_ref()
-        .filter(|keys| **keys != TRANSFER_KEYS.clients(&zones, origin, &caller));
+        .filter(|keys| **keys != clients(TRANSFER_KEYS, &zones, origin, &caller));
     let rules = keys.map(|keys| shared.plan_rules(TRANSFER_KEYS, origin, keys, &mut kept, &caller)).transpose()?;
     let mut notes =
         if kept == old { (Vec::new(), Vec::new()) } else { (zone_notes(&zones, origin), vec![kept.note()]) };

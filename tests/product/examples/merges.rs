@@ -314,18 +314,6 @@ fn the_last_change_of_a_group_holds_although_both_sides_use_the_names_of_a_devic
 }
 
 #[test]
-fn a_new_zone_does_not_inherit_a_transfer_rule_that_was_concurrent_with_a_deletion() {
-    let cluster = Cluster::start(2);
-    let path = "/api/v1/servers/localhost/zones/example.test./metadata/ALLOW-AXFR-FROM";
-    cluster.apart(|side, node| match side {
-        0 => drop(node.run("zone remove example.test --yes")),
-        _ => assert_eq!(node.control("PUT", path, r#"{"metadata":["192.0.2.0/24"]}"#).status, 200),
-    });
-    cluster.nodes[0].run("zone add example.test");
-    assert_eq!(cluster.nodes[0].ask("192.0.2.1", ORIGIN, "AXFR").rcode, "REFUSED");
-}
-
-#[test]
 fn a_restored_zone_keeps_the_catalog_properties_that_another_node_removes_concurrently() {
     for undoer in 0..2 {
         let cluster = Cluster::start(2);

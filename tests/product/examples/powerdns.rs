@@ -1,7 +1,7 @@
 //! The PowerDNS API on several nodes.
 
 use super::fixture::*;
-use crate::world::Node;
+use crate::world::{Node, PRIMARY};
 
 #[test]
 fn a_deleted_zone_is_gone_on_all_nodes_before_the_response() {
@@ -46,4 +46,44 @@ fn status_reports_a_transfer_rule_that_was_concurrent_with_the_deletion_of_its_z
     until("the notice", || status().said().contains("the deleted zone example.test. still has access rules"));
     cluster.nodes[1].run("access remove 10.0.0.0/16 transfer example.test");
     until("a clean status", || status().is_ok());
+}
+
+#[test]
+fn only_a_restored_zone_inherits_a_transfer_rule_that_was_concurrent_with_a_deletion() {
+    let inherits = |way: &&str| {
+        let cluster = Cluster::start(2);
+        let node = &cluster.nodes[1];
+        let editor = node.told(&["token", "add", "editor", "--scope", "edit"]);
+        cluster.apart(|side, node| match side {
+            0 => set_metadata(node, "ALLOW-AXFR-FROM", "192.0.2.0/24"),
+            _ => drop(node.run("zone remove example.test --yes")),
+        });
+        until("the file to be removed", || !node.file(ORIGIN).exists());
+        let records = ["SOA ns. host. 2027010100 60 60 600 60", "NS ns."].map(|it| format!("{ORIGIN}. 60 {it}"));
+        match *way {
+            "administrator" => drop(node.run("zone add example.test")),
+            "editor" => {
+                let zone = r#"{"name":"example.test.","kind":"Native","nameservers":["ns."]}"#;
+                assert_eq!(node.http_as(&editor, "POST", "/api/v1/servers/localhost/zones", zone).status, 201);
+            }
+            "file" => node.save_zone(ORIGIN, &(records.join("\n") + "\n")),
+            "primary" => {
+                cluster.scene.world.outside().zones.insert(format!("{ORIGIN}."), records.into());
+                node.run(&format!("zone mirror {ORIGIN} {PRIMARY}"));
+            }
+            _ => {
+                let changes = node.get("/v1/changes");
+                let mut all = changes.as_array().expect("a list").iter();
+                let deletion = all.find(|it| it.to_string().contains("deleted")).expect("the deletion");
+                node.run(&format!("undo --yes --id {}", word(&deletion["id"])));
+            }
+        }
+        until(way, || cluster.running().all(|node| node.serial(ORIGIN).is_some()));
+        cluster.nodes[0].run("access list").contains("192.0.2.0/24")
+            || cluster.nodes[0].ask("192.0.2.1", ORIGIN, "AXFR").rcode != "REFUSED"
+    };
+    assert_eq!(
+        Vec::from_iter(["administrator", "editor", "file", "primary", "undo"].into_iter().filter(inherits)),
+        ["undo"]
+    );
 }

@@ -52,9 +52,16 @@ impl Edits {
     pub(super) fn stage_creations(&mut self, state: &mut NodeState, creations: BTreeMap<Name, Creation>) {
         let actor = state.actor();
         let (mut waiters, mut contents, mut declared, mut common) = (Vec::new(), Vec::new(), BTreeSet::new(), None);
+        let mut catalog = CatalogDraft::default();
         for (zone, Creation { ticket, content, source, is_declared }) in creations {
-            match state.may_create(&content) {
-                Ok(()) => {
+            let leftovers = state.may_create(&content).and_then(|()| match source.origin {
+                // The request was planned as a transaction, and can be an undo.
+                EditOrigin::Api => Ok(Vec::new()),
+                _ => state.remove_leftovers(&zone, &source),
+            });
+            match leftovers {
+                Ok(leftovers) => {
+                    catalog.extend(leftovers);
                     common.get_or_insert(source);
                     contents.push(*content);
                     declared.extend(is_declared.then(|| zone.clone()));
@@ -67,7 +74,7 @@ impl Edits {
         let now = state.out.now().wall_ms;
         // The files of a view are imported only once it exists.
         let imported = contents.iter().filter(|zone| source.origin == EditOrigin::File && zone.is_overlay());
-        let mut catalog = CatalogDraft::of_entries(state.copy_notes(imported));
+        catalog.extend(state.copy_notes(imported));
         let zones = state.served();
         let mut entries = state.entry_draft(&zones, &source);
         let mut deployed = contents.iter().filter(|it| declared.contains(it.origin()));

@@ -154,6 +154,10 @@ impl Draft<'_> {
                     Err(CommandError::NoSuchZone(zone.clone()))
                 }
                 Part::Notes { zone, remove, add } => {
+                    if self.state.is_new(zone) {
+                        let rules = self.state.leftover_rules(zone, remove, self.dry_run);
+                        entries.apply(&rules).map_err(CommandError::Decision)?;
+                    }
                     catalog.change_notes(zone, remove, add);
                     self.results.push(PartResult { zone: catalog_name(), changed: true, detail: Detail::default() });
                     Ok(())

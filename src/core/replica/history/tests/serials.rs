@@ -128,8 +128,10 @@ fn versions_of_a_whole_zone_are_found_unless_two_had_one_serial() {
     let versions = [signed(20, 1, 1), signed(21, 2, 2), signed(22, 3, 3), signed(22, 4, 4), signed(23, 5, 5)];
     for version in &versions {
         let source = EditSource::new(EditOrigin::File);
-        let replaced =
-            node.replica.stage_replace(version, WholeSource::Signer, &source, node.actor, 1_000).expect("it is newer");
+        let replaced = node
+            .replica
+            .stage_replace(version, WholeSource::Signer, Vec::new(), &source, node.actor, 1_000)
+            .expect("it is newer");
         node.finish(replaced.staged.expect("it is another version"));
     }
     for version in &versions[..2] {
