@@ -161,7 +161,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
                     modification: None,
                 };
             }
-            Some(zone) if self.state.is_unavailable(zone.origin()) => {
+            Some(zone) if self.state.is_unavailable(zone) => {
                 self.fail(zone, &name, Rcode::SERVFAIL, ExtendedError::of_unavailable(self.state, zone.origin()))
             }
             // A client that validates can ask another server then.
@@ -396,7 +396,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
             }
             match if stays { Some(zone) } else { self.zone_of_question(name) } {
                 Some(next) if endless && std::ptr::eq(next, zone) => break,
-                Some(next) if self.state.is_unavailable(next.origin()) => break,
+                Some(next) if self.state.is_unavailable(next) => break,
                 Some(next) => zone = next,
                 None => return Ok(Ending::Outside),
             }

@@ -93,7 +93,7 @@ fn zone_for<'z>(
     let name = super::name_buf::NameBuf::new(query.question.name, None);
     match zones.find(name.lower()).filter(|zone| zone.origin().as_wire() == name.lower()) {
         None => Err((Rcode::NOTAUTH, ExtendedError::NotAuthoritative)),
-        Some(zone) if zones.state().is_unavailable(zone.origin()) => {
+        Some(zone) if zones.state().is_unavailable(zone) => {
             Err((Rcode::SERVFAIL, ExtendedError::of_unavailable(zones.state(), zone.origin())))
         }
         Some(zone) => Ok(zone),

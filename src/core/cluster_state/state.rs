@@ -13,7 +13,7 @@ use crate::encryption::KeySealer;
 use crate::net::HardwareAddress;
 use crate::replica::following_zones;
 use crate::tables::{IgnoredRecord, ListedRow, Schema, Tables};
-use crate::zone::{Name, NameMap, ZoneSet, catalog_name};
+use crate::zone::{Name, NameMap, Zone, ZoneSet, catalog_name};
 
 /// The cluster's configuration, which all nodes share.
 #[derive(Clone, Debug)]
@@ -166,8 +166,9 @@ impl ClusterState {
     }
 
     /// Whether queries about a zone fail: it has expired, or this node cannot sign it.
-    pub fn is_unavailable(&self, origin: &Name) -> bool {
-        self.expired.contains(origin) || self.unsigned.contains(origin)
+    pub fn is_unavailable(&self, zone: &Zone) -> bool {
+        let is_own = |origin: &Name| origin == zone.origin() || zone.overlay().is_some_and(|it| it.origin() == origin);
+        self.expired.contains(zone.origin()) || self.unsigned.iter().any(is_own)
     }
 
     /// The same state for a node that cannot sign these zones.

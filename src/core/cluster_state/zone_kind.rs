@@ -257,4 +257,10 @@ impl ClusterSnapshot {
     pub fn ordinary_origins(&self) -> Vec<&Name> {
         self.allowing(ZoneOperation::Answer).map(|zone| zone.origin()).collect()
     }
+
+    /// The overlays of a zone in the existing views.
+    pub fn overlays_of(&self, origin: &Name) -> impl Iterator<Item = &Arc<Zone>> {
+        let views = self.views().names().iter().filter(|_| !origin.has_view());
+        views.filter_map(|view| self.get(&origin.in_view(Some(view)).ok()?))
+    }
 }

@@ -195,7 +195,7 @@ impl ZoneKey {
 /// The DS rdata for this DNSKEY rdata.
 pub(super) fn ds(origin: &Name, dnskey: &[u8]) -> Vec<u8> {
     let mut digest = Sha256::new();
-    digest.update(origin.as_wire().to_ascii_lowercase());
+    digest.update(origin.without_view().as_wire().to_ascii_lowercase());
     digest.update(dnskey);
     let algorithm = dnskey.get(3).copied().unwrap_or_default();
     [&key_tag(dnskey).to_be_bytes()[..], &[algorithm, DIGEST], &digest.finalize()].concat()

@@ -109,6 +109,9 @@ fn finish(signed_zone: &mut Zone, zone: &Zone, signer: Arc<ZoneSigner>) {
     signed_zone.set_version(zone.version());
     signed_zone.set_hidden(zone.is_hidden());
     signed_zone.set_signer(Some(signer));
+    if let Some(overlay) = zone.overlay() {
+        signed_zone.set_derived_from(Arc::clone(overlay));
+    }
 }
 
 /// Replaces the data of a name, and keeps the chain closed.

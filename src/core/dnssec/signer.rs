@@ -136,30 +136,22 @@ impl Signer {
         for overlay in zones.iter().take_while(|_| !origins.is_empty()).filter(|zone| zone.is_overlay()) {
             *state.overlay_names.entry(overlay.origin().without_view()).or_default() += overlay.name_count();
         }
-        for origin in origins {
-            let (known, failed) = (state.signed_zones.remove(&origin), state.failed.remove(&origin));
-            let Some(zone) = zones.get(&origin) else { continue };
-            // Most edits are of other zones.
-            let is_same = known.as_ref().is_some_and(|known| {
-                Arc::ptr_eq(&known.plain, zone)
-                    && known.generation == state.generation
-                    && known.signer.table.suffices_for(state.signatures(zone))
-            });
-            let version = match (!is_same).then(|| state.plan(zone, &self.source)) {
-                None => known,
-                // After a restart there is no earlier version.
-                Some(Err(ClosedPlan)) => {
-                    let plan = known.is_none().then(|| state.plan_for_serial(zone)).flatten();
-                    known.or_else(|| state.try_signed(zone, plan?, None, failed))
-                }
-                Some(Ok(plan)) => plan.and_then(|plan| state.try_signed(zone, plan, known, failed)),
-            };
-            if let Some(version) = version {
-                served.get_or_insert_with(|| ZoneSet::clone(zones)).insert(Arc::clone(&version.signed_zone));
-                state.signed_zones.insert(origin, version);
+        for origin in origins.iter().filter(|origin| !origin.has_view()) {
+            let Some(zone) = zones.get(origin) else { continue };
+            if let Some(version) = state.refresh(zone, zone, &self.source) {
+                served.get_or_insert_with(|| ZoneSet::clone(zones)).insert(version.signed_zone);
             }
         }
+        state.signed_zones.retain(|origin, _| zones.get(origin).is_some());
+        state.failed.retain(|origin, _| zones.get(origin).is_some());
         served.map_or_else(|| Arc::clone(zones), Arc::new)
+    }
+
+    /// Signs the zone of a view, if its overlay has keys.
+    pub fn signed_view(&self, overlay: &Zone, composed: &Arc<Zone>) -> Option<Arc<Zone>> {
+        let mut state = self.state();
+        let is_known = state.plans.contains_key(overlay.origin()) || state.signed_zones.contains_key(overlay.origin());
+        Some(is_known.then(|| state.refresh(overlay, composed, &self.source))??.signed_zone)
     }
 
     /// The origins of the signed zones, in order.
@@ -248,9 +240,7 @@ impl SignedVersion {
         let from = earlier
             .filter(|it| it.signer.is_like(&self.signer) && nsec_ttl(&it.plain) == nsec_ttl(plain))
             .unwrap_or(self);
-        let mut signed_zone =
-            signed_zone::update(&from.signed_zone.fork(), &from.plain, plain, Arc::clone(&self.signer));
-        plain.derived_from().into_iter().for_each(|overlay| signed_zone.set_derived_from(Arc::clone(overlay)));
+        let signed_zone = signed_zone::update(&from.signed_zone.fork(), &from.plain, plain, Arc::clone(&self.signer));
         SignedVersion { plain: Arc::clone(plain), signed_zone: Arc::new(signed_zone), ..self.clone() }
     }
 }
@@ -269,6 +259,27 @@ impl Preparation {
 }
 
 impl SignerState {
+    /// Signs the newest version of a zone. `owner` has its plans: the zone itself, or the overlay that it is composed of.
+    fn refresh(&mut self, owner: &Zone, zone: &Arc<Zone>, source: &PlanSource) -> Option<SignedVersion> {
+        let (known, failed) = (self.signed_zones.remove(owner.origin()), self.failed.remove(owner.origin()));
+        // Most edits are of other zones.
+        let is_same = known.as_ref().is_some_and(|known| {
+            Arc::ptr_eq(&known.plain, zone)
+                && known.generation == self.generation
+                && known.signer.table.suffices_for(self.signatures(zone))
+        });
+        let version = match (!is_same).then(|| self.plan(owner, source)) {
+            None => known,
+            // After a restart there is no earlier version.
+            Some(Err(ClosedPlan)) => {
+                known.or_else(|| self.try_signed(zone, self.plan_for_serial(owner)?, None, failed))
+            }
+            Some(Ok(plan)) => self.try_signed(zone, plan?, known, failed),
+        }?;
+        self.signed_zones.insert(owner.origin().clone(), version.clone());
+        Some(version)
+    }
+
     /// The expected number of signatures in a zone and its views. Most names have one RRset and an NSEC record.
     fn signatures(&self, zone: &Zone) -> usize {
         2 * (zone.name_count() + self.overlay_names.get(zone.origin()).unwrap_or(&0))
@@ -292,9 +303,9 @@ impl SignerState {
     }
 
     /// The plan for a version that has none itself: an earlier one, or the first after the zone was recreated. A pre-signed
-    /// zone has none.
+    /// zone has none, and neither has an overlay that needs a base.
     fn plan_for_serial(&self, zone: &Zone) -> Option<SigningPlan> {
-        let plans = self.plans.get(zone.origin()).filter(|_| !zone.is_signed())?.values();
+        let plans = self.plans.get(zone.origin()).filter(|_| !zone.is_signed() && !zone.inherits_soa())?.values();
         SigningPlan::for_serial(plans, zone.soa().serial).filter(|plan| !plan.keys.is_empty())
     }
 
@@ -307,10 +318,11 @@ impl SignerState {
         failed: Option<FailedVersion>,
     ) -> Option<SignedVersion> {
         let has_failed = failed.is_some_and(|(of, generation)| Arc::ptr_eq(&of, zone) && generation == self.generation);
+        let origin = plan.origin.clone();
         let attempt = AssertUnwindSafe(|| self.signed(zone, plan, known.clone()));
         let version = if has_failed { None } else { catch_unwind(attempt).ok() };
         if version.is_none() {
-            self.failed.insert(zone.origin().clone(), (Arc::clone(zone), self.generation));
+            self.failed.insert(origin, (Arc::clone(zone), self.generation));
         }
         version.or(known)
     }

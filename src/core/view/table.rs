@@ -75,10 +75,8 @@ pub enum ViewRefusal {
     /// A dynamic update would change records of the base.
     #[error("the view inherits {0} {1} from the base zone, so an update in the view cannot change it")]
     Inherited(Name, RecordType),
-    /// An overlay was to be signed, transferred in or generated.
-    #[error(
-        "{0} belongs to a view, so it cannot be a pre-signed, secondary or catalog zone, or have its own DNSSEC keys"
-    )]
+    /// An overlay was to be pre-signed, transferred in or generated.
+    #[error("{0} belongs to a view, so it cannot be a pre-signed, secondary or catalog zone")]
     OnlyRecords(Name),
 }
 

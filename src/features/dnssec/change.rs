@@ -44,8 +44,14 @@ impl DnssecFeature {
     }
 
     /// The plans for the current versions of all signed zones.
-    pub(crate) fn present_plans(&self) -> Vec<SigningPlan> {
+    pub(super) fn present_plans(&self) -> Vec<SigningPlan> {
         self.signing.plans(&self.cluster.zones.load())
+    }
+
+    /// Those whose zones the caller may know.
+    pub(crate) fn listed_plans(&self, caller: &Caller) -> Vec<SigningPlan> {
+        let zones = self.cluster.zones.load();
+        self.present_plans().into_iter().filter(|plan| caller.may_list(&zones, &plan.origin)).collect()
     }
 
     /// The plan for the current version of a zone, if the cluster signs it.

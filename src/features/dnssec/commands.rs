@@ -7,9 +7,8 @@ use anyhow::{anyhow, ensure};
 use super::handlers::{ROLL_KEY, RollKey, SIGN, SIGNED_ZONES, SignZone, UNSIGN, UnsignZone};
 use super::key_files::KeyFiles;
 use super::report::SignedZone;
-use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, print, print_json, span, wrap};
+use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, ZoneArg, print, print_json, span, wrap};
 use crate::host::wall_ms;
-use crate::zone::Name;
 
 /// The shortest time between changes of a key, in days. A change takes some days.
 const MIN_DAYS: u16 = 14;
@@ -83,9 +82,8 @@ fn read_days(text: &str) -> anyhow::Result<u16> {
 
 #[derive(clap::Args, Debug)]
 pub(crate) struct ZoneArgs {
-    /// The zone
-    #[arg(value_name = "ORIGIN")]
-    zone: Name,
+    #[command(flatten)]
+    zone: ZoneArg,
     #[command(flatten)]
     control: ControlArgs,
     #[command(flatten)]
@@ -102,9 +100,8 @@ pub(crate) struct SignedArgs {
 
 #[derive(clap::Args, Debug)]
 pub(crate) struct UnsignArgs {
-    /// The zone
-    #[arg(value_name = "ORIGIN")]
-    zone: Name,
+    #[command(flatten)]
+    zone: ZoneArg,
     /// Remove the signatures now, regardless of the parent's DS record; needs --yes if that breaks validation
     #[arg(long)]
     now: bool,
@@ -117,7 +114,7 @@ pub(crate) struct UnsignArgs {
 pub(crate) fn run(command: &DnssecCommand) -> Result<Exit, CommandFailure> {
     match command {
         DnssecCommand::Sign(SignArgs { zone, keys, more_keys, algorithm, zone_key, denial }) => {
-            let files = KeyFiles::read(&zone.zone, keys.iter().chain(more_keys))?;
+            let files = KeyFiles::read(&zone.zone.without_view(), keys.iter().chain(more_keys))?;
             let request = SignZone {
                 keys: files.texts,
                 key_names: files.names,
@@ -144,9 +141,11 @@ pub(crate) fn run(command: &DnssecCommand) -> Result<Exit, CommandFailure> {
             }
         }
         DnssecCommand::Show(ZoneArgs { zone, control, json }) => {
-            let signed = control.ask(SIGNED_ZONES)?.into_iter().find(|signed| signed.zone == *zone);
+            let all = control.ask(SIGNED_ZONES)?;
+            let in_view = || all.iter().find(|it| it.zone.without_view() == **zone);
+            let signed = all.iter().find(|it| it.zone == **zone).or_else(in_view);
             let unsigned = format!("the cluster does not sign {zone}; `grapevine dnssec list` shows the signed zones");
-            show(&signed.ok_or_else(|| CommandFailure::say(Exit::No, unsigned))?, json)?;
+            show(signed.ok_or_else(|| CommandFailure::say(Exit::No, unsigned))?, json)?;
         }
         DnssecCommand::Unsign(UnsignArgs { zone, now, control, confirm }) => {
             let request = UnsignZone { now: *now, only_if_safe: !confirm.is_given() };
@@ -173,7 +172,7 @@ fn describe(signed: &SignedZone, now_s: u64) -> String {
     let within = |time_s: u32| span(u64::from(time_s).saturating_sub(now_s));
     let SignedZone { zone, next, .. } = signed;
     let (renewed, expires) = (within(signed.renewed_s), within(signed.expires_s));
-    let ds = signed.ds.iter().map(|ds| format!("    {zone} IN DS {ds}\n"));
+    let ds = signed.ds.iter().map(|ds| format!("    {} IN DS {ds}\n", zone.without_view()));
     let ds: String = ds.chain(signed.record_warnings.iter().map(|it| wrap(&format!("warning: {it}"), ""))).collect();
     let schedule = signed.roll_days.map_or(String::new(), |days| format!(" Its key is rolled every {days} days."));
     let head = format!(

@@ -11,10 +11,9 @@ use serde::{Deserialize, Serialize};
 use super::report::SignedZone;
 use super::state::{DnssecFeature, now_s};
 use crate::admin::api_request::{ApiRequest, get, post_body};
-use crate::admin::{ApiError, Caller, parse_base_origin, read};
+use crate::admin::{ApiError, Caller, read};
 use crate::dnssec::{Algorithm, Denial, KeyUse, PlannedKey, SigningPlan, begin, end, finish, new_keys, wanted_keys};
 use crate::host::random;
-use crate::node::ZoneStatus;
 use crate::replica::TAKEN_OVER;
 use crate::transaction::refuse_packed;
 use crate::zone::Name;
@@ -61,8 +60,8 @@ pub struct UnsignZone {
 
 pub(crate) const SIGNED_ZONES: ApiRequest<(), Vec<SignedZone>> = get("/v1/signed", "The zones that the cluster signs");
 
-pub(crate) async fn list(State(dnssec): State<Arc<DnssecFeature>>) -> Json<Vec<SignedZone>> {
-    Json(dnssec.reports(dnssec.present_plans()).await)
+pub(crate) async fn list(State(dnssec): State<Arc<DnssecFeature>>, caller: Caller) -> Json<Vec<SignedZone>> {
+    Json(dnssec.reports(dnssec.listed_plans(&caller)).await)
 }
 
 pub(crate) const SIGN: ApiRequest<Option<SignZone>, SignedZone> =
@@ -74,22 +73,14 @@ pub(crate) async fn sign(
     Path(origin): Path<String>,
     body: Bytes,
 ) -> Result<Json<SignedZone>, ApiError> {
-    let origin = parse_base_origin(&origin)?;
+    let origin = dnssec.requested_zone(&origin)?;
     let request = read::<Option<SignZone>>(&body)?.unwrap_or_default();
     let problem = || unusable("denial of existence must be nsec or nsec3".to_owned());
     let denial = request.denial.as_deref().map(|text| text.parse::<Denial>().map_err(|()| problem())).transpose()?;
     let algorithm = parse_algorithm(request.algorithm.as_deref())?;
     let node_status = dnssec.cluster.node_status().await;
     let Some(zone) = node_status.zones.iter().find(|zone| zone.origin == origin) else {
-        let is_overlay = |zone: &ZoneStatus| zone.origin.without_view() == origin;
-        let message = match node_status.zones.iter().any(is_overlay) {
-            true => format!(
-                "{origin} exists only in a view, and views are signed with the keys of their base zone; create that \
-                 with `grapevine zone add {origin}`, and sign it: other clients then get only its SOA, NS and DNSSEC records"
-            ),
-            false => format!("there is no zone {origin}"),
-        };
-        return Err(ApiError::new(StatusCode::NOT_FOUND, message));
+        return Err(ApiError::new(StatusCode::NOT_FOUND, format!("there is no zone {origin}")));
     };
     let now_s = now_s();
     if let Some(known) = dnssec.present_plan(&origin)? {
@@ -108,6 +99,7 @@ pub(crate) async fn sign(
                 .await
         };
     }
+    dnssec.check_overlay(&origin, node_status.level)?;
     refuse_packed(&dnssec.cluster.zones.load(), &origin, "signing")?;
     let is_foreign = zone.signed || zone.mirrored;
     let mut left_out = Vec::new();
@@ -150,6 +142,7 @@ pub(crate) async fn sign(
         )
         .await?;
     report.notes.extend(left_out);
+    report.record_warnings.extend(dnssec.views_with_own_keys(&report.zone));
     report.record_warnings.extend(dnssec.ended_device_names(&dnssec.cluster.zones.load(), |it| *it == report.zone));
     Ok(Json(report))
 }
@@ -163,7 +156,7 @@ pub(crate) async fn roll(
     Path(origin): Path<String>,
     body: Bytes,
 ) -> Result<Json<SignedZone>, ApiError> {
-    let origin = parse_base_origin(&origin)?;
+    let origin = dnssec.requested_zone(&origin)?;
     let request = read::<Option<RollKey>>(&body)?.unwrap_or_default();
     let (plan, algorithm) = (dnssec.signed_plan(&origin)?, parse_algorithm(request.algorithm.as_deref())?);
     if let Some(days) = request.every_days {
@@ -215,7 +208,7 @@ pub(crate) async fn unsign(
     Path(origin): Path<String>,
     body: Bytes,
 ) -> Result<Json<Option<SignedZone>>, ApiError> {
-    let origin = parse_base_origin(&origin)?;
+    let origin = dnssec.requested_zone(&origin)?;
     let request = read::<Option<UnsignZone>>(&body)?.unwrap_or_default();
     // That is also possible without the keys.
     let is_closed = request.now && dnssec.present_plan(&origin).is_err();

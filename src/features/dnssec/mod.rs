@@ -16,6 +16,7 @@ pub(crate) mod signed_zones;
 mod state;
 mod step;
 mod undo;
+mod views;
 mod warnings;
 
 pub use handlers::{RollKey, SignZone, UnsignZone};

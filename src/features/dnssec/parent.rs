@@ -1,6 +1,6 @@
 //! Queries the parent zone for a zone's DS records, and records for all members when they changed.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
@@ -44,12 +44,10 @@ impl DnssecFeature {
     }
 
     /// The unsigned zones for which validators expect signatures.
-    pub(super) fn zones_without_expected_signatures(&self) -> Vec<String> {
+    pub(super) fn zones_without_expected_signatures(&self) -> BTreeSet<Name> {
         let notes = self.parent_notes().into_values();
         let is_expected = |note: &ParentNote| !note.ds.is_empty() && !self.has_signatures(&note.origin);
-        let mut missing: Vec<String> = notes.filter(is_expected).map(|note| missing_signatures(&note.origin)).collect();
-        missing.sort();
-        missing
+        notes.filter(is_expected).map(|note| note.origin).collect()
     }
 }
 
@@ -106,22 +104,25 @@ impl DnssecFeature {
         }
     }
 
-    /// The parent of a zone, if this cluster is authoritative for it.
+    /// The parent of a zone, if this cluster is authoritative for it. That of an overlay is the one in its view.
     pub(super) fn local_parent(&self, origin: &Name) -> Option<Arc<Zone>> {
+        let (view, origin) = (origin.view(), origin.without_view());
+        let zones = if view.is_some() { self.served.0.load() } else { self.cluster.zones.load() };
         // A zone further up can have delegated the parent to other servers.
         let is_parent = |zone: &&Arc<Zone>| !is_wire_occluded(zone, origin.as_wire());
-        self.cluster.zones.load().find(origin.parent()?.as_wire()).filter(is_parent).cloned()
+        zones.of_view(view.as_ref()).unwrap_or(&zones).find(origin.parent()?.as_wire()).filter(is_parent).cloned()
     }
 
     /// The DS records at the parent of a zone, from this cluster or from the parent's own servers.
     async fn find_parent_records(&self, origin: &Name) -> Option<ParentAnswer> {
-        origin.parent()?;
+        let name = origin.without_view();
+        name.parent()?;
         if let Some(parent) = self.local_parent(origin) {
-            let ds = parent.get(origin.as_wire()).and_then(|entry| entry.get(RecordType::DS));
+            let ds = parent.get(name.as_wire()).and_then(|entry| entry.get(RecordType::DS));
             let (ttl, data) = (ds.map(|ds| ds.ttl), ds.iter().flat_map(|ds| ds.rdatas().map(<[u8]>::to_vec)));
             return Some(ParentAnswer { ds: data.collect(), ttl, is_direct: true });
         }
-        self.resolver.get()?.ds_records(origin).await
+        self.resolver.get()?.ds_records(&name).await
     }
 
     /// Why a zone must keep its signatures for now. `None` if they can be removed.

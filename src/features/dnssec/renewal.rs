@@ -131,7 +131,12 @@ impl DnssecFeature {
                 Ok(false) => observed.step = Some(Instant::now() + CHECK_EVERY),
                 Err(error) => {
                     tracing::error!(zone = %plan.origin, "{what}, but this failed: {error}");
-                    failed.get_or_insert(StepFailed { zone: plan.origin, error, zones: 0 }).zones += 1;
+                    // Anonymous clients can read the error.
+                    let first = match plan.origin.has_view() {
+                        true => "a zone in a view; see the log".to_owned(),
+                        false => format!("{}: {error}", plan.origin),
+                    };
+                    failed.get_or_insert(StepFailed { first, zones: 0 }).zones += 1;
                 }
             }
         }
@@ -190,7 +195,8 @@ impl DnssecFeature {
         let since_s = note.unsigned_s.unwrap_or_else(now_s);
         let is_old = now_s().saturating_sub(since_s) > WATCHED_S;
         let has_moved = is_old && self.cluster.zones.load().get(&note.origin).is_none();
-        let is_over = has_moved || parent.is_some_and(|parent| parent.ds.is_empty());
+        let has_keys_of_base = self.has_signatures(&note.origin.without_view());
+        let is_over = has_moved || has_keys_of_base || parent.is_some_and(|parent| parent.ds.is_empty());
         (!is_over).then_some(ParentNote { unsigned_s: Some(since_s), ..note })
     }
 
@@ -200,9 +206,8 @@ impl DnssecFeature {
             return Memory::default();
         }
         let zones = self.cluster.zones.load();
-        let overlays =
-            zones.views().names().iter().filter_map(|view| zones.get(&plan.origin.in_view(Some(view)).ok()?));
-        let parts = Vec::from_iter(overlays.chain(zones.get(&plan.origin)));
+        let base = plan.origin.without_view();
+        let parts = Vec::from_iter(zones.overlays_of(&base).chain(zones.get(&base)));
         let ttls = parts.iter().flat_map(|zone| zone.iter()).flat_map(|entry| entry.rrsets().map(|rrset| rrset.ttl));
         let refresh = parts.iter().map(|zone| zone.soa().refresh).max().unwrap_or_default();
         Memory { caches_s: ttls.max().unwrap_or_default().min(MAX_TTL), secondaries_s: refresh.min(MAX_REFRESH) }
@@ -238,10 +243,9 @@ pub(crate) struct Renewal {
 
 /// The first step of a run that failed. The zone keeps its plan.
 #[derive(Debug, thiserror::Error)]
-#[error("{zone}: {error} (failing zones: {zones})")]
+#[error("{first} (failing zones: {zones})")]
 pub(crate) struct StepFailed {
-    zone: Name,
-    error: ApiError,
+    first: String,
     zones: usize,
 }
 

@@ -4,6 +4,7 @@ use data_encoding::HEXUPPER;
 use futures_util::{StreamExt, stream};
 use serde::{Deserialize, Serialize};
 
+use super::parent::missing_signatures;
 use super::signed_zones;
 use super::state::{DnssecFeature, now_s};
 use super::step::SigningStep;
@@ -150,22 +151,23 @@ impl DnssecFeature {
                 let at_ms = u64::from(plan.expiration_s()) * 1000;
                 Problem::SignaturesExpire { zone: zone.clone(), at_ms, is_own: true }.says(format!(
                     "the signatures of {zone} expire in {days} days, and no node renews them; the nodes' logs say why"
-                ))
+                )).about(zone)
             })
         });
         let closed = signed_zones::closed(&self.cluster.zones.load(), &self.signing).into_iter().map(|zone| {
-            format!(
+            Problem::Zones.says(format!(
                 "the keys of {zone} were encrypted by a cluster with another key or another name, so queries for it \
                  fail: start the nodes with that name, or add that key as a second line to the key file"
-            )
+            )).about(&zone)
         });
         let failed = self.signing.failed().into_iter().map(|zone| {
-            format!(
+            Problem::Zones.says(format!(
                 "the program fails to sign {zone}, which is a bug: `grapevine dnssec unsign {zone} --now --yes` ends the attempts"
-            )
+            )).about(&zone)
         });
-        late.chain(Problem::Zones.says_all(closed.chain(failed).chain(self.zones_without_expected_signatures())))
-            .collect()
+        let unsigned = self.zones_without_expected_signatures().into_iter();
+        let unsigned = unsigned.map(|zone| Problem::Zones.says(missing_signatures(&zone)).about(&zone));
+        late.chain(closed).chain(failed).chain(unsigned).collect()
     }
 }
 

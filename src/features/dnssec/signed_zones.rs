@@ -37,9 +37,10 @@ pub(super) fn closed(zones: &ClusterSnapshot, signing: &Signer) -> Vec<Name> {
     }
     // A restored zone has no plan of its own until its signatures are renewed. Only the encrypted rows show that it is signed.
     let is_blind = tables.all::<SigningKeys>().next().is_none();
+    let can_have_keys = |origin: &Name| !origin.has_view() || zones.get(&origin.without_view()).is_none();
     let is_closed = |origin: &&Name| {
         signing.plan(zones, origin).is_err()
-            || is_blind && !origin.has_view() && is_deleted(zones, origin) == Some(true)
+            || is_blind && can_have_keys(origin) && is_deleted(zones, origin) == Some(true)
     };
     zones.ordinary_origins().into_iter().filter(is_closed).cloned().collect()
 }

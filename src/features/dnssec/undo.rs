@@ -28,14 +28,22 @@ impl DnssecFeature {
     /// cluster cannot prove that.
     async fn has_had_no_ds(&self, zone: &Name, since_ms: u64) -> Result<bool, ApiError> {
         let Some(parent) = self.local_parent(zone) else { return Ok(false) };
-        let concerns_ds =
-            |delta: &ZoneDelta| delta.removed.iter().any(|it| it.rtype == RecordType::DS && it.owner == *zone);
+        let zone = &zone.without_view();
+        let concerns_ds = |delta: &ZoneDelta| {
+            delta.removed.iter().any(|it| it.rtype == RecordType::DS && it.owner.without_view() == *zone)
+        };
         let visit = |_, entry: HistoryEntry| match entry.at_ms < since_ms {
             true => Some(true),
             false => (entry.cause.made().is_none() || entry.delta.as_ref().is_none_or(concerns_ds)).then_some(false),
         };
         let has_ds = parent.get(zone.as_wire()).is_some_and(|entry| entry.get(RecordType::DS).is_some());
-        Ok(!has_ds && self.cluster.search_history(Some(parent.origin()), None, visit).await? == Some(true))
+        let base = self.cluster.zones.load().get(parent.origin()).cloned();
+        for part in [base, parent.overlay().cloned()].into_iter().flatten() {
+            if self.cluster.search_history(Some(part.origin()), None, visit).await? != Some(true) {
+                return Ok(false);
+            }
+        }
+        Ok(!has_ds)
     }
 
     async fn plan_before(&self, zone: &Name, serial: u32, at_ms: u64) -> Result<SigningPlan, ApiError> {

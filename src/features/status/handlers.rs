@@ -42,7 +42,7 @@ pub(crate) async fn metrics(State(shared): Ctx, caller: Caller) -> Response {
     let page = exposition::render(
         &shared.metrics,
         &status,
-        &shared.dnssec.present_plans(),
+        &shared.dnssec.listed_plans(&caller),
         resolver.as_ref(),
         shared.reports.gauges(&caller),
         &|zone| caller.may_list(&shared.cluster.zones.load(), zone),

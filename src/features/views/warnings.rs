@@ -181,7 +181,7 @@ fn names_without_view(zones: &ClusterSnapshot) -> impl Iterator<Item = String> {
 
 /// A warning if the deletion of a base zone leaves overlays.
 fn remaining_overlays(zones: &ClusterSnapshot, origin: &Name) -> Option<String> {
-    let overlays = zones.views().names().iter().filter_map(|view| zones.get(&origin.in_view(Some(view)).ok()?));
+    let overlays = zones.overlays_of(origin);
     let names =
         Vec::from_iter(overlays.filter(|it| it.written_count() > 0).map(|it| it.origin().to_string())).join(", ");
     (!names.is_empty())

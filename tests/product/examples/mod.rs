@@ -35,5 +35,6 @@ mod undo_parts;
 mod unworkable;
 mod view_copies;
 mod view_leaks;
+mod view_signing;
 mod views;
 mod zone_kinds;

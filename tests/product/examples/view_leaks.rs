@@ -23,6 +23,7 @@ const PLANT: &str = "settings set dns.reverse-names true
     record add example.test sly ALIAS ns2.example.test.@inside.
     record add example.test slyer CNAME ns2.example.test.@inside.
     zone add secret.test --view inside
+    dnssec sign secret.test
     local add www.corp.example A 10.66.66.66 --view inside";
 
 fn assert_no_marker(request: &str, response: &str) {

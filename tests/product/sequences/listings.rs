@@ -36,7 +36,7 @@ pub(super) fn text(value: &Value) -> &str {
 }
 
 /// A name and its view, or an empty string.
-fn split_view(name: &str) -> (&str, &str) {
+pub(super) fn split_view(name: &str) -> (&str, &str) {
     name.split_once('@').map_or((name, ""), |(name, view)| (name, view.trim_end_matches('.')))
 }
 

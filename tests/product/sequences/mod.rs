@@ -15,7 +15,7 @@ mod model;
 mod probes;
 mod run;
 mod runner;
-mod signatures;
+pub(crate) mod signatures;
 mod step;
 mod surroundings;
 mod undo;

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::facts::{Fact, Facts};
+use super::listings::split_view;
 use super::merges::REPAIR_TIME;
 use super::model::{Expected, Lease, Surroundings, expect_answer, view_of};
 use super::run::Run;
@@ -242,18 +243,21 @@ impl Run {
     }
 
     fn check_signatures(&mut self, responses: &Responses, facts: &Facts) {
-        for origin in facts.table("signed").map(|it| &it.scope) {
+        for (origin, view) in facts.table("signed").map(|it| split_view(&it.scope)) {
+            let sees_zone = |client: &str| view.is_empty() || view_of(facts, client) == Some(view);
+            let Some((client, ..)) = CLIENTS.iter().find(|it| sees_zone(it.0)) else { continue };
             let query = Message::query(origin, "DNSKEY").with_dnssec();
             // A resolver can have the keys from any node.
             let source = if self.is_whole() { (responses.node + 1) % 3 } else { responses.node };
-            let keys = self.nodes[source].exchange(OUTSIDER, &[query]).remove(0);
+            let keys = self.nodes[source].exchange(client, &[query]).remove(0);
             // A node may answer SERVFAIL while it starts. The model notices if that lasts.
             if keys.answer().rcode == "SERVFAIL" {
                 continue;
             }
             let now_s = self.world.unix_time().as_secs() as u32;
-            let in_zone =
-                responses.all.iter().filter(|((_, name, _), _, it)| name.ends_with(origin) && it.rcode != "SERVFAIL");
+            let in_zone = responses.all.iter().filter(|((client, name, _), _, it)| {
+                sees_zone(client) && name.ends_with(origin) && it.rcode != "SERVFAIL"
+            });
             for response in in_zone.map(|(_, response, _)| response).chain([&keys]) {
                 let is_new = self.probes.validated.insert([&response.0[..], &(now_s / 3600).to_be_bytes()].concat());
                 if is_new && let Err(problem) = validate(response, origin, &keys, now_s) {

@@ -18,7 +18,7 @@ fn records<'m>(message: &'m Parsed<&'m [u8]>) -> Vec<ParsedRecord<'m>> {
 }
 
 /// Every RRset of the zone needs a current signature by one of its keys, and a negative answer NSEC or NSEC3 records.
-pub(super) fn validate(response: &Message, origin: &str, keys: &Message, now_s: u32) -> Result<(), &'static str> {
+pub(crate) fn validate(response: &Message, origin: &str, keys: &Message, now_s: u32) -> Result<(), &'static str> {
     let [response, keys] = [response, keys].map(|message| Parsed::from_octets(&message.0[..]).expect("a message"));
     let (all, keys) = (records(&response), records(&keys));
     let mut rrsets = BTreeMap::<_, Vec<_>>::new();

@@ -3,7 +3,7 @@
 import { post } from "./api.js";
 import { button, copyable, disclosure } from "./controls.js";
 import { confirmAction, dialog } from "./dialog.js";
-import { dateOf, moment, plain, plural, segment } from "./format.js";
+import { dateOf, moment, plain, plural, segment, withoutView } from "./format.js";
 import { bold, card, definitions, footer, inline, nodeText, paragraph, stacked, stateBadge } from "./layout.js";
 import { removeNodeButton } from "./nodes.js";
 import { may } from "./roles.js";
@@ -117,7 +117,7 @@ export function dnssecCard(origin, zone) {
   const showDs = () =>
     dialog("DS record", [
       paragraph("This is for the registrar, or the parent zone. ", stepText(zone)),
-      copyable(zone.ds.map((data) => `${origin} IN DS ${data}`).join("\n")),
+      copyable(zone.ds.map((data) => `${withoutView(origin)} IN DS ${data}`).join("\n")),
     ]);
   const mark = ENDING.includes(zone.step.kind)
     ? stateBadge("warn", "Turning off")

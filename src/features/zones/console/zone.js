@@ -30,7 +30,10 @@ async function loadZone(origin) {
   ]);
   const zone = zones.at(0);
   const signed = /** @type {SignedZone[]} */ (zone?.has_signatures && !zone.signed ? await get("/v1/signed") : []);
-  return { zone, mirror: mirrors.find((it) => it.origin === origin), signing: signed.find((it) => it.zone === origin) };
+  const [base, signing] = [withoutView(origin), signed.find((it) => it.zone === origin)];
+  const usesBaseKeys =
+    base !== origin && !signing && (await get("/v1/find/zones", { origin: base, order: "name" })).found > 0;
+  return { zone, mirror: mirrors.find((it) => it.origin === origin), signing, usesBaseKeys };
 }
 
 /** @param {ZoneRow} zone */
@@ -83,7 +86,7 @@ export function openZone(path, params) {
   ];
   /** @param {PageState} state */
   function render(state) {
-    const { zone, mirror, signing } = facts.value ?? {};
+    const { zone, mirror, signing, usesBaseKeys } = facts.value ?? {};
     const isPrimary = Boolean(zone && !zone.mirrored && !zone.signed);
     const sync = zone && (zone.same_on >= zone.live ? "in sync" : `in sync on ${zone.same_on} of ${zone.live} nodes`);
     const title = heading(
@@ -106,7 +109,7 @@ export function openZone(path, params) {
           text: nodeText(mirror.problem ?? ""),
         }),
       facts.show(() => [
-        isPrimary && origin === withoutView(origin) && dnssecCard(origin, signing),
+        isPrimary && !usesBaseKeys && dnssecCard(origin, signing),
         (zone || !mirror) && records.render(isPrimary && may.editRecords(origin)),
       ]),
     ];

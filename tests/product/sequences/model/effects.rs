@@ -191,10 +191,11 @@ impl Prediction {
             }
             ["zone", "publish", ..] => self.leave_open(&["key", "access", "catalog"], ""),
             ["dnssec", "sign", origin] => {
-                self.must_succeed =
-                    self.facts.has("zone", &absolute(origin)) && !self.facts.has("signed", &absolute(origin));
-                self.put("signed", &absolute(origin), "", "");
-                self.edit("remove", ("signed", &absolute(origin), "ending"), &[]);
+                let zone = if origin == "only.example" { "only.example.@vw0.".to_owned() } else { scope(origin) };
+                let has_view = !zone.contains('@') || self.facts.has("view", "vw0");
+                self.must_succeed = has_view && self.facts.has("zone", &zone) && !self.facts.has("signed", &zone);
+                self.put("signed", &zone, "", "");
+                self.edit("remove", ("signed", &zone, "ending"), &[]);
             }
             ["dnssec", "unsign", origin] if words.option("--now").is_some() => {
                 self.drop_scope(&["signed"], &scope(origin))

@@ -1,0 +1,54 @@
+//! The DNSSEC keys of a zone that exists only in a view. They belong to its overlay.
+
+use super::handlers::{refused, unusable};
+use super::state::DnssecFeature;
+use crate::admin::{ApiError, Remedy, parse_origin};
+use crate::view::overlay_obstacle;
+use crate::zone::Name;
+
+/// The first cluster level whose nodes sign a view with the keys of an overlay.
+const OVERLAY_KEYS_LEVEL: u8 = 8;
+
+impl DnssecFeature {
+    /// The zone that a request names. If it exists in one view only, the view can be omitted.
+    pub(super) fn requested_zone(&self, text: &str) -> Result<Name, ApiError> {
+        let (origin, zones) = (parse_origin(text)?, self.cluster.zones.load());
+        if zones.get(&origin).is_some() {
+            return Ok(origin);
+        }
+        match Vec::from_iter(zones.overlays_of(&origin).filter(|it| !it.inherits_soa()))[..] {
+            [] => Ok(origin.clone()),
+            [overlay] => Ok(overlay.origin().clone()),
+            _ => Err(refused(format!("{origin} exists in several views; select one with --view"))),
+        }
+    }
+
+    /// Refuses the first keys of an overlay, unless it is served as a whole zone.
+    pub(super) fn check_overlay(&self, origin: &Name, level: u8) -> Result<(), ApiError> {
+        let (zones, base) = (self.cluster.zones.load(), origin.without_view());
+        let Some(overlay) = zones.get(origin).filter(|it| it.is_overlay()) else { return Ok(()) };
+        if zones.get(&base).is_some() {
+            return Err(unusable(format!(
+                "{origin} belongs to a view, and is signed with the keys of its base {base}"
+            )));
+        }
+        if let Some(obstacle) = overlay_obstacle(overlay, &zones, zones.views(), zones.state().secondaries()) {
+            return Err(unusable(format!("{origin} is not served: {}", obstacle.with_remedy())));
+        }
+        if level < OVERLAY_KEYS_LEVEL {
+            let message =
+                "signing a zone in a view needs all members to be upgraded; `grapevine status` names the others";
+            return Err(refused(message.to_owned()));
+        }
+        Ok(())
+    }
+
+    /// A warning for each view in which a newly signed base has other keys.
+    pub(super) fn views_with_own_keys(&self, base: &Name) -> Vec<String> {
+        let zones = self.cluster.zones.load();
+        let signed = zones.overlays_of(base).map(|it| it.origin()).filter(|it| self.has_signatures(it));
+        signed
+            .map(|it| format!("{it} keeps its own keys; after `grapevine dnssec unsign {it}` it has those of the base"))
+            .collect()
+    }
+}

@@ -1,0 +1,100 @@
+//! DNSSEC for a zone that exists only in a view.
+
+use std::time::Duration;
+
+use super::fixture::*;
+use crate::sequences::signatures::validate;
+use crate::world::{Message, Node, World};
+
+const INSIDER: &str = "10.77.1.1";
+const LAB: &str = "lab.example.test.";
+
+fn start() -> Cluster {
+    let cluster = Cluster::start(2);
+    cluster.nodes[0].run_all(&format!(
+        "view add inside 10.77.1.0/24\nzone add {LAB} --view inside\nrecord add {LAB} www A 10.66.0.1 --view inside"
+    ));
+    until("the cluster level", || cluster.nodes[0].status()["level"] == 8);
+    cluster
+}
+
+fn keys(node: &Node, client: &str) -> Vec<String> {
+    node.ask(client, LAB, "DNSKEY").data("DNSKEY").into_iter().map(str::to_owned).collect()
+}
+
+/// Waits until the answers of the second node validate with the keys of the first.
+#[track_caller]
+fn await_valid(cluster: &Cluster) {
+    let ask = |node: usize, name: &str, rtype| {
+        cluster.nodes[node].exchange(INSIDER, &[Message::query(name, rtype).with_dnssec()]).remove(0)
+    };
+    for label in ["www", "missing"] {
+        wait_for("a valid answer", || {
+            let now_s = World::current().unix_time().as_secs() as u32;
+            validate(&ask(1, &format!("{label}.{LAB}"), "A"), LAB, &ask(0, LAB, "DNSKEY"), now_s)
+        });
+    }
+}
+
+#[test]
+fn the_zone_keeps_its_keys_through_edits_restarts_and_the_removal_of_its_view() {
+    for denial in ["nsec", "nsec3"] {
+        let cluster = start();
+        let node = &cluster.nodes[0];
+        assert!(node.run(&format!("dnssec sign {LAB} --denial {denial}")).contains(&format!(" {LAB} IN DS ")));
+        let first = keys(node, INSIDER);
+        for lines in [&format!("record add {LAB} mail TXT a --view inside")[..], "view remove inside --yes\nundo"] {
+            node.run_all(lines);
+            cluster.nodes[1].terminate();
+            cluster.nodes[1].start();
+            await_valid(&cluster);
+            assert_eq!(keys(&cluster.nodes[1], INSIDER), first);
+        }
+        assert_eq!(node.ask(CLIENT, LAB, "DNSKEY").rcode, "NXDOMAIN");
+        node.run(&format!("dnssec unsign {LAB} --view inside --now --yes"));
+        assert_eq!(keys(&cluster.nodes[1], INSIDER), [""; 0]);
+    }
+}
+
+#[test]
+fn the_ds_record_is_looked_up_in_the_view() {
+    let cluster = start();
+    let node = &cluster.nodes[0];
+    node.run_all(&format!("dnssec sign {LAB}\nundo\ndnssec sign {LAB}"));
+    let ds = word(&node.get("/v1/signed")[0]["ds"][0]);
+    node.run_all(&format!(
+        "record add {ORIGIN} lab NS ns1 --view inside\nrecord add {ORIGIN} lab DS {ds} --view inside"
+    ));
+    assert_eq!(node.get("/v1/signed")[0]["parent"][0], ds);
+    assert!(node.ctl(&["dnssec", "unsign", LAB]).said().contains("stays signed"));
+    node.run(&format!("dnssec unsign {LAB} --now --yes"));
+    let has_notice = |status: String| status.contains("the parent zone has a DS record");
+    wait_within(Duration::from_secs(90), "the notice", || {
+        has_notice(node.status().to_string()).then_some(()).ok_or(())
+    });
+    assert!(!node.http_as("", "GET", "/v1/status", "").body.contains(LAB));
+}
+
+#[test]
+fn a_later_base_zone_does_not_replace_the_keys_of_the_view() {
+    let cluster = start();
+    let node = &cluster.nodes[0];
+    node.run(&format!("dnssec sign {LAB} --view inside"));
+    let own = keys(node, INSIDER);
+    assert!(node.run_all(&format!("zone add {LAB}\ndnssec sign {LAB}")).contains("keeps its own keys"));
+    await_valid(&cluster);
+    assert!(keys(node, INSIDER) == own && keys(node, CLIENT) != own);
+    node.run_all(&format!("zone remove {LAB} --view inside --yes\nrecord add {LAB} www A 10.66.0.2 --view inside"));
+    await_valid(&cluster);
+    assert_eq!(keys(node, INSIDER), keys(node, CLIENT));
+}
+
+#[test]
+fn a_zone_in_several_views_needs_the_name_of_one() {
+    let cluster = start();
+    let node = &cluster.nodes[0];
+    node.run_all(&format!("view add guests 10.77.2.0/24\nzone add {LAB} --view guests"));
+    assert!(node.ctl(&["dnssec", "sign", LAB]).said().contains("--view"));
+    node.run(&format!("dnssec sign {LAB} --view guests"));
+    assert_eq!([INSIDER, "10.77.2.1"].map(|client| keys(node, client).len()), [0, 1]);
+}
