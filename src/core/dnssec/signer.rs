@@ -287,6 +287,10 @@ impl SignerState {
 
     /// The plan for a version of a zone that is served now, if it is signed.
     fn plan(&self, zone: &Zone, source: &PlanSource) -> Result<Option<SigningPlan>, ClosedPlan> {
+        // The keys of a base sign all its views.
+        if zone.is_overlay() && self.signed_zones.contains_key(&zone.origin().without_view()) {
+            return Ok(None);
+        }
         let in_zone = (source.in_zone)(zone);
         if in_zone.is_empty() {
             return Ok(self.plan_for_serial(zone));

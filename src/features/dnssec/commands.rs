@@ -141,9 +141,9 @@ pub(crate) fn run(command: &DnssecCommand) -> Result<Exit, CommandFailure> {
             }
         }
         DnssecCommand::Show(ZoneArgs { zone, control, json }) => {
-            let all = control.ask(SIGNED_ZONES)?;
-            let in_view = || all.iter().find(|it| it.zone.without_view() == **zone);
-            let signed = all.iter().find(|it| it.zone == **zone).or_else(in_view);
+            // An earlier release ignores the filter.
+            let found = control.ask(SIGNED_ZONES.call().query("origin", zone))?;
+            let signed = found.iter().find(|it| it.zone.without_view() == zone.without_view());
             let unsigned = format!("the cluster does not sign {zone}; `grapevine dnssec list` shows the signed zones");
             show(signed.ok_or_else(|| CommandFailure::say(Exit::No, unsigned))?, json)?;
         }

@@ -23,7 +23,7 @@ impl Feature for DnssecFeature {
             on(handlers::SIGN, Admin, handlers::sign),
             on(handlers::ROLL_KEY, Admin, handlers::roll),
             on(handlers::UNSIGN, Admin, handlers::unsign),
-            on(handlers::SIGNED_ZONES, Reader, handlers::list),
+            on(handlers::SIGNED_ZONES, Reader, handlers::list).query::<handlers::SignedQuery>(),
         ]
     }
 

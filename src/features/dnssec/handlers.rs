@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::body::Bytes;
-use axum::extract::{Path, State};
+use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
 
@@ -58,10 +58,27 @@ pub struct UnsignZone {
     pub only_if_safe: bool,
 }
 
+/// The filter of the signed zones.
+#[derive(Debug, Deserialize, schemars::JsonSchema)]
+pub(crate) struct SignedQuery {
+    /// Only the zone with this name.
+    origin: Option<Name>,
+}
+
 pub(crate) const SIGNED_ZONES: ApiRequest<(), Vec<SignedZone>> = get("/v1/signed", "The zones that the cluster signs");
 
-pub(crate) async fn list(State(dnssec): State<Arc<DnssecFeature>>, caller: Caller) -> Json<Vec<SignedZone>> {
-    Json(dnssec.reports(dnssec.listed_plans(&caller)).await)
+pub(crate) async fn list(
+    State(dnssec): State<Arc<DnssecFeature>>,
+    caller: Caller,
+    Query(query): Query<SignedQuery>,
+) -> Json<Vec<SignedZone>> {
+    let mut plans = dnssec.listed_plans(&caller);
+    if let Some(origin) = query.origin {
+        // The error could reveal a view.
+        let origin = dnssec.requested_zone(&origin.to_string()).unwrap_or(origin);
+        plans.retain(|plan| plan.origin == origin);
+    }
+    Json(dnssec.reports(plans).await)
 }
 
 pub(crate) const SIGN: ApiRequest<Option<SignZone>, SignedZone> =
@@ -99,7 +116,7 @@ pub(crate) async fn sign(
                 .await
         };
     }
-    dnssec.check_overlay(&origin, node_status.level)?;
+    dnssec.check_views(&origin, node_status.level)?;
     refuse_packed(&dnssec.cluster.zones.load(), &origin, "signing")?;
     let is_foreign = zone.signed || zone.mirrored;
     let mut left_out = Vec::new();
@@ -142,7 +159,6 @@ pub(crate) async fn sign(
         )
         .await?;
     report.notes.extend(left_out);
-    report.record_warnings.extend(dnssec.views_with_own_keys(&report.zone));
     report.record_warnings.extend(dnssec.ended_device_names(&dnssec.cluster.zones.load(), |it| *it == report.zone));
     Ok(Json(report))
 }

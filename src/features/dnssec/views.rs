@@ -23,9 +23,14 @@ impl DnssecFeature {
         }
     }
 
-    /// Refuses the first keys of an overlay, unless it is served as a whole zone.
-    pub(super) fn check_overlay(&self, origin: &Name, level: u8) -> Result<(), ApiError> {
+    /// Refuses the first keys of an overlay, unless it is served as a whole zone, and those of a base that would replace an overlay's.
+    pub(super) fn check_views(&self, origin: &Name, level: u8) -> Result<(), ApiError> {
         let (zones, base) = (self.cluster.zones.load(), origin.without_view());
+        if let Some(signed) = zones.overlays_of(origin).map(|it| it.origin()).find(|it| self.has_signatures(it)) {
+            return Err(refused(format!(
+                "{signed} has its own keys, which those of its base would replace; run `grapevine dnssec unsign {signed}` first"
+            )));
+        }
         let Some(overlay) = zones.get(origin).filter(|it| it.is_overlay()) else { return Ok(()) };
         if zones.get(&base).is_some() {
             return Err(unusable(format!(
@@ -41,14 +46,5 @@ impl DnssecFeature {
             return Err(refused(message.to_owned()));
         }
         Ok(())
-    }
-
-    /// A warning for each view in which a newly signed base has other keys.
-    pub(super) fn views_with_own_keys(&self, base: &Name) -> Vec<String> {
-        let zones = self.cluster.zones.load();
-        let signed = zones.overlays_of(base).map(|it| it.origin()).filter(|it| self.has_signatures(it));
-        signed
-            .map(|it| format!("{it} keeps its own keys; after `grapevine dnssec unsign {it}` it has those of the base"))
-            .collect()
     }
 }

@@ -42,6 +42,7 @@ fn the_zone_keeps_its_keys_through_edits_restarts_and_the_removal_of_its_view() 
         let cluster = start();
         let node = &cluster.nodes[0];
         assert!(node.run(&format!("dnssec sign {LAB} --denial {denial}")).contains(&format!(" {LAB} IN DS ")));
+        assert!(node.run(&format!("dnssec show {LAB}")).contains("is signed"));
         let first = keys(node, INSIDER);
         for lines in [&format!("record add {LAB} mail TXT a --view inside")[..], "view remove inside --yes\nundo"] {
             node.run_all(lines);
@@ -76,15 +77,19 @@ fn the_ds_record_is_looked_up_in_the_view() {
 }
 
 #[test]
-fn a_later_base_zone_does_not_replace_the_keys_of_the_view() {
+fn a_later_base_zone_and_the_view_never_have_different_keys() {
     let cluster = start();
     let node = &cluster.nodes[0];
     node.run(&format!("dnssec sign {LAB} --view inside"));
     let own = keys(node, INSIDER);
-    assert!(node.run_all(&format!("zone add {LAB}\ndnssec sign {LAB}")).contains("keeps its own keys"));
+    node.run(&format!("zone add {LAB}"));
+    assert!(!node.ctl(&["dnssec", "show", LAB]).is_ok());
+    assert!(node.ctl(&["dnssec", "sign", LAB]).said().contains("has its own keys"));
     await_valid(&cluster);
-    assert!(keys(node, INSIDER) == own && keys(node, CLIENT) != own);
-    node.run_all(&format!("zone remove {LAB} --view inside --yes\nrecord add {LAB} www A 10.66.0.2 --view inside"));
+    assert_eq!([INSIDER, CLIENT].map(|client| keys(node, client)), [own, Vec::new()]);
+    node.run_all(&format!("zone remove {LAB} --view inside --yes\ndnssec sign {LAB}"));
+    node.save(cluster.scene.path("lab.zone"), "@ 60 SOA ns. host. 9 60 60 600 60\n@ 60 NS ns.\n");
+    node.run(&format!("apply {LAB} {} --view inside", text(&cluster.scene.path("lab.zone"))));
     await_valid(&cluster);
     assert_eq!(keys(node, INSIDER), keys(node, CLIENT));
 }
