@@ -9,7 +9,7 @@ use super::diagnostic::{Diagnostic, WarningCode};
 use super::state::Transactions;
 use crate::admin::{ApiError, Caller, Needs};
 use crate::blocking::{BlockingChange, zone_of_removed};
-use crate::cluster_state::{ClusterChange, ClusterSnapshot, ZoneKind, ZoneOperation, is_disposable};
+use crate::cluster_state::{ClusterChange, ClusterSnapshot, EntryChange, ZoneKind, ZoneOperation, is_disposable};
 use crate::node::{Declare, Part, Transaction};
 use crate::replica::{ZoneNote, rrset_notes, zone_notes};
 use crate::zone::{Change, Name};
@@ -121,7 +121,14 @@ impl Transactions {
     /// an earlier release has left them. The node removes their access rules with them.
     fn orphaned_notes(&self, parts: &[Part]) -> Vec<(Name, Vec<ZoneNote>)> {
         let zones = self.cluster.zones.load();
-        let may_create = |part: &&Part| matches!(part, Part::Create(_) | Part::Declare(Declare { expect: None, .. }));
+        let created = |part: &Part| match part {
+            Part::Create(_) | Part::Declare(Declare { expect: None, .. }) => Some(part.zone()),
+            Part::Config(ClusterChange::Entry(change)) => match &**change {
+                EntryChange::Follow(zone) => Some(zone.origin.clone()),
+                _ => None,
+            },
+            _ => None,
+        };
         let removal = |zone: Name| {
             let is_stated = |note: &ZoneNote| {
                 parts
@@ -132,8 +139,8 @@ impl Transactions {
             remove.retain(|note| !is_stated(note));
             (!remove.is_empty()).then_some((zone, remove))
         };
-        let created = parts.iter().filter(may_create).map(Part::zone);
-        created.filter(|zone| zones.get(zone).is_none()).filter_map(removal).collect()
+        let is_new = |zone: &Name| zones.get(zone).is_none() && !zones.state().secondaries().contains(zone);
+        parts.iter().filter_map(created).filter(is_new).filter_map(removal).collect()
     }
 
     /// The zone that is deleted with a list or a group, unless a user has written it.

@@ -51,7 +51,10 @@ impl RuleKind {
 
 /// The rules that the PowerDNS API has added for a zone, from the notes about it. Concurrent changes leave several notes.
 pub fn granted_rules(zone: &Name, notes: &[ZoneNote]) -> BTreeSet<String> {
-    let versions = notes.iter().filter_map(|note| serde_json::from_str::<StoredMetadata>(&note.text).ok());
+    let versions = notes
+        .iter()
+        .filter(|note| note.rrset.is_none())
+        .filter_map(|note| serde_json::from_str::<StoredMetadata>(&note.text).ok());
     let mut rules = BTreeSet::new();
     for (name, values) in versions.flat_map(|it| it.metadata) {
         let kind = RULE_KINDS.into_iter().find(|kind| kind.name == name);

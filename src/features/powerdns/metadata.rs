@@ -15,7 +15,7 @@ use super::forms::refusal;
 use super::rules::{RuleChanges, clients};
 use super::settings::KeptSettings;
 use super::state::{Ctx, PowerDnsFeature};
-use crate::access::RULE_KINDS;
+use crate::access::{RULE_KINDS, granted_rules};
 use crate::admin::{ApiError, Caller, read};
 use crate::replica::zone_notes;
 use crate::zone::Name;
@@ -104,11 +104,20 @@ impl PowerDnsFeature {
         let new = values.ok_or_else(|| refusal("metadata is not specified or not an array".to_owned()))?;
         let old = self.metadata(&zone, caller).remove(kind).filter(|_| appends).unwrap_or_default();
         let mut seen = BTreeSet::new();
-        let values = Vec::from_iter(old.into_iter().chain(new).filter(|value| seen.insert(value.clone())));
+        let values = Vec::from_iter(old.into_iter().chain(new.clone()).filter(|value| seen.insert(value.clone())));
         let zones = self.cluster.zones.load().zones().clone();
         let mut kept = KeptSettings::read(&zones, &zone);
         let rules = match RULE_KINDS.into_iter().find(|known| known.name == kind) {
-            Some(kind) => self.plan_rules(kind, &zone, &values, &mut kept, caller)?,
+            Some(kind) => {
+                let rules = self.plan_rules(kind, &zone, &values, &mut kept, caller)?;
+                // The earlier values include manual rules, which must outlive the zone.
+                let granted = granted_rules(&zone, &zone_notes(&zones, &zone));
+                let is_own = |value: &&String| {
+                    new.contains(value) || kind.rule(&zone, value).is_some_and(|it| granted.contains(&it.to_string()))
+                };
+                kept.set_metadata(kind.name, &Vec::from_iter(values.iter().filter(is_own).cloned()))?;
+                rules
+            }
             None if kind.starts_with("X-") => kept.set_metadata(kind, &values).map(|()| RuleChanges::default())?,
             None => return Err(refusal(format!("Unsupported metadata kind '{kind}': {}", remedy(kind)))),
         };

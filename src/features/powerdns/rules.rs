@@ -11,7 +11,7 @@ use crate::cluster_state::{ClusterSnapshot, EntryChange};
 use crate::net::network;
 use crate::node::Part;
 use crate::replica::{has_notes, zone_notes};
-use crate::tables::RowChange;
+use crate::tables::{DeletedZone, Row, RowChange};
 use crate::zone::Name;
 
 /// The rules that a request adds and removes.
@@ -49,6 +49,9 @@ impl PowerDnsFeature {
             })
         };
         let mut added = values.iter().map(rule).collect::<Result<Vec<_>, _>>()?;
+        if !values.is_empty() {
+            kept.deleted_generation = Some(deletions(&zones, zone).last().map_or(0, |it| it.generation));
+        }
         kept.set_metadata(kind.name, values)?;
         let old = clients(kind, &zones, zone, caller).into_iter().filter_map(|client| kind.rule(zone, &client));
         let mut old = BTreeSet::from_iter(old.map(|rule| rule.to_string()));
@@ -77,16 +80,29 @@ impl PowerDnsFeature {
     }
 }
 
+/// The last deleted zones with a name, the oldest first.
+fn deletions<'z>(zones: &'z ClusterSnapshot, zone: &Name) -> Vec<Row<'z, DeletedZone>> {
+    zones.state().tables().with_prefix::<DeletedZone>(&format!("{zone} "))
+}
+
 /// The notices about rules that were added concurrently with the deletion of their zone.
 pub(super) fn orphaned_rules(zones: &ClusterSnapshot) -> BTreeSet<String> {
     let notice = |rule: &String| {
-        let zone = rule.parse::<AccessRule>().ok()?.zone().filter(|zone| zones.get(zone).is_none())?.clone();
-        granted_rules(&zone, &zone_notes(zones, &zone)).contains(rule).then(|| {
+        let zone = rule.parse::<AccessRule>().ok()?.zone()?.clone();
+        let text = if zones.get(&zone).is_none() && !zones.state().secondaries().contains(&zone) {
             format!(
                 "the deleted zone {zone} still has access rules from the PowerDNS API, which were set concurrently; \
                  see `grapevine access list`, and remove them"
             )
-        })
+        } else {
+            let replaced = deletions(zones, &zone).into_iter().rfind(|it| !it.is_restored)?;
+            KeptSettings::read(zones, &zone).deleted_generation.filter(|known| *known < replaced.generation)?;
+            format!(
+                "{zone} has inherited access rules that the PowerDNS API set for a deleted zone with its name; remove \
+                 them, or confirm them by setting the metadata again"
+            )
+        };
+        granted_rules(&zone, &zone_notes(zones, &zone)).contains(rule).then_some(text)
     };
     let rules = if has_notes(zones) { zones.state().decisions().rules() } else { Vec::new() };
     rules.iter().filter_map(notice).collect()

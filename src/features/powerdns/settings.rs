@@ -36,6 +36,9 @@ pub(super) struct KeptSettings {
     /// Custom metadata, and the values that this API has turned into access rules, as they were spelled.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) metadata: BTreeMap<String, Vec<String>>,
+    /// The generation of the last deleted zone with this name when those rules were set, or 0.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) deleted_generation: Option<u64>,
 }
 
 /// The settings in a request.
@@ -117,7 +120,7 @@ impl PowerSettings {
             soa_edit_api: self.soa_edit_api.clone().or(old.soa_edit_api),
             soa_edit: self.soa_edit.clone().or(old.soa_edit),
             api_rectify: self.api_rectify.or(old.api_rectify),
-            metadata: old.metadata,
+            ..old
         })
     }
 }
@@ -157,7 +160,7 @@ pub(super) fn example() -> String {
         soa_edit_api: word(""),
         soa_edit: word("INCEPTION-INCREMENT"),
         api_rectify: Some(false),
-        metadata: BTreeMap::new(),
+        ..KeptSettings::default()
     };
     settings.note().text
 }

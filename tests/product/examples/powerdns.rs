@@ -21,6 +21,10 @@ fn the_deletion_of_a_zone_logs_its_warnings() {
     assert!(node.log().lines().any(|line| line.contains("has a warning") && line.contains("inside")), "{}", node.log());
 }
 
+fn apex() -> Vec<String> {
+    ["SOA ns. host. 2027010100 60 60 600 60", "NS ns."].map(|it| format!("{ORIGIN}. 60 {it}")).into()
+}
+
 fn set_metadata(node: &Node, kind: &str, value: &str) {
     let path = format!("/api/v1/servers/localhost/zones/example.test./metadata/{kind}");
     assert_eq!(node.control("PUT", &path, &format!(r#"{{"metadata":["{value}"]}}"#)).status, 200);
@@ -59,16 +63,16 @@ fn only_a_restored_zone_inherits_a_transfer_rule_that_was_concurrent_with_a_dele
             _ => drop(node.run("zone remove example.test --yes")),
         });
         until("the file to be removed", || !node.file(ORIGIN).exists());
-        let records = ["SOA ns. host. 2027010100 60 60 600 60", "NS ns."].map(|it| format!("{ORIGIN}. 60 {it}"));
         match *way {
             "administrator" => drop(node.run("zone add example.test")),
+            "twice" => drop(node.run_all("zone add example.test\nundo --yes\nzone add example.test")),
             "editor" => {
                 let zone = r#"{"name":"example.test.","kind":"Native","nameservers":["ns."]}"#;
                 assert_eq!(node.http_as(&editor, "POST", "/api/v1/servers/localhost/zones", zone).status, 201);
             }
-            "file" => node.save_zone(ORIGIN, &(records.join("\n") + "\n")),
+            "file" => node.save_zone(ORIGIN, &(apex().join("\n") + "\n")),
             "primary" => {
-                cluster.scene.world.outside().zones.insert(format!("{ORIGIN}."), records.into());
+                cluster.scene.world.outside().zones.insert(format!("{ORIGIN}."), apex());
                 node.run(&format!("zone mirror {ORIGIN} {PRIMARY}"));
             }
             _ => {
@@ -83,7 +87,56 @@ fn only_a_restored_zone_inherits_a_transfer_rule_that_was_concurrent_with_a_dele
             || cluster.nodes[0].ask("192.0.2.1", ORIGIN, "AXFR").rcode != "REFUSED"
     };
     assert_eq!(
-        Vec::from_iter(["administrator", "editor", "file", "primary", "undo"].into_iter().filter(inherits)),
+        Vec::from_iter(["administrator", "twice", "editor", "file", "primary", "undo"].into_iter().filter(inherits)),
         ["undo"]
     );
+}
+
+#[test]
+fn status_reports_a_transfer_rule_that_was_concurrent_with_the_replacement_of_its_zone() {
+    for (creation, is_reported) in [("zone add example.test", true), ("undo", false)] {
+        let cluster = Cluster::start(2);
+        let grant = |node: &Node| set_metadata(node, "ALLOW-AXFR-FROM", "10.0.0.0/16");
+        cluster.apart(|side, node| match side {
+            0 => grant(node),
+            _ => drop(node.run_all(&format!("zone remove example.test --yes\n{creation}"))),
+        });
+        let has_notice = || cluster.nodes[0].ctl(&["status"]).said().contains("has inherited");
+        assert_eq!(has_notice(), is_reported);
+        grant(&cluster.nodes[0]);
+        until("the notice to end", || !has_notice());
+    }
+}
+
+#[test]
+fn a_deleted_file_removes_the_appended_transfer_rule_and_keeps_a_manual_one() {
+    let Cluster { nodes, .. } = Cluster::start(1);
+    let node = &nodes[0];
+    node.run("access add 192.0.2.8 transfer example.test");
+    let metadata = r#"{"kind":"ALLOW-AXFR-FROM","metadata":["192.0.2.7"]}"#;
+    assert_eq!(node.control("POST", "/api/v1/servers/localhost/zones/example.test./metadata", metadata).status, 201);
+    let rules = || ["192.0.2.7", "192.0.2.8"].map(|client| node.run("access list").contains(client));
+    std::fs::remove_file(node.file(ORIGIN)).expect("it exists");
+    until("the approval", || node.ctl(&["zone", "approve", ORIGIN, "--yes"]).is_ok());
+    until("the deletion", || node.serial(ORIGIN).is_none());
+    assert_eq!(rules(), [false, true]);
+    node.run("undo --yes");
+    assert_eq!(rules(), [true, true]);
+}
+
+#[test]
+fn a_restored_secondary_zone_has_its_metadata() {
+    let scene = Scene::new();
+    let node = &scene.node("node1");
+    node.start();
+    scene.world.outside().zones.insert(format!("{ORIGIN}."), apex());
+    node.run(&format!("zone mirror {ORIGIN} {PRIMARY}"));
+    until("the zone", || node.serial(ORIGIN).is_some());
+    set_metadata(node, "ALLOW-AXFR-FROM", "192.0.2.0/24");
+    for _ in 0..2 {
+        node.run("zone remove example.test --yes");
+        assert_eq!(node.get("/v1/access"), serde_json::json!([]));
+        node.run("undo --yes");
+        until("the transfer", || node.ask("192.0.2.1", ORIGIN, "AXFR").rcode == "NOERROR");
+    }
 }

@@ -15,7 +15,7 @@ impl NodeState {
         let mut rules = granted_rules(origin, notes);
         rules.retain(|rule| self.tables().get::<Rule>(rule).is_some());
         for rule in rules.iter().filter(|_| !dry_run) {
-            let message = format!("the new zone {origin} does not inherit the access rule `{rule}` of a deleted zone");
+            let message = format!("the access rule `{rule}` is removed, because its zone was deleted");
             self.out.report(Severity::Warn, message);
         }
         EntryChange::Rows(rules.iter().map(|rule| RowChange::discard::<Rule>(rule)).collect())

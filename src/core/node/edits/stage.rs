@@ -111,7 +111,10 @@ impl Edits {
                         .get_or_insert_with(|| ClientRequest::of_set(&format!("deletion-{}", zone_label(zone)), now));
                 }
                 let (mut catalog, mut entries) = (CatalogDraft::default(), state.entry_draft(&zones, &source));
-                match entries.apply(&deletion).and_then(|()| entries.finish()) {
+                // For a request, the caller's permissions decide.
+                let notes = if source.origin == EditOrigin::File { zone_notes(&zones, zone) } else { Vec::new() };
+                let rules = state.leftover_rules(zone, &notes, false);
+                match [deletion, rules].iter().try_for_each(|it| entries.apply(it)).and_then(|()| entries.finish()) {
                     Ok((edits, _)) => catalog.extend(edits),
                     Err(refused) => return self.done(state, ticket, Err(CommandError::Decision(refused))),
                 }

@@ -137,6 +137,10 @@ impl NodeState {
     }
 }
 
+fn has_rows(parts: &[Part]) -> bool {
+    parts.iter().any(|part| matches!(part, Part::Config(ClusterChange::Entry(_))))
+}
+
 impl Draft<'_> {
     fn stage(&mut self, parts: &[Part], mut policies: BlockingDraft) -> Result<(), CommandError> {
         let mut catalog = CatalogDraft::default();
@@ -150,14 +154,17 @@ impl Draft<'_> {
                 Part::Config(ClusterChange::Blocking(change)) if !seen.contains(&zone) => {
                     self.draft_blocking(change, &zone, &mut policies)
                 }
-                Part::Notes { zone, .. } if self.state.is_new(zone) && !seen.contains(zone) => {
+                // A secondary zone begins with its row.
+                Part::Notes { zone, .. } if self.state.is_new(zone) && !seen.contains(zone) && !has_rows(parts) => {
                     Err(CommandError::NoSuchZone(zone.clone()))
                 }
+                Part::Notes { zone, remove, add } if self.state.is_new(zone) && add.is_empty() => {
+                    catalog.change_notes(zone, remove, add);
+                    entries
+                        .apply(&self.state.leftover_rules(zone, remove, self.dry_run))
+                        .map_err(CommandError::Decision)
+                }
                 Part::Notes { zone, remove, add } => {
-                    if self.state.is_new(zone) {
-                        let rules = self.state.leftover_rules(zone, remove, self.dry_run);
-                        entries.apply(&rules).map_err(CommandError::Decision)?;
-                    }
                     catalog.change_notes(zone, remove, add);
                     self.results.push(PartResult { zone: catalog_name(), changed: true, detail: Detail::default() });
                     Ok(())
@@ -226,8 +233,7 @@ impl Draft<'_> {
         }
         let (edits, note) =
             entries.finish().map_err(|refused| in_part(parts, &catalog_name(), CommandError::Decision(refused)))?;
-        let is_requested =
-            !edits.is_empty() && parts.iter().any(|part| matches!(part, Part::Config(ClusterChange::Entry(_))));
+        let is_requested = !edits.is_empty() && has_rows(parts);
         catalog.extend(edits);
         if is_requested && parts.iter().any(|part| part.zone() == imported_zone()) {
             let source = self.source.clone().or_noted("local names changed".to_owned());

@@ -145,7 +145,8 @@ impl NodeState {
             return Ok(None);
         }
         let (actor, zone, source) = (self.actor(), content.origin(), self.signed(source));
-        let leftovers = self.remove_leftovers(zone, &source)?;
+        // The transaction that added the row has removed them, or has restored the notes.
+        let leftovers = if self.tables().has_key(&row) { Vec::new() } else { self.remove_leftovers(zone, &source)? };
         let replacement = self.replica.stage_replace(content, from, leftovers, &source, actor, self.out.now().wall_ms);
         let Replacement { staged, same_serial } = replacement.map_err(|error| refusal(error, zone))?;
         if staged.is_some() && same_serial {

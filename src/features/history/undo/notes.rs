@@ -3,16 +3,17 @@
 use std::collections::BTreeSet;
 
 use super::plan::Planner;
+use crate::access::granted_rules;
 use crate::admin::{ApiError, Needs, not_undone};
 use crate::cluster_state::ZoneKind;
 use crate::features::secondary::removed_properties;
 use crate::node::Part;
 use crate::replica::{HistoryEntry, ZoneNote, is_note, rrset_notes, zone_notes};
-use crate::zone::{Change, Record};
+use crate::zone::{Change, Name, Record};
 
 impl Planner<'_> {
-    /// Restores the notes. It comes last, because their zone must exist.
-    pub(super) fn notes(&mut self) -> Result<(), ApiError> {
+    /// Restores the notes. It comes last, because their zone must exist, or be one of the restored `secondaries`.
+    pub(super) fn notes(&mut self, secondaries: impl IntoIterator<Item = Name>) -> Result<(), ApiError> {
         let (mut removed, mut added) = (Vec::new(), Vec::new());
         for delta in self.change.entries.iter().filter(|it| it.is_configuration()).filter_map(|it| it.delta.as_ref()) {
             let is_note = |record: &&Record| is_note(record.owner.as_wire());
@@ -26,15 +27,22 @@ impl Planner<'_> {
         let known = zones
             .of_kinds(ZoneKind::is_zone)
             .map(|zone| zone.origin().clone())
-            .chain(self.plan.parts.iter().map(Part::zone));
-        let mut origins = ZoneNote::zones_of(removed.iter().chain(&added), known.collect());
+            .chain(self.plan.parts.iter().map(Part::zone))
+            .chain(secondaries);
+        let origins = ZoneNote::zones_of(removed.iter().chain(&added), known.collect());
         if origins.is_empty() {
             return Err(not_undone(
                 "the zone of these comments or metadata has been deleted since; undo its deletion first",
             ));
         }
-        origins.retain(|zone| self.plan.deleted.iter().all(|(deleted, _)| deleted != zone));
         for zone in origins {
+            if self.plan.deleted.iter().any(|(deleted, _)| *deleted == zone) {
+                // The rules of an earlier zone return, and must not count as manual ones.
+                let add = ZoneNote::among(&removed, &zone);
+                let has_rules = !granted_rules(&zone, &add).is_empty();
+                self.plan.parts.extend(has_rules.then_some(Part::Notes { zone, remove: Vec::new(), add }));
+                continue;
+            }
             let [before, after] =
                 [&removed, &added].map(|records| BTreeSet::from_iter(ZoneNote::among(records, &zone)));
             if before == after {

@@ -154,7 +154,7 @@ impl Planner<'_> {
         for deletion in change.entries.iter().filter(|entry| matches!(entry.cause, Cause::Deleted(_))) {
             planner.catalog_properties(deletion).await?;
         }
-        planner.notes()?;
+        planner.notes(secondaries)?;
         Ok(planner.plan)
     }
 

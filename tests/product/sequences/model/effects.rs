@@ -171,7 +171,9 @@ impl Prediction {
                 self.leave_open(&["record"], &scope(origin));
                 self.leave_open(&["rule", "property"], "");
             }
-            ["zone", "approve" | "incarnation", ..] => self.leave_open(OF_ZONE, ""),
+            ["zone", "incarnation", ..] => self.leave_open(OF_ZONE, ""),
+            // The held file can be a deletion, which removes rules.
+            ["zone", "approve", ..] => self.leave_open(&[OF_ZONE, &["access"]].concat(), ""),
             ["zone", "catalog", origin] => self.put("catalog", &scope(origin), "", ""),
             ["zone", "mirror", origin, ..] => {
                 self.put("secondary", &scope(origin), "", "");
