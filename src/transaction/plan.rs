@@ -139,8 +139,7 @@ impl Transactions {
             remove.retain(|note| !is_stated(note));
             (!remove.is_empty()).then_some((zone, remove))
         };
-        let is_new = |zone: &Name| zones.get(zone).is_none() && !zones.state().secondaries().contains(zone);
-        parts.iter().filter_map(created).filter(is_new).filter_map(removal).collect()
+        parts.iter().filter_map(created).filter(|zone| zones.is_vacant(zone)).filter_map(removal).collect()
     }
 
     /// The zone that is deleted with a list or a group, unless a user has written it.

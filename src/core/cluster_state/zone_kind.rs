@@ -9,6 +9,7 @@ use std::sync::{Arc, OnceLock};
 use super::{ClusterSnapshot, ClusterState};
 use crate::blocking::{group_of, imported_zone, is_generated, list_of, new_policy_zone, policy_zone};
 use crate::replica::{following_zones, with_members};
+use crate::secondary::MirroredZone;
 use crate::zone::{Name, Zone, ZoneSet, catalog_name};
 
 /// The purpose of a zone, and the source of its records.
@@ -256,6 +257,11 @@ impl ClusterSnapshot {
     /// The origins of the zones that hold DNS data, not configuration.
     pub fn ordinary_origins(&self) -> Vec<&Name> {
         self.allowing(ZoneOperation::Answer).map(|zone| zone.origin()).collect()
+    }
+
+    /// Whether a name has neither a zone, nor a secondary zone that awaits its first transfer.
+    pub fn is_vacant(&self, origin: &Name) -> bool {
+        self.get(origin).is_none() && self.state().tables().get::<MirroredZone>(&origin.to_string()).is_none()
     }
 
     /// The overlays of a zone in the existing views.

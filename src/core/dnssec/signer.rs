@@ -287,10 +287,6 @@ impl SignerState {
 
     /// The plan for a version of a zone that is served now, if it is signed.
     fn plan(&self, zone: &Zone, source: &PlanSource) -> Result<Option<SigningPlan>, ClosedPlan> {
-        // The keys of a base sign all its views.
-        if zone.is_overlay() && self.signed_zones.contains_key(&zone.origin().without_view()) {
-            return Ok(None);
-        }
         let in_zone = (source.in_zone)(zone);
         if in_zone.is_empty() {
             return Ok(self.plan_for_serial(zone));
@@ -307,9 +303,11 @@ impl SignerState {
     }
 
     /// The plan for a version that has none itself: an earlier one, or the first after the zone was recreated. A pre-signed
-    /// zone has none, and neither has an overlay that needs a base.
+    /// zone has none, and neither has an overlay that needs a base, or whose base is signed.
     fn plan_for_serial(&self, zone: &Zone) -> Option<SigningPlan> {
-        let plans = self.plans.get(zone.origin()).filter(|_| !zone.is_signed() && !zone.inherits_soa())?.values();
+        let has_signed_base = zone.is_overlay() && self.signed_zones.contains_key(&zone.origin().without_view());
+        let uses_base = zone.inherits_soa() || has_signed_base;
+        let plans = self.plans.get(zone.origin()).filter(|_| !zone.is_signed() && !uses_base)?.values();
         SigningPlan::for_serial(plans, zone.soa().serial).filter(|plan| !plan.keys.is_empty())
     }
 

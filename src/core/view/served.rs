@@ -88,6 +88,7 @@ impl ViewZones {
             let base = signed_base.as_ref().map(SignedVersion::plain).or(derived.get(&origin));
             let serial = sum_of_serials(&catalog.deleted, overlay.origin(), [base, derived.get(overlay.origin())]);
             let zone = ViewZone::new((base, signed_base.as_ref()), overlay, serial, earlier.remove(overlay.origin()));
+            // A base can return with its keys, but the validators in the view trust those of the overlay.
             let own = signer.signed_view(overlay, &zone.composition.zone);
             let inherited = zone.signed.as_ref().map_or(&zone.composition.zone, SignedVersion::zone);
             sets[position].insert(own.unwrap_or_else(|| Arc::clone(inherited)));

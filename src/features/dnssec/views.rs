@@ -23,12 +23,12 @@ impl DnssecFeature {
         }
     }
 
-    /// Refuses the first keys of an overlay, unless it is served as a whole zone, and those of a base that would replace an overlay's.
+    /// Refuses the first keys of an overlay, unless it is served as a whole zone, and those of a base whose overlay has keys.
     pub(super) fn check_views(&self, origin: &Name, level: u8) -> Result<(), ApiError> {
         let (zones, base) = (self.cluster.zones.load(), origin.without_view());
         if let Some(signed) = zones.overlays_of(origin).map(|it| it.origin()).find(|it| self.has_signatures(it)) {
             return Err(refused(format!(
-                "{signed} has its own keys, which those of its base would replace; run `grapevine dnssec unsign {signed}` first"
+                "{signed} has its own keys, but views use those of a signed base; run `grapevine dnssec unsign {signed}` first"
             )));
         }
         let Some(overlay) = zones.get(origin).filter(|it| it.is_overlay()) else { return Ok(()) };

@@ -49,9 +49,8 @@ impl PowerDnsFeature {
             })
         };
         let mut added = values.iter().map(rule).collect::<Result<Vec<_>, _>>()?;
-        if !values.is_empty() {
-            kept.deleted_generation = Some(deletions(&zones, zone).last().map_or(0, |it| it.generation));
-        }
+        kept.deleted_generations
+            .insert(kind.name.to_owned(), last_deletion(&zones, zone).map_or(0, |it| it.generation));
         kept.set_metadata(kind.name, values)?;
         let old = clients(kind, &zones, zone, caller).into_iter().filter_map(|client| kind.rule(zone, &client));
         let mut old = BTreeSet::from_iter(old.map(|rule| rule.to_string()));
@@ -80,23 +79,25 @@ impl PowerDnsFeature {
     }
 }
 
-/// The last deleted zones with a name, the oldest first.
-fn deletions<'z>(zones: &'z ClusterSnapshot, zone: &Name) -> Vec<Row<'z, DeletedZone>> {
-    zones.state().tables().with_prefix::<DeletedZone>(&format!("{zone} "))
+fn last_deletion<'z>(zones: &'z ClusterSnapshot, zone: &Name) -> Option<Row<'z, DeletedZone>> {
+    zones.state().tables().with_prefix::<DeletedZone>(&format!("{zone} ")).pop()
 }
 
 /// The notices about rules that were added concurrently with the deletion of their zone.
 pub(super) fn orphaned_rules(zones: &ClusterSnapshot) -> BTreeSet<String> {
     let notice = |rule: &String| {
         let zone = rule.parse::<AccessRule>().ok()?.zone()?.clone();
-        let text = if zones.get(&zone).is_none() && !zones.state().secondaries().contains(&zone) {
+        let text = if zones.is_vacant(&zone) {
             format!(
                 "the deleted zone {zone} still has access rules from the PowerDNS API, which were set concurrently; \
                  see `grapevine access list`, and remove them"
             )
         } else {
-            let replaced = deletions(zones, &zone).into_iter().rfind(|it| !it.is_restored)?;
-            KeptSettings::read(zones, &zone).deleted_generation.filter(|known| *known < replaced.generation)?;
+            let replaced = last_deletion(zones, &zone).filter(|it| !it.is_restored)?;
+            KeptSettings::read(zones, &zone)
+                .deleted_generations
+                .into_values()
+                .find(|known| *known < replaced.generation)?;
             format!(
                 "{zone} has inherited access rules that the PowerDNS API set for a deleted zone with its name; remove \
                  them, or confirm them by setting the metadata again"

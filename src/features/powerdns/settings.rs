@@ -36,9 +36,9 @@ pub(super) struct KeptSettings {
     /// Custom metadata, and the values that this API has turned into access rules, as they were spelled.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) metadata: BTreeMap<String, Vec<String>>,
-    /// The generation of the last deleted zone with this name when those rules were set, or 0.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) deleted_generation: Option<u64>,
+    /// For each kind of those rules: the generation of the last deleted zone with this name when they were set, or 0.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) deleted_generations: BTreeMap<String, u64>,
 }
 
 /// The settings in a request.
@@ -76,6 +76,7 @@ impl KeptSettings {
     pub(super) fn set_metadata(&mut self, kind: &str, values: &[String]) -> Result<(), ApiError> {
         self.metadata.insert(kind.to_owned(), values.to_vec());
         self.metadata.retain(|_, values| !values.is_empty());
+        self.deleted_generations.retain(|kind, _| self.metadata.contains_key(kind));
         if self.note().text.len() > MAX_METADATA {
             return Err(refusal(format!("the metadata of the zone would have more than {MAX_METADATA} bytes")));
         }

@@ -21,6 +21,10 @@ fn the_deletion_of_a_zone_logs_its_warnings() {
     assert!(node.log().lines().any(|line| line.contains("has a warning") && line.contains("inside")), "{}", node.log());
 }
 
+fn has_inherited(node: &Node) -> bool {
+    node.ctl(&["status"]).said().contains("has inherited")
+}
+
 fn apex() -> Vec<String> {
     ["SOA ns. host. 2027010100 60 60 600 60", "NS ns."].map(|it| format!("{ORIGIN}. 60 {it}")).into()
 }
@@ -101,7 +105,9 @@ fn status_reports_a_transfer_rule_that_was_concurrent_with_the_replacement_of_it
             0 => grant(node),
             _ => drop(node.run_all(&format!("zone remove example.test --yes\n{creation}"))),
         });
-        let has_notice = || cluster.nodes[0].ctl(&["status"]).said().contains("has inherited");
+        let has_notice = || has_inherited(&cluster.nodes[0]);
+        cluster.nodes[0].run("tsig add updater");
+        set_metadata(&cluster.nodes[0], "TSIG-ALLOW-DNSUPDATE", "updater");
         assert_eq!(has_notice(), is_reported);
         grant(&cluster.nodes[0]);
         until("the notice to end", || !has_notice());
@@ -136,7 +142,9 @@ fn a_restored_secondary_zone_has_its_metadata() {
     for _ in 0..2 {
         node.run("zone remove example.test --yes");
         assert_eq!(node.get("/v1/access"), serde_json::json!([]));
-        node.run("undo --yes");
+        scene.world.outside().dead.insert(PRIMARY.parse().expect("an address"));
+        node.run_all(&format!("undo --yes\nzone mirror {ORIGIN} {PRIMARY}"));
+        scene.world.outside().dead.clear();
         until("the transfer", || node.ask("192.0.2.1", ORIGIN, "AXFR").rcode == "NOERROR");
     }
 }

@@ -77,7 +77,7 @@ fn the_ds_record_is_looked_up_in_the_view() {
 }
 
 #[test]
-fn a_later_base_zone_and_the_view_never_have_different_keys() {
+fn a_later_base_is_signed_only_after_the_keys_of_the_view_have_ended() {
     let cluster = start();
     let node = &cluster.nodes[0];
     node.run(&format!("dnssec sign {LAB} --view inside"));
@@ -102,4 +102,17 @@ fn a_zone_in_several_views_needs_the_name_of_one() {
     assert!(node.ctl(&["dnssec", "sign", LAB]).said().contains("--view"));
     node.run(&format!("dnssec sign {LAB} --view guests"));
     assert_eq!([INSIDER, "10.77.2.1"].map(|client| keys(node, client).len()), [0, 1]);
+}
+
+#[test]
+fn the_keys_of_a_deleted_base_do_not_replace_those_of_the_view() {
+    let cluster = start();
+    let node = &cluster.nodes[0];
+    node.run_all(&format!("zone add {LAB}\ndnssec sign {LAB}\nzone remove {LAB} --yes\ndnssec sign {LAB}"));
+    let own = keys(node, INSIDER);
+    node.run(&format!("zone add {LAB}"));
+    assert_eq!(keys(node, INSIDER), own);
+    await_valid(&cluster);
+    node.run(&format!("dnssec unsign {LAB} --view inside --now --yes"));
+    assert_eq!(keys(node, INSIDER), keys(node, CLIENT));
 }

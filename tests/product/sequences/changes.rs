@@ -224,7 +224,8 @@ impl Run {
         }
         // A new zone does not inherit a transfer rule that was concurrent with a deletion.
         let has_rule = self.changes.iter().any(|it| it.command.contains("ALLOW-AXFR-FROM"));
-        if self.has_diverged && has_rule && prediction.stated.without(&self.states[action.node]).has_any("zone") {
+        let created = prediction.stated.without(&self.states[action.node]);
+        if self.has_diverged && has_rule && (created.has_any("zone") || created.has_any("secondary")) {
             prediction.leave_open(&["access"], "");
         }
         // Only an administrator's deletion of a zone removes its access rules.
