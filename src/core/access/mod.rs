@@ -7,7 +7,6 @@ mod credential;
 mod golden;
 mod key_table;
 mod limits;
-mod metadata;
 mod pending_revocations;
 mod revocation;
 mod rule;
@@ -17,7 +16,6 @@ mod tsig_key;
 
 pub use credential::{Credential, CredentialKind, CredentialUse, RefusalReason, RefusedAttempts};
 pub use limits::{NotCovered, RecordLimits, within};
-pub use metadata::{RULE_KINDS, RuleKind, TRANSFER_KEYS, granted_rules};
 pub(crate) use pending_revocations::bounded;
 pub use revocation::{CredentialId, EndedSessions, Removal, Revocations};
 pub use rule::{AccessRule, ClientAction, Requester, RuleError};

@@ -104,17 +104,8 @@ impl ZoneSigner {
         let mut hasher = SipHasher13::new();
         keys.iter().for_each(|planned| planned.key.dnskey().hash(&mut hasher));
         let (keys_hash, is_prepared) = (hasher.finish128().h1, AtomicBool::new(false));
-        ZoneSigner {
-            origin: origin.without_view(),
-            keys,
-            gone,
-            keys_hash,
-            periods,
-            expiration_s,
-            denial,
-            table,
-            is_prepared,
-        }
+        let origin = origin.without_view();
+        ZoneSigner { origin, keys, gone, keys_hash, periods, expiration_s, denial, table, is_prepared }
     }
 
     /// Whether this is the signer for a plan.

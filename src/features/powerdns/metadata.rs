@@ -15,8 +15,8 @@ use super::forms::refusal;
 use super::rules::{RuleChanges, clients};
 use super::settings::KeptSettings;
 use super::state::{Ctx, PowerDnsFeature};
-use crate::access::{RULE_KINDS, granted_rules};
 use crate::admin::{ApiError, Caller, read};
+use crate::cluster_state::{RULE_KINDS, granted_rules};
 use crate::replica::zone_notes;
 use crate::zone::Name;
 

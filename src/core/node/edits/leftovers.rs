@@ -1,8 +1,8 @@
 //! Removes the comments, metadata and access rules that were written concurrently with the deletion of a zone, so that a new zone
 //! with its name does not inherit them. Until then they stay, for an undo of the deletion.
 
-use crate::access::{Rule, granted_rules};
-use crate::cluster_state::EntryChange;
+use crate::access::Rule;
+use crate::cluster_state::{EntryChange, granted_rules};
 use crate::node::state::NodeState;
 use crate::node::{CommandError, Severity};
 use crate::replica::{EditSource, ZoneNote, change_notes, rrset_notes, zone_notes};

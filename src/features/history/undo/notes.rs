@@ -3,9 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::plan::Planner;
-use crate::access::granted_rules;
 use crate::admin::{ApiError, Needs, not_undone};
-use crate::cluster_state::ZoneKind;
+use crate::cluster_state::{ZoneKind, granted_rules};
 use crate::features::secondary::removed_properties;
 use crate::node::Part;
 use crate::replica::{HistoryEntry, ZoneNote, is_note, rrset_notes, zone_notes};

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use percent_encoding::percent_decode_str;
 use serde::Deserialize;
 
-use super::rule::{AccessRule, ClientAction};
+use crate::access::{AccessRule, ClientAction};
 use crate::net::network;
 use crate::replica::ZoneNote;
 use crate::zone::Name;
