@@ -13,6 +13,10 @@ impl DnssecFeature {
     /// The zone that a request names. If it exists in one view only, the view can be omitted.
     pub(super) fn requested_zone(&self, text: &str) -> Result<Name, ApiError> {
         let (origin, zones) = (parse_origin(text)?, self.cluster.zones.load());
+        let base = origin.without_view();
+        if origin != base && zones.get(&base).is_some() && self.signing.plan(&zones, &origin) == Ok(None) {
+            return Err(unusable(format!("{origin} belongs to a view, and uses the keys of its base {base}")));
+        }
         if zones.get(&origin).is_some() {
             return Ok(origin);
         }
@@ -23,20 +27,15 @@ impl DnssecFeature {
         }
     }
 
-    /// Refuses the first keys of an overlay, unless it is served as a whole zone, and those of a base whose overlay has keys.
+    /// Refuses the first keys of an overlay, unless it is served, and those of a base whose overlay has keys.
     pub(super) fn check_views(&self, origin: &Name, level: u8) -> Result<(), ApiError> {
-        let (zones, base) = (self.cluster.zones.load(), origin.without_view());
+        let zones = self.cluster.zones.load();
         if let Some(signed) = zones.overlays_of(origin).map(|it| it.origin()).find(|it| self.has_signatures(it)) {
             return Err(refused(format!(
                 "{signed} has its own keys, but views use those of a signed base; run `grapevine dnssec unsign {signed}` first"
             )));
         }
         let Some(overlay) = zones.get(origin).filter(|it| it.is_overlay()) else { return Ok(()) };
-        if zones.get(&base).is_some() {
-            return Err(unusable(format!(
-                "{origin} belongs to a view, and is signed with the keys of its base {base}"
-            )));
-        }
         if let Some(obstacle) = overlay_obstacle(overlay, &zones, zones.views(), zones.state().secondaries()) {
             return Err(unusable(format!("{origin} is not served: {}", obstacle.with_remedy())));
         }
