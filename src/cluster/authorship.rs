@@ -10,7 +10,7 @@ use crate::inquiry::By;
 use crate::replica::{Authorship, ClientRequest, EditOrigin, EditSource};
 
 pub(crate) fn by(made: &Authorship) -> By {
-    let EditSource { origin, who, node, note, request } = made.source.clone();
+    let EditSource { origin, who, node, note, request, .. } = made.source.clone();
     let request = request.filter(|_| made.source.copy_id().is_none());
     let request = made.source.set().map(str::to_owned).or(request.map(|request| request.id));
     // Earlier releases quoted a blocklist in the note of its refresh.

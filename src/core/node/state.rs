@@ -17,7 +17,7 @@ use super::snapshot::Snapshot;
 use super::wire::WireError;
 use super::{Applied, CommandError, Effect, NodeConfig, RequestId, Severity, Ticket};
 use crate::clock::Now;
-use crate::membership::{LEVEL, Member, MemberEntry, Membership, Output};
+use crate::membership::{LEVEL, LOWEST_LEVEL, Member, MemberEntry, Membership, Output};
 use crate::readiness::ReadinessHistory;
 use crate::replica::{ActorId, Changed, EditSource, Facts, IncarnationId, Replica, Write, ZoneReplica};
 use crate::tables::Tables;
@@ -248,9 +248,9 @@ impl NodeState {
         self.membership.alive().all(|member| weight(member.addr) <= mine)
     }
 
-    /// The source of an edit that this node accepts, with the node's name.
+    /// The source of an edit that this node accepts, with the node's name, in a format that all members decode.
     pub(super) fn signed(&self, source: &EditSource) -> EditSource {
-        EditSource { node: self.config.name.clone(), ..source.clone() }
+        EditSource { node: self.config.name.clone(), is_legacy: self.level() == LOWEST_LEVEL, ..source.clone() }
     }
 
     /// Names a new request to a peer.

@@ -1,10 +1,8 @@
 //! A batch: one atomic edit of one zone by one actor. Nodes exchange batches.
 
-use std::fmt;
-
 use serde::{Deserialize, Serialize};
 
-use super::{Dot, Hlc, IncarnationId, Stamp, VersionVector};
+use super::{Dot, EditSource, Hlc, IncarnationId, MAX_SOURCE_TEXT, Stamp, VersionVector};
 use crate::codec;
 use crate::zone::{Change, Name, Rdata, RdataError, RecordKey, RecordType, Soa, rdata, wire_name_len};
 
@@ -13,8 +11,6 @@ pub const MAX_TTL: u32 = i32::MAX as u32;
 /// The most by which a floor may exceed the number of batches so far. Serials have 64 bits, so there is still room for
 /// every edit that could ever be made.
 const MAX_FLOOR: u64 = 1 << 56;
-/// The most bytes of each text in an [`EditSource`], so that a small edit still fits a datagram.
-pub const MAX_SOURCE_TEXT: usize = 128;
 
 /// The estimated memory for a record besides its name and data.
 const KEY_OVERHEAD: usize = 48;
@@ -47,21 +43,6 @@ pub struct Batch {
     pub serial: u64,
     /// Where the edit comes from, for users and for repeated requests. It does not affect the zone.
     pub source: EditSource,
-}
-
-/// Where an edit comes from.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct EditSource {
-    /// The way by which it reached the node.
-    pub origin: EditOrigin,
-    /// The user or program, as far as the node could tell. May be empty.
-    pub who: String,
-    /// The name of the node that accepted it.
-    pub node: String,
-    /// Free text for the history, such as a file or a reason.
-    pub note: String,
-    /// Identifies the client's request, so that a repeated one is not executed twice.
-    pub request: Option<ClientRequest>,
 }
 
 /// A request id chosen by a client, with a hash of the request.
@@ -122,42 +103,6 @@ impl ClientRequest {
     }
 }
 
-impl EditSource {
-    /// An edit without further information.
-    pub fn new(origin: EditOrigin) -> EditSource {
-        EditSource { origin, who: String::new(), node: String::new(), note: String::new(), request: None }
-    }
-
-    /// The [copy id](crate::master::Marker::copy_id) of the saved file that made the edit. Peers know no field for it, so it
-    /// travels as the hash of a request.
-    pub fn copy_id(&self) -> Option<[u8; 8]> {
-        self.request.as_ref().filter(|_| self.origin == EditOrigin::File).map(|request| request.hash)
-    }
-
-    /// The same with this note, if the user has given none.
-    pub fn or_noted(self, note: String) -> EditSource {
-        if self.note.is_empty() { EditSource { note, ..self } } else { self }
-    }
-
-    /// The same with its texts shortened to the permitted length.
-    pub(super) fn bounded(&self) -> EditSource {
-        let cut = |text: &str| text[..text.floor_char_boundary(MAX_SOURCE_TEXT)].to_owned();
-        EditSource {
-            origin: self.origin,
-            who: cut(&self.who),
-            node: cut(&self.node),
-            note: cut(&self.note),
-            request: self.request.clone(),
-        }
-    }
-
-    fn is_bounded(&self) -> bool {
-        let request = self.request.iter().map(|request| &request.id);
-        let texts = [&self.who, &self.node, &self.note].into_iter().chain(request);
-        texts.into_iter().all(|text| text.len() <= MAX_SOURCE_TEXT)
-    }
-}
-
 /// A new TTL for one RRset.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct TtlWrite {
@@ -203,34 +148,6 @@ impl SoaChange {
             expire: self.expire.unwrap_or(soa.expire),
             minimum: self.minimum.unwrap_or(soa.minimum),
         }
-    }
-}
-
-/// The way by which an edit reached the node.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum EditOrigin {
-    /// A zone file was saved.
-    File,
-    /// A dynamic update message (RFC 2136).
-    Update,
-    /// The control interface or the command line.
-    Api,
-    /// The node itself, for the catalog or a new zone.
-    System,
-    /// A transfer from a primary outside the cluster.
-    Transfer,
-}
-
-impl fmt::Display for EditOrigin {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            EditOrigin::File => "file",
-            EditOrigin::Update => "update",
-            EditOrigin::Api => "api",
-            EditOrigin::System => "system",
-            EditOrigin::Transfer => "transfer",
-        })
     }
 }
 

@@ -2,12 +2,11 @@
 //!
 //! A change is everything that one command did. Its edits carry its id in their request ids: `set:ID` if they were made atomically,
 //! and `part:NONCE:ID` if they were made one after another. The id of a single edit derives from its dot.
-//!
-//! Batches of release e8373fd have no field for the kind, so it is encoded in the origin and the note. No other module reads a note.
 
 use data_encoding::HEXLOWER;
+use serde::{Deserialize, Serialize};
 
-use super::{Cause, ClientRequest, EditOrigin, EditSource, HistoryEntry};
+use super::{Cause, ClientRequest, EditSource, HistoryEntry};
 use crate::zone::{Name, catalog_name};
 
 /// The prefix for the edits of an atomic change.
@@ -15,12 +14,7 @@ const SET: &str = "set:";
 /// The prefix for the edits of a change that takes several requests. The nonce keeps them from counting as retries.
 const PART: &str = "part:";
 
-// The stored notes, or their beginnings.
-const OBSERVATION: &str = "observation";
-const LEGACY_ALIAS: &str = "addresses of ";
-const ADOPTED_ALIASES: &str = "aliases of the adopted zone follow their targets";
-const SIGNED: &str = "signed";
-const UNSIGNED: &str = "not signed any more";
+// The released wording of the notes of undos.
 const UNDONE: &str = "taken back: ";
 const REDONE: &str = "made again: ";
 
@@ -30,13 +24,15 @@ pub const TAKEN_OVER: &str = "taken over";
 /// The hash of a change's id. The history is indexed by it, and an undo carries it as the hash of its request.
 pub type ChangeKey = [u8; 8];
 
-/// The kind of a change.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+/// The kind of a change. It is stored, so new variants go last.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum ChangeKind {
     /// Any other change that a user has made.
     User,
     /// An undo, or the undo of one.
     Undo,
+    /// `zone undo` or `zone rollback`, which revert what they can of one zone.
+    Rollback,
     /// A user has changed how a zone is signed.
     Dnssec,
     /// The same, for a zone that was a secondary zone or signed elsewhere.
@@ -54,7 +50,12 @@ pub enum ChangeKind {
 impl ChangeKind {
     /// Whether a user has made the change.
     pub fn is_by_user(self) -> bool {
-        matches!(self, ChangeKind::User | ChangeKind::Undo) || self.is_dnssec()
+        self == ChangeKind::User || self.is_revert() || self.is_dnssec()
+    }
+
+    /// Whether the change reverts earlier ones.
+    pub fn is_revert(self) -> bool {
+        matches!(self, ChangeKind::Undo | ChangeKind::Rollback)
     }
 
     /// Whether the change is a DNSSEC command.
@@ -69,54 +70,38 @@ impl ChangeKind {
 }
 
 impl EditSource {
-    /// The kind of the change.
-    pub fn kind(&self) -> ChangeKind {
-        let begins = |prefixes: &[&str]| prefixes.iter().any(|prefix| self.note.starts_with(prefix));
-        match self.origin {
-            EditOrigin::System if self.note == OBSERVATION => ChangeKind::Observation,
-            EditOrigin::System if begins(&[LEGACY_ALIAS]) => ChangeKind::LegacyAlias,
-            EditOrigin::System if self.note == ADOPTED_ALIASES => ChangeKind::AdoptedAliases,
-            // The nodes' own DNSSEC steps have no author.
-            EditOrigin::System if self.who.is_empty() || !begins(&[SIGNED, UNSIGNED]) => ChangeKind::Automatic,
-            EditOrigin::System if self.note.ends_with(TAKEN_OVER) => ChangeKind::DnssecTakeover,
-            EditOrigin::System => ChangeKind::Dnssec,
-            EditOrigin::Transfer => ChangeKind::Automatic,
-            EditOrigin::Api if begins(&[UNDONE, REDONE]) => ChangeKind::Undo,
-            EditOrigin::Api | EditOrigin::File | EditOrigin::Update => ChangeKind::User,
-        }
-    }
-
-    /// The source of an edit that a node makes by itself.
-    pub fn system(note: impl Into<String>) -> EditSource {
-        EditSource { note: note.into(), ..EditSource::new(EditOrigin::System) }
-    }
-
     /// The source of a [`ChangeKind::Observation`].
     pub fn observation() -> EditSource {
-        EditSource::system(OBSERVATION)
+        EditSource { kind: ChangeKind::Observation, ..EditSource::system("observation") }
     }
 
     /// The source of a [`ChangeKind::LegacyAlias`].
     pub fn legacy_alias(target: &Name) -> EditSource {
-        EditSource::system(format!("{LEGACY_ALIAS}{target}"))
+        EditSource { kind: ChangeKind::LegacyAlias, ..EditSource::system(format!("addresses of {target}")) }
     }
 
     /// The source of a [`ChangeKind::AdoptedAliases`].
     pub fn adopted_aliases() -> EditSource {
-        EditSource::system(ADOPTED_ALIASES)
+        let note = "aliases of the adopted zone follow their targets";
+        EditSource { kind: ChangeKind::AdoptedAliases, ..EditSource::system(note) }
     }
 
     /// The source of a DNSSEC step. `who` is empty for an automatic one, and `step` may be.
     pub fn dnssec(who: &str, is_signed: bool, step: &str) -> EditSource {
-        let state = if is_signed { SIGNED } else { UNSIGNED };
+        let state = if is_signed { "signed" } else { "not signed any more" };
         let note = if step.is_empty() { state.to_owned() } else { format!("{state}: {step}") };
-        EditSource { who: who.to_owned(), ..EditSource::system(note) }
+        let kind = match (who, step) {
+            ("", _) => ChangeKind::Automatic,
+            (_, TAKEN_OVER) => ChangeKind::DnssecTakeover,
+            _ => ChangeKind::Dnssec,
+        };
+        EditSource { kind, who: who.to_owned(), ..EditSource::system(note) }
     }
 
     /// The same with this note, for the history of a zone. More clients may read that than the configuration, which the note of
     /// the whole change describes.
     pub fn described_as(&self, what: &str) -> EditSource {
-        let note = if self.kind() == ChangeKind::Undo { undo_note(what) } else { what.to_owned() };
+        let note = if self.kind == ChangeKind::Undo { undo_note(what) } else { what.to_owned() };
         EditSource { note, ..self.clone() }
     }
 
@@ -171,7 +156,7 @@ impl ClientRequest {
 impl HistoryEntry {
     /// The kind of its change. `None` if its edit is unknown.
     pub fn kind(&self) -> Option<ChangeKind> {
-        self.cause.made().map(|made| made.source.kind())
+        self.cause.made().map(|made| made.source.kind)
     }
 
     /// The cluster-wide id of its change. `None` if its edit is unknown.

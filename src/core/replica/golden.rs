@@ -37,11 +37,11 @@ fn address(owner: &str) -> Record {
 
 fn source() -> EditSource {
     EditSource {
-        origin: EditOrigin::Api,
         who: "ada".to_owned(),
         node: "ns1".to_owned(),
         note: "ticket 17".to_owned(),
         request: Some(ClientRequest { id: "r-1".to_owned(), hash: [9; 8] }),
+        ..EditSource::new(EditOrigin::Api)
     }
 }
 
@@ -120,10 +120,25 @@ fn the_golden_batch_and_its_parts() {
     golden.value("Summary", &Summary { incarnation: INCARNATION, version: version(), digest: Digest([0xd1; 16]) });
     golden.value("ClientRequest", &source().request.expect("a request"));
     golden.value("EditSource", &source());
+    golden.value("EditSource with a kind", &EditSource { kind: ChangeKind::Undo, is_legacy: false, ..source() });
     golden.value("TtlWrite", &batch().ttls[0]);
     golden.value("SoaChange", &batch().soa);
     golden.value("Batch", &batch());
     variants!(golden, EditOrigin { File, Update, Api, System, Transfer });
+    variants!(
+        golden,
+        ChangeKind {
+            User,
+            Undo,
+            Rollback,
+            Dnssec,
+            DnssecTakeover,
+            Observation,
+            LegacyAlias,
+            AdoptedAliases,
+            Automatic
+        }
+    );
     golden.check();
 }
 

@@ -203,7 +203,7 @@ impl HistoryEntry {
 
     /// Whether the entry changed only observations. Such entries serve IXFR, and the store joins old ones without their delta.
     pub fn is_observation(&self) -> bool {
-        matches!(&self.cause, Cause::Edit(made) if made.source.kind() == ChangeKind::Observation)
+        matches!(&self.cause, Cause::Edit(made) if made.source.kind == ChangeKind::Observation)
     }
 
     /// The dot of the zone's first content, if that is the version after this entry.
@@ -222,7 +222,7 @@ impl HistoryEntry {
 
     /// Whether the entry changed no written record, so that users do not see it.
     pub fn is_derived(&self) -> bool {
-        matches!(&self.cause, Cause::Edit(made) if made.source.kind().is_derived())
+        matches!(&self.cause, Cause::Edit(made) if made.source.kind.is_derived())
     }
 
     /// The entry for a zone that is created, deleted or replaced by another incarnation, with up to `limit` bytes of

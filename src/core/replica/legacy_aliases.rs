@@ -142,7 +142,7 @@ fn classify(entry: &HistoryEntry, serial: u64, open: &mut BTreeSet<RecordKey>, l
         return;
     };
     let (is_legacy, removed) = (
-        matches!(made.source.kind(), ChangeKind::LegacyAlias | ChangeKind::AdoptedAliases),
+        matches!(made.source.kind, ChangeKind::LegacyAlias | ChangeKind::AdoptedAliases),
         delta.removed.iter().map(Record::key),
     );
     if is_later {

@@ -10,7 +10,7 @@
 //! - The additions and removals of a deployment: `declare` and `marks`.
 //! - Configuration changes in the history: `decided`.
 //! - Aliases that earlier releases stored: `legacy_aliases`.
-//! - The migration from earlier store formats: `format_3`.
+//! - The migration from earlier store formats: `format_3` and `source_format`.
 
 mod batch;
 mod catalog;
@@ -62,6 +62,8 @@ mod serial_falls;
 mod serial_search;
 mod short_deps;
 mod soa;
+mod source;
+mod source_format;
 mod stage;
 mod state;
 mod statements;
@@ -74,9 +76,7 @@ mod whole;
 mod yielding;
 mod zone_replica;
 
-pub use batch::{
-    Batch, BatchError, ClientRequest, EditOrigin, EditSource, MAX_SOURCE_TEXT, MAX_TTL, SoaChange, TtlWrite,
-};
+pub use batch::{Batch, BatchError, ClientRequest, MAX_TTL, SoaChange, TtlWrite};
 #[cfg(test)]
 pub(crate) use catalog::stub_owner;
 pub use catalog::{
@@ -113,6 +113,7 @@ pub use root::ChangeNumber;
 pub(crate) use serial_falls::serial_in_views;
 pub use serial_search::{UnusableSerial, find_serial};
 pub use short_deps::DepsBase;
+pub use source::{EditOrigin, EditSource, MAX_SOURCE_TEXT};
 pub use stage::{DropRefused, StageError, Staged, StagedGroup};
 pub use state::{ApplyError, ZoneState};
 pub use statements::StatedRrset;

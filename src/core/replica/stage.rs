@@ -247,7 +247,7 @@ impl Replica {
         for request in requests {
             let is_declaring = matches!(request.mode, EditMode::OnTerms(terms) if terms.is_declaring);
             let time = if is_declaring { hlc.next_declaring(wall_ms) } else { hlc.next(wall_ms) };
-            let observed = made.iter().all(|batch: &Arc<Batch>| batch.source.kind().is_derived()).then_some(made.len());
+            let observed = made.iter().all(|batch: &Arc<Batch>| batch.source.kind.is_derived()).then_some(made.len());
             let terms = observed.and_then(|observed| terms_as_seen(zone, request.mode, observed as u32));
             let mode = terms.as_ref().map_or(request.mode, EditMode::OnTerms);
             let request = &EditRequest { mode, ..request.clone() };

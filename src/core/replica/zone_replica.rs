@@ -387,7 +387,7 @@ impl ZoneReplica {
     pub(super) fn is_unedited_since(&self, serial: u32) -> bool {
         let count = served_serial(self.state.serial()).wrapping_sub(serial);
         let since = self.state.serial().saturating_sub(count.into());
-        let is_observation = |batch: &&Arc<Batch>| batch.source.kind().is_derived() && batch.serial > since;
+        let is_observation = |batch: &&Arc<Batch>| batch.source.kind.is_derived() && batch.serial > since;
         let first = || self.log.newest().take_while(is_observation).nth((count as usize).checked_sub(1)?);
         self.snapshot.is_unedited_since(serial)
             || first().is_some_and(|first| first.deps.total() + u64::from(count) == self.state.version().total())
@@ -469,7 +469,7 @@ impl ZoneReplica {
         let after = self.state.served();
         // An observation that is concurrent with the last edit counts as an edit: its serial was served without that edit.
         let last_edit = self.last_edit.unwrap_or((before.serial(), before.version()));
-        self.last_edit = (batch.source.kind().is_derived() && batch.serial > last_edit.0).then_some(last_edit);
+        self.last_edit = (batch.source.kind.is_derived() && batch.serial > last_edit.0).then_some(last_edit);
         let mut recorder = self.recorder(before, after);
         touched.iter().for_each(|owner| recorder.owner(owner, before, after));
         touched.iter().for_each(|owner| recorder.observations(owner, before, after));

@@ -27,7 +27,7 @@ pub(crate) async fn removed_properties(
         let Some(member) = member_owner(&part, &deletion.zone.without_view()) else { continue };
         let (mut records, mut by_users) = (Vec::new(), Vec::new());
         let visit = |_, entry: HistoryEntry| {
-            let is_automatic = entry.cause.made().is_none_or(|made| !made.source.kind().is_by_user());
+            let is_automatic = entry.cause.made().is_none_or(|made| !made.source.kind.is_by_user());
             let removed = entry.delta.filter(|_| entry.at_ms >= deletion.at_ms).map(|it| it.removed);
             let list = if is_automatic { &mut records } else { &mut by_users };
             list.extend(removed.into_iter().flatten().filter(|it| it.owner.is_at_or_below(&member)));
@@ -53,7 +53,7 @@ pub(super) async fn undone_deletion(cluster: &Cluster, zone: &Name) -> Result<Op
     let mut is_restored = rows.last().is_some_and(|row| row.is_restored);
     let visit = |_, entry: HistoryEntry| {
         // A pre-signed zone has no such row.
-        is_restored |= matches!(&entry.cause, Cause::Created(Some(made)) if made.source.kind() == ChangeKind::Undo);
+        is_restored |= matches!(&entry.cause, Cause::Created(Some(made)) if made.source.kind == ChangeKind::Undo);
         matches!(entry.cause, Cause::Deleted(_)).then_some(entry)
     };
     let deletion = cluster.search_history(Some(zone), None, visit).await?;

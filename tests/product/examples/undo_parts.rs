@@ -272,3 +272,21 @@ fn the_undo_of_a_tsig_key_warns_if_a_rule_uses_it() {
         assert!(undone.is_ok() && undone.stderr.contains("use the TSIG key dhcp."), "{undone:?}");
     }
 }
+
+#[test]
+fn a_note_cannot_make_a_change_an_undo() {
+    for count in [1, 2] {
+        let cluster = Cluster::start(count);
+        let node = &cluster.nodes[0];
+        until("the cluster level", || node.status()["level"] == grapevine::membership::LEVEL);
+        node.told(&["record", "add", ORIGIN, "a", "A", "192.0.2.1", "--note", "taken back: ticket 17"]);
+        node.run("undo");
+        cluster.await_equal();
+        let node = cluster.nodes.last().expect("a node");
+        node.kill();
+        node.start();
+        let changes = node.get("/v1/changes?limit=2");
+        assert_eq!([0, 1].map(|index| changes[index]["is_undo"] == true), [true, false], "{changes}");
+        assert_eq!(changes[1]["note"], "taken back: ticket 17");
+    }
+}

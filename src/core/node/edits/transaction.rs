@@ -48,7 +48,7 @@ impl Edits {
         }
         let (source, policies) = (state.signed(&transaction.source), self.blocking_draft(state));
         let is_undo_of_rows =
-            source.kind() == ChangeKind::Undo && transaction.parts.iter().any(|it| it.entry_change().is_some());
+            source.kind == ChangeKind::Undo && transaction.parts.iter().any(|it| it.entry_change().is_some());
         let mut draft = Draft {
             state,
             dry_run: transaction.dry_run,

@@ -21,18 +21,18 @@ const ENOUGH_BYTES: usize = 1 << 20;
 
 impl Synchronisation {
     /// The batches or states that a peer lacks of the first incarnations it asks for: of one at least, of more while
-    /// the response is small.
+    /// the response is small. A peer of the previous release gets no logs.
     pub(in crate::node) fn pulled(
         &mut self,
         state: &mut NodeState,
         wants: &[(IncarnationId, VersionVector)],
-        with_logs: bool,
+        is_upgraded: bool,
     ) -> Response {
         let (mut given, mut bytes) = (Vec::new(), 0);
         for (incarnation, have) in wants {
             state.compare_version(*incarnation, have);
-            let next = self.lacking(state, *incarnation, have);
-            let zone = state.replica.get(*incarnation).filter(|_| with_logs && matches!(next, Pulled::State { .. }));
+            let next = self.lacking(state, *incarnation, have, is_upgraded);
+            let zone = state.replica.get(*incarnation).filter(|_| is_upgraded && matches!(next, Pulled::State { .. }));
             let log = zone.map(|zone| log_since(zone, have)).filter(|log| !log.is_empty()).map(Pulled::Log);
             bytes += log.iter().chain([&next]).map(Pulled::size).sum::<usize>();
             let goes_on = bytes < ENOUGH_BYTES && next.is_whole();
@@ -44,11 +44,17 @@ impl Synchronisation {
         Response::Pulled(given)
     }
 
-    fn lacking(&mut self, state: &NodeState, incarnation: IncarnationId, have: &VersionVector) -> Pulled {
+    fn lacking(
+        &mut self,
+        state: &NodeState,
+        incarnation: IncarnationId,
+        have: &VersionVector,
+        is_upgraded: bool,
+    ) -> Pulled {
         match state.replica.get(incarnation) {
             None => Pulled::Gone,
             Some(zone) => match zone.delta(have) {
-                Some(batches) if is_sendable(&batches) => Pulled::Batches {
+                Some(batches) if is_sendable(&batches, is_upgraded) => Pulled::Batches {
                     batches: batches.iter().map(|batch| Enclosed::new(batch)).collect(),
                     points: zone.latest_points(POINTS_WITH_ZONE),
                 },
@@ -89,12 +95,12 @@ impl NodeState {
     }
 }
 
-/// Whether a peer can decode these batches in one message.
-fn is_sendable(batches: &[Arc<Batch>]) -> bool {
+/// Whether a peer can decode these batches in one message. A node that had no peer has made some in the newest format.
+fn is_sendable(batches: &[Arc<Batch>], is_upgraded: bool) -> bool {
     let mut bytes = 0;
     batches.iter().all(|batch| {
         bytes += codec::encode(&**batch).len();
-        bytes <= MAX_BATCHES_BYTES
+        bytes <= MAX_BATCHES_BYTES && (is_upgraded || batch.source.is_legacy)
     })
 }
 

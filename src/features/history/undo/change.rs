@@ -60,7 +60,7 @@ impl RecordedChange {
         };
         // The note of the catalog has the whole change if it is an undo, and otherwise also its creations and deletions.
         let whole = self.entries.iter().find(|entry| entry.is_configuration()).map(describe).unwrap_or_default();
-        if self.made.source.kind() == ChangeKind::Undo && !whole.is_empty() {
+        if self.made.source.kind == ChangeKind::Undo && !whole.is_empty() {
             return whole;
         }
         let is_own = |(entry, text): &(&HistoryEntry, String)| entry.is_configuration() || !whole.contains(text);
@@ -117,7 +117,7 @@ impl UserChanges {
         match (&entry.cause, entry.cause.made().map(|made| &made.source)) {
             (_, None) => !is_generated(),
             (_, Some(source)) if source.origin == EditOrigin::Transfer => false,
-            (_, Some(source)) if source.kind().is_by_user() => true,
+            (_, Some(source)) if source.kind.is_by_user() => true,
             // The nodes create zones from the files that they find.
             (Cause::Created(_), Some(source)) => source.who.is_empty() && !is_generated() && !state.is_managed(zone),
             _ => false,

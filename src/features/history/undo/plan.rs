@@ -72,7 +72,7 @@ pub(super) fn check_access(shared: &HistoryFeature, caller: &Caller, change: &Re
             Permission::EditPolicy => shared.permissions.check_right(caller, Needs::Editor, Some(&policy_zone())),
             _ => shared.permissions.check_right(caller, Needs::Admin, None),
         },
-        Cause::Edit(ref made) if made.source.kind().is_dnssec() => {
+        Cause::Edit(ref made) if made.source.kind.is_dnssec() => {
             shared.permissions.check_right(caller, Needs::Admin, None)
         }
         Cause::Edit(_) => shared.permissions.check_right(caller, Needs::RecordEditor, Some(&entry.zone)),

@@ -88,8 +88,8 @@ impl HistoryFeature {
         }
         let visit = |_, entry: HistoryEntry| Some(entry).filter(|entry| entry.after == Some(after.serial()));
         let entry = self.cluster.search_history(Some(after.origin()), None, visit).await?;
-        let entry = entry
-            .filter(|entry| entry.cause.made().is_some_and(|made| made.source.kind() == ChangeKind::AdoptedAliases));
+        let entry =
+            entry.filter(|entry| entry.cause.made().is_some_and(|made| made.source.kind == ChangeKind::AdoptedAliases));
         let removed = entry.iter().flat_map(|entry| &entry.delta).flat_map(|delta| &delta.removed);
         Ok(removed.filter(|record| [RecordType::A, RecordType::AAAA].contains(&record.rtype)).cloned().collect())
     }

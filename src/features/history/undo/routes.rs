@@ -174,9 +174,9 @@ impl HistoryFeature {
         // A fetched change can have further parts.
         check_access(self, caller, &change)?;
         if let [HistoryEntry { zone, after: Some(serial), at_ms, .. }] = &change.entries[..]
-            && change.made.source.kind().is_dnssec()
+            && change.made.source.kind.is_dnssec()
         {
-            if change.made.source.kind() == ChangeKind::DnssecTakeover {
+            if change.made.source.kind == ChangeKind::DnssecTakeover {
                 return Err(not_undone(format_args!(
                     "{zone} was a secondary zone or signed elsewhere, and cannot return to that; delete it, and add it again"
                 )));
@@ -208,6 +208,7 @@ impl HistoryFeature {
         }
         let request = Some(request_of(None, id.as_bytes())?);
         let source = EditSource {
+            kind: ChangeKind::Undo,
             who: caller.who().to_owned(),
             note: note.clone(),
             request,
@@ -272,7 +273,7 @@ fn question(plan: &Plan, change: &RecordedChange, selector: &Selector) -> Option
     if let Some((zone, _)) = plan.deleted.iter().find(|(_, is_edited)| *is_edited) {
         return Some(format!("this undo deletes {among}zone {zone}, which was edited since"));
     }
-    let is_redo = !matches!(selector, Selector::Set(_)) && source.kind() == ChangeKind::Undo;
+    let is_redo = !matches!(selector, Selector::Set(_)) && source.kind == ChangeKind::Undo;
     let (zone, _) = plan.deleted.first().filter(|_| is_redo || !source.is_atomic())?;
     Some(format!("this undo reverts \"{}\", and deletes {among}zone {zone}", change.description()))
 }

@@ -120,7 +120,7 @@ impl Planner<'_> {
             }
             Cause::Deleted(_) => Some(false),
             cause => {
-                is_edited |= cause.made().is_some_and(|made| made.source.kind().is_by_user());
+                is_edited |= cause.made().is_some_and(|made| made.source.kind.is_by_user());
                 None
             }
         };

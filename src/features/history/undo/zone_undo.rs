@@ -14,7 +14,7 @@ use crate::features::blocking::stale_warning;
 use crate::features::history::state::HistoryFeature;
 use crate::local::{LocalRecord, check_undo};
 use crate::node::{Part, Transaction};
-use crate::replica::{Cause, EditSource, EditTerms, HistoryEntry, Hlc};
+use crate::replica::{Cause, ChangeKind, EditSource, EditTerms, HistoryEntry, Hlc};
 use crate::tables::{Kind, PolicyRecord, RowChange, RowDelta, RowId, RowReversals, TableError};
 use crate::transaction::{CommitOptions, Edited, PartsOrigin, WarningCode};
 use crate::zone::{Change, Name, catalog_name, served_serial};
@@ -214,7 +214,7 @@ impl HistoryFeature {
             .into_iter()
             .chain(rows)
             .collect();
-        let mut source = EditSource { note, ..source_of(caller) };
+        let mut source = EditSource { kind: ChangeKind::Rollback, note, ..source_of(caller) };
         if let Some(id) = undoes.filter(|_| report.stays.is_empty()) {
             source.request = Some(request_of(None, id.as_bytes())?);
         }

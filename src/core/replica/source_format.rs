@@ -1,0 +1,107 @@
+//! The encoding of an [`EditSource`], and the migration of those without a kind.
+//!
+//! Up to release e8373fd, only the note showed the kind of a change. Batches are immutable and old nodes relay them, so each keeps
+//! the format that it was made in. No other module derives anything from a note.
+
+use serde::{Deserialize, Serialize, Serializer};
+
+use super::{ChangeKind, ClientRequest, EditOrigin, EditSource};
+
+/// The origin, the user, the node, the note and the request.
+#[derive(Deserialize)]
+pub(super) struct StoredSource(StoredOrigin, String, String, String, Option<ClientRequest>);
+
+/// The variants of [`EditOrigin`] in their order, and the one of cluster level 8.
+#[derive(Serialize, Deserialize)]
+enum StoredOrigin {
+    File,
+    Update,
+    Api,
+    System,
+    Transfer,
+    WithKind(EditOrigin, ChangeKind),
+}
+
+impl Serialize for EditSource {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let rest = (&self.who, &self.node, &self.note, &self.request);
+        match self.is_legacy {
+            true => (self.origin, rest).serialize(serializer),
+            false => (StoredOrigin::WithKind(self.origin, self.kind), rest).serialize(serializer),
+        }
+    }
+}
+
+impl From<StoredSource> for EditSource {
+    fn from(StoredSource(origin, who, node, note, request): StoredSource) -> EditSource {
+        let (origin, stored_kind) = match origin {
+            StoredOrigin::File => (EditOrigin::File, None),
+            StoredOrigin::Update => (EditOrigin::Update, None),
+            StoredOrigin::Api => (EditOrigin::Api, None),
+            StoredOrigin::System => (EditOrigin::System, None),
+            StoredOrigin::Transfer => (EditOrigin::Transfer, None),
+            StoredOrigin::WithKind(origin, kind) => (origin, Some(kind)),
+        };
+        let kind = stored_kind.unwrap_or_else(|| legacy_kind(origin, &who, &note));
+        EditSource { origin, kind, who, node, note, request, is_legacy: stored_kind.is_none() }
+    }
+}
+
+/// The kind of a change that was stored without one.
+pub(super) fn legacy_kind(origin: EditOrigin, who: &str, note: &str) -> ChangeKind {
+    let begins = |prefixes: &[&str]| prefixes.iter().any(|prefix| note.starts_with(prefix));
+    match origin {
+        EditOrigin::System if note == "observation" => ChangeKind::Observation,
+        EditOrigin::System if begins(&["addresses of "]) => ChangeKind::LegacyAlias,
+        EditOrigin::System if note == "aliases of the adopted zone follow their targets" => ChangeKind::AdoptedAliases,
+        // The nodes' own DNSSEC steps have no author.
+        EditOrigin::System if who.is_empty() || !begins(&["signed", "not signed any more"]) => ChangeKind::Automatic,
+        EditOrigin::System if note.ends_with("taken over") => ChangeKind::DnssecTakeover,
+        EditOrigin::System => ChangeKind::Dnssec,
+        EditOrigin::Transfer => ChangeKind::Automatic,
+        EditOrigin::Api if begins(&["taken back: ", "made again: "]) => ChangeKind::Undo,
+        EditOrigin::Api if begins(&["undo of serial ", "rollback to serial "]) => ChangeKind::Rollback,
+        EditOrigin::Api | EditOrigin::File | EditOrigin::Update => ChangeKind::User,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::codec;
+    use crate::replica::{TAKEN_OVER, undo_note};
+    use crate::zone::Name;
+
+    fn decoded(source: &EditSource) -> EditSource {
+        codec::decode_own(&codec::encode(source)).expect("it was just encoded")
+    }
+
+    #[test]
+    fn each_kind_survives_both_formats() {
+        let by_user = |kind, note: &str| EditSource { kind, note: note.to_owned(), ..EditSource::new(EditOrigin::Api) };
+        let plain = [EditOrigin::File, EditOrigin::Update, EditOrigin::Api, EditOrigin::System, EditOrigin::Transfer];
+        let others = [
+            EditSource::observation(),
+            EditSource::legacy_alias(&"example.".parse::<Name>().expect("a name")),
+            EditSource::adopted_aliases(),
+            EditSource::dnssec("", true, ""),
+            EditSource::dnssec("ada", false, ""),
+            EditSource::dnssec("ada", true, TAKEN_OVER),
+            by_user(ChangeKind::Undo, &undo_note("a change")),
+            by_user(ChangeKind::Undo, &undo_note(&undo_note("a change"))),
+            by_user(ChangeKind::Rollback, "undo of serial 7"),
+        ];
+        for source in plain.map(EditSource::new).into_iter().chain(others) {
+            assert_eq!(decoded(&source), source);
+            let reworded = EditSource { note: "taken back: signed".to_owned(), is_legacy: false, ..source };
+            assert_eq!(decoded(&reworded), reworded);
+        }
+    }
+
+    #[test]
+    fn the_author_of_a_legacy_edit_has_the_same_batch_as_its_peers() {
+        let source =
+            EditSource { note: "made again: by hand".to_owned(), ..EditSource::new(EditOrigin::Api) }.bounded();
+        assert_eq!(decoded(&source), source);
+    }
+}
