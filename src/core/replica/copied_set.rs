@@ -34,8 +34,8 @@ impl CopiedSet {
 impl Batch {
     /// Whether the batch is an update, an undo or a repair in a view.
     pub(super) fn may_change_copies(&self) -> bool {
-        let is_undo_or_repair = || matches!(self.source.kind(), ChangeKind::Undo | ChangeKind::Automatic);
-        self.zone.has_view() && (self.is_update() || is_undo_or_repair())
+        let kind = self.source.kind;
+        self.zone.has_view() && (self.is_update() || kind.is_revert() || kind == ChangeKind::Automatic)
     }
 
     /// The copies that this update has changed, and a concurrent batch may have dropped.
@@ -56,7 +56,7 @@ impl Batch {
     /// Whether the batch empties an RRset of a copy, and deletes no inherited record.
     pub(super) fn may_drop(&self, set: &CopiedSet) -> bool {
         let mut emptied = self.ttls.iter().filter(|write| write.ttl.is_none() && write.owner == set.owner);
-        (self.is_update() || self.source.kind() == ChangeKind::Undo)
+        (self.is_update() || self.source.kind.is_revert())
             && emptied.any(|write| set.types.contains(&write.rtype) || write.rtype == RecordType::HIDE)
             && !self.adds.iter().chain(self.disinherited(false)).any(|key| set.has(key))
     }

@@ -9,9 +9,15 @@ const INSIDE: &str = "127.1.0.1";
 const NAME: &str = "x.example.test";
 
 /// Runs steps. `+1` and `-1` are updates in the view, `base+1` and `view-1` are commands. A digit stands for an IPv4 address, and a
-/// letter for an IPv6 address.
+/// letter for an IPv6 address. `zone-undo` and `zone-rollback` revert the last edit of the view.
 fn run(node: &Node, steps: &str) {
     for step in steps.split_whitespace() {
+        if let Some(verb) = step.strip_prefix("zone-") {
+            let last = &node.get("/v1/changes?limit=1")[0];
+            let serial = last["serial"].as_u64().expect("a serial") - u64::from(verb == "rollback");
+            node.run(&format!("zone {verb} {} {serial}", word(&last["origin"])));
+            continue;
+        }
         let (verb, last) = step.split_at(step.len() - 1);
         let (rtype, address) =
             if last < "a" { ("A", format!("192.0.2.{last}")) } else { ("AAAA", format!("2001:db8::{last}")) };
@@ -40,6 +46,8 @@ fn an_update_of_a_copy_applies_although_the_view_inherits_again_concurrently() {
         ("-1", ["+1", "+5"], "125"),
         ("-1", ["undo", "-2"], "1"),
         ("+4", ["undo", "+5"], "125"),
+        ("+4", ["zone-undo", "+5"], "125"),
+        ("+4", ["zone-rollback", "+5"], "125"),
         ("+4", ["-4", "+5 +6 undo"], "125"),
         ("+4", ["-4", "+a"], "12a"),
         ("+4", ["-4", "-1 -2 -4 +5"], "5"),

@@ -52,7 +52,7 @@ impl Run {
         }
         let problems = self.world.clone().eventually(UPKEEP_TIME, || {
             self.states = [0, 1, 2].map(|node| self.listings.read(&self.nodes[node]));
-            let problems = [self.differences(), self.losses()].concat();
+            let problems = [self.differences(), self.losses(), self.displaced()].concat();
             if problems.is_empty() { Ok(()) } else { Err(problems) }
         });
         problems.err().into_iter().flatten().for_each(|(kind, detail)| self.violate(format!("law 2: {kind}"), detail));
@@ -146,6 +146,23 @@ impl Run {
             left_behind(change, facts, &later, &concurrent).for_each(|it| report("a concurrent rename strands", it));
         }
         losses
+    }
+
+    /// The base's first records that a view lacks, although it has had only updates and undos, and no update has deleted them.
+    fn displaced(&self) -> Vec<(String, String)> {
+        let (facts, changes) = (&self.states[0], &self.changes);
+        if changes.iter().any(|it| it.command.contains("vw") && !updates_view(it) && !it.is_undo()) {
+            return Vec::new();
+        }
+        let is_touched = |base: &Fact| {
+            let deletion = format!(" TXT {} ", base.value);
+            let deletes = |it: &Change| it.command.contains(" remove ") && it.command.contains(&deletion);
+            changes.iter().any(|it| it.added.0.contains(base) || it.removed.0.contains(base) || deletes(it))
+        };
+        let in_view = |base: &Fact| fact("composed", &format!("{}@vw0.", base.scope), &base.key, &base.value);
+        let texts = facts.table("record").filter(|it| it.key.ends_with(" TXT") && !it.scope.contains('@'));
+        let lost = texts.filter(|it| facts.has("view", "vw0") && !is_touched(it) && !facts.0.contains(&in_view(it)));
+        lost.map(|it| ("a view lacks an inherited record".to_owned(), format!("{it:?}"))).collect()
     }
 
     /// Whether a later update in a view was concurrent with another one, or with an undo.
