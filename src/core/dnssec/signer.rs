@@ -303,11 +303,10 @@ impl SignerState {
     }
 
     /// The plan for a version that has none itself: an earlier one, or the first after the zone was recreated. A pre-signed
-    /// zone has none, and neither has an overlay that needs a base, or whose base is signed.
+    /// zone has none, and neither has an overlay whose base is signed.
     fn plan_for_serial(&self, zone: &Zone) -> Option<SigningPlan> {
         let has_signed_base = zone.is_overlay() && self.signed_zones.contains_key(&zone.origin().without_view());
-        let uses_base = zone.inherits_soa() || has_signed_base;
-        let plans = self.plans.get(zone.origin()).filter(|_| !zone.is_signed() && !uses_base)?.values();
+        let plans = self.plans.get(zone.origin()).filter(|_| !zone.is_signed() && !has_signed_base)?.values();
         SigningPlan::for_serial(plans, zone.soa().serial).filter(|plan| !plan.keys.is_empty())
     }
 

@@ -9,12 +9,13 @@ use axum::http::StatusCode;
 use super::handlers::{refused, unusable};
 use super::nesting::denied_zones;
 use super::state::{DnssecFeature, now_s};
+use super::views::OVERLAY_KEYS_LEVEL;
 use crate::admin::{ApiError, Caller};
 use crate::cluster_state::{EntryChange, ZoneOperation};
 use crate::dnssec::{ClosedPlan, SigningKeys, SigningPlan};
 use crate::node::{Part, Transaction, Wait, WaitFor};
 use crate::replica::{EditSource, EditTerms, TAKEN_OVER, deleted_zones, signing_plans};
-use crate::tables::{Kind, RowChange};
+use crate::tables::{ClusterLevel, Kind, RowChange};
 use crate::zone::{Change, Name, catalog_name, serial_gt, served_serial};
 
 /// How long live members may take to receive a new plan before the zone changes.
@@ -194,6 +195,10 @@ impl DnssecFeature {
         let mut rows =
             Vec::from_iter(known.iter().take(surplus).map(|(_, key)| RowChange::discard::<SigningKeys>(key)));
         rows.push(RowChange::put(&SigningKeys { plan: plan.to_string() }));
+        // A node that never had a peer has stored no level. An old node that joined it would serve the view unsigned.
+        if origin.has_view() && ClusterLevel::of(self.cluster.zones.load().state().tables()).is_none() {
+            rows.push(RowChange::put(&ClusterLevel { level: OVERLAY_KEYS_LEVEL }));
+        }
         self.in_zone(&plan)?;
         let wait = Some(Wait { level: WaitFor::All, timeout: SPREAD_TIME });
         self.cluster.submit(Transaction::new(vec![EntryChange::Rows(rows).into()], source).into_command(wait)).await?;

@@ -7,7 +7,7 @@ use crate::view::overlay_obstacle;
 use crate::zone::Name;
 
 /// The first cluster level whose nodes sign a view with the keys of an overlay.
-const OVERLAY_KEYS_LEVEL: u8 = 8;
+pub(super) const OVERLAY_KEYS_LEVEL: u8 = 8;
 
 impl DnssecFeature {
     /// The zone that a request names. If it exists in one view only, the view can be omitted.

@@ -116,3 +116,23 @@ fn the_keys_of_a_deleted_base_do_not_replace_those_of_the_view() {
     node.run(&format!("dnssec unsign {LAB} --view inside --now --yes"));
     assert_eq!(keys(node, INSIDER), keys(node, CLIENT));
 }
+
+#[test]
+fn a_restored_overlay_has_its_keys_although_it_inherits_the_soa_by_now() {
+    let cluster = start();
+    let node = &cluster.nodes[0];
+    node.save(cluster.scene.path("lab.zone"), "www 300 A 10.66.0.9\n");
+    let file = cluster.scene.path("lab.zone");
+    node.run_all(&format!("dnssec sign {LAB}\nzone add {LAB}\napply {LAB} {} --view inside --yes", text(&file)));
+    let own = keys(node, INSIDER);
+    node.run_all(&format!("zone remove {LAB} --view inside --yes\nundo --yes"));
+    assert_eq!((own.len(), keys(node, INSIDER)), (1, own));
+    await_valid(&cluster);
+}
+
+#[test]
+fn the_keys_of_a_view_keep_old_nodes_away_from_a_node_that_never_had_a_peer() {
+    let node = Scene::new().serving_node("alone");
+    node.run_all(&format!("view add inside 10.77.1.0/24\nzone add {LAB} --view inside\ndnssec sign {LAB}"));
+    until("the stored level", || node.log().contains("nodes below it are refused"));
+}
