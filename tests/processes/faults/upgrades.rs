@@ -371,6 +371,10 @@ fn a_node_that_never_had_a_peer_joins_a_cluster_of_the_previous_release_which_re
     until("its token on the old node", || cluster.nodes[0].told(&["token", "list"]).contains("ci "));
     until("the zone", || !lookup(node.dns, "www.example.test.", RecordType::A).is_empty());
     assert_eq!(level(&node), LOWEST_LEVEL);
+    let changes: Value = serde_json::from_str(&node.told(&["change", "list", "--json"])).expect("JSON");
+    let token = changes.as_array().expect("a list").iter().find(|it| word(&it["via"]) == "api").expect("the token");
+    own_command(&cluster.nodes[0], &["undo", "--id", &word(&token["id"])]);
+    until("the undo by the old node", || !node.told(&["token", "list"]).contains("ci "));
     node.terminate();
     node.wrapper = vec![old];
     let (code, log) = node.refuse();

@@ -11,6 +11,7 @@ use crate::cluster::{others, versions};
 use crate::codec;
 use crate::features::history::state::HistoryFeature;
 use crate::inquiry::{ChangeName, FetchChange};
+use crate::membership::LOWEST_LEVEL;
 use crate::node::MemberStatus;
 use crate::replica::{Authorship, Cause, HistoryEntry};
 use crate::zone::{Name, Rdata, Record, RecordType, Zone, ZoneContent, served_serial};
@@ -59,7 +60,8 @@ impl HistoryFeature {
         };
         let RecordedChange { id, made, entries, is_followed_by_gap, .. } = self.find_change(&selector).await.ok()?;
         // On other nodes, a zone can have arrived with later edits in it.
-        let is_author = made.source.node == self.cluster.status_handle.now().await.name;
+        let node_status = self.cluster.status_handle.now().await;
+        let is_author = made.source.node == node_status.name;
         if !is_author && (is_followed_by_gap || entries.iter().any(|entry| matches!(entry.cause, Cause::Created(_)))) {
             return None;
         }
@@ -67,6 +69,10 @@ impl HistoryFeature {
         for entry in entries {
             let records = self.records_after(&entry).await?;
             sent.entries.push((entry, records));
+        }
+        if node_status.level == LOWEST_LEVEL {
+            let of_entries = sent.entries.iter_mut().filter_map(|(entry, _)| entry.cause.made_mut());
+            of_entries.chain([&mut sent.made]).for_each(|made| made.source.is_legacy = true);
         }
         Some(codec::encode(&sent)).filter(|bytes| bytes.len() <= MAX_BYTES)
     }
@@ -91,9 +97,7 @@ impl HistoryFeature {
         }
         Some(records)
     }
-}
 
-impl HistoryFeature {
     /// The whole change from a member that serves the same zones as this node. `author` is queried first.
     pub(super) async fn fetch_change(&self, name: ChangeName, author: Option<&str>) -> Option<RecordedChange> {
         // Right after another edit, the members are briefly behind.
