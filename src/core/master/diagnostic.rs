@@ -160,8 +160,8 @@ fn show(character: Result<char, u8>, out: &mut String) {
     }
 }
 
-/// A message whose quotations cannot move the cursor: file names may contain anything.
-fn printable(message: String) -> String {
+/// A message whose quotations cannot move the cursor: file names and notes may contain anything.
+pub fn printable(message: String) -> String {
     if !message.contains(char::is_control) {
         return message;
     }

@@ -30,7 +30,7 @@ mod view_comment;
 mod zone_file;
 
 pub use check::{record_warnings, signature_warnings, zone_warnings};
-pub use diagnostic::{Diagnostic, Level};
+pub use diagnostic::{Diagnostic, Level, printable};
 pub use edit_lines::{EditLines, Verb};
 pub use foreign::is_binary_zone;
 pub use marker::Marker;

@@ -9,6 +9,7 @@ use crate::cluster::LogEntry;
 use crate::features::history::log::ZONE_LOG;
 use crate::features::history::reports::LogReport;
 use crate::inquiry::By;
+use crate::master::printable;
 use crate::zone::Name;
 
 /// How many records are shown for each entry. JSON lists all of them.
@@ -122,7 +123,7 @@ pub(super) fn by(by: &By) -> String {
     if !by.note.is_empty() {
         text.push_str(&format!(": {}", by.note));
     }
-    text
+    printable(text)
 }
 
 /// A time in the format of RFC 3339, in whole seconds.
