@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::ClusterSnapshot;
 use crate::access::{AccessRule, EndedSessions, Removal, Revocations, Rule, TsigKey, bounded};
 use crate::local::{LocalDraft, LocalEdit, check_undo, statements_of_undo};
-use crate::replica::{EntryEdit, NoteKind, catalog_notes_of, undo_note};
+use crate::replica::{EntryEdit, NoteKind, catalog_notes_of};
 use crate::secondary::MirroredZone;
 use crate::settings::{ClusterSetting, ListEdit};
 use crate::tables::{
@@ -62,8 +62,8 @@ pub enum EntryChange {
     Undo {
         /// Its effect on the tables.
         rows: RowDelta,
-        /// A description of the earlier change, for the history.
-        what: String,
+        /// The note for the history.
+        note: String,
     },
     /// Adds changes to a deletion of a zone that had not seen them.
     KeepMissed {
@@ -220,7 +220,7 @@ impl EntryDraft<'_> {
                 self.change(&RowChange::discard::<MirroredZone>(&origin.to_string()))?;
                 self.unfollowed.insert(origin.clone());
             }
-            EntryChange::Undo { rows, what } => {
+            EntryChange::Undo { rows, note } => {
                 let before = self.rows.tables().clone();
                 self.rows.undo(rows)?;
                 check_undo(rows, &before, self.rows.tables())?;
@@ -228,7 +228,7 @@ impl EntryDraft<'_> {
                 statements_of_undo(rows, &before, self.rows.tables())
                     .iter()
                     .try_for_each(|it| self.rows.change(it).map(drop))?;
-                self.notes.push(undo_note(what));
+                self.notes.push(note.clone());
             }
             EntryChange::KeepMissed { key, seen, missed } => self.change_deletion(key, |deleted| {
                 // Another node with the same edits can have been faster, and they may be applied already.

@@ -12,7 +12,7 @@
 
 use super::state::NodeState;
 use super::{Command, Configure, Edit, Node, Severity};
-use crate::replica::{ActorId, Batch, CatalogDraft, EditOrigin, EditSource, IncarnationId, Staged, VersionVector};
+use crate::replica::{ActorId, Batch, CatalogDraft, EditSource, IncarnationId, Staged, VersionVector};
 use crate::zone::{Change, Name};
 
 impl Node {
@@ -33,10 +33,7 @@ pub(super) fn repeat_in_catalog(edit: CatalogDraft) -> Command {
 }
 
 fn repetition() -> EditSource {
-    EditSource {
-        note: "edits that the cluster's version had replaced".to_owned(),
-        ..EditSource::new(EditOrigin::System)
-    }
+    EditSource::system("edits that the cluster's version had replaced")
 }
 
 impl NodeState {

@@ -10,7 +10,7 @@ use super::{Command, Edit, Part, Transaction};
 use crate::blocking::{BlockingChange, policy_zone};
 use crate::cluster_state::{EntryChange, EntryDraft};
 use crate::rendezvous::choose_member;
-use crate::replica::{AliasNote, ClientRequest, EditOrigin, EditSource, EditTerms, alias_conversions};
+use crate::replica::{AliasNote, ClientRequest, EditSource, EditTerms, alias_conversions};
 use crate::tables::{Author, Tables, Trouble};
 use crate::zone::{Zone, ZoneSet};
 
@@ -106,11 +106,8 @@ impl TableUpkeep {
     fn merge_late_changes(&mut self, state: &NodeState) -> Option<Command> {
         let policy = state.replica.serving(&policy_zone()).filter(|_| !state.replica.is_whole(&policy_zone()))?;
         let versions = (state.replica.catalog_snapshot().version(), policy.snapshot().version());
-        let source = EditSource {
-            note: "changes from during a conversion merged".to_owned(),
-            request: Some(ClientRequest::of_set("conversion", state.out.now().wall_ms)),
-            ..EditSource::new(EditOrigin::System)
-        };
+        let request = Some(ClientRequest::of_set("conversion", state.out.now().wall_ms));
+        let source = EditSource { request, ..EditSource::system("changes from during a conversion merged") };
         let parts = vec![Part::from(EntryChange::Rows(Vec::new())), Part::Config(BlockingChange::Rewrite.into())];
         (self.merged.replace(versions) != Some(versions)).then_some(Command::Commit(Transaction {
             parts,

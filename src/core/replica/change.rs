@@ -67,6 +67,15 @@ impl ChangeKind {
     pub fn is_derived(self) -> bool {
         matches!(self, ChangeKind::Observation | ChangeKind::LegacyAlias)
     }
+
+    /// The note of the undo of such a change. The notes of successive undos alternate, and do not nest.
+    pub fn undo_note(self, description: &str) -> String {
+        let after = |prefix| description.strip_prefix(prefix).filter(|_| self == ChangeKind::Undo);
+        match after(UNDONE) {
+            Some(what) => format!("{REDONE}{what}"),
+            None => format!("{UNDONE}{}", after(REDONE).unwrap_or(description)),
+        }
+    }
 }
 
 impl EditSource {
@@ -101,7 +110,7 @@ impl EditSource {
     /// The same with this note, for the history of a zone. More clients may read that than the configuration, which the note of
     /// the whole change describes.
     pub fn described_as(&self, what: &str) -> EditSource {
-        let note = if self.kind == ChangeKind::Undo { undo_note(what) } else { what.to_owned() };
+        let note = if self.kind == ChangeKind::Undo { format!("{UNDONE}{what}") } else { what.to_owned() };
         EditSource { note, ..self.clone() }
     }
 
@@ -185,14 +194,6 @@ impl HistoryEntry {
 /// The key of the change with this id.
 pub fn change_key(id: impl AsRef<[u8]>) -> ChangeKey {
     *blake3::hash(id.as_ref()).as_bytes().first_chunk().expect("32 bytes have 8")
-}
-
-/// The note of the undo of a change with this description.
-pub fn undo_note(description: &str) -> String {
-    match (description.strip_prefix(UNDONE), description.strip_prefix(REDONE)) {
-        (Some(what), _) => format!("{REDONE}{what}"),
-        (_, what) => format!("{UNDONE}{}", what.unwrap_or(description)),
-    }
 }
 
 fn short_hash(text: &str) -> String {

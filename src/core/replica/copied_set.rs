@@ -1,7 +1,9 @@
 //! The inherited records that a dynamic update copies into a view, and what a batch does to such a copy.
 
+use std::collections::BTreeSet;
+
 use super::{Batch, ChangeKind, EditOrigin};
-use crate::zone::{ADDRESS_FAMILY, Name, Rdata, Record, RecordKey, RecordType, Zone, type_bitmap};
+use crate::zone::{ADDRESS_FAMILY, Change, Name, Rdata, Record, RecordKey, RecordType, Zone, type_bitmap};
 
 /// The records that a view copies together: one RRset, or the address family with its health check.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -29,6 +31,26 @@ impl CopiedSet {
         let records = all.map(|(rtype, ttl, rdata)| Record { owner: self.owner.clone(), rtype, ttl, rdata });
         records.filter(|record| self.has(&record.key())).collect()
     }
+}
+
+/// Removes the changes of a revert that concern a copy which the edit made or dropped, and which has changed since. The rest of the
+/// copy would displace the inherited records. Returns the RRsets that stay.
+pub fn keep_changed_copies(revert: &mut Vec<Change>, versions: [&Zone; 3]) -> BTreeSet<(Name, RecordType)> {
+    let key = |change: &Change| match change {
+        Change::Add(record) => Some(record.key()),
+        Change::Remove(key) => Some(key.clone()),
+        _ => None,
+    };
+    let mut sets = BTreeSet::from_iter(revert.iter().filter_map(key).map(|key| CopiedSet::of(&key)));
+    sets.retain(|set| {
+        let [before, after, now] = versions.map(|zone| set.records(zone, &set.owner));
+        before.is_empty() != after.is_empty() && ![before, after].contains(&now)
+    });
+    let rrset = |change: &Change| change.owner().cloned().zip(change.rtype());
+    let types = |set: &CopiedSet| set.types.clone().into_iter().chain([RecordType::HIDE]);
+    let kept = BTreeSet::from_iter(sets.iter().flat_map(|set| types(set).map(|rtype| (set.owner.clone(), rtype))));
+    let dropped = revert.extract_if(.., |change| rrset(change).is_some_and(|it| kept.contains(&it)));
+    dropped.filter_map(|change| rrset(&change)).collect()
 }
 
 impl Batch {

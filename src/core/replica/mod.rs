@@ -90,7 +90,8 @@ pub use edit::{EditMode, EditRequest, EditTerms};
 pub use edit_error::EditError;
 
 pub(crate) use catalog::zone_label;
-pub use change::{ChangeKey, ChangeKind, TAKEN_OVER, change_key, undo_note};
+pub use change::{ChangeKey, ChangeKind, TAKEN_OVER, change_key};
+pub use copied_set::keep_changed_copies;
 pub use format_3::Converted;
 pub use found_version::{FoundVersion, MissingVersion, VersionName, find_version};
 pub use history::{

@@ -69,7 +69,7 @@ pub(super) fn legacy_kind(origin: EditOrigin, who: &str, note: &str) -> ChangeKi
 mod tests {
     use super::*;
     use crate::codec;
-    use crate::replica::{TAKEN_OVER, undo_note};
+    use crate::replica::TAKEN_OVER;
     use crate::zone::Name;
 
     fn decoded(source: &EditSource) -> EditSource {
@@ -87,8 +87,8 @@ mod tests {
             EditSource::dnssec("", true, ""),
             EditSource::dnssec("ada", false, ""),
             EditSource::dnssec("ada", true, TAKEN_OVER),
-            by_user(ChangeKind::Undo, &undo_note("a change")),
-            by_user(ChangeKind::Undo, &undo_note(&undo_note("a change"))),
+            by_user(ChangeKind::Undo, &ChangeKind::User.undo_note("a change")),
+            by_user(ChangeKind::Undo, &ChangeKind::Undo.undo_note(&ChangeKind::User.undo_note("a change"))),
             by_user(ChangeKind::Rollback, "undo of serial 7"),
         ];
         for source in plain.map(EditSource::new).into_iter().chain(others) {

@@ -131,6 +131,30 @@ fn a_deleted_file_removes_the_appended_transfer_rule_and_keeps_a_manual_one() {
 }
 
 #[test]
+fn a_restored_zone_has_its_transfer_rule_unless_only_an_administrator_could_remove_it() {
+    for (is_by_file, scope, route, has_rule) in [
+        (false, "admin", "/v1/zones/example.test/restore", true),
+        (false, "edit", "/v1/zones/example.test/restore", false),
+        (true, "edit", "/v1/zones/example.test/restore", true),
+        (true, "edit", "/v1/undo", true),
+    ] {
+        let node = &Cluster::start(1).nodes[0];
+        let token = node.told(&["token", "add", "caller", "--scope", scope]);
+        set_metadata(node, "ALLOW-AXFR-FROM", "192.0.2.0/24");
+        if is_by_file {
+            std::fs::remove_file(node.file(ORIGIN)).expect("it exists");
+            let approve = "/v1/zones/example.test/approve?delete=true";
+            until("the approval", || node.http_as(&token, "POST", approve, "").status == 200);
+        } else {
+            node.run("zone remove example.test --yes");
+        }
+        let restored = node.http_as(&token, "POST", route, "{}");
+        assert_eq!((restored.status, restored.body.contains("without its access rules")), (200, !has_rule));
+        assert_eq!(node.ask("192.0.2.1", ORIGIN, "AXFR").rcode == "NOERROR", has_rule, "{scope} {route}");
+    }
+}
+
+#[test]
 fn a_restored_secondary_zone_has_its_metadata() {
     let scene = Scene::new();
     let node = &scene.node("node1");

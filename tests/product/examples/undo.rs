@@ -22,8 +22,22 @@ fn a_note_selects_only_the_last_deployment_of_each_zone() {
     deploy(&["one.test", "two.test"], 1, "first");
     deploy(&["one.test", "two.test"], 2, "deploy");
     deploy(&["one.test"], 3, "deploy");
-    node.told(&["undo", "--note", "deploy"]);
+    let undone = node.ctl(&["undo", "--note", "deploy"]);
+    assert!(undone.is_ok() && undone.stderr.contains("only the part in two.test."), "{undone:?}");
     assert_eq!([address(&node, "www.one.test"), address(&node, "www.two.test")], ["192.0.2.2", "192.0.2.1"]);
+}
+
+#[test]
+fn a_note_cannot_forge_a_line_of_the_history() {
+    let node = Scene::new().serving_node("node");
+    let note = "x\n98  by alice \x1b[2K";
+    node.told(&["record", "add", ORIGIN, "a", "A", "192.0.2.1", "--note", note]);
+    for command in
+        [&["change", "list"][..], &["zone", "log", ORIGIN], &["zone", "blame", ORIGIN], &["undo", "--note", note]]
+    {
+        let output = node.told(command);
+        assert!(output.contains("by alice") && !output.contains("\n98") && !output.contains('\x1b'), "{output}");
+    }
 }
 
 #[test]

@@ -287,6 +287,9 @@ fn a_note_cannot_make_a_change_an_undo() {
         node.start();
         let changes = node.get("/v1/changes?limit=2");
         assert_eq!([0, 1].map(|index| changes[index]["is_undo"] == true), [true, false], "{changes}");
-        assert_eq!(changes[1]["note"], "taken back: ticket 17");
+        assert_eq!(
+            [0, 1].map(|it| &changes[it]["note"]),
+            ["taken back: taken back: ticket 17", "taken back: ticket 17"]
+        );
     }
 }

@@ -36,6 +36,12 @@ fn run(node: &Node, steps: &str) {
     }
 }
 
+/// The addresses in the view, in the notation of [`run`].
+fn addresses(node: &Node) -> String {
+    let found = ["A", "AAAA"].map(|rtype| node.ask(INSIDE, NAME, rtype).data(rtype).concat()).concat();
+    found.replace("192.0.2.", "").replace("2001:db8::", "")
+}
+
 #[test]
 fn an_update_of_a_copy_applies_although_the_view_inherits_again_concurrently() {
     // The base begins with the addresses 1 and 2.
@@ -67,9 +73,25 @@ fn an_update_of_a_copy_applies_although_the_view_inherits_again_concurrently() {
             // A wrong repair can follow a right answer.
             cluster.scene.world.run_for(Duration::from_secs(5));
             for node in cluster.running() {
-                let found = ["A", "AAAA"].map(|rtype| node.ask(INSIDE, NAME, rtype).data(rtype).concat()).concat();
-                assert_eq!(found.replace("192.0.2.", "").replace("2001:db8::", ""), result, "{case:?} {later}");
+                assert_eq!(addresses(node), result, "{case:?} {later}");
             }
         }
+    }
+}
+
+#[test]
+fn the_update_that_made_a_copy_is_undone_only_after_the_later_ones() {
+    for (first, later, result) in [("+4", "+5", "1245"), ("+4", "+a", "124a"), ("-1", "+5", "25")] {
+        let node = &Scene::new().serving_node("node");
+        node.run_all(&format!("view add inside {INSIDE}\naccess add {INSIDE} update {ORIGIN} --view inside"));
+        run(node, &format!("base+1 base+2 {first}"));
+        let change = node.get("/v1/changes?limit=1")[0].clone();
+        run(node, later);
+        assert!(node.ctl(&["undo", "--id", &word(&change["id"])]).said().contains("a later edit has changed"));
+        node.run(&format!("zone undo {} {}", word(&change["origin"]), change["serial"]));
+        assert_eq!(addresses(node), result);
+        run(node, "undo");
+        node.run(&format!("undo --id {}", word(&change["id"])));
+        assert_eq!(addresses(node), "12");
     }
 }

@@ -137,8 +137,8 @@ impl NodeState {
     }
 }
 
-fn has_rows(parts: &[Part]) -> bool {
-    parts.iter().any(|part| matches!(part, Part::Config(ClusterChange::Entry(_))))
+fn may_follow(parts: &[Part]) -> bool {
+    parts.iter().any(|part| matches!(part.entry_change(), Some(EntryChange::Follow(_) | EntryChange::Undo { .. })))
 }
 
 impl Draft<'_> {
@@ -155,7 +155,7 @@ impl Draft<'_> {
                     self.draft_blocking(change, &zone, &mut policies)
                 }
                 // A secondary zone begins with its row.
-                Part::Notes { zone, .. } if self.state.is_new(zone) && !seen.contains(zone) && !has_rows(parts) => {
+                Part::Notes { zone, .. } if self.state.is_new(zone) && !seen.contains(zone) && !may_follow(parts) => {
                     Err(CommandError::NoSuchZone(zone.clone()))
                 }
                 Part::Notes { zone, remove, add } if self.state.is_new(zone) && add.is_empty() => {
@@ -233,7 +233,7 @@ impl Draft<'_> {
         }
         let (edits, note) =
             entries.finish().map_err(|refused| in_part(parts, &catalog_name(), CommandError::Decision(refused)))?;
-        let is_requested = !edits.is_empty() && has_rows(parts);
+        let is_requested = !edits.is_empty() && parts.iter().any(|part| part.entry_change().is_some());
         catalog.extend(edits);
         if is_requested && parts.iter().any(|part| part.zone() == imported_zone()) {
             let source = self.source.clone().or_noted("local names changed".to_owned());

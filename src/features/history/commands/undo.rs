@@ -11,7 +11,7 @@ use crate::features::history::ZoneChange;
 use crate::features::history::undo::routes::{UNDO_CHANGE, UndoRequest, UndoneChange};
 use crate::features::history::undo::zone_edit::UNDO;
 use crate::features::settings::confirmed;
-use crate::replica::undo_note;
+use crate::replica::ChangeKind;
 use crate::transaction::{ChangedSet, Confirmation};
 use crate::zone::Name;
 
@@ -105,7 +105,11 @@ fn undo_edit(
     serial: u32,
 ) -> Result<(UndoneChange, Confirmation), CommandFailure> {
     let edited = ask(client.send(UNDO.of(zone).query("serial", serial).flag("dry_run", args.dry_run)))?;
-    let warnings = edited.stays.iter().map(|rrset| format!("{rrset} was changed later, and stays as it is")).collect();
+    let stays = edited.stays.iter().map(|rrset| format!("{rrset} was changed later, and stays as it is"));
+    let partial = format!(
+        "only the part in {zone} of this change is undone, because another of its zones has a later change with this note"
+    );
+    let warnings = stays.chain([partial]).collect();
     let result = ChangedSet {
         changed: edited.changed,
         dry_run: args.dry_run,
@@ -114,7 +118,8 @@ fn undo_edit(
         ..ChangedSet::default()
     };
     let description = format!("edit of {zone} (serial {serial})");
-    let undone = UndoneChange { id: String::new(), note: undo_note(&description), description, result };
+    let undone =
+        UndoneChange { id: String::new(), note: ChangeKind::User.undo_note(&description), description, result };
     Ok((undone, Confirmation::default()))
 }
 

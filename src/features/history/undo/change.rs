@@ -12,6 +12,7 @@ use crate::cluster::by;
 use crate::cluster_state::ZoneKind;
 use crate::features::history::state::HistoryFeature;
 use crate::inquiry::{ChangeName, ChangeOutline, OutlineChange};
+use crate::master::printable;
 use crate::ports::PublishedZones;
 use crate::replica::{Authorship, Cause, ChangeKind, EditOrigin, HistoryEntry};
 use crate::secondary::{CatalogZone, all_mirrored_zones};
@@ -54,7 +55,7 @@ impl RecordedChange {
     /// A description of the command.
     pub(super) fn description(&self) -> String {
         let describe = |entry: &HistoryEntry| match (&entry.cause, entry.cause.made().map(by), entry.after) {
-            (_, Some(by), _) if !by.note.is_empty() => by.note,
+            (_, Some(by), _) if !by.note.is_empty() => printable(by.note),
             (Cause::Edit(_), _, Some(serial)) => format!("edit of {} (serial {})", entry.zone, served_serial(serial)),
             (cause, ..) => format!("zone {} {cause}", entry.zone),
         };
@@ -71,6 +72,17 @@ impl RecordedChange {
             0..=3 => parts.join(", "),
             count => format!("{}, and {} more", parts[..2].join(", "), count - 2),
         }
+    }
+
+    /// The note of its undo.
+    pub(super) fn undo_note(&self) -> String {
+        self.made.source.kind.undo_note(&self.description())
+    }
+
+    /// Whether the change is the approved deletion of a zone's file.
+    pub(super) fn is_file_deletion(&self) -> bool {
+        self.made.source.origin == EditOrigin::File
+            && self.entries.iter().any(|entry| matches!(entry.cause, Cause::Deleted(_)))
     }
 
     /// Whether the change has rows of the blocking configuration, but not their edit of the zone `rpz`.
@@ -222,9 +234,7 @@ impl HistoryFeature {
         });
         Ok(found.await?.flatten())
     }
-}
 
-impl HistoryFeature {
     /// The outlines of a change, by the names of the live members that have it.
     async fn outlines(&self, id: Option<String>) -> Vec<(String, ChangeOutline)> {
         let answers = self.cluster.members.ask_all(&*self.cluster.node_status().await, OutlineChange(id)).await;

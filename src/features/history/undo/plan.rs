@@ -66,6 +66,8 @@ pub(super) fn check_access(shared: &HistoryFeature, caller: &Caller, change: &Re
     let tables = zones.state().tables();
     let owned = blocking_zones(change, tables);
     change.entries.iter().try_for_each(|entry| match entry.cause {
+        // An editor can approve the deletion of a file, which removes the access rules of the zone's metadata.
+        _ if entry.is_configuration() && change.is_file_deletion() => Ok(()),
         // `Planner::notes` checks the permission for notes.
         _ if entry.is_configuration() && entry.delta.as_ref().is_some_and(has_only_notes) => Ok(()),
         _ if entry.is_configuration() => match rows_of(slice::from_ref(entry)).permission() {
@@ -138,7 +140,7 @@ impl Planner<'_> {
             blocking_zones: blocking_zones(change, shared.cluster.zones.load().state().tables()),
             fetched: None,
         };
-        let secondaries = planner.rows(rows.clone(), change.description()).await?;
+        let secondaries = planner.rows(rows.clone()).await?;
         let downloads = zones_of::<Subscription>(change, shared.cluster.zones.load().state().tables(), list_origin);
         for (index, entry) in change.entries.iter().enumerate().filter(|(_, entry)| !entry.is_configuration()) {
             planner.fetched = change.fetched.as_ref().map(|versions| versions[index].as_ref());
@@ -231,7 +233,7 @@ impl Planner<'_> {
         let (edit, mut inverse) = ((*zone == policy_zone()).then(|| before.diff(&after_it)), after_it.diff(&before));
         let later = self.shared.later_changes(zone, entry).await?;
         let Revert { changes, stays: mut edited_since, warning } =
-            self.shared.revert([before, after_it], Some(entry), &later, self.caller).await?;
+            self.shared.revert([before, after_it], entry, &later, self.caller).await?;
         self.plan.warnings.extend(warning);
         // The repetition of an undo has nothing left to do, so that a client can retry it.
         let own = Some(change_key(&self.change.id));

@@ -8,7 +8,10 @@ use crate::cluster::blocking;
 use crate::features::history::state::HistoryFeature;
 use crate::master::rdata_to_text;
 use crate::node::{CommandError, Inspection, InspectionResult};
-use crate::replica::{Cause, ChangeKind, EditTerms, HistoryEntry, Stamp, UnservedRecords, without_alias_addresses};
+use crate::replica::{
+    Cause, ChangeKind, EditOrigin, EditTerms, HistoryEntry, Stamp, UnservedRecords, keep_changed_copies,
+    without_alias_addresses,
+};
 use crate::zone::{Change, Name, Record, RecordKey, RecordType, RevertedEdit, Zone};
 
 /// The most records in a warning.
@@ -27,7 +30,7 @@ impl HistoryFeature {
     pub(super) async fn revert(
         &self,
         [before, after]: [Zone; 2],
-        entry: Option<&HistoryEntry>,
+        entry: &HistoryEntry,
         later: &[HistoryEntry],
         caller: &Caller,
     ) -> Result<Revert, ApiError> {
@@ -47,7 +50,18 @@ impl HistoryFeature {
         });
         let UnservedRecords { added, removed } = self.unserved_records(entry).await?;
         let warning = lost_shadowed(&removed, &before).filter(|_| caller.may_read(&self.cluster.zones.load(), zone));
-        let RevertedEdit { mut changes, stays } = blocking(move || now.reverted(&before, &after)).await?;
+        let is_update =
+            |it: &HistoryEntry| it.cause.made().is_some_and(|made| made.source.origin == EditOrigin::Update);
+        let is_revert = entry.kind().is_some_and(ChangeKind::is_revert);
+        let has_copies = zone.has_view() && (is_update(entry) || is_revert && later.iter().any(is_update));
+        let revert = move || {
+            let mut edit = now.reverted(&before, &after);
+            if has_copies {
+                edit.stays.extend(keep_changed_copies(&mut edit.changes, [&before, &after, &now]));
+            }
+            edit
+        };
+        let RevertedEdit { mut changes, stays } = blocking(revert).await?;
         changes.extend(overrides.into_iter().map(Change::Add));
         let reverted = drop_reverted(&mut changes, later.iter());
         changes
@@ -57,8 +71,8 @@ impl HistoryFeature {
     }
 
     /// The history has only served records, so the others come from the replica.
-    async fn unserved_records(&self, entry: Option<&HistoryEntry>) -> Result<UnservedRecords, ApiError> {
-        let Some(HistoryEntry { zone, cause: Cause::Edit(made), .. }) = entry else {
+    async fn unserved_records(&self, entry: &HistoryEntry) -> Result<UnservedRecords, ApiError> {
+        let HistoryEntry { zone, cause: Cause::Edit(made), .. } = entry else {
             return Ok(UnservedRecords::default());
         };
         let edit = Stamp { hlc: made.hlc, dot: made.dot };
@@ -88,8 +102,7 @@ impl HistoryFeature {
         }
         let visit = |_, entry: HistoryEntry| Some(entry).filter(|entry| entry.after == Some(after.serial()));
         let entry = self.cluster.search_history(Some(after.origin()), None, visit).await?;
-        let entry =
-            entry.filter(|entry| entry.cause.made().is_some_and(|made| made.source.kind == ChangeKind::AdoptedAliases));
+        let entry = entry.filter(|entry| entry.kind() == Some(ChangeKind::AdoptedAliases));
         let removed = entry.iter().flat_map(|entry| &entry.delta).flat_map(|delta| &delta.removed);
         Ok(removed.filter(|record| [RecordType::A, RecordType::AAAA].contains(&record.rtype)).cloned().collect())
     }

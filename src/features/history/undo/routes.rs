@@ -10,19 +10,19 @@ use serde::{Deserialize, Serialize};
 
 use super::change::{RecordedChange, Selector};
 use super::plan::{Plan, Planner, check_access, rows_of};
+use crate::access::{Revocations, Rule};
+use crate::admin::api_request::{ApiRequest, post, post_body};
 use crate::admin::{ApiError, Caller, Needs, not_undone, parse_origin, read};
 use crate::blocking::policy_zone;
-use crate::cluster::request_of;
-use crate::replica::{ChangeKind, EditOrigin, EditSource, HistoryEntry, ZoneNote, undo_note};
-use crate::transaction::{ChangedSet, CommitOptions, Confirmation, PartsOrigin, WarningCode};
-use crate::zone::{Name, Record, catalog_name, served_serial};
-
-use crate::access::Revocations;
-use crate::admin::api_request::{ApiRequest, post, post_body};
+use crate::cluster::{request_of, source_of};
+use crate::cluster_state::{EntryChange, granted_rules};
 use crate::features::history::state::{Ctx, HistoryFeature};
 use crate::node::Transaction;
+use crate::replica::{ChangeKind, EditOrigin, EditSource, HistoryEntry, ZoneNote};
 use crate::secondary::MirroredZone;
-use crate::tables::{Tables, is_policy_cell};
+use crate::tables::{RowChange, Tables, is_policy_cell};
+use crate::transaction::{ChangedSet, CommitOptions, Confirmation, PartsOrigin, WarningCode};
+use crate::zone::{Name, Record, catalog_name, served_serial};
 
 /// A request to undo a change. Without `number`, `id` and `set`, it means the newest change that a user made.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
@@ -161,9 +161,10 @@ impl HistoryFeature {
         caller: &Caller,
     ) -> Result<(Confirmation, UndoneChange), ApiError> {
         let mut change = self.find_or_fetch(selector).await?;
+        let mut rules = Vec::new();
         if let Selector::Deletion(zone) = selector {
             self.permissions.check_right(caller, Needs::Editor, Some(zone))?;
-            keep_deletion(&mut change, zone, self.cluster.zones.load().state().tables())?;
+            rules = keep_deletion(&mut change, zone, self.cluster.zones.load().state().tables())?;
         }
         check_access(self, caller, &change)?;
         if matches!(selector, Selector::Newest) {
@@ -186,12 +187,17 @@ impl HistoryFeature {
                 (format!("DNSSEC step for {zone}"), ChangedSet { changed: true, dry_run, ..ChangedSet::default() });
             return Ok((
                 Confirmation::default(),
-                UndoneChange { id: change.id, note: undo_note(&description), description, result },
+                UndoneChange { id: change.id, note: ChangeKind::Dnssec.undo_note(&description), description, result },
             ));
         }
         let settings_guard = self.settings.lock.lock().await;
         let mut plan = Planner::plan(self, caller, &change, accept_loss || dry_run).await?;
         plan.warnings.extend(unverified);
+        if !rules.is_empty() && (change.is_file_deletion() || caller.may(Needs::Admin, None)) {
+            plan.parts.push(EntryChange::Rows(rules).into());
+        } else if !rules.is_empty() {
+            plan.warnings.push("the zone returns without its access rules, which need the scope admin".to_owned());
+        }
         match question(&plan, &change, selector) {
             Some(warning) if dry_run || accept_loss => plan.warnings.push(warning),
             Some(question) => return Err(ApiError::new(StatusCode::PRECONDITION_REQUIRED, question)),
@@ -199,21 +205,14 @@ impl HistoryFeature {
         }
         let Plan { parts, settings, warnings, .. } = plan;
         let warnings = WarningCode::UndoConsequence.all(warnings);
-        let (id, description) = (change.id.clone(), change.description());
-        let note = undo_note(&description);
+        let (id, description, note) = (change.id.clone(), change.description(), change.undo_note());
         if parts.is_empty() {
             let mut result = ChangedSet { dry_run, ..ChangedSet::default() };
             result.warn(warnings);
             return Ok((Confirmation::default(), UndoneChange { id, description, note, result }));
         }
         let request = Some(request_of(None, id.as_bytes())?);
-        let source = EditSource {
-            kind: ChangeKind::Undo,
-            who: caller.who().to_owned(),
-            note: note.clone(),
-            request,
-            ..EditSource::new(EditOrigin::Api)
-        };
+        let source = EditSource { kind: ChangeKind::Undo, note: note.clone(), request, ..source_of(caller) };
         let before = self.cluster.zones.load().state().tables().clone();
         let options =
             CommitOptions { origin: PartsOrigin::Undo, lock: Some(settings_guard), ..CommitOptions::default() };
@@ -229,14 +228,18 @@ impl HistoryFeature {
     }
 }
 
-/// Reduces a change to the deletion of one zone, which must have been a primary zone.
-fn keep_deletion(change: &mut RecordedChange, zone: &Name, tables: &Tables) -> Result<(), ApiError> {
-    if rows_of(&change.entries).removed(tables).get::<MirroredZone>(&zone.to_string()).is_some() {
+/// Reduces a change to the deletion of one zone, which must have been a primary zone. Returns the access rules of its metadata.
+fn keep_deletion(change: &mut RecordedChange, zone: &Name, tables: &Tables) -> Result<Vec<RowChange>, ApiError> {
+    let removed = rows_of(&change.entries).removed(tables);
+    if removed.get::<MirroredZone>(&zone.to_string()).is_some() {
         return Err(not_undone(format_args!(
             "{zone} was a secondary zone; `grapevine undo --id {}` restores it as one",
             change.id
         )));
     }
+    let deltas = change.entries.iter().filter(|it| it.is_configuration()).flat_map(|it| &it.delta);
+    let granted = deltas.flat_map(|delta| granted_rules(zone, &ZoneNote::among(&delta.removed, zone)));
+    let rules = granted.filter_map(|rule| Some(RowChange::put(removed.get::<Rule>(&rule)?.value))).collect();
     // Its notes go and return with a zone, and so do the groups, devices, lists and pauses with the zone `rpz`.
     let is_its = |it: &Record| {
         *zone == policy_zone() && is_policy_cell(it.owner.as_wire())
@@ -249,7 +252,7 @@ fn keep_deletion(change: &mut RecordedChange, zone: &Name, tables: &Tables) -> R
         }
         _ => entry.zone == *zone,
     });
-    Ok(())
+    Ok(rules)
 }
 
 /// The confirmation prompt before an undo that the user may not intend.

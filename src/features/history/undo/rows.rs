@@ -7,7 +7,7 @@ use crate::admin::{ApiError, not_undone};
 use crate::blocking::ListRefresh;
 use crate::cluster_state::EntryChange;
 use crate::node::Part;
-use crate::replica::{Cause, EditOrigin, HistoryEntry};
+use crate::replica::{Cause, ChangeKind, EditOrigin, HistoryEntry};
 use crate::secondary::{CatalogZone, MirroredZone};
 use crate::settings::SettingLog;
 use crate::tables::{Irreversible, Kind, Reversal, Role, RowDelta, Tables, Trouble};
@@ -16,7 +16,7 @@ use crate::zone::Name;
 
 impl Planner<'_> {
     /// Returns the deleted secondary zones that get their primaries back, and their content by a transfer.
-    pub(super) async fn rows(&mut self, rows: RowDelta, what: String) -> Result<Vec<Name>, ApiError> {
+    pub(super) async fn rows(&mut self, rows: RowDelta) -> Result<Vec<Name>, ApiError> {
         let tables = self.shared.cluster.zones.load().state().tables().clone();
         if rows.writes::<Irreversible>(&tables) {
             return Err(not_undone(
@@ -49,7 +49,7 @@ impl Planner<'_> {
             self.plan.warnings.push(format!("this undo restores the earlier access of {}", restored.join(", ")));
         }
         if !reversals.is_empty() {
-            self.plan.parts.push(Part::from(EntryChange::Undo { rows, what }));
+            self.plan.parts.push(Part::from(EntryChange::Undo { rows, note: self.change.undo_note() }));
         }
         Ok(secondaries)
     }
@@ -119,8 +119,8 @@ impl Planner<'_> {
                 Some(made.is_some_and(|made| made.source.origin == EditOrigin::System && !made.source.who.is_empty()))
             }
             Cause::Deleted(_) => Some(false),
-            cause => {
-                is_edited |= cause.made().is_some_and(|made| made.source.kind.is_by_user());
+            _ => {
+                is_edited |= entry.kind().is_some_and(ChangeKind::is_by_user);
                 None
             }
         };

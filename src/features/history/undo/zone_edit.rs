@@ -39,60 +39,47 @@ pub(crate) async fn undo(
     Query(query): Query<UndoQuery>,
 ) -> Result<Json<Edited>, ApiError> {
     let origin = parse_origin(&origin)?;
-    let (before, after) = shared.find_edit(&origin, query.serial, query.log_of.as_deref()).await?;
+    let ([before, after], entry) = shared.find_edit(&origin, query.serial, query.log_of.as_deref()).await?;
     let mut found = versions(&shared.cluster, &origin, &[Some(before), Some(after)]).await?;
     let edit = if origin == policy_zone() { found[0].diff(&found[1]) } else { Vec::new() };
-    let with_serial = |_, entry: HistoryEntry| (entry.after.map(served_serial) == Some(after)).then_some(entry);
-    let entry = shared.cluster.search_history(Some(&origin), None, with_serial).await?;
-    let later = if let Some(entry) = &entry { shared.later_changes(&origin, entry).await? } else { Vec::new() };
+    let later = shared.later_changes(&origin, &entry).await?;
     let Revert { changes, stays, warning } =
-        shared.revert([found.remove(0), found.remove(0)], entry.as_ref(), &later, &caller).await?;
+        shared.revert([found.remove(0), found.remove(0)], &entry, &later, &caller).await?;
     let mut undo = ZoneUndo::new(origin.clone(), changes, format!("undo of serial {after}"));
-    undo.undoes = entry.as_ref().and_then(HistoryEntry::change_id).filter(|_| stays.is_empty());
-    undo.reverts = entry.as_ref().and_then(|it| if let Cause::Edit(made) = &it.cause { Some(made.hlc) } else { None });
+    undo.undoes = entry.change_id().filter(|_| stays.is_empty());
+    undo.reverts = if let Cause::Edit(made) = &entry.cause { Some(made.hlc) } else { None };
     undo.report.warnings.extend(warning);
-    shared.undo_rows(&mut undo, &caller, entry, &edit).await?;
+    shared.undo_rows(&mut undo, &caller, &entry, &edit).await?;
     let mut edited = shared.apply_zone_undo(undo, &caller, query.dry_run.is_some_and(|value| value != "false")).await?;
     edited.stays.splice(..0, stays);
     Ok(Json(edited))
 }
 
-/// An entry of this node's history.
-struct PastEdit {
-    /// The edit, if the entry is about a single one.
-    made: Option<(EditId, By)>,
-    before: Option<u32>,
-    after: Option<u32>,
+/// The edit of an entry, if it is about a single one. A zone can arrive with later edits, so its creation says nothing about them.
+fn edit_of(entry: &HistoryEntry) -> Option<(EditId, By)> {
+    entry.cause.made().filter(|_| entry.before.is_some()).map(|made| (id_of(made.dot), by(made)))
 }
 
 impl HistoryFeature {
-    /// The newest entry of a zone's history that meets a condition.
-    async fn past_edit(
-        &self,
-        zone: &Name,
-        is_wanted: impl Fn(&PastEdit) -> bool,
-    ) -> Result<Option<PastEdit>, ApiError> {
-        let visit = |_, entry: HistoryEntry| {
-            // A zone can arrive with later edits, so the serial of its creation says nothing about them.
-            let made = entry.cause.made().filter(|_| entry.before.is_some()).map(|made| (id_of(made.dot), by(made)));
-            let [before, after] = [entry.before, entry.after].map(|serial| serial.map(served_serial));
-            Some(PastEdit { made, before, after }).filter(&is_wanted)
-        };
+    async fn entry_with_serial(&self, zone: &Name, serial: u32) -> Result<Option<HistoryEntry>, ApiError> {
+        let visit = |_, entry: HistoryEntry| (entry.after.map(served_serial) == Some(serial)).then_some(entry);
         self.cluster.search_history(Some(zone), None, visit).await
     }
 
     /// The edit that led to this serial on this node.
     pub(crate) async fn edit_with_serial(&self, zone: &Name, serial: u32) -> Option<KnownEdit> {
         // The other member treats an error like an unknown edit.
-        let found = self.past_edit(zone, |edit| edit.after == Some(serial)).await.ok()??;
-        found.made.map(|(id, by)| KnownEdit { id, by, serial })
+        edit_of(&self.entry_with_serial(zone, serial).await.ok()??).map(|(id, by)| KnownEdit { id, by, serial })
     }
-}
 
-impl HistoryFeature {
-    /// The serials on this node before and after an edit. The request names the edit by the serial that it led to.
-    async fn find_edit(&self, zone: &Name, serial: u32, log_of: Option<&str>) -> Result<(u32, u32), ApiError> {
-        let here = self.past_edit(zone, |edit| edit.after == Some(serial)).await?;
+    /// The serials on this node before and after an edit, and its entry. The request names the edit by the serial that it led to.
+    async fn find_edit(
+        &self,
+        zone: &Name,
+        serial: u32,
+        log_of: Option<&str>,
+    ) -> Result<([u32; 2], HistoryEntry), ApiError> {
+        let here = self.entry_with_serial(zone, serial).await?;
         let node_status = self.cluster.node_status().await;
         let replies =
             self.cluster.members.ask_all(&node_status, FindSerial(zone.clone(), serial)).await.replies.into_iter();
@@ -102,8 +89,8 @@ impl HistoryFeature {
         let chosen = match log_of {
             Some(node) if node != node_status.name => match elsewhere.iter().find(|(name, _)| name == node) {
                 Some((_, known)) => {
-                    let is_it = |edit: &PastEdit| edit.made.as_ref().is_some_and(|(id, _)| *id == known.id);
-                    self.past_edit(zone, is_it).await?
+                    let is_it = |it: &HistoryEntry| edit_of(it).is_some_and(|(id, _)| id == known.id);
+                    self.cluster.search_history(Some(zone), None, |_, entry| Some(entry).filter(is_it)).await?
                 }
                 None => None,
             },
@@ -117,7 +104,7 @@ impl HistoryFeature {
             );
             return refuse(StatusCode::NOT_FOUND, message);
         };
-        if let (None, Some((id, made))) = (log_of, &chosen.made)
+        if let (None, Some((id, made))) = (log_of, &edit_of(&chosen))
             && let Some((node, other)) = elsewhere.iter().find(|(_, other)| other.id != *id)
         {
             let message = format!(
@@ -130,7 +117,7 @@ impl HistoryFeature {
             return refuse(StatusCode::CONFLICT, message);
         }
         match (chosen.before, chosen.after) {
-            (Some(before), Some(after)) => Ok((before, after)),
+            (Some(before), Some(after)) => Ok(([before, after].map(served_serial), chosen)),
             (None, _) => {
                 let message = match elsewhere.first() {
                     Some((node, _)) => {

@@ -102,13 +102,13 @@ impl HistoryFeature {
         &self,
         undo: &mut ZoneUndo,
         caller: &Caller,
-        entry: Option<HistoryEntry>,
+        entry: &HistoryEntry,
         edit: &[Change],
     ) -> Result<(), ApiError> {
         let zones = self.cluster.zones.load();
         let Some(zone) = zones.get(&undo.zone).filter(|_| has_rows(&undo.zone)) else { return Ok(()) };
-        let rows = self.rows_of_edit(entry.clone()).await?.ok_or_else(|| not_undone(NOT_IN_HISTORY))?;
-        let reverted = if let Some(entry) = &entry { self.reverted_rows(&rows, entry).await? } else { BTreeSet::new() };
+        let rows = self.rows_of_edit(entry).await?.ok_or_else(|| not_undone(NOT_IN_HISTORY))?;
+        let reverted = self.reverted_rows(&rows, entry).await?;
         let mut reversals = rows.remaining_inverse(zones.state().tables(), &reverted);
         let moved = zones.state().moved_rows(zone, BlockingUndo { rows: &rows, edit, revert: &undo.records });
         reversals.extend(moved.into_iter().map(|id: RowId| (id.clone(), Err(TableError::ChangedSince(id)))));
@@ -225,17 +225,13 @@ impl HistoryFeature {
         edited.warn(WarningCode::UndoConsequence.about(&zone, report.warnings));
         Ok(Edited { stays: report.stays, ..edited })
     }
-}
 
-impl HistoryFeature {
     /// The effect on the rows of the change that an edit belongs to. `None` if the history lacks it.
-    async fn rows_of_edit(&self, edit: Option<HistoryEntry>) -> Result<Option<RowDelta>, ApiError> {
-        let Some((key, edit)) = edit.and_then(|edit| Some((edit.set_key()?, edit))) else {
-            return Ok(Some(RowDelta::default()));
-        };
+    async fn rows_of_edit(&self, edit: &HistoryEntry) -> Result<Option<RowDelta>, ApiError> {
+        let Some(key) = edit.set_key() else { return Ok(Some(RowDelta::default())) };
         let entries = self.cluster.entries_of_set(key, Some(&catalog_name())).await?;
         let entries = Vec::from_iter(entries.into_iter().map(|(_, entry)| entry));
-        Ok((!entries.is_empty() || has_records(&edit)).then(|| rows_of(&entries).of_zone(&edit.zone)))
+        Ok((!entries.is_empty() || has_records(edit)).then(|| rows_of(&entries).of_zone(&edit.zone)))
     }
 
     /// The net effect on the rows of all changes since a serial. `None` if the history lacks one.
