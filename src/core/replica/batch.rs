@@ -2,9 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Dot, EditSource, Hlc, IncarnationId, MAX_SOURCE_TEXT, Stamp, VersionVector};
-use crate::codec;
-use crate::zone::{Change, Name, Rdata, RdataError, RecordKey, RecordType, Soa, rdata, wire_name_len};
+use super::{ClientRequest, Dot, EditSource, Hlc, IncarnationId, MAX_SOURCE_TEXT, Stamp, VersionVector};
+use crate::zone::{Name, Rdata, RdataError, RecordKey, RecordType, Soa, rdata, wire_name_len};
 
 /// The longest TTL in seconds (RFC 2181 §8).
 pub const MAX_TTL: u32 = i32::MAX as u32;
@@ -43,15 +42,6 @@ pub struct Batch {
     pub serial: u64,
     /// Where the edit comes from, for users and for repeated requests. It does not affect the zone.
     pub source: EditSource,
-}
-
-/// A request id chosen by a client, with a hash of the request.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct ClientRequest {
-    /// The id, of at most [`MAX_SOURCE_TEXT`] bytes.
-    pub id: String,
-    /// A hash of the request. The same id with another request is a mistake, not a repetition.
-    pub hash: [u8; 8],
 }
 
 /// Why a batch is malformed.
@@ -93,14 +83,6 @@ pub enum BatchError {
     /// Its lowest serial is out of range.
     #[error("a serial out of range")]
     Serial,
-}
-
-impl ClientRequest {
-    /// The same id with the hash of an edit of records.
-    pub fn of_edit(self, zone: &Name, changes: &[Change], serial: Option<u32>) -> ClientRequest {
-        let hash = blake3::hash(&codec::encode(&(zone, changes, serial)));
-        ClientRequest { hash: *hash.as_bytes().first_chunk().expect("32 bytes have 8"), ..self }
-    }
 }
 
 /// A new TTL for one RRset.

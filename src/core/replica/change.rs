@@ -4,79 +4,21 @@
 //! and `part:NONCE:ID` if they were made one after another. The id of a single edit derives from its dot.
 
 use data_encoding::HEXLOWER;
-use serde::{Deserialize, Serialize};
 
-use super::{Cause, ClientRequest, EditSource, HistoryEntry};
-use crate::zone::{Name, catalog_name};
+use super::{Cause, ChangeKind, ClientRequest, EditSource, HistoryEntry};
+use crate::codec;
+use crate::zone::{Change, Name, catalog_name};
 
 /// The prefix for the edits of an atomic change.
 const SET: &str = "set:";
 /// The prefix for the edits of a change that takes several requests. The nonce keeps them from counting as retries.
 const PART: &str = "part:";
 
-// The released wording of the notes of undos.
-const UNDONE: &str = "taken back: ";
-const REDONE: &str = "made again: ";
-
 /// The DNSSEC step that signs a secondary zone, or one that was signed elsewhere.
 pub const TAKEN_OVER: &str = "taken over";
 
 /// The hash of a change's id. The history is indexed by it, and an undo carries it as the hash of its request.
 pub type ChangeKey = [u8; 8];
-
-/// The kind of a change. It is stored, so new variants go last.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub enum ChangeKind {
-    /// Any other change that a user has made.
-    User,
-    /// An undo, or the undo of one.
-    Undo,
-    /// `zone undo` or `zone rollback`, which revert what they can of one zone.
-    Rollback,
-    /// A user has changed how a zone is signed.
-    Dnssec,
-    /// The same, for a zone that was a secondary zone or signed elsewhere.
-    DnssecTakeover,
-    /// It changes only observations.
-    Observation,
-    /// It changes the A and AAAA records in which earlier releases keep the addresses of an alias.
-    LegacyAlias,
-    /// It removes the transferred addresses of aliases from an adopted zone.
-    AdoptedAliases,
-    /// A transfer, or any other change that a node has made by itself.
-    Automatic,
-}
-
-impl ChangeKind {
-    /// Whether a user has made the change.
-    pub fn is_by_user(self) -> bool {
-        self == ChangeKind::User || self.is_revert() || self.is_dnssec()
-    }
-
-    /// Whether the change reverts earlier ones.
-    pub fn is_revert(self) -> bool {
-        matches!(self, ChangeKind::Undo | ChangeKind::Rollback)
-    }
-
-    /// Whether the change is a DNSSEC command.
-    pub fn is_dnssec(self) -> bool {
-        matches!(self, ChangeKind::Dnssec | ChangeKind::DnssecTakeover)
-    }
-
-    /// Whether the change changes no written record, so that users do not see it.
-    pub fn is_derived(self) -> bool {
-        matches!(self, ChangeKind::Observation | ChangeKind::LegacyAlias)
-    }
-
-    /// The note of the undo of such a change. The notes of successive undos alternate, and do not nest.
-    pub fn undo_note(self, description: &str) -> String {
-        let after = |prefix| description.strip_prefix(prefix).filter(|_| self == ChangeKind::Undo);
-        match after(UNDONE) {
-            Some(what) => format!("{REDONE}{what}"),
-            None => format!("{UNDONE}{}", after(REDONE).unwrap_or(description)),
-        }
-    }
-}
 
 impl EditSource {
     /// The source of a [`ChangeKind::Observation`].
@@ -110,7 +52,7 @@ impl EditSource {
     /// The same with this note, for the history of a zone. More clients may read that than the configuration, which the note of
     /// the whole change describes.
     pub fn described_as(&self, what: &str) -> EditSource {
-        let note = if self.kind == ChangeKind::Undo { format!("{UNDONE}{what}") } else { what.to_owned() };
+        let note = if self.kind == ChangeKind::Undo { ChangeKind::User.undo_note(what) } else { what.to_owned() };
         EditSource { note, ..self.clone() }
     }
 
@@ -134,6 +76,12 @@ impl EditSource {
 impl ClientRequest {
     /// The longest id that a client can give to an atomic change.
     pub const MAX_SET_ID: usize = super::MAX_SOURCE_TEXT - SET.len();
+
+    /// The same id with the hash of an edit of records.
+    pub fn of_edit(self, zone: &Name, changes: &[Change], serial: Option<u32>) -> ClientRequest {
+        let hash = blake3::hash(&codec::encode(&(zone, changes, serial)));
+        ClientRequest { hash: *hash.as_bytes().first_chunk().expect("32 bytes have 8"), ..self }
+    }
 
     /// The request of an atomic change. The content of an undo is the id of the change that it undoes.
     pub fn atomic(id: &str, content: &[u8]) -> ClientRequest {

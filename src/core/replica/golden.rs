@@ -3,6 +3,7 @@
 use super::catalog::change_catalog_notes;
 use super::notes::change_notes;
 use super::owner_state::{LiveRecord, OwnerState, RrsetState};
+use super::source_format::StoredOrigin;
 use super::transfer::unpack;
 use super::*;
 use crate::codec;
@@ -125,6 +126,7 @@ fn the_golden_batch_and_its_parts() {
     golden.value("SoaChange", &batch().soa);
     golden.value("Batch", &batch());
     variants!(golden, EditOrigin { File, Update, Api, System, Transfer });
+    variants!(golden, StoredOrigin { File, Update, Api, System, Transfer, WithKind(EditOrigin::Api, ChangeKind::Undo) });
     variants!(
         golden,
         ChangeKind {

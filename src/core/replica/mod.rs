@@ -16,6 +16,7 @@ mod batch;
 mod catalog;
 mod catalog_draft;
 mod change;
+mod change_kind;
 mod copied_set;
 mod decided;
 mod declare;
@@ -76,7 +77,7 @@ mod whole;
 mod yielding;
 mod zone_replica;
 
-pub use batch::{Batch, BatchError, ClientRequest, MAX_TTL, SoaChange, TtlWrite};
+pub use batch::{Batch, BatchError, MAX_TTL, SoaChange, TtlWrite};
 #[cfg(test)]
 pub(crate) use catalog::stub_owner;
 pub use catalog::{
@@ -90,7 +91,8 @@ pub use edit::{EditMode, EditRequest, EditTerms};
 pub use edit_error::EditError;
 
 pub(crate) use catalog::zone_label;
-pub use change::{ChangeKey, ChangeKind, TAKEN_OVER, change_key};
+pub use change::{ChangeKey, TAKEN_OVER, change_key};
+pub use change_kind::ChangeKind;
 pub use copied_set::keep_changed_copies;
 pub use format_3::Converted;
 pub use found_version::{FoundVersion, MissingVersion, VersionName, find_version};
@@ -114,7 +116,7 @@ pub use root::ChangeNumber;
 pub(crate) use serial_falls::serial_in_views;
 pub use serial_search::{UnusableSerial, find_serial};
 pub use short_deps::DepsBase;
-pub use source::{EditOrigin, EditSource, MAX_SOURCE_TEXT};
+pub use source::{ClientRequest, EditOrigin, EditSource, MAX_SOURCE_TEXT};
 pub use stage::{DropRefused, StageError, Staged, StagedGroup};
 pub use state::{ApplyError, ZoneState};
 pub use statements::StatedRrset;

@@ -5,15 +5,13 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::source_format::{StoredSource, legacy_kind};
-use super::{ChangeKind, ClientRequest};
+use super::ChangeKind;
 
 /// The most bytes of each text in an [`EditSource`], so that a small edit still fits a datagram.
 pub const MAX_SOURCE_TEXT: usize = 128;
 
-/// Where an edit comes from.
-#[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
-#[serde(from = "StoredSource")]
+/// Where an edit comes from. `source_format.rs` has its encoding.
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub struct EditSource {
     /// The way by which it reached the node.
     pub origin: EditOrigin,
@@ -27,8 +25,17 @@ pub struct EditSource {
     pub note: String,
     /// Identifies the client's request, so that a repeated one is not executed twice.
     pub request: Option<ClientRequest>,
-    /// Whether it has the format of release e8373fd, which lacks the kind. The node that accepts the edit decides.
+    /// Whether the edit has the format of release e8373fd, which lacks the kind. The node that accepts the edit decides.
     pub is_legacy: bool,
+}
+
+/// A request id chosen by a client, with a hash of the request.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct ClientRequest {
+    /// The id, of at most [`MAX_SOURCE_TEXT`] bytes.
+    pub id: String,
+    /// A hash of the request. The same id with another request is a mistake, not a repetition.
+    pub hash: [u8; 8],
 }
 
 impl EditSource {
@@ -56,14 +63,6 @@ impl EditSource {
     /// The same with this note, if the user has given none.
     pub fn or_noted(self, note: String) -> EditSource {
         if self.note.is_empty() { EditSource { note, ..self } } else { self }
-    }
-
-    /// The same as every node will decode it, with its texts shortened to the permitted length.
-    pub(super) fn bounded(&self) -> EditSource {
-        let cut = |text: &String| text[..text.floor_char_boundary(MAX_SOURCE_TEXT)].to_owned();
-        let [who, node, note] = [&self.who, &self.node, &self.note].map(cut);
-        let kind = if self.is_legacy { legacy_kind(self.origin, &who, &note) } else { self.kind };
-        EditSource { kind, who, node, note, request: self.request.clone(), ..*self }
     }
 
     pub(super) fn is_bounded(&self) -> bool {

@@ -3,17 +3,13 @@
 //! Up to release e8373fd, only the note showed the kind of a change. Batches are immutable and old nodes relay them, so each keeps
 //! the format that it was made in. No other module derives anything from a note.
 
-use serde::{Deserialize, Serialize, Serializer};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::{ChangeKind, ClientRequest, EditOrigin, EditSource};
-
-/// The origin, the user, the node, the note and the request.
-#[derive(Deserialize)]
-pub(super) struct StoredSource(StoredOrigin, String, String, String, Option<ClientRequest>);
+use super::{ChangeKind, ClientRequest, EditOrigin, EditSource, MAX_SOURCE_TEXT};
 
 /// The variants of [`EditOrigin`] in their order, and the one of cluster level 8.
 #[derive(Serialize, Deserialize)]
-enum StoredOrigin {
+pub(super) enum StoredOrigin {
     File,
     Update,
     Api,
@@ -32,8 +28,10 @@ impl Serialize for EditSource {
     }
 }
 
-impl From<StoredSource> for EditSource {
-    fn from(StoredSource(origin, who, node, note, request): StoredSource) -> EditSource {
+impl<'de> Deserialize<'de> for EditSource {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<EditSource, D::Error> {
+        let (origin, (who, node, note, request)): (_, (String, String, String, Option<ClientRequest>)) =
+            Deserialize::deserialize(deserializer)?;
         let (origin, stored_kind) = match origin {
             StoredOrigin::File => (EditOrigin::File, None),
             StoredOrigin::Update => (EditOrigin::Update, None),
@@ -43,12 +41,22 @@ impl From<StoredSource> for EditSource {
             StoredOrigin::WithKind(origin, kind) => (origin, Some(kind)),
         };
         let kind = stored_kind.unwrap_or_else(|| legacy_kind(origin, &who, &note));
-        EditSource { origin, kind, who, node, note, request, is_legacy: stored_kind.is_none() }
+        Ok(EditSource { origin, kind, who, node, note, request, is_legacy: stored_kind.is_none() })
+    }
+}
+
+impl EditSource {
+    /// The same as every node will decode it, with its texts shortened to the permitted length.
+    pub(super) fn bounded(&self) -> EditSource {
+        let cut = |text: &String| text[..text.floor_char_boundary(MAX_SOURCE_TEXT)].to_owned();
+        let [who, node, note] = [&self.who, &self.node, &self.note].map(cut);
+        let kind = if self.is_legacy { legacy_kind(self.origin, &who, &note) } else { self.kind };
+        EditSource { kind, who, node, note, request: self.request.clone(), ..*self }
     }
 }
 
 /// The kind of a change that was stored without one.
-pub(super) fn legacy_kind(origin: EditOrigin, who: &str, note: &str) -> ChangeKind {
+fn legacy_kind(origin: EditOrigin, who: &str, note: &str) -> ChangeKind {
     let begins = |prefixes: &[&str]| prefixes.iter().any(|prefix| note.starts_with(prefix));
     match origin {
         EditOrigin::System if note == "observation" => ChangeKind::Observation,
