@@ -155,6 +155,16 @@ fn a_restored_zone_has_its_transfer_rule_unless_only_an_administrator_could_remo
 }
 
 #[test]
+fn a_restored_zone_lacks_a_transfer_rule_that_was_revoked_since() {
+    let node = &Cluster::start(1).nodes[0];
+    set_metadata(node, "ALLOW-AXFR-FROM", "192.0.2.0/24");
+    let rule = "192.0.2.0/24 transfer example.test";
+    node.run_all(&format!("zone remove example.test --yes\naccess add {rule}\naccess remove {rule}"));
+    assert!(node.control("POST", "/v1/zones/example.test/restore", "").body.contains("have changed since"));
+    assert_eq!(node.ask("192.0.2.1", ORIGIN, "AXFR").rcode, "REFUSED");
+}
+
+#[test]
 fn a_restored_secondary_zone_has_its_metadata() {
     let scene = Scene::new();
     let node = &scene.node("node1");

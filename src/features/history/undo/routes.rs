@@ -1,5 +1,6 @@
 //! `POST /v1/undo`, and the older routes that call it.
 
+use std::collections::BTreeSet;
 use std::slice;
 
 use axum::Json;
@@ -20,7 +21,7 @@ use crate::features::history::state::{Ctx, HistoryFeature};
 use crate::node::Transaction;
 use crate::replica::{ChangeKind, EditOrigin, EditSource, HistoryEntry, ZoneNote};
 use crate::secondary::MirroredZone;
-use crate::tables::{RowChange, Tables, is_policy_cell};
+use crate::tables::{RowChange, RowId, Tables, is_policy_cell};
 use crate::transaction::{ChangedSet, CommitOptions, Confirmation, PartsOrigin, WarningCode};
 use crate::zone::{Name, Record, catalog_name, served_serial};
 
@@ -193,11 +194,13 @@ impl HistoryFeature {
         let settings_guard = self.settings.lock.lock().await;
         let mut plan = Planner::plan(self, caller, &change, accept_loss || dry_run).await?;
         plan.warnings.extend(unverified);
-        if !rules.is_empty() && (change.is_file_deletion() || caller.may(Needs::Admin, None)) {
-            plan.parts.push(EntryChange::Rows(rules).into());
-        } else if !rules.is_empty() {
-            plan.warnings.push("the zone returns without its access rules, which need the scope admin".to_owned());
+        let may_restore = change.is_file_deletion() || caller.may(Needs::Admin, None);
+        let restored = Vec::from_iter(rules.iter().flatten().filter(|_| may_restore).cloned());
+        if restored.len() < rules.len() {
+            let reason = if may_restore { "have changed since" } else { "need the scope admin" };
+            plan.warnings.push(format!("the zone returns without its access rules that {reason}"));
         }
+        plan.parts.extend((!restored.is_empty()).then(|| EntryChange::Rows(restored).into()));
         match question(&plan, &change, selector) {
             Some(warning) if dry_run || accept_loss => plan.warnings.push(warning),
             Some(question) => return Err(ApiError::new(StatusCode::PRECONDITION_REQUIRED, question)),
@@ -228,10 +231,15 @@ impl HistoryFeature {
     }
 }
 
-/// Reduces a change to the deletion of one zone, which must have been a primary zone. Returns the access rules of its metadata.
-fn keep_deletion(change: &mut RecordedChange, zone: &Name, tables: &Tables) -> Result<Vec<RowChange>, ApiError> {
-    let removed = rows_of(&change.entries).removed(tables);
-    if removed.get::<MirroredZone>(&zone.to_string()).is_some() {
+/// Reduces a change to the deletion of one zone, which must have been a primary zone. Returns the restoration of each access rule
+/// of its metadata, or `None` if the rule has changed since.
+fn keep_deletion(
+    change: &mut RecordedChange,
+    zone: &Name,
+    tables: &Tables,
+) -> Result<Vec<Option<RowChange>>, ApiError> {
+    let rows = rows_of(&change.entries);
+    if rows.removed(tables).get::<MirroredZone>(&zone.to_string()).is_some() {
         return Err(not_undone(format_args!(
             "{zone} was a secondary zone; `grapevine undo --id {}` restores it as one",
             change.id
@@ -239,7 +247,9 @@ fn keep_deletion(change: &mut RecordedChange, zone: &Name, tables: &Tables) -> R
     }
     let deltas = change.entries.iter().filter(|it| it.is_configuration()).flat_map(|it| &it.delta);
     let granted = deltas.flat_map(|delta| granted_rules(zone, &ZoneNote::among(&delta.removed, zone)));
-    let rules = granted.filter_map(|rule| Some(RowChange::put(removed.get::<Rule>(&rule)?.value))).collect();
+    let mut reversals = rows.remaining_inverse(tables, &BTreeSet::new());
+    let rules = granted.filter_map(|rule| reversals.remove(&RowId::of::<Rule>(&rule))?.transpose());
+    let rules = rules.map(|reversal| Some(reversal.ok()?.change)).collect();
     // Its notes go and return with a zone, and so do the groups, devices, lists and pauses with the zone `rpz`.
     let is_its = |it: &Record| {
         *zone == policy_zone() && is_policy_cell(it.owner.as_wire())
