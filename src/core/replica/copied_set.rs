@@ -1,8 +1,8 @@
 //! The inherited records that a dynamic update copies into a view, and what a batch does to such a copy.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Batch, ChangeKind, EditOrigin};
+use super::{Batch, ChangeKind, EditOrigin, EditSource};
 use crate::zone::{ADDRESS_FAMILY, Change, Name, Rdata, Record, RecordKey, RecordType, Zone, type_bitmap};
 
 /// The records that a view copies together: one RRset, or the address family with its health check.
@@ -13,9 +13,9 @@ pub(super) struct CopiedSet {
 }
 
 impl CopiedSet {
-    fn of(RecordKey { owner, rtype, .. }: &RecordKey) -> CopiedSet {
+    fn of(owner: &Name, rtype: RecordType) -> CopiedSet {
         let addresses = Vec::from_iter(ADDRESS_FAMILY.into_iter().chain([RecordType::CHECK]));
-        CopiedSet { owner: owner.clone(), types: if addresses.contains(rtype) { addresses } else { vec![*rtype] } }
+        CopiedSet { owner: owner.clone(), types: if addresses.contains(&rtype) { addresses } else { vec![rtype] } }
     }
 
     /// Whether a record has one of the types, or hides one.
@@ -34,23 +34,36 @@ impl CopiedSet {
 }
 
 /// Removes the changes of a revert that concern a copy which the edit made or dropped, and which has changed since. The rest of the
-/// copy would displace the inherited records. Returns the RRsets that stay.
-pub fn keep_changed_copies(revert: &mut Vec<Change>, versions: [&Zone; 3]) -> BTreeSet<(Name, RecordType)> {
-    let key = |change: &Change| match change {
-        Change::Add(record) => Some(record.key()),
-        Change::Remove(key) => Some(key.clone()),
-        _ => None,
-    };
-    let mut sets = BTreeSet::from_iter(revert.iter().filter_map(key).map(|key| CopiedSet::of(&key)));
-    sets.retain(|set| {
+/// copy would displace the inherited records. `versions` has the overlay before the edit, after it, and now. Returns the RRsets that stay.
+pub fn keep_changed_copies(
+    revert: &mut Vec<Change>,
+    edit: &EditSource,
+    versions: [&Zone; 3],
+    base: &Zone,
+) -> BTreeSet<(Name, RecordType)> {
+    let is_changed_copy = |set: &CopiedSet| {
         let [before, after, now] = versions.map(|zone| set.records(zone, &set.owner));
-        before.is_empty() != after.is_empty() && ![before, after].contains(&now)
-    });
-    let rrset = |change: &Change| change.owner().cloned().zip(change.rtype());
-    let types = |set: &CopiedSet| set.types.clone().into_iter().chain([RecordType::HIDE]);
-    let kept = BTreeSet::from_iter(sets.iter().flat_map(|set| types(set).map(|rtype| (set.owner.clone(), rtype))));
-    let dropped = revert.extract_if(.., |change| rrset(change).is_some_and(|it| kept.contains(&it)));
-    dropped.filter_map(|change| rrset(&change)).collect()
+        let inherited = BTreeSet::from_iter(set.records(base, &set.owner.without_view()).iter().map(Record::key));
+        // An undo also reverts records that users have written in the view, and those are no copy.
+        let is_copied = |it: &Record| it.rtype == RecordType::HIDE || inherited.contains(&it.key());
+        let is_copy =
+            edit.origin == EditOrigin::Update || edit.kind.is_revert() && before.iter().chain(&after).any(is_copied);
+        is_copy && before.is_empty() != after.is_empty() && ![before, after].contains(&now)
+    };
+    let mut changed = BTreeMap::<Name, Vec<CopiedSet>>::new();
+    for owner in BTreeSet::from_iter(revert.iter().filter_map(Change::owner)) {
+        let rrsets = base.get(owner.without_view().as_wire()).into_iter().flat_map(|entry| entry.rrsets());
+        changed
+            .insert(owner.clone(), rrsets.map(|it| CopiedSet::of(owner, it.rtype)).filter(is_changed_copy).collect());
+    }
+    let stays = |change: &mut Change| {
+        change.owner().into_iter().flat_map(|owner| &changed[owner]).any(|set| match &*change {
+            Change::Add(record) => set.has(&record.key()),
+            Change::Remove(key) => set.has(key),
+            other => other.rtype().is_some_and(|rtype| set.types.contains(&rtype)),
+        })
+    };
+    revert.extract_if(.., stays).filter_map(|change| change.owner().cloned().zip(change.rtype())).collect()
 }
 
 impl Batch {
@@ -64,7 +77,7 @@ impl Batch {
     pub(super) fn stranded_by(&self, other: &Batch) -> impl Iterator<Item = CopiedSet> {
         let keys = self.is_update().then(|| self.named_records()).into_iter().flatten();
         let common = keys.filter(|key| other.ttls.iter().any(|write| write.owner == key.owner));
-        common.map(CopiedSet::of).filter(|set| other.may_drop(set))
+        common.map(|key| CopiedSet::of(&key.owner, key.rtype)).filter(|set| other.may_drop(set))
     }
 
     pub(super) fn is_update(&self) -> bool {

@@ -81,7 +81,13 @@ fn an_update_of_a_copy_applies_although_the_view_inherits_again_concurrently() {
 
 #[test]
 fn the_update_that_made_a_copy_is_undone_only_after_the_later_ones() {
-    for (first, later, result) in [("+4", "+5", "1245"), ("+4", "+a", "124a"), ("-1", "+5", "25")] {
+    for (first, later, result) in [
+        ("+4", "+5", "1245"),
+        ("+4", "+a", "124a"),
+        ("-1", "+5", "25"),
+        ("-1", "-2", ""),
+        ("+4 undo undo", "view+5", "1245"),
+    ] {
         let node = &Scene::new().serving_node("node");
         node.run_all(&format!("view add inside {INSIDE}\naccess add {INSIDE} update {ORIGIN} --view inside"));
         run(node, &format!("base+1 base+2 {first}"));
@@ -94,4 +100,16 @@ fn the_update_that_made_a_copy_is_undone_only_after_the_later_ones() {
         node.run(&format!("undo --id {}", word(&change["id"])));
         assert_eq!(addresses(node), "12");
     }
+}
+
+#[test]
+fn the_deletions_of_two_inherited_rrsets_of_a_name_are_undone_separately() {
+    let node = &Scene::new().serving_node("node");
+    node.run_all(&format!("view add inside {INSIDE}\naccess add {INSIDE} update {ORIGIN} --view inside"));
+    node.run(&format!("record add {ORIGIN} x 60 TXT text"));
+    run(node, "base+1 -1");
+    let change = word(&node.get("/v1/changes?limit=1")[0]["id"]);
+    node.exchange(INSIDE, &[Message::update(ORIGIN, false, NAME, "TXT", "text")]);
+    node.run(&format!("undo --id {change}"));
+    assert_eq!((addresses(node), node.ask(INSIDE, NAME, "TXT").data("TXT").len()), ("1".to_owned(), 0));
 }

@@ -9,8 +9,7 @@ use crate::features::history::state::HistoryFeature;
 use crate::master::rdata_to_text;
 use crate::node::{CommandError, Inspection, InspectionResult};
 use crate::replica::{
-    Cause, ChangeKind, EditOrigin, EditTerms, HistoryEntry, Stamp, UnservedRecords, keep_changed_copies,
-    without_alias_addresses,
+    Cause, ChangeKind, EditTerms, HistoryEntry, Stamp, UnservedRecords, keep_changed_copies, without_alias_addresses,
 };
 use crate::zone::{Change, Name, Record, RecordKey, RecordType, RevertedEdit, Zone};
 
@@ -50,14 +49,12 @@ impl HistoryFeature {
         });
         let UnservedRecords { added, removed } = self.unserved_records(entry).await?;
         let warning = lost_shadowed(&removed, &before).filter(|_| caller.may_read(&self.cluster.zones.load(), zone));
-        let is_update =
-            |it: &HistoryEntry| it.cause.made().is_some_and(|made| made.source.origin == EditOrigin::Update);
-        let is_revert = entry.kind().is_some_and(ChangeKind::is_revert);
-        let has_copies = zone.has_view() && (is_update(entry) || is_revert && later.iter().any(is_update));
+        let base = zones.get(&zone.without_view()).filter(|_| zone.has_view()).cloned();
+        let source = entry.cause.made().map(|made| made.source.clone());
         let revert = move || {
             let mut edit = now.reverted(&before, &after);
-            if has_copies {
-                edit.stays.extend(keep_changed_copies(&mut edit.changes, [&before, &after, &now]));
+            if let Some((source, base)) = source.zip(base) {
+                edit.stays.extend(keep_changed_copies(&mut edit.changes, &source, [&before, &after, &now], &base));
             }
             edit
         };
