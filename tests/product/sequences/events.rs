@@ -39,7 +39,8 @@ impl Run {
             (["recover"], _) => return self.recover(),
             (["rebuild", _], Some((index, _))) => self.replace(index, Disk::default()),
             (["backup", _], Some((index, node))) => {
-                self.changes_in_backup = self.seen[index].iter().map(|it| self.changes[*it].clone()).collect();
+                let seen = self.seen[index].iter().map(|it| &self.changes[*it]);
+                self.changes_in_backup = self.restored_changes.iter().chain(seen).cloned().collect();
                 self.backup =
                     node.is_running().then(|| (node.backup(), node.cluster_key(), self.states[index].clone()));
                 return;

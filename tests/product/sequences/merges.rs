@@ -150,7 +150,7 @@ impl Run {
 
     /// The base's first records that a view lacks, although it has had only updates and undos, and no update has deleted them.
     fn displaced(&self) -> Vec<(String, String)> {
-        let (facts, changes) = (&self.states[0], &self.changes);
+        let (facts, changes) = (&self.states[0], Vec::from_iter(self.restored_changes.iter().chain(&self.changes)));
         if changes.iter().any(|it| it.command.contains("vw") && !updates_view(it) && !it.is_undo()) {
             return Vec::new();
         }
