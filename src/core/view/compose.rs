@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 use std::sync::Arc;
 
-use super::served::SERIAL_OFFSET;
+use super::serial::SERIAL_OFFSET;
 use crate::observation::without_targets;
 use crate::replica::serial_in_views;
 use crate::zone::{

@@ -1,14 +1,15 @@
 //! Views (split horizon): sets of client networks with records of their own.
 //!
 //! `table` has the replicated rows, and `networks` finds a client's view. `compose` lays an overlay over its base zone, `served`
-//! keeps the results for all views, and `negative_ttl` limits how long a denial is cached. `prerequisites` and `update`
-//! adapt dynamic updates.
+//! keeps the results for all views, `serial` computes their serials, and `negative_ttl` limits how long a denial is cached.
+//! `prerequisites` and `update` adapt dynamic updates.
 
 mod compose;
 mod negative_ttl;
 mod networks;
 mod prerequisites;
 mod reserved_names;
+mod serial;
 mod served;
 mod table;
 #[cfg(test)]
@@ -20,6 +21,7 @@ pub use negative_ttl::negative_ttl_changes;
 pub use networks::Views;
 pub use prerequisites::overlay_prerequisites;
 pub use reserved_names::zone_with_reserved_name;
-pub use served::{SERIAL_OFFSET, ViewZones, overlay_obstacle};
+pub use serial::{SERIAL_OFFSET, fallen_serials};
+pub use served::{ViewZones, overlay_obstacle};
 pub use table::{View, ViewDraft, ViewEdit, ViewRefusal};
 pub use update::{displaced_by_cname, overlay_changes};

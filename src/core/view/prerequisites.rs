@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use super::compose::inherited;
-use super::served::view_serial;
+use super::serial::ViewSerials;
 use crate::observation::derive;
 use crate::zone::rdata::canonical;
-use crate::zone::{Prerequisite, RecordType, Zone, ZoneSet, served_serial};
+use crate::zone::{Prerequisite, RecordType, Zone, ZoneSet};
 
 /// The length of the five numbers that end an SOA record. The serial is the first.
 const SOA_NUMBERS: usize = 20;
@@ -25,7 +25,7 @@ pub fn overlay_prerequisites(
         if let RrsetIs(name, RecordType::SOA, wanted) = &prerequisite
             && *name == origin
         {
-            let serial = served_serial(view_serial(zones, overlay.origin()));
+            let serial = ViewSerials::new(zones).of(overlay.origin());
             if !wanted.iter().all(|soa| {
                 soa.as_wire().last_chunk::<SOA_NUMBERS>().is_some_and(|it| it.starts_with(&serial.to_be_bytes()))
             }) {

@@ -5,14 +5,11 @@ use std::sync::Arc;
 
 use super::compose::Composition;
 use super::networks::Views;
+use super::serial::sum_of_serials;
 use super::table::ViewRefusal;
 use crate::dnssec::{SignedVersion, Signer};
-use crate::replica::{Stub, deleted_zones, following_zones, serial_in_views};
+use crate::replica::{Stub, deleted_zones, following_zones};
 use crate::zone::{Name, Soa, Zone, ZoneSet, catalog_name};
-
-/// The distance between the serials of a base zone and of its views. An IXFR query with a view's serial then finds no version of the
-/// base. With an overlay whose serial is a date, the step from the base is still an increase (RFC 1982 §3.1).
-pub const SERIAL_OFFSET: u32 = 100_000_000;
 
 /// The newest zones of all views.
 #[derive(Debug, Default)]
@@ -135,25 +132,4 @@ impl CatalogFacts {
             deleted.keys().filter(|it| it.has_view()).map(|it| Arc::new(Zone::empty_overlay(it.clone()))).collect();
         CatalogFacts { source: Arc::clone(source), secondary: following_zones(zones), deleted, emptied }
     }
-}
-
-/// The serial that the clients of an overlay get, from the written zones.
-pub(super) fn view_serial(zones: &ZoneSet, overlay: &Name) -> u64 {
-    let deleted = zones.get(&catalog_name()).map(|catalog| deleted_zones(catalog)).unwrap_or_default();
-    match [zones.get(&overlay.without_view()), zones.get(overlay)] {
-        [Some(base), None] if !deleted.contains_key(overlay) => base.serial(),
-        parts => sum_of_serials(&deleted, overlay, parts),
-    }
-}
-
-/// A view's serial. It rises with each edit, deletion and creation of either part.
-fn sum_of_serials(deleted: &BTreeMap<Name, Stub>, origin: &Name, [base, overlay]: [Option<&Arc<Zone>>; 2]) -> u64 {
-    let of_part = |origin: &Name, zone: Option<&Arc<Zone>>| {
-        let stub = deleted.get(origin);
-        Some(zone.map(|zone| zone.serial()).or(stub.map(|it| it.serial))? + stub.map_or(0, |it| it.generation))
-    };
-    let last = deleted.get(&origin.without_view()).map_or(0, |stub| stub.serial);
-    let of_base = of_part(&origin.without_view(), base)
-        .map_or(0, |serial| serial_in_views(serial, last) + u64::from(SERIAL_OFFSET));
-    of_base + of_part(origin, overlay).unwrap_or_default()
 }

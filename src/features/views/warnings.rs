@@ -11,7 +11,7 @@ use crate::local::has_addresses;
 use crate::master::record_warnings;
 use crate::node::Part;
 use crate::transaction::{Diagnostic, Effect, WarningCode, ZoneEffect};
-use crate::view::{overlay_obstacle, preview};
+use crate::view::{fallen_serials, overlay_obstacle, preview};
 use crate::zone::{
     ADDRESS_FAMILY, Change, Name, NameEntry, Rdata, Record, RecordType, Rrset, ViewName, Zone, ZoneSet,
     is_wire_occluded,
@@ -44,9 +44,12 @@ impl ViewsFeature {
         let unserved =
             BTreeMap::from_iter(overlays.into_iter().filter_map(|it| Some((it.origin(), obstacle(it)?.with_remedy()))));
         let unserved = unserved.into_iter().take(MAX_WARNINGS).map(|(origin, reason)| {
-            let text = format!(
+            let mut text = format!(
                 "the records of {origin} are not served: {reason}; `grapevine zone remove {origin}` deletes them"
             );
+            if let Some(base) = zones.get(&origin.without_view()).filter(|base| base.is_signed()) {
+                text = format!("{text}; {}", retransfer_advice(origin, base.soa().serial));
+            }
             Problem::ViewUnserved { zone: origin.clone(), reason }.says(text)
         });
         let others = Problem::Views.says_all(flaws.into_iter().take(MAX_WARNINGS).chain(orphans));
@@ -114,6 +117,7 @@ impl ViewsFeature {
             let restored = names_without_view(&effect.zones).filter(|it| !known.contains(it)).take(MAX_WARNINGS);
             found.extend(WarningCode::NoEffect.all(restored).into_iter().map(Diagnostic::restricted));
         }
+        found.extend(serial_warnings(effect));
         let orphans = |zone| WarningCode::NoEffect.about(zone, remaining_overlays(&effect.zones, zone));
         found.into_iter().chain(effect.deleted().flat_map(orphans).map(Diagnostic::restricted)).collect()
     }
@@ -170,6 +174,26 @@ impl ViewsFeature {
             Some(format!("the view inherits {name}{rtype} from the base; {remedy}"))
         })
     }
+}
+
+/// The warnings about the views in which a new or deployed zone has a lower serial than before.
+fn serial_warnings(Effect { before, zones, edits, .. }: &Effect<'_>) -> Vec<Diagnostic> {
+    let bases = BTreeSet::from_iter(edits.iter().filter(|it| it.is_deployed).map(|it| it.zone.origin().without_view()));
+    if bases.is_empty() || zones.views().names().is_empty() {
+        return Vec::new();
+    }
+    let mut fallen = fallen_serials(before, zones, &bases);
+    fallen.retain(|overlay, _| overlay.view().is_some_and(|view| zones.views().position(&view).is_some()));
+    let warning =
+        |(overlay, serial)| WarningCode::AffectsClients.about(&overlay, [retransfer_advice(&overlay, serial)]);
+    fallen.into_iter().take(MAX_WARNINGS).flat_map(warning).map(Diagnostic::restricted).collect()
+}
+
+fn retransfer_advice(overlay: &Name, serial: u32) -> String {
+    format!(
+        "secondaries of {overlay} can have a higher serial than its current one, {serial}, and then keep their old \
+         zone; force a full transfer there (`rndc retransfer`)"
+    )
 }
 
 /// A warning for each local name whose view does not exist.

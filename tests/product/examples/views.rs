@@ -66,3 +66,25 @@ fn the_serial_of_a_view_rises_when_a_primary_supplies_its_base_with_a_lower_one(
         assert!((1..1 << 31).contains(&after.wrapping_sub(before)), "at {given}: {before}, then {after}");
     }
 }
+
+#[test]
+fn a_change_that_lowers_the_serial_of_a_view_says_so() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let high = directory.path().join("high.zone");
+    std::fs::write(&high, "@ 60 SOA ns.test. admin.test. 3000000000 60 60 600 60\n@ NS ns.test.\n").expect("a file");
+    let (low, signed) = ("tests/product/inputs/a.zone", "tests/product/inputs/p0.example.zone");
+    for (file, falls) in [(signed, true), (text(&high), true), (low, false)] {
+        let node = Scene::new().serving_node("one");
+        node.run_all("view add inside 127.1.0.0/16\nzone add p0.example --view inside --ns ns.test.");
+        node.run("record add p0.example www A 10.0.0.1 --view inside");
+        let serial = || node.ask(INSIDE, "p0.example", "SOA").data("SOA")[0].split(' ').nth(2)?.parse::<u32>().ok();
+        let said = |words: &[&str]| Vec::from_iter(node.ctl(words).said().split_whitespace()).join(" ");
+        let before = serial().expect("the view has the zone");
+        let outputs = [said(&["apply", "p0.example", file, "--dry-run"]), said(&["apply", "p0.example", file])];
+        let after = serial().expect("the view has the zone");
+        assert_eq!(after.wrapping_sub(before) >= 1 << 31, falls, "{file}: {before}, then {after}");
+        let advice = format!("{after}, and then keep their old zone; force a full transfer");
+        assert!(outputs.iter().all(|output| output.contains(&advice) == falls), "{file}: {outputs:?}");
+        assert_eq!(said(&["status"]).contains(&advice), file == signed, "{file}");
+    }
+}
