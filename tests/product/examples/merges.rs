@@ -143,6 +143,19 @@ fn the_zone_of_a_group_goes_with_it_although_its_first_rule_is_concurrent() {
 }
 
 #[test]
+fn the_undo_of_a_group_does_not_delete_the_rules_that_it_took_over_in_a_merge() {
+    let cluster = Cluster::start(2);
+    let node = &cluster.nodes[1];
+    node.run(&format!("group add kids {TABLET}"));
+    cluster.run_apart(["block games.example --group kids", &format!("group remove kids\ngroup add kids {TABLET}")]);
+    let changes = node.get("/v1/changes");
+    let addition = changes.as_array().expect("a list").iter().find(|it| it["node"] == node.name.as_str());
+    let refused = node.ctl(&["undo", "--set", &word(&addition.expect("its last change")["id"]), "--yes"]);
+    assert!(refused.said().contains("the group kids has rules"), "{refused:?}");
+    assert!(node.told(&["block", "--group", "kids"]).contains("games.example"));
+}
+
+#[test]
 fn concurrent_replacements_of_a_local_name_or_a_probe_are_a_conflict_and_additions_are_none() {
     let cluster = Cluster::start(2);
     cluster.run_apart([

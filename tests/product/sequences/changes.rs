@@ -124,6 +124,7 @@ impl Run {
             if outcome.verdict == Verdict::Unknown {
                 intent.dropped.0.retain(|it| !after.0.contains(it));
             }
+            let has_aged = self.restores_overdue_end(&added);
             side.iter().for_each(|other| self.seen[*other].extend([self.changes.len()]));
             self.changes.push(Change {
                 node,
@@ -136,14 +137,24 @@ impl Run {
                 intent,
                 said: outcome.said,
                 resolves_conflict: conflicts > 0 && self.conflict_count(node) < conflicts,
-                has_aged: false,
+                has_aged,
                 deployed,
             });
             self.has_diverged |= !self.is_whole();
             if !self.is_whole() || !is_predicted {
                 self.sequential = self.changes.len();
             }
+            if has_aged {
+                self.await_dnssec_steps();
+                self.is_stale = true;
+            }
         }
+    }
+
+    /// Whether a change has restored a zone whose signing was to end while it was deleted.
+    fn restores_overdue_end(&self, added: &Facts) -> bool {
+        let mut ends = added.table("signed").filter(|it| it.key == "ending" && added.has("zone", &it.scope));
+        ends.any(|end| self.changes.iter().any(|it| it.has_aged && it.added.0.contains(end)))
     }
 
     fn conflict_count(&self, node: usize) -> usize {

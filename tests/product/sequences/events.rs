@@ -79,7 +79,7 @@ impl Run {
     }
 
     /// Lets the nodes take the DNSSEC steps that are due and change a listing.
-    fn await_dnssec_steps(&self) {
+    pub(super) fn await_dnssec_steps(&self) {
         if self.states.iter().flat_map(|facts| facts.table("signed")).any(|it| !it.key.is_empty()) {
             self.world.run_for(DNSSEC_JOB_TIME);
         }
