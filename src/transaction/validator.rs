@@ -129,7 +129,7 @@ fn preview(before: &ClusterSnapshot, parts: &[Part], results: &[(Name, Applied)]
     }
     for part in parts {
         if let Part::Declare(Declare { content, .. }) | Part::Create(content) | Part::Restore(content) = part
-            && before.get(content.origin()).is_none()
+            && (before.get(content.origin()).is_none() || content.is_signed())
         {
             after.insert(Arc::new(Zone::clone(content)));
         }

@@ -45,8 +45,12 @@ impl<'z> ViewSerials<'z> {
 pub fn fallen_serials(before: &ZoneSet, after: &ZoneSet, bases: &BTreeSet<Name>) -> BTreeMap<Name, u32> {
     let [before, after] = [before, after].map(ViewSerials::new);
     let origins = after.zones.iter().map(|zone| zone.origin()).chain(after.deleted.keys());
+    // A dry run does not know the serials of other parts, which the node raises as needed.
+    let has_own_serial =
+        |part: &Name| after.zones.get(part).is_some_and(|it| it.is_signed() || !before.has_existed(part));
     origins
         .filter(|origin| origin.has_view() && bases.contains(&origin.without_view()) && before.was_served(origin))
+        .filter(|overlay| has_own_serial(overlay) || has_own_serial(&overlay.without_view()))
         .map(|overlay| (overlay.clone(), after.of(overlay)))
         .filter(|(overlay, serial)| serial_gt(before.of(overlay), *serial))
         .collect()

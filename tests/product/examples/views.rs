@@ -70,12 +70,19 @@ fn the_serial_of_a_view_rises_when_a_primary_supplies_its_base_with_a_lower_one(
 #[test]
 fn a_change_that_lowers_the_serial_of_a_view_says_so() {
     let directory = tempfile::tempdir().expect("a directory");
-    let high = directory.path().join("high.zone");
-    std::fs::write(&high, "@ 60 SOA ns.test. admin.test. 3000000000 60 60 600 60\n@ NS ns.test.\n").expect("a file");
+    let [high, highest] = [3_000_000_000, u32::MAX].map(|serial| {
+        let path = directory.path().join(format!("{serial}.zone"));
+        std::fs::write(&path, format!("@ 60 SOA a.test. b.test. {serial} 60 60 600 60\n@ NS a.test.\n"))
+            .expect("a file");
+        text(&path).to_owned()
+    });
     let (low, signed) = ("tests/product/inputs/a.zone", "tests/product/inputs/p0.example.zone");
-    for (file, falls) in [(signed, true), (text(&high), true), (low, false)] {
+    let (in_view, base) = ("zone add p0.example --view inside --ns ns.test.", format!("apply p0.example {highest}"));
+    for (first, file, falls) in
+        [(in_view, signed, true), (&base, signed, true), (in_view, &high, true), (in_view, low, false)]
+    {
         let node = Scene::new().serving_node("one");
-        node.run_all("view add inside 127.1.0.0/16\nzone add p0.example --view inside --ns ns.test.");
+        node.run_all(&format!("view add inside 127.1.0.0/16\n{first}"));
         node.run("record add p0.example www A 10.0.0.1 --view inside");
         let serial = || node.ask(INSIDE, "p0.example", "SOA").data("SOA")[0].split(' ').nth(2)?.parse::<u32>().ok();
         let said = |words: &[&str]| Vec::from_iter(node.ctl(words).said().split_whitespace()).join(" ");

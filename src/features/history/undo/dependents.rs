@@ -10,10 +10,10 @@ use crate::blocking::{Blocking, ClientGroup, DeviceRule, GroupMember, device_rul
 use crate::features::history::state::HistoryFeature;
 use crate::local::{LocalDomain, LocalRecord};
 use crate::node::Part;
-use crate::replica::{HistoryEntry, deleted_zones};
+use crate::replica::HistoryEntry;
 use crate::tables::Kind;
 use crate::view::View;
-use crate::zone::{Change, Name, Zone, ZoneSet, catalog_name};
+use crate::zone::{Change, Name, Zone};
 
 impl Planner<'_> {
     /// Refuses to remove a group whose rules would stay, unless they are older than the change.
@@ -34,8 +34,7 @@ impl Planner<'_> {
             let is_older =
                 |_, entry: HistoryEntry| Some(entry.cause.made().is_some_and(|made| made.hlc < self.change.made.hlc));
             if zones.get(zone).is_some_and(keeps_rules)
-                && (was_removed_early(&zones, zone)
-                    || self.shared.cluster.search_history(Some(zone), None, is_older).await? != Some(true))
+                && self.shared.cluster.search_history(Some(zone), None, is_older).await? != Some(true)
             {
                 return Err(not_undone(format_args!(
                     "the group {name} has rules by now; `grapevine group remove {name}` removes both"
@@ -116,10 +115,4 @@ impl HistoryFeature {
         let (device, user) = of_rules.chain(unlogged).find(|(client, _)| is_lost(client))?;
         Some(format!("{user} uses the name of the device {device}"))
     }
-}
-
-/// Whether a group was removed before its zone existed. A zone from a concurrent rule lasts only while a later group has that name.
-fn was_removed_early(zones: &ZoneSet, origin: &Name) -> bool {
-    let tombstone = zones.get(&catalog_name()).and_then(|catalog| deleted_zones(catalog).remove(origin));
-    tombstone.is_some_and(|it| it.serial == 0)
 }
