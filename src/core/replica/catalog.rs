@@ -284,6 +284,11 @@ impl Catalog {
         changes
     }
 
+    /// The changes that remove the stubs of a zone.
+    pub(super) fn remove_stubs(&self, origin: &Name) -> Vec<Change> {
+        self.stubs.get(origin).into_iter().flatten().map(|stub| Change::Remove(stub_key(origin, *stub))).collect()
+    }
+
     /// The record of a deleted zone's stub. If there are several, it is the latest.
     pub(super) fn stub_key(&self, origin: &Name) -> Option<RecordKey> {
         Some(stub_key(origin, *self.stubs.get(origin)?.last()?))

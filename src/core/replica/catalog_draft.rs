@@ -136,6 +136,13 @@ impl Replica {
             .extend(self.catalog().delist(origin, Stub { generation: self.next_generation(origin), serial: 0 }));
     }
 
+    /// Cancels such a deletion for a zone that was created concurrently.
+    pub fn draft_cancelled_deletion(&self, origin: &Name) -> CatalogDraft {
+        let mut draft = CatalogDraft::of_entries(self.catalog().remove_stubs(origin));
+        draft.note(format!("zone {origin} kept for its new group"));
+        draft
+    }
+
     /// The edit that makes these changes of the catalog again. It keeps the zones that they list.
     pub(super) fn draft_repetition(&self, changes: Vec<Change>) -> CatalogDraft {
         let listed = changes.iter().filter_map(|change| match change {

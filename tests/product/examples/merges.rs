@@ -143,16 +143,20 @@ fn the_zone_of_a_group_goes_with_it_although_its_first_rule_is_concurrent() {
 }
 
 #[test]
-fn the_undo_of_a_group_does_not_delete_the_rules_that_it_took_over_in_a_merge() {
-    let cluster = Cluster::start(2);
-    let node = &cluster.nodes[1];
-    node.run(&format!("group add kids {TABLET}"));
-    cluster.run_apart(["block games.example --group kids", &format!("group remove kids\ngroup add kids {TABLET}")]);
-    let changes = node.get("/v1/changes");
-    let addition = changes.as_array().expect("a list").iter().find(|it| it["node"] == node.name.as_str());
-    let refused = node.ctl(&["undo", "--set", &word(&addition.expect("its last change")["id"]), "--yes"]);
-    assert!(refused.said().contains("the group kids has rules"), "{refused:?}");
-    assert!(node.told(&["block", "--group", "kids"]).contains("games.example"));
+fn the_rules_that_a_group_took_over_in_a_merge_stay_after_the_undo_of_that_group() {
+    for undo in ["zone undo rpz 4", "zone rollback rpz 3 --yes"] {
+        let cluster = Cluster::start(2);
+        let (node, add) = (&cluster.nodes[1], format!("group add kids {TABLET}"));
+        node.run(&add);
+        cluster.run_apart(["block games.example --group kids", &format!("group remove kids\n{add}")]);
+        until("the group's rule", || node.told(&["block", "--group", "kids"]).contains("games.example"));
+        assert!(node.ctl(&Vec::from_iter(undo.split(' '))).said().contains("have no effect"), "{undo}");
+        // The deletion of any zone makes the nodes look for unused ones.
+        node.run(&format!("zone remove {ORIGIN} --yes"));
+        cluster.await_equal();
+        node.run(&add);
+        assert!(node.told(&["block", "--group", "kids"]).contains("games.example"), "{undo}");
+    }
 }
 
 #[test]

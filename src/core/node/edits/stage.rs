@@ -171,6 +171,12 @@ impl Edits {
                 let source = state.signed(&source);
                 state.replica.stage_draft(draft, &source, actor, now)
             }
+            Command::DropOutdated { zone } if self.is_used_again(state, zone) => {
+                let (draft, source) =
+                    (state.replica.draft_cancelled_deletion(zone), EditSource::new(EditOrigin::System));
+                let source = state.signed(&source);
+                state.replica.stage_draft(draft, &source, actor, now)
+            }
             Command::DropOutdated { zone } if state.replica.is_contested_list(zone) => {
                 let is_subscribed = self.blocking(state).lists.iter().any(|list| list.zone == *zone);
                 let source = state.signed(&EditSource::new(EditOrigin::System));
@@ -211,6 +217,7 @@ impl Edits {
             Wanted::DeleteIfUnused { zone } => match self.is_unused(state, &zone) {
                 // The catalog can change while the command waits, so that decides again.
                 Some(true) => Command::DropOutdated { zone },
+                Some(false) if self.is_used_again(state, &zone) => Command::DropOutdated { zone },
                 Some(false) => return,
                 None => return state.replica.postpone(Wanted::DeleteIfUnused { zone }),
             },
@@ -226,6 +233,13 @@ impl Edits {
             }
         };
         self.enqueue(state, None, command);
+    }
+
+    /// Whether a zone was created while its group was removed, and the group exists again. The zone must then outlast an undo
+    /// of that addition, like any other rules.
+    fn is_used_again(&mut self, state: &mut NodeState, origin: &Name) -> bool {
+        state.replica.serving(origin).is_some_and(|zone| state.replica.was_deleted(zone.state().incarnation()))
+            && self.blocking(state).groups.iter().any(|group| group.zone == *origin)
     }
 
     /// Whether a zone was made for a secondary zone, a group or a list that no longer exists. `None` while a zone that could name
