@@ -127,7 +127,16 @@ impl Run {
             };
             let is_restated = |fact: &Fact| later.iter().any(|it| it.intent.stated.0.contains(fact) || it.is_undo());
             let is_addition = change.removed.0.is_empty() && change.added.0.iter().all(is_part);
-            any.drop_all(|it| is_addition && change.added.0.contains(it) && !is_reverted(it) && !is_restated(it));
+            // A view's copy of an RRset stays after a later change at its name, which the inherited records would revert.
+            let is_changed_copy = |fact: &Fact| {
+                let is_at_name =
+                    |it: &Fact| it.scope == fact.scope && it.key.split(' ').next() == fact.key.split(' ').next();
+                fact.scope.contains('@')
+                    && (change.is_undo() || change.verb == "nsupdate")
+                    && later.iter().any(|it| it.added.table("record").chain(it.removed.table("record")).any(is_at_name))
+            };
+            let stays = |fact: &Fact| is_reverted(fact) || is_restated(fact) || is_changed_copy(fact);
+            any.drop_all(|it| is_addition && change.added.0.contains(it) && !stays(it));
             return Some(Expectation { law, predictions: vec![any], undoes: None });
         }
         let records = || change.added.table("record");
