@@ -122,8 +122,9 @@ fn the_cpu_time_of_unblocking_does_not_depend_on_the_number_of_schedules() {
         let body = scene.path("body");
         fs::write(&body, json!({"changes": changes}).to_string()).expect("the directory is ours");
         let before = cpu_ticks(&node);
-        let (status, answer) =
-            curl(&at, "/v1/changes", &["-H", &bearer, "--data-binary", &format!("@{}", text(&body))]);
+        // The test limits CPU time. On a busy machine, a request takes much longer than that.
+        let options = ["--max-time", "120", "-H", &bearer, "--data-binary", &format!("@{}", text(&body))];
+        let (status, answer) = curl(&at, "/v1/changes", &options);
         assert_eq!(status, "200", "{answer:.300}");
         cpu_ticks(&node) - before
     };

@@ -45,7 +45,8 @@ fn upstreams_that_are_set_on_one_node_serve_all_also_those_that_join_later() {
 
     let mut late = scene.node("ns4").joining(&nodes[0]);
     late.start();
-    assert!(resolves(late.dns), "it has the settings before it answers");
+    let first = wait_for("its first response", || resolve(late.dns, "www.corp.example.", RecordType::A).ok_or("none"));
+    assert!(!first.answers.is_empty(), "it has the settings before it answers: {first:?}");
     nodes.push(late);
     until("four nodes", || nodes.iter().all(|node| node.sees_alive(4)));
     for node in &mut nodes {
