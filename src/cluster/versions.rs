@@ -20,6 +20,8 @@ use crate::zone::{Name, Record, RecordType, Soa, Zone, ZoneDelta, catalog_name, 
 
 /// How many entries are read at once while walking back.
 const STRIDE: usize = 100;
+/// The most shards of name sets that a comparison unpacks. Each has 16 to 32 names on average.
+const MAX_UNPACKED_SHARDS: usize = 2000;
 
 /// The versions with these serials, in the same order. `None` stands for the served one. They have only written records,
 /// and those of the catalog lack its internal ones.
@@ -151,8 +153,16 @@ pub(crate) async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send 
 }
 
 /// The differences between two versions as lines.
-pub(crate) fn difference(old: &Zone, new: &Zone) -> Vec<String> {
-    delta_lines(old.origin(), &old.unpacked_beside(new).delta(&new.unpacked_beside(old)), usize::MAX).0
+pub(crate) fn difference(old: &Zone, new: &Zone) -> Result<Vec<String>, ApiError> {
+    let differing = old.differing(new).flat_map(|(old, new)| old.into_iter().chain(new));
+    if differing.filter(|entry| entry.get(RecordType::NAME_SET).is_some()).count() > MAX_UNPACKED_SHARDS {
+        let origin = old.origin();
+        let message = format!(
+            "the comparison would have to unpack a large blocklist; `grapevine zone show {origin} --at SERIAL` prints a version"
+        );
+        return Err(ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message));
+    }
+    Ok(delta_lines(old.origin(), &old.unpacked_beside(new).delta(&new.unpacked_beside(old)), usize::MAX).0)
 }
 
 /// The first lines of an entry of the history, and their total number.

@@ -128,7 +128,7 @@ pub struct HistoryHead {
 pub struct HistoryQuery {
     /// If set, only the entries with this [`HistoryEntry::set_key`].
     pub set: Option<ChangeKey>,
-    /// The zone's name; `None` for all zones.
+    /// The zone's name. `None` selects all zones, and omits the packed rules that entries have removed.
     pub zone: Option<Name>,
     /// If set, only entries before the one with this number.
     pub older_than: Option<u64>,
@@ -253,7 +253,11 @@ impl HistoryEntry {
             (Some(before), Some(after)) if after.has_name_set() => (removed, added) = changed_rules(before, after),
             (Some(before), after) => {
                 recorder.zones(Some(before), after);
-                (removed, added) = (recorder.removed, recorder.added);
+                (removed, added) = match after {
+                    _ if !before.has_name_set() => (recorder.removed, recorder.added),
+                    Some(after) => changed_rules(before, after),
+                    None => (before.unpacked_count() as u64 - 1, 0),
+                };
                 delta = recorder.finish(before.soa(), after.unwrap_or(before).soa());
             }
             (None, None) => {}

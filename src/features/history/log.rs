@@ -109,10 +109,10 @@ pub(crate) async fn diff(
     let rows = shared.row_difference(&origin, [0, 1].map(|index| found[index].soa().serial), &caller).await?;
     blocking(move || {
         let [from, to] = &found[..] else { unreachable!("two versions were requested") };
-        let changes = [difference(from, to), rows].concat();
-        Json(DiffReport { origin, from: from.soa().serial, to: to.soa().serial, changes })
+        let changes = [difference(from, to)?, rows].concat();
+        Ok(Json(DiffReport { origin, from: from.soa().serial, to: to.soa().serial, changes }))
     })
-    .await
+    .await?
 }
 
 /// The records of a signed zone, one per line. Each signature has the TTL of the RRset it covers.
@@ -230,9 +230,9 @@ pub(crate) async fn rollback(
     let found = versions(&shared.cluster, &origin, &[None, Some(query.serial)]).await?;
     let (from, changes, lines) = blocking(move || {
         let [now, then] = &found[..] else { unreachable!("two versions were requested") };
-        (now.soa().serial, now.diff(then), difference(now, then))
+        difference(now, then).map(|lines| (now.soa().serial, now.diff(then), lines))
     })
-    .await?;
+    .await??;
     let changes = shared.permissions.permitted(&caller, &origin, changes)?;
     let mut undo = ZoneUndo::new(origin.clone(), changes, format!("rollback to serial {}", query.serial));
     shared.roll_back_rows(&mut undo, &caller, query.serial).await?;

@@ -2,7 +2,7 @@
 
 use redb::{Database, Durability, Table};
 
-use super::history::{HistoryTables, Retention};
+use super::history::{HistoryTables, OldestEntry, Retention};
 use super::rows::{CHUNKS, CheckpointHead, FILE_NOTES, HEADS, JOURNAL, META, META_FACTS, RowError, RowKey};
 use crate::codec;
 use crate::replica::{Batch, Facts, FileNote, IncarnationId, StateChunks, Write};
@@ -24,7 +24,12 @@ impl<E: Into<redb::Error>> From<E> for CommitError {
 }
 
 /// Writes all groups in order and waits until they are on disk.
-pub(super) fn commit(database: &Database, groups: &[&[Write]], retention: Retention) -> Result<(), CommitError> {
+pub(super) fn commit(
+    database: &Database,
+    groups: &[&[Write]],
+    retention: Retention,
+    oldest: &mut Option<OldestEntry>,
+) -> Result<(), CommitError> {
     let mut transaction = database.begin_write()?;
     transaction.set_durability(Durability::Immediate)?;
     let mut tables = Tables {
@@ -32,7 +37,7 @@ pub(super) fn commit(database: &Database, groups: &[&[Write]], retention: Retent
         journal: transaction.open_table(JOURNAL)?,
         heads: transaction.open_table(HEADS)?,
         chunks: transaction.open_table(CHUNKS)?,
-        history: HistoryTables::open(&transaction, retention)?,
+        history: HistoryTables::open(&transaction, retention, oldest)?,
         file_notes: transaction.open_table(FILE_NOTES)?,
     };
     for write in groups.iter().copied().flatten() {

@@ -28,7 +28,7 @@ pub(super) const FILE: &str = "grapevine.redb";
 
 /// Memory for redb's page cache. The replica keeps the state in memory, so the store is rarely read; this is enough for
 /// the upper levels of its trees.
-const CACHE_BYTES: usize = 4 << 20;
+pub(super) const CACHE_BYTES: usize = 4 << 20;
 
 /// Opens a database file, and verifies every page first if asked to. Tests replace it with a failing disk.
 pub(super) type Opener = dyn Fn(&Path, Verify) -> Result<Database, DatabaseError> + Send;
@@ -53,6 +53,7 @@ pub struct Store {
     database: Option<Database>,
     opener: Box<Opener>,
     retention: Retention,
+    oldest: Option<history::OldestEntry>,
     clock: ExpiryClock,
     /// The facts that are on disk.
     facts: watch::Sender<Facts>,
@@ -102,7 +103,21 @@ impl Store {
         let (database, retention) = (Some(database), Retention::default());
         let facts = watch::Sender::new(saved.facts.clone());
         let clock = ExpiryClock::new(0, wall_ms(), Instant::now());
-        Ok((Store { path, file_id, refusal: None, database, opener, retention, clock, facts, _claim: claim }, saved))
+        Ok((
+            Store {
+                path,
+                file_id,
+                refusal: None,
+                database,
+                opener,
+                retention,
+                oldest: None,
+                clock,
+                facts,
+                _claim: claim,
+            },
+            saved,
+        ))
     }
 
     /// Writes all groups, in order, in one transaction. After `Ok` all of them are on disk, after an error none is.
@@ -120,7 +135,7 @@ impl Store {
         };
         let length = self.file_length();
         let retention = self.present_retention();
-        let failure = match commit::commit(&database, groups, retention) {
+        let failure = match commit::commit(&database, groups, retention, &mut self.oldest) {
             Ok(()) => {
                 self.database = Some(database);
                 self.refusal = self.refusal.and_then(|refusal| refusal.after_success(bytes));
@@ -133,6 +148,8 @@ impl Store {
             }
             Err(failure) => failure,
         };
+        // The entries that the transaction has removed are back.
+        self.oldest = None;
         let path = self.path.clone();
         match failure {
             commit::CommitError::Redb(source) => {

@@ -10,10 +10,14 @@ use redb::{
     Database, ReadTransaction, ReadableDatabase, ReadableTable, ReadableTableMetadata, StorageError, Table, TableError,
     WriteTransaction,
 };
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::commit::{CommitError, Rows};
-use super::rows::{HISTORY, HISTORY_HEADS, HISTORY_OF, HISTORY_OF_SETS, META, META_HISTORY, RowError, RowKey};
+use super::name_sets;
+use super::rows::{
+    HISTORY, HISTORY_HEADS, HISTORY_NAME_SETS, HISTORY_OF, HISTORY_OF_SETS, META, META_HISTORY, RowError, RowKey,
+};
 use crate::codec;
 use crate::replica::{
     Cause, ChangeKey, Converted, HistoryEntry, HistoryError, HistoryHead, HistoryPage, HistoryQuery, LastEdits,
@@ -49,6 +53,8 @@ impl Default for Retention {
     }
 }
 
+type ZoneIndex<'t> = Table<'t, (&'static [u8], u64), u64>;
+
 /// The log's counts.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 struct Totals {
@@ -65,23 +71,38 @@ struct HeadRow {
     entries: u64,
 }
 
+/// The first entry of the log. Each new entry needs its age, and it can be too large to read each time.
+#[derive(Clone, Copy)]
+pub(super) struct OldestEntry {
+    number: u64,
+    at_ms: u64,
+}
+
 /// The tables of the history in one write transaction.
 pub(super) struct HistoryTables<'t> {
     log: Rows<'t, u64>,
-    index: Table<'t, (&'static [u8], u64), u64>,
+    index: ZoneIndex<'t>,
     sets: Table<'t, (ChangeKey, u64), ()>,
     heads: Rows<'t, &'static [u8]>,
+    name_sets: Rows<'t, (u64, u64)>,
     retention: Retention,
+    oldest: &'t mut Option<OldestEntry>,
 }
 
 impl<'t> HistoryTables<'t> {
-    pub(super) fn open(transaction: &'t WriteTransaction, retention: Retention) -> Result<Self, CommitError> {
+    pub(super) fn open(
+        transaction: &'t WriteTransaction,
+        retention: Retention,
+        oldest: &'t mut Option<OldestEntry>,
+    ) -> Result<Self, CommitError> {
         Ok(HistoryTables {
             log: transaction.open_table(HISTORY)?,
             index: transaction.open_table(HISTORY_OF)?,
             sets: transaction.open_table(HISTORY_OF_SETS)?,
             heads: transaction.open_table(HISTORY_HEADS)?,
+            name_sets: transaction.open_table(HISTORY_NAME_SETS)?,
             retention,
+            oldest,
         })
     }
 
@@ -98,16 +119,21 @@ impl<'t> HistoryTables<'t> {
             // The entry exists already. It was written again because another write in its transaction had failed.
             return Ok(());
         }
-        let mut totals = totals(meta, &self.log)?;
+        let mut totals = totals(meta, &self.log, &self.index)?;
         let number = totals.next;
-        let mut row = encode(number, entry);
+        let (mut row, mut name_set) = name_sets::split(number, entry);
+        let mut length = name_set.iter().chain([&row]).map(|row| row.len() as u64).sum::<u64>();
         let is_observation = entry.is_observation();
         let most = if is_observation { OBSERVATION_BYTES as u64 } else { self.retention.bytes };
-        if row.len() as u64 > most && entry.delta.is_some() {
+        if length > most && entry.delta.is_some() {
             let (zone, cause) = (entry.zone.clone(), entry.cause.clone());
             row = encode(number, &HistoryEntry { zone, cause, delta: None, ..*entry });
+            (length, name_set) = (row.len() as u64, Vec::new());
         }
         self.log.insert(number, row.as_slice())?;
+        for (index, row) in (0..).zip(name_set) {
+            self.name_sets.insert((number, index), row.as_slice())?;
+        }
         if let Some(key) = entry.set_key() {
             self.sets.insert((key, number), ())?;
         }
@@ -117,8 +143,8 @@ impl<'t> HistoryTables<'t> {
             self.index.insert((zone, number), OBSERVATION)?;
             self.join_oldest_observation(zone)?;
         } else {
-            self.index.insert((zone, number), row.len() as u64)?;
-            totals.bytes += row.len() as u64;
+            self.index.insert((zone, number), length)?;
+            totals.bytes += length;
             entries += 1;
         }
         self.set_head(zone, &HeadRow { head: head.clone(), entries })?;
@@ -183,21 +209,28 @@ impl<'t> HistoryTables<'t> {
     }
 
     /// The first entry of the log, if it is too old or the log is too large.
-    fn outdated(&self, totals: &Totals, now_ms: u64) -> Result<Option<u64>, CommitError> {
-        let Some((number, row)) = self.log.first()? else { return Ok(None) };
-        let (number, full) = (number.value(), totals.bytes > self.retention.bytes);
-        // A damaged entry has no time. It must not keep the ones after it for ever.
-        let old = || {
-            decode(number, row.value())
-                .map_or(true, |entry| entry.at_ms.saturating_add(self.retention.keep_ms) < now_ms)
-        };
+    fn outdated(&mut self, totals: &Totals, now_ms: u64) -> Result<Option<u64>, CommitError> {
+        if self.oldest.is_none()
+            && let Some((number, row)) = self.log.first()?
+        {
+            // A damaged entry has no time. It must not keep the ones after it for ever.
+            let number = number.value();
+            let Ok(HistoryEntry { at_ms, .. }) = decode(number, row.value()) else { return Ok(Some(number)) };
+            *self.oldest = Some(OldestEntry { number, at_ms });
+        }
+        let Some(OldestEntry { number, at_ms }) = *self.oldest else { return Ok(None) };
+        let is_outdated = totals.bytes > self.retention.bytes || at_ms.saturating_add(self.retention.keep_ms) < now_ms;
         // The newest entry of all stays: it was written just now.
-        Ok((number + 1 < totals.next && (full || old())).then_some(number))
+        Ok((number + 1 < totals.next && is_outdated).then_some(number))
     }
 
     fn remove(&mut self, totals: &mut Totals, number: u64) -> Result<(), CommitError> {
-        let Some(row) = self.log.remove(number)?.map(|row| row.value().to_vec()) else { return Ok(()) };
-        let zone = match decode(number, &row) {
+        self.oldest.take_if(|oldest| oldest.number == number);
+        let Some(entry) = self.log.remove(number)?.map(|row| decode::<HistoryEntry>(number, row.value())) else {
+            return Ok(());
+        };
+        self.name_sets.retain_in((number, 0)..=(number, u64::MAX), |_, _| false)?;
+        let zone = match entry {
             Ok(entry) => {
                 entry.set_key().map(|key| self.sets.remove((key, number))).transpose()?;
                 entry.zone.as_wire().to_vec()
@@ -208,10 +241,11 @@ impl<'t> HistoryTables<'t> {
                 zone
             }
         };
-        if self.index.remove((zone.as_slice(), number))?.is_some_and(|kind| kind.value() <= OBSERVATION) {
+        let length = self.index.remove((zone.as_slice(), number))?.map(|length| length.value());
+        if length.is_some_and(|length| length <= OBSERVATION) {
             return Ok(());
         }
-        totals.bytes = totals.bytes.saturating_sub(row.len() as u64);
+        totals.bytes = totals.bytes.saturating_sub(length.unwrap_or_default());
         if let Some(row) = self.head(&zone)? {
             let row = HeadRow { entries: row.entries.saturating_sub(1), ..row };
             if row.entries == 0 && row.head.incarnation.is_none() {
@@ -247,7 +281,7 @@ impl<'t> HistoryTables<'t> {
 
 /// The log's counts. If their row is damaged, the entries are counted again: a number that is used twice would replace
 /// an entry.
-fn totals(meta: &Rows<'_, &'static str>, log: &Rows<'_, u64>) -> Result<Totals, StorageError> {
+fn totals(meta: &Rows<'_, &'static str>, log: &Rows<'_, u64>, index: &ZoneIndex<'_>) -> Result<Totals, StorageError> {
     let key = RowKey::HistoryTotals;
     let stored = match meta.get(META_HISTORY)? {
         Some(row) => key
@@ -260,22 +294,12 @@ fn totals(meta: &Rows<'_, &'static str>, log: &Rows<'_, u64>) -> Result<Totals, 
         Ok(totals) => totals,
         Err(error) => {
             tracing::error!(%error, "the entries of the history are counted again");
-            count(log)?
+            let lengths = index.iter()?.map(|row| Ok(Some(row?.1.value()).filter(|it| *it > OBSERVATION).unwrap_or(0)));
+            Totals { next: 0, bytes: lengths.sum::<Result<_, StorageError>>()? }
         }
     };
     let last = log.last()?.map(|(number, _)| number.value());
     Ok(Totals { next: totals.next.max(last.map_or(0, |last| last + 1)), ..totals })
-}
-
-fn count(log: &Rows<'_, u64>) -> Result<Totals, StorageError> {
-    let mut totals = Totals::default();
-    for row in log.iter()? {
-        let (number, row) = row?;
-        let (number, row) = (number.value(), row.value());
-        let is_counted = !decode(number, row).is_ok_and(|entry| entry.is_observation());
-        totals = Totals { next: number + 1, bytes: totals.bytes + if is_counted { row.len() as u64 } else { 0 } };
-    }
-    Ok(totals)
 }
 
 fn set_totals(meta: &mut Rows<'_, &'static str>, totals: &Totals) -> Result<(), StorageError> {
@@ -283,11 +307,11 @@ fn set_totals(meta: &mut Rows<'_, &'static str>, totals: &Totals) -> Result<(), 
     Ok(())
 }
 
-fn encode(number: u64, entry: &HistoryEntry) -> Vec<u8> {
-    RowKey::History(number).with_checksum(&lz4_flex::compress_prepend_size(&codec::encode(entry)))
+pub(super) fn encode(number: u64, value: &impl Serialize) -> Vec<u8> {
+    RowKey::History(number).with_checksum(&lz4_flex::compress_prepend_size(&codec::encode(value)))
 }
 
-fn decode(number: u64, row: &[u8]) -> Result<HistoryEntry, RowError> {
+pub(super) fn decode<T: DeserializeOwned>(number: u64, row: &[u8]) -> Result<T, RowError> {
     let plain = unpack(number, row)?;
     codec::decode_own(&plain).map_err(|error| RowError::Decode { row: RowKey::History(number).describe(), error })
 }
@@ -345,7 +369,9 @@ pub(super) fn last_edits(
         }
         let mut last_edit = None;
         for number in numbers.iter().rev().filter(|_| numbers.len() > 1) {
-            last_edit = log.get(number)?.and_then(|row| decode(*number, row.value()).ok()?.last_edit(last_edit));
+            last_edit = log
+                .get(number)?
+                .and_then(|row| decode::<HistoryEntry>(*number, row.value()).ok()?.last_edit(last_edit));
         }
         found.extend(last_edit.map(|last_edit| (name.clone(), last_edit)));
     }
@@ -357,7 +383,7 @@ pub(super) fn convert(transaction: &WriteTransaction, converted: &Converted) -> 
     let (mut log, mut index) = (transaction.open_table(HISTORY)?, transaction.open_table(HISTORY_OF)?);
     let numbers = log.iter()?.map(|row| Ok(row?.0.value())).collect::<Result<Vec<u64>, StorageError>>()?;
     let mut meta = transaction.open_table(META)?;
-    let mut totals = Totals { bytes: 0, ..totals(&meta, &log)? };
+    let mut totals = Totals { bytes: 0, ..totals(&meta, &log, &index)? };
     for number in numbers {
         let old = log.get(number)?.map(|row| row.value().to_vec()).unwrap_or_default();
         let entry = unpack(number, &old).and_then(|plain| {
@@ -390,7 +416,7 @@ pub(super) fn index(transaction: &WriteTransaction) -> Result<(), redb::Error> {
     let (log, mut sets) = (transaction.open_table(HISTORY)?, transaction.open_table(HISTORY_OF_SETS)?);
     for row in log.iter()? {
         let (number, row) = row?;
-        if let Some(key) = decode(number.value(), row.value()).ok().and_then(|entry| entry.set_key()) {
+        if let Some(key) = decode::<HistoryEntry>(number.value(), row.value()).ok().and_then(|entry| entry.set_key()) {
             sets.insert((key, number.value()), ())?;
         }
     }
@@ -436,10 +462,11 @@ fn page(database: &Database, query: &HistoryQuery) -> Result<HistoryPage, redb::
         let number = found?;
         let Some(row) = log.get(number)? else { continue };
         bytes += row.value().len();
-        match decode(number, row.value()) {
-            Ok(entry) => page.entries.push((number, entry)),
-            Err(error) => return Err(redb::Error::Corrupted(error.to_string())),
+        let mut entry: HistoryEntry = decode(number, row.value())?;
+        if let Some(delta) = entry.delta.as_mut().filter(|_| query.zone.is_some()) {
+            bytes += name_sets::join(&transaction, number, delta)?;
         }
+        page.entries.push((number, entry));
     }
     Ok(page)
 }

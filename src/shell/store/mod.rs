@@ -13,6 +13,7 @@ mod history;
 mod home;
 mod load;
 mod migrate;
+mod name_sets;
 mod peer_record;
 mod room;
 mod rows;

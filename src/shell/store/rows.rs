@@ -57,6 +57,12 @@ pub(super) enum RowError {
     Decode { row: String, error: DecodeError },
 }
 
+impl From<RowError> for redb::Error {
+    fn from(error: RowError) -> redb::Error {
+        redb::Error::Corrupted(error.to_string())
+    }
+}
+
 /// Calls the action for each table of the store. A new table must be added here, or backups would not contain it.
 pub(super) fn for_each_table<D: ForEachTable>(done: &mut D) -> Result<(), D::Error> {
     done.table(0, META)?;
@@ -67,19 +73,23 @@ pub(super) fn for_each_table<D: ForEachTable>(done: &mut D) -> Result<(), D::Err
     done.table(5, HISTORY_OF)?;
     done.table(6, HISTORY_HEADS)?;
     done.table(7, FILE_NOTES)?;
-    done.table(8, HISTORY_OF_SETS)
+    done.table(8, HISTORY_OF_SETS)?;
+    done.table(9, HISTORY_NAME_SETS)
 }
 
 /// Row of [`META`]: the number of entries that the history has had, and their bytes.
 pub(super) const META_HISTORY: &str = "history";
 /// [`crate::replica::HistoryEntry`]s of all zones by number, compressed.
 pub(super) const HISTORY: TableDefinition<'static, u64, &'static [u8]> = TableDefinition::new("history");
-/// The numbers of a zone's entries, by its name in wire form, each with its row's length, or with 0 or 1 for an observation.
+/// The numbers of a zone's entries, by its name in wire form, each with the length of its rows, or with 0 or 1 for an observation.
 pub(super) const HISTORY_OF: TableDefinition<'static, (&'static [u8], u64), u64> =
     TableDefinition::new("history of zones");
 /// The numbers of the entries of each change that can have several, by [`crate::replica::HistoryEntry::set_key`].
 pub(super) const HISTORY_OF_SETS: TableDefinition<'static, ([u8; 8], u64), ()> =
     TableDefinition::new("history of sets");
+/// The records of name sets that an entry has removed, by its number and an index, compressed.
+pub(super) const HISTORY_NAME_SETS: TableDefinition<'static, (u64, u64), &'static [u8]> =
+    TableDefinition::new("history of name sets");
 /// The first entry of a zone's history, by its name in wire form.
 pub(super) const HISTORY_HEADS: TableDefinition<'static, &'static [u8], &'static [u8]> =
     TableDefinition::new("history heads");

@@ -41,6 +41,48 @@ fn operations_that_would_unpack_a_list_are_refused() {
 }
 
 #[test]
+fn the_undo_of_a_removal_restores_the_packed_rules_without_their_source() {
+    for has_joined_since in [false, true] {
+        let Cluster { nodes, scene } = Cluster::start_each(1, |_| forwarding());
+        let (first, second, list) = (&nodes[0], &scene.node("node2"), scene.path("ads.txt"));
+        write_list(first, &list, 0..10_000);
+        first.told(&["blocklist", "add", "ads", text(&list)]);
+        until("the list", || is_packed(first));
+        first.run("blocklist remove ads");
+        fs::remove_file(&list).expect("the file exists");
+        let changes = first.run("change list");
+        assert!(changes.contains("(-20003 +0)") && !is_blocked(first, "n7.example"), "{changes}");
+        if has_joined_since {
+            second.start_joining(Some(first));
+            until("the second node", || second.is_serving() && second.sees_alive(2) && second.sees_all_in_sync());
+        }
+        let (id, node) = (word(&first.get("/v1/changes")[0]["id"]), if has_joined_since { second } else { first });
+        node.run(&format!("undo --id {id} --yes"));
+        until("the rules", || is_blocked(first, "n7.example") && is_blocked(first, "www.n9999.example"));
+    }
+}
+
+#[test]
+fn a_comparison_with_a_removed_list_is_refused_only_if_that_was_large() {
+    for (names, is_refused) in [(10_000, false), (40_000, true)] {
+        let cluster = Cluster::start_each(1, |_| forwarding());
+        let (node, list) = (&cluster.nodes[0], cluster.scene.path("ads.txt"));
+        write_list(node, &list, 0..names);
+        node.told(&["blocklist", "add", "ads", text(&list)]);
+        until("the list", || is_packed(node));
+        node.run("blocklist remove ads");
+        write_list(node, &list, 0..5);
+        node.told(&["blocklist", "add", "ads", text(&list)]);
+        until("the small list", || is_blocked(node, "n4.example"));
+        for command in [&["zone", "diff", "ads.list", "1"][..], &["zone", "rollback", "ads.list", "1", "--dry-run"]] {
+            let expected = if is_refused { "would have to unpack" } else { "n9999.example" };
+            assert!(node.ctl(command).said().contains(expected), "{names}: {command:?}");
+        }
+        assert!(node.run("zone show ads.list --at 1").contains("n9999.example"));
+    }
+}
+
+#[test]
 fn a_list_that_is_signed_while_another_node_packs_it_keeps_its_signatures_and_its_rules() {
     let cluster = Cluster::start_each(2, |_| forwarding());
     let (node, file) = (&cluster.nodes[0], cluster.scene.path("ads.txt"));
@@ -64,6 +106,27 @@ fn a_list_that_is_signed_while_another_node_packs_it_keeps_its_signatures_and_it
 }
 
 #[test]
+fn a_list_that_is_added_again_during_a_large_refresh_elsewhere_has_the_rules_of_its_source() {
+    let cluster = Cluster::start_each(2, |_| forwarding());
+    let publish = |numbers: Range<usize>| {
+        let rules = String::from_iter(numbers.map(|number| format!("||n{number}.example^\n")));
+        super::list_input::publish(&cluster.nodes[0], "http://l.test/ads", &rules);
+    };
+    publish(0..20_000);
+    cluster.nodes[0].run("blocklist add ads http://l.test/ads");
+    until("the list", || cluster.nodes.iter().all(|node| is_blocked(node, "n7.example")));
+    publish(5000..25_000);
+    cluster.partition_with(|side, node| {
+        node.run_all(["blocklist refresh ads", "blocklist remove ads\nblocklist add ads http://l.test/ads"][side]);
+        until("the new version", || is_blocked(node, "n24999.example"));
+    });
+    for node in &cluster.nodes {
+        until("the merged list", || is_blocked(node, "n24999.example") && !is_blocked(node, "n7.example"));
+        assert!(node.run("blocklist list").contains("20000"));
+    }
+}
+
+#[test]
 fn a_manual_refresh_accepts_a_shrunk_list_only_once_and_has_no_undo() {
     let cluster = Cluster::start_each(1, |_| forwarding());
     let file = cluster.scene.path("ads.txt");
@@ -74,6 +137,7 @@ fn a_manual_refresh_accepts_a_shrunk_list_only_once_and_has_no_undo() {
     let is_refused = |node: &Node| node.run_all("blocklist list").contains("blocklist refresh ads");
     write_list(node, &file, 0..200);
     until("the refusal", || is_refused(node));
+    assert!(!node.run_all("blocklist list").contains("--force"), "a refresh has no such flag");
     node.run_all("blocklist refresh ads");
     until("the shorter list", || !node.read_file("ads.list").contains("n999.") && !is_refused(node));
     assert!(node.ctl(&["undo"]).said().contains("cannot be undone"));

@@ -7,7 +7,7 @@ use serde_json::json;
 use super::fixture::*;
 use crate::world::Node;
 
-fn publish(node: &Node, url: &str, content: &str) {
+pub(super) fn publish(node: &Node, url: &str, content: &str) {
     node.world.outside().lists.insert(url.to_owned(), content.to_owned());
 }
 

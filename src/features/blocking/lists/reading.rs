@@ -53,7 +53,10 @@ pub(crate) enum RefreshError {
     #[error(transparent)]
     Convert(#[from] ConvertError),
     /// The node has refused the new content.
-    #[error("{}; if the new list is right, `grapevine blocklist refresh {list}` takes it as it is", error.with_remedy())]
+    #[error("{}", match error {
+        CommandError::Shrinks { .. } => format!("{error}; if the new list is right, `grapevine blocklist refresh {list}` accepts it"),
+        _ => error.with_remedy(),
+    })]
     Refused { error: CommandError, list: String },
     /// The task that reads or converts it has failed.
     #[error(transparent)]

@@ -8,6 +8,7 @@ use tokio::time::{Instant, sleep};
 
 use super::change::{RecordedChange, Selector};
 use crate::cluster::{others, versions};
+use crate::cluster_state::ZoneKind;
 use crate::codec;
 use crate::features::history::state::HistoryFeature;
 use crate::inquiry::{ChangeName, FetchChange};
@@ -66,7 +67,12 @@ impl HistoryFeature {
             return None;
         }
         let mut sent = SentChange { id, made, entries: Vec::new() };
-        for entry in entries {
+        for mut entry in entries {
+            if ZoneKind::of_name(&entry.zone) == ZoneKind::List {
+                // Only the history of its zone has the packed rules.
+                let same = |_, it: HistoryEntry| (it.cause == entry.cause && it.after == entry.after).then_some(it);
+                entry = self.cluster.search_history(Some(&entry.zone), None, same).await.ok()??;
+            }
             let records = self.records_after(&entry).await?;
             sent.entries.push((entry, records));
         }

@@ -332,11 +332,11 @@ impl Planner<'_> {
 
     async fn deletion(&mut self, entry: &HistoryEntry, serial: u32) -> Result<(), ApiError> {
         let zone = &entry.zone;
-        let [content, _] = self.versions(zone, [serial; 2]).await?;
-        let newest = self.shared.cluster.search_history(Some(zone), None, |_, newest| Some(newest)).await?;
-        let is_last =
-            newest.is_none_or(|newest| newest.cause.made().is_none_or(|made| Some(made) == entry.cause.made()));
+        let newest = self.shared.cluster.search_history(Some(zone), None, |_, newest| Some(newest.cause)).await?;
+        let is_last = newest.is_none_or(|newest| newest.made().is_none_or(|made| Some(made) == entry.cause.made()));
         let warning = self.newly_declared(entry).await?;
+        // This comes last, because each search also needs the memory for the zone's records.
+        let [content, _] = self.versions(zone, [serial; 2]).await?;
         self.plan.warnings.extend(warning);
         self.plan.parts.push(if is_last { Part::Restore } else { Part::Create }(Box::new(content)));
         Ok(())

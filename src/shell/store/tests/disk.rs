@@ -12,7 +12,7 @@ use tokio::sync::mpsc;
 
 use super::*;
 use crate::replica::WriteSet;
-use crate::store::database::Opener;
+use crate::store::database::{CACHE_BYTES, Opener};
 
 /// A file on a disk with this number of free blocks.
 #[derive(Debug)]
@@ -26,6 +26,7 @@ pub(super) struct Disk {
     free_blocks: AtomicUsize,
     /// The blocks of the file.
     blocks: Mutex<BTreeSet<u64>>,
+    read_bytes: AtomicUsize,
 }
 
 const BLOCK: u64 = 4096;
@@ -34,6 +35,7 @@ impl SmallDisk {
     fn open(path: &Path, disk: Arc<Disk>) -> Result<Database, DatabaseError> {
         let file = fs::OpenOptions::new().read(true).write(true).open(path)?;
         Builder::new()
+            .set_cache_size(CACHE_BYTES)
             .set_check_integrity_on_open(true)
             .create_with_backend(SmallDisk { file: FileBackend::new(file)?, disk })
     }
@@ -45,6 +47,7 @@ impl StorageBackend for SmallDisk {
     }
 
     fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
+        self.disk.read_bytes.fetch_add(out.len(), Ordering::SeqCst);
         self.file.read(offset, out)
     }
 
@@ -83,15 +86,24 @@ impl Disk {
     pub(super) fn leave(&self, blocks: usize) {
         self.free_blocks.store(blocks, Ordering::SeqCst);
     }
+
+    /// The bytes that were read since the last call.
+    pub(super) fn take_read_bytes(&self) -> usize {
+        self.read_bytes.swap(0, Ordering::SeqCst)
+    }
 }
 
 /// A disk with the store of a directory.
 pub(super) fn small_disk_for(directory: &TempDir) -> Arc<Disk> {
     let used = fs::metadata(directory.path().join("grapevine.redb")).expect("the file").len().div_ceil(BLOCK);
-    Arc::new(Disk { free_blocks: AtomicUsize::new(usize::MAX / 2), blocks: Mutex::new((0..used).collect()) })
+    Arc::new(Disk {
+        free_blocks: AtomicUsize::new(usize::MAX / 2),
+        blocks: Mutex::new((0..used).collect()),
+        read_bytes: AtomicUsize::new(0),
+    })
 }
 
-fn small_disk() -> (TempDir, Store, Arc<Disk>) {
+pub(super) fn small_disk() -> (TempDir, Store, Arc<Disk>) {
     let directory = directory();
     drop(Store::open(directory.path()).expect("a new store"));
     let disk = small_disk_for(&directory);

@@ -1,8 +1,9 @@
 //! The history on disk: in order, by zone, and within its limits.
 
+use super::disk::small_disk;
 use super::*;
 use crate::replica::{Authorship, Cause, Dot, EditSource, HistoryEntry, HistoryHead, HistoryPage, HistoryQuery, Hlc};
-use crate::zone::Name;
+use crate::zone::{Name, ZoneDelta};
 
 fn entry(zone: &str, serial: u64, at_ms: u64) -> Write {
     let zone: Name = zone.parse().expect("a name");
@@ -171,4 +172,48 @@ fn observations_push_out_no_edit_and_old_ones_are_joined() {
     store.commit(&[&[observation(1001)]]).expect("a commit");
     let kept = serials(&store.history(&query("a.", 1000)).expect("a page"));
     assert_eq!(kept[kept.len() - 3..], [745, 500, 499]);
+}
+
+/// The first entry of the zone `a.list`. It removes 8 MB of records of this type, which cannot be compressed.
+fn large_entry(rtype: RecordType) -> (Write, HistoryEntry) {
+    let Write::History { entry: small, head } = entry("a.list.", 1, 1000) else { panic!("an entry") };
+    let mut random = blake3::Hasher::new().finalize_xof();
+    let record = |_| {
+        let mut rdata = [0; 4000];
+        random.fill(&mut rdata);
+        Record { owner: small.zone.clone(), rtype, ttl: 60, rdata: Rdata::new(rdata.as_slice()) }
+    };
+    let (mname, rname) = (Rdata::new([0].as_slice()), Rdata::new([0].as_slice()));
+    let soa = Soa { ttl: 60, mname, rname, serial: 1, refresh: 1, retry: 1, expire: 1, minimum: 1 };
+    let delta = ZoneDelta { before: soa.clone(), after: soa, removed: (0..2000).map(record).collect(), added: vec![] };
+    let entry = HistoryEntry { delta: Some(delta), ..HistoryEntry::clone(&small) };
+    (Write::History { entry: Arc::new(entry.clone()), head }, entry)
+}
+
+#[test]
+fn packed_rules_are_read_only_for_their_zone_and_count_against_the_limit() {
+    let (_directory, mut store, disk) = small_disk();
+    let (write, whole) = large_entry(RecordType::NAME_SET);
+    store.commit(&[&[write, entry("b.", 1, 1000)]]).expect("a commit");
+    disk.take_read_bytes();
+    assert_eq!(serials(&store.history(&HistoryQuery { zone: None, ..query("b.", 9) }).expect("a page")), [1, 1]);
+    assert!(disk.take_read_bytes() < 1 << 20, "a listing of all zones has read the rules");
+    assert!(store.history(&query("a.list.", 9)).expect("a page").entries == [(0, whole)]);
+
+    store.retain(Retention { bytes: 1 << 20, ..Retention::default() });
+    store.commit(&[&[entry("b.", 2, 1000)]]).expect("a commit");
+    assert_eq!(serials(&store.history(&HistoryQuery { zone: None, ..query("b.", 9) }).expect("a page")), [2, 1]);
+    let mut backup = Vec::new();
+    store.snapshot().expect("a snapshot").write(&BackupHead::new(7, "ns1", "test"), &mut backup).expect("a backup");
+    assert!(backup.len() < 1 << 20, "the rules have outlasted their entry");
+}
+
+#[test]
+fn new_entries_do_not_read_a_large_oldest_one() {
+    let (_directory, mut store, disk) = small_disk();
+    store.commit(&[&[large_entry(RecordType::TXT).0, entry("b.", 1, 1000)]]).expect("a commit");
+    disk.take_read_bytes();
+    (2..10).for_each(|serial| store.commit(&[&[entry("b.", serial, 1000)]]).expect("a commit"));
+    let bytes = disk.take_read_bytes();
+    assert!(bytes < 1 << 20, "{bytes} bytes");
 }
