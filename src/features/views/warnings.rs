@@ -176,9 +176,10 @@ impl ViewsFeature {
     }
 }
 
-/// The warnings about the views in which a new or deployed zone has a lower serial than before.
+/// The warnings about the views in which a new or pre-signed zone has a lower serial than before.
 fn serial_warnings(Effect { before, zones, edits, .. }: &Effect<'_>) -> Vec<Diagnostic> {
-    let bases = BTreeSet::from_iter(edits.iter().filter(|it| it.is_deployed).map(|it| it.zone.origin().without_view()));
+    let with_own_serial = edits.iter().filter(|it| it.is_created || it.is_deployed && it.zone.is_signed());
+    let bases = BTreeSet::from_iter(with_own_serial.map(|it| it.zone.origin().without_view()));
     if bases.is_empty() || zones.views().names().is_empty() {
         return Vec::new();
     }

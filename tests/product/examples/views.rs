@@ -49,12 +49,16 @@ fn an_overlay_without_records_has_no_authors() {
     assert_eq!(node.get("/v1/zones/example.test.@inside./blame")["records"], serde_json::json!([]));
 }
 
+fn serial_for(node: &Node, client: &str, origin: &str) -> Option<u32> {
+    node.ask(client, origin, "SOA").data("SOA").first()?.split(' ').nth(2)?.parse().ok()
+}
+
 #[test]
 fn the_serial_of_a_view_rises_when_a_primary_supplies_its_base_with_a_lower_one() {
     let scene = Scene::new();
     let node = scene.serving_node("one");
     node.run_all("view add inside 127.1.0.0/16\nrecord add example.test www A 10.0.0.1 --view inside");
-    let serial = |client| node.ask(client, ORIGIN, "SOA").data("SOA").first()?.split(' ').nth(2)?.parse::<u32>().ok();
+    let serial = |client| serial_for(&node, client, ORIGIN);
     for given in [2_027_010_100, 2_027_010_099, 5, u32::MAX - 5, (1 << 31) - 9, 7, 1] {
         let before = serial(INSIDE).expect("the view has the zone");
         let records = [format!("SOA ns.test. admin.test. {given} 60 60 86400 60"), "NS ns.test.".to_owned()];
@@ -84,7 +88,7 @@ fn a_change_that_lowers_the_serial_of_a_view_says_so() {
         let node = Scene::new().serving_node("one");
         node.run_all(&format!("view add inside 127.1.0.0/16\n{first}"));
         node.run("record add p0.example www A 10.0.0.1 --view inside");
-        let serial = || node.ask(INSIDE, "p0.example", "SOA").data("SOA")[0].split(' ').nth(2)?.parse::<u32>().ok();
+        let serial = || serial_for(&node, INSIDE, "p0.example");
         let said = |words: &[&str]| Vec::from_iter(node.ctl(words).said().split_whitespace()).join(" ");
         let before = serial().expect("the view has the zone");
         let outputs = [said(&["apply", "p0.example", file, "--dry-run"]), said(&["apply", "p0.example", file])];
