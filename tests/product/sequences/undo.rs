@@ -127,13 +127,12 @@ impl Run {
             };
             let is_restated = |fact: &Fact| later.iter().any(|it| it.intent.stated.0.contains(fact) || it.is_undo());
             let is_addition = change.removed.0.is_empty() && change.added.0.iter().all(is_part);
-            // A view's copy of an RRset stays after a later change at its name, which the inherited records would revert.
+            // A view's copy of an RRset stays after a later change of it, which the inherited records would revert.
             let is_changed_copy = |fact: &Fact| {
-                let is_at_name =
-                    |it: &Fact| it.scope == fact.scope && it.key.split(' ').next() == fact.key.split(' ').next();
+                let is_in_copy = |it: &Fact| it.scope == fact.scope && may_be_copied_together(&it.key, &fact.key);
                 fact.scope.contains('@')
                     && (change.is_undo() || change.verb == "nsupdate")
-                    && later.iter().any(|it| it.added.table("record").chain(it.removed.table("record")).any(is_at_name))
+                    && later.iter().any(|it| it.added.table("record").chain(it.removed.table("record")).any(is_in_copy))
             };
             let stays = |fact: &Fact| is_reverted(fact) || is_restated(fact) || is_changed_copy(fact);
             any.drop_all(|it| is_addition && change.added.0.contains(it) && !stays(it));
@@ -293,4 +292,12 @@ impl Run {
             undoes: None,
         })
     }
+}
+
+/// Whether a view copies two RRsets, each given as `NAME TYPE`, as one. A HIDE record can belong to any copy at its name.
+fn may_be_copied_together(first: &str, second: &str) -> bool {
+    let [(name, rtype), (other_name, other_type)] = [first, second].map(|key| key.split_once(' ').unwrap_or((key, "")));
+    let is_address = |rtype| ["A", "AAAA", "ALIAS", "HTTPS", "CHECK"].contains(&rtype);
+    let types = [rtype, other_type];
+    name == other_name && (rtype == other_type || types.contains(&"HIDE") || types.into_iter().all(is_address))
 }
