@@ -111,7 +111,7 @@ pub struct ListReport {
     pub name: String,
     /// Its source, without a password or a token.
     pub source: String,
-    /// The number of rules. `null` before the first download.
+    /// The number of rules. `null` before the first download, or if the list's zone was deleted.
     pub rules: Option<usize>,
     /// The detected format, and a summary of skipped lines.
     pub read: Option<String>,
@@ -173,12 +173,14 @@ pub(crate) async fn blocking(State(shared): Ctx, caller: Caller) -> Result<Json<
     });
     let lists = blocking.lists.iter().map(|list| {
         let state = states.iter().find(|state| state.name == list.name);
+        // The last download says nothing about a zone that was deleted since.
+        let rules = state.and_then(|state| state.rules).filter(|_| zones.get(&list.zone).is_some());
         ListReport {
             name: list.name.clone(),
             source: filter_url(&list.name, &list.source, &shared.filter_source())
                 .map_or_else(|| list.shown_source(), |url| without_secrets(&url)),
             allow: list.purpose == ListPurpose::Allow,
-            rules: state.and_then(|state| state.rules).or_else(|| counts.get(&list.name).copied()),
+            rules: rules.or_else(|| counts.get(&list.name).copied()),
             read: state.and_then(|state| state.read.clone()),
             groups: list.groups.clone(),
             hours: list.hours.map(|hours| hours.to_string()),

@@ -88,14 +88,15 @@ pub(crate) async fn delete(
     }
     let expected =
         if shared.dnssec.has_signatures(&origin) { shared.dnssec.reason_to_stay_signed(&origin).await } else { None };
+    let is_packed = shared.cluster.zones.load().get(&origin).is_some_and(|zone| zone.has_name_set());
     let parts = shared.secondary.removal_of_configuration(&origin).into_iter().chain([Part::Delete(origin.clone())]);
     let transaction = Transaction::new(parts.collect(), source_of(&caller));
     let Edited { serial, served, warnings, .. } =
         shared.transactions.commit(&caller, transaction, None).await?.into_zone(&origin);
     let restore = match followed {
         Some(mirror) => follow_command(&mirror),
-        // Its groups, devices, lists and pauses are not records.
-        None if origin == policy_zone() => "grapevine undo".to_owned(),
+        // The groups, devices, lists and pauses of `rpz` are not records, and a deployment would unpack a large list.
+        None if origin == policy_zone() || is_packed => "grapevine undo".to_owned(),
         None => format!("grapevine zone show {origin} --at {serial} | grapevine apply {origin} -"),
     };
     let warning = expected.into_iter().chain(warnings).reduce(|one, other| format!("{one}; {other}"));

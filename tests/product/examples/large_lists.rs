@@ -63,6 +63,20 @@ fn the_undo_of_a_removal_restores_the_packed_rules_without_their_source() {
 }
 
 #[test]
+fn the_removal_of_a_packed_zone_advises_an_undo_and_the_reports_count_its_rules() {
+    let cluster = Cluster::start_each(1, |_| forwarding());
+    let (node, list) = (&cluster.nodes[0], cluster.scene.path("ads.txt"));
+    write_list(node, &list, 0..10_000);
+    node.told(&["blocklist", "add", "ads", text(&list)]);
+    until("the list", || is_packed(node));
+    fs::remove_file(&list).expect("the file exists");
+    assert!(node.run("zone remove ads.list --yes").contains("`grapevine undo`"));
+    assert!(node.get("/v1/blocking")["lists"][0]["rules"].is_null());
+    let restored = node.control("POST", "/v1/zones/ads.list/restore", "").body;
+    assert!(restored.contains("\"records\":20004") && is_blocked(node, "n7.example"), "{restored}");
+}
+
+#[test]
 fn a_comparison_with_a_removed_list_is_refused_only_if_that_was_large() {
     for (names, is_refused) in [(10_000, false), (40_000, true)] {
         let cluster = Cluster::start_each(1, |_| forwarding());

@@ -144,7 +144,7 @@ pub(crate) async fn restore(
     Path(origin): Path<String>,
 ) -> Result<Json<RestoredZone>, ApiError> {
     let origin = parse_origin(&origin)?;
-    let served = || shared.cluster.zones.load().get(&origin).map(|zone| (zone.soa().serial, zone.record_count()));
+    let served = || shared.cluster.zones.load().get(&origin).map(|zone| (zone.soa().serial, zone.unpacked_count()));
     if served().is_some() {
         let message = format!("zone {origin} exists; `grapevine zone rollback` leads back to an earlier version");
         return Err(ApiError::new(StatusCode::CONFLICT, message));
