@@ -72,6 +72,7 @@ fn discovery_at_a_virtual_ip_names_only_that_address() {
 }
 
 #[test]
+#[ignore = "needs root: makes network namespaces"]
 fn discovery_lists_the_queried_address_of_a_node_that_has_many() {
     let (net, scene) = (Net::new(2), Scene::new());
     net.enter(1);
