@@ -222,8 +222,9 @@ impl Upstreams {
     fn in_order(&self, list: &[Arc<Upstream>]) -> Vec<Arc<Upstream>> {
         let mut order = list.to_vec();
         order.sort_by_key(|upstream| {
-            let latency_ms = if self.order == UpstreamOrder::Fastest { upstream.latency_ms() } else { 0 };
-            (upstream.is_suspect(self.order), latency_ms)
+            // Full recursion is chosen for privacy and validation, so it precedes forwarders, which are usually faster.
+            let is_ranked = self.order == UpstreamOrder::Fastest && !upstream.is_root();
+            (upstream.is_suspect(self.order), is_ranked.then(|| upstream.latency_ms()))
         });
         if self.order == UpstreamOrder::Fastest {
             // One that was slow once can be the fastest now.

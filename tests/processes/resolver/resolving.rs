@@ -54,6 +54,30 @@ fn the_process_that_resolves_from_the_root_is_confined_and_starts_again() {
 
 #[test]
 #[ignore = "needs root: makes a network namespace"]
+fn a_faster_forwarder_does_not_replace_full_recursion() {
+    let mut internet = Internet::start("precedence");
+    let forwarder = "127.55.0.1";
+    let flags = format!(
+        "--keep-in-foreground --conf-file=/dev/null --no-resolv --no-hosts --bind-interfaces --user=root \
+         --listen-address={forwarder} --server={UNBOUND} --address=/plain.bravo/192.0.2.99"
+    );
+    let dnsmasq = internet.exec("dnsmasq", &Vec::from_iter(flags.split(' '))).spawn().expect("it runs");
+    internet.servers.push(dnsmasq);
+    let address =
+        |server: &str, host: u32| internet.dig(server, &["+short", &format!("h{host}.plain.bravo")]).trim().to_owned();
+    until("the forwarder", || address(forwarder, 0) == "192.0.2.99");
+    let config = internet.validating();
+    let settings = std::fs::read_to_string(&config).expect("it is ours").replace("validate = true\n", "");
+    std::fs::write(&config, settings).expect("it is ours");
+    let _node = internet.node("127.0.0.1", &["--upstream", forwarder, "--upstream", "root", "--config", &config]);
+    // The forwarder answers while the recursion is slow to start. Each name is new, so that no answer is cached.
+    let mut hosts = 0..;
+    let mut is_recursive = || address("127.0.0.1", hosts.next().expect("it is endless")) == "192.0.2.7";
+    until("ten recursive answers in a row", || (0..10).all(|_| is_recursive()));
+}
+
+#[test]
+#[ignore = "needs root: makes a network namespace"]
 fn an_upstream_with_any_fault_is_passed_over() {
     let mut internet = Internet::start("faults");
     let config = internet.validating();
