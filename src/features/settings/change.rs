@@ -33,6 +33,8 @@ pub(crate) const WOULD_LOSE: u16 = StatusCode::PRECONDITION_REQUIRED.as_u16();
 pub(crate) const SERVICE: &str = "dns.service";
 /// The maximum size of a value. Members send their values to each other in one message.
 const MAX_VALUE: usize = 4 << 20;
+/// The maximum size of a request. It leaves room for the quoting of a value in JSON.
+pub(super) const MAX_BODY: usize = 2 * MAX_VALUE;
 /// The settings whose elements give clients access.
 const ACCESS_LISTS: [&str; 2] = ["dns.allow-transfer", "resolver.allow"];
 /// How long to wait until all live nodes use a new value. New upstreams are tested for two seconds.

@@ -22,7 +22,7 @@ impl Feature for SettingsFeature {
         vec![
             on(report::SETTINGS, PolicyReader, report::settings),
             on(report::SETTINGS_LOG, PolicyReader, report::log),
-            on(change::CHANGE_SETTING, Admin, change::change),
+            on(change::CHANGE_SETTING, Admin, change::change).takes_up_to(change::MAX_BODY),
             on(change::UNDO_SETTING, Admin, change::undo),
         ]
     }

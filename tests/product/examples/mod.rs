@@ -17,6 +17,7 @@ mod json_output;
 mod large_lists;
 mod list_input;
 mod local_names;
+mod long_settings;
 mod lookup;
 mod members;
 mod merges;
