@@ -117,7 +117,7 @@ settings! {
     RESOLVER_BLOCKED "resolver.blocked" live []: "The response for a blocked name: nxdomain, nodata, refused, or an address such as 0.0.0.0, optionally with an IPv6 address after a comma.";
     RESOLVER_POLICIES "resolver.policies" live []: "Response policy zones (RPZ), which block or rewrite names outside the cluster's zones. The first zone that matches applies.";
     RESOLVER_TIME_ZONE "resolver.time-zone" live []: "The time zone of blocking schedules, such as Europe/Berlin.";
-    RESOLVER_FILTER_SOURCE "resolver.filter-source" live []: "The directory from which new content filters are downloaded: AdGuard's Hostlists Registry, or a mirror of it.";
+    RESOLVER_FILTER_SOURCE "resolver.filter-source" live []: "The directory from which content filters are downloaded: AdGuard's Hostlists Registry, or a mirror of it.";
     DEVICES_LEASES "devices.leases" live ["it is a path on this machine"]: "DHCP lease files of dnsmasq and Kea, which identify the devices of clients. By default those in the usual places.";
     DEVICES_FORWARDERS "devices.forwarders" live []: "Networks of forwarders that are trusted to identify their clients, by EDNS Client Subnet (RFC 7871) or dnsmasq's add-mac.";
     DEVICES_DOMAIN "devices.domain" live []: "The domain in which devices get the names that users or their DHCP leases gave them, such as home.arpa.";
