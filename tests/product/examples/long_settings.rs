@@ -14,6 +14,7 @@ fn request(count: usize, tld: &str) -> String {
 }
 
 #[test]
+#[ignore = "only with --all: takes over a minute"]
 fn one_request_sets_a_list_up_to_the_limit() {
     let cluster = Cluster::start_each(2, |_| forwarding());
     let (node, other) = (&cluster.nodes[0], &cluster.nodes[1]);
