@@ -100,7 +100,10 @@ impl Upstream {
         match fault {
             None => {
                 std::mem::forget(unanswered);
-                lock(&self.trial).clone_from(&query);
+                // A forwarder that shares the trial query must not learn the names that full recursion has resolved.
+                if !self.is_root() || Arc::strong_count(&self.trial) == 1 {
+                    lock(&self.trial).clone_from(&query);
+                }
                 *lock(&self.answered) = Some(query);
                 lock(&self.latency).note(began.elapsed(), Instant::now());
                 self.hear(HealthEvent::Answer);

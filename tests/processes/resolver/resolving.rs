@@ -54,12 +54,14 @@ fn the_process_that_resolves_from_the_root_is_confined_and_starts_again() {
 
 #[test]
 #[ignore = "needs root: makes a network namespace"]
-fn a_faster_forwarder_does_not_replace_full_recursion() {
+fn a_faster_forwarder_gets_no_names_that_full_recursion_resolves() {
     let mut internet = Internet::start("precedence");
-    let forwarder = "127.55.0.1";
+    let (forwarder, log) = ("127.55.0.1", internet.path("forwarder.log"));
     let flags = format!(
         "--keep-in-foreground --conf-file=/dev/null --no-resolv --no-hosts --bind-interfaces --user=root \
-         --listen-address={forwarder} --server={UNBOUND} --address=/plain.bravo/192.0.2.99"
+         --listen-address={forwarder} --server={UNBOUND} --address=/plain.bravo/192.0.2.99 \
+         --log-queries --log-facility={}",
+        text(&log)
     );
     let dnsmasq = internet.exec("dnsmasq", &Vec::from_iter(flags.split(' '))).spawn().expect("it runs");
     internet.servers.push(dnsmasq);
@@ -74,6 +76,20 @@ fn a_faster_forwarder_does_not_replace_full_recursion() {
     let mut hosts = 0..;
     let mut is_recursive = || address("127.0.0.1", hosts.next().expect("it is endless")) == "192.0.2.7";
     until("ten recursive answers in a row", || (0..10).all(|_| is_recursive()));
+
+    // Recursion fails for a bogus name, and the forwarder's responses are lost. So the node begins to probe it.
+    let rule = format!(
+        "add table inet t; add chain inet t c {{ type filter hook input priority 0; }}; \
+         add rule inet t c ip saddr {forwarder} th sport 53 drop"
+    );
+    assert!(internet.exec("nft", &[&rule]).status().expect("nft runs").success());
+    internet.dig("127.0.0.1", &["www.bogus.alfa"]);
+    assert_eq!(address("127.0.0.1", 9999), "192.0.2.7");
+    let queries = || std::fs::read_to_string(&log).expect("dnsmasq logs").to_lowercase();
+    let probes = || queries().lines().filter(|line| line.contains("query[") && !line.contains("bogus")).count();
+    let before = probes();
+    until("six more probes", || probes() >= before + 6);
+    assert!(!queries().contains("h9999"), "{}", queries());
 }
 
 #[test]
