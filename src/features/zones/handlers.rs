@@ -89,6 +89,10 @@ pub(crate) async fn delete(
     let expected =
         if shared.dnssec.has_signatures(&origin) { shared.dnssec.reason_to_stay_signed(&origin).await } else { None };
     let is_packed = shared.cluster.zones.load().get(&origin).is_some_and(|zone| zone.has_name_set());
+    let list = shared.cluster.zones.load().state().blocking().lists.iter().find(|it| it.zone == origin).cloned();
+    let recreated = list.map(|list| {
+        format!("the next download recreates this zone; to remove the list: `grapevine blocklist remove {}`", list.name)
+    });
     let parts = shared.secondary.removal_of_configuration(&origin).into_iter().chain([Part::Delete(origin.clone())]);
     let transaction = Transaction::new(parts.collect(), source_of(&caller));
     let Edited { serial, served, warnings, .. } =
@@ -99,6 +103,6 @@ pub(crate) async fn delete(
         None if origin == policy_zone() || is_packed => "grapevine undo".to_owned(),
         None => format!("grapevine zone show {origin} --at {serial} | grapevine apply {origin} -"),
     };
-    let warning = expected.into_iter().chain(warnings).reduce(|one, other| format!("{one}; {other}"));
+    let warning = expected.into_iter().chain(recreated).chain(warnings).reduce(|one, other| format!("{one}; {other}"));
     Ok(Json(Deleted { origin, serial, still_served: !served, restore: Some(restore), warning }))
 }
