@@ -184,7 +184,7 @@ async fn ask_within<T, A>(
     };
     tokio::time::timeout(COMMAND_TIMEOUT + longer, exchange).await.unwrap_or_else(|_| {
         let message = format!(
-            "the edit is not stored yet after {} s, but may be soon: `grapevine zone log` then shows it; \
+            "the edit is not stored yet after {} s, but may be soon: `grapevine change list` then shows it; \
              a large edit can keep the node busy, and `grapevine status` says whether its disk fails",
             COMMAND_TIMEOUT.as_secs()
         );

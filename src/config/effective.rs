@@ -32,6 +32,9 @@ impl Config {
     }
 }
 
+/// The longest value that a log line shows, in bytes. A list can have megabytes.
+const MAX_LOGGED: usize = 2000;
+
 /// A setting that differs between two configurations.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct SettingChange {
@@ -44,6 +47,7 @@ pub struct SettingChange {
 impl fmt::Display for SettingChange {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.value {
+            Some(value) if value.len() > MAX_LOGGED => write!(f, "{} ({} bytes)", self.setting.key, value.len()),
             Some(value) => write!(f, "{} = {}", self.setting.key, without_secrets(value)),
             None => write!(f, "{} is not set any more", self.setting.key),
         }

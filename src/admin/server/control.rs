@@ -106,6 +106,7 @@ async fn in_json(response: Response) -> Response {
     let allowed = response.headers().get(header::ALLOW).cloned();
     let said = to_bytes(response.into_body(), MAX_REFUSAL).await.unwrap_or_default();
     let said = match &said[..] {
+        _ if status == StatusCode::PAYLOAD_TOO_LARGE => "the request is too large; send it in smaller parts".to_owned(),
         [] => status.canonical_reason().unwrap_or_default().to_owned(),
         said => String::from_utf8_lossy(said).into_owned(),
     };

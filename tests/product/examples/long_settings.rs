@@ -26,6 +26,9 @@ fn one_request_sets_a_list_up_to_the_limit() {
     }
     let refused = node.control("POST", "/v1/settings", &request(21_000, "six"));
     assert!(refused.status == 422 && refused.body.contains("longer than 4194304 bytes"), "{:.200}", refused.body);
+    let refused = node.control("POST", "/v1/settings", &request(42_000, "ten"));
+    assert!(refused.status == 413 && refused.body.contains("smaller parts"), "{:.200}", refused.body);
+    assert!(other.log().lines().all(|line| line.len() < 10_000), "the log has a whole value");
     node.told(&["settings", "undo"]);
     until("the first list on the other node", || has_all("one"));
 }
