@@ -121,7 +121,7 @@ impl ZoneFiles {
         let next = [next, inputs.next_published].into_iter().flatten().fold(inputs.next_rescan, Instant::min);
         tokio::select! {
             () = tokio::time::sleep_until(next) => {}
-            hint = inputs.watcher.next() => self.take(hint),
+            hints = inputs.watcher.next() => self.take(hints),
             work = self.workers.next() => self.reclaim(work, &mut inputs.requests),
             found = self.rescans.next() => self.found(found),
             answer = inputs.requests.next() => {
@@ -154,19 +154,19 @@ impl ZoneFiles {
                 let _ = done.send(());
             }
         }
-        while let Some(hint) = inputs.watcher.try_next() {
-            self.take(hint);
-        }
+        self.take(inputs.watcher.arrived());
         while let Some(work) = self.workers.try_next() {
             self.reclaim(work, &mut inputs.requests);
         }
         Ok(())
     }
 
-    fn take(&mut self, hint: Hint) {
-        match hint {
-            Hint::At(path, kind) => self.touched(&path, kind),
-            Hint::Lost => self.rescan(QUIET),
+    fn take(&mut self, hints: Vec<Hint>) {
+        for hint in hints {
+            match hint {
+                Hint::At(path, kind) => self.touched(&path, kind),
+                Hint::Lost => self.rescan(QUIET),
+            }
         }
     }
 

@@ -1,21 +1,28 @@
-//! Notifications from the system that files have changed. Some can be lost, so they only trigger reading.
+//! Notifications from the kernel that files have changed (inotify(7)). Some can be lost, so they only trigger reading.
 
-use std::collections::BTreeMap;
-use std::fs;
-use std::os::unix::fs::MetadataExt;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::OsStr;
+use std::future::poll_fn;
+use std::mem::MaybeUninit;
+use std::os::fd::OwnedFd;
+use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use notify::event::{AccessKind, AccessMode, ModifyKind, RenameMode};
-use notify::{Event, EventKind, RecommendedWatcher, RecursiveMode, Watcher as _};
+use rustix::fs::inotify::{self, CreateFlags, ReadFlags, WatchFlags};
+use tokio::io::unix::AsyncFd;
 use tokio::sync::mpsc;
 
 use super::atomic_write::is_temporary;
 use crate::host::simulation;
+use crate::watched::watch_to_read;
 
-/// The most notifications that wait. Beyond that, the directory is listed instead.
-const WAITING: usize = 4096;
+/// The events of interest. Opening and reading are not among them: the node itself does that several times for each save.
+const CHANGES: WatchFlags =
+    WatchFlags::ALL_EVENTS.difference(WatchFlags::OPEN.union(WatchFlags::ACCESS).union(WatchFlags::CLOSE_NOWRITE));
+
+/// The most bytes of events that are read at once. The others wait in the kernel's queue.
+const BUFFER_BYTES: usize = 32 << 10;
 
 /// A notification.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -39,116 +46,181 @@ pub(super) enum FileChange {
     Attributes,
 }
 
+impl FileChange {
+    fn of(events: ReadFlags) -> FileChange {
+        match events {
+            _ if events.contains(ReadFlags::MOVED_TO) => FileChange::Placed,
+            _ if events.intersects(ReadFlags::CREATE | ReadFlags::MODIFY) => FileChange::Underway,
+            _ if events.contains(ReadFlags::ATTRIB) => FileChange::Attributes,
+            _ => FileChange::Done,
+        }
+    }
+}
+
 /// Receives the notifications.
 pub(super) struct Watcher {
-    hints: mpsc::Receiver<Hint>,
-    lost: Arc<AtomicBool>,
+    /// The files that a simulation has replaced.
+    simulated: mpsc::UnboundedReceiver<PathBuf>,
     /// The directories that are watched.
     pub(super) directories: Arc<WatchedDirectories>,
 }
 
 /// Watches directories.
+#[derive(Default)]
 pub(super) struct WatchedDirectories {
     /// `None` if the system cannot watch. Then only the regular scans find changes.
-    system: Option<Mutex<WatchedBySystem>>,
-}
-
-struct WatchedBySystem {
-    watcher: RecommendedWatcher,
-    /// Device and inode of each watched directory. A directory that replaces it must be watched again.
-    known: BTreeMap<PathBuf, (u64, u64)>,
+    inotify: Option<AsyncFd<OwnedFd>>,
+    /// The paths of each watch descriptor. Bind mounts and links give one directory several paths.
+    paths: Mutex<BTreeMap<i32, BTreeSet<PathBuf>>>,
 }
 
 impl Watcher {
+    /// Must be called on a tokio runtime.
     pub(super) fn start() -> Watcher {
-        let (sender, hints) = mpsc::channel(WAITING);
-        let lost = Arc::new(AtomicBool::new(false));
+        let (sender, simulated) = mpsc::unbounded_channel();
         if let Some(simulation) = simulation() {
-            simulation.watch_files(Box::new(move |path| drop(sender.try_send(Hint::At(path, FileChange::Placed)))));
-            return Watcher { hints, lost, directories: Arc::new(WatchedDirectories { system: None }) };
+            simulation.watch_files(Box::new(move |path| drop(sender.send(path))));
+            return Watcher { simulated, directories: Arc::default() };
         }
-        let flag = lost.clone();
-        let handler = move |event: notify::Result<Event>| {
-            for hint in hints_of(event) {
-                if sender.try_send(hint).is_err() {
-                    flag.store(true, Ordering::Relaxed);
-                }
-            }
-        };
-        let system = notify::recommended_watcher(handler)
-            .inspect_err(|error| {
-                tracing::warn!(%error, "the system cannot watch directories; zone files are looked at every few seconds");
-            })
-            .map(|watcher| Mutex::new(WatchedBySystem { watcher, known: BTreeMap::new() }))
-            .ok();
-        Watcher { hints, lost, directories: Arc::new(WatchedDirectories { system }) }
+        let inotify = inotify::init(CreateFlags::CLOEXEC | CreateFlags::NONBLOCK).map_err(Into::into);
+        let inotify = inotify.and_then(watch_to_read).inspect_err(|error| {
+            tracing::warn!(%error, "the system cannot watch directories; zone files are scanned every few seconds");
+        });
+        Watcher { simulated, directories: Arc::new(WatchedDirectories { inotify: inotify.ok(), ..Default::default() }) }
     }
 
-    /// Waits for a notification, or for ever if the system cannot watch.
-    pub(super) async fn next(&mut self) -> Hint {
-        if self.lost.swap(false, Ordering::Relaxed) {
-            return Hint::Lost;
+    /// Waits for notifications, or for ever if the system cannot watch.
+    pub(super) async fn next(&mut self) -> Vec<Hint> {
+        while let Some(inotify) = &self.directories.inotify
+            && let Ok(mut ready) = poll_fn(|context| inotify.poll_read_ready(context)).await
+        {
+            match self.directories.read() {
+                Some(hints) => return hints,
+                None => ready.clear_ready(),
+            }
         }
-        match self.hints.recv().await {
-            Some(hint) => hint,
+        match self.simulated.recv().await {
+            Some(path) => vec![Hint::At(path, FileChange::Placed)],
             None => std::future::pending().await,
         }
     }
 
-    /// The next notification, if there is one already.
-    pub(super) fn try_next(&mut self) -> Option<Hint> {
-        self.hints.try_recv().ok()
+    /// Notifications that have arrived already.
+    pub(super) fn arrived(&mut self) -> Vec<Hint> {
+        let simulated = std::iter::from_fn(|| self.simulated.try_recv().ok());
+        self.directories.read().unwrap_or_else(|| simulated.map(|path| Hint::At(path, FileChange::Placed)).collect())
     }
 }
 
 impl WatchedDirectories {
-    /// Watches a directory that has just answered. If another thread changes the list at this moment, the next scan tries
-    /// again, so that a directory that does not answer any more holds up no other.
+    /// Watches the directory that is at this path now. Blocks while its file system does not answer.
     pub(super) fn watch(&self, path: &Path) {
-        let Some(Ok(mut system)) = self.system.as_ref().map(Mutex::try_lock) else { return };
-        let WatchedBySystem { watcher, known } = &mut *system;
-        let now = identity(path);
-        if now.as_ref() == known.get(path) {
-            return;
+        let Some(inotify) = &self.inotify else { return };
+        // Without `MASK_ADD`, the kernel clears the mask of an existing watch for a moment, and can lose an event.
+        let added = inotify::add_watch(inotify, path, CHANGES | WatchFlags::MASK_ADD);
+        match added {
+            Ok(watch) if !self.paths().entry(watch).or_default().insert(path.to_owned()) => return,
+            Err(error) if path.exists() => {
+                tracing::warn!(path = %path.display(), %error, "cannot watch a directory of zone files");
+            }
+            _ => {}
         }
-        if known.remove(path).is_some() {
-            // The system may have stopped watching by itself, as when the directory was removed.
-            let _ = watcher.unwatch(path);
-        }
-        let Some(now) = now else { return };
-        match watcher.watch(path, RecursiveMode::NonRecursive) {
-            Ok(()) => drop(known.insert(path.to_owned(), now)),
-            Err(error) => tracing::warn!(path = %path.display(), %error, "cannot watch a directory of zone files"),
-        }
+        self.retain(|watch, known| known != path || added == Ok(watch));
     }
 
     /// Stops watching all directories but these.
     pub(super) fn keep(&self, is_kept: impl Fn(&Path) -> bool) {
-        let Some(Ok(mut system)) = self.system.as_ref().map(Mutex::try_lock) else { return };
-        let WatchedBySystem { watcher, known } = &mut *system;
-        for (path, _) in known.extract_if(.., |path, _| !is_kept(path)) {
-            let _ = watcher.unwatch(&path);
+        self.retain(|_, path| is_kept(path));
+    }
+
+    fn retain(&self, is_kept: impl Fn(i32, &Path) -> bool) {
+        let Some(inotify) = &self.inotify else { return };
+        self.paths().retain(|watch, paths| {
+            paths.retain(|path| is_kept(*watch, path));
+            if paths.is_empty() {
+                // The kernel has removed the watch already if the directory is gone.
+                let _ = inotify::remove_watch(inotify, *watch);
+            }
+            !paths.is_empty()
+        });
+    }
+
+    /// Reads one buffer of events. `None` if there are none.
+    fn read(&self) -> Option<Vec<Hint>> {
+        let (mut buffer, mut hints) = ([MaybeUninit::uninit(); BUFFER_BYTES], Vec::new());
+        let mut events = inotify::Reader::new(self.inotify.as_ref()?, &mut buffer);
+        loop {
+            let event = events.next().ok()?;
+            hints.extend(event.events().contains(ReadFlags::QUEUE_OVERFLOW).then_some(Hint::Lost));
+            let name = event.file_name().map(|name| OsStr::from_bytes(name.to_bytes()));
+            for directory in self.paths().get(&event.wd()).into_iter().flatten() {
+                let path = name.map_or_else(|| directory.clone(), |name| directory.join(name));
+                hints.extend((!is_temporary(&path)).then(|| Hint::At(path, FileChange::of(event.events()))));
+            }
+            if events.is_buffer_empty() {
+                return Some(hints);
+            }
         }
     }
-}
 
-fn identity(path: &Path) -> Option<(u64, u64)> {
-    fs::metadata(path).ok().map(|metadata| (metadata.dev(), metadata.ino()))
-}
-
-fn hints_of(event: notify::Result<Event>) -> Vec<Hint> {
-    let Ok(event) = event else { return vec![Hint::Lost] };
-    if event.need_rescan() {
-        return vec![Hint::Lost];
+    fn paths(&self) -> MutexGuard<'_, BTreeMap<i32, BTreeSet<PathBuf>>> {
+        self.paths.lock().unwrap_or_else(PoisonError::into_inner)
     }
-    let kind = match event.kind {
-        EventKind::Access(AccessKind::Close(AccessMode::Write)) | EventKind::Remove(_) => FileChange::Done,
-        EventKind::Modify(ModifyKind::Name(RenameMode::To | RenameMode::Both)) => FileChange::Placed,
-        EventKind::Modify(ModifyKind::Name(_)) => FileChange::Done,
-        EventKind::Modify(ModifyKind::Metadata(_)) => FileChange::Attributes,
-        EventKind::Create(_) | EventKind::Modify(_) => FileChange::Underway,
-        // The file was read, possibly by this node itself.
-        _ => return Vec::new(),
-    };
-    event.paths.into_iter().filter(|path| !is_temporary(path)).map(|path| Hint::At(path, kind)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use super::FileChange::{Done, Placed, Underway};
+    use super::*;
+
+    fn watching(directory: &Path) -> Watcher {
+        let watcher = Watcher::start();
+        watcher.directories.watch(directory);
+        watcher
+    }
+
+    #[tokio::test]
+    async fn writes_and_renames_are_notified_and_reads_are_not() {
+        let directory = tempfile::tempdir().expect("a directory");
+        let mut watcher = watching(directory.path());
+        let [old, new] = ["old", "new"].map(|name| directory.path().join(name));
+        fs::write(&old, "text").expect("a file");
+        fs::rename(&old, &new).expect("a rename");
+        let expected = [(&old, Underway), (&old, Underway), (&old, Done), (&old, Done), (&new, Placed)];
+        assert_eq!(watcher.next().await, expected.map(|(path, change)| Hint::At(path.clone(), change)));
+        fs::read(&new).expect("the file");
+        assert_eq!(watcher.directories.read(), None);
+    }
+
+    #[tokio::test]
+    async fn a_directory_that_replaces_another_is_watched_in_its_place() {
+        let parent = tempfile::tempdir().expect("a directory");
+        let [zones, moved] = ["zones", "moved"].map(|name| parent.path().join(name));
+        fs::create_dir(&zones).expect("a directory");
+        let mut watcher = watching(&zones);
+        fs::rename(&zones, &moved).expect("a rename");
+        assert_eq!(watcher.arrived(), [Hint::At(zones.clone(), Done)]);
+        fs::create_dir(&zones).expect("a directory");
+        watcher.directories.watch(&zones);
+        fs::create_dir(moved.join("a")).expect("a directory");
+        fs::create_dir(zones.join("b")).expect("a directory");
+        assert_eq!(watcher.arrived(), [Hint::At(zones.join("b"), Underway)]);
+        watcher.directories.keep(|_| false);
+        fs::create_dir(zones.join("c")).expect("a directory");
+        assert_eq!(watcher.arrived(), []);
+    }
+
+    #[tokio::test]
+    async fn an_overflow_of_the_queue_is_reported() {
+        let directory = tempfile::tempdir().expect("a directory");
+        let watcher = watching(directory.path());
+        let limit = fs::read_to_string("/proc/sys/fs/inotify/max_queued_events").expect("the limit");
+        // Each write causes two events.
+        for _ in 0..=limit.trim().parse::<u32>().expect("a number") / 2 {
+            fs::write(directory.path().join("a"), "").expect("a file");
+        }
+        assert_eq!(std::iter::from_fn(|| watcher.directories.read()).flatten().last(), Some(Hint::Lost));
+    }
 }
