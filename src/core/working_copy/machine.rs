@@ -1,6 +1,5 @@
 //! The state machine: takes events of the zone files and returns the actions that follow.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -13,7 +12,7 @@ use super::{
 use crate::master::{Diagnostic, Marker};
 use crate::node::{Applied, Command, CommandError, Declare, Edit, NoVersion, Part};
 use crate::replica::{EditOrigin, EditSource, FileNote, FoundVersion, WholeSource, is_deleted};
-use crate::zone::{Change, Name, RecordKey, Zone, ZoneSet, serial_gt};
+use crate::zone::{Change, Name, NameMap, RecordKey, Zone, ZoneSet, serial_gt};
 
 /// How soon the command is repeated if the node accepts no edits at the moment.
 pub(super) const RETRY: Duration = Duration::from_secs(1);
@@ -114,10 +113,10 @@ pub struct WorkingCopy {
     pub(super) kind: DirectoryKind,
     /// The name of this node.
     pub(super) node: Arc<str>,
-    pub(super) files: BTreeMap<Name, Box<File>>,
+    pub(super) files: NameMap<Box<File>>,
     pub(super) zones: Arc<ZoneSet>,
     /// The versions that the node had when it started.
-    pub(super) stored: BTreeMap<Name, Marker>,
+    pub(super) stored: NameMap<Marker>,
     /// The files whose notes could not be read at the start.
     pub(super) unread: Vec<Name>,
 }
@@ -125,7 +124,7 @@ pub struct WorkingCopy {
 impl WorkingCopy {
     /// A working copy with the notes and the zones that were in the node's store at the start.
     pub fn new(node: &str, kind: DirectoryKind, notes: &[FileNote], stored: &ZoneSet) -> WorkingCopy {
-        let (mut files, mut unread) = (BTreeMap::new(), Vec::new());
+        let (mut files, mut unread) = (NameMap::default(), Vec::new());
         for note in notes.iter().filter(|_| kind == DirectoryKind::Edited) {
             let Some(read) = Note::read(note) else { continue };
             if read.is_err() {

@@ -12,12 +12,12 @@ use super::link::{DeclaredPaths, IncludedFiles, LinkTarget};
 use super::read::SourceFile;
 use super::tracked_file::TrackedFile;
 use crate::working_copy::Arrival;
-use crate::zone::Name;
+use crate::zone::{Name, NameMap};
 
 /// The known files by zone. Workers borrow them one by one.
 #[derive(Debug, Default)]
 pub(super) struct FileIndex {
-    entries: BTreeMap<Name, Box<Slot>>,
+    entries: NameMap<Box<Slot>>,
     places: Places,
     /// The zones whose files are links, by the files that these lead to.
     links: HashMap<LinkTarget, BTreeSet<Name>>,
@@ -92,12 +92,12 @@ impl FileIndex {
         self.entries.contains_key(origin)
     }
 
-    /// The zones with files, in order. A worker can also have a zone without one.
+    /// The zones with files, in no particular order. A worker can also have a zone without one.
     pub(super) fn origins(&self) -> impl Iterator<Item = &Name> {
         self.paths().map(|(origin, _)| origin)
     }
 
-    /// The files that no worker has, in the order of zones.
+    /// The files that no worker has.
     pub(super) fn iter(&self) -> impl Iterator<Item = (&Name, &TrackedFile)> {
         self.entries.iter().filter_map(|(origin, slot)| Some((origin, slot.file.as_ref()?)))
     }

@@ -21,6 +21,7 @@ impl ZoneFiles {
     pub async fn read_offer(&mut self) -> Vec<Zone> {
         let mut small: VecDeque<Name> =
             self.entries.origins().filter(|origin| unlikely(origin).is_none()).cloned().collect();
+        small.make_contiguous().sort_unstable();
         let (mut large, mut offer, began) = (VecDeque::new(), Vec::new(), Instant::now());
         loop {
             self.lend_offers(&mut small, &mut large);

@@ -4,12 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use hashbrown::hash_map::Entry;
+
 use super::copies::is_conflict;
 use super::file_head::head;
 use super::naming::{OriginError, likely_zone};
 use super::origin::{FileNameKind, file_name, form_of, origin_before, origin_of, stated_origin};
 use crate::master::is_binary_zone;
-use crate::zone::{Name, ViewName};
+use crate::zone::{Name, NameMap, ViewName};
 
 /// The most files of a subdirectory that are looked at for zone files.
 const MAX_MISPLACED: usize = 100;
@@ -18,7 +20,7 @@ const MAX_MISPLACED: usize = 100;
 #[derive(Debug, Default)]
 pub struct Listing {
     /// The file of each zone.
-    pub files: BTreeMap<Name, PathBuf>,
+    pub files: NameMap<PathBuf>,
     /// Files that look like zone files and are not used, with the reasons.
     pub ignored: BTreeMap<PathBuf, String>,
 }
@@ -69,33 +71,35 @@ pub(super) fn list_with(directory: &Path, views: &BTreeSet<ViewName>, known: &dy
             found.extend(zone_in(path, known));
         }
     }
-    // If a zone has two files, the one with the name that this node would use has precedence, whatever the order in the
-    // directory.
-    found.sort_unstable_by(|(a, zone), (b, other)| {
-        let is_unusual = |path: &Path| !zone.as_ref().is_ok_and(|zone| path.ends_with(file_name(zone)));
-        zone.as_ref().ok().cmp(&other.as_ref().ok()).then_with(|| (is_unusual(a), a).cmp(&(is_unusual(b), b)))
-    });
-    for (path, zone) in found {
-        match zone {
-            Ok(zone) => match listing.files.get(&zone) {
-                Some(other) => {
-                    let other_zone = if stated_origin(&path).is_some() {
-                        "; if it is another zone, change the name before its SOA record or in `$ORIGIN`"
-                    } else {
-                        ""
-                    };
-                    let why = format!(
-                        "{} is the file of zone {zone}{other_zone}; if it is a copy, remove it or add .bak to its name; to use it \
-                         instead, name it {}",
-                        other.display(),
-                        file_name(&zone)
-                    );
-                    listing.ignored.insert(path, why);
+    listing.files.reserve(found.len());
+    let mut duplicates = Vec::new();
+    for (mut path, zone) in found {
+        match zone.map(|zone| listing.files.entry(zone)) {
+            Ok(Entry::Vacant(free)) => drop(free.insert(path)),
+            Ok(Entry::Occupied(mut other)) => {
+                // The file with the name that this node would use has precedence, whatever the order in the directory.
+                let is_unusual = |path: &Path| !path.ends_with(file_name(other.key()));
+                if (is_unusual(&path), &path) < (is_unusual(other.get()), other.get()) {
+                    path = other.insert(path);
                 }
-                None => drop(listing.files.insert(zone, path)),
-            },
+                duplicates.push((path, other.key().clone()));
+            }
             Err(error) => drop(listing.ignored.insert(path, error.to_string())),
         }
+    }
+    for (path, zone) in duplicates {
+        let other_zone = if stated_origin(&path).is_some() {
+            "; if it is another zone, change the name before its SOA record or in `$ORIGIN`"
+        } else {
+            ""
+        };
+        let why = format!(
+            "{} is the file of zone {zone}{other_zone}; if it is a copy, remove it or add .bak to its name; to use it \
+             instead, name it {}",
+            listing.files[&zone].display(),
+            file_name(&zone)
+        );
+        listing.ignored.insert(path, why);
     }
     Ok(listing)
 }
@@ -250,7 +254,7 @@ mod tests {
         let wide: Vec<u8> = RELATIVE.encode_utf16().flat_map(u16::to_le_bytes).collect();
         fs::write(directory.path().join("f.example.dns"), wide).expect("a file");
         let listing = list(directory.path(), &BTreeSet::new()).expect("it can be read");
-        let zones: Vec<String> = listing.files.keys().map(Name::to_string).collect();
+        let zones = BTreeSet::from_iter(listing.files.keys().map(Name::to_string));
         let expected = [
             "2.0.192.in-addr.arpa.",
             "a.example.",
@@ -261,7 +265,7 @@ mod tests {
             "g.example.",
             "shop.example.",
         ];
-        assert_eq!(zones, expected);
+        assert_eq!(Vec::from_iter(zones), expected);
         let why =
             |file: &str| listing.ignored.get(&directory.path().join(file)).map(String::as_str).unwrap_or_default();
         assert!(why("db.a.example.signed").contains("name it a.example.zone"), "{:?}", listing.ignored);

@@ -40,7 +40,7 @@ pub(super) struct TrackedFile {
     /// The file as it was read a moment ago, while it is needed again at once.
     pub reading: Option<Box<Reading>>,
     /// The last text that was found to have become empty, and when.
-    pub emptied: Option<(FileStamp, Instant)>,
+    pub emptied: Option<Box<(FileStamp, Instant)>>,
     /// The warnings about the present text. `None` if they are unknown.
     pub warnings: Option<Vec<String>>,
     /// Whether there may be notes about the file from the node's last run that were not read yet.
@@ -90,8 +90,8 @@ impl TrackedFile {
     /// writer truncates a file before it writes, and the notification of that can arrive later.
     pub(super) fn awaits_writer(&mut self, reading: &Reading, began: Instant, pause: Duration) -> bool {
         let Some(stamp) = reading.emptied(&self.sources) else { return false };
-        self.emptied.take_if(|(seen, _)| *seen != stamp);
-        began < self.emptied.get_or_insert((stamp, Instant::now())).1 + pause
+        self.emptied.take_if(|seen| seen.0 != stamp);
+        began < self.emptied.get_or_insert_with(|| Box::new((stamp, Instant::now()))).1 + pause
     }
 
     /// Whether the file may have got these attributes from a save that the node has not read yet.
