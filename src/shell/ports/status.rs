@@ -97,27 +97,28 @@ impl StatusHandle {
 pub struct RecentStatus {
     status_handle: StatusHandle,
     scope: StatusScope,
-    node_status: Arc<NodeStatus>,
+    node_status: Option<Arc<NodeStatus>>,
     next: Instant,
 }
 
 impl RecentStatus {
     /// The first status is built when it is needed.
     pub fn new(status_handle: StatusHandle, scope: StatusScope) -> RecentStatus {
-        RecentStatus { node_status: status_handle.last(), status_handle, scope, next: Instant::now() }
+        RecentStatus { node_status: None, status_handle, scope, next: Instant::now() }
     }
 
     /// The status. It is built anew if it is older than a second, or some seconds if it takes long.
     pub async fn get(&mut self) -> Arc<NodeStatus> {
         let began = Instant::now();
-        if began >= self.next {
-            self.node_status = match self.scope {
-                StatusScope::Whole => self.status_handle.now().await,
-                StatusScope::Members => self.status_handle.members().await,
-            };
-            self.next = Instant::now() + pause_after(began.elapsed(), STATUS_AGE);
+        if let Some(status) = self.node_status.as_ref().filter(|_| began < self.next) {
+            return Arc::clone(status);
         }
-        Arc::clone(&self.node_status)
+        let status = match self.scope {
+            StatusScope::Whole => self.status_handle.now().await,
+            StatusScope::Members => self.status_handle.members().await,
+        };
+        self.next = Instant::now() + pause_after(began.elapsed(), STATUS_AGE);
+        Arc::clone(self.node_status.insert(status))
     }
 }
 
