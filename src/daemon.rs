@@ -36,6 +36,7 @@ use self::log::LogLevel;
 pub use self::start::NodePorts;
 use crate::address_holder::AddressPermission;
 use crate::config::{Config, Overrides};
+use crate::pace::next_poll;
 use crate::serve;
 
 /// How long an idle node keeps memory that it has freed.
@@ -63,7 +64,7 @@ pub fn run(config: Config, overrides: Overrides) -> anyhow::Result<()> {
         }
         tokio::spawn(async {
             loop {
-                tokio::time::sleep(PURGE_PERIOD).await;
+                tokio::time::sleep_until(next_poll(PURGE_PERIOD)).await;
                 serve::purge_freed_memory();
             }
         });

@@ -15,7 +15,7 @@ use super::results::{JobResults, JobStatus};
 use crate::cluster::handle::Cluster;
 use crate::host::wall_ms;
 use crate::jobs::Schedule;
-use crate::pace::pause_after;
+use crate::pace::{next_poll, pause_after};
 use crate::ports::{RecentStatus, StatusScope};
 
 /// How often the runner checks for new zones, new members and due keys.
@@ -65,7 +65,7 @@ struct Runner<J: Job> {
     needs_members: bool,
     /// The members that can own keys.
     candidates: Vec<String>,
-    polled: Instant,
+    next_poll: Instant,
     last_run_ms: Option<u64>,
     schedule: Schedule<J::Key>,
     last: HashMap<J::Key, LastRun<J::State>>,
@@ -85,7 +85,7 @@ pub(crate) async fn run_job<J: Job>(job: J, cluster: Cluster, results: JobResult
         keys: HashSet::new(),
         needs_members: false,
         candidates: Vec::new(),
-        polled: Instant::now(),
+        next_poll: next_poll(POLL),
         last_run_ms: None,
         schedule: Schedule::default(),
         last: HashMap::new(),
@@ -115,7 +115,10 @@ impl<J: Job> Runner<J> {
                         self.schedule.request(key, self.began.elapsed());
                     }
                 }
-                () = sleep_until(tick) => tick = Instant::now() + pause_after(self.scan().await, TICK),
+                () = sleep_until(tick) => {
+                    let rest = pause_after(self.scan().await, Duration::ZERO);
+                    tick = next_poll(TICK).max(Instant::now() + rest);
+                }
             }
             self.start_due();
         }
@@ -144,8 +147,8 @@ impl<J: Job> Runner<J> {
             self.candidates = candidates;
             self.assign(&name);
         }
-        if has_new_zones || self.polled.elapsed() >= POLL {
-            self.polled = began;
+        if has_new_zones || began >= self.next_poll {
+            self.next_poll = next_poll(POLL);
             // A run can have changed the zones during the wait for the members.
             let zones = self.cluster.zones.load();
             let has_changed =

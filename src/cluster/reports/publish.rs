@@ -4,12 +4,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::sync::oneshot;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep, timeout_at};
 
 use super::own_report::LastReport;
 use super::state::Reports;
 use crate::host::wall_ms;
 use crate::node::{Event, Inspection, InspectionResult};
+use crate::pace::next_poll;
 use crate::report::{CAPABILITIES, DiskFault, NodeDetails, NodeReport};
 
 /// How often the facts without a notification are read, such as the state of upstreams.
@@ -28,7 +29,7 @@ pub(crate) async fn publish_reports(reports: Arc<Reports>) {
             reports.publish_report(problems, warnings, uses_tcp).await;
             sleep(PAUSE_PER_MEMBER * members as u32).await;
         }
-        let _ = timeout(POLL, reports.changed.notified()).await;
+        let _ = timeout_at(next_poll(POLL), reports.changed.notified()).await;
     }
 }
 

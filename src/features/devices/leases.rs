@@ -92,13 +92,19 @@ pub(crate) async fn follow_leases(
                 }
                 is_wanted
             });
+            // A slow disk must not stop other tasks.
+            let looking = spawn_blocking(move || {
+                let found = Vec::from_iter(paths.into_iter().map(|path| {
+                    let (after, news, problem) = look(&path, read.remove(&path).unwrap_or_default());
+                    read.insert(path.clone(), after);
+                    (path, news, problem)
+                }));
+                (read, found)
+            });
+            let (after, found) = looking.await.unwrap_or_default();
+            read = after;
             let mut is_complete = true;
-            for path in paths {
-                let before = read.remove(&path).unwrap_or_default();
-                let place = path.clone();
-                // A slow disk must not stop others.
-                let looked = spawn_blocking(move || look(&place, before)).await;
-                let Ok((after, news, problem)) = looked else { continue };
+            for (path, news, problem) in found {
                 news.into_iter().for_each(|lease| devices.see(lease));
                 is_complete &= problem.as_ref().is_none_or(is_absent);
                 // Most machines have no DHCP server.
@@ -106,7 +112,6 @@ pub(crate) async fn follow_leases(
                 let is_missing = |error: &io::Error| is_usual && is_absent(error);
                 let problem = problem.filter(|error| !is_missing(error)).map(|error| describe(&path, &error));
                 devices.note_problem(&path.to_string_lossy(), problem);
-                read.insert(path, after);
             }
             // An unreadable file does not mean that the leases from before a restart have ended.
             let has_published = devices.leases.borrow().is_some();

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;
 
 use crate::cluster_state::ClusterSnapshot;
@@ -12,6 +12,7 @@ use crate::dnssec::{PlanSource, Signer, SigningKeys};
 use crate::encryption::KeySealer;
 use crate::host::spawn_blocking;
 use crate::observation::DerivedZones;
+use crate::pace::next_poll;
 use crate::ports::Published;
 use crate::replica::{is_deleted, signing_plans};
 use crate::tables::Trouble;
@@ -84,7 +85,7 @@ pub(crate) fn served(zones: &Published, signing: Arc<Signer>, were_signed: Vec<N
 
 /// Generates signatures ahead of demand, until `stop`.
 pub(crate) async fn prepare(signing: Arc<Signer>, stop: CancellationToken) {
-    while stop.run_until_cancelled(sleep(LOOK_EVERY)).await.is_some() {
+    while stop.run_until_cancelled(sleep_until(next_poll(LOOK_EVERY))).await.is_some() {
         while let Some(mut preparation) = signing.preparation() {
             loop {
                 let began = Instant::now();

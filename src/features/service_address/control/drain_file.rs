@@ -4,10 +4,11 @@ use std::io::ErrorKind;
 use std::time::Duration;
 
 use tokio::task::JoinSet;
-use tokio::time::sleep;
+use tokio::time::sleep_until;
 
 use crate::address_holder::HolderState;
 use crate::host::spawn_blocking;
+use crate::pace::next_poll;
 use crate::ports::publish;
 
 const LOOK_EVERY: Duration = Duration::from_millis(250);
@@ -17,7 +18,7 @@ pub(super) async fn start(handle: HolderState, tasks: &mut JoinSet<()>) {
     check(&handle).await;
     tasks.spawn(async move {
         loop {
-            sleep(LOOK_EVERY).await;
+            sleep_until(next_poll(LOOK_EVERY)).await;
             check(&handle).await;
         }
     });

@@ -8,7 +8,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep_until};
 
 use super::part::ServicePart;
 use crate::address_holder::HolderState;
@@ -17,6 +17,7 @@ use crate::cluster::{ANSWER_TIME, Cluster, MemberClient, others};
 use crate::inquiry::ServiceStates;
 use crate::membership::MemberState;
 use crate::node::{MemberStatus, NodeStatus};
+use crate::pace::next_poll;
 use crate::ports::{RecentStatus, StatusHandle, StatusScope, publish};
 use crate::readiness::Readiness;
 use crate::service_address::{NodeLans, ServiceReport};
@@ -84,7 +85,7 @@ impl MemberWatch {
                     sender.send_replace(Arc::new(self.read(&node_status)));
                 }
                 last = Some(node_status);
-                sleep(LOOK_EVERY).await;
+                sleep_until(next_poll(LOOK_EVERY)).await;
             }
         });
         members

@@ -29,6 +29,7 @@ use self::members::MemberWatch;
 use self::roles::Roles;
 use self::self_check::SelfChecks;
 use crate::address_holder::{AddressPermission, HolderPorts, HolderState, HolderThread};
+use crate::pace::next_poll;
 use crate::ports::publish;
 use crate::readiness::ReadinessState;
 use crate::serve::{LaterListeners, Listener};
@@ -112,7 +113,7 @@ impl ServicePart {
                 &handle.report,
                 ServiceReport { heartbeats: Vec::new(), addresses: plan.addresses.iter().map(state).collect() },
             );
-            tokio::time::sleep(TICK).await;
+            tokio::time::sleep_until(next_poll(TICK)).await;
         }
     }
 

@@ -5,12 +5,13 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use tokio::sync::watch;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep_until};
 
 use super::members::Members;
 use crate::address_holder::HolderState;
 use crate::cluster::MemberClient;
 use crate::inquiry::ProbeUpstreams;
+use crate::pace::next_poll;
 use crate::resolver::ResolverSlot;
 use crate::service_address::{UpstreamTest, unresolved};
 
@@ -46,6 +47,6 @@ pub(super) async fn watch(
         }
         let reason = unresolved(&tests).filter(|_| is_failing());
         handle.condition.send_if_modified(|it| std::mem::replace(&mut it.unresolved, reason) != it.unresolved);
-        sleep(if tests.is_empty() { LOOK_EVERY } else { TEST_EVERY }).await;
+        sleep_until(if tests.is_empty() { next_poll(LOOK_EVERY) } else { Instant::now() + TEST_EVERY }).await;
     }
 }
