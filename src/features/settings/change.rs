@@ -288,7 +288,7 @@ impl SettingsFeature {
         let edit = ListEdit::between(seen, wanted);
         let entry = Some(EntryChange::Set { change: change.clone(), edit, default });
         let void = without_effect(key, change.value.as_deref(), &self.served.0.load());
-        let warning = readable.or(of_clients).or(WarningCode::NoEffect.all(void).pop());
+        let warning = readable.or(of_clients).or(WarningCode::NoEffect.all(void).into_iter().next());
         Ok(CheckedSetting { change, entry, warning, losses })
     }
 

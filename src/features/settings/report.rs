@@ -136,7 +136,7 @@ impl SettingsFeature {
         let (mut problems, mut meant) = (self.table_conflicts.table_problems(), Vec::new());
         let zones = self.served.0.load();
         problems.extend(
-            CHECKED_KEYS.iter().filter_map(|key| without_effect(key, self.value_of_cluster(key).as_deref(), &zones)),
+            CHECKED_KEYS.iter().flat_map(|key| without_effect(key, self.value_of_cluster(key).as_deref(), &zones)),
         );
         for key in keys {
             let value = self.value_of_cluster(key);

@@ -3,7 +3,7 @@
 use crate::blocking::GroupMember;
 use crate::cluster_state::ClusterSnapshot;
 use crate::local::signed_device_domain;
-use crate::net::{network, unmapped};
+use crate::net::{network, reverse_zones, unmapped};
 use crate::observation::OwnName;
 use crate::settings::strings;
 use crate::transaction::Effect;
@@ -16,8 +16,16 @@ const MAX_WARNINGS: usize = 10;
 pub(super) const CHECKED_KEYS: [&str; 5] =
     ["resolver.dns64", "resolver.policies", "resolver.private-domains", "resolver.private-networks", "resolver.routes"];
 
-/// The warning for the elements of a value in TOML that match nothing. `zones` are the served ones.
-pub(super) fn without_effect(key: &str, value: Option<&str>, zones: &ClusterSnapshot) -> Option<String> {
+/// The warnings about the parts of a value in TOML that have no effect, from its end, where new elements are. `zones` are the
+/// served ones.
+pub(super) fn without_effect(key: &str, value: Option<&str>, zones: &ClusterSnapshot) -> Vec<String> {
+    let routes = Vec::from_iter(strings(value.filter(|_| key == "resolver.routes")));
+    let hidden = routes.iter().rev().filter_map(|route| hidden_route(route, zones));
+    hidden.chain(unmatched(key, value, zones)).take(MAX_WARNINGS).collect()
+}
+
+/// The warning for the first element that matches nothing.
+fn unmatched(key: &str, value: Option<&str>, zones: &ClusterSnapshot) -> Option<String> {
     let blocking = zones.state().blocking();
     let setting = |other: &str| zones.state().decisions().settings().usable_value(other, |_| true);
     let value_of = |other: &str| if other == key { value.map(str::to_owned) } else { setting(other) };
@@ -28,9 +36,6 @@ pub(super) fn without_effect(key: &str, value: Option<&str>, zones: &ClusterSnap
         return Some(
             "resolver.dns64 has no effect: resolver.no-ipv6 removes all AAAA records; unset one of them".to_owned(),
         );
-    }
-    if let Some(warning) = strings(value).filter(|_| key == "resolver.routes").find_map(|it| hidden_route(&it, zones)) {
-        return Some(warning);
     }
     let (is_void, why): (&dyn Fn(&str) -> bool, _) = match key {
         "devices.domain" => return signed_device_domain(zones, &value?.trim_matches('"').parse().ok()?),
@@ -70,12 +75,25 @@ pub(super) fn newly_hidden_routes(Effect { zones, edits, .. }: &Effect<'_>) -> V
     strings(routes.as_deref()).filter_map(|route| hidden_route(&route, &created)).take(MAX_WARNINGS).collect()
 }
 
-/// The warning for a route to a domain in a zone of the cluster. It would still apply below a delegation.
+/// The warning for a route whose domain or network is in zones of the cluster.
 fn hidden_route(route: &str, zones: &ZoneSet) -> Option<String> {
-    let domain: Name = route.split('=').next().filter(|it| !it.contains('/'))?.parse().ok()?;
-    let (OwnName::Found(zone, _) | OwnName::Missing(zone)) = OwnName::find(zones, None, &domain) else { return None };
-    let origin = zone.origin();
-    (!zone.has_cuts()).then(|| {
-        format!("the route for {domain} has no effect: the zone {origin} answers for it; remove the route, or delegate the domain")
-    })
+    let part = route.split('=').next()?.trim();
+    let (part, domains) = match network(part) {
+        Some(network) => (network.to_string(), reverse_zones(unmapped(network))),
+        None => part.parse().map(|domain: Name| (domain.to_string(), vec![domain])).ok()?,
+    };
+    let origins: Vec<&Name> = domains.iter().map(|domain| hiding_zone(domain, zones)).collect::<Option<_>>()?;
+    let origin = origins.first()?;
+    Some(format!(
+        "the route for {part} has no effect: the zone {origin} answers for it; remove the route, or delegate the domain"
+    ))
+}
+
+/// The zone that answers for a domain, unless it may delegate a subdomain. A route would apply to that.
+fn hiding_zone<'z>(domain: &Name, zones: &'z ZoneSet) -> Option<&'z Name> {
+    match OwnName::find(zones, None, domain) {
+        OwnName::Found(zone, entry) if !(zone.has_cuts() && entry.has_children()) => Some(zone.origin()),
+        OwnName::Missing(zone) => Some(zone.origin()),
+        _ => None,
+    }
 }

@@ -40,6 +40,27 @@ fn a_local_name_in_a_zone_is_refused() {
 }
 
 #[test]
+fn each_route_that_a_zone_hides_is_reported() {
+    let cluster = resolver(1);
+    let node = &cluster.nodes[0];
+    let warnings = |line: &str| node.ctl(&Vec::from_iter(line.split(' '))).stderr;
+    let add = |part: &str| warnings(&format!("settings add resolver.routes {part}={UPSTREAM}"));
+    node.run_all("record add example.test lab.site NS ns.other.");
+    // The first route applies below the delegation, and the second one is in no zone yet.
+    assert_eq!([add("site.example.test"), add("10.3.0.0/25")], ["", ""]);
+    let hidden =
+        ["ad.example.test.", "www.example.test.", "10.3.0.0/25"].map(|part| format!("route for {part} has no effect"));
+    let told =
+        [add("ad.example.test"), add("www.example.test"), warnings("zone add 0.3.10.in-addr.arpa --ns ns.other.")];
+    let status = node.ctl(&["status"]).stdout;
+    for (warning, told) in hidden.iter().zip(told) {
+        assert!(told.contains(warning) && status.contains(warning), "{warning}: {told}{status}");
+    }
+    assert_eq!(status.matches("- the route").count(), hidden.len(), "{status}");
+    assert_eq!(node.ask(OUTSIDE, "dc.ad.example.test", "A").rcode, "NXDOMAIN");
+}
+
+#[test]
 fn a_bedtime_blocks_all_but_allowed_local_and_own_names() {
     let cluster = resolver(1);
     let node = &cluster.nodes[0];
