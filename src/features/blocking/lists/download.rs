@@ -74,7 +74,10 @@ enum ForbiddenAddress {
 
 impl Resolver for AddressGuard {
     fn resolve(&self, uri: &Uri, config: &Config, timeout: NextTimeout) -> Result<ResolvedSocketAddrs, ureq::Error> {
-        let addresses = DefaultResolver::default().resolve(uri, config, timeout)?;
+        let addresses = DefaultResolver::default().resolve(uri, config, timeout).map_err(|error| match error {
+            ureq::Error::Io(_) => ureq::Error::HostNotFound,
+            error => error,
+        })?;
         if addresses.iter().any(|address| is_metadata(address.ip())) {
             return Err(ureq::Error::Other(Box::new(ForbiddenAddress::Metadata)));
         }
@@ -123,7 +126,8 @@ fn explain(error: &ureq::Error) -> String {
         ureq::Error::Io(error) => format!("the connection broke before the list was complete: {error}"),
         ureq::Error::BodyExceedsLimit(most) => format!("it has more than {} MB", most >> 20),
         ureq::Error::Other(error) if error.is::<ForbiddenAddress>() => error.to_string(),
-        ureq::Error::HostNotFound | ureq::Error::ConnectionFailed | ureq::Error::TooManyRedirects => error.to_string(),
+        ureq::Error::HostNotFound => "the resolver in /etc/resolv.conf returned no address for its server".to_owned(),
+        ureq::Error::ConnectionFailed | ureq::Error::TooManyRedirects => error.to_string(),
         // These can quote what the server sent.
         error => format!("the download failed; details: {}", without_secrets(&error.to_string())),
     }
@@ -132,6 +136,17 @@ fn explain(error: &ureq::Error) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_failed_lookup_is_not_reported_as_a_broken_connection() {
+        // No query is sent for a label that is too long.
+        let uri = format!("http://{}.invalid/", "a".repeat(64)).parse().expect("a URI");
+        let timeout =
+            NextTimeout { after: TIMEOUT.into(), reason: ureq::Timeout::Global, per_read: None, per_write: None };
+        let error =
+            AddressGuard { is_restricted: false }.resolve(&uri, &Config::default(), timeout).expect_err("a failure");
+        assert!(explain(&error).contains("/etc/resolv.conf"), "{error}");
+    }
 
     #[test]
     fn link_local_addresses_are_no_source_and_private_ones_are() {
