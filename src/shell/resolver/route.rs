@@ -13,9 +13,9 @@ use tokio::time::{Instant, timeout, timeout_at};
 
 use super::anchors::Anchors;
 use super::fault::Fault;
-use super::settings::{UpstreamAddress, UpstreamOrder};
+use super::settings::{UpstreamAddress, UpstreamOrder, UpstreamProtocol};
 use super::transport::SharedByUpstreams;
-use super::upstream::Upstream;
+use super::upstream::{TrialQuery, Upstream};
 use super::upstream_query::UpstreamQuery;
 use super::upstream_reply::UpstreamReply;
 use crate::metrics::Metrics;
@@ -91,7 +91,8 @@ impl Upstreams {
         shared: &mut SharedByUpstreams,
     ) -> Upstreams {
         // Until there was another answer, upstreams are tried with a query that all of them can answer.
-        let trial = Arc::new(Mutex::new(first_question(domain)));
+        let has_forwarder = list.iter().any(|address| address.protocol != UpstreamProtocol::Root);
+        let trial = Arc::new(TrialQuery { query: Mutex::new(first_question(domain)), has_forwarder });
         let upstream = |address| Arc::new(Upstream::new(address, anchors, shared, Arc::clone(&trial)));
         let fingerprint = list.iter().fold(0, |sum: u64, it| sum.wrapping_add(weight(&it.to_string(), "")));
         Upstreams {

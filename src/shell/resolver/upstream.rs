@@ -30,7 +30,12 @@ use crate::resolution::{UpstreamProblem, UpstreamReport};
 const TRIAL_TIME: Duration = Duration::from_secs(3);
 
 /// The last query that any of several upstreams has answered. Those that fail are tried with it.
-pub(super) type TrialQuery = Arc<Mutex<UpstreamQuery>>;
+#[derive(Debug)]
+pub(super) struct TrialQuery {
+    pub query: Mutex<UpstreamQuery>,
+    /// Whether a forwarder is among them. It must not learn the names that full recursion has resolved.
+    pub has_forwarder: bool,
+}
 
 /// One upstream resolver.
 #[derive(Debug)]
@@ -42,7 +47,7 @@ pub(super) struct Upstream {
     transport: UpstreamTransport,
     validator: Option<Validator>,
     health: Mutex<UpstreamHealth>,
-    trial: TrialQuery,
+    trial: Arc<TrialQuery>,
     /// Runs the trials. The runtime of a query can end before them.
     runtime: Handle,
     /// The last query that this one has answered.
@@ -58,7 +63,7 @@ impl Upstream {
         address: &UpstreamAddress,
         anchors: Option<&Anchors>,
         shared: &mut SharedByUpstreams,
-        trial: TrialQuery,
+        trial: Arc<TrialQuery>,
     ) -> Upstream {
         let transport = shared.transport(address);
         // Full recursion already validates.
@@ -100,9 +105,8 @@ impl Upstream {
         match fault {
             None => {
                 std::mem::forget(unanswered);
-                // A forwarder that shares the trial query must not learn the names that full recursion has resolved.
-                if !self.is_root() || Arc::strong_count(&self.trial) == 1 {
-                    lock(&self.trial).clone_from(&query);
+                if !(self.is_root() && self.trial.has_forwarder) {
+                    lock(&self.trial.query).clone_from(&query);
                 }
                 *lock(&self.answered) = Some(query);
                 lock(&self.latency).note(began.elapsed(), Instant::now());
@@ -200,7 +204,7 @@ impl Upstream {
     /// The query to try it with. One that refuses many names has to answer again what it has answered before.
     fn trial_query(&self) -> UpstreamQuery {
         let own = lock(&self.answered).clone();
-        own.filter(|_| self.is_refusing()).unwrap_or_else(|| lock(&self.trial).clone())
+        own.filter(|_| self.is_refusing()).unwrap_or_else(|| lock(&self.trial.query).clone())
     }
 
     fn is_refusing(&self) -> bool {
