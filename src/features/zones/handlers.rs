@@ -1,6 +1,7 @@
 //! The requests about zones as a whole: their list, one of them, and its deletion.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::{Path, State};
@@ -88,9 +89,9 @@ pub(crate) async fn delete(
     }
     let expected =
         if shared.dnssec.has_signatures(&origin) { shared.dnssec.reason_to_stay_signed(&origin).await } else { None };
-    let is_packed = shared.cluster.zones.load().get(&origin).is_some_and(|zone| zone.has_name_set());
-    let list = shared.cluster.zones.load().state().blocking().lists.iter().find(|it| it.zone == origin).cloned();
-    let recreated = list.map(|list| {
+    let zones = Arc::clone(&shared.cluster.zones.load());
+    let is_packed = zones.get(&origin).is_some_and(|zone| zone.has_name_set());
+    let recreated = zones.state().blocking().lists.iter().find(|it| it.zone == origin).map(|list| {
         format!("the next download recreates this zone; to remove the list: `grapevine blocklist remove {}`", list.name)
     });
     let parts = shared.secondary.removal_of_configuration(&origin).into_iter().chain([Part::Delete(origin.clone())]);
