@@ -112,8 +112,7 @@ impl Run {
         }
         let after = self.after_missed_edits(action, &outcome, &before, after);
         // For `--expect`, an observation that is concurrent with the next edit would count as an edit too.
-        let is_observed = |it: &Fact| it.key.ends_with("ALIAS") || it.key.ends_with("CHECK");
-        if self.expects_serials && before != after && before.0.union(&after.0).any(is_observed) {
+        if self.expects_serials && before != after && before.0.union(&after.0).any(Fact::is_observed) {
             self.world.run_for(OBSERVER_DELAY);
         }
 

@@ -31,6 +31,11 @@ pub(super) fn fact(table: &'static str, scope: &str, key: &str, value: &str) -> 
 }
 
 impl Fact {
+    /// Whether it is a record that causes observations.
+    pub(super) fn is_observed(&self) -> bool {
+        self.key.ends_with("ALIAS") || self.key.ends_with("CHECK")
+    }
+
     /// Whether users write it. Nodes fetch the records of secondary zones and lists, and compose those of views.
     pub(super) fn is_written(&self) -> bool {
         !["fetched", "composed"].contains(&self.table)

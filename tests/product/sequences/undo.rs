@@ -65,8 +65,10 @@ impl Run {
             let is_edit = |it: &Value| it["origin"] == "z0.example." && it["made_ms"].is_u64() && it["serial"].is_u64();
             let edits =
                 self.side(action.node).into_iter().filter_map(|node| self.history(node, 100).into_iter().find(is_edit));
+            let has_observed = self.changes.iter().flat_map(|it| &it.added.0).any(Fact::is_observed);
             // A signing step can be concurrent with an observation, which then counts as a later edit that no log lists.
-            let newest = edits.max_by_key(|it| it["made_ms"].as_u64()).filter(|it| it["via"] != "system")?;
+            let newest =
+                edits.max_by_key(|it| it["made_ms"].as_u64()).filter(|it| it["via"] != "system" || !has_observed)?;
             return Some((action.command.replace("$WRITTEN", &newest["serial"].to_string()), None));
         }
         let Some(age) = action.remark("of change -") else { return Some((action.command.to_owned(), None)) };
