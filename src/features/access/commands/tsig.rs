@@ -22,7 +22,7 @@ pub(crate) enum TsigCommand {
     List(TsigListArgs),
     /// Prints a key with its secret, for use in other programs
     Show(TsigShowArgs),
-    /// Removes a key
+    /// Removes a key; its access rules stay, and apply to a new key of that name
     Remove(TsigNameArgs),
 }
 
