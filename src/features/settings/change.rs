@@ -15,7 +15,6 @@ use tokio::time::{Instant, sleep};
 use super::draft::{SettingDraft, unprocessable};
 use super::report::{SettingOnNode, SettingsOfNodes, describe, on_node};
 use super::state::{Ctx, SettingsFeature};
-use super::without_effect::without_effect;
 use crate::admin::api_request::{ApiRequest, post_body};
 use crate::admin::{ApiError, Caller, read};
 use crate::cluster_state::EntryChange;
@@ -286,9 +285,10 @@ impl SettingsFeature {
         let readable = WarningCode::UnencryptedSecret.all(self.urls.readable_secret(&change)).pop();
         let [seen, wanted] = [&stored, &change.value].map(|value| value.as_deref().or(default.as_deref()));
         let edit = ListEdit::between(seen, wanted);
+        let void = self.without_effect(key, change.value.as_deref(), seen);
+        let void = void.into_iter().reduce(|one, other| format!("{one}; {other}"));
         let entry = Some(EntryChange::Set { change: change.clone(), edit, default });
-        let void = without_effect(key, change.value.as_deref(), &self.served.0.load());
-        let warning = readable.or(of_clients).or(WarningCode::NoEffect.all(void).into_iter().next());
+        let warning = readable.or(of_clients).or(WarningCode::NoEffect.all(void).pop());
         Ok(CheckedSetting { change, entry, warning, losses })
     }
 

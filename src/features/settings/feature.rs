@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
+use super::hidden_routes::newly_hidden_routes;
 use super::state::SettingsFeature;
-use super::without_effect::newly_hidden_routes;
 use super::{change, commands, report};
 use crate::admin::Needs::{Admin, PolicyReader};
 use crate::admin::routes::{ApiRoute, on};

@@ -6,6 +6,7 @@ pub(crate) mod change;
 pub(crate) mod commands;
 mod draft;
 mod feature;
+mod hidden_routes;
 pub(crate) mod report;
 mod shared;
 mod state;

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::change::SERVICE;
 use super::state::{Ctx, SettingsFeature};
-use super::without_effect::{CHECKED_KEYS, without_effect};
+use super::without_effect::CHECKED_KEYS;
 use crate::admin::Caller;
 use crate::admin::api_request::{ApiRequest, get};
 use crate::cluster::{Answers, Cluster, ClusterFacts};
@@ -134,9 +134,8 @@ impl SettingsFeature {
         let nodes: ByNode = facts.details().map(|(node, details)| (node.clone(), details.settings.clone())).collect();
         let keys: BTreeSet<&String> = nodes.values().flatten().map(|setting| &setting.key).collect();
         let (mut problems, mut meant) = (self.table_conflicts.table_problems(), Vec::new());
-        let zones = self.served.0.load();
         problems.extend(
-            CHECKED_KEYS.iter().flat_map(|key| without_effect(key, self.value_of_cluster(key).as_deref(), &zones)),
+            CHECKED_KEYS.iter().flat_map(|key| self.without_effect(key, self.value_of_cluster(key).as_deref(), None)),
         );
         for key in keys {
             let value = self.value_of_cluster(key);

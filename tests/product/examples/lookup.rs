@@ -1,5 +1,6 @@
 //! Names at which zones, views, local names, devices and blocking meet.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::fixture::*;
@@ -39,25 +40,48 @@ fn a_local_name_in_a_zone_is_refused() {
     await_records(node, OUTSIDE, ("nas.lab.example.test", "A"), &["10.0.0.1"]);
 }
 
+/// The domains and networks of the routes about which a command warns.
+fn hidden_routes(node: &Node, line: &str) -> BTreeSet<String> {
+    let output = node.ctl(&Vec::from_iter(line.split(' ')));
+    assert!(output.is_ok() || line == "status", "{output:?}");
+    let text = output.stdout + &output.stderr;
+    text.split("the route for ").skip(1).filter_map(|rest| Some(rest.split_whitespace().next()?.to_owned())).collect()
+}
+
 #[test]
 fn each_route_that_a_zone_hides_is_reported() {
     let cluster = resolver(1);
     let node = &cluster.nodes[0];
-    let warnings = |line: &str| node.ctl(&Vec::from_iter(line.split(' '))).stderr;
-    let add = |part: &str| warnings(&format!("settings add resolver.routes {part}={UPSTREAM}"));
-    node.run_all("record add example.test lab.site NS ns.other.");
-    // The first route applies below the delegation, and the second one is in no zone yet.
-    assert_eq!([add("site.example.test"), add("10.3.0.0/25")], ["", ""]);
-    let hidden =
-        ["ad.example.test.", "www.example.test.", "10.3.0.0/25"].map(|part| format!("route for {part} has no effect"));
-    let told =
-        [add("ad.example.test"), add("www.example.test"), warnings("zone add 0.3.10.in-addr.arpa --ns ns.other.")];
-    let status = node.ctl(&["status"]).stdout;
-    for (warning, told) in hidden.iter().zip(told) {
-        assert!(told.contains(warning) && status.contains(warning), "{warning}: {told}{status}");
+    node.run_all(&format!(
+        "record add example.test lab NS ns.other.\nrecord add example.test dc.ad A 10.0.0.5
+         record add example.test old DNAME example.net.\nzone add 0.3.10.in-addr.arpa --ns ns.other.
+         settings add resolver.routes 10.3.0.0/23={UPSTREAM}"
+    ));
+    let domains = ["ad.example.test.", "new.example.test.", "a.old.example.test."].map(str::to_owned);
+    let routes = domains.clone().map(|domain| format!("{domain}={UPSTREAM}")).join(" ");
+    assert_eq!(hidden_routes(node, &format!("settings add resolver.routes {routes}")), domains.clone().into());
+    assert_eq!(node.ask(OUTSIDE, "pc.ad.example.test", "A").rcode, "NXDOMAIN");
+    assert_eq!(hidden_routes(node, &format!("settings add resolver.routes other.example={UPSTREAM}")), [].into());
+    let network = BTreeSet::from(["10.3.0.0/23".to_owned()]);
+    assert_eq!(hidden_routes(node, "zone add 1.3.10.in-addr.arpa --ns ns.other."), network);
+    assert_eq!(hidden_routes(node, "status"), &network | &domains.into());
+}
+
+#[test]
+fn a_route_to_a_delegation_of_any_zone_or_view_is_not_reported() {
+    let cluster = resolver(1);
+    let node = &cluster.nodes[0];
+    node.run_all(
+        "record add example.test lab.site NS ns.other.\nrecord add example.test ad NS ns.other. --view inside
+         record add example.test lab.branch NS ns.other. --view inside
+         zone add child.of.example.test --ns ns.other.\nrecord add child.of.example.test lab NS ns.other.",
+    );
+    let routes = ["site", "ad", "dc.ad", "branch", "of", "child.of"].map(|it| format!("{it}.example.test={UPSTREAM}"));
+    for line in
+        [&format!("settings add resolver.routes {}", routes.join(" ")), "zone add test --ns ns.other.", "status"]
+    {
+        assert_eq!(hidden_routes(node, line), [].into(), "{line}");
     }
-    assert_eq!(status.matches("- the route").count(), hidden.len(), "{status}");
-    assert_eq!(node.ask(OUTSIDE, "dc.ad.example.test", "A").rcode, "NXDOMAIN");
 }
 
 #[test]

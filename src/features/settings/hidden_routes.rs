@@ -1,0 +1,63 @@
+//! Finds the routes that no query can take, because the cluster's zones answer first.
+
+use std::cell::LazyCell;
+use std::collections::BTreeSet;
+
+use crate::cluster_state::ClusterSnapshot;
+use crate::net::{network, reverse_zones, unmapped};
+use crate::observation::OwnName;
+use crate::settings::strings;
+use crate::transaction::Effect;
+use crate::zone::{Name, RecordType};
+
+/// The most warnings about routes at a time.
+const MAX_WARNINGS: usize = 10;
+
+/// The warnings about the routes that new zones hide.
+pub(super) fn newly_hidden_routes(Effect { zones, edits, .. }: &Effect<'_>) -> Vec<String> {
+    let created = BTreeSet::from_iter(edits.iter().filter(|edit| edit.is_created).map(|edit| edit.zone.origin()));
+    let settings = (!created.is_empty()).then(|| zones.state().decisions().settings());
+    let routes = settings.and_then(|it| it.usable_value("resolver.routes", |_| true));
+    hidden_routes(strings(routes.as_deref()), zones, |origin| created.contains(origin))
+}
+
+/// The warnings about those routes that are hidden, at least in part by a zone that `is_reported`.
+pub(super) fn hidden_routes(
+    routes: impl IntoIterator<Item = String>,
+    zones: &ClusterSnapshot,
+    is_reported: impl Fn(&Name) -> bool,
+) -> Vec<String> {
+    // A route applies to delegated subdomains. In canonical order, they directly follow their domain.
+    let delegations = LazyCell::new(|| delegations(zones));
+    let delegates = |domain: &Name| delegations.range(domain..).next().is_some_and(|it| it.is_at_or_below(domain));
+    let warning = |route: String| {
+        let part = route.split('=').next()?.trim();
+        let (part, domains) = match network(part) {
+            Some(network) => (network.to_string(), reverse_zones(unmapped(network))),
+            None => part.parse().map(|domain: Name| (domain.to_string(), vec![domain])).ok()?,
+        };
+        let origins: Vec<&Name> = domains.iter().map(|domain| answering_zone(domain, zones)).collect::<Option<_>>()?;
+        let origin = origins.into_iter().find(|origin| is_reported(origin))?;
+        (!domains.iter().any(delegates)).then(|| {
+            format!("the route for {part} has no effect: the zone {origin} answers for it; remove the route, or delegate the domain")
+        })
+    };
+    routes.into_iter().filter_map(warning).take(MAX_WARNINGS).collect()
+}
+
+/// The zone that answers for a domain, if one does in every view.
+fn answering_zone<'z>(domain: &Name, zones: &'z ClusterSnapshot) -> Option<&'z Name> {
+    let origin_in = |view| match OwnName::find(zones, view, domain) {
+        OwnName::Found(zone, _) | OwnName::Missing(zone) | OwnName::Redirected(zone, _) => Some(zone.origin()),
+        OwnName::Outside => None,
+    };
+    origin_in(None).filter(|_| zones.views().names().iter().all(|view| origin_in(Some(view)).is_some()))
+}
+
+/// The domains that a zone or a view delegates, and for which the cluster has no zone.
+fn delegations(zones: &ClusterSnapshot) -> BTreeSet<Name> {
+    let entries = zones.of_kinds(|_| true).filter(|zone| zone.has_cuts()).flat_map(|zone| {
+        zone.iter().filter(|entry| entry.get(RecordType::NS).is_some() && entry.owner() != zone.origin().as_wire())
+    });
+    entries.map(|entry| entry.name().without_view()).filter(|name| zones.get(name).is_none()).collect()
+}
