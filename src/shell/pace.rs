@@ -26,6 +26,11 @@ pub fn next_poll(period: Duration) -> Instant {
     now + period - Duration::from_nanos(((now - epoch).as_nanos() % period.as_nanos()) as u64)
 }
 
+/// The [`next_poll`] after work that took this long, or later if that work needs a longer [`pause_after`] it.
+pub fn next_poll_after(took: Duration, period: Duration) -> Instant {
+    next_poll(period).max(Instant::now() + took * PAUSE)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -15,7 +15,7 @@ use super::results::{JobResults, JobStatus};
 use crate::cluster::handle::Cluster;
 use crate::host::wall_ms;
 use crate::jobs::Schedule;
-use crate::pace::{next_poll, pause_after};
+use crate::pace::{next_poll, next_poll_after};
 use crate::ports::{RecentStatus, StatusScope};
 
 /// How often the runner checks for new zones, new members and due keys.
@@ -115,10 +115,7 @@ impl<J: Job> Runner<J> {
                         self.schedule.request(key, self.began.elapsed());
                     }
                 }
-                () = sleep_until(tick) => {
-                    let rest = pause_after(self.scan().await, Duration::ZERO);
-                    tick = next_poll(TICK).max(Instant::now() + rest);
-                }
+                () = sleep_until(tick) => tick = next_poll_after(self.scan().await, TICK),
             }
             self.start_due();
         }

@@ -15,7 +15,7 @@ use crate::clock::Now;
 use crate::cluster_state::ClusterSnapshot;
 use crate::host::wall_ms;
 use crate::node::NodeStatus;
-use crate::pace::{next_poll, pause_after};
+use crate::pace::next_poll_after;
 use crate::ports::{RecentStatus, StatusScope};
 use crate::zone::Zone;
 
@@ -67,8 +67,7 @@ pub(super) async fn run_probes(checks: Arc<ChecksFeature>, ProbeSockets(sockets)
             Some(Ok(error)) = probing.writing.join_next() => probing.on_written(error),
             () = sleep_until(next_tick) => {
                 if Instant::now() >= next_read {
-                    let rest = pause_after(probing.read_cluster().await, Duration::ZERO);
-                    next_read = next_poll(READ_EVERY).max(Instant::now() + rest);
+                    next_read = next_poll_after(probing.read_cluster().await, READ_EVERY);
                 }
                 let is_idle = probing.tick();
                 next_tick = if is_idle { next_read } else { Instant::now() + TICK };

@@ -101,9 +101,10 @@ pub(crate) async fn follow_leases(
                 }));
                 (read, found)
             });
-            let (after, found) = looking.await.unwrap_or_default();
+            let looked = looking.await;
+            let mut is_complete = looked.is_ok();
+            let (after, found) = looked.unwrap_or_default();
             read = after;
-            let mut is_complete = true;
             for (path, news, problem) in found {
                 news.into_iter().for_each(|lease| devices.see(lease));
                 is_complete &= problem.as_ref().is_none_or(is_absent);

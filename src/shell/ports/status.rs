@@ -8,7 +8,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::Instant;
 
 use crate::node::NodeStatus;
-use crate::pace::pause_after;
+use crate::pace::next_poll_after;
 
 /// How long a [`RecentStatus`] is used.
 const STATUS_AGE: Duration = Duration::from_secs(1);
@@ -117,7 +117,7 @@ impl RecentStatus {
             StatusScope::Whole => self.status_handle.now().await,
             StatusScope::Members => self.status_handle.members().await,
         };
-        self.next = Instant::now() + pause_after(began.elapsed(), STATUS_AGE);
+        self.next = next_poll_after(began.elapsed(), STATUS_AGE);
         Arc::clone(self.node_status.insert(status))
     }
 }
