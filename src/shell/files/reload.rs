@@ -45,6 +45,7 @@ impl FileWork {
         }
         // If only the changes are parsed, finding none is as quick.
         if earlier.is_none()
+            && sources.first().is_some_and(|main| main.path == path)
             && let Some(hash) = self.copy.dealt_with(&self.origin)
             && let Some(sources) = still(&sources, hash)
         {

@@ -33,6 +33,24 @@ fn a_file_that_is_saved_right_before_the_deletion_of_its_zone_goes_with_it() {
 }
 
 #[test]
+fn a_second_file_with_the_usual_name_replaces_the_first_one_at_once() {
+    let cluster = Cluster::start(1);
+    let node = &cluster.nodes[0];
+    let text = |address| format!("@ 60 SOA ns.example. admin.example. 1 1 1 1 1\n@ NS ns.example.\nwww A {address}\n");
+    node.save("zones/db.a.test", &text("192.0.2.1"));
+    until("the marker", || {
+        fs::read_to_string(node.home.join("zones/db.a.test")).is_ok_and(|it| it != text("192.0.2.1"))
+    });
+    node.told(&["zone", "wait", "a.test", "--converged"]);
+    node.save_zone("a.test", &text("192.0.2.2"));
+    cluster.await_answer("www.a.test.", "A", &["192.0.2.2"]);
+    node.run_all("record add a.test new A 192.0.2.3");
+    until("the edit in the new file", || node.read_file("a.test").contains("192.0.2.3"));
+    let status = node.ctl(&["status"]).stdout;
+    assert!(status.starts_with("a file or directory on node1 ") && status.contains("db.a.test"), "{status}");
+}
+
+#[test]
 fn hard_linked_files_go_with_their_zones() {
     let (scene, origins) = (Scene::new(), ["a.test", "b.test"]);
     let node = scene.node("node1");

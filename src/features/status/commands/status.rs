@@ -82,7 +82,11 @@ fn worst_problem(status: &Status) -> Option<String> {
             _,
         )) => None,
         None | Some((Problem::Drained { .. }, _)) => {
-            held.map(|it| format!("the file of {} is held on {}", it.held.origin, it.node))
+            // Entries without a zone have the root as their origin.
+            held.map(|it| match it.held.origin.is_root() {
+                true => format!("a file or directory on {} is not used", it.node),
+                false => format!("the file of {} is held on {}", it.held.origin, it.node),
+            })
         }
         Some((Problem::OfMember { node, .. }, _))
             if status.overview.lags.first().is_some_and(|it| it.node == *node) =>
