@@ -42,7 +42,10 @@ pub(super) fn hidden_routes(
             format!("the route for {part} has no effect: the zone {origin} answers for it; remove the route, or delegate the domain")
         })
     };
-    routes.into_iter().filter_map(warning).take(MAX_WARNINGS).collect()
+    let mut warnings = routes.into_iter().filter_map(warning);
+    let mut shown = Vec::from_iter(warnings.by_ref().take(MAX_WARNINGS));
+    shown.extend(warnings.next().map(|_| "more routes have no effect than those that are listed".to_owned()));
+    shown
 }
 
 /// The zone that answers for a domain, if one does in every view.

@@ -65,6 +65,10 @@ fn each_route_that_a_zone_hides_is_reported() {
     let network = BTreeSet::from(["10.3.0.0/23".to_owned()]);
     assert_eq!(hidden_routes(node, "zone add 1.3.10.in-addr.arpa --ns ns.other."), network);
     assert_eq!(hidden_routes(node, "status"), &network | &domains.into());
+    node.run_all(&String::from_iter(
+        (0..7).map(|it| format!("settings add resolver.routes {it}.example.test={UPSTREAM}\n")),
+    ));
+    assert!(node.ctl(&["status", "--all"]).stdout.contains("more routes have no effect"));
 }
 
 #[test]
