@@ -162,7 +162,7 @@ impl Hold {
 
     pub(super) fn drift(origin: &Name, hash: TextHash, what: &str) -> Hold {
         let reason = format!(
-            "{what}; to make the zone equal to this file: `grapevine zone approve {origin}`, or save the file again"
+            "{what}; to make the zone equal to this file: `grapevine zone approve {origin}`, or save a change to the file"
         );
         Hold::new(HoldReason::Drift, Some(hash), reason)
     }
