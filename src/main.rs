@@ -6,12 +6,7 @@ use std::process::ExitCode;
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-/// Runs before the allocator's constructor, whose priority is 101 or later, and which would fill two huge pages.
-#[used]
-#[expect(unsafe_code, reason = "the function only makes two system calls, and needs no runtime")]
-#[unsafe(link_section = ".init_array.00100")]
-static DEFER_HUGE_PAGES: extern "C" fn() = grapevine::daemon::defer_huge_pages;
-
 fn main() -> ExitCode {
+    grapevine::daemon::defer_huge_pages();
     grapevine::program::run(std::env::args_os().collect::<Vec<_>>()).into()
 }

@@ -32,8 +32,8 @@ const PERIOD: Duration = Duration::from_secs(5);
 /// Whether the process was started with huge pages allowed.
 static IS_ALLOWED: AtomicBool = AtomicBool::new(false);
 
-/// Disables huge pages until a node needs them. It must precede the first allocation.
-pub extern "C" fn defer_huge_pages() {
+/// Disables huge pages until a node needs them. It must precede the first allocations, which would fill three of them.
+pub fn defer_huge_pages() {
     IS_ALLOWED.store(transparent_huge_pages_are_disabled() == Ok(false), Ordering::Relaxed);
     HugePages(()).set(false);
 }
