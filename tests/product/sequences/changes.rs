@@ -173,12 +173,16 @@ impl Run {
             && self.changes.iter().any(|it| it.verb == "edit" && it.said.contains("zone adopt"))
     }
 
-    /// The facts once a restored zone has the edits that were concurrent with its removal, and an adopted one its held save.
+    /// The facts once a restored zone has its properties and the edits concurrent with its removal, and an adopted one its held save.
     fn after_missed_edits(&mut self, action: &Action<'_>, outcome: &Outcome, before: &Facts, after: Facts) -> Facts {
         let may_restore = ["undo", "restore", "apply"].iter().any(|verb| action.verb().contains(verb));
         let has_created = outcome.said.contains("created") || after.without(before).has_any("zone");
         let is_restore = may_restore && has_created || action.verb() == "zone catalog";
-        if !(self.has_diverged && is_restore || self.releases_held_save(action)) {
+        // An undo restores the properties of a zone itself. After a deployment, the catalog's job does.
+        let awaits_properties = has_created
+            && ["apply", "save"].iter().any(|verb| action.verb().ends_with(verb))
+            && self.changes.iter().any(|it| it.removed.has_any("property"));
+        if !(self.has_diverged && is_restore || awaits_properties || self.releases_held_save(action)) {
             return after;
         }
         self.world.run_for(UPKEEP_TIME);
