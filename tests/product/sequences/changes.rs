@@ -95,7 +95,7 @@ impl Run {
         self.check_credentials(action, &outcome, has_fault);
         self.synchronise(node);
         let observer = next.filter(|next| side.contains(next)).unwrap_or(node);
-        let (after, is_predicted) = self.check_effect(observer, action, &expectation, &outcome, has_fault);
+        let (mut after, is_predicted) = self.check_effect(observer, action, &expectation, &outcome, has_fault);
         self.note_state(node, &after);
         // The responses of the PowerDNS API have no place for a warning, and a saved file gets no response.
         // `/v1/changes/undo` appends its warnings to its only string.
@@ -110,7 +110,12 @@ impl Run {
         if is_predicted && !with_kept_edits.iter().any(|it| after.without(&before).has("zone", it)) {
             early.iter().for_each(|responses| self.check_answers(responses, Some((&expectation.law, &before))));
         }
-        let after = self.after_missed_edits(action, &outcome, &before, after);
+        let has_created = outcome.said.contains("created") || after.without(&before).has_any("zone");
+        if self.is_completed_by_job(action, has_created) {
+            self.world.run_for(UPKEEP_TIME);
+            after = self.listings.read(&self.nodes[node]);
+            self.note_state(node, &after);
+        }
         // For `--expect`, an observation that is concurrent with the next edit would count as an edit too.
         if self.expects_serials && before != after && before.0.union(&after.0).any(Fact::is_observed) {
             self.world.run_for(OBSERVER_DELAY);
@@ -167,28 +172,20 @@ impl Run {
         waiting.map(|it| text(&it["name"]).to_owned()).collect()
     }
 
-    /// Whether an action adopts a zone whose file was edited while it was a secondary zone. That held save then applies.
-    fn releases_held_save(&self, action: &Action<'_>) -> bool {
-        action.verb() == "zone adopt"
-            && self.changes.iter().any(|it| it.verb == "edit" && it.said.contains("zone adopt"))
-    }
-
-    /// The facts once a restored zone has its properties and the edits concurrent with its removal, and an adopted one its held save.
-    fn after_missed_edits(&mut self, action: &Action<'_>, outcome: &Outcome, before: &Facts, after: Facts) -> Facts {
-        let may_restore = ["undo", "restore", "apply"].iter().any(|verb| action.verb().contains(verb));
-        let has_created = outcome.said.contains("created") || after.without(before).has_any("zone");
-        let is_restore = may_restore && has_created || action.verb() == "zone catalog";
-        // An undo restores the properties of a zone itself. After a deployment, the catalog's job does.
-        let awaits_properties = has_created
-            && ["apply", "save"].iter().any(|verb| action.verb().ends_with(verb))
-            && self.changes.iter().any(|it| it.removed.has_any("property"));
-        if !(self.has_diverged && is_restore || awaits_properties || self.releases_held_save(action)) {
-            return after;
+    /// Whether a job adds to the effect of an action after the action has returned.
+    fn is_completed_by_job(&self, action: &Action<'_>, has_created: bool) -> bool {
+        let verb = action.verb();
+        let has_removed_property = || self.changes.iter().any(|it| it.removed.has_any("property"));
+        match &verb[..] {
+            // A save that was held while the zone was a secondary zone.
+            "zone adopt" => self.changes.iter().any(|it| it.verb == "edit" && it.said.contains("zone adopt")),
+            "zone catalog" => self.has_diverged,
+            _ if !has_created => false,
+            // The edits that were concurrent with the zone's removal.
+            _ if self.has_diverged && ["undo", "restore", "apply"].iter().any(|it| verb.contains(it)) => true,
+            // The catalog properties of a redeployed zone. An undo must restore them itself.
+            _ => (verb.ends_with("apply") || verb.ends_with("save")) && has_removed_property(),
         }
-        self.world.run_for(UPKEEP_TIME);
-        let after = self.listings.read(&self.nodes[action.node]);
-        self.note_state(action.node, &after);
-        after
     }
 
     fn expectation(&mut self, action: &Action<'_>, command: &str, target: Option<usize>) -> Expectation {
