@@ -1,6 +1,7 @@
 //! The warnings about rules and pauses that are accepted, although something else still decides.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Display;
 use std::iter::successors;
 use std::sync::Arc;
 
@@ -171,9 +172,12 @@ pub(super) fn of_local_names(Effect { parts, before, zones, .. }: &Effect<'_>) -
         let now = blocked_among(zones, &all);
         blocked.extend(&now - &blocked_among(before, &now));
     }
-    let warning = |name| format!("the local name {name} is answered despite the rule that blocks it");
-    let texts = blocked.into_iter().take(MAX_WARNINGS).map(warning);
+    let texts = blocked.into_iter().take(MAX_WARNINGS).map(answered_despite_rule);
     WarningCode::Overridden.about(&policy_zone(), texts).into_iter().map(Diagnostic::restricted).collect()
+}
+
+pub(super) fn answered_despite_rule(name: impl Display) -> String {
+    format!("the local name {name} is answered despite the rule that blocks it")
 }
 
 /// The names that a rule blocks for all clients or for a group.

@@ -192,6 +192,7 @@ fn a_rule_that_something_else_overrides_says_so() {
         warnings.contains("local name nas.example. is still answered") && warnings.contains("office is exempt"),
         "{warnings}"
     );
+    assert_eq!(said("block"), "warning: the local name nas.example. is answered despite the rule that blocks it\n");
     assert_eq!([said("allow other.example"), said("pause 1h"), said("pause 1h --group kids")], [""; 3]);
     assert!(said("block more.example").contains("nothing is blocked until"));
     assert!(said("pause --end --group kids").contains("nothing is blocked until"));

@@ -1,16 +1,20 @@
 //! `grapevine block`, `allow` and `unblock`: say what clients get about names of other zones.
 
+use std::collections::BTreeSet;
+
 use super::hours::HoursArgs;
 use super::policy_zone::{GroupArg, read, zone_of_group};
 use crate::admin::ApiRequest;
-use crate::blocking::{GroupMember, POLICY_ZONE, Schedule, Subject};
+use crate::blocking::{GroupMember, ListedName, POLICY_ZONE, RuleEffect, Schedule, Subject};
 use crate::cli::{
     Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, ask_policy, change_policy, print, print_json,
-    show_policy_change,
+    show_policy_change, warn,
 };
 use crate::client::ControlClient;
 use crate::features::blocking::change::{ALLOW, BLOCK, NamesRequest, UNBLOCK};
 use crate::features::blocking::report::{DeviceRuleReport, POLICY_NAMES};
+use crate::features::blocking::warnings::answered_despite_rule;
+use crate::features::local::LOCAL;
 use crate::transaction::Edited;
 use crate::zone::Name;
 
@@ -116,6 +120,7 @@ fn list(place: &PolicyPlace) -> Result<Exit, CommandFailure> {
         let whom = group.map_or(String::new(), |group| format!(" for the group {group}"));
         print(&format!("no name is blocked or allowed{whom}; `grapevine blocklist list` shows the lists\n"))?;
     } else {
+        warn_of_local_names(&client, &names);
         let mut table = TextTable::new(&[("NAME", Alignment::Left), ("CLIENTS GET", Alignment::Left)]);
         for listed in names {
             let when = listed.hours.map_or(String::new(), |hours| format!(", {hours}"));
@@ -131,6 +136,15 @@ fn list(place: &PolicyPlace) -> Result<Exit, CommandFailure> {
         print("\n`grapevine group list` shows groups with names of their own.\n")?;
     }
     Ok(Exit::Ok)
+}
+
+/// Warns about the listed rules that a local name overrides.
+fn warn_of_local_names(client: &ControlClient, rules: &[ListedName]) {
+    // A `records` token may not read the local names.
+    let Ok(local) = ask_policy(client.send(LOCAL)) else { return };
+    let local = BTreeSet::from_iter(local.records.iter().map(|it| it.name.without_view().to_string()));
+    let names = rules.iter().filter(|it| it.effect != RuleEffect::Allowed).map(|it| format!("{}.", it.name));
+    names.filter(|name| local.contains(name)).for_each(|name| warn(answered_despite_rule(name)));
 }
 
 fn device_table(rules: &[DeviceRuleReport]) -> String {
