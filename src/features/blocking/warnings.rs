@@ -1,7 +1,6 @@
 //! The warnings about rules and pauses that are accepted, although something else still decides.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt::Display;
 use std::iter::successors;
 use std::sync::Arc;
 
@@ -13,6 +12,7 @@ use crate::blocking::{
     is_generated, policy_zone, rule_count,
 };
 use crate::cluster_state::{ClusterSnapshot, EntryChange, ZoneKind};
+use crate::features::local::answered_owner;
 use crate::host::unix_time;
 use crate::local::LocalRecord;
 use crate::node::Part;
@@ -145,8 +145,7 @@ fn unblockable(zones: &ClusterSnapshot, rules: &[NewRule<'_>]) -> Vec<String> {
     let state = zones.state();
     let local = rules.iter().filter_map(|rule| {
         let Subject::Domain(name) = rule.subject else { return None };
-        let with = |end| Some(state.tables().with_prefix::<LocalRecord>(&format!("{name}{end}")).first()?.name.clone());
-        let name = with(' ').or_else(|| with('@'))?;
+        let name = answered_owner(zones, name)?;
         Some(format!("the local name {name} is still answered; `grapevine local remove {name}` removes it"))
     });
     let is_for_all = rules.iter().any(|rule| !rule.is_allowed && *rule.place == RuleScope::Everybody);
@@ -172,21 +171,27 @@ pub(super) fn of_local_names(Effect { parts, before, zones, .. }: &Effect<'_>) -
         let now = blocked_among(zones, &all);
         blocked.extend(&now - &blocked_among(before, &now));
     }
-    let texts = blocked.into_iter().take(MAX_WARNINGS).map(answered_despite_rule);
+    let texts = blocked.iter().filter_map(|name| answered_owner(zones, name)).take(MAX_WARNINGS).map(precedence_of);
     WarningCode::Overridden.about(&policy_zone(), texts).into_iter().map(Diagnostic::restricted).collect()
 }
 
-pub(super) fn answered_despite_rule(name: impl Display) -> String {
-    format!("the local name {name} is answered despite the rule that blocks it")
+pub(super) fn precedence_of(name: &Name) -> String {
+    format!("the local name {name} takes precedence over the rule that blocks it")
 }
 
-/// The names that a rule blocks for all clients or for a group.
+/// The names that a rule blocks for all clients, a group or a device.
 fn blocked_among(zones: &ClusterSnapshot, names: &BTreeSet<Name>) -> BTreeSet<Name> {
     let all = || zones.state().clients().group_zones().chain([zones.state().policy_zone()]);
     let pairs = names.iter().flat_map(|name| all().map(move |zone| (name, zone))).take(MAX_LOOKUPS);
     let blocked =
         pairs.filter(|(name, zone)| zone.effect_on(zones, name).is_some_and(|it| it != PolicyEffect::Allowed));
-    blocked.map(|(name, _)| name.clone()).collect()
+    let rules = zones.get(&policy_zone()).map(|zone| device_rules(zone)).unwrap_or_default();
+    let domains = BTreeSet::from_iter(rules.iter().filter(|it| !it.is_allowed).map(|it| it.subject.to_text()));
+    let is_blocked_for_device = |name: &&Name| {
+        successors(Some((*name).clone()), Name::parent).any(|it| domains.contains(&Subject::Domain(it).to_text()))
+    };
+    let of_devices = names.iter().filter(|_| !domains.is_empty()).filter(is_blocked_for_device);
+    blocked.map(|(name, _)| name).chain(of_devices).cloned().collect()
 }
 
 fn has_rules(part: &Part) -> bool {

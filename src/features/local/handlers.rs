@@ -150,6 +150,13 @@ pub(crate) fn local_names(tables: &Tables) -> impl Iterator<Item = &Name> {
     of_records.chain(tables.all::<LocalDomain>().map(|row| &row.value.name))
 }
 
+/// The owner of a record that is answered at a name, in any view. A zone of the cluster can hide local records.
+pub(crate) fn answered_owner<'z>(zones: &'z ClusterSnapshot, name: &Name) -> Option<&'z Name> {
+    let rows = [' ', '@'].map(|end| zones.state().tables().with_prefix::<LocalRecord>(&format!("{name}{end}")));
+    let mut owners = rows.into_iter().flatten().map(|row| row.value).filter(|it| !it.is_exception()).map(|it| &it.name);
+    owners.find(|owner| zone_of(zones, owner.view().as_ref(), owner).is_none())
+}
+
 /// Refuses new local records in a zone of the cluster. No client would get them.
 pub(super) fn refusal(zones: &ZoneSet, parts: &[Part]) -> Option<ApiError> {
     let edits = parts.iter().filter_map(Part::entry_change);

@@ -192,10 +192,27 @@ fn a_rule_that_something_else_overrides_says_so() {
         warnings.contains("local name nas.example. is still answered") && warnings.contains("office is exempt"),
         "{warnings}"
     );
-    assert_eq!(said("block"), "warning: the local name nas.example. is answered despite the rule that blocks it\n");
     assert_eq!([said("allow other.example"), said("pause 1h"), said("pause 1h --group kids")], [""; 3]);
     assert!(said("block more.example").contains("nothing is blocked until"));
     assert!(said("pause --end --group kids").contains("nothing is blocked until"));
+}
+
+#[test]
+fn the_warnings_about_a_blocked_local_name_match_the_answer() {
+    let Cluster { nodes, .. } = Cluster::start_each(1, |_| forwarding());
+    let (node, said) = (&nodes[0], |line: &str| nodes[0].ctl(&Vec::from_iter(line.split(' '))).stderr);
+    let warning = |name| format!("warning: the local name {name} takes precedence over the rule that blocks it\n");
+    node.run_all("block nas.example self.example\nblock tv.example --device 127.0.0.3");
+    for name in ["nas.example.", "tv.example."] {
+        assert_eq!(said(&format!("local add {name} A 192.0.2.9")), warning(name));
+        assert!(!node.blocks("127.0.0.3", name.trim_end_matches('.'), &[]), "{name}");
+    }
+    assert_eq!([said("local add self.example CNAME self.example."), said("block self.example")], [""; 2]);
+    assert!(node.blocks("127.0.0.3", "self.example", &[]));
+    assert_eq!(said("block"), warning("nas.example.") + &warning("tv.example."));
+    assert_eq!(said("block --device 127.0.0.3"), warning("tv.example."));
+    node.run("zone add nas.example");
+    assert!(!said("block nas.example").contains("local name"), "the zone hides it");
 }
 
 #[test]

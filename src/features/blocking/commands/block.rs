@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::hours::HoursArgs;
 use super::policy_zone::{GroupArg, read, zone_of_group};
 use crate::admin::ApiRequest;
-use crate::blocking::{GroupMember, ListedName, POLICY_ZONE, RuleEffect, Schedule, Subject};
+use crate::blocking::{GroupMember, POLICY_ZONE, RuleEffect, Schedule, Subject};
 use crate::cli::{
     Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, ask_policy, change_policy, print, print_json,
     show_policy_change, warn,
@@ -13,7 +13,7 @@ use crate::cli::{
 use crate::client::ControlClient;
 use crate::features::blocking::change::{ALLOW, BLOCK, NamesRequest, UNBLOCK};
 use crate::features::blocking::report::{DeviceRuleReport, POLICY_NAMES};
-use crate::features::blocking::warnings::answered_despite_rule;
+use crate::features::blocking::warnings::precedence_of;
 use crate::features::local::LOCAL;
 use crate::transaction::Edited;
 use crate::zone::Name;
@@ -106,7 +106,7 @@ fn list(place: &PolicyPlace) -> Result<Exit, CommandFailure> {
         match &rules[..] {
             _ if place.json.json => print_json(&rules)?,
             [] => print(&format!("no rule names {device}; `grapevine block` lists the rules of all devices\n"))?,
-            rules => print(&device_table(rules))?,
+            rules => print(&device_table(&client, rules))?,
         }
         return Ok(Exit::Ok);
     }
@@ -120,7 +120,7 @@ fn list(place: &PolicyPlace) -> Result<Exit, CommandFailure> {
         let whom = group.map_or(String::new(), |group| format!(" for the group {group}"));
         print(&format!("no name is blocked or allowed{whom}; `grapevine blocklist list` shows the lists\n"))?;
     } else {
-        warn_of_local_names(&client, &names);
+        warn_of_local_names(&client, names.iter().filter(|it| it.effect != RuleEffect::Allowed).map(|it| &it.name));
         let mut table = TextTable::new(&[("NAME", Alignment::Left), ("CLIENTS GET", Alignment::Left)]);
         for listed in names {
             let when = listed.hours.map_or(String::new(), |hours| format!(", {hours}"));
@@ -130,7 +130,7 @@ fn list(place: &PolicyPlace) -> Result<Exit, CommandFailure> {
     }
     let report = if group.is_none() { read(&client)? } else { return Ok(Exit::Ok) };
     if !report.device_rules.is_empty() {
-        print(&format!("\n{}", device_table(&report.device_rules)))?;
+        print(&format!("\n{}", device_table(&client, &report.device_rules)))?;
     }
     if !report.groups.is_empty() {
         print("\n`grapevine group list` shows groups with names of their own.\n")?;
@@ -138,16 +138,18 @@ fn list(place: &PolicyPlace) -> Result<Exit, CommandFailure> {
     Ok(Exit::Ok)
 }
 
-/// Warns about the listed rules that a local name overrides.
-fn warn_of_local_names(client: &ControlClient, rules: &[ListedName]) {
+/// Warns about the local names among the names of listed block rules.
+fn warn_of_local_names<'n>(client: &ControlClient, blocked: impl Iterator<Item = &'n String>) {
     // A `records` token may not read the local names.
     let Ok(local) = ask_policy(client.send(LOCAL)) else { return };
-    let local = BTreeSet::from_iter(local.records.iter().map(|it| it.name.without_view().to_string()));
-    let names = rules.iter().filter(|it| it.effect != RuleEffect::Allowed).map(|it| format!("{}.", it.name));
-    names.filter(|name| local.contains(name)).for_each(|name| warn(answered_despite_rule(name)));
+    let blocked = BTreeSet::from_iter(blocked.map(|name| format!("{}.", name.trim_end_matches('.'))));
+    let owners = BTreeSet::from_iter(local.records.iter().filter(|it| !it.is_exception()).map(|it| &it.name));
+    owners.into_iter().filter(|it| blocked.contains(&it.without_view().to_string())).map(precedence_of).for_each(warn);
 }
 
-fn device_table(rules: &[DeviceRuleReport]) -> String {
+/// Renders the rules of devices, and warns about the local names among them.
+fn device_table(client: &ControlClient, rules: &[DeviceRuleReport]) -> String {
+    warn_of_local_names(client, rules.iter().filter(|it| !it.allow).map(|it| &it.name));
     let mut table = TextTable::new(&["DEVICE", "NAME", "RULE"].map(|title| (title, Alignment::Left)));
     for DeviceRuleReport { device, name, allow, hours, .. } in rules {
         let when = hours.as_ref().map_or(String::new(), |hours| format!(" {hours}"));
