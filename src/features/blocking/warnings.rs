@@ -113,7 +113,11 @@ fn of_devices(zones: &ClusterSnapshot, rules: &[NewRule<'_>]) -> Vec<String> {
 /// The rules of groups and the scheduled rules that override new ones.
 fn of_zones(zones: &ClusterSnapshot, rules: &[NewRule<'_>]) -> Vec<String> {
     let all = zones.state().clients().group_zones().chain(zones.state().policy_parts());
-    let all = Vec::from_iter(all.filter(|it| zones.get(&it.name).is_some()).map(|it| (it, group_of(&it.name))));
+    // A schedule stays registered after its last rule is removed.
+    let has_names = |it: &&PolicyZone| {
+        zones.get(&it.name).is_some_and(|zone| zone.get(&[&it.part[..], it.name.as_wire()].concat()).is_some())
+    };
+    let all = Vec::from_iter(all.filter(has_names).map(|it| (it, group_of(&it.name))));
     let overriding = |new: &NewRule<'_>, (zone, group): &(&PolicyZone, Option<String>)| {
         let Subject::Domain(name) = new.subject else { return None };
         let stronger = match (new.place, group) {
