@@ -13,7 +13,7 @@ use crate::zones::views::clients::{INSIDE, OUTSIDE, expect};
 
 use super::views::create_view;
 use super::wording::assert_worded;
-use super::{answer, cluster_with_pages, logged_in, page_of};
+use super::{answer, cluster_with_pages, logged_in, page_of, visit};
 
 const KID: &str = "127.0.0.17";
 
@@ -240,8 +240,7 @@ fn bad_addresses_get_a_message_and_unsaved_records_one_question() {
     let browser = logged_in(&cluster.nodes[0], "edit", "nowhere");
     browser.await_text("main", "There is no page");
     for place in ["zones/%E0%A4%A", "zones/missing.example"] {
-        browser.script(&format!("location.hash = {place:?}"));
-        browser.await_text("main", "Zones /");
+        visit(&browser, place, "Zones /");
         browser.await_no_text("main", "Loading…");
         assert!(browser.shows("main", "zone"));
         browser.click("link", "Breadcrumb > Zones");

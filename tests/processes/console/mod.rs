@@ -111,10 +111,7 @@ fn keep(browser: &Browser, what: &str, is_changed: impl Fn() -> bool) {
 
 /// Opens a page by its address, and waits for a text in it.
 fn visit(browser: &Browser, page: &str, ready: &str) {
-    browser.script(&format!(
-        "window.former = location.hash !== '#{page}' && document.querySelector('h1'); location.hash = {page:?}"
-    ));
-    until(page, || browser.script("return !window.former?.isConnected") == true);
+    browser.navigate(|| drop(browser.script(&format!("location.hash = {page:?}"))));
     browser.await_text("main", ready);
 }
 

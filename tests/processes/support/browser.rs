@@ -154,7 +154,21 @@ impl Browser {
     /// Clicks the control with this role and name. `locate.js` describes both.
     #[track_caller]
     pub(crate) fn click(&self, role: &str, name: &str) {
-        self.operate(&format!("control({role:?}, {name:?})"), "click", &json!({}));
+        let click = || self.operate(&format!("control({role:?}, {name:?})"), "click", &json!({}));
+        if role == "link" { self.navigate(click) } else { click() }
+    }
+
+    /// Runs an action. If it changes the URL, waits until the former page is gone: that stays until the next one's script has loaded.
+    #[track_caller]
+    pub(crate) fn navigate(&self, action: impl FnOnce()) {
+        // The event notes the former page, because that may appear only while the action waits for its control.
+        self.script(
+            "window.former = null;
+            navigation.onnavigate = () => window.former ??= { url: location.href, heading: document.querySelector('h1') }",
+        );
+        action();
+        let is_gone = "return !window.former?.heading?.isConnected || former.url === location.href";
+        until("the next page", || self.script(is_gone) == true);
     }
 
     /// Clicks a button.
