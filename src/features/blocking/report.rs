@@ -16,11 +16,13 @@ use crate::admin::api_request::{ApiRequest, get};
 use crate::admin::{ApiError, Caller, JSON, Needs, parse_origin, streamed};
 use crate::blocking::filter_url;
 use crate::blocking::{
-    Blocking, GroupMember, Hours, ListPurpose, ListState, ListedName, Schedule, device_rules, filter_of, listed_names,
-    policy_zone, rule_count,
+    Blocking, GroupMember, Hours, ListPurpose, ListState, ListedName, RuleEffect, Schedule, device_rules, filter_of,
+    listed_names, policy_zone, rule_count,
 };
 use crate::cluster::versions;
+use crate::cluster_state::ClusterSnapshot;
 use crate::encryption::without_secrets;
+use crate::features::local::answered_owner;
 use crate::transaction::pauses_message;
 
 use crate::host::wall_ms;
@@ -60,6 +62,20 @@ pub struct DeviceRuleReport {
     /// The schedule as data.
     #[serde(default)]
     pub schedule: Option<Schedule>,
+    /// The local name that is answered despite this block rule.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub local_name: Option<Name>,
+}
+
+/// A name in a policy zone.
+#[derive(Debug, Serialize, Deserialize, schemars::JsonSchema)]
+#[schemars(rename = "ListedName")]
+pub(crate) struct NameReport {
+    #[serde(flatten)]
+    pub(crate) rule: ListedName,
+    /// The local name that is answered despite this block rule. It needs the permission to list local names.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) local_name: Option<Name>,
 }
 
 /// An active pause of blocking.
@@ -199,6 +215,7 @@ pub(crate) async fn blocking(State(shared): Ctx, caller: Caller) -> Result<Json<
         allow: rule.is_allowed,
         hours: rule.hours.map(|hours| hours.to_string()),
         schedule: rule.hours.map(Hours::to_schedule),
+        local_name: local_name(&zones, &rule.subject.to_text()).filter(|_| !rule.is_allowed),
     }));
     device_rules.sort();
     Ok(Json(BlockingReport {
@@ -224,15 +241,29 @@ fn network_of(client: &GroupMember) -> Option<IpNet> {
     if let GroupMember::Network(network) = client { Some(*network) } else { None }
 }
 
-pub(crate) const POLICY_NAMES: ApiRequest<(), Vec<ListedName>> =
+/// The local name that takes precedence over a rule for this subject.
+fn local_name(zones: &ClusterSnapshot, subject: &str) -> Option<Name> {
+    answered_owner(zones, &subject.parse().ok()?).cloned()
+}
+
+pub(crate) const POLICY_NAMES: ApiRequest<(), Vec<NameReport>> =
     get("/v1/zones/{origin}/names", "The names that a policy zone blocks and allows");
 
 /// The names that a policy zone blocks and allows. Without the zone, there are none.
-pub(crate) async fn names(State(shared): Ctx, Path(origin): Path<String>) -> Result<Response, ApiError> {
+pub(crate) async fn names(
+    State(shared): Ctx,
+    caller: Caller,
+    Path(origin): Path<String>,
+) -> Result<Response, ApiError> {
     let place = shared.place(parse_origin(&origin)?);
-    let zone = shared.cluster.zones.load().get(&shared.zone_at(&place)?).cloned();
+    let (origin, zones) = (shared.zone_at(&place)?, Arc::clone(&shared.cluster.zones.load()));
+    let sees_local_names = caller.may(Needs::PolicyReader, None);
     streamed(JSON, move |out| {
-        Ok(serde_json::Serializer::new(out).collect_seq(zone.iter().flat_map(|zone| listed_names(zone)))?)
+        let reports = zones.get(&origin).into_iter().flat_map(|zone| listed_names(zone)).map(|rule| {
+            let is_wanted = sees_local_names && rule.effect != RuleEffect::Allowed;
+            NameReport { local_name: is_wanted.then(|| local_name(&zones, &rule.name)).flatten(), rule }
+        });
+        Ok(serde_json::Serializer::new(out).collect_seq(reports)?)
     })
     .await
 }

@@ -1,5 +1,6 @@
 //! The warnings about rules and pauses that are accepted, although something else still decides.
 
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::iter::successors;
 use std::sync::Arc;
@@ -76,18 +77,39 @@ impl NewRule<'_> {
     }
 }
 
-/// The rules of devices that override new ones.
-fn of_devices(zones: &ClusterSnapshot, rules: &[NewRule<'_>]) -> Vec<String> {
-    let zone = zones.get(&policy_zone()).filter(|_| !zones.state().clients().device_rules.is_empty());
-    let mut by_subject = BTreeMap::<String, Vec<DeviceRule>>::new();
-    for rule in zone.into_iter().flat_map(|zone| device_rules(zone)) {
-        by_subject.entry(rule.subject.to_text()).or_default().push(rule);
+/// The rules of devices, by their subjects.
+struct DeviceRules(BTreeMap<String, Vec<DeviceRule>>);
+
+impl DeviceRules {
+    fn of(zones: &ClusterSnapshot) -> DeviceRules {
+        let zone = zones.get(&policy_zone()).filter(|_| !zones.state().clients().device_rules.is_empty());
+        let mut by_subject = BTreeMap::<String, Vec<DeviceRule>>::new();
+        for rule in zone.into_iter().flat_map(|zone| device_rules(zone)) {
+            by_subject.entry(rule.subject.to_text()).or_default().push(rule);
+        }
+        DeviceRules(by_subject)
     }
-    let overriding = |new: &NewRule<'_>| {
-        let mut covering = successors(Some(new.subject.clone()), |it| match it {
+
+    /// The rules for a subject and the domains above it, the closest first.
+    fn covering(&self, subject: Subject) -> impl Iterator<Item = &DeviceRule> {
+        let subjects = successors(Some(subject).filter(|_| !self.0.is_empty()), |it| match it {
             Subject::Domain(name) => name.parent().map(Subject::Domain),
             Subject::Matching(_) => None,
         });
+        subjects.filter_map(|it| self.0.get(&it.to_text())).flatten()
+    }
+
+    /// Whether the closest rule of any device and schedule blocks the name.
+    fn block(&self, name: &Name) -> bool {
+        let mut decided = BTreeSet::new();
+        self.covering(Subject::Domain(name.clone())).any(|it| decided.insert((&it.client, it.hours)) && !it.is_allowed)
+    }
+}
+
+/// The rules of devices that override new ones.
+fn of_devices(zones: &ClusterSnapshot, rules: &[NewRule<'_>]) -> Vec<String> {
+    let existing = DeviceRules::of(zones);
+    let overriding = |new: &NewRule<'_>| {
         let is_affected = |rule: &&DeviceRule| match new.place {
             RuleScope::Group(group) => {
                 zones.state().blocking().group(&group.to_ascii_lowercase()).is_some_and(|it| it.has(&rule.client))
@@ -98,16 +120,15 @@ fn of_devices(zones: &ClusterSnapshot, rules: &[NewRule<'_>]) -> Vec<String> {
             }
             place => *place == RuleScope::Everybody,
         };
-        let contradicts = |rule: &&DeviceRule| rule.is_allowed != new.is_allowed;
         let rule =
-            covering.find_map(|it| by_subject.get(&it.to_text())?.iter().filter(contradicts).find(is_affected))?;
+            existing.covering(new.subject.clone()).filter(|it| it.is_allowed != new.is_allowed).find(is_affected)?;
         let (device, name) = (rule.client.short_text(), rule.subject.to_text());
         Some(format!(
             "the rule of {device} for {name} comes first; `grapevine unblock {} --device {device}` removes it",
             shell_word(&name)
         ))
     };
-    rules.iter().filter(|_| !by_subject.is_empty()).filter_map(overriding).take(MAX_WARNINGS).collect()
+    rules.iter().filter_map(overriding).take(MAX_WARNINGS).collect()
 }
 
 /// The rules of groups and the scheduled rules that override new ones.
@@ -189,13 +210,9 @@ fn blocked_among(zones: &ClusterSnapshot, names: &BTreeSet<Name>) -> BTreeSet<Na
     let pairs = names.iter().flat_map(|name| all().map(move |zone| (name, zone))).take(MAX_LOOKUPS);
     let blocked =
         pairs.filter(|(name, zone)| zone.effect_on(zones, name).is_some_and(|it| it != PolicyEffect::Allowed));
-    let rules = zones.get(&policy_zone()).map(|zone| device_rules(zone)).unwrap_or_default();
-    let domains = BTreeSet::from_iter(rules.iter().filter(|it| !it.is_allowed).map(|it| it.subject.to_text()));
-    let is_blocked_for_device = |name: &&Name| {
-        successors(Some((*name).clone()), Name::parent).any(|it| domains.contains(&Subject::Domain(it).to_text()))
-    };
-    let of_devices = names.iter().filter(|_| !domains.is_empty()).filter(is_blocked_for_device);
-    blocked.map(|(name, _)| name).chain(of_devices).cloned().collect()
+    // Most changes have no names, and must not read all rules.
+    let rules = LazyCell::new(|| DeviceRules::of(zones));
+    blocked.map(|(name, _)| name).chain(names.iter().filter(|name| rules.block(name))).cloned().collect()
 }
 
 fn has_rules(part: &Part) -> bool {

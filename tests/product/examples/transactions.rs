@@ -211,8 +211,28 @@ fn the_warnings_about_a_blocked_local_name_match_the_answer() {
     assert!(node.blocks("127.0.0.3", "self.example", &[]));
     assert_eq!(said("block"), warning("nas.example.") + &warning("tv.example."));
     assert_eq!(said("block --device 127.0.0.3"), warning("tv.example."));
+    // Anonymous clients can read a zone that is no configured policy zone, but not the local names.
+    node.run("block nas.example --zone draft.example");
+    let reader = node.told(&["token", "add", "reader", "--scope", "read"]);
+    for (token, local_name) in [(&reader[..], Some("nas.example.")), ("", None)] {
+        let listed = node.http_as(token, "GET", "/v1/zones/draft.example/names", "").body;
+        let listed: Value = serde_json::from_str(&listed).expect("JSON");
+        assert_eq!((listed[0]["name"].as_str(), listed[0]["local_name"].as_str()), (Some("nas.example"), local_name));
+    }
     node.run("zone add nas.example");
     assert!(!said("block nas.example").contains("local name"), "the zone hides it");
+    assert_eq!(said("block"), warning("tv.example."));
+}
+
+#[test]
+fn a_local_name_that_a_closer_rule_allows_for_the_device_gets_no_warning() {
+    let Cluster { nodes, .. } = Cluster::start_each(1, |_| forwarding());
+    let (node, add) = (&nodes[0], |name| nodes[0].ctl(&["local", "add", name, "A", "192.0.2.9"]).stderr);
+    node.run_all("block home.example --device 127.0.0.3\nallow tv.home.example --device 127.0.0.3");
+    node.run("allow nas.home.example --device 127.0.0.4");
+    assert!(!node.blocks("127.0.0.3", "tv.home.example", &[]) && node.blocks("127.0.0.3", "nas.home.example", &[]));
+    assert_eq!(add("tv.home.example"), "");
+    assert!(add("nas.home.example").contains("takes precedence over the rule that blocks it"));
 }
 
 #[test]

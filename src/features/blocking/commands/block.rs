@@ -5,16 +5,15 @@ use std::collections::BTreeSet;
 use super::hours::HoursArgs;
 use super::policy_zone::{GroupArg, read, zone_of_group};
 use crate::admin::ApiRequest;
-use crate::blocking::{GroupMember, POLICY_ZONE, RuleEffect, Schedule, Subject};
+use crate::blocking::{GroupMember, POLICY_ZONE, Schedule, Subject};
 use crate::cli::{
     Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, ask_policy, change_policy, print, print_json,
     show_policy_change, warn,
 };
 use crate::client::ControlClient;
 use crate::features::blocking::change::{ALLOW, BLOCK, NamesRequest, UNBLOCK};
-use crate::features::blocking::report::{DeviceRuleReport, POLICY_NAMES};
+use crate::features::blocking::report::{DeviceRuleReport, NameReport, POLICY_NAMES};
 use crate::features::blocking::warnings::precedence_of;
-use crate::features::local::LOCAL;
 use crate::transaction::Edited;
 use crate::zone::Name;
 
@@ -106,7 +105,7 @@ fn list(place: &PolicyPlace) -> Result<Exit, CommandFailure> {
         match &rules[..] {
             _ if place.json.json => print_json(&rules)?,
             [] => print(&format!("no rule names {device}; `grapevine block` lists the rules of all devices\n"))?,
-            rules => print(&device_table(&client, rules))?,
+            rules => print_device_rules(rules)?,
         }
         return Ok(Exit::Ok);
     }
@@ -120,9 +119,9 @@ fn list(place: &PolicyPlace) -> Result<Exit, CommandFailure> {
         let whom = group.map_or(String::new(), |group| format!(" for the group {group}"));
         print(&format!("no name is blocked or allowed{whom}; `grapevine blocklist list` shows the lists\n"))?;
     } else {
-        warn_of_local_names(&client, names.iter().filter(|it| it.effect != RuleEffect::Allowed).map(|it| &it.name));
+        warn_of_local_names(names.iter().flat_map(|it| &it.local_name));
         let mut table = TextTable::new(&[("NAME", Alignment::Left), ("CLIENTS GET", Alignment::Left)]);
-        for listed in names {
+        for NameReport { rule: listed, .. } in names {
             let when = listed.hours.map_or(String::new(), |hours| format!(", {hours}"));
             table.row([listed.name, format!("{}{when}", listed.action)]);
         }
@@ -130,7 +129,8 @@ fn list(place: &PolicyPlace) -> Result<Exit, CommandFailure> {
     }
     let report = if group.is_none() { read(&client)? } else { return Ok(Exit::Ok) };
     if !report.device_rules.is_empty() {
-        print(&format!("\n{}", device_table(&client, &report.device_rules)))?;
+        print("\n")?;
+        print_device_rules(&report.device_rules)?;
     }
     if !report.groups.is_empty() {
         print("\n`grapevine group list` shows groups with names of their own.\n")?;
@@ -138,22 +138,17 @@ fn list(place: &PolicyPlace) -> Result<Exit, CommandFailure> {
     Ok(Exit::Ok)
 }
 
-/// Warns about the local names among the names of listed block rules.
-fn warn_of_local_names<'n>(client: &ControlClient, blocked: impl Iterator<Item = &'n String>) {
-    // A `records` token may not read the local names.
-    let Ok(local) = ask_policy(client.send(LOCAL)) else { return };
-    let blocked = BTreeSet::from_iter(blocked.map(|name| format!("{}.", name.trim_end_matches('.'))));
-    let owners = BTreeSet::from_iter(local.records.iter().filter(|it| !it.is_exception()).map(|it| &it.name));
-    owners.into_iter().filter(|it| blocked.contains(&it.without_view().to_string())).map(precedence_of).for_each(warn);
+/// Warns about the local names that take precedence over listed rules.
+fn warn_of_local_names<'n>(names: impl Iterator<Item = &'n Name>) {
+    BTreeSet::from_iter(names).into_iter().map(precedence_of).for_each(warn);
 }
 
-/// Renders the rules of devices, and warns about the local names among them.
-fn device_table(client: &ControlClient, rules: &[DeviceRuleReport]) -> String {
-    warn_of_local_names(client, rules.iter().filter(|it| !it.allow).map(|it| &it.name));
+fn print_device_rules(rules: &[DeviceRuleReport]) -> Result<(), CommandFailure> {
+    warn_of_local_names(rules.iter().flat_map(|it| &it.local_name));
     let mut table = TextTable::new(&["DEVICE", "NAME", "RULE"].map(|title| (title, Alignment::Left)));
     for DeviceRuleReport { device, name, allow, hours, .. } in rules {
         let when = hours.as_ref().map_or(String::new(), |hours| format!(" {hours}"));
         table.row([device.clone(), name.clone(), format!("{}{when}", if *allow { "allowed" } else { "blocked" })]);
     }
-    table.render()
+    print(&table.render())
 }

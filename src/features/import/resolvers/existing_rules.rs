@@ -33,7 +33,7 @@ impl ExistingRules {
             };
             let Some(zone) = zone else { continue };
             let listed = client.send(POLICY_NAMES.of(&zone)).await?;
-            let permanent = listed.into_iter().filter(|it| it.hours.is_none());
+            let permanent = listed.into_iter().map(|it| it.rule).filter(|it| it.hours.is_none());
             rules.extend(permanent.map(|it| (key(scope.clone(), &it.name), it.effect == RuleEffect::Allowed)));
         }
         let named = BTreeMap::from_iter(devices.iter().filter_map(|it| Some((it.name.as_ref()?, it))));
