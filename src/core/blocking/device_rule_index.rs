@@ -107,6 +107,25 @@ impl DeviceRuleIndex {
         self.by_mark.values().flatten().any(|of_client| of_client.rules.iter().any(|rule| rule.hours.is_some()))
     }
 
+    /// The MAC addresses and networks that have rules.
+    pub fn marks(&self) -> BTreeSet<&GroupMember> {
+        self.by_mark.keys().collect()
+    }
+
+    /// The rules for a subject that apply to all clients with a MAC address or in a network, in order of precedence.
+    pub fn of_mark(&self, mark: &GroupMember, subject: &Subject) -> Vec<&DeviceRule> {
+        let around = self.prefixes.iter().rev().filter_map(|prefix| match mark {
+            GroupMember::Network(own) if *prefix < own.prefix_len() => IpNet::new(own.addr(), *prefix).ok(),
+            _ => None,
+        });
+        let marks = [mark.clone()].into_iter().chain(around.map(|network| GroupMember::Network(network.trunc())));
+        let clients = marks.filter_map(|mark| self.by_mark.get(&mark)).flatten();
+        match subject {
+            Subject::Domain(name) => clients.flat_map(|client| client.matching(name.as_wire())).collect(),
+            Subject::Matching(_) => clients.flat_map(|it| &it.rules).filter(|rule| rule.subject == *subject).collect(),
+        }
+    }
+
     /// The rules for a name in wire form and lower case. As for groups, the order is: the device, a single address that
     /// it has or had, then the smallest network.
     pub fn matching(&self, client: IpAddr, device: Option<&ClientDevice>, name: &[u8]) -> Vec<&DeviceRule> {

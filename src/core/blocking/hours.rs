@@ -106,6 +106,14 @@ impl Hours {
         minutes.filter_map(|minutes| minutes.checked_sub(at.minute.into())).min().unwrap_or(0)
     }
 
+    /// Whether any minute is in both schedules.
+    pub fn overlaps(self, other: Hours) -> bool {
+        let begins_within = |one: Hours, other: Hours| {
+            (0..7).any(|day| one.days & (1 << day) != 0 && other.include(LocalMinute { day, minute: one.from }))
+        };
+        begins_within(self, other) || begins_within(other, self)
+    }
+
     /// A daily schedule that begins when a period of this one ends.
     pub fn end(self) -> Hours {
         Hours { from: self.to % DAY, to: self.from, days: ALL_DAYS }
@@ -233,6 +241,18 @@ mod tests {
             whole.include(LocalMinute { day: 6, minute: 0 }) && whole.include(LocalMinute { day: 6, minute: 1439 })
         );
         assert!(!whole.include(LocalMinute { day: 0, minute: 0 }));
+    }
+
+    #[test]
+    fn schedules_overlap_if_a_minute_is_in_both() {
+        let times = [("20", "7"), ("7", "20"), ("6", "8"), ("0", "24"), ("21", "22"), ("9", "9")];
+        let all = ["mon", "sun", "weekdays"].map(|days| times.map(|(from, to)| read(from, to, days))).concat();
+        let week =
+            Vec::from_iter((0..7 * 24).map(|hour| LocalMinute { day: hour / 24, minute: u16::from(hour % 24) * 60 }));
+        for (one, other) in all.iter().flat_map(|one| all.iter().map(move |other| (*one, *other))) {
+            let expected = week.iter().any(|at| one.include(*at) && other.include(*at));
+            assert_eq!(one.overlaps(other), expected, "{one} and {other}");
+        }
     }
 
     #[test]

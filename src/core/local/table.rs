@@ -29,13 +29,6 @@ impl LocalRecord {
         LocalRecord { name: owner.clone(), data, ttl }
     }
 
-    /// Whether this is a CNAME to its own owner, so that the name is resolved as usual.
-    pub fn is_exception(&self) -> bool {
-        self.data
-            .strip_prefix("CNAME ")
-            .is_some_and(|to| to.eq_ignore_ascii_case(&self.name.without_view().to_string()))
-    }
-
     /// The parsed record. `None` if the data is invalid, or has a type that only a later release knows.
     pub fn record(&self) -> Option<Record> {
         let (rtype, data) = self.data.split_once(' ')?;

@@ -16,11 +16,10 @@ use crate::admin::api_request::{ApiRequest, get};
 use crate::admin::{ApiError, Caller, JSON, Needs, parse_origin, streamed};
 use crate::blocking::filter_url;
 use crate::blocking::{
-    Blocking, GroupMember, Hours, ListPurpose, ListState, ListedName, RuleEffect, Schedule, device_rules, filter_of,
-    listed_names, policy_zone, rule_count,
+    Blocking, GroupMember, Hours, ListPurpose, ListState, ListedName, RuleEffect, Schedule, Subject, device_rules,
+    filter_of, listed_names, policy_zone, rule_count,
 };
 use crate::cluster::versions;
-use crate::cluster_state::ClusterSnapshot;
 use crate::encryption::without_secrets;
 use crate::features::local::answered_owner;
 use crate::transaction::pauses_message;
@@ -207,7 +206,7 @@ pub(crate) async fn blocking(State(shared): Ctx, caller: Caller) -> Result<Json<
             problem: state.and_then(|state| state.problem.clone()),
         }
     });
-    let now_s = wall_ms() / 1000;
+    let (now_s, local) = (wall_ms() / 1000, shared.answers.server_without_devices().local);
     let rules = zones.get(&policy_zone()).into_iter().flat_map(|zone| device_rules(zone));
     let mut device_rules = Vec::from_iter(rules.map(|rule| DeviceRuleReport {
         device: rule.client.short_text(),
@@ -215,7 +214,10 @@ pub(crate) async fn blocking(State(shared): Ctx, caller: Caller) -> Result<Json<
         allow: rule.is_allowed,
         hours: rule.hours.map(|hours| hours.to_string()),
         schedule: rule.hours.map(Hours::to_schedule),
-        local_name: local_name(&zones, &rule.subject.to_text()).filter(|_| !rule.is_allowed),
+        local_name: match &rule.subject {
+            Subject::Domain(name) if !rule.is_allowed => answered_owner(&zones, &local, name),
+            _ => None,
+        },
     }));
     device_rules.sort();
     Ok(Json(BlockingReport {
@@ -241,11 +243,6 @@ fn network_of(client: &GroupMember) -> Option<IpNet> {
     if let GroupMember::Network(network) = client { Some(*network) } else { None }
 }
 
-/// The local name that takes precedence over a rule for this subject.
-fn local_name(zones: &ClusterSnapshot, subject: &str) -> Option<Name> {
-    answered_owner(zones, &subject.parse().ok()?).cloned()
-}
-
 pub(crate) const POLICY_NAMES: ApiRequest<(), Vec<NameReport>> =
     get("/v1/zones/{origin}/names", "The names that a policy zone blocks and allows");
 
@@ -257,11 +254,11 @@ pub(crate) async fn names(
 ) -> Result<Response, ApiError> {
     let place = shared.place(parse_origin(&origin)?);
     let (origin, zones) = (shared.zone_at(&place)?, Arc::clone(&shared.cluster.zones.load()));
-    let sees_local_names = caller.may(Needs::PolicyReader, None);
+    let local = caller.may(Needs::PolicyReader, None).then(|| shared.answers.server_without_devices().local);
     streamed(JSON, move |out| {
         let reports = zones.get(&origin).into_iter().flat_map(|zone| listed_names(zone)).map(|rule| {
-            let is_wanted = sees_local_names && rule.effect != RuleEffect::Allowed;
-            NameReport { local_name: is_wanted.then(|| local_name(&zones, &rule.name)).flatten(), rule }
+            let local = local.as_ref().filter(|_| rule.effect != RuleEffect::Allowed);
+            NameReport { local_name: local.and_then(|it| answered_owner(&zones, it, &rule.name.parse().ok()?)), rule }
         });
         Ok(serde_json::Serializer::new(out).collect_seq(reports)?)
     })

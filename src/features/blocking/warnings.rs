@@ -1,21 +1,19 @@
 //! The warnings about rules and pauses that are accepted, although something else still decides.
 
-use std::cell::LazyCell;
-use std::collections::{BTreeMap, BTreeSet};
-use std::iter::successors;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::messages::broken_warning;
 use super::state::BlockingFeature;
 use crate::answer::PolicyEffect;
 use crate::blocking::{
-    BlockingChange, DeviceRule, Hours, ListPurpose, PolicyZone, RuleScope, Subject, device_rules, group_of,
+    BlockingChange, DeviceRule, GroupMember, Hours, ListPurpose, PolicyZone, RuleScope, Subject, group_of,
     is_generated, policy_zone, rule_count,
 };
 use crate::cluster_state::{ClusterSnapshot, EntryChange, ZoneKind};
-use crate::features::local::answered_owner;
+use crate::features::local::{answered_owner, local_matches};
 use crate::host::unix_time;
-use crate::local::LocalRecord;
+use crate::local::{LocalRecord, LocalSettings};
 use crate::node::Part;
 use crate::text::shell_word;
 use crate::transaction::{Diagnostic, Effect, WarningCode, pauses_message};
@@ -24,7 +22,7 @@ use crate::zone::{Name, Zone};
 /// The most overriding rules that an outcome names.
 pub(super) const MAX_WARNINGS: usize = 10;
 
-/// The most lookups of new rules in the zones of groups. Further names are not compared, so that the node does not stall.
+/// The most lookups of new rules in the rules of groups and devices. Further names are not compared, so that the node does not stall.
 const MAX_LOOKUPS: usize = 1_000_000;
 
 impl BlockingFeature {
@@ -55,7 +53,9 @@ impl BlockingFeature {
         if rules.is_empty() && paused.is_empty() {
             return unused.collect();
         }
-        let overriding = [of_devices(zones, &rules), of_zones(zones, &rules), unblockable(zones, &rules)].concat();
+        let local = self.answers.server_without_devices().local;
+        let overriding =
+            [of_devices(zones, &rules), of_zones(zones, &rules), unblockable(zones, &local, &rules)].concat();
         unused
             .chain(WarningCode::Overridden.about(&policy_zone(), [overriding, pauses(zones, &paused)].concat()))
             .collect()
@@ -70,82 +70,71 @@ struct NewRule<'a> {
     hours: Option<Hours>,
 }
 
-impl NewRule<'_> {
-    /// Whether a rule for the same clients takes precedence with this schedule, even if its domain is less specific.
-    fn yields_to(&self, hours: Option<Hours>) -> bool {
-        self.hours.is_none() && hours.is_some()
-    }
+/// Whether two schedules have a minute in common. `None` means always.
+fn overlap(one: Option<Hours>, other: Option<Hours>) -> bool {
+    one.zip(other).is_none_or(|(one, other)| one.overlaps(other))
 }
 
-/// The rules of devices, by their subjects.
-struct DeviceRules(BTreeMap<String, Vec<DeviceRule>>);
-
-impl DeviceRules {
-    fn of(zones: &ClusterSnapshot) -> DeviceRules {
-        let zone = zones.get(&policy_zone()).filter(|_| !zones.state().clients().device_rules.is_empty());
-        let mut by_subject = BTreeMap::<String, Vec<DeviceRule>>::new();
-        for rule in zone.into_iter().flat_map(|zone| device_rules(zone)) {
-            by_subject.entry(rule.subject.to_text()).or_default().push(rule);
-        }
-        DeviceRules(by_subject)
-    }
-
-    /// The rules for a subject and the domains above it, the closest first.
-    fn covering(&self, subject: Subject) -> impl Iterator<Item = &DeviceRule> {
-        let subjects = successors(Some(subject).filter(|_| !self.0.is_empty()), |it| match it {
-            Subject::Domain(name) => name.parent().map(Subject::Domain),
-            Subject::Matching(_) => None,
-        });
-        subjects.filter_map(|it| self.0.get(&it.to_text())).flatten()
-    }
-
-    /// Whether the closest rule of any device and schedule blocks the name.
-    fn block(&self, name: &Name) -> bool {
-        let mut decided = BTreeSet::new();
-        self.covering(Subject::Domain(name.clone())).any(|it| decided.insert((&it.client, it.hours)) && !it.is_allowed)
-    }
+/// The first of a client's rules that decides against this effect at some time of the schedule.
+fn opposing(rules: Vec<&DeviceRule>, is_allowed: bool, hours: Option<Hours>) -> Option<&DeviceRule> {
+    let mut decided = BTreeSet::new();
+    // `*` yields to every rule that allows a name.
+    let rules = rules.into_iter().filter(|it| it.is_allowed || !it.subject.is_all());
+    let mut earlier = rules.take_while(|it| it.is_allowed != is_allowed || it.hours.is_some() && it.hours != hours);
+    earlier.find(|it| decided.insert(it.hours) && it.is_allowed != is_allowed && overlap(it.hours, hours))
 }
 
 /// The rules of devices that override new ones.
 fn of_devices(zones: &ClusterSnapshot, rules: &[NewRule<'_>]) -> Vec<String> {
-    let existing = DeviceRules::of(zones);
-    let overriding = |new: &NewRule<'_>| {
-        let is_affected = |rule: &&DeviceRule| match new.place {
-            RuleScope::Group(group) => {
-                zones.state().blocking().group(&group.to_ascii_lowercase()).is_some_and(|it| it.has(&rule.client))
-            }
-            RuleScope::Device(client) => {
-                let marks = || zones.state().blocking().marks_of(&rule.client);
-                new.yields_to(rule.hours) && (rule.client == *client || marks().contains(client))
-            }
-            place => *place == RuleScope::Everybody,
-        };
-        let rule =
-            existing.covering(new.subject.clone()).filter(|it| it.is_allowed != new.is_allowed).find(is_affected)?;
+    let (index, blocking) = (&zones.state().clients().device_rules, zones.state().blocking());
+    let all = if index.is_empty() { return Vec::new() } else { index.marks() };
+    let affected = |place: &RuleScope| match place {
+        RuleScope::Everybody => Vec::from_iter(all.iter().copied().cloned()),
+        RuleScope::Zone(_) => Vec::new(),
+        RuleScope::Group(group) => {
+            let clients = blocking.group(&group.to_ascii_lowercase()).into_iter().flat_map(|it| &it.clients);
+            clients.flat_map(|client| blocking.marks_of(client)).collect()
+        }
+        RuleScope::Device(own @ GroupMember::Network(network)) if !own.is_single() => {
+            let within = all.iter().filter(|it| matches!(it, GroupMember::Network(it) if network.contains(it)));
+            within.copied().chain([own]).cloned().collect()
+        }
+        RuleScope::Device(client) => blocking.marks_of(client),
+    };
+    let pairs = rules.iter().flat_map(|new| affected(new.place).into_iter().map(move |mark| (new, mark)));
+    let overriding = pairs.take(MAX_LOOKUPS).filter_map(|(new, mark)| {
+        let rule = opposing(index.of_mark(&mark, new.subject), new.is_allowed, new.hours)?;
         let (device, name) = (rule.client.short_text(), rule.subject.to_text());
         Some(format!(
             "the rule of {device} for {name} comes first; `grapevine unblock {} --device {device}` removes it",
             shell_word(&name)
         ))
-    };
-    rules.iter().filter_map(overriding).take(MAX_WARNINGS).collect()
+    });
+    BTreeSet::from_iter(overriding.take(MAX_WARNINGS)).into_iter().collect()
+}
+
+/// The zones of the groups and of all clients, and their scheduled parts.
+fn edited_zones(zones: &ClusterSnapshot) -> impl Iterator<Item = &PolicyZone> {
+    // A schedule stays registered after its last rule is removed.
+    zones.state().clients().group_zones().chain(zones.state().policy_parts()).filter(|it| {
+        zones.get(&it.name).is_some_and(|zone| zone.get(&[&it.part[..], it.name.as_wire()].concat()).is_some())
+    })
 }
 
 /// The rules of groups and the scheduled rules that override new ones.
 fn of_zones(zones: &ClusterSnapshot, rules: &[NewRule<'_>]) -> Vec<String> {
-    let all = zones.state().clients().group_zones().chain(zones.state().policy_parts());
-    // A schedule stays registered after its last rule is removed.
-    let has_names = |it: &&PolicyZone| {
-        zones.get(&it.name).is_some_and(|zone| zone.get(&[&it.part[..], it.name.as_wire()].concat()).is_some())
-    };
-    let all = Vec::from_iter(all.filter(has_names).map(|it| (it, group_of(&it.name))));
+    let all = Vec::from_iter(edited_zones(zones).map(|it| (it, group_of(&it.name))));
     let overriding = |new: &NewRule<'_>, (zone, group): &(&PolicyZone, Option<String>)| {
         let Subject::Domain(name) = new.subject else { return None };
-        let stronger = match (new.place, group) {
-            (RuleScope::Everybody, Some(_)) => "its own rules",
-            _ if !new.yields_to(zone.hours) => return None,
-            (RuleScope::Everybody, None) => "scheduled rules",
-            (RuleScope::Group(own), Some(group)) if own.eq_ignore_ascii_case(group) => "scheduled rules",
+        let is_own = match (new.place, group) {
+            (RuleScope::Group(own), Some(group)) => own.eq_ignore_ascii_case(group),
+            (place, group) => *place == RuleScope::Everybody && group.is_none(),
+        };
+        let stronger = match (zone.hours, new.hours) {
+            _ if !overlap(zone.hours, new.hours) => return None,
+            _ if *new.place == RuleScope::Everybody && group.is_some() => "its own rules",
+            (Some(_), None) if is_own => "scheduled rules",
+            (Some(old), Some(new)) if is_own && old < new => "earlier schedules",
             _ => return None,
         };
         zone.effect_on(zones, name).filter(|effect| (*effect == PolicyEffect::Allowed) != new.is_allowed)?;
@@ -166,12 +155,19 @@ fn of_zones(zones: &ClusterSnapshot, rules: &[NewRule<'_>]) -> Vec<String> {
 }
 
 /// The local names, to which no rule applies, and the exempt groups, to which new block rules do not apply.
-fn unblockable(zones: &ClusterSnapshot, rules: &[NewRule<'_>]) -> Vec<String> {
+fn unblockable(zones: &ClusterSnapshot, settings: &LocalSettings, rules: &[NewRule<'_>]) -> Vec<String> {
     let state = zones.state();
     let local = rules.iter().filter_map(|rule| {
         let Subject::Domain(name) = rule.subject else { return None };
-        let name = answered_owner(zones, name)?;
-        Some(format!("the local name {name} is still answered; `grapevine local remove {name}` removes it"))
+        if let Some(owner) = answered_owner(zones, settings, name).map(|it| it.to_string()) {
+            let word = shell_word(&owner);
+            return Some(format!(
+                "the local name {owner} is still answered; `grapevine local remove {word}` removes it"
+            ));
+        }
+        let mut found = local_matches(zones, settings, name);
+        (!rule.is_allowed && found.any(|(_, it)| it.records.is_none() && it.only_from != Some(0)))
+            .then(|| format!("the local names below {name} are still answered; `grapevine local list` shows them"))
     });
     let is_for_all = rules.iter().any(|rule| !rule.is_allowed && *rule.place == RuleScope::Everybody);
     let exempt = state.blocking().groups.iter().filter(|group| is_for_all && group.is_exempt);
@@ -196,7 +192,10 @@ pub(super) fn of_local_names(Effect { parts, before, zones, .. }: &Effect<'_>) -
         let now = blocked_among(zones, &all);
         blocked.extend(&now - &blocked_among(before, &now));
     }
-    let texts = blocked.iter().filter_map(|name| answered_owner(zones, name)).take(MAX_WARNINGS).map(precedence_of);
+    // Routes only limit wildcards, and these names have records of their own.
+    let settings = LocalSettings::default();
+    let answered = blocked.iter().filter_map(|name| answered_owner(zones, &settings, name));
+    let texts = answered.take(MAX_WARNINGS).map(|name| precedence_of(&name));
     WarningCode::Overridden.about(&policy_zone(), texts).into_iter().map(Diagnostic::restricted).collect()
 }
 
@@ -206,13 +205,17 @@ pub(super) fn precedence_of(name: &Name) -> String {
 
 /// The names that a rule blocks for all clients, a group or a device.
 fn blocked_among(zones: &ClusterSnapshot, names: &BTreeSet<Name>) -> BTreeSet<Name> {
-    let all = || zones.state().clients().group_zones().chain([zones.state().policy_zone()]);
-    let pairs = names.iter().flat_map(|name| all().map(move |zone| (name, zone))).take(MAX_LOOKUPS);
+    // Most changes have no local names.
+    let all = if names.is_empty() { return BTreeSet::new() } else { Vec::from_iter(edited_zones(zones)) };
+    let pairs = names.iter().flat_map(|name| all.iter().map(move |zone| (name, zone))).take(MAX_LOOKUPS);
     let blocked =
         pairs.filter(|(name, zone)| zone.effect_on(zones, name).is_some_and(|it| it != PolicyEffect::Allowed));
-    // Most changes have no names, and must not read all rules.
-    let rules = LazyCell::new(|| DeviceRules::of(zones));
-    blocked.map(|(name, _)| name).chain(names.iter().filter(|name| rules.block(name))).cloned().collect()
+    let index = &zones.state().clients().device_rules;
+    let marks = index.marks();
+    let pairs = names.iter().flat_map(|name| marks.iter().map(move |mark| (name, mark))).take(MAX_LOOKUPS);
+    let of_devices = pairs
+        .filter(|(name, mark)| opposing(index.of_mark(mark, &Subject::Domain((*name).clone())), true, None).is_some());
+    blocked.map(|(name, _)| name).chain(of_devices.map(|(name, _)| name)).cloned().collect()
 }
 
 fn has_rules(part: &Part) -> bool {

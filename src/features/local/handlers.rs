@@ -14,14 +14,16 @@ use crate::admin::{ApiError, Caller, Needs};
 use crate::cluster::{Notice, Problem, blocking};
 use crate::cluster_state::EntryChange;
 use crate::features::zones::{RecordVerb, RecordsRequest};
-use crate::local::{DeviceName, LocalDomain, LocalEdit, LocalRecord, signed_device_domain};
+use crate::local::{
+    DeviceName, LocalDomain, LocalEdit, LocalMatch, LocalRecord, LocalSettings, LocalSource, signed_device_domain,
+};
 use crate::node::Part;
 use crate::tables::Tables;
 use crate::transaction::Effect;
 
 use crate::cluster_state::ClusterSnapshot;
 use crate::observation::OwnName;
-use crate::zone::{Name, ViewName, ZoneSet};
+use crate::zone::{Name, RecordType, ViewName, ZoneSet};
 
 /// The most records and domains that one change adds. Other edits of the node wait for it.
 pub(crate) const MAX_RECORDS: usize = 20_000;
@@ -150,11 +152,24 @@ pub(crate) fn local_names(tables: &Tables) -> impl Iterator<Item = &Name> {
     of_records.chain(tables.all::<LocalDomain>().map(|row| &row.value.name))
 }
 
-/// The owner of a record that is answered at a name, in any view. A zone of the cluster can hide local records.
-pub(crate) fn answered_owner<'z>(zones: &'z ClusterSnapshot, name: &Name) -> Option<&'z Name> {
-    let rows = [' ', '@'].map(|end| zones.state().tables().with_prefix::<LocalRecord>(&format!("{name}{end}")));
-    let mut owners = rows.into_iter().flatten().map(|row| row.value).filter(|it| !it.is_exception()).map(|it| &it.name);
-    owners.find(|owner| zone_of(zones, owner.view().as_ref(), owner).is_none())
+/// The local names at and below a name in each view, unless a zone of the cluster hides them there.
+pub(crate) fn local_matches<'a>(
+    zones: &'a ClusterSnapshot,
+    settings: &'a LocalSettings,
+    name: &'a Name,
+) -> impl Iterator<Item = (Option<&'a ViewName>, LocalMatch<'a>)> {
+    let views = [None].into_iter().chain(zones.views().names().iter().map(Some));
+    let local = zones.state().decisions().local();
+    let found = views.map(|view| (view, local.find(settings, view, name.as_wire(), RecordType::A)));
+    found.filter(|(view, it)| it.exists && zone_of(zones, *view, name).is_none())
+}
+
+/// The owner of a written record that is answered for a name, in any view. It can be a wildcard.
+pub(crate) fn answered_owner(zones: &ClusterSnapshot, settings: &LocalSettings, name: &Name) -> Option<Name> {
+    local_matches(zones, settings, name).find_map(|(view, found)| {
+        let (_, entry) = found.records.filter(|(source, _)| *source == LocalSource::Written)?;
+        entry.name().in_view(view).ok()
+    })
 }
 
 /// Refuses new local records in a zone of the cluster. No client would get them.

@@ -25,6 +25,7 @@ mod mirrors;
 mod new_nodes;
 mod odd_primaries;
 mod old_forms;
+mod overridden_rules;
 mod partitions;
 mod powerdns;
 mod records;

@@ -178,64 +178,6 @@ fn a_member_that_fails_during_the_wait_is_not_counted() {
 }
 
 #[test]
-fn a_rule_that_something_else_overrides_says_so() {
-    let Cluster { nodes, .. } = Cluster::start_each(1, |_| forwarding());
-    let (node, said) = (&nodes[0], |line: &str| nodes[0].ctl(&Vec::from_iter(line.split(' '))).stderr);
-    node.run_all("group add kids 127.0.0.2\nblock games.example --group kids\nallow ads.example --device 127.0.0.3");
-    assert!(said("allow chess.games.example").contains("the group kids still blocks chess.games.example"));
-    assert!(node.blocks("127.0.0.2", "chess.games.example", &[]));
-    assert!(said("block cdn.ads.example").contains("the rule of 127.0.0.3 for ads.example comes first"));
-    assert!(said("unblock chess.games.example").contains("the group kids still blocks"));
-    node.run_all("local add nas.example A 192.0.2.9\ngroup set office 127.0.0.9 --exempt");
-    let warnings = said("block nas.example");
-    assert!(
-        warnings.contains("local name nas.example. is still answered") && warnings.contains("office is exempt"),
-        "{warnings}"
-    );
-    assert_eq!([said("allow other.example"), said("pause 1h"), said("pause 1h --group kids")], [""; 3]);
-    assert!(said("block more.example").contains("nothing is blocked until"));
-    assert!(said("pause --end --group kids").contains("nothing is blocked until"));
-}
-
-#[test]
-fn the_warnings_about_a_blocked_local_name_match_the_answer() {
-    let Cluster { nodes, .. } = Cluster::start_each(1, |_| forwarding());
-    let (node, said) = (&nodes[0], |line: &str| nodes[0].ctl(&Vec::from_iter(line.split(' '))).stderr);
-    let warning = |name| format!("warning: the local name {name} takes precedence over the rule that blocks it\n");
-    node.run_all("block nas.example self.example\nblock tv.example --device 127.0.0.3");
-    for name in ["nas.example.", "tv.example."] {
-        assert_eq!(said(&format!("local add {name} A 192.0.2.9")), warning(name));
-        assert!(!node.blocks("127.0.0.3", name.trim_end_matches('.'), &[]), "{name}");
-    }
-    assert_eq!([said("local add self.example CNAME self.example."), said("block self.example")], [""; 2]);
-    assert!(node.blocks("127.0.0.3", "self.example", &[]));
-    assert_eq!(said("block"), warning("nas.example.") + &warning("tv.example."));
-    assert_eq!(said("block --device 127.0.0.3"), warning("tv.example."));
-    // Anonymous clients can read a zone that is no configured policy zone, but not the local names.
-    node.run("block nas.example --zone draft.example");
-    let reader = node.told(&["token", "add", "reader", "--scope", "read"]);
-    for (token, local_name) in [(&reader[..], Some("nas.example.")), ("", None)] {
-        let listed = node.http_as(token, "GET", "/v1/zones/draft.example/names", "").body;
-        let listed: Value = serde_json::from_str(&listed).expect("JSON");
-        assert_eq!((listed[0]["name"].as_str(), listed[0]["local_name"].as_str()), (Some("nas.example"), local_name));
-    }
-    node.run("zone add nas.example");
-    assert!(!said("block nas.example").contains("local name"), "the zone hides it");
-    assert_eq!(said("block"), warning("tv.example."));
-}
-
-#[test]
-fn a_local_name_that_a_closer_rule_allows_for_the_device_gets_no_warning() {
-    let Cluster { nodes, .. } = Cluster::start_each(1, |_| forwarding());
-    let (node, add) = (&nodes[0], |name| nodes[0].ctl(&["local", "add", name, "A", "192.0.2.9"]).stderr);
-    node.run_all("block home.example --device 127.0.0.3\nallow tv.home.example --device 127.0.0.3");
-    node.run("allow nas.home.example --device 127.0.0.4");
-    assert!(!node.blocks("127.0.0.3", "tv.home.example", &[]) && node.blocks("127.0.0.3", "nas.home.example", &[]));
-    assert_eq!(add("tv.home.example"), "");
-    assert!(add("nas.home.example").contains("takes precedence over the rule that blocks it"));
-}
-
-#[test]
 fn the_retry_of_a_superseded_edit_is_no_conflict() {
     let Cluster { nodes, .. } = Cluster::start(2);
     let first = format!("record set {ORIGIN} www A 192.0.2.1 --request-id one --wait all");
