@@ -107,9 +107,24 @@ impl DeviceRuleIndex {
         self.by_mark.values().flatten().any(|of_client| of_client.rules.iter().any(|rule| rule.hours.is_some()))
     }
 
-    /// The MAC addresses and networks that have rules.
-    pub fn marks(&self) -> BTreeSet<&GroupMember> {
-        self.by_mark.keys().collect()
+    /// A function that finds the MAC addresses and networks whose own rules may match a subject. It visits no others.
+    pub fn candidates<'i>(&'i self) -> impl Fn(&Subject) -> BTreeSet<&'i GroupMember> {
+        // Regular expressions and `*` may match any name, like a rule for the root.
+        fn domain_of(subject: &Subject) -> &[u8] {
+            match subject {
+                Subject::Domain(name) if !subject.is_all() => name.as_wire(),
+                _ => &[0],
+            }
+        }
+        let mut by_domain = HashMap::<_, Vec<_>>::new();
+        for (mark, clients) in &self.by_mark {
+            let domains = clients.iter().flat_map(|it| &it.rules).map(|rule| domain_of(&rule.subject));
+            BTreeSet::from_iter(domains).into_iter().for_each(|it| by_domain.entry(it).or_default().push(mark));
+        }
+        move |subject| {
+            let domains = successors(Some(domain_of(subject)), |name| wire_parent(name));
+            domains.filter_map(|domain| by_domain.get(domain)).flatten().copied().collect()
+        }
     }
 
     /// The rules for a subject that apply to all clients with a MAC address or in a network, in order of precedence.

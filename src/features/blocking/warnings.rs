@@ -1,13 +1,14 @@
 //! The warnings about rules and pauses that are accepted, although something else still decides.
 
 use std::collections::BTreeSet;
+use std::slice;
 use std::sync::Arc;
 
 use super::messages::broken_warning;
 use super::state::BlockingFeature;
 use crate::answer::PolicyEffect;
 use crate::blocking::{
-    BlockingChange, DeviceRule, GroupMember, Hours, ListPurpose, PolicyZone, RuleScope, Subject, group_of,
+    BlockingChange, ClientGroup, DeviceRule, GroupMember, Hours, ListPurpose, PolicyZone, RuleScope, Subject, group_of,
     is_generated, policy_zone, rule_count,
 };
 use crate::cluster_state::{ClusterSnapshot, EntryChange, ZoneKind};
@@ -86,24 +87,32 @@ fn opposing(rules: Vec<&DeviceRule>, is_allowed: bool, hours: Option<Hours>) -> 
 
 /// The rules of devices that override new ones.
 fn of_devices(zones: &ClusterSnapshot, rules: &[NewRule<'_>]) -> Vec<String> {
-    let (index, blocking) = (&zones.state().clients().device_rules, zones.state().blocking());
-    let all = if index.is_empty() { return Vec::new() } else { index.marks() };
-    let affected = |place: &RuleScope| match place {
-        RuleScope::Everybody => Vec::from_iter(all.iter().copied().cloned()),
-        RuleScope::Zone(_) => Vec::new(),
-        RuleScope::Group(group) => {
-            let clients = blocking.group(&group.to_ascii_lowercase()).into_iter().flat_map(|it| &it.clients);
-            clients.flat_map(|client| blocking.marks_of(client)).collect()
-        }
-        RuleScope::Device(own @ GroupMember::Network(network)) if !own.is_single() => {
-            let within = all.iter().filter(|it| matches!(it, GroupMember::Network(it) if network.contains(it)));
-            within.copied().chain([own]).cloned().collect()
-        }
-        RuleScope::Device(client) => blocking.marks_of(client),
-    };
-    let pairs = rules.iter().flat_map(|new| affected(new.place).into_iter().map(move |mark| (new, mark)));
-    let overriding = pairs.take(MAX_LOOKUPS).filter_map(|(new, mark)| {
-        let rule = opposing(index.of_mark(&mark, new.subject), new.is_allowed, new.hours)?;
+    let (clients, blocking) = (zones.state().clients(), zones.state().blocking());
+    let (index, candidates) = (&clients.device_rules, clients.device_rules.candidates());
+    let pairs = rules.iter().flat_map(|new| candidates(new.subject).into_iter().map(move |mark| (new, mark)));
+    let comparisons = pairs.take(MAX_LOOKUPS).flat_map(|(new, mark)| {
+        let (members, group) = match new.place {
+            RuleScope::Everybody => (slice::from_ref(mark), None),
+            RuleScope::Zone(_) => (&[][..], None),
+            RuleScope::Device(client) => (slice::from_ref(client), None),
+            RuleScope::Group(name) => {
+                blocking.group(&name.to_ascii_lowercase()).map_or((&[][..], None), |it| (&it.clients[..], Some(it)))
+            }
+        };
+        members.iter().flat_map(|member| blocking.marks_of(member)).map(move |own| (new, group, own, mark))
+    });
+    let overriding = comparisons.take(MAX_LOOKUPS).filter_map(|(new, group, own, mark)| {
+        let common = match (&own, mark) {
+            (GroupMember::Network(outer), GroupMember::Network(inner)) if outer.contains(inner) => {
+                // A smaller network can belong to another group.
+                let is_other =
+                    |group: &ClientGroup| clients.of(inner.addr(), None).own.iter().any(|it| it.name != group.zone);
+                Some(mark).filter(|_| outer == inner || !group.is_some_and(is_other))?
+            }
+            (GroupMember::Network(inner), GroupMember::Network(outer)) if outer.contains(inner) => &own,
+            _ => Some(mark).filter(|mark| **mark == own)?,
+        };
+        let rule = opposing(index.of_mark(common, new.subject), new.is_allowed, new.hours)?;
         let (device, name) = (rule.client.short_text(), rule.subject.to_text());
         Some(format!(
             "the rule of {device} for {name} comes first; `grapevine unblock {} --device {device}` removes it",
@@ -166,8 +175,9 @@ fn unblockable(zones: &ClusterSnapshot, settings: &LocalSettings, rules: &[NewRu
             ));
         }
         let mut found = local_matches(zones, settings, name);
-        (!rule.is_allowed && found.any(|(_, it)| it.records.is_none() && it.only_from != Some(0)))
-            .then(|| format!("the local names below {name} are still answered; `grapevine local list` shows them"))
+        (!rule.is_allowed && found.any(|(_, it)| it.records.is_none() && it.only_from != Some(0))).then(|| {
+            format!("{name} has local names below it, and local names come first; `grapevine local list` shows them")
+        })
     });
     let is_for_all = rules.iter().any(|rule| !rule.is_allowed && *rule.place == RuleScope::Everybody);
     let exempt = state.blocking().groups.iter().filter(|group| is_for_all && group.is_exempt);
@@ -211,11 +221,13 @@ fn blocked_among(zones: &ClusterSnapshot, names: &BTreeSet<Name>) -> BTreeSet<Na
     let blocked =
         pairs.filter(|(name, zone)| zone.effect_on(zones, name).is_some_and(|it| it != PolicyEffect::Allowed));
     let index = &zones.state().clients().device_rules;
-    let marks = index.marks();
-    let pairs = names.iter().flat_map(|name| marks.iter().map(move |mark| (name, mark))).take(MAX_LOOKUPS);
-    let of_devices = pairs
-        .filter(|(name, mark)| opposing(index.of_mark(mark, &Subject::Domain((*name).clone())), true, None).is_some());
-    blocked.map(|(name, _)| name).chain(of_devices.map(|(name, _)| name)).cloned().collect()
+    let candidates = index.candidates();
+    let pairs = names.iter().flat_map(|name| {
+        let subject = Subject::Domain(name.clone());
+        candidates(&subject).into_iter().map(move |mark| (name, index.of_mark(mark, &subject)))
+    });
+    let of_devices = pairs.take(MAX_LOOKUPS).filter_map(|(name, rules)| opposing(rules, true, None).map(|_| name));
+    blocked.map(|(name, _)| name).chain(of_devices).cloned().collect()
 }
 
 fn has_rules(part: &Part) -> bool {

@@ -76,6 +76,7 @@ fn a_rule_gets_a_warning_exactly_if_an_older_one_decides_for_the_client() {
         ("block x.example --device 127.0.0.64/28", "allow a.x.example --device DEVICE", false),
         ("block x.example a.x.example --device 127.0.0.64/28", "unblock a.x.example --device 127.0.0.64/28", true),
         ("block x.example --device 127.0.0.64/28\ngroup add kids DEVICE", "allow a.x.example --group kids", true),
+        ("block x.example --device DEVICE\ngroup add kids 127.0.0.64/28", "allow a.x.example --group kids", true),
         ("block x.example --device DEVICE\nallow a.x.example --device DEVICE", "allow a.x.example", false),
     ] {
         let Cluster { nodes, .. } = Cluster::start_each(1, |_| forwarding());
@@ -88,11 +89,19 @@ fn a_rule_gets_a_warning_exactly_if_an_older_one_decides_for_the_client() {
 }
 
 #[test]
+fn the_rule_of_a_device_in_another_group_gets_no_warning() {
+    let Cluster { nodes, .. } = Cluster::start_each(1, |_| forwarding());
+    nodes[0].run_all("group add kids 127.0.0.64/28\ngroup add adults 127.0.0.66\nallow x.example --device 127.0.0.66");
+    assert_eq!(nodes[0].ctl(&["block", "x.example", "--group", "kids"]).stderr, "");
+    assert!(nodes[0].blocks("127.0.0.65", "x.example", &[]));
+}
+
+#[test]
 fn a_local_name_gets_a_warning_with_every_form_of_rule() {
     let local = "local add a.x.example A 192.0.2.9";
     for (older, new, warning) in [
         ("local add *.x.example A 192.0.2.9", "block a.x.example", "`grapevine local remove '*.x.example.'`"),
-        (local, "block x.example", "the local names below x.example. are still answered"),
+        (local, "block x.example", "x.example. has local names below it"),
         ("block a.x.example --from 13:00 --to 15:00", local, "a.x.example. takes precedence"),
         ("block a*.x.example --device 127.0.0.66", local, "a.x.example. takes precedence"),
     ] {
