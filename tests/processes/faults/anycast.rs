@@ -128,7 +128,7 @@ fn clients_of_an_announced_address_get_answers_whichever_site_is_lost() {
 }
 
 #[test]
-#[ignore = "needs root: makes network namespaces"]
+#[ignore = "runs alone, needs root: counts the lost queries while one node answers all sites, and makes network namespaces"]
 fn the_last_announcer_stays_and_so_do_sites_that_lose_each_other() {
     let world = World::start("b");
     let clients = world.clients();
