@@ -56,10 +56,10 @@ impl StoredStats {
         codec::encode(&(self, cache))
     }
 
-    /// The files of release e8373fd end before the cache counts.
+    /// The files of release e8373fd end before the cache counts. There is no checksum, so lengths are not trusted.
     fn decode(bytes: &[u8]) -> Option<StoredStats> {
-        let Ok((mut stored, cache)) = codec::decode_own::<(StoredStats, Vec<CacheCounts>)>(bytes) else {
-            return codec::decode_own(bytes).ok();
+        let Ok((mut stored, cache)) = codec::decode::<(StoredStats, Vec<CacheCounts>)>(bytes) else {
+            return codec::decode(bytes).ok();
         };
         stored.figures.cache_counts().zip(cache).for_each(|(counts, value)| *counts = value);
         Some(stored)

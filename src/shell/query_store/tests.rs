@@ -123,6 +123,22 @@ fn files_that_were_cut_off_cost_only_their_own_queries() {
 }
 
 #[test]
+fn statistics_with_a_damaged_length_are_counted_again() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let wanted = settings(directory.path());
+    let first = store(wanted.clone());
+    note(&first, std::iter::once(answer("www.example", 17, wall_ms() - 4000)));
+    first.write();
+    end(first);
+    let path = wanted.directory.join("figures.queries");
+    let mut bytes = std::fs::read(&path).expect("the statistics");
+    let length = bytes.windows(5).position(|it| it == b"\x0d\x03www").expect("the name after its length");
+    bytes[length..][..9].copy_from_slice(b"\xfd\xff\xff\xff\xff\xff\xff\xff\xff");
+    std::fs::write(&path, bytes).expect("it can be written");
+    assert_eq!(store(wanted).figures(&search_all()).sum.queries, 1);
+}
+
+#[test]
 fn a_disk_that_takes_nothing_costs_no_query_that_fits_into_memory() {
     let directory = tempfile::tempdir().expect("a directory");
     let wanted = settings(directory.path());

@@ -315,17 +315,18 @@ fn fill(path: &Path, database: &Database) -> Result<BackupHead, BackupError> {
         return Err(BackupError::Foreign { path: path.to_owned() });
     }
     let head = blocks.block()?.ok_or_else(|| blocks.damaged("it ends at once"))?;
-    let head: BackupHead = codec::decode_own(&head).map_err(|_| BackupError::Foreign { path: path.to_owned() })?;
+    let head: BackupHead = codec::decode(&head).map_err(|_| BackupError::Foreign { path: path.to_owned() })?;
     if head.format > FORMAT {
         return Err(BackupError::Newer { path: path.to_owned(), found: head.format });
     }
+    let encoded = std::iter::from_fn(|| blocks.block().transpose()).collect::<Result<Vec<_>, _>>()?;
+    // Decoding trusts the lengths in a row, so the hash is verified first.
+    blocks.prove()?;
     let mut rows: BTreeMap<u8, Vec<Row>> = BTreeMap::new();
-    while let Some(block) = blocks.block()? {
+    for block in encoded {
         let row: Row = codec::decode_own(&block).map_err(|error| blocks.damaged(&error.to_string()))?;
         rows.entry(row.tag).or_default().push(row);
     }
-    // Only a complete block is used for rows of tables.
-    blocks.prove()?;
     insert(database, &rows).map_err(|error| BackupError::Damaged { path: path.to_owned(), what: error.to_string() })?;
     database::read_format(path, database)?;
     Ok(head)

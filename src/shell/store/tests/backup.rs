@@ -94,6 +94,11 @@ fn a_damaged_backup_is_refused_whichever_byte_was_hit() {
         rotten[place] ^= 0x20;
         fs::write(&path, &rotten).expect("the file");
         assert!(Backup::read(&path).is_err(), "byte {place}");
+        // In place of a length, these bytes are the largest one.
+        rotten.iter_mut().skip(place).take(9).for_each(|byte| *byte = 0xff);
+        rotten[place] = 0xfd;
+        fs::write(&path, &rotten).expect("the file");
+        assert!(rotten == bytes || Backup::read(&path).is_err(), "a length at byte {place}");
     }
     for length in [0, 5, 30, bytes.len() / 2, bytes.len() - 1] {
         fs::write(&path, &bytes[..length]).expect("the file");
