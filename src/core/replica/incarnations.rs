@@ -9,6 +9,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use super::state::ZoneState;
 use super::wanted::Wanted;
 use super::whole::precedence;
 use super::{IncarnationId, Replica, Stub, Write, ZoneReplica};
@@ -77,7 +78,8 @@ impl Replica {
             // It is listed but has not arrived. Until then the old incarnation is served, unless it was deleted: the new
             // one may never arrive, and other nodes do not have the old one any more.
             let is_expected = self.catalog().of(origin).any(|member| !self.yields(member));
-            let old = self.highest_other(origin, None).filter(|zone| is_expected && !self.is_deleted_at(origin, zone));
+            let is_live = |zone: &&ZoneReplica| !self.is_deleted_at(origin, zone) || self.has_returned(origin, zone);
+            let old = self.highest_other(origin, None).filter(|_| is_expected).filter(is_live);
             let old = old.map(|zone| zone.snapshot().clone());
             self.note_contested(origin);
             if old.is_none() {
@@ -154,6 +156,14 @@ impl Replica {
     /// Whether a zone of this name was deleted at the serial of this incarnation or at a higher one.
     fn is_deleted_at(&self, origin: &Name, zone: &ZoneReplica) -> bool {
         self.catalog().stub(origin).is_some_and(|stub| stub.serial >= zone.state().serial())
+    }
+
+    /// Whether this is the served incarnation, and was created after the last deletion. A whole zone can return with the serial
+    /// at which it was deleted. Once it is retired, only its id tells its generation.
+    fn has_returned(&self, origin: &Name, zone: &ZoneReplica) -> bool {
+        let (id, serial) = (zone.state().incarnation(), zone.state().serial());
+        let id_after = |stub: Stub| ZoneState::genesis(zone.snapshot(), stub.generation + 1, serial).incarnation();
+        self.in_service.get(origin) == Some(&id) && self.catalog().stub(origin).map(id_after) == Some(id)
     }
 
     /// The incarnation with the highest serial among those of a name that are here, except one.
@@ -267,7 +277,7 @@ mod tests {
             replica.stage_create(&[content()], &Default::default(), &source(), ActorId([1; 16]), 1).expect("it is new");
         let mut elsewhere = made_and_deleted_elsewhere().into_iter();
         replica.ingest(elsewhere.next().expect("the listing"));
-        let state = super::super::state::ZoneState::genesis(&content(), 1, 7);
+        let state = ZoneState::genesis(&content(), 1, 7);
         let id = state.incarnation();
         replica.merge(state.chunks());
         let forgets = |write: &Write| matches!(write, Write::Forget { incarnation, .. } if *incarnation == id);
