@@ -1,10 +1,13 @@
 //! Handlers for secondary zones, whose primary is outside the cluster.
 
+use std::time::Duration;
+
 use axum::Json;
 use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
+use tokio::time::timeout;
 
 use super::notices::long_silent;
 use super::state::{Ctx, SecondaryFeature};
@@ -21,6 +24,9 @@ use crate::zone::{Name, RecordType, Zone};
 
 /// The most failing zones in a node report.
 const MAX_FAILURES: usize = 1000;
+
+/// How long a request for a new catalog waits for the member that creates its zone.
+const CREATION_TIME: Duration = Duration::from_secs(5);
 
 /// The primaries of a zone.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
@@ -96,9 +102,15 @@ pub(crate) async fn catalog(
         let message = format!("{origin} is an ordinary zone, with names such as {name}; {remedy}");
         return Err(ApiError::new(StatusCode::CONFLICT, message));
     }
-    let zone = CatalogZone { origin };
+    let zone = CatalogZone { origin: origin.clone() };
     let change = if is_kept { RowChange::put(&zone) } else { RowChange::discard::<CatalogZone>(&zone.key()) };
-    shared.transactions.commit_config(&caller, change.into(), None).await.map(|_| Json(()))
+    shared.transactions.commit_config(&caller, change.into(), None).await?;
+    if is_kept {
+        // The client's next request can be an edit or a transfer. If the job fails, the status reports that.
+        let exists = |_: &NodeStatus| shared.cluster.zones.load().get(&origin).is_some();
+        let _ = timeout(CREATION_TIME, shared.cluster.status_handle.wait_for(exists)).await;
+    }
+    Ok(Json(()))
 }
 
 /// A name that shows that a zone is no catalog, and was not just created for one.
