@@ -58,6 +58,15 @@ impl GroupMember {
         matches!(self, GroupMember::Hardware(_)) || self.address().is_some()
     }
 
+    /// The clients that both members have: the smaller of two nested networks, or the same device.
+    pub fn intersection<'m>(&'m self, other: &'m GroupMember) -> Option<&'m GroupMember> {
+        let contains = |outer: &GroupMember, inner: &GroupMember| match (outer, inner) {
+            (GroupMember::Network(outer), GroupMember::Network(inner)) => outer.contains(inner),
+            _ => outer == inner,
+        };
+        contains(self, other).then_some(other).or(contains(other, self).then_some(self))
+    }
+
     /// The text as users write it: a single address has no prefix.
     pub fn short_text(&self) -> String {
         self.address().map_or_else(|| self.to_string(), |address| address.to_string())

@@ -102,24 +102,22 @@ fn of_devices(zones: &ClusterSnapshot, rules: &[NewRule<'_>]) -> Vec<String> {
         members.iter().flat_map(|member| blocking.marks_of(member)).map(move |own| (new, group, own, mark))
     });
     let overriding = comparisons.take(MAX_LOOKUPS).filter_map(|(new, group, own, mark)| {
-        let common = match (&own, mark) {
-            (GroupMember::Network(outer), GroupMember::Network(inner)) if outer.contains(inner) => {
-                // A smaller network can belong to another group.
-                let is_other =
-                    |group: &ClientGroup| clients.of(inner.addr(), None).own.iter().any(|it| it.name != group.zone);
-                Some(mark).filter(|_| outer == inner || !group.is_some_and(is_other))?
-            }
-            (GroupMember::Network(inner), GroupMember::Network(outer)) if outer.contains(inner) => &own,
-            _ => Some(mark).filter(|mark| **mark == own)?,
-        };
-        let rule = opposing(index.of_mark(common, new.subject), new.is_allowed, new.hours)?;
-        let (device, name) = (rule.client.short_text(), rule.subject.to_text());
-        Some(format!(
-            "the rule of {device} for {name} comes first; `grapevine unblock {} --device {device}` removes it",
-            shell_word(&name)
-        ))
+        let common = own.intersection(mark)?;
+        // A smaller network can belong to another group.
+        let is_taken = *common != own && group.is_some_and(|group| is_in_other_group(zones, common, group));
+        opposing(index.of_mark(common, new.subject), new.is_allowed, new.hours).filter(|_| !is_taken)
     });
-    BTreeSet::from_iter(overriding.take(MAX_WARNINGS)).into_iter().collect()
+    let distinct = BTreeSet::from_iter(overriding.map(|rule| (rule.client.short_text(), rule.subject.to_text())));
+    let warning = |(device, name): (String, String)| {
+        let word = shell_word(&name);
+        format!("the rule of {device} for {name} comes first; `grapevine unblock {word} --device {device}` removes it")
+    };
+    distinct.into_iter().take(MAX_WARNINGS).map(warning).collect()
+}
+
+fn is_in_other_group(zones: &ClusterSnapshot, member: &GroupMember, group: &ClientGroup) -> bool {
+    let GroupMember::Network(network) = member else { return false };
+    zones.state().clients().of(network.addr(), None).own.iter().any(|it| it.name != group.zone)
 }
 
 /// The zones of the groups and of all clients, and their scheduled parts.

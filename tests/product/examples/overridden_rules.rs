@@ -97,6 +97,17 @@ fn the_rule_of_a_device_in_another_group_gets_no_warning() {
 }
 
 #[test]
+fn many_names_below_the_rule_of_one_device_do_not_hide_that_of_another() {
+    let Cluster { nodes, .. } = Cluster::start_each(1, |_| forwarding());
+    nodes[0].run_all("allow x.example --device 127.0.0.3\nallow y.example --device 127.0.0.4");
+    let names = String::from_iter((0..12).map(|index| format!("a{index}.x.example ")));
+    let warnings = nodes[0].ctl(&Vec::from_iter(format!("block {names}b.y.example").split(' '))).stderr;
+    assert!(!nodes[0].blocks("127.0.0.4", "b.y.example", &[]));
+    assert_eq!(warnings.lines().count(), 2, "{warnings}");
+    assert!(warnings.contains("the rule of 127.0.0.4 for y.example comes first"), "{warnings}");
+}
+
+#[test]
 fn a_local_name_gets_a_warning_with_every_form_of_rule() {
     let local = "local add a.x.example A 192.0.2.9";
     for (older, new, warning) in [
