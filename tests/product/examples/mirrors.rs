@@ -204,6 +204,23 @@ fn the_removal_of_a_zone_warns_if_it_returns_or_leaves_members() {
 }
 
 #[test]
+fn a_zone_that_returned_with_its_last_serial_is_answered_while_its_next_version_spreads() {
+    let cluster = Cluster::start(3);
+    serve(&cluster.scene, 7);
+    for (line, serial) in [("mirror", Some(7)), ("remove", None), ("mirror", Some(7))] {
+        cluster.nodes[0].told(&["zone", line, OLD, if serial.is_some() { PRIMARY } else { "--yes" }]);
+        until(line, || cluster.running().all(|node| node.serial(OLD) == serial));
+    }
+    serve(&cluster.scene, 8);
+    until("the next version", || cluster.running().all(|node| node.serial(OLD) == Some(8)));
+    // The history notes even a gap that is too short for a query.
+    for node in &cluster.nodes {
+        let log = node.run(&format!("zone log {OLD}"));
+        assert_eq!(log.lines().filter(|it| it.contains("deleted")).count(), 1, "{log}");
+    }
+}
+
+#[test]
 fn the_keys_of_a_deleted_zone_sign_a_secondary_zone_only_after_its_adoption() {
     // The deleted zone is signed from serial 2 on.
     for serial in [1, 7] {
@@ -217,6 +234,17 @@ fn the_keys_of_a_deleted_zone_sign_a_secondary_zone_only_after_its_adoption() {
         assert_eq!(node.lookup(OLD, "DNSKEY"), [""; 0]);
         assert!(node.ctl(&["zone", "adopt", OLD, "--yes"]).said().contains("is signed with the keys"));
         assert_eq!((node.lookup(OLD, "DNSKEY"), node.serial(OLD)), (keys, Some(serial + 1)));
+    }
+}
+
+#[test]
+fn a_new_catalog_accepts_a_property_at_once() {
+    // Only one of the nodes generates the catalogs.
+    for (index, node) in Cluster::start(3).nodes.iter().enumerate() {
+        let catalog = format!("cat{index}.example");
+        node.run(&format!("zone catalog {catalog}"));
+        assert!(node.zone(&catalog).is_some(), "{catalog}");
+        node.run(&format!("record add {catalog} site.ext TXT office"));
     }
 }
 

@@ -302,7 +302,9 @@ fn united<'c>(
 ) -> impl Iterator<Item = &'c Fact> {
     let is_replacement =
         |it: &Change| it.intent.is_replacement && it.command.starts_with("grapevine") && it.has_effect();
-    let stands = |it: &Change, fact: &Fact| it.added.0.contains(fact) && facts.0.contains(fact);
+    // The comments that return with an RRset are no values of the command. Of the commands, only an undo writes comments.
+    let has_written = |it: &Change, fact: &Fact| it.added.0.contains(fact) && (fact.table != "comment" || it.is_undo());
+    let stands = |it: &Change, fact: &Fact| has_written(it, fact) && facts.0.contains(fact);
     // An undo that replaces nothing is an addition. Those conflict only if they exclude each other.
     let adds_again = |it: &Change, fact: &Fact| {
         it.is_undo() && it.added.0.contains(fact) && it.removed.0.is_empty() && !fact.key.ends_with("CNAME")
