@@ -107,12 +107,14 @@ fn of_devices(zones: &ClusterSnapshot, rules: &[NewRule<'_>]) -> Vec<String> {
         let is_taken = *common != own && group.is_some_and(|group| is_in_other_group(zones, common, group));
         opposing(index.of_mark(common, new.subject), new.is_allowed, new.hours).filter(|_| !is_taken)
     });
-    let distinct = BTreeSet::from_iter(overriding.map(|rule| (rule.client.short_text(), rule.subject.to_text())));
-    let warning = |(device, name): (String, String)| {
+    let mut seen = BTreeSet::new();
+    let distinct = overriding.filter(|rule| seen.insert((&rule.client, rule.subject.to_text())));
+    let warnings = distinct.take(MAX_WARNINGS).map(|rule| {
+        let (device, name) = (rule.client.short_text(), rule.subject.to_text());
         let word = shell_word(&name);
         format!("the rule of {device} for {name} comes first; `grapevine unblock {word} --device {device}` removes it")
-    };
-    distinct.into_iter().take(MAX_WARNINGS).map(warning).collect()
+    });
+    BTreeSet::from_iter(warnings).into_iter().collect()
 }
 
 fn is_in_other_group(zones: &ClusterSnapshot, member: &GroupMember, group: &ClientGroup) -> bool {
