@@ -63,7 +63,15 @@ impl Node {
     pub(super) fn problems(&self) -> Vec<String> {
         let lock = self.readiness.reason.clone().filter(|_| self.readiness.state == ReadinessState::Locked);
         let unfit = [self.state.rejection(), self.state.address_problem.clone(), self.state.bootstrap_problem(), lock];
-        unfit.into_iter().flatten().chain(self.storage_problems()).chain(self.sync.lag(&self.state)).collect()
+        let held_back = self.state.replica.held_back_versions().map(|(zone, last)| {
+            let (origin, given, least) = (zone.origin(), zone.soa().serial, last.wrapping_add(1));
+            format!(
+                "this node does not serve the new version of {origin}, because its serial {given} is lower than the earlier \
+                 {last}; give the zone serial {least} or more"
+            )
+        });
+        let others = self.storage_problems().chain(held_back).chain(self.sync.lag(&self.state));
+        unfit.into_iter().flatten().chain(others).collect()
     }
 
     pub(super) fn storage_problems(&self) -> impl Iterator<Item = String> {

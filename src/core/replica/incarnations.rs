@@ -33,6 +33,14 @@ impl Replica {
         &self.held_back
     }
 
+    /// The newest versions of whole zones that are held back, each with the higher serial of an earlier one.
+    pub fn held_back_versions(&self) -> impl Iterator<Item = (&Zone, u32)> {
+        self.held_back.iter().filter_map(|origin| {
+            let zone = self.serving(origin).filter(|zone| self.is_whole_version(zone))?;
+            Some((&**zone.snapshot(), served_serial(self.serial_to_exceed(origin, zone.state().incarnation())?)))
+        })
+    }
+
     /// Takes the edits that this node has to make.
     pub fn take_wanted(&mut self) -> BTreeSet<Wanted> {
         std::mem::take(&mut self.wanted)
@@ -79,8 +87,9 @@ impl Replica {
             // one may never arrive, and other nodes do not have the old one any more.
             let is_expected = self.catalog().of(origin).any(|member| !self.yields(member));
             let is_live = |zone: &&ZoneReplica| !self.is_deleted_at(origin, zone) || self.has_returned(origin, zone);
-            let old = self.highest_other(origin, None).filter(|_| is_expected).filter(is_live);
-            let old = old.map(|zone| zone.snapshot().clone());
+            let present = self.in_service.get(origin).and_then(|id| self.retired.get(id));
+            let old = present.into_iter().chain(self.highest_other(origin, None)).find(is_live);
+            let old = old.filter(|_| is_expected).map(|zone| zone.snapshot().clone());
             self.note_contested(origin);
             if old.is_none() {
                 self.in_service.remove(origin);
@@ -113,8 +122,7 @@ impl Replica {
     /// Checks whether an incarnation with serial `now` may be served, because another one had a higher serial here. If
     /// not, requests an edit that raises it, and returns the zone to serve meanwhile.
     fn hold_back(&mut self, origin: &Name, id: IncarnationId, now: u32) -> Option<Option<Arc<Zone>>> {
-        let other = self.highest_other(origin, Some(id));
-        let last = other.map(|zone| zone.state().serial()).max(self.catalog().deleted_serial(origin))?;
+        let last = self.serial_to_exceed(origin, id)?;
         // The primary of a mirrored zone may have begun anew, with a lower serial. That is the next round of serials.
         let is_newer = self.zones.get(&id).is_some_and(|zone| zone.state().serial() > last);
         if is_newer && self.catalog().is_mirrored(id) {
@@ -130,7 +138,8 @@ impl Replica {
         if whole && now == last {
             return None;
         }
-        let meanwhile = other.filter(|zone| self.may_stand_in(origin, zone)).map(|zone| zone.snapshot().clone());
+        let other = self.highest_other(origin, Some(id)).filter(|zone| self.may_stand_in(origin, zone));
+        let meanwhile = other.map(|zone| zone.snapshot().clone());
         // A raised serial could outrank the next version of a secondary zone, which is on its way.
         let is_awaited = |id| self.catalog().is_mirrored(id) && self.listed_zone(id).is_none();
         let newest = self.next_generation(origin);
@@ -138,12 +147,20 @@ impl Replica {
         if whole {
             // No edit by this node may raise its serial.
             self.waiting.remove(origin);
-            self.wanted.insert(Wanted::NewVersion { zone: origin.clone(), given: now, served: last });
+            self.wanted.insert(Wanted::NewVersion { zone: origin.clone() });
+            // This can be the node that drops the outdated versions.
+            self.note_contested(origin);
         } else if !awaits_transfer {
             self.wanted.insert(Wanted::Raise { zone: origin.clone(), serial: wanted });
             self.waiting.insert(origin.clone());
         }
         Some(meanwhile)
+    }
+
+    /// The highest serial of the name's other incarnations here, and of its deleted ones.
+    fn serial_to_exceed(&self, origin: &Name, id: IncarnationId) -> Option<u64> {
+        let other = self.highest_other(origin, Some(id)).map(|zone| zone.state().serial());
+        other.max(self.catalog().deleted_serial(origin))
     }
 
     /// Whether an incarnation may be served until another one can be. It may not if its serial is below that of a
@@ -159,7 +176,7 @@ impl Replica {
     }
 
     /// Whether this is the served incarnation, and was created after the last deletion. A whole zone can return with the serial
-    /// at which it was deleted. Once it is retired, only its id tells its generation.
+    /// at which it was deleted. A retired incarnation has no generation, but the id of an unedited one is derived from it.
     fn has_returned(&self, origin: &Name, zone: &ZoneReplica) -> bool {
         let (id, serial) = (zone.state().incarnation(), zone.state().serial());
         let id_after = |stub: Stub| ZoneState::genesis(zone.snapshot(), stub.generation + 1, serial).incarnation();

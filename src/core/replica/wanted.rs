@@ -34,14 +34,10 @@ pub enum Wanted {
         /// The zone.
         zone: Name,
     },
-    /// Tell the operator that a new version of a whole zone is not served here, because this node has served a higher
-    /// serial. Only the zone's author can raise its serial. A secondary zone is stored again instead, as if it began anew.
+    /// Store the new version of a secondary zone again, as if it began anew, because this node has served a higher serial.
+    /// The serial of a pre-signed zone can be raised only by its author.
     NewVersion {
         /// The zone.
         zone: Name,
-        /// The serial of the new version.
-        given: u32,
-        /// The serial that this node has served.
-        served: u32,
     },
 }

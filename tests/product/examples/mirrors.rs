@@ -221,6 +221,27 @@ fn a_zone_that_returned_with_its_last_serial_is_answered_while_its_next_version_
 }
 
 #[test]
+fn a_zone_that_was_mirrored_again_replaces_a_concurrent_transfer_with_a_higher_serial() {
+    // One of the two nodes drops the outdated versions of the zone.
+    for remover in 0..2 {
+        let cluster = Cluster::start(2);
+        let (one, other) = (&cluster.nodes[remover], &cluster.nodes[1 - remover]);
+        serve(&cluster.scene, 3);
+        one.told(&["zone", "mirror", OLD, PRIMARY]);
+        until("the zone", || cluster.running().all(|node| node.serial(OLD) == Some(3)));
+        one.isolate();
+        one.told(&["zone", "remove", OLD, "--yes"]);
+        serve(&cluster.scene, 50);
+        until("the concurrent transfer", || other.serial(OLD) == Some(50));
+        serve(&cluster.scene, 4);
+        one.told(&["zone", "mirror", OLD, PRIMARY]);
+        until("the new zone", || one.serial(OLD) == Some(4));
+        cluster.scene.world.heal();
+        cluster.await_answer(&format!("ns1.{OLD}"), "A", &["192.0.2.4"]);
+    }
+}
+
+#[test]
 fn the_keys_of_a_deleted_zone_sign_a_secondary_zone_only_after_its_adoption() {
     // The deleted zone is signed from serial 2 on.
     for serial in [1, 7] {

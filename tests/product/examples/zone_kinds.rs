@@ -107,3 +107,30 @@ fn each_operation_treats_each_kind_as_the_table_says() {
         if wrong.is_empty() { Ok(()) } else { Err(wrong) }
     });
 }
+
+#[test]
+fn the_status_names_the_serial_that_a_recreated_pre_signed_zone_needs() {
+    let cluster = Cluster::start(2);
+    let (one, other) = (&cluster.nodes[0], &cluster.nodes[1]);
+    let deploy = |node: &Node, serial: u32| {
+        let path = cluster.scene.path("p0.example.zone");
+        let signed = include_str!("../inputs/p0.example.zone");
+        fs::write(&path, signed.replacen(" 1 3600 ", &format!(" {serial} 3600 "), 1)).expect("it is written");
+        node.told(&["apply", "p0.example", text(&path), "--force"]);
+    };
+    deploy(one, 100);
+    cluster.await_equal();
+    other.isolate();
+    deploy(other, 110);
+    one.run("zone remove p0.example --yes");
+    deploy(one, 103);
+    cluster.scene.world.heal();
+    let reports = |node: &Node| {
+        let status = node.ctl(&["status"]).said();
+        Vec::from_iter(status.split_whitespace()).join(" ").contains("give the zone serial 111 or more")
+    };
+    until("the advice", || cluster.running().all(reports));
+    assert_eq!(other.serial("p0.example"), Some(110));
+    deploy(one, 111);
+    until("the new version", || cluster.running().all(|node| node.serial("p0.example") == Some(111) && !reports(node)));
+}

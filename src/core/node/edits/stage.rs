@@ -222,9 +222,9 @@ impl Edits {
                 None => return state.replica.postpone(Wanted::DeleteIfUnused { zone }),
             },
             Wanted::DropOutdated { .. } | Wanted::Withdraw { .. } => return,
-            Wanted::NewVersion { zone, given, served } => match state.repeated_transfer(&zone) {
+            Wanted::NewVersion { zone } => match state.repeated_transfer(&zone) {
                 Some(command) => command,
-                None => return state.report_low_serial(&zone, given, served),
+                None => return,
             },
             Wanted::Raise { zone, serial } => {
                 let note = "serial raised above that of the zone's other incarnation".to_owned();

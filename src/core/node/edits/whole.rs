@@ -167,16 +167,6 @@ impl NodeState {
         Some(staged)
     }
 
-    /// Tells the operator that a new version cannot be served here.
-    pub(super) fn report_low_serial(&mut self, zone: &Name, given: u32, served: u32) {
-        let message = format!(
-            "zone {zone}: the new version has serial {given}, but this node has served {served} already, so it does \
-             not serve the new version; give the zone serial {} or more",
-            served.wrapping_add(1)
-        );
-        self.out.report_once(Severity::Warn, message);
-    }
-
     fn warn_of_same_serial(&mut self, zone: &Name) {
         let message = format!(
             "zone {zone}: two versions have the same serial; the one that was signed last is served. Secondaries may \
