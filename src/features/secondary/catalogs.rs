@@ -145,7 +145,9 @@ fn command_for(origin: &Name, parts: &BTreeMap<Name, Members>, zones: &Published
         let declare = Declare { may_shrink: true, ..Declare::of(Zone::from_content(&content)) };
         return Some(Part::Declare(declare).into_command(source()));
     };
-    let mut changes = Vec::new();
+    // A user can have created the zone beforehand.
+    let version = version_record(origin).filter(|_| !origin.has_view() && !has_version(present));
+    let mut changes = Vec::from_iter(version.map(Change::Add));
     let above = origin.child(b"zones").ok()?;
     for entry in present.iter() {
         let owner = Name::from_valid_wire(entry.owner());
@@ -177,8 +179,19 @@ fn empty_catalog(origin: &Name) -> Option<ZoneContent> {
     let soa = Soa { ttl: TTL, mname, rname, serial: 1, refresh: 60, retry: 60, expire: 2_419_200, minimum: 0 };
     let mut content = ZoneContent::new(origin.clone(), soa);
     content.add(record(origin.clone(), RecordType::NS, &invalid));
-    content.add(record(origin.child(b"version").ok()?, RecordType::TXT, b"\x012"));
+    content.add(version_record(origin)?);
     Some(content)
+}
+
+/// Consumers reject a catalog without this record (RFC 9432 §4.2.1).
+fn version_record(origin: &Name) -> Option<Record> {
+    Some(record(origin.child(b"version").ok()?, RecordType::TXT, b"\x012"))
+}
+
+/// Whether a zone states a version of the catalog format. Version 1 is that of the drafts.
+pub(super) fn has_version(zone: &Zone) -> bool {
+    let texts = zone.origin().child(b"version").ok().and_then(|owner| zone.get(owner.as_wire())?.get(RecordType::TXT));
+    texts.is_some_and(|texts| texts.rdatas().any(|text| matches!(text, b"\x011" | b"\x012")))
 }
 
 fn record(owner: Name, rtype: RecordType, rdata: &[u8]) -> Record {

@@ -7,7 +7,7 @@ use super::notices::{mirror_notices, missing_keys};
 use super::notifier::Notifier;
 use super::refresh_job::RefreshJob;
 use super::state::{NotifiedZones, SecondaryFeature};
-use super::{commands, handlers, warnings};
+use super::{catalog_request, commands, handlers, warnings};
 use crate::admin::Needs::{Admin, Reader};
 use crate::admin::routes::{ApiRoute, on};
 use crate::cli::CommandSpec;
@@ -24,7 +24,7 @@ impl Feature for SecondaryFeature {
     fn routes() -> Vec<ApiRoute> {
         vec![
             on(handlers::MIRROR, Admin, handlers::mirror),
-            on(handlers::KEEP_CATALOG, Admin, handlers::catalog),
+            on(catalog_request::KEEP_CATALOG, Admin, catalog_request::catalog),
             on(handlers::MIRRORS, Reader, handlers::mirrors),
         ]
     }

@@ -1,13 +1,10 @@
 //! Handlers for secondary zones, whose primary is outside the cluster.
 
-use std::time::Duration;
-
 use axum::Json;
 use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
-use tokio::time::timeout;
 
 use super::notices::long_silent;
 use super::state::{Ctx, SecondaryFeature};
@@ -18,15 +15,11 @@ use crate::features::alias::zone_remarks;
 use crate::host::unix_time;
 use crate::inquiry::FailingSecondaries;
 use crate::node::NodeStatus;
-use crate::secondary::{CatalogZone, MirrorState, MirroredZone, MirroredZoneError, all_mirrored_zones, member_owner};
-use crate::tables::{Kind, RowChange};
-use crate::zone::{Name, RecordType, Zone};
+use crate::secondary::{MirrorState, MirroredZone, MirroredZoneError, all_mirrored_zones};
+use crate::zone::Name;
 
 /// The most failing zones in a node report.
 const MAX_FAILURES: usize = 1000;
-
-/// How long a request for a new catalog waits for the member that creates its zone.
-const CREATION_TIME: Duration = Duration::from_secs(5);
 
 /// The primaries of a zone.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
@@ -73,54 +66,6 @@ pub(crate) async fn mirror(
         .parse()
         .map_err(|error: MirroredZoneError| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, error.to_string()))?;
     shared.transactions.commit_config(&caller, EntryChange::Follow(mirror), None).await.map(|_| Json(()))
-}
-
-pub(crate) const KEEP_CATALOG: ApiRequest<bool, ()> =
-    post_body("/v1/zones/{origin}/catalog", "Start or stop generating a catalog zone");
-
-/// Starts or stops generating a catalog zone of the cluster's zones.
-pub(crate) async fn catalog(
-    State(shared): Ctx,
-    caller: Caller,
-    Path(origin): Path<String>,
-    body: Bytes,
-) -> Result<Json<()>, ApiError> {
-    let (origin, is_kept): (Name, bool) = (parse_base_origin(&origin)?, read(&body)?);
-    if is_kept && member_owner(&origin, &origin).is_none() {
-        let message = format!("{origin} is too long for a catalog: the names in it would have more than 255 bytes");
-        return Err(ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message));
-    }
-    let zones = shared.cluster.zones.load();
-    let is_catalog = zones.state().decisions().tables().get::<CatalogZone>(&origin.to_string()).is_some();
-    // Both directions delete records: those below `zones`, or the whole zone.
-    if let Some(name) = zones.get(&origin).filter(|_| !is_catalog).and_then(|zone| ordinary_name(zone)) {
-        let remedy = if is_kept {
-            format!("give the catalog a name of its own, such as catalog.{origin}")
-        } else {
-            format!("`grapevine zone remove {origin}` removes it")
-        };
-        let message = format!("{origin} is an ordinary zone, with names such as {name}; {remedy}");
-        return Err(ApiError::new(StatusCode::CONFLICT, message));
-    }
-    let zone = CatalogZone { origin: origin.clone() };
-    let change = if is_kept { RowChange::put(&zone) } else { RowChange::discard::<CatalogZone>(&zone.key()) };
-    shared.transactions.commit_config(&caller, change.into(), None).await?;
-    if is_kept {
-        // The client's next request can be an edit or a transfer. If the job fails, the status reports that.
-        let exists = |_: &NodeStatus| shared.cluster.zones.load().get(&origin).is_some();
-        let _ = timeout(CREATION_TIME, shared.cluster.status_handle.wait_for(exists)).await;
-    }
-    Ok(Json(()))
-}
-
-/// A name that shows that a zone is no catalog, and was not just created for one.
-fn ordinary_name(zone: &Zone) -> Option<Name> {
-    let has_version = zone.get(zone.origin().child(b"version").ok()?.as_wire()).is_some();
-    let servers = zone.apex().get(RecordType::NS);
-    let is_server =
-        |owner: &[u8]| servers.is_some_and(|servers| servers.rdatas().any(|it| it.eq_ignore_ascii_case(owner)));
-    let mut entries = zone.sorted().into_iter().filter(|it| !has_version && it.rrsets().next().is_some());
-    entries.find(|it| it.owner() != zone.origin().as_wire() && !is_server(it.owner())).map(|it| it.name())
 }
 
 /// The command that configures a secondary zone with its primaries.

@@ -3,6 +3,7 @@
 //! [`crate::answer`] writes outgoing transfers, and [`crate::serve`] sends them.
 
 mod adoption;
+mod catalog_request;
 mod catalogs;
 pub(crate) mod commands;
 mod feature;
@@ -20,7 +21,8 @@ mod state;
 mod warnings;
 
 pub use adoption::Adopted;
-pub(crate) use handlers::{KEEP_CATALOG, MIRROR, follow_command};
+pub(crate) use catalog_request::KEEP_CATALOG;
+pub(crate) use handlers::{MIRROR, follow_command};
 pub use handlers::{MirrorReport, MirrorRequest};
 pub use notifier::Notifier;
 pub(crate) use properties::removed_properties;

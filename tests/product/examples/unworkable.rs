@@ -47,6 +47,49 @@ fn an_ordinary_zone_is_neither_taken_over_nor_removed_as_a_catalog() {
         assert!(output(&node, line).contains("is an ordinary zone"), "{line}");
     }
     assert!(node.lookup("eu.zones.example.test", "A") == ["192.0.2.7"]);
-    node.told(&["zone", "add", "cat.test"]);
-    node.told(&["zone", "catalog", "cat.test"]);
+    node.run_all("zone add cat.test\nzone catalog cat.test");
+    assert_eq!(node.lookup("version.cat.test", "TXT"), ["\"2\""]);
+    assert!(node.run("zone show cat.test").contains(ORIGIN));
+}
+
+#[test]
+fn a_zone_with_another_purpose_is_not_treated_as_a_catalog() {
+    let node = &Cluster::start(1).nodes.remove(0);
+    node.run_all("zone mirror mirror.test 192.0.2.53\nzone add empty.test\nzone add parked.test");
+    for record in ["A 192.0.2.1", "NS parked.test.", "MX 10 mail.example."] {
+        node.run(&format!("record add parked.test @ {record}"));
+    }
+    node.run_all("zone add app.test\nrecord add app.test version TXT 1.4.2");
+    node.run("apply p0.example tests/product/inputs/p0.example.zone");
+    for (arguments, reason) in [
+        ("mirror.test", "is a secondary zone"),
+        ("rpz", "is reserved"),
+        ("parked.test", "is an ordinary zone"),
+        ("p0.example", "is signed elsewhere"),
+        ("app.test", "is an ordinary zone"),
+        ("app.test --remove", "is an ordinary zone"),
+        ("empty.test --remove", "is no catalog"),
+    ] {
+        let refused = node.ctl(&Vec::from_iter(format!("zone catalog {arguments}").split(' ')));
+        assert!(!refused.is_ok() && refused.stderr.contains(reason), "{arguments}: {}", refused.said());
+    }
+    assert!(node.zone("empty.test").is_some());
+}
+
+#[test]
+fn a_catalog_that_has_not_arrived_gets_a_warning() {
+    let cluster = Cluster::start(2);
+    cluster.await_equal();
+    // The node that generates the catalogs cannot store them.
+    let arrivals = [0, 1].map(|index| {
+        let (catalog, node, other) = (format!("cat{index}.test"), &cluster.nodes[index], &cluster.nodes[1 - index]);
+        other.set_disk_full(true);
+        let warnings = node.ctl(&["zone", "catalog", &catalog]).stderr;
+        let has_arrived = node.zone(&catalog).is_some();
+        assert_eq!(warnings.contains("does not serve the catalog yet"), !has_arrived, "{warnings}");
+        other.set_disk_full(false);
+        until("the catalog", || cluster.running().all(|node| node.zone(&catalog).is_some()));
+        has_arrived
+    });
+    assert!(arrivals.contains(&false));
 }

@@ -1,9 +1,9 @@
 //! `grapevine zone catalog`: lists the cluster's zones for other name servers.
 
-use crate::cli::{CommandFailure, ControlArgs, Exit, ask, print};
+use crate::cli::{CommandFailure, ControlArgs, Exit, ask, print, warn};
 use crate::client::ControlClient;
-use crate::cluster::DELETE_ZONE;
-use crate::features::secondary::handlers::KEEP_CATALOG;
+use crate::cluster::{DELETE_ZONE, ZONES};
+use crate::features::secondary::catalog_request::KEEP_CATALOG;
 use crate::zone::Name;
 
 /// Maintains a catalog zone (RFC 9432), from which BIND, Knot, NSD and PowerDNS provision zones automatically
@@ -28,6 +28,9 @@ pub(crate) fn run(args: &ZoneCatalogArgs) -> Result<Exit, CommandFailure> {
     } else {
         ask(client.send(KEEP_CATALOG.with(&true).of(origin)))?;
         print(&format!("catalog {origin} lists all zones from now on; let other name servers transfer it\n"))?;
+        if ask(client.send(ZONES))?.iter().all(|zone| zone.origin != *origin) {
+            warn("this node does not serve the catalog yet; `grapevine status` shows what delays it");
+        }
     }
     Ok(Exit::Ok)
 }

@@ -1,0 +1,86 @@
+//! The request that starts or stops generating a catalog zone.
+
+use std::time::Duration;
+
+use axum::Json;
+use axum::body::Bytes;
+use axum::extract::{Path, State};
+use axum::http::StatusCode;
+use tokio::time::timeout;
+
+use super::catalogs::has_version;
+use super::state::Ctx;
+use crate::admin::api_request::{ApiRequest, post_body};
+use crate::admin::{ApiError, Caller, parse_base_origin, read};
+use crate::cluster_state::{ClusterSnapshot, ZoneKind};
+use crate::node::NodeStatus;
+use crate::secondary::{CatalogZone, all_mirrored_zones, member_owner};
+use crate::tables::{Kind, RowChange};
+use crate::zone::{Name, RecordType, Zone};
+
+/// How long a request for a new catalog waits for the member that creates its zone.
+const CREATION_TIME: Duration = Duration::from_secs(5);
+
+pub(crate) const KEEP_CATALOG: ApiRequest<bool, ()> =
+    post_body("/v1/zones/{origin}/catalog", "Start or stop generating a catalog zone");
+
+/// Starts or stops generating a catalog zone of the cluster's zones.
+pub(crate) async fn catalog(
+    State(shared): Ctx,
+    caller: Caller,
+    Path(origin): Path<String>,
+    body: Bytes,
+) -> Result<Json<()>, ApiError> {
+    let (origin, is_kept): (Name, bool) = (parse_base_origin(&origin)?, read(&body)?);
+    if is_kept && member_owner(&origin, &origin).is_none() {
+        let message = format!("{origin} is too long for a catalog: the names in it would have more than 255 bytes");
+        return Err(ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message));
+    }
+    if let Some(message) = catalog_refusal(&shared.cluster.zones.load(), &origin, is_kept) {
+        return Err(ApiError::new(StatusCode::CONFLICT, message));
+    }
+    let zone = CatalogZone { origin: origin.clone() };
+    let change = if is_kept { RowChange::put(&zone) } else { RowChange::discard::<CatalogZone>(&zone.key()) };
+    shared.transactions.commit_config(&caller, change.into(), None).await?;
+    if is_kept {
+        // The client's next request can be an edit or a transfer. If the job fails, the status reports that.
+        let exists = |_: &NodeStatus| shared.cluster.zones.load().get(&origin).is_some_and(|zone| has_version(zone));
+        let _ = timeout(CREATION_TIME, shared.cluster.status_handle.wait_for(exists)).await;
+    }
+    Ok(Json(()))
+}
+
+/// Why a zone cannot become a catalog, or be removed as one. Both delete records: those below `zones`, or the whole zone.
+fn catalog_refusal(zones: &ClusterSnapshot, origin: &Name, is_kept: bool) -> Option<String> {
+    let is_catalog = zones.state().decisions().tables().get::<CatalogZone>(&origin.to_string()).is_some();
+    let is_secondary = all_mirrored_zones(zones).iter().any(|mirror| mirror.origin == *origin);
+    let other = zones.get(origin).filter(|zone| !is_catalog && !has_version(zone));
+    let reason = match (zones.kind_of(origin), other.map(|zone| ordinary_name(zone))) {
+        _ if is_kept && is_secondary => "is a secondary zone".to_owned(),
+        (ZoneKind::PreSigned, _) if is_kept => "is signed elsewhere".to_owned(),
+        (kind, _) if is_kept && kind != ZoneKind::Primary => "is reserved for another purpose".to_owned(),
+        (_, Some(Some(name))) => format!("is an ordinary zone, with names such as {name}"),
+        (_, Some(None)) if !is_kept => "is no catalog".to_owned(),
+        _ => return None,
+    };
+    let remedy = if is_kept {
+        format!("give the catalog a name of its own, such as catalog.{origin}")
+    } else {
+        format!("`grapevine zone remove {origin}` removes it")
+    };
+    Some(format!("{origin} {reason}; {remedy}"))
+}
+
+/// A name that shows that a zone was not just created for a catalog.
+fn ordinary_name(zone: &Zone) -> Option<Name> {
+    let servers = zone.apex().get(RecordType::NS);
+    let is_server =
+        |owner: &[u8]| servers.is_some_and(|servers| servers.rdatas().any(|it| it.eq_ignore_ascii_case(owner)));
+    let (apex, has) = (zone.origin().as_wire(), |rtype| zone.apex().get(rtype).is_some());
+    let has_address = [RecordType::A, RecordType::AAAA, RecordType::ALIAS].into_iter().any(has);
+    let is_used = |owner: &[u8]| match owner == apex {
+        true => has(RecordType::MX) || has_address && !is_server(apex),
+        false => !is_server(owner),
+    };
+    zone.sorted().into_iter().find(|it| it.rrsets().next().is_some() && is_used(it.owner())).map(|it| it.name())
+}
