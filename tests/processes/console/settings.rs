@@ -116,20 +116,20 @@ fn every_setting_has_a_form_whose_value_the_node_accepts() {
     }
     let browser = logged_in(node, "admin", "settings/all");
     browser.await_text("main", "resolver.routes");
-    let differing = browser.script(
-        r#"return import("/console/api.js").then(async ({ get, post }) => {
-            const differing = [];
-            for (const { key, value, json } of (await get("/v1/settings")).settings.filter(it => it.value)) {
-                const rows = document.querySelectorAll(`[aria-label="${key}"] :is(.entry, label):has(input)`);
-                const read = it => it.type === "checkbox" ? it.checked : it.value;
-                const typed = [...rows].map(row => [...row.querySelectorAll("input")].map(read).join("="));
-                const { change } = await post("/v1/settings", { key, value: typed, dry_run: true });
-                if (change.value !== value) differing.push([key, json, change.value]);
-            }
-            return differing;
-        })"#,
-    );
-    assert_eq!(differing.to_string(), "[]");
+    let report = browser.script(r#"return import("/console/api.js").then(api => api.get("/v1/settings"))"#);
+    let settings = report["settings"].as_array().expect("a list");
+    // WebDriver limits the time of a script, so each one makes a single request.
+    for setting in settings.iter().filter(|it| it["value"].is_string()) {
+        let outcome = browser.script(&format!(
+            r#"const key = {key};
+            const rows = document.querySelectorAll(`[aria-label="${{key}}"] :is(.entry, label):has(input)`);
+            const read = it => it.type === "checkbox" ? it.checked : it.value;
+            const value = [...rows].map(row => [...row.querySelectorAll("input")].map(read).join("="));
+            return import("/console/api.js").then(api => api.post("/v1/settings", {{ key, value, dry_run: true }}))"#,
+            key = setting["key"],
+        ));
+        assert_eq!(outcome["change"]["value"], setting["value"], "{setting}");
+    }
 
     let is_refused = |client| dig(node.dns, &["+rec", "-b", client, "ads.example"]).contains("REFUSED");
     browser.fill("Filter settings", "resolver.allow");
