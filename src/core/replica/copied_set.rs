@@ -5,6 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{Batch, ChangeKind, EditOrigin, EditSource};
 use crate::zone::{ADDRESS_FAMILY, Change, Name, Rdata, Record, RecordKey, RecordType, Zone, type_bitmap};
 
+/// The most records in a revert that is compared with concurrent drops of copies, which takes time for each pair of records.
+const MAX_COMPARED: usize = 1000;
+
 /// The records that a view copies together: one RRset, or the address family with its health check.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) struct CopiedSet {
@@ -33,8 +36,9 @@ impl CopiedSet {
     }
 }
 
-/// Removes the changes of a revert that concern a copy which the edit made or dropped, and which has changed since. The rest of the
-/// copy would displace the inherited records. `versions` has the overlay before the edit, after it, and now. Returns the RRsets that stay.
+/// Removes the changes of a revert that concern a copy which has been dropped since the edit, or which the edit made or dropped and
+/// which has changed since. A part of a copy would displace the inherited records. `versions` has the overlay before the edit, after
+/// it, and now. Returns the RRsets that stay.
 pub fn keep_changed_copies(
     revert: &mut Vec<Change>,
     edit: &EditSource,
@@ -48,7 +52,7 @@ pub fn keep_changed_copies(
         let is_copied = |it: &Record| it.rtype == RecordType::HIDE || inherited.contains(&it.key());
         let is_copy =
             edit.origin == EditOrigin::Update || edit.kind.is_revert() && before.iter().chain(&after).any(is_copied);
-        is_copy && before.is_empty() != after.is_empty() && ![before, after].contains(&now)
+        is_copy && (before.is_empty() != after.is_empty() || now.is_empty()) && ![before, after].contains(&now)
     };
     let mut changed = BTreeMap::<Name, Vec<CopiedSet>>::new();
     for owner in BTreeSet::from_iter(revert.iter().filter_map(Change::owner)) {
@@ -73,9 +77,10 @@ impl Batch {
         self.zone.has_view() && (self.is_update() || kind.is_revert() || kind == ChangeKind::Automatic)
     }
 
-    /// The copies that this update has changed, and a concurrent batch may have dropped.
+    /// The copies that this update or revert has changed, and a concurrent batch may have dropped.
     pub(super) fn stranded_by(&self, other: &Batch) -> impl Iterator<Item = CopiedSet> {
-        let keys = self.is_update().then(|| self.named_records()).into_iter().flatten();
+        let is_small_revert = self.source.kind.is_revert() && self.adds.len() + self.removes.len() <= MAX_COMPARED;
+        let keys = (self.is_update() || is_small_revert).then(|| self.named_records()).into_iter().flatten();
         let common = keys.filter(|key| other.ttls.iter().any(|write| write.owner == key.owner));
         common.map(|key| CopiedSet::of(&key.owner, key.rtype)).filter(|set| other.may_drop(set))
     }

@@ -1,4 +1,4 @@
-//! Dynamic updates of a view's copy of an RRset, which a concurrent update or undo has dropped.
+//! Dynamic updates and undos of a view's copy of an RRset, which a concurrent update or undo has dropped.
 //!
 //! After the merge, the overlay has only what those updates have added. That displaces the other inherited records, and without it
 //! the deleted ones return. So a node removes it, and applies the updates again.
@@ -40,7 +40,7 @@ impl ZoneReplica {
         if inherited.is_empty() {
             return;
         }
-        let Some([drops, edits]) = self.open_race(set, &left) else { return };
+        let Some([drops, edits]) = self.open_race(set, &left, &inherited) else { return };
         let added = Vec::from_iter(own.into_iter().filter(|record| !record.rtype.is_directive()));
         // A later record of the base must not reopen a race that needed no repair.
         inherited.retain(|record| {
@@ -67,7 +67,12 @@ impl ZoneReplica {
     }
 
     /// The batches that have dropped a copy, and its edits that they have not seen. `left` has its present records.
-    fn open_race(&self, set: &CopiedSet, left: &BTreeSet<RecordKey>) -> Option<[Vec<&Arc<Batch>>; 2]> {
+    fn open_race(
+        &self,
+        set: &CopiedSet,
+        left: &BTreeSet<RecordKey>,
+        inherited: &[Record],
+    ) -> Option<[Vec<&Arc<Batch>>; 2]> {
         let batches = self.newest_batches().filter(|batch| batch.named_records().any(|key| set.has(key)));
         let (drops, mut edits): (Vec<_>, Vec<_>) = batches.partition(|batch| batch.may_drop(set));
         let is_seen = |dot| drops.iter().any(|drop| drop.deps.contains(dot));
@@ -84,7 +89,10 @@ impl ZoneReplica {
             !is_concurrent(batch) || left.is_empty() || batch.adds.iter().any(|key| key.rtype == RecordType::HIDE)
         };
         let is_decided = edits.iter().any(|batch| !batch.is_update() && decides(batch));
-        let has_raced = edits.iter().any(|batch| batch.is_update() && is_concurrent(batch));
+        // An undo also removes and restores records that users have written in the view, and those are no copy.
+        let was_copy = drops.iter().any(|it| it.is_update()) || inherited.iter().any(|it| dropped.contains(&it.key()));
+        let edits_copy = |batch: &Batch| batch.is_update() || was_copy && batch.source.kind.is_revert();
+        let has_raced = edits.iter().any(|batch| edits_copy(batch) && is_concurrent(batch));
         (has_raced && !is_partial && !is_decided).then_some([drops, edits])
     }
 }

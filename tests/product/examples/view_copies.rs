@@ -9,12 +9,13 @@ const INSIDE: &str = "127.1.0.1";
 const NAME: &str = "x.example.test";
 
 /// Runs steps. `+1` and `-1` are updates in the view, `base+1` and `view-1` are commands. A digit stands for an IPv4 address, and a
-/// letter for an IPv6 address. `zone-undo` and `zone-rollback` revert the last edit of the view.
+/// letter for an IPv6 address. `zone-undo` and `zone-rollback` revert the last edit of the view, and `zone-reset` reverts all.
 fn run(node: &Node, steps: &str) {
     for step in steps.split_whitespace() {
         if let Some(verb) = step.strip_prefix("zone-") {
             let last = &node.get("/v1/changes?limit=1")[0];
             let serial = last["serial"].as_u64().expect("a serial") - u64::from(verb == "rollback");
+            let (verb, serial) = if verb == "reset" { ("rollback", 1) } else { (verb, serial) };
             node.run(&format!("zone {verb} {} {serial}", word(&last["origin"])));
             continue;
         }
@@ -61,6 +62,11 @@ fn an_update_of_a_copy_applies_although_the_view_inherits_again_concurrently() {
         ("base+a +4", ["-4", "-1 -2 +5"], "5a"),
         ("base+a +4", ["-4", "+5 view-a"], "125"),
         ("view+9 +a", ["-a", "+8 -9"], "8"),
+        ("-1 +5 -5", ["+1", "undo"], "125"),
+        ("-1 +5 -5", ["+1", "zone-rollback"], "125"),
+        ("-1 +a -a", ["+1", "zone-undo"], "12a"),
+        ("-1 +5 -5", ["zone-reset", "undo"], "125"),
+        ("view+9", ["undo", "view+8 view-8 undo"], "8"),
     ] {
         let cluster = Cluster::start(2);
         let node = &cluster.nodes[0];
@@ -100,6 +106,21 @@ fn the_update_that_made_a_copy_is_undone_only_after_the_later_ones() {
         node.run(&format!("undo --id {}", word(&change["id"])));
         assert_eq!(addresses(node), "12");
     }
+}
+
+#[test]
+fn an_update_of_a_dropped_copy_is_undone_only_after_the_drop() {
+    let node = &Scene::new().serving_node("node");
+    node.run_all(&format!("view add inside {INSIDE}\naccess add {INSIDE} update {ORIGIN} --view inside"));
+    run(node, "base+1 base+2 -1 +a -a");
+    let undo = format!("undo --id {}", word(&node.get("/v1/changes?limit=1")[0]["id"]));
+    run(node, "+1");
+    let outcome = node.ctl(&Vec::from_iter(undo.split(' '))).said();
+    assert_eq!(addresses(node), "12");
+    assert!(outcome.contains("a later edit has changed"), "{outcome}");
+    run(node, "undo");
+    node.run(&undo);
+    assert_eq!(addresses(node), "2a");
 }
 
 #[test]
