@@ -256,9 +256,11 @@ fn a_node_that_has_served_a_higher_serial_goes_on_and_says_which_serial_would_do
     world.run_until(World::is_equal);
     world.exchange();
     assert_eq!((world.serial(0), world.serial(1), world.serial(2)), (Some(40), Some(30), Some(30)));
-    assert_eq!(world.warnings("serial 41 or more"), 1);
+    let problems = world.nodes[0].node_status(world.now()).problems;
+    assert!(problems.len() == 1 && problems[0].contains("serial 41 or more"), "{problems:?}");
     world.command(0, replace(signed(41, 6, 1))).expect("it is accepted");
     world.agree_on(&signed(41, 6, 1));
+    assert_eq!(world.nodes[0].node_status(world.now()).problems, Vec::<String>::new());
 }
 
 #[test]
