@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use hickory_server::proto::rr::RecordType;
 
 use crate::operation::http::curl;
-use crate::support::browser::ENTER;
+use crate::support::browser::{Browser, ENTER};
 use crate::support::client::{dig, lookup, resolve};
 use crate::support::harness::*;
 
@@ -140,4 +140,18 @@ fn the_download_has_all_queries_that_match_the_filter() {
     let rows: Vec<String> = file.lines().skip(1).map(name_in).collect();
     assert_eq!(rows.len(), names.len());
     assert!(rows.into_iter().collect::<BTreeSet<_>>() == names);
+}
+
+#[test]
+fn the_test_browser_repeats_a_click_that_a_layout_shift_has_diverted() {
+    let browser = Browser::start(false);
+    browser.open("data:text/html,<main><button>Wanted</button><button>Other</button></main>");
+    browser.script(
+        "const [wanted, other] = document.querySelectorAll('button');
+        window.clicks = [];
+        for (const button of [wanted, other]) button.onclick = () => clicks.push(button.textContent);
+        wanted.addEventListener('mousemove', () => wanted.before(other), { once: true })",
+    );
+    browser.press("Wanted");
+    assert_eq!(browser.script("return clicks.join()"), "Wanted");
 }

@@ -113,9 +113,10 @@ impl Browser {
         self.call("execute/sync", &json!({ "script": body, "args": [] }))
     }
 
-    /// Evaluates an expression with the functions of `locate.js`.
+    /// Evaluates an expression with the functions of `locate.js` and `aim.js`.
     pub(crate) fn locate(&self, expression: &str) -> Value {
-        self.script(&format!("{}\nreturn ({expression}) ?? null", include_str!("locate.js")))
+        let functions = concat!(include_str!("locate.js"), include_str!("aim.js"));
+        self.script(&format!("{functions}\nreturn ({expression}) ?? null"))
     }
 
     /// Whether a region has this text: `main`, `banner`, `dialog`, `toast`, `page`, or a section by its name.
@@ -139,15 +140,15 @@ impl Browser {
         until(&format!("no {words:?} in {region}"), || !self.shows(region, words));
     }
 
-    /// Sends a command to an element, as soon as it exists and nothing covers it.
+    /// Sends a command to an element, as soon as it exists and nothing covers it. Repeats a click that has missed it.
     #[track_caller]
     fn operate(&self, element: &str, command: &str, body: &Value) {
         wait_for(element, || {
-            let found =
-                self.locate(&format!("[{element}].find(it => (it?.scrollIntoView({{ block: 'center' }}), it))"));
+            let found = self.locate(&format!("aim({element})"));
             let id = found.as_object().and_then(|found| found.values().next()).and_then(Value::as_str);
             let id = id.ok_or_else(|| self.page_text().to_string())?;
-            try_call(&format!("{}/element/{id}/{command}", self.session), body)
+            let sent = try_call(&format!("{}/element/{id}/{command}", self.session), body);
+            if self.locate("hasMissed()") == true { Err("the element has moved".to_owned()) } else { sent }
         });
     }
 
