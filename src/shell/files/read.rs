@@ -13,6 +13,7 @@ use rustix::fs::OFlags;
 use super::access::{Access, Includable, Opened, open_regular};
 use super::checksum::Hash;
 use super::compressed_text::KeptText;
+use super::open_writer::has_writer;
 use super::work_budget::{LARGE, WorkBudget};
 use crate::host::{sleep, system_time, unix_time};
 use crate::master::{Diagnostic, ZoneFile};
@@ -76,6 +77,10 @@ impl FileStamp {
     /// Whether a program has written to this very file since. A file that has replaced it does not count.
     fn was_written_to(self, now: FileStamp) -> bool {
         (now.device, now.inode) == (self.device, self.inode) && (now.size, now.modified) != (self.size, self.modified)
+    }
+
+    fn has_new_write(self, path: &Path) -> bool {
+        FileStamp::now(path).is_some_and(|now| self.was_written_to(now))
     }
 
     /// Whether the file certainly has not changed since it had these attributes.
@@ -168,15 +173,25 @@ impl Reading {
         pairs.filter(|(now, before)| now.path == before.path && empty(before).is_none()).find_map(|(now, _)| empty(now))
     }
 
+    /// Whether a program has written to a text within `pause`, and still has it open or has written more since the read. The
+    /// notification of that can arrive after a read has begun.
+    pub(super) fn is_being_written(&self, pause: Duration) -> bool {
+        // In this order, a writer that finishes between the two checks is detected.
+        self.stamps().any(|(path, stamp)| stamp.age() < pause && (has_writer(path) || stamp.has_new_write(path)))
+    }
+
+    fn stamps(&self) -> impl Iterator<Item = (&Path, FileStamp)> {
+        self.sources.iter().filter_map(|source| Some((&*source.path, source.signature?)))
+    }
+
     /// Whether the file is large, and a program goes on writing it. Blocks until its last write is `pause` ago. Small files are
     /// not waited for: they are written in a moment, and a start must stay quick.
     pub(super) fn is_unfinished(&self, pause: Duration) -> bool {
-        let stamps = || self.sources.iter().filter_map(|source| Some((&source.path, source.signature?)));
-        if stamps().map(|(_, stamp)| stamp.length()).sum::<usize>() < LARGE {
+        if self.stamps().map(|(_, stamp)| stamp.length()).sum::<usize>() < LARGE {
             return false;
         }
-        sleep(pause.saturating_sub(stamps().map(|(_, stamp)| stamp.age()).min().unwrap_or(pause)));
-        stamps().any(|(path, stamp)| FileStamp::now(path).is_some_and(|now| stamp.was_written_to(now)))
+        sleep(pause.saturating_sub(self.stamps().map(|(_, stamp)| stamp.age()).min().unwrap_or(pause)));
+        self.stamps().any(|(path, stamp)| stamp.has_new_write(path))
     }
 }
 

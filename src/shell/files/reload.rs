@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::delays::{MOVING, QUIET, UNSEEN};
+use super::delays::{MOVING, QUIET, UNDERWAY, UNSEEN};
 use super::link::LinkTarget;
 use super::read::{Earlier, FileStamp, Reading, SourceFile, Unread, read, still, unchanged};
 use super::work::FileWork;
@@ -57,7 +57,7 @@ impl FileWork {
             return Ok(Some(event));
         }
         let began = Instant::now();
-        let reading = self.read(&path, earlier.as_ref());
+        let reading = self.read_finished(&path, earlier.as_ref());
         tracing::debug!(zone = %self.origin, took_ms = began.elapsed().as_millis(), "a zone file was read");
         match reading {
             Err(Unread::TooLong) => Err(TooLong),
@@ -87,7 +87,7 @@ impl FileWork {
 
     /// Reads the file for the first time, and keeps the result for the first reload.
     pub(super) fn read_offer(&mut self) -> Result<(), TooLong> {
-        match self.read(&self.path(), None) {
+        match self.read_finished(&self.path(), None) {
             Err(Unread::TooLong) => return Err(TooLong),
             Ok(reading) => {
                 // A large text would delay the first answer.
@@ -188,6 +188,12 @@ impl FileWork {
         let (hash, zone) = *self.entry.as_ref()?.last_parsed.clone()?;
         let text = self.context.cache.text(&self.origin).filter(|text| text.is_plain() && text.hash() == hash)?;
         Some(Earlier { text, zone })
+    }
+
+    /// Reads the file, unless a program is in the middle of writing it.
+    fn read_finished(&mut self, path: &Path, earlier: Option<&Earlier>) -> Result<Reading, Unread> {
+        let reading = self.read(path, earlier)?;
+        if reading.is_being_written(UNDERWAY) { Err(Unread::Moving) } else { Ok(reading) }
     }
 
     /// Reads the file, unless it was read a moment ago and has not changed.

@@ -91,3 +91,23 @@ fn a_large_file_that_is_being_written_at_the_start_is_not_served_in_part() {
     until("the zone to be served", || !answers("host0").is_empty());
     assert_eq!(answers("last"), ["192.0.2.2"]);
 }
+
+#[test]
+fn a_small_file_whose_writer_has_it_open_at_the_start_is_not_served_in_part() {
+    let scene = Scene::new();
+    let mut node = scene.node("node");
+    let mut file = fs::File::create(node.file(ORIGIN)).expect("the directory is ours");
+    let mut write = |text: &str| file.write_all(text.as_bytes()).expect("the disk has room");
+    write(ZONE);
+    node.launch();
+    until("the node to notice the writer", || {
+        write("\n");
+        node.log().contains("still being written")
+    });
+    write("last A 192.0.2.2\n");
+    drop(file);
+    node.await_up();
+    let answers = |name: &str| lookup(node.dns, &format!("{name}.{ORIGIN}."), RecordType::A);
+    until("the zone to be served", || !answers("www").is_empty());
+    assert_eq!(answers("last"), ["192.0.2.2"]);
+}

@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::os::unix::fs::symlink;
+use std::path::Path;
 use std::time::{Duration, Instant};
 
 use super::super::delays::UNDERWAY;
@@ -133,11 +134,18 @@ async fn a_save_in_every_editors_way_is_seen() {
 #[tokio::test]
 async fn a_file_is_not_read_while_it_is_being_written() {
     // If the machine stalls for too long between the writes, the half text is taken for the whole.
-    while write_in_two_parts().await >= UNDERWAY {}
+    while write_in_two_parts(|_| {}).await >= UNDERWAY {}
+}
+
+#[tokio::test]
+async fn a_file_is_not_read_while_it_is_being_written_even_if_a_read_is_due() {
+    // As `touch` does. The notification of this close comes after those of the writes.
+    let open_and_close = |path: &Path| drop(fs::File::options().append(true).open(path).expect("the file"));
+    while write_in_two_parts(open_and_close).await >= UNDERWAY {}
 }
 
 /// Returns the time between the two parts. The text was read once, unless that was too long.
-async fn write_in_two_parts() -> Duration {
+async fn write_in_two_parts(meanwhile: impl Fn(&Path)) -> Duration {
     use std::io::Write;
     let bench = Bench::example().await;
     let text = bench.read("example.zone");
@@ -145,6 +153,7 @@ async fn write_in_two_parts() -> Duration {
     let mut file = fs::File::create(bench.path("example.zone")).expect("a truncated file");
     let began = Instant::now();
     file.write_all(&text.as_bytes()[..half]).expect("a write");
+    meanwhile(&bench.path("example.zone"));
     bench.barrier().await;
     file.write_all(&text.as_bytes()[half..]).expect("a write");
     writeln!(file, "whole A 192.0.2.43").expect("a write");
