@@ -67,13 +67,6 @@ impl FileStamp {
         self.size >= LARGE as u64
     }
 
-    /// The time since the last write. It is zero if the file's time is in the future.
-    fn age(self) -> Duration {
-        let (seconds, nanoseconds) = self.modified;
-        let since_epoch = Duration::new(seconds.try_into().unwrap_or(0), nanoseconds.try_into().unwrap_or(0));
-        unix_time().saturating_sub(since_epoch)
-    }
-
     /// Whether a program has written to this very file since. A file that has replaced it does not count.
     fn was_written_to(self, now: FileStamp) -> bool {
         (now.device, now.inode) == (self.device, self.inode) && (now.size, now.modified) != (self.size, self.modified)
@@ -92,6 +85,11 @@ impl FileStamp {
     pub(super) fn was_saved(self, now: FileStamp) -> bool {
         now.inode != self.inode || self.was_written_to(now)
     }
+}
+
+/// The time since one of a file's timestamps. It is zero if that is in the future.
+fn age((seconds, nanoseconds): (i64, i64)) -> Duration {
+    unix_time().saturating_sub(Duration::new(seconds.try_into().unwrap_or(0), nanoseconds.try_into().unwrap_or(0)))
 }
 
 /// One text of a zone file.
@@ -176,8 +174,8 @@ impl Reading {
     /// Whether a program has written to a text within `pause`, and still has it open or has written more since the read. The
     /// notification of that can arrive after a read has begun.
     pub(super) fn is_being_written(&self, pause: Duration) -> bool {
-        // In this order, a writer that finishes between the two checks is detected.
-        self.stamps().any(|(path, stamp)| stamp.age() < pause && (has_writer(path) || stamp.has_new_write(path)))
+        // No program can backdate the ctime. In this order, a writer that finishes between the two checks is detected.
+        self.stamps().any(|(path, stamp)| age(stamp.changed) < pause && (has_writer(path) || stamp.has_new_write(path)))
     }
 
     fn stamps(&self) -> impl Iterator<Item = (&Path, FileStamp)> {
@@ -190,7 +188,7 @@ impl Reading {
         if self.stamps().map(|(_, stamp)| stamp.length()).sum::<usize>() < LARGE {
             return false;
         }
-        sleep(pause.saturating_sub(self.stamps().map(|(_, stamp)| stamp.age()).min().unwrap_or(pause)));
+        sleep(pause.saturating_sub(self.stamps().map(|(_, stamp)| age(stamp.modified)).min().unwrap_or(pause)));
         self.stamps().any(|(path, stamp)| stamp.has_new_write(path))
     }
 }

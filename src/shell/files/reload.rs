@@ -193,7 +193,12 @@ impl FileWork {
     /// Reads the file, unless a program is in the middle of writing it.
     fn read_finished(&mut self, path: &Path, earlier: Option<&Earlier>) -> Result<Reading, Unread> {
         let reading = self.read(path, earlier)?;
-        if reading.is_being_written(UNDERWAY) { Err(Unread::Moving) } else { Ok(reading) }
+        if !reading.is_being_written(UNDERWAY) {
+            return Ok(reading);
+        }
+        // The save ends while the node runs, even if it began earlier.
+        self.entry_at(path, Arrival::Written).arrival = Arrival::Written;
+        Err(Unread::Moving)
     }
 
     /// Reads the file, unless it was read a moment ago and has not changed.

@@ -111,3 +111,26 @@ fn a_small_file_whose_writer_has_it_open_at_the_start_is_not_served_in_part() {
     until("the zone to be served", || !answers("www").is_empty());
     assert_eq!(answers("last"), ["192.0.2.2"]);
 }
+
+#[test]
+fn a_declared_file_whose_writer_outlasts_a_restart_is_deployed() {
+    let scene = Scene::new();
+    let path = scene.path("declared").join(format!("{ORIGIN}.zone"));
+    fs::create_dir(scene.path("declared")).expect("the directory is ours");
+    fs::write(&path, ZONE).expect("the directory is ours");
+    let mut node = scene.node("node").flag("--declared", scene.path("declared").display());
+    let answers = |node: &Node, name: &str| lookup(node.dns, name, RecordType::A);
+    node.start();
+    until("the zone to be served", || !answers(&node, &format!("www.{ORIGIN}.")).is_empty());
+    node.terminate();
+    let mut file = fs::File::create(&path).expect("the directory is ours");
+    let mut write = |text: &str| file.write_all(text.as_bytes()).expect("the disk has room");
+    write(ZONE);
+    node.start();
+    // The node reads this file after the unfinished one.
+    fs::write(scene.path("declared").join("other.test.zone"), ZONE.replace(ORIGIN, "other.test")).expect("room");
+    until("the other zone", || !answers(&node, "www.other.test.").is_empty());
+    write("last A 192.0.2.2\n");
+    drop(file);
+    until("the whole file to be served", || answers(&node, &format!("last.{ORIGIN}.")) == ["192.0.2.2"]);
+}

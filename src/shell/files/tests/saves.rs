@@ -3,7 +3,7 @@
 use std::fs;
 use std::os::unix::fs::symlink;
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, SystemTime};
 
 use super::super::delays::UNDERWAY;
 use super::bench::{Bench, EXAMPLE, name, parse};
@@ -139,9 +139,12 @@ async fn a_file_is_not_read_while_it_is_being_written() {
 
 #[tokio::test]
 async fn a_file_is_not_read_while_it_is_being_written_even_if_a_read_is_due() {
-    // As `touch` does. The notification of this close comes after those of the writes.
-    let open_and_close = |path: &Path| drop(fs::File::options().append(true).open(path).expect("the file"));
-    while write_in_two_parts(open_and_close).await >= UNDERWAY {}
+    // As `touch -d` does. The notification of this close comes after those of the writes.
+    let backdate = |path: &Path| {
+        let file = fs::File::options().append(true).open(path).expect("the file");
+        file.set_modified(SystemTime::UNIX_EPOCH).expect("its time");
+    };
+    while write_in_two_parts(backdate).await >= UNDERWAY {}
 }
 
 /// Returns the time between the two parts. The text was read once, unless that was too long.
