@@ -3,17 +3,39 @@
 //!
 //! - A client that gets no answer repeats its request at another node, which is cut off from the first. Both add the same records,
 //!   and a later removal has seen only one of the additions.
-//! - A dynamic update in a view copies an inherited RRset into the overlay, while another one deletes a record of it.
+//! - A dynamic update or an undo in a view copies an inherited RRset into the overlay, while another one deletes a record of it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::owner_cache::OwnerCache;
 use super::{Batch, Dot, Replica, ZoneReplica};
-use crate::zone::{Change, Name, RecordKey, RecordType};
+use crate::zone::{Change, Name, Rdata, Record, RecordKey, RecordType, Zone};
 
 impl Batch {
-    /// The records of the base zone that a dynamic update has copied into a view, or else those that it has deleted there. Both
-    /// are removals without dots.
+    /// Marks the records of the base that a revert copies into a view or deletes from a copy, as a dynamic update does.
+    pub(super) fn mark_disinherited(&mut self, base: &Zone, before: &Zone) {
+        let record = |key: RecordKey| Record { owner: key.owner, rtype: key.rtype, ttl: 0, rdata: key.rdata };
+        let removals = self.removes.iter().map(|(key, _)| Change::Remove(key.clone()));
+        let changes = removals.chain(self.adds.iter().cloned().map(record).map(Change::Add));
+        let after = before.preview(&Vec::from_iter(changes.filter(|it| it.rtype() != Some(RecordType::RESERVED))));
+        for owner in BTreeSet::from_iter(self.named_records().map(|key| key.owner.clone())) {
+            let Some((new, in_base)) = after.get(owner.as_wire()).zip(base.get(owner.without_view().as_wire())) else {
+                continue;
+            };
+            let displaced = in_base.rrsets().filter(|it| !it.rtype.is_directive() && new.displaces(it.rtype));
+            let key = |rtype, rdata| RecordKey { owner: owner.clone(), rtype, rdata: Rdata::new(rdata) };
+            let keys = Vec::from_iter(displaced.flat_map(|it| it.rdatas().map(move |rdata| key(it.rtype, rdata))));
+            // An undo also restores records that users have written in the view, and those are no copy.
+            let is_copy = new.get(RecordType::HIDE).is_some() || keys.iter().any(|key| after.has(key));
+            let was_inherited = |rtype| before.get(owner.as_wire()).is_none_or(|old| !old.displaces(rtype));
+            let is_marked =
+                |key: &RecordKey| is_copy && (was_inherited(key.rtype) || before.has(key) && !after.has(key));
+            self.removes.extend(keys.into_iter().filter(is_marked).map(|key| (key, Vec::new())));
+        }
+    }
+
+    /// The records of the base zone that an update or a revert has copied into a view, or else those that it has deleted there.
+    /// Both are removals without dots.
     pub(super) fn disinherited(&self, is_copy: bool) -> BTreeSet<&RecordKey> {
         let all = BTreeSet::from_iter(self.removes.iter().filter(|(_, dots)| dots.is_empty()).map(|(key, _)| key));
         let copies = BTreeSet::from_iter(self.adds.iter().filter(|key| all.contains(key)));

@@ -234,6 +234,8 @@ impl Replica {
             return Err(StageError::Busy);
         }
         let mut hlc = self.hlc;
+        let overlay = self.get(incarnation).map(|zone| zone.state().zone()).filter(|origin| origin.has_view());
+        let base = overlay.and_then(|origin| self.serving(&origin.without_view())).map(|zone| zone.snapshot().clone());
         let zone = self.get_mut(incarnation).ok_or(StageError::NoSuchZone)?;
         let mut dot = zone.next_dot(actor);
         if dot.seq != zone.state().version().get(actor) + 1 {
@@ -257,7 +259,11 @@ impl Replica {
             };
             outcomes.push(batch.map(|batch| {
                 let changes = batch.is_some();
-                if let Some(batch) = batch {
+                if let Some(mut batch) = batch {
+                    // The snapshot lacks the earlier edits of this group.
+                    if let Some(base) = base.as_ref().filter(|_| batch.source.kind.is_revert() && made.is_empty()) {
+                        batch.mark_disinherited(base, zone.snapshot());
+                    }
                     (hlc, dot.seq) = (time, dot.seq + 1);
                     made.push(Arc::new(batch));
                 }

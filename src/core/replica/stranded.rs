@@ -86,7 +86,10 @@ impl ZoneReplica {
             || removals.any(|(key, dots)| !dropped.contains(key) && dots.iter().copied().any(is_seen));
         // The repair ends a race. So does an operator who edits the result, or removes or hides the records.
         let decides = |batch: &Batch| {
-            !is_concurrent(batch) || left.is_empty() || batch.adds.iter().any(|key| key.rtype == RecordType::HIDE)
+            let removes_all = left.is_empty() || batch.adds.iter().any(|key| key.rtype == RecordType::HIDE);
+            let is_like_update =
+                batch.source.kind.is_revert() && batch.disinherited(false).iter().any(|it| set.has(it));
+            !is_concurrent(batch) || removes_all && !is_like_update
         };
         let is_decided = edits.iter().any(|batch| !batch.is_update() && decides(batch));
         // An undo also removes and restores records that users have written in the view, and those are no copy.

@@ -66,6 +66,12 @@ fn an_update_of_a_copy_applies_although_the_view_inherits_again_concurrently() {
         ("-1 +5 -5", ["+1", "zone-rollback"], "125"),
         ("-1 +a -a", ["+1", "zone-undo"], "12a"),
         ("-1 +5 -5", ["zone-reset", "undo"], "125"),
+        ("+3 -3", ["undo", "-1"], "23"),
+        ("+3 -3", ["zone-rollback", "-1"], "23"),
+        ("-1 +1", ["undo", "+3"], "23"),
+        ("-1 +1", ["zone-undo", "+3"], "23"),
+        ("+3 -1 +1", ["undo", "-3"], "2"),
+        ("+3 -1 undo", ["zone-undo", "-3"], "2"),
         ("view+9", ["undo", "view+8 view-8 undo"], "8"),
     ] {
         let cluster = Cluster::start(2);
