@@ -113,7 +113,7 @@ impl Node {
         let is_generated = || {
             let mut tables = self.state.tables.clone();
             tables.advance(Some(replica.catalog_snapshot()));
-            tables.get::<CatalogZone>(&origin.to_string()).is_some()
+            tables.get::<CatalogZone>(&origin.without_view().to_string()).is_some()
         };
         if drift > 0 && *origin != imported_zone() && !is_generated() { drift } else { 0 }
     }

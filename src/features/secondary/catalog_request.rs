@@ -16,7 +16,7 @@ use crate::cluster_state::{ClusterSnapshot, ZoneKind};
 use crate::node::NodeStatus;
 use crate::secondary::{CatalogZone, all_mirrored_zones, member_owner};
 use crate::tables::{Kind, RowChange};
-use crate::zone::{Name, RecordType, Zone};
+use crate::zone::{Name, RecordType, Rrset, Zone};
 
 /// How long a request for a new catalog waits for the member that creates its zone.
 const CREATION_TIME: Duration = Duration::from_secs(5);
@@ -55,13 +55,14 @@ fn catalog_refusal(zones: &ClusterSnapshot, origin: &Name, is_kept: bool) -> Opt
     let is_catalog = zones.state().decisions().tables().get::<CatalogZone>(&origin.to_string()).is_some();
     let is_secondary = all_mirrored_zones(zones).iter().any(|mirror| mirror.origin == *origin);
     let other = zones.get(origin).filter(|zone| !is_catalog && !has_version(zone));
+    let member = zones.get(origin).filter(|_| is_kept && !is_catalog).and_then(|zone| foreign_member(zone));
     let reason = match (zones.kind_of(origin), other.map(|zone| ordinary_name(zone))) {
         _ if is_kept && is_secondary => "is a secondary zone".to_owned(),
         (ZoneKind::PreSigned, _) if is_kept => "is signed elsewhere".to_owned(),
         (kind, _) if is_kept && kind != ZoneKind::Primary => "is reserved for another purpose".to_owned(),
         (_, Some(Some(name))) => format!("is an ordinary zone, with names such as {name}"),
         (_, Some(None)) if !is_kept => "is no catalog".to_owned(),
-        _ => return None,
+        _ => format!("has members of its own, such as {}", member?),
     };
     let remedy = if is_kept {
         format!("give the catalog a name of its own, such as catalog.{origin}")
@@ -69,6 +70,17 @@ fn catalog_refusal(zones: &ClusterSnapshot, origin: &Name, is_kept: bool) -> Opt
         format!("`grapevine zone remove {origin}` removes it")
     };
     Some(format!("{origin} {reason}; {remedy}"))
+}
+
+/// The name of a member that has another label than this cluster gives it. It would be deleted with its properties.
+fn foreign_member(catalog: &Zone) -> Option<Name> {
+    let above = catalog.origin().child(b"zones").ok()?;
+    let members = catalog.iter().filter(|entry| entry.name().parent().as_ref() == Some(&above));
+    let foreign = members.filter(|entry| {
+        let mut zones = entry.get(RecordType::PTR).into_iter().flat_map(Rrset::rdatas).map(Name::from_valid_wire);
+        zones.all(|zone| member_owner(catalog.origin(), &zone) != Some(entry.name()))
+    });
+    foreign.map(|entry| entry.name()).min()
 }
 
 /// A name that shows that a zone was not just created for a catalog.
@@ -79,7 +91,7 @@ fn ordinary_name(zone: &Zone) -> Option<Name> {
     let (apex, has) = (zone.origin().as_wire(), |rtype| zone.apex().get(rtype).is_some());
     let has_address = [RecordType::A, RecordType::AAAA, RecordType::ALIAS].into_iter().any(has);
     let is_used = |owner: &[u8]| match owner == apex {
-        true => has(RecordType::MX) || has_address && !is_server(apex),
+        true => has(RecordType::MX) || has(RecordType::TXT) || has_address && !is_server(apex),
         false => !is_server(owner),
     };
     zone.sorted().into_iter().find(|it| it.rrsets().next().is_some() && is_used(it.owner())).map(|it| it.name())

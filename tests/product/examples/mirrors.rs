@@ -292,4 +292,8 @@ fn a_catalog_keeps_the_property_of_a_zone_that_exists_only_in_a_view() {
     assert!(catalog().contains("signed"));
     node.run("zone remove only.example --view inside --yes");
     until("the removal of the property", || !catalog().contains("signed"));
+    let overlay = || node.ctl(&["zone", "show", "cat.example", "--view", "inside"]).stdout;
+    until("the removal of the member", || !overlay().contains("only.example"));
+    let status = node.ctl(&["status"]).said();
+    assert!(!status.contains("manual removal"), "{status}");
 }

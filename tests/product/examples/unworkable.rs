@@ -60,6 +60,8 @@ fn a_zone_with_another_purpose_is_not_treated_as_a_catalog() {
         node.run(&format!("record add parked.test @ {record}"));
     }
     node.run_all("zone add app.test\nrecord add app.test version TXT 1.4.2");
+    node.run_all("zone add mail.test\nrecord add mail.test @ TXT v=spf1\nzone add manual.test");
+    node.run_all("record add manual.test version TXT 2\nrecord add manual.test abc.zones PTR app.test.");
     node.run("apply p0.example tests/product/inputs/p0.example.zone");
     for (arguments, reason) in [
         ("mirror.test", "is a secondary zone"),
@@ -67,6 +69,8 @@ fn a_zone_with_another_purpose_is_not_treated_as_a_catalog() {
         ("parked.test", "is an ordinary zone"),
         ("p0.example", "is signed elsewhere"),
         ("app.test", "is an ordinary zone"),
+        ("mail.test", "is an ordinary zone"),
+        ("manual.test", "has members of its own, such as abc.zones.manual.test"),
         ("app.test --remove", "is an ordinary zone"),
         ("empty.test --remove", "is no catalog"),
     ] {
