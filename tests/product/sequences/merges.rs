@@ -117,12 +117,16 @@ impl Run {
             let mut lost = change.added.without(facts);
             lost.0.retain(|fact| !(is_restore && (fact.table == "ttl" || was_edited(fact))));
             lost.0.retain(|fact| !(change.has_aged && ["pause", "signed"].contains(&fact.table)));
-            // An update in a view copies the inherited records of an RRset, which a concurrent one can delete or inherit again.
+            // An update or an undo in a view copies inherited records, which a concurrent one can delete or inherit again.
             let is_deleted_copy = |it: &&Fact| {
                 let composed = Fact { table: "composed", ..(*it).clone() };
-                let is_copy = change.verb == "nsupdate" && !change.intent.stated.0.contains(&composed);
+                let is_copy = change.verb == "nsupdate" && !change.intent.stated.0.contains(&composed)
+                    || change.is_undo() && it.scope.contains('@') && !change.added.0.contains(&composed);
+                let deletes = |other: &&Change| {
+                    other.intent.dropped.0.contains(&composed) || other.is_undo() && other.removed.0.contains(&composed)
+                };
                 let is_inherited = (change.verb == "nsupdate" || change.is_undo()) && facts.0.contains(&composed);
-                is_inherited || is_copy && concurrent.iter().any(|other| other.intent.dropped.0.contains(&composed))
+                is_inherited || is_copy && concurrent.iter().any(deletes)
             };
             let former = self.former_facts(change);
             lost.0
