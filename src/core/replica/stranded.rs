@@ -81,12 +81,17 @@ impl ZoneReplica {
 
         // The view has not inherited again if a record has outlasted the drop.
         let dropped = BTreeSet::from_iter(drops.iter().flat_map(|drop| drop.named_records()));
-        let mut removals = edits.iter().flat_map(|batch| &batch.removes).filter(|(key, _)| set.has(key));
+        let removals = || edits.iter().flat_map(|batch| &batch.removes).filter(|(key, _)| set.has(key));
         let is_partial = left.iter().any(|key| self.state().stamps(key).iter().any(|stamp| is_seen(stamp.dot)))
-            || removals.any(|(key, dots)| !dropped.contains(key) && dots.iter().copied().any(is_seen));
+            || removals().any(|(key, dots)| !dropped.contains(key) && dots.iter().copied().any(is_seen));
+        // The edits have not emptied the copy if only a drop has removed one of its records.
+        let removed = BTreeSet::from_iter(removals().map(|(key, _)| key));
+        let rivals = drops.iter().filter(|drop| edits.iter().any(|batch| batch.is_concurrent_with(drop)));
+        let is_emptied = left.is_empty()
+            && rivals.flat_map(|drop| drop.named_records()).all(|key| !set.has(key) || removed.contains(key));
         // The repair ends a race. So does an operator who edits the result, or removes or hides the records.
         let decides = |batch: &Batch| {
-            let removes_all = left.is_empty() || batch.adds.iter().any(|key| key.rtype == RecordType::HIDE);
+            let removes_all = is_emptied || batch.adds.iter().any(|key| key.rtype == RecordType::HIDE);
             let is_like_update =
                 batch.source.kind.is_revert() && batch.disinherited(false).iter().any(|it| set.has(it));
             !is_concurrent(batch) || removes_all && !is_like_update

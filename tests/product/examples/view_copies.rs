@@ -11,7 +11,7 @@ const NAME: &str = "x.example.test";
 /// Runs steps. `+1` and `-1` are updates in the view, `base+1` and `view-1` are commands. A digit stands for an IPv4 address, and a
 /// letter for an IPv6 address. `zone-undo` and `zone-rollback` revert the last edit of the view, and `zone-reset` reverts all.
 fn run(node: &Node, steps: &str) {
-    for step in steps.split_whitespace() {
+    for (id, step) in (1..).zip(steps.split_whitespace()) {
         if let Some(verb) = step.strip_prefix("zone-") {
             let last = &node.get("/v1/changes?limit=1")[0];
             let serial = last["serial"].as_u64().expect("a serial") - u64::from(verb == "rollback");
@@ -24,7 +24,7 @@ fn run(node: &Node, steps: &str) {
             if last < "a" { ("A", format!("192.0.2.{last}")) } else { ("AAAA", format!("2001:db8::{last}")) };
         let command = match verb {
             "+" | "-" => {
-                let update = Message::update(ORIGIN, verb == "+", NAME, rtype, &address);
+                let update = Message::update(ORIGIN, verb == "+", NAME, rtype, &address).with_id(id);
                 assert_eq!(node.exchange(INSIDE, &[update])[0].answer().rcode, "NOERROR");
                 continue;
             }
@@ -72,6 +72,12 @@ fn an_update_of_a_copy_applies_although_the_view_inherits_again_concurrently() {
         ("-1 +1", ["zone-undo", "+3"], "23"),
         ("+3 -1 +1", ["undo", "-3"], "2"),
         ("+3 -1 undo", ["zone-undo", "-3"], "2"),
+        ("-1", ["undo", "-2 undo -2"], "1"),
+        ("-1", ["undo", "+5 undo -2"], "1"),
+        ("+4", ["-4", "-2 +5 undo"], "1"),
+        ("+4", ["-4", "view+5 -5 -2"], "1"),
+        ("+4", ["-4", "-2 view-4"], "1"),
+        ("+4", ["-4", "+5 view-1 view-2 view-4 view-5"], "12"),
         ("view+9", ["undo", "view+8 view-8 undo"], "8"),
     ] {
         let cluster = Cluster::start(2);
@@ -84,8 +90,10 @@ fn an_update_of_a_copy_applies_although_the_view_inherits_again_concurrently() {
             node.run(&format!("record add {ORIGIN} other TXT text{later} --view inside"));
             // A wrong repair can follow a right answer.
             cluster.scene.world.run_for(Duration::from_secs(5));
+            // A view without a copy follows the base.
+            let expected = if result == "12" && !later.is_empty() { "127" } else { result };
             for node in cluster.running() {
-                assert_eq!(addresses(node), result, "{case:?} {later}");
+                assert_eq!(addresses(node), expected, "{case:?} {later}");
             }
         }
     }
