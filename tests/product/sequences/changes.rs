@@ -30,6 +30,10 @@ pub(super) struct Change {
     pub(super) seen: BTreeSet<usize>,
     pub(super) added: Facts,
     pub(super) removed: Facts,
+    /// The composed records that the clients of a view have gained.
+    pub(super) shown: Facts,
+    /// The composed records that they have lost.
+    pub(super) hidden: Facts,
     pub(super) intent: Prediction,
     /// The output of the command.
     pub(super) said: String,
@@ -138,6 +142,8 @@ impl Run {
                 seen,
                 added,
                 removed,
+                shown: after.composed_without(&before),
+                hidden: before.composed_without(&after),
                 intent,
                 said: outcome.said,
                 resolves_conflict: conflicts > 0 && self.conflict_count(node) < conflicts,

@@ -85,4 +85,9 @@ impl Facts {
     pub(super) fn without(&self, other: &Facts) -> Facts {
         Facts(self.0.difference(&other.0).filter(|it| it.is_written()).cloned().collect())
     }
+
+    /// The composed records that the other set lacks.
+    pub(super) fn composed_without(&self, other: &Facts) -> Facts {
+        Facts(self.table("composed").filter(|it| !other.0.contains(it)).cloned().collect())
+    }
 }

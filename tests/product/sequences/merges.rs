@@ -121,9 +121,9 @@ impl Run {
             let is_deleted_copy = |it: &&Fact| {
                 let composed = Fact { table: "composed", ..(*it).clone() };
                 let is_copy = change.verb == "nsupdate" && !change.intent.stated.0.contains(&composed)
-                    || change.is_undo() && it.scope.contains('@') && !change.added.0.contains(&composed);
+                    || change.is_undo() && it.scope.contains('@') && !change.shown.0.contains(&composed);
                 let deletes = |other: &&Change| {
-                    other.intent.dropped.0.contains(&composed) || other.is_undo() && other.removed.0.contains(&composed)
+                    other.intent.dropped.0.contains(&composed) || other.is_undo() && other.hidden.0.contains(&composed)
                 };
                 let is_inherited = (change.verb == "nsupdate" || change.is_undo()) && facts.0.contains(&composed);
                 is_inherited || is_copy && concurrent.iter().any(deletes)
@@ -245,6 +245,8 @@ fn may_be_lost(fact: &Fact, change: &Change, former: &Facts, later: &[&Change], 
 /// Another change has added it again, or has restored what it belongs to.
 fn may_return(fact: &Fact, later: &[&Change], concurrent: &[&Change]) -> bool {
     later.iter().chain(concurrent).any(|it| match fact.table {
+        // An undo brings back only the records that it restores, and not those that it copies.
+        "composed" if it.is_undo() && !later.iter().any(|it| it.has_effect()) => it.shown.0.contains(fact),
         "composed" => {
             it.verb != "nsupdate" && it.has_effect()
                 || it.intent.stated.0.contains(fact)
