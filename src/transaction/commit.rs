@@ -11,12 +11,12 @@ use super::outcome::{ChangedSet, Edited};
 use super::plan::{PartsOrigin, Plan, is_single_deployment};
 use super::saves::Saves;
 use super::state::Transactions;
-use crate::admin::{ApiError, Caller};
+use crate::admin::{ApiError, Caller, ErrorCode};
 use crate::blocking::{BlockingChange, new_policy_zone};
 use crate::cluster::source_of;
 use crate::cluster_state::EntryChange;
 use crate::host::wall_ms;
-use crate::node::{Applied, Declare, Part, Transaction, Wait};
+use crate::node::{Applied, Part, Transaction, Wait};
 use crate::replica::{EditOrigin, EditSource};
 use crate::tables::{Irreversible, RowChange};
 use crate::zone::{Change, Name, catalog_name};
@@ -152,8 +152,15 @@ impl Transactions {
         self.submit_guarded(caller, Transaction { dry_run: true, ..transaction.clone() }, None).await?;
         // An empty policy zone is no part of the client's change, and stays after its undo.
         let source = EditSource { who: transaction.source.who.clone(), ..EditSource::new(EditOrigin::System) };
-        let parts = missing.iter().map(|zone| Part::Declare(Declare::of(new_policy_zone(zone)))).collect();
-        self.cluster.submit(Transaction::new(parts, source).into_command(None)).await.map(drop)
+        for zone in &missing {
+            match self.cluster.submit(Part::Create(Box::new(new_policy_zone(zone))).into_command(source.clone())).await
+            {
+                // The node can have a zone that it has not published yet.
+                Err(error) if error.code() != ErrorCode::ZoneExists => return Err(error),
+                _ => {}
+            }
+        }
+        Ok(())
     }
 }
 

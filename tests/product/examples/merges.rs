@@ -1,5 +1,7 @@
 //! A write that is concurrent with a removal, an adoption, a rename or a replacement takes effect, or is a listed conflict.
 
+use std::time::Duration;
+
 use serde_json::json;
 
 use super::fixture::*;
@@ -387,4 +389,21 @@ fn a_new_rule_does_not_restore_the_deleted_zone_of_rules() {
     cluster.await_conflict("the undo of the deletion applies them");
     cluster.nodes[0].run("block new.example");
     cluster.await_conflict("the new zone lacks them");
+}
+
+#[test]
+fn a_first_rule_keeps_the_rules_of_a_policy_zone_that_is_just_arriving() {
+    let text = "$TTL 60\n@ SOA ns.example. hm 1 7200 900 604800 60\n@ NS ns.example.\nads.example CNAME .\n";
+    // One of the commands meets the moment between the zone's arrival and its publication.
+    for delay in 0..4 {
+        let cluster = Cluster::start_each(2, |_| forwarding());
+        assert!(cluster.nodes[0].command(&["apply", "rpz", "-"], text).is_ok());
+        cluster.scene.world.run_for(Duration::from_millis(delay));
+        cluster.nodes[1].run("block games.example");
+        cluster.await_equal();
+        for node in cluster.running() {
+            let blocked = ["ads.example", "games.example"].map(|name| node.blocks("127.0.0.1", name, &[]));
+            assert_eq!(blocked, [true; 2], "after {delay} ms");
+        }
+    }
 }
