@@ -89,16 +89,18 @@ impl ZoneReplica {
         let rivals = drops.iter().filter(|drop| edits.iter().any(|batch| batch.is_concurrent_with(drop)));
         let is_emptied = left.is_empty()
             && rivals.flat_map(|drop| drop.named_records()).all(|key| !set.has(key) || removed.contains(key));
-        // The repair ends a race. So does an operator who edits the result, or removes or hides the records.
+        // Updates and undos also remove and restore records that users have written in the view, and those are no copy.
+        let had_inherited = inherited.iter().any(|record| dropped.contains(&record.key()));
+        // The repair ends a race. So does an operator who edits the result, or removes, hides or replaces the records.
         let decides = |batch: &Batch| {
-            let removes_all = is_emptied || batch.adds.iter().any(|key| key.rtype == RecordType::HIDE);
+            let replaces = !had_inherited && !batch.source.kind.is_revert() && batch.adds.iter().any(|it| set.has(it));
+            let displaces_all = is_emptied || replaces || batch.adds.iter().any(|key| key.rtype == RecordType::HIDE);
             let is_like_update =
                 batch.source.kind.is_revert() && batch.disinherited(false).iter().any(|it| set.has(it));
-            !is_concurrent(batch) || removes_all && !is_like_update
+            !is_concurrent(batch) || displaces_all && !is_like_update
         };
         let is_decided = edits.iter().any(|batch| !batch.is_update() && decides(batch));
-        // An undo also removes and restores records that users have written in the view, and those are no copy.
-        let was_copy = drops.iter().any(|it| it.is_update()) || inherited.iter().any(|it| dropped.contains(&it.key()));
+        let was_copy = had_inherited || drops.iter().any(|it| it.is_update());
         let edits_copy = |batch: &Batch| batch.is_update() || was_copy && batch.source.kind.is_revert();
         let has_raced = edits.iter().any(|batch| edits_copy(batch) && is_concurrent(batch));
         (has_raced && !is_partial && !is_decided).then_some([drops, edits])

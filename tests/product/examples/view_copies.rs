@@ -79,6 +79,12 @@ fn an_update_of_a_copy_applies_although_the_view_inherits_again_concurrently() {
         ("+4", ["-4", "-2 view-4"], "1"),
         ("+4", ["-4", "+5 view-1 view-2 view-4 view-5"], "12"),
         ("view+9", ["undo", "view+8 view-8 undo"], "8"),
+        ("view+9", ["undo", "-9 view+8"], "8"),
+        ("view+9", ["undo", "view+8 view-9 +3"], "38"),
+        ("view+9", ["undo", "view+8 +3"], "38"),
+        ("view+9", ["-9", "-9 view+8"], "8"),
+        ("view+9", ["-9", "view+8 view-9 +3"], "38"),
+        ("+4", ["undo", "view+8 view-1 view-2 view-4 +3"], "38"),
     ] {
         let cluster = Cluster::start(2);
         let node = &cluster.nodes[0];
