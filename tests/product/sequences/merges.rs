@@ -134,11 +134,13 @@ impl Run {
                 .filter(|it| !is_deleted_copy(it) && !may_be_lost(it, change, &former, &later, &concurrent))
                 .for_each(|it| report("lost", it));
             let removed = change.removed.0.iter().chain(change.intent.dropped.table("composed"));
-            // A dropped copy is made again for a concurrent update, or for a later one that races with another drop.
+            // A dropped copy is made again for a concurrent update or deleting undo, or for a later update that races with another drop.
             let is_copied = |it: &Fact| {
                 let in_base = Fact { scope: it.scope.split('@').take(1).collect(), ..it.clone() };
+                let edits_copy =
+                    |other: &&Change| updates_view(other) || other.is_undo() && other.hidden.has("composed", &it.scope);
                 (change.is_undo() || updates_view(change))
-                    && (concurrent.iter().any(|other| updates_view(other)) || self.has_race_in_view_after(index))
+                    && (concurrent.iter().any(edits_copy) || self.has_race_in_view_after(index))
                     && it.table == "record"
                     && in_base != *it
                     && (it.key.ends_with("HIDE") || facts.0.contains(&in_base))
@@ -221,7 +223,10 @@ fn may_be_lost(fact: &Fact, change: &Change, former: &Facts, later: &[&Change], 
     };
     let writes_key = |it: &&Change| it.removed.0.iter().chain(&it.added.0).any(|other| other.has_key_of(fact));
     let overwrites = |it: &&Change| it.removed.0.contains(fact) || it.intent.is_replacement && writes_key(it);
-    if fact.table == "ttl" && later.iter().chain(concurrent).any(writes_key) {
+    // An update states a TTL also for a record that exists, and the listings lack that TTL.
+    let updates_key =
+        |it: &&Change| it.verb == "nsupdate" && it.intent.stated.0.iter().any(|other| other.has_key_of(fact));
+    if fact.table == "ttl" && later.iter().chain(concurrent).any(|it| writes_key(it) || updates_key(it)) {
         return true;
     }
     // Records survive a removal that had not seen them. In the configuration, the removal wins.
