@@ -3,7 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Batch, ChangeKind, EditOrigin, EditSource};
-use crate::zone::{ADDRESS_FAMILY, Change, Name, Rdata, Record, RecordKey, RecordType, Zone, type_bitmap};
+use crate::zone::{
+    ADDRESS_FAMILY, Change, Name, Rdata, Record, RecordKey, RecordType, RevertedEdit, Zone, type_bitmap,
+};
 
 /// The most records in a revert that is compared with concurrent drops of copies, which takes time for each pair of records.
 const MAX_COMPARED: usize = 1000;
@@ -38,13 +40,13 @@ impl CopiedSet {
 
 /// Removes the changes of a revert that concern a copy which has been dropped since the edit, or which the edit made or dropped and
 /// which has changed since. A part of a copy would displace the inherited records. `versions` has the overlay before the edit, after
-/// it, and now. Returns the RRsets that stay.
+/// it, and now.
 pub fn keep_changed_copies(
-    revert: &mut Vec<Change>,
+    mut revert: RevertedEdit,
     edit: &EditSource,
     versions: [&Zone; 3],
     base: &Zone,
-) -> BTreeSet<(Name, RecordType)> {
+) -> RevertedEdit {
     let is_changed_copy = |set: &CopiedSet| {
         let [before, after, now] = versions.map(|zone| set.records(zone, &set.owner));
         let inherited = BTreeSet::from_iter(set.records(base, &set.owner.without_view()).iter().map(Record::key));
@@ -52,10 +54,15 @@ pub fn keep_changed_copies(
         let is_copied = |it: &Record| it.rtype == RecordType::HIDE || inherited.contains(&it.key());
         let is_copy =
             edit.origin == EditOrigin::Update || edit.kind.is_revert() && before.iter().chain(&after).any(is_copied);
-        is_copy && (before.is_empty() != after.is_empty() || now.is_empty()) && ![before, after].contains(&now)
+        // Later edits can have removed a record and added it again.
+        let is_partial =
+            set.types.iter().chain([&RecordType::HIDE]).any(|it| revert.stays.contains(&(set.owner.clone(), *it)));
+        is_copy
+            && (before.is_empty() != after.is_empty() || now.is_empty())
+            && (is_partial || ![before, after].contains(&now))
     };
     let mut changed = BTreeMap::<Name, Vec<CopiedSet>>::new();
-    for owner in BTreeSet::from_iter(revert.iter().filter_map(Change::owner)) {
+    for owner in BTreeSet::from_iter(revert.changes.iter().filter_map(Change::owner)) {
         let rrsets = base.get(owner.without_view().as_wire()).into_iter().flat_map(|entry| entry.rrsets());
         changed
             .insert(owner.clone(), rrsets.map(|it| CopiedSet::of(owner, it.rtype)).filter(is_changed_copy).collect());
@@ -67,7 +74,8 @@ pub fn keep_changed_copies(
             other => other.rtype().is_some_and(|rtype| set.types.contains(&rtype)),
         })
     };
-    revert.extract_if(.., stays).filter_map(|change| change.owner().cloned().zip(change.rtype())).collect()
+    revert.stays.extend(revert.changes.extract_if(.., stays).filter_map(|it| it.owner().cloned().zip(it.rtype())));
+    revert
 }
 
 impl Batch {

@@ -10,7 +10,7 @@ pub struct RevertedEdit {
     /// The changes that do it.
     pub changes: Vec<Change>,
     /// RRsets of the edit that stay because later edits have changed them.
-    pub stays: Vec<(Name, RecordType)>,
+    pub stays: BTreeSet<(Name, RecordType)>,
 }
 
 impl Zone {
@@ -21,7 +21,7 @@ impl Zone {
         if delta.changes_soa() {
             let soa = older_values(&delta.before, &delta.after, self.soa());
             match soa == *self.soa() {
-                true => taken.stays.push((self.origin().clone(), RecordType::SOA)),
+                true => taken.stays.extend([(self.origin().clone(), RecordType::SOA)]),
                 false => taken.changes.push(Change::Soa(soa)),
             }
         }
@@ -45,7 +45,7 @@ impl Zone {
                 },
             };
             if is_changed || (!removed.is_empty() && self.excludes(after, owner, rtype)) {
-                taken.stays.push((owner.clone(), rtype));
+                taken.stays.insert((owner.clone(), rtype));
                 continue;
             }
             let key = |rdata: &Rdata| RecordKey { owner: owner.clone(), rtype, rdata: rdata.clone() };

@@ -45,7 +45,7 @@ fn addresses(node: &Node) -> String {
 
 #[test]
 fn an_update_of_a_copy_applies_although_the_view_inherits_again_concurrently() {
-    // The base begins with the addresses 1 and 2.
+    // The base begins with the addresses 1 and 2, and gets 7 at the end. A second result applies from then on.
     for case @ (before, concurrent, result) in [
         ("+4", ["-4", "+5"], "125"),
         ("+4", ["-4", "-2"], "1"),
@@ -77,7 +77,7 @@ fn an_update_of_a_copy_applies_although_the_view_inherits_again_concurrently() {
         ("+4", ["-4", "-2 +5 undo"], "1"),
         ("+4", ["-4", "view+5 -5 -2"], "1"),
         ("+4", ["-4", "-2 view-4"], "1"),
-        ("+4", ["-4", "+5 view-1 view-2 view-4 view-5"], "12"),
+        ("+4", ["-4", "+5 view-1 view-2 view-4 view-5"], "12 127"),
         ("view+9", ["undo", "view+8 view-8 undo"], "8"),
         ("view+9", ["undo", "-9 view+8"], "8"),
         ("view+9", ["undo", "view+8 view-9 +3"], "38"),
@@ -91,13 +91,11 @@ fn an_update_of_a_copy_applies_although_the_view_inherits_again_concurrently() {
         node.run_all(&format!("view add inside {INSIDE}\naccess add {INSIDE} update {ORIGIN} --view inside"));
         run(node, &format!("base+1 base+2 {before}"));
         cluster.apart(|side, node| run(node, concurrent[side]));
-        for later in ["", "base+7"] {
+        for (later, expected) in ["", "base+7"].into_iter().zip(result.split(' ').cycle()) {
             run(node, later);
             node.run(&format!("record add {ORIGIN} other TXT text{later} --view inside"));
             // A wrong repair can follow a right answer.
             cluster.scene.world.run_for(Duration::from_secs(5));
-            // A view without a copy follows the base.
-            let expected = if result == "12" && !later.is_empty() { "127" } else { result };
             for node in cluster.running() {
                 assert_eq!(addresses(node), expected, "{case:?} {later}");
             }

@@ -11,7 +11,7 @@ use crate::features::history::state::HistoryFeature;
 use crate::node::{Inspection, InspectionResult};
 use crate::replica::{ChangeKind, EditTerms, HistoryEntry, Standing, change_key};
 use crate::tables::{Reversal, RowDelta, RowId};
-use crate::zone::{Change, Name, Record, RecordKey, catalog_name};
+use crate::zone::{Change, Name, Record, RecordKey, RecordType, catalog_name};
 
 impl HistoryFeature {
     /// The entries of a zone for the changes of users after this one, without those that were undone and their undos.
@@ -137,7 +137,7 @@ impl Planner<'_> {
 pub(super) fn drop_reverted<'a>(
     revert: &mut Vec<Change>,
     later: impl Iterator<Item = &'a HistoryEntry>,
-) -> BTreeSet<String> {
+) -> BTreeSet<(Name, RecordType)> {
     let later = Vec::from_iter(later);
     let written = later.iter().flat_map(|entry| &entry.delta).flat_map(|delta| &delta.added);
     let ttls = BTreeSet::from_iter(written.map(|record| (&record.owner, record.rtype, record.ttl)));
@@ -155,7 +155,7 @@ pub(super) fn drop_reverted<'a>(
     // One half of a replacement would leave both records, or none.
     let replaced = &rrsets & &EditTerms::replacing(revert).whole;
     revert.retain(|it| !is_made(it) && rrset(it).is_none_or(|it| !replaced.contains(&it)));
-    rrsets.iter().map(|(owner, rtype)| format!("{owner} {rtype}")).collect()
+    rrsets
 }
 
 fn is_deployment(entry: &HistoryEntry) -> bool {

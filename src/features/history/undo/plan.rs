@@ -239,12 +239,12 @@ impl Planner<'_> {
         let own = Some(change_key(&self.change.id));
         let others = later.iter().filter(|it| it.cause.made().and_then(|made| made.source.undoes()) != own);
         edited_since.append(&mut drop_reverted(&mut inverse, others));
-        if let Some(first) = edited_since.first() {
+        if let Some((owner, rtype)) = edited_since.first() {
             let others =
                 if edited_since.len() > 1 { format!(" and {} more", edited_since.len() - 1) } else { String::new() };
             return Err(not_undone(format_args!(
-                "a later edit has changed {first}{others}; undo that edit first, or run `grapevine zone undo {zone} {after}` to \
-                 revert only the other records"
+                "a later edit has changed {owner} {rtype}{others}; undo that edit first, or run `grapevine zone undo {zone} {after}` \
+                 to revert only the other records"
             )));
         }
         if let Some(edit) = edit {

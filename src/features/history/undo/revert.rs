@@ -20,7 +20,7 @@ const MAX_SHOWN: usize = 10;
 pub(super) struct Revert {
     pub(super) changes: Vec<Change>,
     /// The RRsets that stay because they were edited since.
-    pub(super) stays: BTreeSet<String>,
+    pub(super) stays: BTreeSet<(Name, RecordType)>,
     pub(super) warning: Option<String>,
 }
 
@@ -49,21 +49,18 @@ impl HistoryFeature {
         });
         let UnservedRecords { added, removed } = self.unserved_records(entry).await?;
         let warning = lost_shadowed(&removed, &before).filter(|_| caller.may_read(&self.cluster.zones.load(), zone));
+        let (mut edit, versions) =
+            blocking(move || (now.reverted(&before, &after), [before.into(), after.into(), now])).await?;
+        edit.changes.extend(overrides.into_iter().map(Change::Add));
+        edit.stays.extend(drop_reverted(&mut edit.changes, later.iter()));
         let base = zones.get(&zone.without_view()).filter(|_| zone.has_view()).cloned();
-        let source = entry.cause.made().map(|made| made.source.clone());
-        let revert = move || {
-            let mut edit = now.reverted(&before, &after);
-            if let Some((source, base)) = source.zip(base) {
-                edit.stays.extend(keep_changed_copies(&mut edit.changes, &source, [&before, &after, &now], &base));
-            }
-            edit
-        };
-        let RevertedEdit { mut changes, stays } = blocking(revert).await?;
-        changes.extend(overrides.into_iter().map(Change::Add));
-        let reverted = drop_reverted(&mut changes, later.iter());
+        if let Some((source, base)) = entry.cause.made().map(|made| made.source.clone()).zip(base) {
+            edit = blocking(move || keep_changed_copies(edit, &source, versions.each_ref().map(AsRef::as_ref), &base))
+                .await?;
+        }
+        let RevertedEdit { mut changes, stays } = edit;
         changes
             .extend(added.into_iter().filter(|it| !stays.contains(&(it.owner.clone(), it.rtype))).map(Change::Remove));
-        let stays = stays.iter().map(|(owner, rtype)| format!("{owner} {rtype}")).chain(reverted).collect();
         Ok(Revert { changes: self.permissions.permitted(caller, zone, changes)?, stays, warning })
     }
 

@@ -51,7 +51,7 @@ pub(crate) async fn undo(
     undo.report.warnings.extend(warning);
     shared.undo_rows(&mut undo, &caller, &entry, &edit).await?;
     let mut edited = shared.apply_zone_undo(undo, &caller, query.dry_run.is_some_and(|value| value != "false")).await?;
-    edited.stays.splice(..0, stays);
+    edited.stays.splice(..0, stays.iter().map(|(owner, rtype)| format!("{owner} {rtype}")));
     Ok(Json(edited))
 }
 
