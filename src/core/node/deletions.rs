@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use super::authorship::repeat_edits;
 use super::state::NodeState;
 use super::{Command, Edit, Severity};
-use crate::blocking::{new_policy_zone, policy_zone};
+use crate::blocking::policy_zone;
 use crate::cluster_state::EntryChange;
 use crate::replica::{EditMode, EditRequest, EditSource, VersionVector, ZoneReplica, ZoneState};
 use crate::tables::{DeletedZone, Deletion, Kind, MissedChange, RowChange};
@@ -70,9 +70,7 @@ impl NodeState {
         let key = self.replica.catalog().stub(origin).map(|stub| DeletedZone::key_of(origin, stub.generation));
         let restored = key.and_then(|key| {
             let (mut row, hash) = (self.tables().get::<DeletedZone>(&key)?.value.clone(), content_hash(content));
-            // The first rule deploys an empty policy zone.
-            let is_implicit = hash == content_hash(&new_policy_zone(origin));
-            row.is_restored = !is_deployment || !is_implicit && row.deletions.iter().any(|it| it.content == hash);
+            row.is_restored = !is_deployment || row.deletions.iter().any(|it| it.content == hash);
             row.restored.push(hash);
             row.is_restored.then(|| RowChange::put(&row))
         });
@@ -150,8 +148,8 @@ impl NodeState {
         let source = EditSource::system("edits that were concurrent with the deletion of the zone");
         let mut changes: Vec<Change> = missed.iter().cloned().map(Change::from).collect();
         // The restored content can have included them, and users can have reverted them since.
-        let later = self.replica.serving(&origin).map(|zone| zone.changes_since_import(zone.state().soa()));
-        let later = BTreeSet::from_iter(later.iter().flatten().filter_map(presence));
+        let later = self.replica.serving(&origin).into_iter().flat_map(ZoneReplica::changes_since_creation);
+        let later = BTreeSet::from_iter(later.filter_map(|it| presence(&it.into())));
         changes.retain(|it| presence(it).is_none_or(|(key, is_present)| !later.contains(&(key, !is_present))));
         let request = EditRequest { changes: &changes, mode: EditMode::Unordered, serial: None, source: &source };
         if self.replica.preview(&origin, &request).is_err() {

@@ -45,14 +45,23 @@ impl ZoneReplica {
         self.net_changes(seen, |_| true)
     }
 
+    /// The net effect of all edits. A record that was removed and added again is an addition.
+    pub fn changes_since_creation(&self) -> Vec<MissedChange> {
+        self.net_changes(&self.first_version(), |dot| dot == self.state().genesis.dot)
+    }
+
+    fn first_version(&self) -> VersionVector {
+        let mut version = VersionVector::new();
+        version.advance(self.state().genesis.dot);
+        version
+    }
+
     /// The net effect of all edits, for another incarnation with the same first content, which has this SOA record by now.
     pub fn changes_since_import(&self, soa: Soa) -> Vec<Change> {
-        let (mut imported, genesis) = (VersionVector::new(), self.state().genesis.dot);
-        imported.advance(genesis);
-        let batches = self.delta(&imported).unwrap_or_default();
+        let (batches, genesis) = (self.delta(&self.first_version()).unwrap_or_default(), self.state().genesis.dot);
         let removals = batches.iter().flat_map(|batch| &batch.removes);
         let removed = BTreeSet::from_iter(removals.filter(|(_, dots)| dots.contains(&genesis)).map(|(key, _)| key));
-        let changes = self.net_changes(&imported, |dot| dot == genesis).into_iter().map(|change| match change {
+        let changes = self.changes_since_creation().into_iter().map(|change| match change {
             // An imported record that was removed and added again is no addition.
             MissedChange::Add(it) if removed.contains(&it.key()) => {
                 MissedChange::Ttl(it.owner, it.rtype, it.ttl).into()
