@@ -65,9 +65,21 @@ impl Cluster {
 
     /// Submits a command for a client, who does not wait for ever. Changes that clients request go through `crate::transaction`.
     pub(crate) async fn submit(&self, command: Command) -> Result<Applied, ApiError> {
+        Ok(self.result_of(command).await??)
+    }
+
+    /// Submits a command that creates a zone if no published one has its name. The node can have one that it has not published yet.
+    pub(crate) async fn submit_unless_exists(&self, command: Command) -> Result<(), ApiError> {
+        match self.result_of(command).await? {
+            Ok(_) | Err(CommandError::ZoneExists(_)) => Ok(()),
+            Err(error) => Err(error.into()),
+        }
+    }
+
+    async fn result_of(&self, command: Command) -> Result<Result<Applied, CommandError>, ApiError> {
         let ((reply, result), longer) =
             (oneshot::channel(), command.wait().map_or(Duration::ZERO, |wait| wait.timeout));
-        Ok(ask_within(longer, self.commands.send((command, reply)), result).await??)
+        ask_within(longer, self.commands.send((command, reply)), result).await
     }
 
     /// Sends an inspection request to the node.

@@ -11,7 +11,7 @@ use super::outcome::{ChangedSet, Edited};
 use super::plan::{PartsOrigin, Plan, is_single_deployment};
 use super::saves::Saves;
 use super::state::Transactions;
-use crate::admin::{ApiError, Caller, ErrorCode};
+use crate::admin::{ApiError, Caller};
 use crate::blocking::{BlockingChange, new_policy_zone};
 use crate::cluster::source_of;
 use crate::cluster_state::EntryChange;
@@ -153,12 +153,8 @@ impl Transactions {
         // An empty policy zone is no part of the client's change, and stays after its undo.
         let source = EditSource { who: transaction.source.who.clone(), ..EditSource::new(EditOrigin::System) };
         for zone in &missing {
-            match self.cluster.submit(Part::Create(Box::new(new_policy_zone(zone))).into_command(source.clone())).await
-            {
-                // The node can have a zone that it has not published yet.
-                Err(error) if error.code() != ErrorCode::ZoneExists => return Err(error),
-                _ => {}
-            }
+            let creation = Part::Create(Box::new(new_policy_zone(zone)));
+            self.cluster.submit_unless_exists(creation.into_command(source.clone())).await?;
         }
         Ok(())
     }

@@ -14,11 +14,11 @@ use tokio::time::Instant;
 use super::properties::{parts_of, removed_properties, undone_deletion};
 use crate::access::{ClientAction, Requester};
 use crate::admin::ApiError;
+use crate::cluster::Cluster;
 use crate::cluster::jobs::{Job, Owner};
-use crate::cluster::{Cluster, CommandFailed};
 use crate::cluster_state::ClusterSnapshot;
 use crate::cluster_state::ZoneOperation;
-use crate::node::{Command, CommandError, Edit, Part};
+use crate::node::{Command, Edit, Part};
 use crate::ports::PublishedZones;
 use crate::replica::{EditOrigin, EditSource};
 use crate::secondary::member_owner;
@@ -77,11 +77,8 @@ impl Job for CatalogJob {
             for (_, zone) in members.get(&part).into_iter().flatten().filter(|(owner, _)| lacks(owner)) {
                 self.restore_properties(origin, &zone.in_view(part.view().as_ref()).unwrap_or(zone.clone())).await?;
             }
-            let Some(command) = command_for(&part, &members, &zones) else { continue };
-            match self.0.execute(command).await {
-                // An undo has restored the zone, which is not published yet. Its publication starts another run.
-                Ok(_) | Err(CommandFailed::Refused(CommandError::ZoneExists(_)) | CommandFailed::Stopping) => {}
-                Err(CommandFailed::Refused(error)) => return Err(error.into()),
+            if let Some(command) = command_for(&part, &members, &zones) {
+                self.0.submit_unless_exists(command).await?;
             }
         }
         Ok(LONGEST_PAUSE)
