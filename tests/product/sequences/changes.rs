@@ -189,6 +189,8 @@ impl Run {
             _ if !has_created => false,
             // The edits that were concurrent with the zone's removal.
             _ if self.has_diverged && ["undo", "restore", "apply"].iter().any(|it| verb.contains(it)) => true,
+            // A new machine lacks the history with the catalog properties.
+            _ if self.replaced_at[action.node] > 0 && has_removed_property() => true,
             // The catalog properties of a redeployed zone. An undo must restore them itself.
             _ => (verb.ends_with("apply") || verb.ends_with("save")) && has_removed_property(),
         }

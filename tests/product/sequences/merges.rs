@@ -50,6 +50,10 @@ impl Run {
             // One member repairs the results of the merge, such as the rules of a renamed device.
             self.world.run_for(REPAIR_TIME);
         }
+        if self.changes.iter().any(|it| it.has_aged) {
+            // The steps have waited for the missing members.
+            self.await_dnssec_steps();
+        }
         let problems = self.world.clone().eventually(UPKEEP_TIME, || {
             self.states = [0, 1, 2].map(|node| self.listings.read(&self.nodes[node]));
             let problems = [self.differences(), self.losses(), self.displaced()].concat();

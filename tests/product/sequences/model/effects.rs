@@ -189,6 +189,9 @@ impl Prediction {
                 if origin == "feed.example" && self.facts.has("fetched", "member.example.") {
                     self.put("zone", "member.example.", "", "");
                     self.leave_open(&["record"], "member.example.");
+                } else if origin == "feed.example" {
+                    // Its first transfer can precede the command.
+                    self.leave_open(&["zone", "record"], "member.example.");
                 }
             }
             ["zone", "publish", ..] => self.leave_open(&["key", "access", "catalog"], ""),
