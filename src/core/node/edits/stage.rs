@@ -222,9 +222,10 @@ impl Edits {
                 None => return state.replica.postpone(Wanted::DeleteIfUnused { zone }),
             },
             Wanted::DropOutdated { .. } | Wanted::Withdraw { .. } => return,
-            Wanted::NewVersion { zone } => match state.repeated_transfer(&zone) {
-                Some(command) => command,
-                None => return,
+            Wanted::NewVersion { zone } => match (state.repeated_transfer(&zone), self.is_unused(state, &zone)) {
+                (Some(command), Some(false)) => command,
+                (Some(_), None) => return state.replica.postpone(Wanted::NewVersion { zone }),
+                _ => return,
             },
             Wanted::Raise { zone, serial } => {
                 let note = "serial raised above that of the zone's other incarnation".to_owned();

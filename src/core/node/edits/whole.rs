@@ -77,7 +77,7 @@ impl NodeState {
     pub(super) fn repeated_transfer(&self, origin: &Name) -> Option<Command> {
         let (zone, catalog) = (self.replica.serving(origin)?, self.replica.catalog());
         let id = zone.state().incarnation();
-        let is_only_version = catalog.of(origin).count() == 1 && !self.replica.was_deleted(id);
+        let is_only_version = catalog.of(origin).count() == 1;
         (catalog.is_mirrored(id) && is_only_version && self.replica.held_back().contains(origin)).then(|| {
             Command::Replace {
                 content: Box::new(zone.snapshot().to_content().into()),
