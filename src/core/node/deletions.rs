@@ -16,6 +16,8 @@ use crate::zone::{Change, Name, RecordKey, Zone};
 
 /// The deletions of one name that are remembered.
 const MAX_GENERATIONS: usize = 4;
+/// The most zones that get their missed edits at once. The commands must be done before the upkeep repeats them.
+const MAX_AT_ONCE: usize = 50;
 
 /// A hash of a zone's records that does not depend on its serial.
 fn content_hash(zone: &Zone) -> String {
@@ -128,8 +130,8 @@ impl NodeState {
         self.moving_edits.extend((has_lost && !zone.snapshot().is_signed()).then(|| zone.clone()));
     }
 
-    /// A deletion with missed edits whose zone is restored.
-    pub(super) fn next_missed(&mut self) -> Option<DeletedZone> {
+    /// Deletions with missed edits whose zones are restored. Each zone has one, because the next one depends on its result.
+    pub(super) fn next_missed(&mut self) -> Vec<DeletedZone> {
         let tables = self.tables().clone();
         let is_restored = |DeletedZone { origin, generation, .. }: &DeletedZone| {
             let listed = self.replica.catalog().get(self.replica.serving(origin)?.state().incarnation())?;
@@ -137,10 +139,9 @@ impl NodeState {
                 |of| tables.get::<DeletedZone>(&DeletedZone::key_of(origin, of)).is_some_and(|it| it.is_restored);
             Some(listed.generation > *generation && (*generation..listed.generation).all(is_undone))
         };
-        tables
-            .aliased::<DeletedZone>()
-            .find(|it| !it.missed.is_empty() && is_restored(it) == Some(true))
-            .map(|it| it.clone())
+        let mut origins = BTreeSet::new();
+        let due = tables.aliased::<DeletedZone>().filter(|it| !it.missed.is_empty() && is_restored(it) == Some(true));
+        due.filter(|it| origins.insert(it.origin.clone())).take(MAX_AT_ONCE).map(|it| it.clone()).collect()
     }
 
     /// The commands that apply its missed edits.

@@ -218,6 +218,20 @@ fn a_zone_that_is_restored_from_its_text_or_was_deleted_twice_gets_the_concurren
 }
 
 #[test]
+fn many_restored_zones_get_their_concurrent_edits_at_once() {
+    let cluster = Cluster::start(2);
+    let for_each_zone =
+        |lines: &str| String::from_iter((0..20).map(|it| lines.replace("ZONE", &format!("z{it}.test"))));
+    cluster.nodes[0].run_all(&for_each_zone("zone add ZONE --ns ns.example.net.\n"));
+    let sides = ["zone remove ZONE --yes\nundo --yes\n", "record add ZONE late A 192.0.2.8\n"].map(for_each_zone);
+    cluster.run_apart([&sides[0], &sides[1]]);
+    cluster.scene.world.run_for(Duration::from_secs(6));
+    for name in for_each_zone("late.ZONE\n").lines() {
+        assert_eq!(cluster.nodes[0].ask(INSIDE, name, "A").data("A"), ["192.0.2.8"], "{name}");
+    }
+}
+
+#[test]
 fn an_edit_that_a_new_zone_of_the_same_name_lacks_is_a_conflict_until_it_is_discarded() {
     let cluster = Cluster::start(2);
     let anew = "zone remove example.test --yes\nzone add example.test --ns ns.example.net.";
