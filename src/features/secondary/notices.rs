@@ -122,8 +122,9 @@ pub(crate) fn long_silent(zones: &ClusterSnapshot, now: Duration) -> Vec<MirrorS
 }
 
 impl Late<'_> {
-    fn has_expired(&self) -> bool {
-        self.left == Some(Duration::ZERO)
+    /// `None` if the zone is not served yet.
+    fn has_expired(&self) -> Option<bool> {
+        self.left.map(|left| left.is_zero())
     }
 }
 
@@ -219,6 +220,8 @@ mod tests {
             both,
             ["b. and a. do not follow their primaries: refused; the last version is served for another 26m 40s"]
         );
+        let apart = of(&[late("a.", "away"), late("new.", "away")]);
+        assert_eq!(apart[0], "new. does not follow its primary: away; not served yet");
         let many: Vec<MirrorState> = (0..30).map(|number| late(&format!("z{number}."), "away")).collect();
         assert!(of(&many)[0].contains(" and 10 more do not follow"), "{:?}", of(&many));
     }
