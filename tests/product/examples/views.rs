@@ -99,3 +99,16 @@ fn a_change_that_lowers_the_serial_of_a_view_says_so() {
         assert_eq!(said(&["status"]).contains(&advice), file == signed, "{file}");
     }
 }
+
+#[test]
+fn only_a_later_access_rule_prevents_the_undo_of_a_new_view() {
+    let node = &Scene::new().serving_node("node");
+    let add_rule = |client: &str| node.run(&format!("access add {client} update {ORIGIN} --view lab"));
+    add_rule("10.9.0.1");
+    node.run("view add lab 10.9.0.0/24");
+    let change = word(&node.get("/v1/changes?limit=1")[0]["id"]);
+    add_rule("10.9.0.2");
+    assert!(node.ctl(&["undo", "--id", &change, "--yes"]).said().contains("access rules by now"));
+    node.run_all(&format!("undo --yes\nundo --id {change} --yes"));
+    assert!(!node.run("view list").contains("10.9.0.0/24"));
+}

@@ -11,7 +11,7 @@ use crate::features::history::state::HistoryFeature;
 use crate::local::{LocalDomain, LocalRecord};
 use crate::node::Part;
 use crate::replica::HistoryEntry;
-use crate::tables::Kind;
+use crate::tables::{Author, Kind};
 use crate::view::View;
 use crate::zone::{Change, Name, Zone};
 
@@ -56,7 +56,7 @@ impl Planner<'_> {
         }
     }
 
-    /// Refuses to remove a view whose local names, records or access rules would stay.
+    /// Refuses to remove a view whose local names, records or newer access rules would stay.
     pub(super) fn check_removed_views(&self) -> Result<(), ApiError> {
         let zones = self.shared.cluster.zones.load();
         let reversals = self.rows.inverse(zones.state().tables()).unwrap_or_default();
@@ -81,7 +81,9 @@ impl Planner<'_> {
             .all::<LocalRecord>()
             .map(|row| &row.value.name)
             .chain(after.all::<LocalDomain>().map(|row| &row.value.name));
-        let rules = after.all::<Rule>().filter_map(|rule| rule.text.rsplit_once(" view=")?.1.parse().ok());
+        let is_newer = |author: &Author| author.at_ms >= self.change.made.hlc.wall_ms();
+        let rules = after.all::<Rule>().filter(|rule| rule.author.is_none_or(is_newer));
+        let rules = rules.filter_map(|rule| rule.text.rsplit_once(" view=")?.1.parse().ok());
         let mut used = overlays.chain(local).filter_map(Name::view).chain(rules);
         match used.find(|view| removed.iter().any(|it| it.key() == view.as_str())) {
             Some(view) => Err(not_undone(format_args!(
