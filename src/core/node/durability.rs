@@ -272,7 +272,10 @@ impl Durability {
         let id = self.next_id();
         let writes = self.backlog.hold_back(id, writes, self.under_way.is_empty());
         if writes.is_empty() {
-            return self.go_on(out);
+            if !self.is_paused {
+                self.repeat_next(out);
+            }
+            return;
         }
         let is_derived = writes
             .iter()
@@ -317,7 +320,11 @@ impl Durability {
             // The edits of those who wait are stored; only what followed from them may not be.
             if self.is_outdated(&zone) { send_unserved(answer, out) } else { out.push(answer) }
         }
-        self.go_on(out);
+        // Once the disk works again, the traces of a refused edit must not delay the history of the next one, which an undo needs.
+        let is_promising = purpose == Purpose::Repetition || self.backlog.bytes() <= SMALLEST_ATTEMPT;
+        if !self.is_paused || result.is_ok() && is_promising {
+            self.repeat_next(out);
+        }
         result.is_ok() && !taken.is_empty()
     }
 
@@ -358,12 +365,12 @@ impl Durability {
     /// Repeats waiting writes after the pause.
     pub(super) fn retry(&mut self, out: &mut Outbox) {
         self.is_paused = false;
-        self.go_on(out);
+        self.repeat_next(out);
     }
 
-    /// Repeats the next waiting writes, unless others are being repeated or the disk has just refused some.
-    fn go_on(&mut self, out: &mut Outbox) {
-        if self.is_paused || self.backlog.is_empty() || self.under_way.values().any(|set| !set.taken.is_empty()) {
+    /// Repeats the next waiting writes, unless others are being repeated.
+    fn repeat_next(&mut self, out: &mut Outbox) {
+        if self.backlog.is_empty() || self.under_way.values().any(|set| !set.taken.is_empty()) {
             return;
         }
         // Writes about the same zone may still be under way from before. Repeated behind them, these could undo them.
