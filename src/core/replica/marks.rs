@@ -15,6 +15,7 @@ use super::owner_cache::OwnerCache;
 use super::owner_state::{LiveRecord, OwnerState};
 use super::state::ZoneState;
 use super::{Batch, Replica, packed};
+use crate::observation::Observation;
 use crate::zone::{Name, ObservationChange, Rdata, RecordKey, RecordType, Zone, is_observation_mark};
 
 /// The longest rdata of any record.
@@ -123,6 +124,14 @@ impl ZoneState {
         let key =
             |mark: &Rdata| RecordKey { owner: change.owner.clone(), rtype: RecordType::RESERVED, rdata: mark.clone() };
         let is_valid = |mark: &&Rdata| is_observation_mark(RecordType::RESERVED, mark);
+        // The alias can have returned since the cleanup job has looked.
+        let is_alias = |mark: &Rdata| matches!(Observation::from_mark(mark), Some(Observation::Alias(_)));
+        if change.add.is_empty()
+            && change.remove.iter().any(is_alias)
+            && self.served().get(change.owner.as_wire()).is_some_and(|entry| entry.alias().is_some())
+        {
+            return;
+        }
         let repeated = change.add.iter().filter(|mark| !change.remove.contains(mark));
         for key in change.remove.iter().chain(repeated).filter(is_valid).map(key) {
             let dots: Vec<_> = owners.stamps(&key).iter().map(|stamp| stamp.dot).collect();
