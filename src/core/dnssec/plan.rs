@@ -146,8 +146,8 @@ impl SigningPlan {
         // A renewal of signatures can have the higher serial, but does not revert a change of the same keys.
         let has_same_keys =
             |it: &&SigningPlan| it.keys.iter().map(|it| &it.key).eq(joined.keys.iter().map(|it| &it.key));
-        let changed = plans.iter().filter(has_same_keys).filter(|it| it.changed_s > joined.changed_s);
-        if let Some(changed) = changed.max_by_key(|it| it.changed_s) {
+        let changed = plans.iter().filter(has_same_keys).filter(|it| it.recency() > joined.recency());
+        if let Some(changed) = changed.max_by_key(|it| it.recency()) {
             joined = SigningPlan { from_serial: joined.from_serial, periods: joined.periods, ..changed.clone() };
         }
         // An end that still waits for caches wins over a rollover of its keys.
@@ -182,7 +182,12 @@ impl SigningPlan {
     fn precedence(&self, other: &SigningPlan) -> std::cmp::Ordering {
         let by_serial =
             serial_gt(self.from_serial, other.from_serial).cmp(&serial_gt(other.from_serial, self.from_serial));
-        by_serial.then_with(|| (self.changed_s, self.to_string()).cmp(&(other.changed_s, other.to_string())))
+        by_serial.then_with(|| (self.recency(), self.to_string()).cmp(&(other.recency(), other.to_string())))
+    }
+
+    /// Orders the changes of keys. Within a second, a command wins over an automatic step, whose keys all members have.
+    fn recency(&self) -> (u32, bool) {
+        (self.changed_s, !self.is_known)
     }
 
     /// When the next signatures are renewed, in seconds since 1970.
