@@ -13,6 +13,8 @@ use crate::world::{Answer, Message, Node};
 
 /// How long nodes may take to notice a change outside. An address that has flapped must pass many probes.
 const OBSERVATION_TIME: Duration = Duration::from_secs(40);
+/// The same from its sixth failure on, when it needs a minute of successes.
+const DAMPED_TIME: Duration = Duration::from_secs(70);
 
 /// The client without recursion, and the ordinary one.
 pub(super) const OUTSIDER: &str = "192.0.2.200";
@@ -68,6 +70,8 @@ pub(super) struct Probes {
     known: BTreeSet<(Probe, Vec<String>)>,
     /// The probes that each node has answered with an address.
     resolved: BTreeSet<(usize, Probe)>,
+    /// How long nodes may take to notice a change outside.
+    observation_time: Duration,
 }
 
 /// The responses of one node at one moment.
@@ -93,8 +97,11 @@ impl Probes {
             let messages = probes.iter().map(|(_, name, rtype)| Message::query(name, rtype).with_dnssec()).collect();
             (probes, messages)
         };
+        let has_flapped =
+            ["192.0.2.1", "192.0.2.2"].iter().any(|it| sequence.matches(&format!("{it} down")).count() >= 6);
         Probes {
             all: CLIENTS.iter().filter(|(_, word, ..)| is_used(word)).map(of_client).collect(),
+            observation_time: if has_flapped { DAMPED_TIME } else { OBSERVATION_TIME },
             ..Probes::default()
         }
     }
@@ -182,7 +189,7 @@ impl Run {
             return;
         }
         let is_observed = first.iter().any(|(_, expected, _)| expected.is_observed);
-        let limit = if is_observed { OBSERVATION_TIME } else { Duration::from_secs(2) };
+        let limit = if is_observed { self.probes.observation_time } else { Duration::from_secs(2) };
         let lasting = self.world.clone().eventually(limit, || {
             facts = self.listings.read(&self.nodes[node]);
             let responses = self.probes.ask(node, &self.nodes);
