@@ -21,6 +21,8 @@ pub struct EditTerms {
     pub expect: Option<u32>,
     /// The records that the client has seen, and that the edit replaces or removes. If one is not there any more, the edit is refused.
     pub seen: Vec<RecordKey>,
+    /// The signing plans that an automatic DNSSEC step has seen. If the zone has others, the edit is refused.
+    pub plans: Option<Vec<Vec<u8>>>,
     /// Whether the edit acts like a deployment: added records become declared, and removed ones cease to be.
     pub is_declaring: bool,
     /// The time of the edit that it reverts. The records which that edit has only uncovered are shadowed again, and not removed.
@@ -74,6 +76,7 @@ impl ZoneState {
             (EditMode::OnTerms(terms), _) => {
                 self.expect(terms.expect)?;
                 self.check_seen(&terms.seen)?;
+                terms.plans.iter().try_for_each(|plans| self.check_plans(plans))?;
                 Stating::Whole(&terms.whole)
             }
             (EditMode::Unordered, EditOrigin::File) => Stating::Replacements,

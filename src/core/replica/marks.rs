@@ -14,7 +14,7 @@
 use super::owner_cache::OwnerCache;
 use super::owner_state::{LiveRecord, OwnerState};
 use super::state::ZoneState;
-use super::{Batch, Replica, packed};
+use super::{Batch, EditError, Replica, packed};
 use crate::observation::Observation;
 use crate::zone::{Name, ObservationChange, Rdata, RecordKey, RecordType, Zone, is_observation_mark};
 
@@ -116,6 +116,14 @@ impl ZoneState {
         batch.removes.extend(others.map(|(mark, old)| (plan_mark(&self.zone, old), mark.dots())));
         if self.stamps(&new).is_empty() {
             batch.adds.push(new);
+        }
+    }
+
+    /// Refuses an edit if the zone has a signing plan that its author has not seen.
+    pub(super) fn check_plans(&self, seen: &[Vec<u8>]) -> Result<(), EditError> {
+        match self.live(&self.zone).plans().find(|(_, plan)| seen.iter().all(|seen| seen != plan)) {
+            Some((_, plan)) => Err(EditError::Changed(plan_mark(&self.zone, plan))),
+            None => Ok(()),
         }
     }
 

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::http::StatusCode;
+use futures_util::future::join_all;
 
 use super::handlers::{refused, unusable};
 use super::nesting::denied_zones;
@@ -13,13 +14,14 @@ use super::views::OVERLAY_KEYS_LEVEL;
 use crate::admin::{ApiError, Caller};
 use crate::cluster_state::{EntryChange, ZoneOperation};
 use crate::dnssec::{ClosedPlan, SigningKeys, SigningPlan};
-use crate::node::{Part, Transaction, Wait, WaitFor};
+use crate::node::{Command, Part, Transaction, Wait, WaitFor};
 use crate::replica::{EditSource, EditTerms, TAKEN_OVER, deleted_zones, signing_plans};
 use crate::tables::{ClusterLevel, Kind, RowChange};
-use crate::zone::{Change, Name, catalog_name, serial_gt, served_serial};
+use crate::zone::{Change, Name, ZoneSet, catalog_name, serial_gt, served_serial};
 
-/// How long live members may take to receive a new plan before the zone changes.
+/// How long live members may take to receive a new plan.
 const SPREAD_TIME: Duration = Duration::from_secs(5);
+const SPREAD: Wait = Wait { level: WaitFor::All, timeout: SPREAD_TIME };
 /// The maximum number of plans kept per zone, for secondaries that have older versions.
 pub(super) const KEPT: usize = 10;
 
@@ -30,18 +32,6 @@ impl DnssecFeature {
         let rows = decisions.tables().all::<SigningKeys>();
         let (texts, keys): (Vec<String>, Vec<String>) = rows.map(|row| (row.plan.clone(), row.key())).unzip();
         self.signing.read(&texts).into_iter().zip(keys).filter_map(|(plan, key)| Some((plan?, key))).collect()
-    }
-
-    /// Whether the zone has left the plan `base`, or is about to leave it for another plan than `next`.
-    fn is_superseded(&self, base: &SigningPlan, next: &SigningPlan) -> bool {
-        let is_rival = |(plan, _): &(SigningPlan, String)| {
-            plan.origin == base.origin
-                && serial_gt(plan.from_serial, base.from_serial)
-                && plan.keys != next.keys
-                && is_recent(plan)
-        };
-        self.present_plan(&base.origin).ok().flatten().as_ref() != Some(base)
-            || self.sealed_plans().iter().any(is_rival)
     }
 
     /// The plans for the current versions of all signed zones.
@@ -76,27 +66,35 @@ impl DnssecFeature {
         caller: &Caller,
     ) -> Result<(SigningPlan, Vec<String>), ApiError> {
         let source = EditSource::dnssec(caller.who(), !plan.keys.is_empty(), step);
-        let plan = self.publish_plan(plan, source.clone()).await?;
+        let is_first = self.sealed_plans().iter().all(|(known, _)| known.origin != plan.origin);
+        let (plan, mut rows) = self.with_rows(plan)?;
+        // Members sign only zones that have a row, and a takeover replaces the signatures before the plan is activated.
+        if is_first || step == TAKEN_OVER {
+            let parts = vec![EntryChange::Rows(std::mem::take(&mut rows)).into()];
+            self.cluster.submit(Transaction::new(parts, source.clone()).into_command(Some(SPREAD))).await?;
+        }
         let record_warnings = match step == TAKEN_OVER {
             true => self.secondary.take_over(plan.origin.clone(), &[], caller).await?.record_warnings,
             false => Vec::new(),
         };
-        let plan = self.activate_plan(plan, source).await?;
+        self.activate_plan(&plan, rows, EditTerms::default(), source).await?;
         let denied = denied_zones(&self.cluster.zones.load(), |parent| *parent.origin() == plan.origin);
         Ok((plan, record_warnings.into_iter().chain(denied.into_iter().map(|notice| notice.text)).collect()))
     }
 
     /// Makes an automatic step from the plan `base`. Returns `false` if it yields to a concurrent change, which it would overwrite.
     pub(super) async fn step_plan(&self, base: &SigningPlan, next: SigningPlan) -> Result<bool, ApiError> {
-        if self.is_superseded(base, &next) {
+        let (zones, origin) = (Arc::clone(&self.cluster.zones.load()), &base.origin);
+        let is_base = |zones: &ZoneSet| self.signing.plan(zones, origin).ok().flatten().as_ref() == Some(base);
+        if !is_base(&zones) {
             return Ok(false);
         }
-        let source = EditSource::dnssec("", !next.keys.is_empty(), "");
-        let next = self.publish_plan(next, source.clone()).await?;
-        if self.is_superseded(base, &next) {
-            return Ok(false);
+        let terms = EditTerms { plans: zones.get(origin).map(|zone| signing_plans(zone)), ..EditTerms::default() };
+        let (next, rows) = self.with_rows(next)?;
+        match self.activate_plan(&next, rows, terms, EditSource::dnssec("", !next.keys.is_empty(), "")).await {
+            Err(_) if !is_base(&self.cluster.zones.load()) => Ok(false),
+            result => result.map(|()| true),
         }
-        self.activate_plan(next, source).await.map(|_| true)
     }
 
     /// Activates the plans that a crash has left for the next serial of a zone without a plan of its own. Otherwise an unrelated edit
@@ -114,9 +112,9 @@ impl DnssecFeature {
                 stub.is_some_and(|stub| !serial_gt(plan.from_serial, served_serial(stub.serial)))
             };
             if is_pending && !is_recent(&plan) && is_mine(&plan.origin) && !is_of_deleted_zone() {
-                let (zone, source) = (plan.origin.clone(), EditSource::dnssec("", !plan.keys.is_empty(), ""));
-                match self.activate_plan(plan, source).await {
-                    Ok(_) => tracing::info!(%zone, "an interrupted DNSSEC command was completed"),
+                let (zone, source) = (&plan.origin, EditSource::dnssec("", !plan.keys.is_empty(), ""));
+                match self.activate_plan(&plan, Vec::new(), EditTerms::default(), source).await {
+                    Ok(()) => tracing::info!(%zone, "an interrupted DNSSEC command was completed"),
                     Err(error) => tracing::error!(%zone, %error, "an interrupted DNSSEC command cannot be completed"),
                 }
             }
@@ -161,9 +159,8 @@ impl DnssecFeature {
         }
         for plan in kept.values().filter_map(SigningPlan::joined) {
             let (origin, is_signed) = (&plan.origin, !plan.keys.is_empty());
-            let source = EditSource::dnssec("", is_signed, "");
-            let renewed = self.publish_plan(plan.renewed(now_s()), source.clone()).await?;
-            self.activate_plan(renewed, source).await?;
+            let (renewed, rows) = self.with_rows(plan.renewed(now_s()))?;
+            self.activate_plan(&renewed, rows, EditTerms::default(), EditSource::dnssec("", is_signed, "")).await?;
             warnings.extend(is_signed.then(|| {
                 format!("{origin} is signed with the keys of a deleted zone with its name; `grapevine dnssec unsign {origin}` ends that")
             }));
@@ -171,9 +168,9 @@ impl DnssecFeature {
         Ok(warnings)
     }
 
-    /// Stores a plan in the catalog, and waits until the members have it. The last plans stay, for secondaries that have earlier
-    /// versions, and for a zone that is created again.
-    async fn publish_plan(&self, plan: SigningPlan, source: EditSource) -> Result<SigningPlan, ApiError> {
+    /// The plan from the zone's next serial on, and the changes that store its row. The last plans stay, for secondaries that have
+    /// earlier versions, and for a zone that is created again.
+    fn with_rows(&self, plan: SigningPlan) -> Result<(SigningPlan, Vec<RowChange>), ApiError> {
         let origin = &plan.origin.clone();
         let gone = || ApiError::new(StatusCode::NOT_FOUND, format!("there is no zone {origin}"));
         let serial = self.cluster.zones.load().get(origin).map(|zone| zone.serial()).ok_or_else(gone)?;
@@ -200,9 +197,7 @@ impl DnssecFeature {
             rows.push(RowChange::put(&ClusterLevel { level: OVERLAY_KEYS_LEVEL }));
         }
         self.in_zone(&plan)?;
-        let wait = Some(Wait { level: WaitFor::All, timeout: SPREAD_TIME });
-        self.cluster.submit(Transaction::new(vec![EntryChange::Rows(rows).into()], source).into_command(wait)).await?;
-        Ok(plan)
+        Ok((plan, rows))
     }
 
     /// The form in which the zone refers to a plan.
@@ -212,21 +207,29 @@ impl DnssecFeature {
         Ok(plan.in_zone(&self.sealer.seal_text(&plan.to_string()).ok_or_else(without_key)?))
     }
 
-    /// Switches the zone to a published plan.
-    async fn activate_plan(&self, plan: SigningPlan, source: EditSource) -> Result<SigningPlan, ApiError> {
-        let (origin, in_zone) = (&plan.origin.clone(), self.in_zone(&plan)?);
+    /// Switches the zone to a plan, and stores the rows in the same transaction. A restored zone selects its plan among the rows,
+    /// so none may remain of a change that was interrupted or refused.
+    async fn activate_plan(
+        &self,
+        plan: &SigningPlan,
+        rows: Vec<RowChange>,
+        terms: EditTerms,
+        source: EditSource,
+    ) -> Result<(), ApiError> {
+        let (origin, in_zone) = (&plan.origin, self.in_zone(plan)?);
         let changes = vec![Change::SignBy(in_zone.clone())];
-        let edit = Part::Records {
-            zone: origin.clone(),
-            changes,
-            serial: Some(plan.from_serial),
-            terms: EditTerms::default(),
-        };
-        let wait = Some(Wait { level: WaitFor::All, timeout: SPREAD_TIME });
-        let touched = self.cluster.submit(Transaction::new(vec![edit], source).into_command(wait)).await;
+        let mut parts = Vec::from_iter((!rows.is_empty()).then(|| EntryChange::Rows(rows).into()));
+        parts.push(Part::Records { zone: origin.clone(), changes, serial: Some(plan.from_serial), terms });
+        let stored = self.cluster.submit(Transaction::new(parts, source).into_command(None)).await;
         // The answer can be late although the edit was made.
         let has_plan = self.cluster.zones.load().get(origin).is_some_and(|zone| signing_plans(zone).contains(&in_zone));
-        if has_plan { Ok(plan) } else { touched.map(|_| plan) }
+        if !has_plan {
+            stored?;
+        }
+        // The plan is stored, whether the members confirm it or not.
+        let confirmed = |zone| self.cluster.submit(Command::Await { zone, is_created: false, wait: SPREAD });
+        join_all([catalog_name(), origin.clone()].map(confirmed)).await;
+        Ok(())
     }
 }
 

@@ -54,6 +54,21 @@ fn an_edit_of_a_record_that_has_changed_is_refused() {
 }
 
 #[test]
+fn a_dnssec_step_is_refused_if_the_zone_has_a_plan_that_it_has_not_seen() {
+    let mut world = World::new(1);
+    let mut sign = |plan: &str, seen: &[&str]| {
+        let plans = Some(seen.iter().map(|plan| plan.as_bytes().to_vec()).collect());
+        let edit = direct(&[Change::SignBy(plan.into())], None);
+        world.command(0, Command::Direct(DirectEdit { terms: EditTerms { plans, ..EditTerms::default() }, ..edit }))
+    };
+    let refusal = Err(CommandError::Changed { owner: name(ZONE), rtype: RecordType::RESERVED });
+    sign("first", &[]).expect("the zone has no plan");
+    assert_eq!(sign("late", &[]), refusal);
+    sign("second", &["first"]).expect("the present plan");
+    assert_eq!(sign("late", &["first"]), refusal);
+}
+
+#[test]
 fn what_no_zone_file_may_say_is_refused_whole() {
     let mut world = World::new(1);
     let dname = RecordKey { rtype: RecordType::DNAME, ..cname("d.corp.example.", "x.") };
