@@ -217,9 +217,7 @@ impl HistoryEntry {
 
     /// The dot of the zone's first content, if that is the version after this entry.
     pub fn first_content(&self) -> Option<Dot> {
-        let (dot, mut version) = (self.incarnation?.genesis_stamp().dot, VersionVector::new());
-        version.advance(dot);
-        (self.version == version.hash()).then_some(dot)
+        self.incarnation.filter(|id| self.version == id.first_version().hash()).map(|id| id.genesis_stamp().dot)
     }
 
     /// The serial and the version after the last edit, if this entry follows the one that had those.

@@ -4,6 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use super::VersionVector;
 use crate::zone::Name;
 
 macro_rules! id128 {
@@ -110,6 +111,13 @@ impl IncarnationId {
     /// The stamp of the first content, which is older than any edit.
     pub(super) fn genesis_stamp(self) -> Stamp {
         Stamp { hlc: Hlc(0), dot: Dot { actor: self.genesis_actor(), seq: 1 } }
+    }
+
+    /// The version that has only the first content.
+    pub(super) fn first_version(self) -> VersionVector {
+        let mut version = VersionVector::new();
+        version.advance(self.genesis_stamp().dot);
+        version
     }
 
     /// The author of the first batch of this incarnation. It is not a node, but stands for the content.

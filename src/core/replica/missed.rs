@@ -47,18 +47,13 @@ impl ZoneReplica {
 
     /// The net effect of all edits. A record that was removed and added again is an addition.
     pub fn changes_since_creation(&self) -> Vec<MissedChange> {
-        self.net_changes(&self.first_version(), |dot| dot == self.state().genesis.dot)
-    }
-
-    fn first_version(&self) -> VersionVector {
-        let mut version = VersionVector::new();
-        version.advance(self.state().genesis.dot);
-        version
+        self.net_changes(&self.state().incarnation.first_version(), |dot| dot == self.state().genesis.dot)
     }
 
     /// The net effect of all edits, for another incarnation with the same first content, which has this SOA record by now.
     pub fn changes_since_import(&self, soa: Soa) -> Vec<Change> {
-        let (batches, genesis) = (self.delta(&self.first_version()).unwrap_or_default(), self.state().genesis.dot);
+        let (batches, genesis) =
+            (self.delta(&self.state().incarnation.first_version()).unwrap_or_default(), self.state().genesis.dot);
         let removals = batches.iter().flat_map(|batch| &batch.removes);
         let removed = BTreeSet::from_iter(removals.filter(|(_, dots)| dots.contains(&genesis)).map(|(key, _)| key));
         let changes = self.changes_since_creation().into_iter().map(|change| match change {

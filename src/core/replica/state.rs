@@ -90,9 +90,7 @@ impl ZoneState {
         let soa = Soa { serial: 0, ..content.soa().clone() };
         let digest = accumulator.finish_long(&codec::encode(&(serial, &soa)));
         let incarnation = IncarnationId::derive(origin, generation, &digest);
-        let genesis = incarnation.genesis_stamp();
-        let mut version = VersionVector::new();
-        version.advance(genesis.dot);
+        let (genesis, version) = (incarnation.genesis_stamp(), incarnation.first_version());
         let soa = SoaRegisters::genesis(content.soa(), genesis.dot);
         let head = StateHead { zone: origin.clone(), incarnation, version, soa, base: serial as i64 - 1 };
         ZoneState::from_zone(head, content.clone(), &packed::unpack(&apex, genesis), of_nodes)
