@@ -222,11 +222,13 @@ impl Edits {
                 None => return state.replica.postpone(Wanted::DeleteIfUnused { zone }),
             },
             Wanted::DropOutdated { .. } | Wanted::Withdraw { .. } => return,
-            Wanted::NewVersion { zone } => match (state.repeated_transfer(&zone), self.is_unused(state, &zone)) {
-                (Some(command), Some(false)) => command,
-                (Some(_), None) => return state.replica.postpone(Wanted::NewVersion { zone }),
-                _ => return,
-            },
+            Wanted::NewVersion { zone } => {
+                let Some(is_unused) = self.is_unused(state, &zone) else {
+                    return state.replica.postpone(Wanted::NewVersion { zone });
+                };
+                let Some(command) = (!is_unused).then(|| state.repeated_transfer(&zone)).flatten() else { return };
+                command
+            }
             Wanted::Raise { zone, serial } => {
                 let note = "serial raised above that of the zone's other incarnation".to_owned();
                 let source = EditSource::system(note);
