@@ -151,10 +151,7 @@ fn a_node_put_back_in_place_notices_and_uses_no_number_twice() {
     let yesterday = fs::read(&file).expect("the store");
     cluster.nodes[1].start();
     // A restarted node keeps its actor only if it has the edits of all members.
-    until("it to be in sync", || {
-        let status = cluster.nodes[1].status();
-        status["members"].as_array().expect("a list").iter().filter(|member| member["in_sync"] == true).count() == 3
-    });
+    cluster.nodes[1].await_in_sync(3);
     add(&cluster.nodes[1], "second");
     add(&cluster.nodes[1], "third");
     assert_eq!(actor(&cluster.nodes[1]), before);

@@ -23,10 +23,7 @@ fn a_device_rule_comes_before_the_group_and_follows_the_device() {
     command(node, "allow --device 127.0.0.8 games.example\nblock --device 127.0.0.8 shop.games.example ads*.example");
     for change in ["device set 127.0.0.8 tablet", "device set tablet junior", "device remove junior", "undo --yes"] {
         command(node, change);
-        let is_in_sync = |member: &serde_json::Value| member["in_sync"] == true;
-        until("the change on both nodes", || {
-            node.status()["members"].as_array().is_some_and(|all| all.iter().all(is_in_sync))
-        });
+        node.await_in_sync(2);
         assert_outcomes(
             other,
             &[

@@ -328,6 +328,14 @@ impl Node {
         serde_json::from_str(&self.get("/v1/status")).expect("the status is JSON")
     }
 
+    /// Waits until the node knows that this many members, itself included, have the same edits.
+    pub(crate) fn await_in_sync(&self, members: usize) {
+        until("the members to be in sync", || {
+            let status = self.status();
+            status["members"].as_array().expect("a list").iter().filter(|it| it["in_sync"] == true).count() == members
+        });
+    }
+
     /// The zone in the output of `grapevine status`.
     pub(crate) fn zone(&self, origin: &str) -> Option<Value> {
         let fqdn = format!("{}.", origin.trim_end_matches('.'));

@@ -13,7 +13,7 @@ use crate::world::{Answer, Message, Node};
 
 /// How long nodes may take to notice a change outside. An address that has flapped must pass many probes.
 const OBSERVATION_TIME: Duration = Duration::from_secs(40);
-/// The same from its sixth failure on, when it needs a minute of successes.
+/// The same in a sequence in which an address fails six times. It then needs a minute of successes.
 const DAMPED_TIME: Duration = Duration::from_secs(70);
 
 /// The client without recursion, and the ordinary one.
