@@ -2,6 +2,7 @@
 
 use std::net::{Ipv4Addr, Ipv6Addr};
 
+use data_encoding::BASE64;
 use domain::base::iana::Rtype;
 use domain::base::{Message as Parsed, ParsedName};
 use domain::rdata::AllRecordData;
@@ -33,7 +34,11 @@ fn type_code(rtype: &str) -> u16 {
 
 /// RDATA with one address, or with names, strings and numbers as its type has them.
 fn rdata(rtype: &str, data: &str) -> Vec<u8> {
-    let field = |word: &str| match (rtype, word.parse::<u32>()) {
+    let field = |(index, word): (usize, &str)| match (rtype, word.parse::<u32>()) {
+        ("DNSKEY" | "RRSIG", Ok(number)) if matches!(index, 1 | 2) => vec![number as u8],
+        ("RRSIG", Ok(number)) if index < 6 => number.to_be_bytes().to_vec(),
+        ("RRSIG", _) if index == 0 => type_code(word).to_be_bytes().to_vec(),
+        ("DNSKEY" | "RRSIG", _) if word.ends_with('=') => BASE64.decode(word.as_bytes()).expect("Base64"),
         ("A", _) => word.parse::<Ipv4Addr>().expect("an address").octets().to_vec(),
         ("AAAA", _) => word.parse::<Ipv6Addr>().expect("an address").octets().to_vec(),
         ("TXT", _) => [&[word.len() as u8], word.as_bytes()].concat(),
@@ -41,7 +46,7 @@ fn rdata(rtype: &str, data: &str) -> Vec<u8> {
         (_, Ok(number)) => (number as u16).to_be_bytes().to_vec(),
         (_, Err(_)) => name_wire(word),
     };
-    data.split_whitespace().flat_map(field).collect()
+    data.split_whitespace().enumerate().flat_map(field).collect()
 }
 
 impl Message {

@@ -179,7 +179,9 @@ impl World {
         let next = transport.next_arrival().map_or(LONG_TURN, |at| at.saturating_sub(self.now()));
         // Timers have a resolution of a millisecond.
         let length = Duration::from_millis(next.min(limit).min(LONG_TURN).as_micros().div_ceil(1000) as u64);
-        let length = if has_delivered { SHORT_TURN } else { length.max(SHORT_TURN) };
+        // A crash can fall between two writes of a node.
+        let is_short = has_delivered || self.crash_at.get().is_some();
+        let length = if is_short { SHORT_TURN } else { length.max(SHORT_TURN) };
         self.now.set(self.now() + length);
         *lock(&self.shared.wall_clock) += length;
         for index in 0..machines.len() {
