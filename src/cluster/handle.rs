@@ -76,7 +76,8 @@ impl Cluster {
         }
     }
 
-    async fn result_of(&self, command: Command) -> Result<Result<Applied, CommandError>, ApiError> {
+    /// Like [`Cluster::submit`], for a caller that handles some refusals.
+    pub(crate) async fn result_of(&self, command: Command) -> Result<Result<Applied, CommandError>, ApiError> {
         let ((reply, result), longer) =
             (oneshot::channel(), command.wait().map_or(Duration::ZERO, |wait| wait.timeout));
         ask_within(longer, self.commands.send((command, reply)), result).await

@@ -114,6 +114,21 @@ impl SigningPlan {
         SigningPlan { periods, ..self.clone() }
     }
 
+    /// What commands change: the keys, the denial of existence and the interval of rollovers.
+    pub fn choices(&self) -> (&[PlannedKey], Denial, Option<u16>) {
+        (&self.keys, self.denial, self.roll_days)
+    }
+
+    /// This merged plan with the choices that `changed` has made since `base`. `None` if the merge has kept them.
+    pub fn with_choices(&self, base: &SigningPlan, changed: &SigningPlan, now_s: u32) -> Option<SigningPlan> {
+        let denial = if changed.denial == base.denial { self.denial } else { changed.denial };
+        let roll_days = if changed.roll_days == base.roll_days { self.roll_days } else { changed.roll_days };
+        let has_new_key = self.keys.iter().any(|own| changed.keys.iter().all(|it| it.key != own.key));
+        let keys = if changed.keys == base.keys || has_new_key { &self.keys } else { &changed.keys };
+        let plan = SigningPlan { denial, roll_days, ..self.with_keys(keys.clone(), now_s) };
+        (plan.choices() != self.choices()).then_some(plan)
+    }
+
     /// Its id.
     pub fn id(&self) -> PlanId {
         *Sha256::digest(self.to_string()).first_chunk().expect("a digest is longer")

@@ -21,7 +21,7 @@ pub struct EditTerms {
     pub expect: Option<u32>,
     /// The records that the client has seen, and that the edit replaces or removes. If one is not there any more, the edit is refused.
     pub seen: Vec<RecordKey>,
-    /// The signing plans that an automatic DNSSEC step has seen. If the zone has others, the edit is refused.
+    /// The signing plans that the author of a new one has seen. If the zone has others, the edit is refused.
     pub plans: Option<Vec<Vec<u8>>>,
     /// Whether the edit acts like a deployment: added records become declared, and removed ones cease to be.
     pub is_declaring: bool,

@@ -1,27 +1,30 @@
 //! Creates a new signing plan for a zone, which all members adopt at the same serial.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use axum::http::StatusCode;
 use futures_util::future::join_all;
+use tokio::time::sleep;
 
 use super::handlers::{refused, unusable};
 use super::nesting::denied_zones;
 use super::state::{DnssecFeature, now_s};
 use super::views::OVERLAY_KEYS_LEVEL;
 use crate::admin::{ApiError, Caller};
-use crate::cluster_state::{EntryChange, ZoneOperation};
+use crate::cluster_state::EntryChange;
 use crate::dnssec::{ClosedPlan, SigningKeys, SigningPlan};
-use crate::node::{Command, Part, Transaction, Wait, WaitFor};
-use crate::replica::{EditSource, EditTerms, TAKEN_OVER, deleted_zones, signing_plans};
+use crate::node::{Command, CommandError, Part, Transaction, Wait, WaitFor};
+use crate::replica::{EditSource, EditTerms, TAKEN_OVER, signing_plans};
 use crate::tables::{ClusterLevel, Kind, RowChange};
-use crate::zone::{Change, Name, ZoneSet, catalog_name, serial_gt, served_serial};
+use crate::zone::{Change, Name, catalog_name, served_serial};
 
 /// How long live members may take to receive a new plan.
-const SPREAD_TIME: Duration = Duration::from_secs(5);
+pub(super) const SPREAD_TIME: Duration = Duration::from_secs(5);
 const SPREAD: Wait = Wait { level: WaitFor::All, timeout: SPREAD_TIME };
+/// How often a change is tried while other plans precede it, and the pause between the attempts.
+const ATTEMPTS: usize = 100;
+const RETRY_PAUSE: Duration = Duration::from_millis(10);
 /// The maximum number of plans kept per zone, for secondaries that have older versions.
 pub(super) const KEPT: usize = 10;
 
@@ -57,120 +60,80 @@ impl DnssecFeature {
 }
 
 impl DnssecFeature {
-    /// Signs a zone with this plan from now on. `step` describes the command for the history. With [`TAKEN_OVER`], a
-    /// secondary zone or one that is signed elsewhere is taken over at the same time, with warnings about its records.
+    /// Signs a zone with a plan that a command has derived from `base`, and returns it with warnings. `step` describes the command
+    /// for the history. With [`TAKEN_OVER`], a secondary zone or one that is signed elsewhere is taken over at the same time.
     pub(super) async fn put_plan(
         &self,
+        base: Option<&SigningPlan>,
         plan: SigningPlan,
         step: &str,
         caller: &Caller,
     ) -> Result<(SigningPlan, Vec<String>), ApiError> {
-        let source = EditSource::dnssec(caller.who(), !plan.keys.is_empty(), step);
-        let is_first = self.sealed_plans().iter().all(|(known, _)| known.origin != plan.origin);
-        let (plan, mut rows) = self.with_rows(plan)?;
-        // Members sign only zones that have a row, and a takeover replaces the signatures before the plan is activated.
-        if is_first || step == TAKEN_OVER {
-            let parts = vec![EntryChange::Rows(std::mem::take(&mut rows)).into()];
-            self.cluster.submit(Transaction::new(parts, source.clone()).into_command(Some(SPREAD))).await?;
-        }
-        let record_warnings = match step == TAKEN_OVER {
-            true => self.secondary.take_over(plan.origin.clone(), &[], caller).await?.record_warnings,
-            false => Vec::new(),
+        let (origin, source) = (&plan.origin.clone(), EditSource::dnssec(caller.who(), !plan.keys.is_empty(), step));
+        let (next, rows) = self.with_rows(plan.clone())?;
+        let (plan, mut warnings) = if step == TAKEN_OVER {
+            // The row signs the version that loses the previous signatures.
+            self.publish(rows, &source).await?;
+            let warnings = self.take_over(&next, source, caller).await?;
+            (next, warnings)
+        } else {
+            // Members sign only zones that have a row. One without keys has no effect if a crash follows.
+            if self.sealed_plans().iter().all(|(known, _)| known.origin != *origin) {
+                let unsigned = SigningPlan { from_serial: next.from_serial.wrapping_sub(1), keys: Vec::new(), ..next };
+                self.publish(vec![RowChange::put(&SigningKeys { plan: unsigned.to_string() })], &source).await?;
+            }
+            let changed = || refused(format!("the signing of {origin} has changed meanwhile; repeat the command"));
+            (self.replace_plan(has_choices_of(base), plan, source).await?.ok_or_else(changed)?, Vec::new())
         };
-        self.activate_plan(&plan, rows, EditTerms::default(), source).await?;
-        let denied = denied_zones(&self.cluster.zones.load(), |parent| *parent.origin() == plan.origin);
-        Ok((plan, record_warnings.into_iter().chain(denied.into_iter().map(|notice| notice.text)).collect()))
+        // The change can lose in the merge with a simultaneous command or automatic step on another member.
+        if let (Some(base), Ok(Some(merged))) = (base, self.present_plan(origin))
+            && let Some(repeated) = merged.with_choices(base, &plan, now_s())
+        {
+            self.replace_plan(has_choices_of(Some(&merged)), repeated, EditSource::dnssec("", true, "")).await?;
+        }
+        let denied = denied_zones(&self.cluster.zones.load(), |parent| parent.origin() == origin);
+        warnings.extend(denied.into_iter().map(|notice| notice.text));
+        Ok((plan, warnings))
     }
 
-    /// Makes an automatic step from the plan `base`. Returns `false` if it yields to a concurrent change, which it would overwrite.
-    pub(super) async fn step_plan(&self, base: &SigningPlan, next: SigningPlan) -> Result<bool, ApiError> {
-        let (zones, origin) = (Arc::clone(&self.cluster.zones.load()), &base.origin);
-        let is_base = |zones: &ZoneSet| self.signing.plan(zones, origin).ok().flatten().as_ref() == Some(base);
-        if !is_base(&zones) {
-            return Ok(false);
-        }
-        let terms = EditTerms { plans: zones.get(origin).map(|zone| signing_plans(zone)), ..EditTerms::default() };
-        let (next, rows) = self.with_rows(next)?;
-        match self.activate_plan(&next, rows, terms, EditSource::dnssec("", !next.keys.is_empty(), "")).await {
-            Err(_) if !is_base(&self.cluster.zones.load()) => Ok(false),
-            result => result.map(|()| true),
-        }
-    }
-
-    /// Activates the plans that a crash has left for the next serial of a zone without a plan of its own. Otherwise an unrelated edit
-    /// would.
-    pub(super) async fn finish_interrupted(&self, is_mine: &(dyn Fn(&Name) -> bool + Sync)) {
-        for (plan, _) in self.sealed_plans() {
+    /// Stores a plan if the present one satisfies `is_base`. Otherwise it would overwrite a concurrent change, and returns `None`.
+    pub(super) async fn replace_plan(
+        &self,
+        is_base: impl Fn(Option<&SigningPlan>) -> bool,
+        plan: SigningPlan,
+        source: EditSource,
+    ) -> Result<Option<SigningPlan>, ApiError> {
+        for _ in 0..ATTEMPTS {
             let zones = Arc::clone(&self.cluster.zones.load());
-            let is_pending = zones.get(&plan.origin).is_some_and(|zone| {
-                served_serial(zone.serial() + 1) == plan.from_serial
-                    && signing_plans(zone).is_empty()
-                    && zones.state().allows(zone, ZoneOperation::Observe)
-            });
-            let is_of_deleted_zone = || {
-                let stub = zones.get(&catalog_name()).and_then(|catalog| deleted_zones(catalog).remove(&plan.origin));
-                stub.is_some_and(|stub| !serial_gt(plan.from_serial, served_serial(stub.serial)))
-            };
-            if is_pending && !is_recent(&plan) && is_mine(&plan.origin) && !is_of_deleted_zone() {
-                let (zone, source) = (&plan.origin, EditSource::dnssec("", !plan.keys.is_empty(), ""));
-                match self.activate_plan(&plan, Vec::new(), EditTerms::default(), source).await {
-                    Ok(()) => tracing::info!(%zone, "an interrupted DNSSEC command was completed"),
-                    Err(error) => tracing::error!(%zone, %error, "an interrupted DNSSEC command cannot be completed"),
-                }
+            if !is_base(self.signing.plan(&zones, &plan.origin).ok().flatten().as_ref()) {
+                return Ok(None);
             }
+            let (next, rows) = self.with_rows(plan.clone())?;
+            let plans = zones.get(&plan.origin).map(|zone| signing_plans(zone));
+            if self.activate_plan(&next, rows, plans, source.clone()).await? {
+                return Ok(Some(next));
+            }
+            // The other plan is published a moment after it is stored.
+            sleep(RETRY_PAUSE).await;
         }
+        Ok(None)
     }
 
-    /// Repeats an end of signing that has won over a concurrent plan with a higher serial. Otherwise a restored zone, which selects
-    /// its plan by serial, would be signed again.
-    pub(super) async fn repeat_merged_ends(&self, is_mine: &(dyn Fn(&Name) -> bool + Sync)) {
-        let (plans, zones) = (self.sealed_plans(), Arc::clone(&self.cluster.zones.load()));
-        let end_of = |origin: &Name| {
-            let zone = zones.get(origin).filter(|zone| signing_plans(zone).len() > 1 && is_mine(origin))?;
-            let (merged, from_serial) = (signing_plans(zone), zone.soa().serial);
-            // Any other plan with keys can belong to a command in progress.
-            let counts =
-                |plan: &&SigningPlan| plan.keys.is_empty() || merged.iter().any(|it| it.starts_with(&plan.id()));
-            let own = plans.iter().map(|(plan, _)| plan).filter(|plan| plan.origin == *origin).filter(counts);
-            let lost = SigningPlan::for_serial(own, from_serial).filter(|plan| !plan.keys.is_empty())?;
-            let plan = SigningPlan { from_serial, ..lost.with_keys(Vec::new(), now_s()) }.to_string();
-            (self.signing.plan(&zones, origin) == Ok(None)).then(|| RowChange::put(&SigningKeys { plan }))
-        };
-        let ended = BTreeSet::from_iter(plans.iter().filter(|it| it.0.keys.is_empty()).map(|it| &it.0.origin));
-        let rows = Vec::from_iter(ended.into_iter().filter_map(end_of));
-        if !rows.is_empty() {
-            let transaction = Transaction::new(vec![EntryChange::Rows(rows).into()], EditSource::dnssec("", false, ""));
-            if let Err(error) = self.cluster.submit(transaction.into_command(None)).await {
-                tracing::error!(%error, "a merged end of signing cannot be stored");
-            }
-        }
-    }
-
-    /// Gives adopted zones the last plans of deleted ones with their names, under a new serial. Otherwise the primary's serial
-    /// would select one of the earlier plans. Returns a warning for each zone that is signed now.
-    pub(crate) async fn resume_signing(&self, adopted: BTreeSet<&Name>) -> Result<Vec<String>, ApiError> {
-        let (mut kept, mut warnings) = (BTreeMap::<Name, Vec<SigningPlan>>::new(), Vec::new());
-        let zones = Arc::clone(&self.cluster.zones.load());
-        let lacks_plan = |origin: &Name| {
-            adopted.contains(origin) && zones.get(origin).is_some_and(|it| signing_plans(it).is_empty())
-        };
-        for (plan, _) in self.sealed_plans().into_iter().filter(|(plan, _)| lacks_plan(&plan.origin)) {
-            kept.entry(plan.origin.clone()).or_default().push(plan);
-        }
-        for plan in kept.values().filter_map(SigningPlan::joined) {
-            let (origin, is_signed) = (&plan.origin, !plan.keys.is_empty());
-            let (renewed, rows) = self.with_rows(plan.renewed(now_s()))?;
-            self.activate_plan(&renewed, rows, EditTerms::default(), EditSource::dnssec("", is_signed, "")).await?;
-            warnings.extend(is_signed.then(|| {
-                format!("{origin} is signed with the keys of a deleted zone with its name; `grapevine dnssec unsign {origin}` ends that")
-            }));
-        }
-        Ok(warnings)
+    /// Takes a zone over with a plan whose row is stored. Returns warnings about its records.
+    pub(super) async fn take_over(
+        &self,
+        plan: &SigningPlan,
+        source: EditSource,
+        caller: &Caller,
+    ) -> Result<Vec<String>, ApiError> {
+        let adopted = self.secondary.take_over(plan.origin.clone(), &[], caller).await?;
+        self.activate_plan(plan, Vec::new(), None, source).await?;
+        Ok(adopted.record_warnings)
     }
 
     /// The plan from the zone's next serial on, and the changes that store its row. The last plans stay, for secondaries that have
     /// earlier versions, and for a zone that is created again.
-    fn with_rows(&self, plan: SigningPlan) -> Result<(SigningPlan, Vec<RowChange>), ApiError> {
+    pub(super) fn with_rows(&self, plan: SigningPlan) -> Result<(SigningPlan, Vec<RowChange>), ApiError> {
         let origin = &plan.origin.clone();
         let gone = || ApiError::new(StatusCode::NOT_FOUND, format!("there is no zone {origin}"));
         let serial = self.cluster.zones.load().get(origin).map(|zone| zone.serial()).ok_or_else(gone)?;
@@ -200,6 +163,12 @@ impl DnssecFeature {
         Ok((plan, rows))
     }
 
+    /// Stores rows, and waits until the members have them.
+    async fn publish(&self, rows: Vec<RowChange>, source: &EditSource) -> Result<(), ApiError> {
+        let transaction = Transaction::new(vec![EntryChange::Rows(rows).into()], source.clone());
+        self.cluster.submit(transaction.into_command(Some(SPREAD))).await.map(drop)
+    }
+
     /// The form in which the zone refers to a plan.
     fn in_zone(&self, plan: &SigningPlan) -> Result<Vec<u8>, ApiError> {
         let without_key =
@@ -208,32 +177,37 @@ impl DnssecFeature {
     }
 
     /// Switches the zone to a plan, and stores the rows in the same transaction. A restored zone selects its plan among the rows,
-    /// so none may remain of a change that was interrupted or refused.
-    async fn activate_plan(
+    /// so none may remain of a change that was interrupted or refused. Returns `false` if the zone has a plan that is not among `seen`.
+    pub(super) async fn activate_plan(
         &self,
         plan: &SigningPlan,
         rows: Vec<RowChange>,
-        terms: EditTerms,
+        seen: Option<Vec<Vec<u8>>>,
         source: EditSource,
-    ) -> Result<(), ApiError> {
+    ) -> Result<bool, ApiError> {
         let (origin, in_zone) = (&plan.origin, self.in_zone(plan)?);
-        let changes = vec![Change::SignBy(in_zone.clone())];
+        let (changes, terms) =
+            (vec![Change::SignBy(in_zone.clone())], EditTerms { plans: seen, ..EditTerms::default() });
         let mut parts = Vec::from_iter((!rows.is_empty()).then(|| EntryChange::Rows(rows).into()));
         parts.push(Part::Records { zone: origin.clone(), changes, serial: Some(plan.from_serial), terms });
-        let stored = self.cluster.submit(Transaction::new(parts, source).into_command(None)).await;
+        let stored = self.cluster.result_of(Transaction::new(parts, source).into_command(None)).await;
         // The answer can be late although the edit was made.
         let has_plan = self.cluster.zones.load().get(origin).is_some_and(|zone| signing_plans(zone).contains(&in_zone));
-        if !has_plan {
-            stored?;
+        match stored {
+            Ok(Err(CommandError::Part { reason, .. })) if matches!(*reason, CommandError::Changed { .. }) => {
+                return Ok(false);
+            }
+            stored if !has_plan => drop(stored??),
+            _ => {}
         }
         // The plan is stored, whether the members confirm it or not.
         let confirmed = |zone| self.cluster.submit(Command::Await { zone, is_created: false, wait: SPREAD });
         join_all([catalog_name(), origin.clone()].map(confirmed)).await;
-        Ok(())
+        Ok(true)
     }
 }
 
-/// Whether the author of a published plan may still activate it.
-fn is_recent(plan: &SigningPlan) -> bool {
-    u64::from(now_s().abs_diff(plan.changed_s)) <= 2 * SPREAD_TIME.as_secs()
+/// Accepts a plan that differs from `base` at most in its times.
+fn has_choices_of(base: Option<&SigningPlan>) -> impl Fn(Option<&SigningPlan>) -> bool {
+    move |present| present.map(SigningPlan::choices) == base.map(SigningPlan::choices)
 }

@@ -112,7 +112,12 @@ pub(crate) async fn sign(
             Ok(Json(dnssec.report(known).await))
         } else {
             dnssec
-                .change(plan, if known.is_ending() { "the keys stay" } else { "denial of existence changed" }, &caller)
+                .change(
+                    Some(&known),
+                    plan,
+                    if known.is_ending() { "the keys stay" } else { "denial of existence changed" },
+                    &caller,
+                )
                 .await
         };
     }
@@ -153,6 +158,7 @@ pub(crate) async fn sign(
         earlier.filter(|it| it.keys.is_empty()).map(|it| it.with_keys(keys.clone(), now_s).gone).unwrap_or_default();
     let Json(mut report) = dnssec
         .change(
+            None,
             SigningPlan { gone, ..SigningPlan::new(origin, now_s, keys, denial) },
             if is_foreign { TAKEN_OVER } else { "" },
             &caller,
@@ -178,7 +184,8 @@ pub(crate) async fn roll(
     if let Some(days) = request.every_days {
         return dnssec
             .change(
-                SigningPlan { roll_days: Some(days).filter(|days| *days > 0), ..plan },
+                Some(&plan),
+                SigningPlan { roll_days: Some(days).filter(|days| *days > 0), ..plan.clone() },
                 "rollover interval changed",
                 &caller,
             )
@@ -206,6 +213,7 @@ pub(crate) async fn roll(
     };
     dnssec
         .change(
+            Some(&plan),
             plan.with_keys(keys, now_s()),
             if request.finish { "key rollover finished" } else { "key rollover started" },
             &caller,
@@ -247,9 +255,13 @@ pub(crate) async fn unsign(
     }
     if reason.is_some() && !request.now {
         let ending = plan.with_keys(end(&plan), now_s());
-        return dnssec.change(ending, "end of signing requested", &caller).await.map(|Json(report)| Json(Some(report)));
+        return dnssec
+            .change(Some(&plan), ending, "end of signing requested", &caller)
+            .await
+            .map(|Json(report)| Json(Some(report)));
     }
-    let (ended, _) = dnssec.put_plan(plan.with_keys(Vec::new(), now_s()), "", &caller).await?;
+    let (ended, _) =
+        dnssec.put_plan((!is_closed).then_some(&plan), plan.with_keys(Vec::new(), now_s()), "", &caller).await?;
     let Some(reason) = reason else { return Ok(Json(None)) };
     Ok(Json(Some(SignedZone { next: format!("{}.", capitalised(&reason)), ..dnssec.report(ended).await })))
 }
@@ -296,16 +308,17 @@ impl DnssecFeature {
         ending.with_keys(ending.keys.iter().map(|planned| PlannedKey { is_for, ..planned.clone() }).collect(), now_s())
     }
 
-    /// Signs the zone with this plan from now on.
+    /// Signs the zone with a plan that is derived from `base`.
     pub(super) async fn change(
         &self,
+        base: Option<&SigningPlan>,
         plan: SigningPlan,
         step: &str,
         caller: &Caller,
     ) -> Result<Json<SignedZone>, ApiError> {
         let node_status = self.cluster.node_status().await;
         self.check_clock(&node_status).await?;
-        let (plan, record_warnings) = self.put_plan(plan, step, caller).await?;
+        let (plan, record_warnings) = self.put_plan(base, plan, step, caller).await?;
         Ok(Json(SignedZone { record_warnings, ..self.report(plan).await }))
     }
 }

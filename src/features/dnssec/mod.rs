@@ -11,6 +11,7 @@ mod key_files;
 mod nesting;
 mod parent;
 mod renewal;
+mod repair;
 mod report;
 pub(crate) mod signed_zones;
 mod state;

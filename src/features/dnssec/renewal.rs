@@ -20,6 +20,7 @@ use crate::dnssec::{
 use crate::host::random;
 use crate::node::NodeStatus;
 use crate::rendezvous::choose_member;
+use crate::replica::EditSource;
 use crate::transaction::{Diagnostic, WarningCode};
 use crate::zone::{Name, catalog_name, serial_gt};
 
@@ -124,11 +125,12 @@ impl DnssecFeature {
             observed.step = None;
             let changed = async {
                 self.check_clock(&node_status).await?;
-                self.step_plan(&plan, next).await
+                let source = EditSource::dnssec("", !next.keys.is_empty(), "");
+                self.replace_plan(|present| present == Some(&plan), next, source).await
             };
             match changed.await {
-                Ok(true) => tracing::info!(zone = %plan.origin, "{what}"),
-                Ok(false) => observed.step = Some(Instant::now() + CHECK_EVERY),
+                Ok(Some(_)) => tracing::info!(zone = %plan.origin, "{what}"),
+                Ok(None) => observed.step = Some(Instant::now() + CHECK_EVERY),
                 Err(error) => {
                     tracing::error!(zone = %plan.origin, "{what}, but this failed: {error}");
                     // Anonymous clients can read the error.

@@ -17,9 +17,10 @@ impl DnssecFeature {
         dry_run: bool,
         caller: &Caller,
     ) -> Result<(), ApiError> {
+        let base = self.present_plan(zone)?;
         let restored = self.plan_before(zone, serial, at_ms).await?;
         if !dry_run {
-            self.change(restored, "undo", caller).await.map(drop)?;
+            self.change(base.as_ref(), restored, "undo", caller).await.map(drop)?;
         }
         Ok(())
     }
@@ -65,9 +66,7 @@ impl DnssecFeature {
         if after.keys.is_empty() {
             return Err(refuse("resolvers may have cached unsigned answers"));
         }
-        let is_unchanged =
-            |now: &SigningPlan| (&now.keys, now.denial, now.roll_days) == (&after.keys, after.denial, after.roll_days);
-        let Some(now) = self.present_plan(zone)?.filter(is_unchanged) else {
+        let Some(now) = self.present_plan(zone)?.filter(|now| now.choices() == after.choices()) else {
             return Err(refuse("its signing has changed since"));
         };
         match before.filter(|before| !before.keys.is_empty()) {

@@ -411,3 +411,23 @@ fn undo_reverts_a_dnssec_command_unless_the_parent_zone_or_caches_forbid_it() {
     node.told(&["undo"]);
     until("the key to stay", || records("CDS").trim() != "0 0 0 00" && !records("DNSKEY").is_empty());
 }
+
+#[test]
+fn of_two_simultaneous_commands_none_is_lost_silently() {
+    let cluster = Cluster::start(2);
+    let node = &cluster.nodes[0];
+    for (zone, other) in (0..10).map(|number| format!("z{number}.example")).zip(cluster.nodes.iter().cycle()) {
+        node.told(&["zone", "add", &zone]);
+        node.told(&["dnssec", "sign", &zone]);
+        let (rolled, hashed) = std::thread::scope(|scope| {
+            let rolled = scope.spawn(|| other.ctl(&["dnssec", "roll", &zone]));
+            let hashed = node.ctl(&["dnssec", "sign", &zone, "--denial", "nsec3"]);
+            (rolled.join().expect("the command ends"), hashed)
+        });
+        let count = |rtype| dig(node.dns, &["+short", &zone, rtype]).lines().count();
+        for (output, has_effect) in [(rolled, count("DNSKEY") == 2), (hashed, count("NSEC3PARAM") == 1)] {
+            assert_eq!(output.status.success(), has_effect, "{}", said(&output));
+            assert!(has_effect || said(&output).contains("repeat the command"), "{}", said(&output));
+        }
+    }
+}

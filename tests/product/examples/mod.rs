@@ -6,6 +6,7 @@ mod blocking;
 mod blocklists;
 mod changes;
 mod device_rules;
+mod dnssec_commands;
 mod files;
 mod fixture;
 mod glance;

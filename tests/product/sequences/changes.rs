@@ -13,7 +13,7 @@ use super::step::{Action, node_index};
 
 /// How long a job may take to complete a change, for example in a catalog zone.
 const UPKEEP_TIME: Duration = Duration::from_secs(3);
-/// The same for a DNSSEC step, such as the rest of a command that a crash has interrupted.
+/// The same for a DNSSEC step.
 pub(super) const DNSSEC_JOB_TIME: Duration = Duration::from_secs(75);
 /// How long the jobs of aliases and health checks may take to react to an edit.
 const OBSERVER_DELAY: Duration = Duration::from_millis(300);
@@ -282,10 +282,6 @@ impl Run {
             self.world.run_for(delay);
             node.kill();
             node.start();
-            let is_ending = self.states[action.node].table("signed").any(|it| it.key == "ending");
-            if action.verb().starts_with("dnssec") && !is_ending && outcome.verdict == Verdict::Unknown {
-                self.world.run_for(DNSSEC_JOB_TIME);
-            }
         }
         if full.is_some() || crash.is_some() {
             (0..3).for_each(|node| self.synchronise(node));

@@ -1,0 +1,99 @@
+//! DNSSEC commands that a crash interrupts, or that meet an automatic step.
+
+use std::time::Duration;
+
+use super::fixture::*;
+use crate::world::{Node, PRIMARY};
+
+const MOVED: &str = "moved.example.";
+/// The example key of RFC 6605 §6.1.
+const KEY: &str = "Private-key-format: v1.2\nAlgorithm: 13\nPrivateKey: GU6SnQ/Ou+xC5RumuIUIuJZteXT2z0O/ok1s38Et6mQ=\n";
+
+fn sign_with_key(node: &Node) -> bool {
+    node.save("key.private", KEY);
+    node.ctl(&["dnssec", "sign", MOVED, "--key", text(&node.home.join("key.private"))]).is_ok()
+}
+
+/// The number of keys, and whether the zone uses NSEC3.
+fn signing(node: &Node, zone: &str) -> (usize, bool) {
+    (node.lookup(zone, "DNSKEY").len(), !node.lookup(zone, "NSEC3PARAM").is_empty())
+}
+
+/// Runs `work` for each millisecond of a command, until it returns that the command has succeeded before the crash.
+fn at_each_moment(work: impl FnMut(Duration) -> bool) {
+    let last = (1..100).map(Duration::from_millis).position(work);
+    assert!(last.is_some_and(|runs| runs > 1), "the command has succeeded in run {last:?}");
+}
+
+fn restart_after(cluster: &Cluster, delay: Duration) {
+    cluster.scene.world.run_for(delay);
+    cluster.nodes[0].kill();
+    cluster.nodes[0].start();
+    cluster.await_equal();
+}
+
+#[test]
+fn an_interrupted_signing_takes_no_effect_later() {
+    at_each_moment(|delay| {
+        let cluster = Cluster::start(2);
+        let node = &cluster.nodes[0];
+        node.kill_after(delay);
+        let is_done = node.ctl(&["dnssec", "sign", ORIGIN]).is_ok();
+        restart_after(&cluster, delay);
+        let before = signing(node, ORIGIN);
+        node.run_all(&format!("record add {ORIGIN} new A 192.0.2.9\nzone remove {ORIGIN} --yes\nundo --yes"));
+        assert_eq!(signing(node, ORIGIN), before, "after {delay:?}");
+        is_done
+    });
+}
+
+#[test]
+fn an_interrupted_takeover_leaves_a_secondary_zone_or_is_completed() {
+    let signed = {
+        let cluster = Cluster::start(1);
+        cluster.nodes[0].run(&format!("zone add {MOVED}"));
+        assert!(sign_with_key(&cluster.nodes[0]));
+        let mut records = cluster.nodes[0].query(MOVED, "AXFR").records();
+        records.pop();
+        // The primary cannot encode type bitmaps.
+        records.retain(|[.., rtype, data]| rtype != "NSEC" && !data.starts_with("NSEC"));
+        Vec::from_iter(records.iter().map(|fields| fields.join(" ")))
+    };
+    at_each_moment(|delay| {
+        let cluster = Cluster::start(2);
+        let node = &cluster.nodes[0];
+        cluster.scene.world.outside().zones.insert(MOVED.to_owned(), signed.clone());
+        node.run(&format!("zone mirror {MOVED} {PRIMARY}"));
+        until("the transfer", || cluster.running().all(|node| node.zone(MOVED).is_some_and(|it| it["signed"] == true)));
+        node.kill_after(delay);
+        let is_done = sign_with_key(node);
+        restart_after(&cluster, delay);
+        wait_within(Duration::from_secs(90), "a primary or the cluster to renew the signatures", || {
+            let is_kept = node.run("zone mirror").contains(MOVED) || node.ctl(&["dnssec", "show", MOVED]).is_ok();
+            is_kept.then_some(()).ok_or(delay)
+        });
+        assert_eq!(signing(node, MOVED), (1, false));
+        is_done
+    });
+}
+
+#[test]
+fn an_automatic_step_reverts_no_simultaneous_command() {
+    let cluster = Cluster::start(2);
+    let (world, nodes) = (&cluster.scene.world, &cluster.nodes);
+    world.degrade_network();
+    for zone in (0..6).map(|number| format!("z{number}.example")) {
+        // The step that confirms the new key waits for all members.
+        nodes[1].terminate();
+        nodes[0].run_all(&format!("zone add {zone}\ndnssec sign {zone}\ndnssec roll {zone}"));
+        let signed = nodes[0].serial(&zone);
+        nodes[1].start();
+        let stepped = (0..70_000).find_map(|_| {
+            world.run_for(Duration::from_millis(1));
+            nodes.iter().position(|node| node.serial(&zone) > signed)
+        });
+        nodes[1 - stepped.expect("a step")].run(&format!("dnssec sign {zone} --denial nsec3"));
+        cluster.await_equal();
+        assert!(nodes.iter().all(|node| signing(node, &zone) == (2, true)), "{zone}");
+    }
+}
