@@ -104,7 +104,7 @@ impl DnssecFeature {
         if let [first, ..] = &waits_for[..] {
             let names = waits_for.join(", ");
             next = format!(
-                "The keys stay as they are while {names} is away; if it will not return: `grapevine member remove {first}`. {next}"
+                "The keys stay as they are in the absence of {names}; for a member that will not return: `grapevine member remove {first}`. {next}"
             );
         }
         SignedZone {
