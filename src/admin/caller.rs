@@ -87,9 +87,9 @@ impl Caller {
         Caller { name: name.into(), is_admin: true, ..Caller::default() }
     }
 
-    /// A client with the scope `admin`.
+    /// A client with the scope `admin`, and without a name in the history.
     pub(crate) fn administrator() -> Caller {
-        Caller::default().with_token("", &TokenScope::Admin)
+        Caller { name: Arc::default(), ..Caller::default().with_token("", &TokenScope::Admin) }
     }
 
     /// A client without a token.

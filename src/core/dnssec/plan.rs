@@ -120,11 +120,13 @@ impl SigningPlan {
     }
 
     /// This merged plan with the choices that `changed` has made since `base`. `None` if the merge has kept them.
+    /// The new keys of another plan stay, and so does its end of signing.
     pub fn with_choices(&self, base: &SigningPlan, changed: &SigningPlan, now_s: u32) -> Option<SigningPlan> {
         let denial = if changed.denial == base.denial { self.denial } else { changed.denial };
         let roll_days = if changed.roll_days == base.roll_days { self.roll_days } else { changed.roll_days };
         let has_new_key = self.keys.iter().any(|own| changed.keys.iter().all(|it| it.key != own.key));
-        let keys = if changed.keys == base.keys || has_new_key { &self.keys } else { &changed.keys };
+        let is_ended = self.is_ending() && !base.is_ending();
+        let keys = if changed.keys == base.keys || has_new_key || is_ended { &self.keys } else { &changed.keys };
         let plan = SigningPlan { denial, roll_days, ..self.with_keys(keys.clone(), now_s) };
         (plan.choices() != self.choices()).then_some(plan)
     }

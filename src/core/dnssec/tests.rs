@@ -323,3 +323,16 @@ fn a_concurrent_renewal_does_not_revert_a_change_in_the_same_second() {
     let renewed = SigningPlan { from_serial: 7, ..ending };
     assert_eq!(SigningPlan::concurrent(&[continued, renewed]).expect("a plan").keys, current(1));
 }
+
+#[test]
+fn a_rollover_is_not_repeated_after_a_simultaneous_end_of_signing() {
+    let with_use = |is_for, seed| Vec::from_iter(current(seed).into_iter().map(|it| PlannedKey { is_for, ..it }));
+    let base = plan(5, current(1));
+    let ending = base.with_keys(with_use(KeyUse::Past, 1), NOW_S);
+    let rolled = base.with_keys([current(1), with_use(KeyUse::Next, 2)].concat(), NOW_S);
+    let merged = SigningPlan::concurrent(&[ending.clone(), rolled.clone()]).expect("a plan");
+    assert!(merged.is_ending());
+    assert_eq!([&rolled, &ending].map(|changed| merged.with_choices(&base, changed, NOW_S)), [None, None]);
+    let continued = ending.with_keys(current(1), NOW_S);
+    assert_eq!(ending.with_choices(&ending, &continued, NOW_S).expect("a repetition").keys, current(1));
+}

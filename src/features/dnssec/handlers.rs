@@ -151,11 +151,13 @@ pub(crate) async fn sign(
     // A migrated zone keeps its denial of existence (NSEC or NSEC3), unless the request names one.
     let was_hashed = dnssec.cluster.zones.load().get(&origin).is_some_and(|zone| zone.has_nsec3());
     let denial = denial.unwrap_or(if was_hashed { Denial::Nsec3 } else { Denial::Nsec });
-    // A member that has missed the end of an earlier signing must not bring its keys back.
+    // A member that has missed the end of an earlier signing must not bring its keys back, and neither must a deleted zone.
     let earlier = dnssec.sealed_plans();
     let earlier = SigningPlan::joined(earlier.iter().map(|(plan, _)| plan).filter(|plan| plan.origin == origin));
-    let gone =
-        earlier.filter(|it| it.keys.is_empty()).map(|it| it.with_keys(keys.clone(), now_s).gone).unwrap_or_default();
+    let gone = earlier
+        .filter(|it| is_foreign || it.keys.is_empty())
+        .map(|it| it.with_keys(keys.clone(), now_s).gone)
+        .unwrap_or_default();
     let Json(mut report) = dnssec
         .change(
             None,

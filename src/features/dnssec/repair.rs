@@ -9,7 +9,7 @@ use crate::admin::{ApiError, Caller};
 use crate::cluster_state::EntryChange;
 use crate::dnssec::{SigningKeys, SigningPlan};
 use crate::node::Transaction;
-use crate::replica::{EditSource, deleted_zones, signing_plans};
+use crate::replica::{EditSource, TAKEN_OVER, deleted_zones, signing_plans};
 use crate::tables::RowChange;
 use crate::zone::{Name, RecordType, Zone, catalog_name, serial_gt, served_serial};
 
@@ -35,7 +35,7 @@ impl DnssecFeature {
                 && is_mine(&plan.origin)
                 && !is_of_deleted_zone()
             {
-                let (zone, source) = (&plan.origin, EditSource::dnssec("", true, ""));
+                let (zone, source) = (&plan.origin, EditSource::dnssec("", true, TAKEN_OVER));
                 match self.take_over(&plan, source, &Caller::administrator()).await {
                     Ok(_) => tracing::info!(%zone, "an interrupted DNSSEC command was completed"),
                     Err(error) => tracing::error!(%zone, %error, "an interrupted DNSSEC command cannot be completed"),

@@ -14,6 +14,26 @@ fn sign_with_key(node: &Node) -> bool {
     node.ctl(&["dnssec", "sign", MOVED, "--key", text(&node.home.join("key.private"))]).is_ok()
 }
 
+/// The records of [`MOVED`], signed with [`KEY`].
+fn signed_records() -> Vec<String> {
+    let cluster = Cluster::start(1);
+    cluster.nodes[0]
+        .save_zone("moved.example", "@ 60 SOA ns1 host 100 60 60 86400 60\n@ 60 NS ns1\nns1 60 A 192.0.2.1\n");
+    until("the zone", || cluster.nodes[0].zone(MOVED).is_some());
+    assert!(sign_with_key(&cluster.nodes[0]));
+    let mut records = cluster.nodes[0].query(MOVED, "AXFR").records();
+    records.pop();
+    // The primary cannot encode type bitmaps.
+    records.retain(|[.., rtype, data]| rtype != "NSEC" && !data.starts_with("NSEC"));
+    Vec::from_iter(records.iter().map(|fields| fields.join(" ")))
+}
+
+fn mirror(cluster: &Cluster, records: &[String]) {
+    cluster.scene.world.outside().zones.insert(MOVED.to_owned(), records.to_vec());
+    cluster.nodes[0].run(&format!("zone mirror {MOVED} {PRIMARY}"));
+    until("the transfer", || cluster.running().all(|node| node.zone(MOVED).is_some_and(|it| it["signed"] == true)));
+}
+
 /// The number of keys, and whether the zone uses NSEC3.
 fn signing(node: &Node, zone: &str) -> (usize, bool) {
     (node.lookup(zone, "DNSKEY").len(), !node.lookup(zone, "NSEC3PARAM").is_empty())
@@ -49,22 +69,11 @@ fn an_interrupted_signing_takes_no_effect_later() {
 
 #[test]
 fn an_interrupted_takeover_leaves_a_secondary_zone_or_is_completed() {
-    let signed = {
-        let cluster = Cluster::start(1);
-        cluster.nodes[0].run(&format!("zone add {MOVED}"));
-        assert!(sign_with_key(&cluster.nodes[0]));
-        let mut records = cluster.nodes[0].query(MOVED, "AXFR").records();
-        records.pop();
-        // The primary cannot encode type bitmaps.
-        records.retain(|[.., rtype, data]| rtype != "NSEC" && !data.starts_with("NSEC"));
-        Vec::from_iter(records.iter().map(|fields| fields.join(" ")))
-    };
+    let signed = signed_records();
     at_each_moment(|delay| {
         let cluster = Cluster::start(2);
         let node = &cluster.nodes[0];
-        cluster.scene.world.outside().zones.insert(MOVED.to_owned(), signed.clone());
-        node.run(&format!("zone mirror {MOVED} {PRIMARY}"));
-        until("the transfer", || cluster.running().all(|node| node.zone(MOVED).is_some_and(|it| it["signed"] == true)));
+        mirror(&cluster, &signed);
         node.kill_after(delay);
         let is_done = sign_with_key(node);
         restart_after(&cluster, delay);
@@ -96,4 +105,17 @@ fn an_automatic_step_reverts_no_simultaneous_command() {
         cluster.await_equal();
         assert!(nodes.iter().all(|node| signing(node, &zone) == (2, true)), "{zone}");
     }
+}
+
+#[test]
+fn a_takeover_retires_the_keys_of_a_deleted_zone() {
+    let signed = signed_records();
+    let cluster = Cluster::start(2);
+    let node = &cluster.nodes[0];
+    node.run_all(&format!("zone add {MOVED}\ndnssec sign {MOVED}\nzone remove {MOVED} --yes"));
+    mirror(&cluster, &signed);
+    assert!(sign_with_key(node));
+    let keys = node.lookup(MOVED, "DNSKEY");
+    node.run_all(&format!("zone remove {MOVED} --yes\nundo --yes"));
+    assert_eq!(node.lookup(MOVED, "DNSKEY"), keys);
 }
