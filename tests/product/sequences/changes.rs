@@ -115,7 +115,7 @@ impl Run {
             early.iter().for_each(|responses| self.check_answers(responses, Some((&expectation.law, &before))));
         }
         let has_created = outcome.said.contains("created") || after.without(&before).has_any("zone");
-        if self.is_completed_by_job(action, has_created) {
+        if self.is_completed_by_job(action, &outcome, has_created) {
             self.world.run_for(UPKEEP_TIME);
             after = self.listings.read(&self.nodes[node]);
             self.note_state(node, &after);
@@ -179,13 +179,15 @@ impl Run {
     }
 
     /// Whether a job adds to the effect of an action after the action has returned.
-    fn is_completed_by_job(&self, action: &Action<'_>, has_created: bool) -> bool {
+    fn is_completed_by_job(&self, action: &Action<'_>, outcome: &Outcome, has_created: bool) -> bool {
         let verb = action.verb();
         let has_removed_property = || self.changes.iter().any(|it| it.removed.has_any("property"));
         match &verb[..] {
             // A save that was held while the zone was a secondary zone.
             "zone adopt" => self.changes.iter().any(|it| it.verb == "edit" && it.said.contains("zone adopt")),
             "zone catalog" => self.has_diverged,
+            // Soon after a merge, the references that were concurrent with a rename also follow its redo.
+            _ if self.has_diverged && verb.contains("undo") && outcome.said.contains("there is no device") => true,
             _ if !has_created => false,
             // The edits that were concurrent with the zone's removal.
             _ if self.has_diverged && ["undo", "restore", "apply"].iter().any(|it| verb.contains(it)) => true,
