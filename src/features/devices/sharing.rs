@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
-use tokio::time::{Instant, MissedTickBehavior, interval, sleep_until, timeout};
+use tokio::time::{Instant, MissedTickBehavior, interval, sleep, sleep_until, timeout};
 use tokio_util::sync::CancellationToken;
 
 use serde::{Deserialize, Serialize};
@@ -32,6 +32,8 @@ const MAX_WAITING: usize = 512;
 const ASK_EVERY: Duration = Duration::from_secs(300);
 /// The pause before it looks for another member that answers, or that lacks its sightings.
 const ASK_AGAIN: Duration = Duration::from_secs(1);
+/// How often a restarted node looks for its first member. Until it has one, it does not know the devices of the others.
+const MEMBER_POLL: Duration = Duration::from_millis(5);
 
 /// Reports addresses that devices no longer use.
 #[derive(Clone, Serialize, Deserialize)]
@@ -61,20 +63,27 @@ pub(crate) struct DeviceSharing {
 impl DevicesFeature {
     /// Learns the devices of the cluster that this node has just joined.
     pub(crate) async fn catch_up(&self) {
-        let status = self.cluster.status_handle.members().await;
-        self.known.learn(&leases_of_others(&self.cluster.zones.load(), &status.name));
-        if let Some(member) = others(&status).max_by_key(|member| member.in_sync) {
-            let _ =
-                timeout(ASK_AGAIN, fetch_all(self.cluster.members.clone(), member.gossip, self.known.clone())).await;
-        }
+        catch_up(&self.cluster, &self.known).await;
+    }
+}
+
+/// Learns the devices from the stored leases and from one member. After a restart, it waits a moment for the first member.
+async fn catch_up(cluster: &Cluster, devices: &Arc<KnownDevices>) {
+    let (mut status, deadline) = (cluster.status_handle.members().await, Instant::now() + ASK_AGAIN);
+    devices.learn(&leases_of_others(&cluster.zones.load(), &status.name));
+    while status.rejoining && others(&status).next().is_none() && Instant::now() < deadline {
+        sleep(MEMBER_POLL).await;
+        status = cluster.status_handle.members().await;
+    }
+    if let Some(member) = others(&status).max_by_key(|member| member.in_sync) {
+        let _ = timeout(ASK_AGAIN, fetch_all(cluster.members.clone(), member.gossip, Arc::clone(devices))).await;
     }
 }
 
 impl DeviceSharing {
     pub(super) async fn run(mut self, stop: CancellationToken) -> Ended {
+        stop.run_until_cancelled(catch_up(&self.cluster, &self.devices)).await;
         let mut node_status = RecentStatus::new(self.cluster.status_handle, StatusScope::Members);
-        let own = stop.run_until_cancelled(node_status.get()).await.map(|status| status.name.clone());
-        self.devices.learn(&leases_of_others(&self.cluster.zones.load(), &own.unwrap_or_default()));
         let (mut told, mut asked) = (JoinSet::new(), JoinSet::new());
         let (mut batch, mut ask_at) = (Vec::new(), Instant::now());
         // The members that have all sightings of this node, each with the time since when it is live.
