@@ -16,7 +16,7 @@ const CATALOG: &str = "catalog.example";
 
 /// A name server that takes its zones from a catalog.
 struct Consumer {
-    _program: StockProgram,
+    program: StockProgram,
     at: SocketAddr,
     _scene: Scene,
 }
@@ -71,7 +71,7 @@ zone-cache-refresh-interval=0\nxfr-cycle-interval=1\n"
                 assert!(done.status.success(), "{}", said(&done));
             }
         }
-        Consumer { _program: StockProgram::start(name, &home, arguments, &[]), at, _scene: scene }
+        Consumer { program: StockProgram::start(name, &home, arguments, &[]), at, _scene: scene }
     }
 }
 
@@ -89,18 +89,25 @@ fn other_servers_take_their_zones_from_a_catalog() {
     cluster.nodes[0].told(&["zone", "catalog", CATALOG]);
     until("the catalog on all nodes", || cluster.nodes.iter().all(|node| serial(node.dns, CATALOG).is_some()));
     let consumers = consumers.map(|(name, at)| Consumer::start(name, at, service));
-    for consumer in &consumers {
-        until("the zone that existed", || serial(consumer.at, ORIGIN).is_some());
-    }
+    let mut dropped = 0;
+    let mut await_zone = |what: &str, zone: &str, is_served: bool| {
+        for consumer in &consumers {
+            until(what, || {
+                // PowerDNS drops an update if one of its threads has locked its database. It catches up with the next version.
+                if consumer.program.log().matches("Catalog-Zone update failed").count() > dropped {
+                    dropped += 1;
+                    cluster.nodes[0].told(&["zone", "add", &format!("other{dropped}.example")]);
+                }
+                serial(consumer.at, zone).is_some() == is_served
+            });
+        }
+    };
+    await_zone("the zone that existed", ORIGIN, true);
     let another = ZONE.replace(ORIGIN, "new.example");
     cluster.nodes[1].save("new.example", &another);
-    for consumer in &consumers {
-        until("a new zone", || serial(consumer.at, "new.example").is_some());
-    }
+    await_zone("a new zone", "new.example", true);
     cluster.nodes[0].told(&["zone", "delete", "new.example"]);
-    for consumer in &consumers {
-        until("the end of a deleted zone", || serial(consumer.at, "new.example").is_none());
-    }
+    await_zone("the end of a deleted zone", "new.example", false);
 }
 
 #[test]
