@@ -10,6 +10,8 @@ mod continuation;
 mod generate;
 mod judge;
 mod message;
+#[path = "../processes/support/ports.rs"]
+mod ports;
 mod probe_messages;
 mod probes;
 mod round_trip;
@@ -262,7 +264,7 @@ struct Ours {
 
 impl Ours {
     fn start(zones: ZoneSet) -> Ours {
-        let listener = Listener { address: "127.0.0.1:0".parse().expect("an address"), shared: false };
+        let listener = Listener { address: ports::free_address(), shared: false };
         let config = ServeConfig { listeners: vec![listener], udp_workers: 1, ..ServeConfig::default() };
         let zones = Arc::new(Published::from(zones));
         let servers = Servers::bind(config, zones, Arc::new(server()), Arc::new(Metrics::default()));

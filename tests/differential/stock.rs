@@ -2,13 +2,15 @@
 
 use std::fmt::Write;
 use std::fs::{self, File};
-use std::net::{SocketAddr, TcpListener, UdpSocket};
+use std::net::SocketAddr;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command};
 use std::time::{Duration, Instant};
 
 use tempfile::TempDir;
+
+use crate::ports::free_address;
 
 /// How long a server may take to end before it is killed.
 const END_PATIENCE: Duration = Duration::from_secs(5);
@@ -201,17 +203,6 @@ template:\n  - id: default\n    storage: {directory}\n    semantic-checks: off\n
                  allow-notify: {ip} NOKEY\n provide-xfr: 127.0.0.1 NOKEY\n"
             ),
             Kind::Knot => format!("  - domain: {origin}\n    master: primary\n"),
-        }
-    }
-}
-
-/// A loopback port that is free for UDP and TCP at this moment.
-pub(crate) fn free_address() -> SocketAddr {
-    loop {
-        let listener = TcpListener::bind("127.0.0.1:0").expect("a port is free");
-        let address = listener.local_addr().expect("it is bound");
-        if UdpSocket::bind(address).is_ok() {
-            return address;
         }
     }
 }

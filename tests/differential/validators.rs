@@ -9,8 +9,9 @@ use std::time::{Duration, Instant};
 use grapevine::zone::ZoneSet;
 use tempfile::TempDir;
 
+use crate::ports::free_address;
 use crate::sign::{Denial, Signing, run};
-use crate::stock::{free_address, program};
+use crate::stock::program;
 use crate::{Ours, zone};
 
 const ORIGIN: &str = "signed.example";

@@ -3,6 +3,8 @@
 #![expect(clippy::unwrap_used, reason = "a test says what it expects by failing")]
 
 mod https;
+#[path = "../processes/support/ports.rs"]
+mod ports;
 mod quic;
 mod tls;
 
@@ -564,7 +566,8 @@ fn bind_with_nsid(config: ServeConfig, nsid: &str) -> Result<Bound, ListenError>
 }
 
 fn local(shared: bool) -> ServeConfig {
-    listening(&[("127.0.0.1:0", shared)])
+    let _alone = nothing_starts();
+    listening(&[(&ports::free_address().to_string(), shared)])
 }
 
 fn any_port() -> Vec<SocketAddr> {

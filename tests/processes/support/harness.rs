@@ -4,12 +4,11 @@
 use std::fmt::Debug;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read, Write};
-use std::net::{SocketAddr, TcpListener, UdpSocket};
+use std::net::SocketAddr;
 use std::os::unix::fs::PermissionsExt;
 use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Output, Stdio};
-use std::sync::atomic::{AtomicU16, Ordering};
 use std::time::{Duration, Instant};
 
 use grapevine::master::Marker;
@@ -19,6 +18,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::support::client::lookup;
+pub(crate) use crate::support::ports::{free_address, free_sockets};
 
 /// The program under test.
 pub(crate) const PROGRAM: &str = env!("CARGO_BIN_EXE_grapevine");
@@ -28,9 +28,6 @@ pub(crate) const DEADLINE: Duration = Duration::from_secs(45);
 /// process, and other tests run beside this one.
 const PAUSE: Duration = Duration::from_millis(5);
 const LONGEST_PAUSE: Duration = Duration::from_millis(500);
-/// The range of free ports. It is below the range that the system uses for other sockets, so that nobody takes a port
-/// before it is used or while its node is restarted.
-const PORTS: std::ops::Range<u16> = 10_000..32_000;
 /// The number of log lines that are printed for a failed test.
 const LOG_SHOWN: usize = 60;
 
@@ -83,25 +80,6 @@ pub(crate) fn wait_within<T, E: Debug>(limit: Duration, what: &str, mut look: im
 /// Checks repeatedly until the condition is true.
 pub(crate) fn until(what: &str, mut look: impl FnMut() -> bool) {
     wait_for(what, || if look() { Ok(()) } else { Err("not so") });
-}
-
-/// A loopback address that is free for UDP and TCP, and that no other call has returned.
-pub(crate) fn free_address() -> SocketAddr {
-    free_sockets().0
-}
-
-/// The same with its sockets. Resolvers in other tests send from random ports, so an address that was free can be taken later.
-pub(crate) fn free_sockets() -> (SocketAddr, UdpSocket, TcpListener) {
-    static NEXT: AtomicU16 = AtomicU16::new(0);
-    // Test processes that run at the same time begin at different ports.
-    let offset = std::process::id() as u16 % 300 * 64;
-    loop {
-        let at = NEXT.fetch_add(1, Ordering::Relaxed).wrapping_add(offset) % (PORTS.end - PORTS.start);
-        let address = SocketAddr::from(([127, 0, 0, 1], PORTS.start + at));
-        if let (Ok(udp), Ok(tcp)) = (UdpSocket::bind(address), TcpListener::bind(address)) {
-            return (address, udp, tcp);
-        }
-    }
 }
 
 /// A directory that exists while the test runs, with a key for its nodes.

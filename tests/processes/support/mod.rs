@@ -8,6 +8,7 @@ pub(crate) mod internet;
 pub(crate) mod lab;
 pub(crate) mod loads;
 pub(crate) mod network;
+mod ports;
 pub(crate) mod sites;
 pub(crate) mod steady_client;
 pub(crate) mod stock;
