@@ -114,21 +114,21 @@ impl SigningPlan {
         SigningPlan { periods, ..self.clone() }
     }
 
-    /// What commands change: the keys, the denial of existence and the interval of rollovers.
-    pub fn choices(&self) -> (&[PlannedKey], Denial, Option<u16>) {
+    /// The keys, the denial of existence and the rollover interval.
+    pub fn parameters(&self) -> (&[PlannedKey], Denial, Option<u16>) {
         (&self.keys, self.denial, self.roll_days)
     }
 
-    /// This merged plan with the choices that `changed` has made since `base`. `None` if the merge has kept them.
-    /// The new keys of another plan stay, and so does its end of signing.
-    pub fn with_choices(&self, base: &SigningPlan, changed: &SigningPlan, now_s: u32) -> Option<SigningPlan> {
-        let denial = if changed.denial == base.denial { self.denial } else { changed.denial };
-        let roll_days = if changed.roll_days == base.roll_days { self.roll_days } else { changed.roll_days };
+    /// This merged plan with the change from `base` to `changed`. `None` if the merge has kept it.
+    /// The new keys of another plan stay, and so do its rollover interval and its end of signing.
+    pub fn with_change(&self, base: &SigningPlan, changed: &SigningPlan, now_s: u32) -> Option<SigningPlan> {
+        let denial = if self.denial == base.denial { changed.denial } else { self.denial };
+        let roll_days = if self.roll_days == base.roll_days { changed.roll_days } else { self.roll_days };
         let has_new_key = self.keys.iter().any(|own| changed.keys.iter().all(|it| it.key != own.key));
         let is_ended = self.is_ending() && !base.is_ending();
         let keys = if changed.keys == base.keys || has_new_key || is_ended { &self.keys } else { &changed.keys };
         let plan = SigningPlan { denial, roll_days, ..self.with_keys(keys.clone(), now_s) };
-        (plan.choices() != self.choices()).then_some(plan)
+        (plan.parameters() != self.parameters()).then_some(plan)
     }
 
     /// Its id.

@@ -332,7 +332,16 @@ fn a_rollover_is_not_repeated_after_a_simultaneous_end_of_signing() {
     let rolled = base.with_keys([current(1), with_use(KeyUse::Next, 2)].concat(), NOW_S);
     let merged = SigningPlan::concurrent(&[ending.clone(), rolled.clone()]).expect("a plan");
     assert!(merged.is_ending());
-    assert_eq!([&rolled, &ending].map(|changed| merged.with_choices(&base, changed, NOW_S)), [None, None]);
+    assert_eq!([&rolled, &ending].map(|changed| merged.with_change(&base, changed, NOW_S)), [None, None]);
     let continued = ending.with_keys(current(1), NOW_S);
-    assert_eq!(ending.with_choices(&ending, &continued, NOW_S).expect("a repetition").keys, current(1));
+    assert_eq!(ending.with_change(&ending, &continued, NOW_S).expect("a repetition").keys, current(1));
+}
+
+#[test]
+fn of_two_simultaneous_rollover_intervals_neither_is_repeated() {
+    let base = plan(5, current(1));
+    let changed = [30, 60].map(|days| SigningPlan { roll_days: Some(days), ..base.clone() });
+    let merged = SigningPlan::concurrent(&changed).expect("a plan");
+    assert_eq!(changed.each_ref().map(|changed| merged.with_change(&base, changed, NOW_S)), [None, None]);
+    assert_eq!(base.with_change(&base, &changed[0], NOW_S).expect("a repetition").roll_days, Some(30));
 }

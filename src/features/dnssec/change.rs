@@ -5,26 +5,29 @@ use std::time::Duration;
 
 use axum::http::StatusCode;
 use futures_util::future::join_all;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use super::handlers::{refused, unusable};
-use super::nesting::denied_zones;
 use super::state::{DnssecFeature, now_s};
 use super::views::OVERLAY_KEYS_LEVEL;
 use crate::admin::{ApiError, Caller};
 use crate::cluster_state::EntryChange;
 use crate::dnssec::{ClosedPlan, SigningKeys, SigningPlan};
 use crate::node::{Command, CommandError, Part, Transaction, Wait, WaitFor};
-use crate::replica::{EditSource, EditTerms, TAKEN_OVER, signing_plans};
+use crate::replica::{EditSource, EditTerms, signing_plans};
 use crate::tables::{ClusterLevel, Kind, RowChange};
 use crate::zone::{Change, Name, catalog_name, served_serial};
 
 /// How long live members may take to receive a new plan.
 pub(super) const SPREAD_TIME: Duration = Duration::from_secs(5);
 const SPREAD: Wait = Wait { level: WaitFor::All, timeout: SPREAD_TIME };
+/// How long a command then waits until all serve the same version. During constant edits they may never do so.
+const MERGE_TIME: Duration = Duration::from_secs(2);
 /// How often a change is tried while other plans precede it, and the pause between the attempts.
 const ATTEMPTS: usize = 100;
 const RETRY_PAUSE: Duration = Duration::from_millis(10);
+/// How often a command applies its change again after merges, before it is refused.
+const REPETITIONS: usize = 8;
 /// The maximum number of plans kept per zone, for secondaries that have older versions.
 pub(super) const KEPT: usize = 10;
 
@@ -60,40 +63,40 @@ impl DnssecFeature {
 }
 
 impl DnssecFeature {
-    /// Signs a zone with a plan that a command has derived from `base`, and returns it with warnings. `step` describes the command
-    /// for the history. With [`TAKEN_OVER`], a secondary zone or one that is signed elsewhere is taken over at the same time.
+    /// Signs a zone with a plan that a command has derived from `base`. `step` describes the command for the history.
     pub(super) async fn put_plan(
         &self,
         base: Option<&SigningPlan>,
         plan: SigningPlan,
         step: &str,
         caller: &Caller,
-    ) -> Result<(SigningPlan, Vec<String>), ApiError> {
+    ) -> Result<SigningPlan, ApiError> {
         let (origin, source) = (&plan.origin.clone(), EditSource::dnssec(caller.who(), !plan.keys.is_empty(), step));
-        let (next, rows) = self.with_rows(plan.clone())?;
-        let (plan, mut warnings) = if step == TAKEN_OVER {
-            // The row signs the version that loses the previous signatures.
-            self.publish(rows, &source).await?;
-            let warnings = self.take_over(&next, source, caller).await?;
-            (next, warnings)
-        } else {
-            // Members sign only zones that have a row. One without keys has no effect if a crash follows.
-            if self.sealed_plans().iter().all(|(known, _)| known.origin != *origin) {
-                let unsigned = SigningPlan { from_serial: next.from_serial.wrapping_sub(1), keys: Vec::new(), ..next };
-                self.publish(vec![RowChange::put(&SigningKeys { plan: unsigned.to_string() })], &source).await?;
-            }
-            let changed = || refused(format!("the signing of {origin} has changed meanwhile; repeat the command"));
-            (self.replace_plan(has_choices_of(base), plan, source).await?.ok_or_else(changed)?, Vec::new())
-        };
-        // The change can lose in the merge with a simultaneous command or automatic step on another member.
-        if let (Some(base), Ok(Some(merged))) = (base, self.present_plan(origin))
-            && let Some(repeated) = merged.with_choices(base, &plan, now_s())
-        {
-            self.replace_plan(has_choices_of(Some(&merged)), repeated, EditSource::dnssec("", true, "")).await?;
+        // Members sign only zones that have a row. One without keys has no effect if a crash follows.
+        if self.sealed_plans().iter().all(|(known, _)| known.origin != *origin) {
+            let (next, _) = self.with_rows(plan.clone())?;
+            let unsigned = SigningPlan { from_serial: next.from_serial.wrapping_sub(1), keys: Vec::new(), ..next };
+            self.publish(vec![RowChange::put(&SigningKeys { plan: unsigned.to_string() })], &source).await?;
         }
-        let denied = denied_zones(&self.cluster.zones.load(), |parent| parent.origin() == origin);
-        warnings.extend(denied.into_iter().map(|notice| notice.text));
-        Ok((plan, warnings))
+        let changed = || refused(format!("the signing of {origin} has changed meanwhile; repeat the command"));
+        let plan = self.replace_plan(has_parameters_of(base), plan, source).await?.ok_or_else(changed)?;
+        let Some(base) = base else { return Ok(plan) };
+        // The merge with a simultaneous command or automatic step on another member can revert the change, and its repetition too.
+        for _ in 0..REPETITIONS {
+            let Some(merged) = self.merged_plan(origin).await else { return Ok(plan) };
+            let Some(repeated) = merged.with_change(base, &plan, now_s()) else { return Ok(plan) };
+            self.replace_plan(has_parameters_of(Some(&merged)), repeated, EditSource::dnssec("", true, "")).await?;
+        }
+        Err(changed())
+    }
+
+    /// The plan after the merge with those that members have stored simultaneously. A member can confirm a change before its own arrives.
+    async fn merged_plan(&self, origin: &Name) -> Option<SigningPlan> {
+        let (deadline, mut silent) = (Instant::now() + MERGE_TIME, Vec::new());
+        while !self.cluster.is_served_everywhere(origin, &mut silent).await && Instant::now() < deadline {
+            sleep(5 * RETRY_PAUSE).await;
+        }
+        self.present_plan(origin).ok()?
     }
 
     /// Stores a plan if the present one satisfies `is_base`. Otherwise it would overwrite a concurrent change, and returns `None`.
@@ -164,7 +167,7 @@ impl DnssecFeature {
     }
 
     /// Stores rows, and waits until the members have them.
-    async fn publish(&self, rows: Vec<RowChange>, source: &EditSource) -> Result<(), ApiError> {
+    pub(super) async fn publish(&self, rows: Vec<RowChange>, source: &EditSource) -> Result<(), ApiError> {
         let transaction = Transaction::new(vec![EntryChange::Rows(rows).into()], source.clone());
         self.cluster.submit(transaction.into_command(Some(SPREAD))).await.map(drop)
     }
@@ -191,14 +194,14 @@ impl DnssecFeature {
         let mut parts = Vec::from_iter((!rows.is_empty()).then(|| EntryChange::Rows(rows).into()));
         parts.push(Part::Records { zone: origin.clone(), changes, serial: Some(plan.from_serial), terms });
         let stored = self.cluster.result_of(Transaction::new(parts, source).into_command(None)).await;
+        if let Ok(Err(CommandError::Part { reason, .. })) = &stored
+            && matches!(**reason, CommandError::Changed { .. })
+        {
+            return Ok(false);
+        }
         // The answer can be late although the edit was made.
-        let has_plan = self.cluster.zones.load().get(origin).is_some_and(|zone| signing_plans(zone).contains(&in_zone));
-        match stored {
-            Ok(Err(CommandError::Part { reason, .. })) if matches!(*reason, CommandError::Changed { .. }) => {
-                return Ok(false);
-            }
-            stored if !has_plan => drop(stored??),
-            _ => {}
+        if self.cluster.zones.load().get(origin).is_none_or(|zone| !signing_plans(zone).contains(&in_zone)) {
+            stored??;
         }
         // The plan is stored, whether the members confirm it or not.
         let confirmed = |zone| self.cluster.submit(Command::Await { zone, is_created: false, wait: SPREAD });
@@ -208,6 +211,6 @@ impl DnssecFeature {
 }
 
 /// Accepts a plan that differs from `base` at most in its times.
-fn has_choices_of(base: Option<&SigningPlan>) -> impl Fn(Option<&SigningPlan>) -> bool {
-    move |present| present.map(SigningPlan::choices) == base.map(SigningPlan::choices)
+fn has_parameters_of(base: Option<&SigningPlan>) -> impl Fn(Option<&SigningPlan>) -> bool {
+    move |present| present.map(SigningPlan::parameters) == base.map(SigningPlan::parameters)
 }

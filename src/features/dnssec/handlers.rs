@@ -8,13 +8,14 @@ use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
 
+use super::nesting::denied_zones;
 use super::report::SignedZone;
 use super::state::{DnssecFeature, now_s};
 use crate::admin::api_request::{ApiRequest, get, post_body};
 use crate::admin::{ApiError, Caller, read};
 use crate::dnssec::{Algorithm, Denial, KeyUse, PlannedKey, SigningPlan, begin, end, finish, new_keys, wanted_keys};
 use crate::host::random;
-use crate::replica::TAKEN_OVER;
+use crate::replica::{EditSource, TAKEN_OVER};
 use crate::transaction::refuse_packed;
 use crate::zone::Name;
 
@@ -158,14 +159,12 @@ pub(crate) async fn sign(
         .filter(|it| is_foreign || it.keys.is_empty())
         .map(|it| it.with_keys(keys.clone(), now_s).gone)
         .unwrap_or_default();
-    let Json(mut report) = dnssec
-        .change(
-            None,
-            SigningPlan { gone, ..SigningPlan::new(origin, now_s, keys, denial) },
-            if is_foreign { TAKEN_OVER } else { "" },
-            &caller,
-        )
-        .await?;
+    let plan = SigningPlan { gone, ..SigningPlan::new(origin, now_s, keys, denial) };
+    let Json(mut report) = if is_foreign {
+        dnssec.start_takeover(plan, &caller).await?
+    } else {
+        dnssec.change(None, plan, "", &caller).await?
+    };
     report.notes.extend(left_out);
     report.record_warnings.extend(dnssec.ended_device_names(&dnssec.cluster.zones.load(), |it| *it == report.zone));
     Ok(Json(report))
@@ -262,7 +261,7 @@ pub(crate) async fn unsign(
             .await
             .map(|Json(report)| Json(Some(report)));
     }
-    let (ended, _) =
+    let ended =
         dnssec.put_plan((!is_closed).then_some(&plan), plan.with_keys(Vec::new(), now_s()), "", &caller).await?;
     let Some(reason) = reason else { return Ok(Json(None)) };
     Ok(Json(Some(SignedZone { next: format!("{}.", capitalised(&reason)), ..dnssec.report(ended).await })))
@@ -318,9 +317,24 @@ impl DnssecFeature {
         step: &str,
         caller: &Caller,
     ) -> Result<Json<SignedZone>, ApiError> {
-        let node_status = self.cluster.node_status().await;
-        self.check_clock(&node_status).await?;
-        let (plan, record_warnings) = self.put_plan(base, plan, step, caller).await?;
-        Ok(Json(SignedZone { record_warnings, ..self.report(plan).await }))
+        self.check_clock(&*self.cluster.node_status().await).await?;
+        let plan = self.put_plan(base, plan, step, caller).await?;
+        Ok(self.report_change(plan, Vec::new()).await)
+    }
+
+    /// Signs a secondary zone, or one that is signed elsewhere, and makes it a primary zone.
+    async fn start_takeover(&self, plan: SigningPlan, caller: &Caller) -> Result<Json<SignedZone>, ApiError> {
+        self.check_clock(&*self.cluster.node_status().await).await?;
+        let ((plan, rows), source) = (self.with_rows(plan)?, EditSource::dnssec(caller.who(), true, TAKEN_OVER));
+        // The row signs the version that loses the previous signatures.
+        self.publish(rows, &source).await?;
+        let warnings = self.take_over(&plan, source, caller).await?;
+        Ok(self.report_change(plan, warnings).await)
+    }
+
+    async fn report_change(&self, plan: SigningPlan, mut record_warnings: Vec<String>) -> Json<SignedZone> {
+        let denied = denied_zones(&self.cluster.zones.load(), |parent| *parent.origin() == plan.origin);
+        record_warnings.extend(denied.into_iter().map(|notice| notice.text));
+        Json(SignedZone { record_warnings, ..self.report(plan).await })
     }
 }

@@ -6,9 +6,7 @@ use std::sync::Arc;
 use super::change::SPREAD_TIME;
 use super::state::{DnssecFeature, now_s};
 use crate::admin::{ApiError, Caller};
-use crate::cluster_state::EntryChange;
 use crate::dnssec::{SigningKeys, SigningPlan};
-use crate::node::Transaction;
 use crate::replica::{EditSource, TAKEN_OVER, deleted_zones, signing_plans};
 use crate::tables::RowChange;
 use crate::zone::{Name, RecordType, Zone, catalog_name, serial_gt, served_serial};
@@ -51,7 +49,7 @@ impl DnssecFeature {
         let end_of = |origin: &Name| {
             let zone = zones.get(origin).filter(|zone| signing_plans(zone).len() > 1 && is_mine(origin))?;
             let (merged, from_serial) = (signing_plans(zone), zone.soa().serial);
-            // Any other plan with keys can belong to a command in progress.
+            // Any other plan with keys can belong to a takeover in progress, or to a command on an older node.
             let counts =
                 |plan: &&SigningPlan| plan.keys.is_empty() || merged.iter().any(|it| it.starts_with(&plan.id()));
             let own = plans.iter().map(|(plan, _)| plan).filter(|plan| plan.origin == *origin).filter(counts);
@@ -61,11 +59,10 @@ impl DnssecFeature {
         };
         let ended = BTreeSet::from_iter(plans.iter().filter(|it| it.0.keys.is_empty()).map(|it| &it.0.origin));
         let rows = Vec::from_iter(ended.into_iter().filter_map(end_of));
-        if !rows.is_empty() {
-            let transaction = Transaction::new(vec![EntryChange::Rows(rows).into()], EditSource::dnssec("", false, ""));
-            if let Err(error) = self.cluster.submit(transaction.into_command(None)).await {
-                tracing::error!(%error, "a merged end of signing cannot be stored");
-            }
+        if !rows.is_empty()
+            && let Err(error) = self.publish(rows, &EditSource::dnssec("", false, "")).await
+        {
+            tracing::error!(%error, "a merged end of signing cannot be stored");
         }
     }
 

@@ -18,7 +18,7 @@ impl DnssecFeature {
         caller: &Caller,
     ) -> Result<(), ApiError> {
         let base = self.present_plan(zone)?;
-        let restored = self.plan_before(zone, serial, at_ms).await?;
+        let restored = self.plan_before(zone, base.clone(), serial, at_ms).await?;
         if !dry_run {
             self.change(base.as_ref(), restored, "undo", caller).await.map(drop)?;
         }
@@ -47,7 +47,13 @@ impl DnssecFeature {
         Ok(!has_ds)
     }
 
-    async fn plan_before(&self, zone: &Name, serial: u32, at_ms: u64) -> Result<SigningPlan, ApiError> {
+    async fn plan_before(
+        &self,
+        zone: &Name,
+        present: Option<SigningPlan>,
+        serial: u32,
+        at_ms: u64,
+    ) -> Result<SigningPlan, ApiError> {
         let refuse = |why: &str| {
             not_undone(format_args!(
                 "the change is a DNSSEC step for {zone}, and {why}; `grapevine dnssec list` shows the state, and `grapevine \
@@ -66,7 +72,7 @@ impl DnssecFeature {
         if after.keys.is_empty() {
             return Err(refuse("resolvers may have cached unsigned answers"));
         }
-        let Some(now) = self.present_plan(zone)?.filter(|now| now.choices() == after.choices()) else {
+        let Some(now) = present.filter(|now| now.parameters() == after.parameters()) else {
             return Err(refuse("its signing has changed since"));
         };
         match before.filter(|before| !before.keys.is_empty()) {

@@ -413,21 +413,29 @@ fn undo_reverts_a_dnssec_command_unless_the_parent_zone_or_caches_forbid_it() {
 }
 
 #[test]
-fn of_two_simultaneous_commands_none_is_lost_silently() {
-    let cluster = Cluster::start(2);
+fn of_simultaneous_commands_none_is_lost_silently() {
+    let cluster = Cluster::start(3);
     let node = &cluster.nodes[0];
-    for (zone, other) in (0..10).map(|number| format!("z{number}.example")).zip(cluster.nodes.iter().cycle()) {
-        node.told(&["zone", "add", &zone]);
-        node.told(&["dnssec", "sign", &zone]);
-        let (rolled, hashed) = std::thread::scope(|scope| {
-            let rolled = scope.spawn(|| other.ctl(&["dnssec", "roll", &zone]));
-            let hashed = node.ctl(&["dnssec", "sign", &zone, "--denial", "nsec3"]);
-            (rolled.join().expect("the command ends"), hashed)
+    for number in 0..18 {
+        let zone = &*format!("z{number}.example");
+        node.told(&["zone", "add", zone]);
+        node.told(&["dnssec", "sign", zone]);
+        let commands: [&[&str]; 3] = [
+            &["dnssec", "roll", zone],
+            &["dnssec", "sign", zone, "--denial", "nsec3"],
+            &["dnssec", "roll", zone, "--every", "90d"],
+        ];
+        // The commands run on one node, or each on another.
+        let target = |index: usize| &cluster.nodes[index * number % 3];
+        let outputs = std::thread::scope(|scope| {
+            let started = [0, 1, 2].map(|index| scope.spawn(move || target(index).ctl(commands[index])));
+            started.map(|command| command.join().expect("the command ends"))
         });
-        let count = |rtype| dig(node.dns, &["+short", &zone, rtype]).lines().count();
-        for (output, has_effect) in [(rolled, count("DNSKEY") == 2), (hashed, count("NSEC3PARAM") == 1)] {
-            assert_eq!(output.status.success(), has_effect, "{}", said(&output));
-            assert!(has_effect || said(&output).contains("repeat the command"), "{}", said(&output));
+        let count = |rtype| dig(node.dns, &["+short", zone, rtype]).lines().count();
+        let is_scheduled = node.told(&["dnssec", "show", zone]).contains("rolled every 90 days");
+        for (output, has_effect) in outputs.iter().zip([count("DNSKEY") == 2, count("NSEC3PARAM") == 1, is_scheduled]) {
+            assert_eq!(output.status.success(), has_effect, "{zone}: {}", said(output));
+            assert!(has_effect || said(output).contains("repeat the command"), "{}", said(output));
         }
     }
 }
