@@ -38,7 +38,7 @@ pub use key_stage::{KeyStage, LeavingReason, is_revoked};
 pub use parent::{Departure, ParentNote, ParentRecords};
 pub use parent_answer::ParentAnswer;
 pub use period::{PARTS, Period};
-pub use plan::{KeyUse, PlanId, PlannedKey, SigningPlan};
+pub use plan::{CommandTimes, KeyUse, PlanId, PlannedKey, SigningPlan};
 pub use providers::Unserved;
 pub use rollover::{Memory, RolloverStep, begin, end, finish, wanted_keys};
 pub use signer::{ClosedPlan, PlanSource, Preparation, SignedVersion, Signer, Unsealer};

@@ -52,6 +52,17 @@ pub struct PlannedKey {
 /// Identifies a plan.
 pub type PlanId = [u8; 8];
 
+/// When commands last set the parameters of a plan, in seconds since 1970, or 0. In a merge, the later command wins.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct CommandTimes {
+    /// For the keys. Automatic steps do not count.
+    pub keys: u32,
+    /// For the denial of existence.
+    pub denial: u32,
+    /// For the rollover interval.
+    pub roll_days: u32,
+}
+
 /// The signing of a zone from a serial on.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct SigningPlan {
@@ -73,6 +84,8 @@ pub struct SigningPlan {
     pub keys: Vec<PlannedKey>,
     /// The fingerprints of removed keys. A plan from the other side of a partition does not bring them back.
     pub gone: Vec<String>,
+    /// When commands last set the parameters.
+    pub set_s: CommandTimes,
     /// Whether the plan merges the keys of plans that members created during a network partition.
     pub is_joined: bool,
 }
@@ -91,6 +104,7 @@ impl SigningPlan {
             roll_days: None,
             keys,
             gone,
+            set_s: CommandTimes::default(),
             is_joined: false,
         }
     }
@@ -119,16 +133,15 @@ impl SigningPlan {
         (&self.keys, self.denial, self.roll_days)
     }
 
-    /// This merged plan with the change from `base` to `changed`. `None` if the merge has kept it.
-    /// The new keys of another plan stay, and so do its rollover interval and its end of signing.
-    pub fn with_change(&self, base: &SigningPlan, changed: &SigningPlan, now_s: u32) -> Option<SigningPlan> {
-        let denial = if self.denial == base.denial { changed.denial } else { self.denial };
-        let roll_days = if self.roll_days == base.roll_days { changed.roll_days } else { self.roll_days };
-        let has_new_key = self.keys.iter().any(|own| changed.keys.iter().all(|it| it.key != own.key));
-        let is_ended = self.is_ending() && !base.is_ending();
-        let keys = if changed.keys == base.keys || has_new_key || is_ended { &self.keys } else { &changed.keys };
-        let plan = SigningPlan { denial, roll_days, ..self.with_keys(keys.clone(), now_s) };
-        (plan.parameters() != self.parameters()).then_some(plan)
+    /// This plan as the result of a command, which has set the parameters that differ from `base`.
+    pub fn set_by_command(self, base: &SigningPlan, now_s: u32) -> SigningPlan {
+        let time = |is_set: bool, last_s: u32| if is_set { now_s.max(last_s.saturating_add(1)) } else { last_s };
+        let set_s = CommandTimes {
+            keys: time(self.keys != base.keys, base.set_s.keys),
+            denial: time(self.denial != base.denial, base.set_s.denial),
+            roll_days: time(self.roll_days != base.roll_days, base.set_s.roll_days),
+        };
+        SigningPlan { set_s, ..self }
     }
 
     /// Its id.
@@ -153,23 +166,41 @@ impl SigningPlan {
 
     /// Whether this plan ends the signing with a key of the other one.
     fn ends(&self, other: &SigningPlan) -> bool {
-        self.keys.is_empty() && other.keys.iter().any(|it| self.gone.contains(&fingerprint(it.key.dnskey())))
+        self.keys.is_empty() && other.keys.iter().any(|it| self.has_removed(&it.key))
+    }
+
+    fn has_key(&self, key: &ZoneKey) -> bool {
+        self.keys.iter().any(|planned| planned.key == *key)
+    }
+
+    fn has_removed(&self, key: &ZoneKey) -> bool {
+        self.gone.contains(&fingerprint(key.dnskey()))
+    }
+
+    /// The keys that another plan has not removed.
+    fn keys_left_by<'p>(&'p self, other: &'p SigningPlan) -> impl Iterator<Item = &'p PlannedKey> {
+        self.keys.iter().filter(|planned| !other.has_removed(&planned.key))
     }
 
     /// Merges the concurrent plans in a version of a zone. The end of signing wins over the plans that still have one of its keys.
     pub fn concurrent(plans: &[SigningPlan]) -> Option<SigningPlan> {
         let is_ended = |plan: &SigningPlan| plans.iter().any(|end| end.ends(plan));
         let mut joined = SigningPlan::joined(plans.iter().filter(|plan| !is_ended(plan)))?;
-        // A renewal of signatures can have the higher serial, but does not revert a change of the same keys.
-        let has_same_keys =
-            |it: &&SigningPlan| it.keys.iter().map(|it| &it.key).eq(joined.keys.iter().map(|it| &it.key));
+        // Another plan can have the higher serial, but does not revert a later change of the same keys.
+        let has_same_keys = |it: &&SigningPlan| {
+            let [own, merged] = [(*it, &joined), (&joined, *it)].map(|(a, b)| a.keys_left_by(b).map(|it| &it.key));
+            it.keys_left_by(&joined).next().is_some() && own.eq(merged)
+        };
         let changed = plans.iter().filter(has_same_keys).filter(|it| it.recency() > joined.recency());
         if let Some(changed) = changed.max_by_key(|it| it.recency()) {
-            joined = SigningPlan { from_serial: joined.from_serial, periods: joined.periods, ..changed.clone() };
+            let SigningPlan { from_serial, periods, denial, roll_days, set_s, .. } = joined;
+            let keys = changed.keys_left_by(&joined).cloned().collect();
+            let set_s = CommandTimes { keys: changed.set_s.keys, ..set_s };
+            joined = SigningPlan { from_serial, periods, denial, roll_days, keys, set_s, ..changed.clone() };
         }
         // An end that still waits for caches wins over a rollover of its keys.
         let is_rollover = |ending: &SigningPlan, other: &SigningPlan| {
-            let is_known = |planned: &PlannedKey| ending.keys.iter().any(|it| it.key == planned.key);
+            let is_known = |planned: &PlannedKey| ending.has_key(&planned.key);
             other.keys.iter().any(is_known) && !other.keys.iter().all(is_known)
         };
         if plans.iter().any(|ending| ending.is_ending() && plans.iter().any(|other| is_rollover(ending, other))) {
@@ -180,16 +211,25 @@ impl SigningPlan {
     }
 
     /// Merges several plans. A later one supersedes an earlier one. If partitioned members created plans, the keys of
-    /// all are kept.
+    /// all are kept, and the last command for each other parameter counts.
     pub fn joined<'p>(plans: impl IntoIterator<Item = &'p SigningPlan>) -> Option<SigningPlan> {
         let mut known: Vec<&SigningPlan> = plans.into_iter().collect();
         known.sort_by(|a, b| b.precedence(a));
         let mut plan = (*known.first()?).clone();
         for planned in known.iter().flat_map(|plan| &plan.keys) {
-            let has_left = || known.iter().any(|plan| plan.gone.contains(&fingerprint(planned.key.dnskey())));
-            if plan.keys.iter().all(|own| own.key != planned.key) && !has_left() {
+            if !plan.has_key(&planned.key) && !known.iter().any(|plan| plan.has_removed(&planned.key)) {
                 plan.keys.push(planned.clone());
                 plan.is_joined = true;
+            }
+        }
+        // Any other plan belongs to an earlier signing of the zone.
+        known.retain(|other| other.keys.iter().any(|planned| plan.has_key(&planned.key)));
+        for other in known {
+            if other.set_s.denial > plan.set_s.denial {
+                (plan.denial, plan.set_s.denial) = (other.denial, other.set_s.denial);
+            }
+            if other.set_s.roll_days > plan.set_s.roll_days {
+                (plan.roll_days, plan.set_s.roll_days) = (other.roll_days, other.set_s.roll_days);
             }
         }
         Some(plan)
@@ -202,9 +242,9 @@ impl SigningPlan {
         by_serial.then_with(|| (self.recency(), self.to_string()).cmp(&(other.recency(), other.to_string())))
     }
 
-    /// Orders the changes of keys. Within a second, a command wins over an automatic step, whose keys all members have.
-    fn recency(&self) -> (u32, bool) {
-        (self.changed_s, !self.is_known)
+    /// Orders the changes of keys. A command wins over an automatic step, whose keys all members have.
+    fn recency(&self) -> (u32, u32, bool) {
+        (self.set_s.keys, self.changed_s, !self.is_known)
     }
 
     /// When the next signatures are renewed, in seconds since 1970.
@@ -253,7 +293,8 @@ pub(super) fn fingerprint(dnskey: &[u8]) -> String {
     HEXLOWER.encode(&Sha256::digest(dnskey)[..8])
 }
 
-/// `ORIGIN FROM-SERIAL PERIODS DENIAL CHANGED KNOWN ROLL-DAYS KEYS GONE`. Each key is `USE:FLAGS:ALGORITHM:SECRET`.
+/// `ORIGIN FROM-SERIAL PERIODS DENIAL CHANGED KNOWN ROLL-DAYS KEYS GONE [KEYS-SET DENIAL-SET ROLL-DAYS-SET]`. Each key is
+/// `USE:FLAGS:ALGORITHM:SECRET`. The last three are omitted if they are 0, so that the plans of earlier releases keep their ids.
 impl fmt::Display for SigningPlan {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let SigningPlan { origin, from_serial, periods, denial, changed_s, is_known, roll_days, keys, gone, .. } = self;
@@ -262,7 +303,9 @@ impl fmt::Display for SigningPlan {
         let keys =
             list(keys.iter().map(|planned| format!("{}:{}", planned.is_for.word(), planned.key.text())).collect());
         let (days, gone) = (roll_days.unwrap_or_default(), list(gone.clone()));
-        write!(f, "{origin} {from_serial} {periods} {denial} {changed_s} {is_known} {days} {keys} {gone}")
+        write!(f, "{origin} {from_serial} {periods} {denial} {changed_s} {is_known} {days} {keys} {gone}")?;
+        let CommandTimes { keys, denial, roll_days } = self.set_s;
+        if self.set_s == CommandTimes::default() { Ok(()) } else { write!(f, " {keys} {denial} {roll_days}") }
     }
 }
 
@@ -271,7 +314,9 @@ impl FromStr for SigningPlan {
 
     fn from_str(text: &str) -> Result<SigningPlan, ()> {
         let words: Vec<&str> = text.split(' ').collect();
-        let [origin, from_serial, periods, denial, changed_s, is_known, roll_days, keys, gone, ..] = words[..] else {
+        let [origin, from_serial, periods, denial, changed_s, is_known, roll_days, keys, gone, ref set_s @ ..] =
+            words[..]
+        else {
             return Err(());
         };
         let entries =
@@ -281,6 +326,7 @@ impl FromStr for SigningPlan {
             let is_for = USES.iter().find(|(of, _)| *of == word)?.1;
             Some(PlannedKey { is_for, key: ZoneKey::parse(key)? })
         };
+        let time = |index: usize| set_s.get(index).map_or(Ok(0), |time| time.parse().map_err(drop));
         let periods: Option<Vec<Period>> = entries(periods).iter().map(|period| period.parse().ok()).collect();
         let (origin, denial): (Name, Denial) = (origin.parse().map_err(drop)?, denial.parse()?);
         Ok(SigningPlan {
@@ -294,6 +340,7 @@ impl FromStr for SigningPlan {
             roll_days: roll_days.parse().ok().filter(|days| *days > 0),
             keys: entries(keys).iter().map(key).collect::<Option<_>>().ok_or(())?,
             gone: entries(gone),
+            set_s: CommandTimes { keys: time(0)?, denial: time(1)?, roll_days: time(2)? },
             is_joined: false,
         })
     }

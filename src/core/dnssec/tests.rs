@@ -324,24 +324,56 @@ fn a_concurrent_renewal_does_not_revert_a_change_in_the_same_second() {
     assert_eq!(SigningPlan::concurrent(&[continued, renewed]).expect("a plan").keys, current(1));
 }
 
-#[test]
-fn a_rollover_is_not_repeated_after_a_simultaneous_end_of_signing() {
-    let with_use = |is_for, seed| Vec::from_iter(current(seed).into_iter().map(|it| PlannedKey { is_for, ..it }));
-    let base = plan(5, current(1));
-    let ending = base.with_keys(with_use(KeyUse::Past, 1), NOW_S);
-    let rolled = base.with_keys([current(1), with_use(KeyUse::Next, 2)].concat(), NOW_S);
-    let merged = SigningPlan::concurrent(&[ending.clone(), rolled.clone()]).expect("a plan");
-    assert!(merged.is_ending());
-    assert_eq!([&rolled, &ending].map(|changed| merged.with_change(&base, changed, NOW_S)), [None, None]);
-    let continued = ending.with_keys(current(1), NOW_S);
-    assert_eq!(ending.with_change(&ending, &continued, NOW_S).expect("a repetition").keys, current(1));
+/// The merge of two plans, for both orders of their serials.
+fn merges(plans: [&SigningPlan; 2]) -> [SigningPlan; 2] {
+    [[6, 9], [9, 6]].map(|serials| {
+        let plans = [0, 1].map(|side| SigningPlan { from_serial: serials[side], ..plans[side].clone() });
+        SigningPlan::concurrent(&plans).expect("a plan")
+    })
 }
 
 #[test]
-fn of_two_simultaneous_rollover_intervals_neither_is_repeated() {
+fn an_end_of_signing_wins_over_a_concurrent_rollover() {
     let base = plan(5, current(1));
-    let changed = [30, 60].map(|days| SigningPlan { roll_days: Some(days), ..base.clone() });
-    let merged = SigningPlan::concurrent(&changed).expect("a plan");
-    assert_eq!(changed.each_ref().map(|changed| merged.with_change(&base, changed, NOW_S)), [None, None]);
-    assert_eq!(base.with_change(&base, &changed[0], NOW_S).expect("a repetition").roll_days, Some(30));
+    let ending = base.with_keys(end(&base), NOW_S).set_by_command(&base, NOW_S);
+    let rolled = base.with_keys(begin(&base, vec![key(2)]), NOW_S + 9).set_by_command(&base, NOW_S + 9);
+    assert!(merges([&ending, &rolled]).iter().all(SigningPlan::is_ending));
+}
+
+#[test]
+fn a_command_for_the_keys_outlasts_a_later_step_and_a_command_for_other_parameters() {
+    let base = plan(5, [end(&plan(1, current(1))), current(2)].concat());
+    let step = SigningPlan { is_known: true, ..base.with_keys(base.keys.clone(), NOW_S + 9) };
+    let other =
+        SigningPlan { denial: Denial::Nsec3, roll_days: Some(30), ..base.clone() }.set_by_command(&base, NOW_S + 9);
+    for keys in [finish(&base), end(&base)] {
+        let command = base.with_keys(keys.clone(), NOW_S).set_by_command(&base, NOW_S);
+        for merged in merges([&command, &step]) {
+            assert_eq!(merged.keys, keys);
+        }
+        for merged in merges([&command, &other]) {
+            assert_eq!(merged.parameters(), (&keys[..], Denial::Nsec3, Some(30)));
+        }
+    }
+    let finished = base.with_keys(finish(&base), NOW_S + 9);
+    let ending = base.with_keys(end(&base), NOW_S).set_by_command(&base, NOW_S);
+    assert!(merges([&ending, &finished]).iter().all(SigningPlan::is_ending));
+}
+
+#[test]
+fn the_later_of_two_commands_for_a_parameter_wins_but_not_over_a_new_signing() {
+    let base = plan(5, current(1));
+    let with_days =
+        |base: &SigningPlan, roll_days, at_s| SigningPlan { roll_days, ..base.clone() }.set_by_command(base, at_s);
+    let scheduled = with_days(&base, Some(30), NOW_S);
+    // The clock of this command is behind.
+    let cancelled = with_days(&scheduled, None, NOW_S - 60);
+    assert_eq!(merges([&scheduled, &cancelled]).map(|merged| merged.roll_days), [None; 2]);
+    let later = with_days(&base, Some(60), NOW_S + 9);
+    assert_eq!(merges([&cancelled, &later]).map(|merged| merged.roll_days), [Some(60); 2]);
+    assert_eq!(later.to_string().parse(), Ok(later.clone()));
+    assert_eq!(base.to_string().split(' ').count(), 9);
+
+    let signed_again = SigningPlan { gone: later.with_keys(Vec::new(), NOW_S).gone, ..plan(9, current(2)) };
+    assert_eq!(SigningPlan::joined([&later, &signed_again]), Some(signed_again));
 }

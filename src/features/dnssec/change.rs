@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use axum::http::StatusCode;
 use futures_util::future::join_all;
-use tokio::time::{Instant, sleep};
+use tokio::time::sleep;
 
 use super::handlers::{refused, unusable};
-use super::state::{DnssecFeature, now_s};
+use super::state::DnssecFeature;
 use super::views::OVERLAY_KEYS_LEVEL;
 use crate::admin::{ApiError, Caller};
 use crate::cluster_state::EntryChange;
@@ -21,13 +21,9 @@ use crate::zone::{Change, Name, catalog_name, served_serial};
 /// How long live members may take to receive a new plan.
 pub(super) const SPREAD_TIME: Duration = Duration::from_secs(5);
 const SPREAD: Wait = Wait { level: WaitFor::All, timeout: SPREAD_TIME };
-/// How long a command then waits until all serve the same version. During constant edits they may never do so.
-const MERGE_TIME: Duration = Duration::from_secs(2);
 /// How often a change is tried while other plans precede it, and the pause between the attempts.
 const ATTEMPTS: usize = 100;
 const RETRY_PAUSE: Duration = Duration::from_millis(10);
-/// How often a command applies its change again after merges, before it is refused.
-const REPETITIONS: usize = 8;
 /// The maximum number of plans kept per zone, for secondaries that have older versions.
 pub(super) const KEPT: usize = 10;
 
@@ -78,41 +74,24 @@ impl DnssecFeature {
             let unsigned = SigningPlan { from_serial: next.from_serial.wrapping_sub(1), keys: Vec::new(), ..next };
             self.publish(vec![RowChange::put(&SigningKeys { plan: unsigned.to_string() })], &source).await?;
         }
-        let changed = || refused(format!("the signing of {origin} has changed meanwhile; repeat the command"));
-        let plan = self.replace_plan(has_parameters_of(base), plan, source).await?.ok_or_else(changed)?;
-        let Some(base) = base else { return Ok(plan) };
-        // The merge with a simultaneous command or automatic step on another member can revert the change, and its repetition too.
-        for _ in 0..REPETITIONS {
-            let Some(merged) = self.merged_plan(origin).await else { return Ok(plan) };
-            let Some(repeated) = merged.with_change(base, &plan, now_s()) else { return Ok(plan) };
-            self.replace_plan(has_parameters_of(Some(&merged)), repeated, EditSource::dnssec("", true, "")).await?;
-        }
-        Err(changed())
+        let derive = |present: Option<&SigningPlan>| {
+            (present.map(SigningPlan::parameters) == base.map(SigningPlan::parameters)).then(|| plan.clone())
+        };
+        self.replace_plan(origin, derive, source).await?.ok_or_else(|| changed_meanwhile(origin))
     }
 
-    /// The plan after the merge with those that members have stored simultaneously. A member can confirm a change before its own arrives.
-    async fn merged_plan(&self, origin: &Name) -> Option<SigningPlan> {
-        let (deadline, mut silent) = (Instant::now() + MERGE_TIME, Vec::new());
-        while !self.cluster.is_served_everywhere(origin, &mut silent).await && Instant::now() < deadline {
-            sleep(5 * RETRY_PAUSE).await;
-        }
-        self.present_plan(origin).ok()?
-    }
-
-    /// Stores a plan if the present one satisfies `is_base`. Otherwise it would overwrite a concurrent change, and returns `None`.
+    /// Stores the plan that `derive` makes of the present one. `None` if it makes none, because of a concurrent change.
     pub(super) async fn replace_plan(
         &self,
-        is_base: impl Fn(Option<&SigningPlan>) -> bool,
-        plan: SigningPlan,
+        origin: &Name,
+        derive: impl Fn(Option<&SigningPlan>) -> Option<SigningPlan>,
         source: EditSource,
     ) -> Result<Option<SigningPlan>, ApiError> {
         for _ in 0..ATTEMPTS {
             let zones = Arc::clone(&self.cluster.zones.load());
-            if !is_base(self.signing.plan(&zones, &plan.origin).ok().flatten().as_ref()) {
-                return Ok(None);
-            }
-            let (next, rows) = self.with_rows(plan.clone())?;
-            let plans = zones.get(&plan.origin).map(|zone| signing_plans(zone));
+            let Some(plan) = derive(self.signing.plan(&zones, origin).ok().flatten().as_ref()) else { return Ok(None) };
+            let (next, rows) = self.with_rows(plan)?;
+            let plans = zones.get(origin).map(|zone| signing_plans(zone));
             if self.activate_plan(&next, rows, plans, source.clone()).await? {
                 return Ok(Some(next));
             }
@@ -130,7 +109,11 @@ impl DnssecFeature {
         caller: &Caller,
     ) -> Result<Vec<String>, ApiError> {
         let adopted = self.secondary.take_over(plan.origin.clone(), &[], caller).await?;
-        self.activate_plan(plan, Vec::new(), None, source).await?;
+        if !self.activate_plan(plan, Vec::new(), Some(Vec::new()), source.clone()).await? {
+            // A simultaneous takeover was faster.
+            let merge = |other: Option<&SigningPlan>| SigningPlan::joined(other.into_iter().chain([plan]));
+            self.replace_plan(&plan.origin, merge, source).await?.ok_or_else(|| changed_meanwhile(&plan.origin))?;
+        }
         Ok(adopted.record_warnings)
     }
 
@@ -194,9 +177,7 @@ impl DnssecFeature {
         let mut parts = Vec::from_iter((!rows.is_empty()).then(|| EntryChange::Rows(rows).into()));
         parts.push(Part::Records { zone: origin.clone(), changes, serial: Some(plan.from_serial), terms });
         let stored = self.cluster.result_of(Transaction::new(parts, source).into_command(None)).await;
-        if let Ok(Err(CommandError::Part { reason, .. })) = &stored
-            && matches!(**reason, CommandError::Changed { .. })
-        {
+        if matches!(&stored, Ok(Err(error)) if is_changed(error)) {
             return Ok(false);
         }
         // The answer can be late although the edit was made.
@@ -210,7 +191,14 @@ impl DnssecFeature {
     }
 }
 
-/// Accepts a plan that differs from `base` at most in its times.
-fn has_parameters_of(base: Option<&SigningPlan>) -> impl Fn(Option<&SigningPlan>) -> bool {
-    move |present| present.map(SigningPlan::parameters) == base.map(SigningPlan::parameters)
+/// Whether an edit was refused because of a plan that its author has not seen.
+fn is_changed(error: &CommandError) -> bool {
+    match error {
+        CommandError::Part { reason, .. } => is_changed(reason),
+        error => matches!(error, CommandError::Changed { .. }),
+    }
+}
+
+fn changed_meanwhile(origin: &Name) -> ApiError {
+    refused(format!("the signing of {origin} has changed meanwhile; repeat the command"))
 }

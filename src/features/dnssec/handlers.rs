@@ -15,6 +15,8 @@ use crate::admin::api_request::{ApiRequest, get, post_body};
 use crate::admin::{ApiError, Caller, read};
 use crate::dnssec::{Algorithm, Denial, KeyUse, PlannedKey, SigningPlan, begin, end, finish, new_keys, wanted_keys};
 use crate::host::random;
+use crate::membership::LOWEST_LEVEL;
+use crate::node::NodeStatus;
 use crate::replica::{EditSource, TAKEN_OVER};
 use crate::transaction::refuse_packed;
 use crate::zone::Name;
@@ -159,7 +161,10 @@ pub(crate) async fn sign(
         .filter(|it| is_foreign || it.keys.is_empty())
         .map(|it| it.with_keys(keys.clone(), now_s).gone)
         .unwrap_or_default();
-    let plan = SigningPlan { gone, ..SigningPlan::new(origin, now_s, keys, denial) };
+    let mut plan = SigningPlan { gone, ..SigningPlan::new(origin, now_s, keys, denial) };
+    if request.denial.is_some() && has_command_times(&node_status) {
+        plan.set_s.denial = now_s;
+    }
     let Json(mut report) = if is_foreign {
         dnssec.start_takeover(plan, &caller).await?
     } else {
@@ -267,6 +272,11 @@ pub(crate) async fn unsign(
     Ok(Json(Some(SignedZone { next: format!("{}.", capitalised(&reason)), ..dnssec.report(ended).await })))
 }
 
+/// Members of the previous release ignore the times of commands, and would merge plans differently.
+fn has_command_times(node_status: &NodeStatus) -> bool {
+    node_status.level > LOWEST_LEVEL
+}
+
 pub(super) fn refused(message: String) -> ApiError {
     ApiError::new(StatusCode::CONFLICT, message)
 }
@@ -317,7 +327,12 @@ impl DnssecFeature {
         step: &str,
         caller: &Caller,
     ) -> Result<Json<SignedZone>, ApiError> {
-        self.check_clock(&*self.cluster.node_status().await).await?;
+        let node_status = self.cluster.node_status().await;
+        self.check_clock(&node_status).await?;
+        let plan = match base.filter(|_| has_command_times(&node_status)) {
+            Some(base) => plan.set_by_command(base, now_s()),
+            None => plan,
+        };
         let plan = self.put_plan(base, plan, step, caller).await?;
         Ok(self.report_change(plan, Vec::new()).await)
     }

@@ -126,7 +126,7 @@ impl DnssecFeature {
             let changed = async {
                 self.check_clock(&node_status).await?;
                 let source = EditSource::dnssec("", !next.keys.is_empty(), "");
-                self.replace_plan(|present| present == Some(&plan), next, source).await
+                self.replace_plan(&plan.origin, |present| (present == Some(&plan)).then(|| next.clone()), source).await
             };
             match changed.await {
                 Ok(Some(_)) => tracing::info!(zone = %plan.origin, "{what}"),

@@ -416,6 +416,9 @@ fn undo_reverts_a_dnssec_command_unless_the_parent_zone_or_caches_forbid_it() {
 fn of_simultaneous_commands_none_is_lost_silently() {
     let cluster = Cluster::start(3);
     let node = &cluster.nodes[0];
+    until("the cluster level", || {
+        cluster.nodes.iter().all(|node| node.status()["level"] == grapevine::membership::LEVEL)
+    });
     for number in 0..18 {
         let zone = &*format!("z{number}.example");
         node.told(&["zone", "add", zone]);
@@ -431,6 +434,7 @@ fn of_simultaneous_commands_none_is_lost_silently() {
             let started = [0, 1, 2].map(|index| scope.spawn(move || target(index).ctl(commands[index])));
             started.map(|command| command.join().expect("the command ends"))
         });
+        cluster.await_equal();
         let count = |rtype| dig(node.dns, &["+short", zone, rtype]).lines().count();
         let is_scheduled = node.told(&["dnssec", "show", zone]).contains("rolled every 90 days");
         for (output, has_effect) in outputs.iter().zip([count("DNSKEY") == 2, count("NSEC3PARAM") == 1, is_scheduled]) {

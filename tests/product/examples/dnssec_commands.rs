@@ -1,6 +1,8 @@
-//! DNSSEC commands that a crash interrupts, or that meet an automatic step.
+//! DNSSEC commands that a crash interrupts, or that are concurrent with an automatic step or another command.
 
 use std::time::Duration;
+
+use grapevine::membership::LEVEL;
 
 use super::fixture::*;
 use crate::world::{Node, PRIMARY};
@@ -118,4 +120,28 @@ fn a_takeover_retires_the_keys_of_a_deleted_zone() {
     let keys = node.lookup(MOVED, "DNSKEY");
     node.run_all(&format!("zone remove {MOVED} --yes\nundo --yes"));
     assert_eq!(node.lookup(MOVED, "DNSKEY"), keys);
+}
+
+#[test]
+fn commands_on_both_sides_of_a_partition_all_keep_their_effect() {
+    let commands = ["roll ZONE", "sign ZONE --denial nsec3", "roll ZONE --every 30d"];
+    // Either side can have the higher serial.
+    for (alone, edits) in (0..commands.len()).flat_map(|alone| [(alone, 0), (alone, 3)]) {
+        let cluster = Cluster::start(2);
+        let node = &cluster.nodes[0];
+        until("the cluster level", || cluster.running().all(|node| node.status()["level"] == LEVEL));
+        node.run(&format!("dnssec sign {ORIGIN}"));
+        let mut second = Vec::from(commands.map(|command| format!("dnssec {}", command.replace("ZONE", ORIGIN))));
+        let mut first = Vec::from_iter((0..edits).map(|number| format!("record add {ORIGIN} n{number} A 192.0.2.9")));
+        first.push(second.remove(alone));
+        let [first, second] = [&first, &second].map(|side| Vec::from_iter(side.iter().map(String::as_str)));
+        cluster.partition([&first, &second]);
+        let check = |node: &Node| {
+            let is_scheduled = node.run(&format!("dnssec show {ORIGIN}")).contains("every 30 days");
+            assert_eq!((signing(node, ORIGIN), is_scheduled), ((2, true), true), "{first:?}");
+        };
+        cluster.nodes.iter().for_each(check);
+        node.run_all(&format!("zone remove {ORIGIN} --yes\nundo --yes"));
+        check(node);
+    }
 }
