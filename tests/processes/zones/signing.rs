@@ -443,3 +443,26 @@ fn of_simultaneous_commands_none_is_lost_silently() {
         }
     }
 }
+
+#[test]
+fn a_simultaneous_takeover_does_not_revert_the_denial_of_existence() {
+    for other in [0, 0, 0, 1, 1, 1] {
+        let scene = Scene::new();
+        // It signs with NSEC3.
+        let signer = Signer::new(&scene);
+        let nodes = cluster(&scene, 2, &signer.sign(11));
+        all_serve(&nodes, 11);
+        until("the cluster level", || nodes.iter().all(|node| node.status()["level"] == grapevine::membership::LEVEL));
+        let key = scene.path("keys").join(format!("{}.private", signer.key));
+        let command = ["dnssec", "sign", ORIGIN, "--key", text(&key)];
+        let output = std::thread::scope(|scope| {
+            let output = scope.spawn(|| nodes[0].ctl(&[&command[..], &["--denial", "nsec"]].concat()));
+            scope.spawn(|| nodes[other].ctl(&command));
+            output.join().expect("the command ends")
+        });
+        assert!(output.status.success() || said(&output).contains("has keys already"), "{}", said(&output));
+        nodes[other].told(&["record", "add", ORIGIN, "new 60 A 192.0.2.7", "--wait", "all"]);
+        let has_nsec = |node: &Node| dig(node.dns, &["+short", ORIGIN, "NSEC3PARAM"]).is_empty();
+        until("the denial of existence", || nodes.iter().all(|node| has_nsec(node) == output.status.success()));
+    }
+}
