@@ -52,15 +52,15 @@ pub struct PlannedKey {
 /// Identifies a plan.
 pub type PlanId = [u8; 8];
 
-/// When commands last set the parameters of a plan, in seconds since 1970, or 0. In a merge, the later command wins.
+/// When commands last set the parameters of a plan, in milliseconds since 1970, or 0. In a merge, the later command wins.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct CommandTimes {
     /// For the keys. Automatic steps do not count.
-    pub keys: u32,
+    pub keys: u64,
     /// For the denial of existence.
-    pub denial: u32,
+    pub denial: u64,
     /// For the rollover interval.
-    pub roll_days: u32,
+    pub roll_days: u64,
 }
 
 /// The signing of a zone from a serial on.
@@ -85,7 +85,7 @@ pub struct SigningPlan {
     /// The fingerprints of removed keys. A plan from the other side of a partition does not bring them back.
     pub gone: Vec<String>,
     /// When commands last set the parameters.
-    pub set_s: CommandTimes,
+    pub set_ms: CommandTimes,
     /// Whether the plan merges the keys of plans that members created during a network partition.
     pub is_joined: bool,
 }
@@ -104,7 +104,7 @@ impl SigningPlan {
             roll_days: None,
             keys,
             gone,
-            set_s: CommandTimes::default(),
+            set_ms: CommandTimes::default(),
             is_joined: false,
         }
     }
@@ -134,14 +134,14 @@ impl SigningPlan {
     }
 
     /// This plan as the result of a command, which has set the parameters that differ from `base`.
-    pub fn set_by_command(self, base: &SigningPlan, now_s: u32) -> SigningPlan {
-        let time = |is_set: bool, last_s: u32| if is_set { now_s.max(last_s.saturating_add(1)) } else { last_s };
-        let set_s = CommandTimes {
-            keys: time(self.keys != base.keys, base.set_s.keys),
-            denial: time(self.denial != base.denial, base.set_s.denial),
-            roll_days: time(self.roll_days != base.roll_days, base.set_s.roll_days),
+    pub fn set_by_command(self, base: &SigningPlan, now_ms: u64) -> SigningPlan {
+        let time = |is_set: bool, last_ms: u64| if is_set { now_ms.max(last_ms.saturating_add(1)) } else { last_ms };
+        let set_ms = CommandTimes {
+            keys: time(self.keys != base.keys, base.set_ms.keys),
+            denial: time(self.denial != base.denial, base.set_ms.denial),
+            roll_days: time(self.roll_days != base.roll_days, base.set_ms.roll_days),
         };
-        SigningPlan { set_s, ..self }
+        SigningPlan { set_ms, ..self }
     }
 
     /// Its id.
@@ -182,21 +182,27 @@ impl SigningPlan {
         self.keys.iter().filter(|planned| !other.has_removed(&planned.key))
     }
 
+    /// Whether two plans have the same keys, apart from their uses and from those that either has removed.
+    fn has_keys_of(&self, other: &SigningPlan) -> bool {
+        let [own, others] = [(self, other), (other, self)].map(|(a, b)| a.keys_left_by(b).map(|it| &it.key));
+        self.keys_left_by(other).next().is_some() && own.eq(others)
+    }
+
+    fn take_keys_of(&mut self, other: &SigningPlan) {
+        let SigningPlan { from_serial, periods, denial, roll_days, set_ms, .. } = *self;
+        let keys = other.keys_left_by(self).cloned().collect();
+        let set_ms = CommandTimes { keys: other.set_ms.keys, ..set_ms };
+        *self = SigningPlan { from_serial, periods, denial, roll_days, keys, set_ms, ..other.clone() };
+    }
+
     /// Merges the concurrent plans in a version of a zone. The end of signing wins over the plans that still have one of its keys.
     pub fn concurrent(plans: &[SigningPlan]) -> Option<SigningPlan> {
         let is_ended = |plan: &SigningPlan| plans.iter().any(|end| end.ends(plan));
         let mut joined = SigningPlan::joined(plans.iter().filter(|plan| !is_ended(plan)))?;
-        // Another plan can have the higher serial, but does not revert a later change of the same keys.
-        let has_same_keys = |it: &&SigningPlan| {
-            let [own, merged] = [(*it, &joined), (&joined, *it)].map(|(a, b)| a.keys_left_by(b).map(|it| &it.key));
-            it.keys_left_by(&joined).next().is_some() && own.eq(merged)
-        };
-        let changed = plans.iter().filter(has_same_keys).filter(|it| it.recency() > joined.recency());
+        // A renewal of signatures can have the higher serial, but does not revert a change of the same keys.
+        let changed = plans.iter().filter(|it| it.has_keys_of(&joined) && it.recency() > joined.recency());
         if let Some(changed) = changed.max_by_key(|it| it.recency()) {
-            let SigningPlan { from_serial, periods, denial, roll_days, set_s, .. } = joined;
-            let keys = changed.keys_left_by(&joined).cloned().collect();
-            let set_s = CommandTimes { keys: changed.set_s.keys, ..set_s };
-            joined = SigningPlan { from_serial, periods, denial, roll_days, keys, set_s, ..changed.clone() };
+            joined.take_keys_of(changed);
         }
         // An end that still waits for caches wins over a rollover of its keys.
         let is_rollover = |ending: &SigningPlan, other: &SigningPlan| {
@@ -211,7 +217,7 @@ impl SigningPlan {
     }
 
     /// Merges several plans. A later one supersedes an earlier one. If partitioned members created plans, the keys of
-    /// all are kept, and the last command for each other parameter counts.
+    /// all are kept, and the last command for each parameter counts.
     pub fn joined<'p>(plans: impl IntoIterator<Item = &'p SigningPlan>) -> Option<SigningPlan> {
         let mut known: Vec<&SigningPlan> = plans.into_iter().collect();
         known.sort_by(|a, b| b.precedence(a));
@@ -225,11 +231,14 @@ impl SigningPlan {
         // Any other plan belongs to an earlier signing of the zone.
         known.retain(|other| other.keys.iter().any(|planned| plan.has_key(&planned.key)));
         for other in known {
-            if other.set_s.denial > plan.set_s.denial {
-                (plan.denial, plan.set_s.denial) = (other.denial, other.set_s.denial);
+            if other.set_ms.keys > plan.set_ms.keys && other.has_keys_of(&plan) {
+                plan.take_keys_of(other);
             }
-            if other.set_s.roll_days > plan.set_s.roll_days {
-                (plan.roll_days, plan.set_s.roll_days) = (other.roll_days, other.set_s.roll_days);
+            if other.set_ms.denial > plan.set_ms.denial {
+                (plan.denial, plan.set_ms.denial) = (other.denial, other.set_ms.denial);
+            }
+            if other.set_ms.roll_days > plan.set_ms.roll_days {
+                (plan.roll_days, plan.set_ms.roll_days) = (other.roll_days, other.set_ms.roll_days);
             }
         }
         Some(plan)
@@ -243,8 +252,8 @@ impl SigningPlan {
     }
 
     /// Orders the changes of keys. A command wins over an automatic step, whose keys all members have.
-    fn recency(&self) -> (u32, u32, bool) {
-        (self.set_s.keys, self.changed_s, !self.is_known)
+    fn recency(&self) -> (u64, u32, bool) {
+        (self.set_ms.keys, self.changed_s, !self.is_known)
     }
 
     /// When the next signatures are renewed, in seconds since 1970.
@@ -304,8 +313,8 @@ impl fmt::Display for SigningPlan {
             list(keys.iter().map(|planned| format!("{}:{}", planned.is_for.word(), planned.key.text())).collect());
         let (days, gone) = (roll_days.unwrap_or_default(), list(gone.clone()));
         write!(f, "{origin} {from_serial} {periods} {denial} {changed_s} {is_known} {days} {keys} {gone}")?;
-        let CommandTimes { keys, denial, roll_days } = self.set_s;
-        if self.set_s == CommandTimes::default() { Ok(()) } else { write!(f, " {keys} {denial} {roll_days}") }
+        let CommandTimes { keys, denial, roll_days } = self.set_ms;
+        if self.set_ms == CommandTimes::default() { Ok(()) } else { write!(f, " {keys} {denial} {roll_days}") }
     }
 }
 
@@ -314,7 +323,7 @@ impl FromStr for SigningPlan {
 
     fn from_str(text: &str) -> Result<SigningPlan, ()> {
         let words: Vec<&str> = text.split(' ').collect();
-        let [origin, from_serial, periods, denial, changed_s, is_known, roll_days, keys, gone, ref set_s @ ..] =
+        let [origin, from_serial, periods, denial, changed_s, is_known, roll_days, keys, gone, ref set_ms @ ..] =
             words[..]
         else {
             return Err(());
@@ -326,7 +335,7 @@ impl FromStr for SigningPlan {
             let is_for = USES.iter().find(|(of, _)| *of == word)?.1;
             Some(PlannedKey { is_for, key: ZoneKey::parse(key)? })
         };
-        let time = |index: usize| set_s.get(index).map_or(Ok(0), |time| time.parse().map_err(drop));
+        let time = |index: usize| set_ms.get(index).map_or(Ok(0), |time| time.parse().map_err(drop));
         let periods: Option<Vec<Period>> = entries(periods).iter().map(|period| period.parse().ok()).collect();
         let (origin, denial): (Name, Denial) = (origin.parse().map_err(drop)?, denial.parse()?);
         Ok(SigningPlan {
@@ -340,7 +349,7 @@ impl FromStr for SigningPlan {
             roll_days: roll_days.parse().ok().filter(|days| *days > 0),
             keys: entries(keys).iter().map(key).collect::<Option<_>>().ok_or(())?,
             gone: entries(gone),
-            set_s: CommandTimes { keys: time(0)?, denial: time(1)?, roll_days: time(2)? },
+            set_ms: CommandTimes { keys: time(0)?, denial: time(1)?, roll_days: time(2)? },
             is_joined: false,
         })
     }

@@ -27,6 +27,7 @@ fn current(number: u8) -> Vec<PlannedKey> {
 
 /// The time at which the zone is signed.
 const NOW_S: u32 = 1_800_000_000;
+const NOW_MS: u64 = NOW_S as u64 * 1000;
 
 fn plan(from_serial: u32, keys: Vec<PlannedKey>) -> SigningPlan {
     SigningPlan { from_serial, ..SigningPlan::new(name("example."), NOW_S, keys, Denial::Nsec) }
@@ -335,8 +336,8 @@ fn merges(plans: [&SigningPlan; 2]) -> [SigningPlan; 2] {
 #[test]
 fn an_end_of_signing_wins_over_a_concurrent_rollover() {
     let base = plan(5, current(1));
-    let ending = base.with_keys(end(&base), NOW_S).set_by_command(&base, NOW_S);
-    let rolled = base.with_keys(begin(&base, vec![key(2)]), NOW_S + 9).set_by_command(&base, NOW_S + 9);
+    let ending = base.with_keys(end(&base), NOW_S).set_by_command(&base, NOW_MS);
+    let rolled = base.with_keys(begin(&base, vec![key(2)]), NOW_S + 9).set_by_command(&base, NOW_MS + 9);
     assert!(merges([&ending, &rolled]).iter().all(SigningPlan::is_ending));
 }
 
@@ -345,9 +346,9 @@ fn a_command_for_the_keys_outlasts_a_later_step_and_a_command_for_other_paramete
     let base = plan(5, [end(&plan(1, current(1))), current(2)].concat());
     let step = SigningPlan { is_known: true, ..base.with_keys(base.keys.clone(), NOW_S + 9) };
     let other =
-        SigningPlan { denial: Denial::Nsec3, roll_days: Some(30), ..base.clone() }.set_by_command(&base, NOW_S + 9);
+        SigningPlan { denial: Denial::Nsec3, roll_days: Some(30), ..base.clone() }.set_by_command(&base, NOW_MS + 9);
     for keys in [finish(&base), end(&base)] {
-        let command = base.with_keys(keys.clone(), NOW_S).set_by_command(&base, NOW_S);
+        let command = base.with_keys(keys.clone(), NOW_S).set_by_command(&base, NOW_MS);
         for merged in merges([&command, &step]) {
             assert_eq!(merged.keys, keys);
         }
@@ -356,7 +357,7 @@ fn a_command_for_the_keys_outlasts_a_later_step_and_a_command_for_other_paramete
         }
     }
     let finished = base.with_keys(finish(&base), NOW_S + 9);
-    let ending = base.with_keys(end(&base), NOW_S).set_by_command(&base, NOW_S);
+    let ending = base.with_keys(end(&base), NOW_S).set_by_command(&base, NOW_MS);
     assert!(merges([&ending, &finished]).iter().all(SigningPlan::is_ending));
 }
 
@@ -364,12 +365,12 @@ fn a_command_for_the_keys_outlasts_a_later_step_and_a_command_for_other_paramete
 fn the_later_of_two_commands_for_a_parameter_wins_but_not_over_a_new_signing() {
     let base = plan(5, current(1));
     let with_days =
-        |base: &SigningPlan, roll_days, at_s| SigningPlan { roll_days, ..base.clone() }.set_by_command(base, at_s);
-    let scheduled = with_days(&base, Some(30), NOW_S);
+        |base: &SigningPlan, roll_days, at_ms| SigningPlan { roll_days, ..base.clone() }.set_by_command(base, at_ms);
+    let scheduled = with_days(&base, Some(30), NOW_MS);
     // The clock of this command is behind.
-    let cancelled = with_days(&scheduled, None, NOW_S - 60);
+    let cancelled = with_days(&scheduled, None, NOW_MS - 60);
     assert_eq!(merges([&scheduled, &cancelled]).map(|merged| merged.roll_days), [None; 2]);
-    let later = with_days(&base, Some(60), NOW_S + 9);
+    let later = with_days(&base, Some(60), NOW_MS + 9);
     assert_eq!(merges([&cancelled, &later]).map(|merged| merged.roll_days), [Some(60); 2]);
     assert_eq!(later.to_string().parse(), Ok(later.clone()));
     assert_eq!(base.to_string().split(' ').count(), 9);

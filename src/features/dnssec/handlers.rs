@@ -14,7 +14,7 @@ use super::state::{DnssecFeature, now_s};
 use crate::admin::api_request::{ApiRequest, get, post_body};
 use crate::admin::{ApiError, Caller, read};
 use crate::dnssec::{Algorithm, Denial, KeyUse, PlannedKey, SigningPlan, begin, end, finish, new_keys, wanted_keys};
-use crate::host::random;
+use crate::host::{random, wall_ms};
 use crate::membership::LOWEST_LEVEL;
 use crate::node::NodeStatus;
 use crate::replica::{EditSource, TAKEN_OVER};
@@ -157,13 +157,15 @@ pub(crate) async fn sign(
     // A member that has missed the end of an earlier signing must not bring its keys back, and neither must a deleted zone.
     let earlier = dnssec.sealed_plans();
     let earlier = SigningPlan::joined(earlier.iter().map(|(plan, _)| plan).filter(|plan| plan.origin == origin));
+    // In a merge, no earlier command may count as later than this plan.
+    let set_ms = earlier.as_ref().map(|it| it.set_ms).unwrap_or_default();
     let gone = earlier
         .filter(|it| is_foreign || it.keys.is_empty())
         .map(|it| it.with_keys(keys.clone(), now_s).gone)
         .unwrap_or_default();
-    let mut plan = SigningPlan { gone, ..SigningPlan::new(origin, now_s, keys, denial) };
+    let mut plan = SigningPlan { gone, set_ms, ..SigningPlan::new(origin, now_s, keys, denial) };
     if request.denial.is_some() && has_command_times(&node_status) {
-        plan.set_s.denial = now_s;
+        plan.set_ms.denial = wall_ms().max(set_ms.denial.saturating_add(1));
     }
     let Json(mut report) = if is_foreign {
         dnssec.start_takeover(plan, &caller).await?
@@ -330,7 +332,7 @@ impl DnssecFeature {
         let node_status = self.cluster.node_status().await;
         self.check_clock(&node_status).await?;
         let plan = match base.filter(|_| has_command_times(&node_status)) {
-            Some(base) => plan.set_by_command(base, now_s()),
+            Some(base) => plan.set_by_command(base, wall_ms()),
             None => plan,
         };
         let plan = self.put_plan(base, plan, step, caller).await?;

@@ -5,7 +5,7 @@ use super::state::{DnssecFeature, now_s};
 use crate::admin::{ApiError, Caller, not_undone};
 use crate::dnssec::SigningPlan;
 use crate::replica::HistoryEntry;
-use crate::zone::{Name, RecordType, ZoneDelta, serial_gt};
+use crate::zone::{Name, RecordType, ZoneDelta};
 
 impl DnssecFeature {
     /// Undoes the command that led to this serial of a zone at this time.
@@ -62,8 +62,7 @@ impl DnssecFeature {
         };
         let plans =
             Vec::from_iter(self.sealed_plans().into_iter().map(|(plan, _)| plan).filter(|plan| plan.origin == *zone));
-        let earlier = plans.iter().filter(|plan| serial_gt(serial, plan.from_serial));
-        let before = earlier.min_by_key(|plan| serial.wrapping_sub(plan.from_serial));
+        let before = SigningPlan::for_serial(&plans, serial.wrapping_sub(1));
         let Some(after) =
             plans.iter().find(|plan| plan.from_serial == serial).filter(|_| before.is_some() || plans.len() < KEPT)
         else {
@@ -85,7 +84,7 @@ impl DnssecFeature {
                 Ok(SigningPlan { denial: before.denial, roll_days: before.roll_days, ..now })
             }
             // The waiting times of a rollover begin again.
-            Some(before) if after.is_ending() => Ok(now.with_keys(before.keys.clone(), now_s())),
+            Some(before) if after.is_ending() => Ok(now.with_keys(before.keys, now_s())),
             Some(_) => Err(refuse("resolvers and the parent zone may have seen its keys")),
         }
     }

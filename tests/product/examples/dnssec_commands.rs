@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use grapevine::membership::LEVEL;
+use serde_json::Value;
 
 use super::fixture::*;
 use crate::world::{Node, PRIMARY};
@@ -143,5 +144,34 @@ fn commands_on_both_sides_of_a_partition_all_keep_their_effect() {
         cluster.nodes.iter().for_each(check);
         node.run_all(&format!("zone remove {ORIGIN} --yes\nundo --yes"));
         check(node);
+    }
+}
+
+#[test]
+fn an_undo_keeps_what_a_merge_has_kept() {
+    for edits in [[3, 0], [0, 3]] {
+        let cluster = Cluster::start(2);
+        let node = &cluster.nodes[0];
+        let dnssec = |node: &Node, command: &str| node.run(&format!("dnssec {}", command.replace("ZONE", ORIGIN)));
+        until("the cluster level", || cluster.running().all(|node| node.status()["level"] == LEVEL));
+        dnssec(node, "sign ZONE");
+        cluster.partition_with(|side, node| {
+            (0..edits[side]).for_each(|number| drop(node.run(&format!("record add {ORIGIN} n{number} A 192.0.2.9"))));
+            let commands = [&["sign ZONE --denial nsec3"][..], &["roll ZONE --every 30d", "unsign ZONE --yes"]];
+            commands[side].iter().for_each(|command| drop(dnssec(node, command)));
+        });
+        let check = || {
+            let shown: Value = serde_json::from_str(&dnssec(node, "show ZONE --json")).expect("JSON");
+            let is_ending = shown["keys"].as_array().expect("a list").iter().all(|key| key["state"] == "past");
+            assert_eq!(
+                (signing(node, ORIGIN), is_ending, shown["roll_days"].as_u64()),
+                ((1, true), true, Some(30)),
+                "{shown}"
+            );
+        };
+        check();
+        dnssec(node, "roll ZONE --every 77d");
+        node.run("undo --yes");
+        check();
     }
 }
