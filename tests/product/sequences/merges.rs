@@ -113,9 +113,12 @@ impl Run {
                 |it: &Change| it.removed.has_any("zone") && it.removed.table("record").eq(change.added.table("record"));
             let is_redeployed = change.verb == "apply" && self.changes[..index].iter().any(has_deleted_it);
             let is_restore = (change.is_undo() || change.verb.contains("restore") || is_redeployed)
-                && ["zone", "view"].iter().any(|it| change.added.has_any(it));
+                && ["zone", "view", "catalog"].iter().any(|it| change.added.has_any(it));
             let was_edited = |fact: &Fact| {
-                let mut edits = self.changes.iter().filter(|it| !it.removed.has("zone", &fact.scope));
+                let is_deletion = |it: &Change| {
+                    it.removed.has("zone", &fact.scope) || fact.table == "property" && it.removed.has_any("catalog")
+                };
+                let mut edits = self.changes.iter().filter(|it| !is_deletion(it));
                 edits.any(|it| it.removed.0.iter().any(|other| other.has_key_of(fact)))
             };
             let mut lost = change.added.without(facts);
