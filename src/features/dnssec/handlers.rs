@@ -154,12 +154,12 @@ pub(crate) async fn sign(
     // A migrated zone keeps its denial of existence (NSEC or NSEC3), unless the request names one.
     let was_hashed = dnssec.cluster.zones.load().get(&origin).is_some_and(|zone| zone.has_nsec3());
     let denial = denial.unwrap_or(if was_hashed { Denial::Nsec3 } else { Denial::Nsec });
+    let mut earlier = Vec::from_iter(dnssec.sealed_plans().into_iter().map(|(plan, _)| plan));
+    earlier.retain(|plan| plan.origin == origin);
+    // In a merge, no earlier command may count as later than this plan. A simultaneous takeover has the next serial, and may.
+    let set_ms = SigningPlan::for_serial(&earlier, zone.serial).map(|it| it.set_ms).unwrap_or_default();
     // A member that has missed the end of an earlier signing must not bring its keys back, and neither must a deleted zone.
-    let earlier = dnssec.sealed_plans();
-    let earlier = SigningPlan::joined(earlier.iter().map(|(plan, _)| plan).filter(|plan| plan.origin == origin));
-    // In a merge, no earlier command may count as later than this plan.
-    let set_ms = earlier.as_ref().map(|it| it.set_ms).unwrap_or_default();
-    let gone = earlier
+    let gone = SigningPlan::joined(&earlier)
         .filter(|it| is_foreign || it.keys.is_empty())
         .map(|it| it.with_keys(keys.clone(), now_s).gone)
         .unwrap_or_default();

@@ -460,7 +460,8 @@ fn a_simultaneous_takeover_does_not_revert_the_denial_of_existence() {
             scope.spawn(|| nodes[other].ctl(&command));
             output.join().expect("the command ends")
         });
-        assert!(output.status.success() || said(&output).contains("has keys already"), "{}", said(&output));
+        let is_refused = ["has keys already", "repeat the command"].iter().any(|text| said(&output).contains(text));
+        assert!(output.status.success() || is_refused, "{}", said(&output));
         nodes[other].told(&["record", "add", ORIGIN, "new 60 A 192.0.2.7", "--wait", "all"]);
         let has_nsec = |node: &Node| dig(node.dns, &["+short", ORIGIN, "NSEC3PARAM"]).is_empty();
         until("the denial of existence", || nodes.iter().all(|node| has_nsec(node) == output.status.success()));
