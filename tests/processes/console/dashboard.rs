@@ -1,7 +1,7 @@
 //! The dashboard shows the worst problem first, and its statistics count the queries that the test has sent.
 
 use crate::resolver::filters::REAL;
-use crate::support::cluster::Cluster;
+use crate::support::cluster::{Cluster, await_level};
 use crate::support::harness::*;
 use crate::zones::views::clients::command;
 
@@ -52,9 +52,7 @@ fn dead_upstreams_are_the_first_problem_once_for_all_nodes() {
 fn the_statistics_add_up_all_nodes_and_outlast_a_restart() {
     let (mut cluster, _upstream) = forwarders();
     command(&cluster.nodes[0], "block ads.example\nsettings set queries.disk true\nsettings set queries.keep 1d");
-    until("the cluster level", || {
-        cluster.nodes.iter().all(|node| node.status()["level"] == grapevine::membership::LEVEL)
-    });
+    await_level(&cluster.nodes);
     for node in &cluster.nodes {
         assert!(is_blocked(node, "127.0.0.17", "ads.example"));
     }

@@ -7,7 +7,12 @@ use hickory_server::proto::rr::RecordType;
 use serde_json::Value;
 
 use crate::support::client::lookup;
-use crate::support::harness::{Node, ORIGIN, Scene, ZONE, free_address, is_marked, wait_for};
+use crate::support::harness::{Node, ORIGIN, Scene, ZONE, free_address, is_marked, until, wait_for};
+
+/// Waits until the nodes use the newest cluster level.
+pub(crate) fn await_level(nodes: &[Node]) {
+    until("the cluster level", || nodes.iter().all(|node| node.status()["level"] == grapevine::membership::LEVEL));
+}
 
 /// A cluster whose first node began with [`ZONE`]. The nodes end before their directory is deleted.
 pub(crate) struct Cluster {

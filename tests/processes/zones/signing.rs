@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fs;
 
 use crate::support::client::dig;
-use crate::support::cluster::Cluster;
+use crate::support::cluster::{Cluster, await_level};
 use crate::support::harness::{Node, ORIGIN, Scene, free_address, run, said, text, until, wait_for};
 use crate::support::stock::StockProgram;
 use crate::zones::signed::{Resolver, Signer, all_serve, cluster};
@@ -416,9 +416,7 @@ fn undo_reverts_a_dnssec_command_unless_the_parent_zone_or_caches_forbid_it() {
 fn of_simultaneous_commands_none_is_lost_silently() {
     let cluster = Cluster::start(3);
     let node = &cluster.nodes[0];
-    until("the cluster level", || {
-        cluster.nodes.iter().all(|node| node.status()["level"] == grapevine::membership::LEVEL)
-    });
+    await_level(&cluster.nodes);
     for number in 0..18 {
         let zone = &*format!("z{number}.example");
         node.told(&["zone", "add", zone]);
@@ -452,7 +450,7 @@ fn a_simultaneous_takeover_does_not_revert_the_denial_of_existence() {
         let signer = Signer::new(&scene);
         let nodes = cluster(&scene, 2, &signer.sign(11));
         all_serve(&nodes, 11);
-        until("the cluster level", || nodes.iter().all(|node| node.status()["level"] == grapevine::membership::LEVEL));
+        await_level(&nodes);
         let key = scene.path("keys").join(format!("{}.private", signer.key));
         let command = ["dnssec", "sign", ORIGIN, "--key", text(&key)];
         let output = std::thread::scope(|scope| {

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use grapevine::membership::LEVEL;
 use serde_json::Value;
 
 use super::fixture::*;
@@ -130,7 +129,7 @@ fn commands_on_both_sides_of_a_partition_all_keep_their_effect() {
     for (alone, edits) in (0..commands.len()).flat_map(|alone| [(alone, 0), (alone, 3)]) {
         let cluster = Cluster::start(2);
         let node = &cluster.nodes[0];
-        until("the cluster level", || cluster.running().all(|node| node.status()["level"] == LEVEL));
+        cluster.await_level();
         node.run(&format!("dnssec sign {ORIGIN}"));
         let mut second = Vec::from(commands.map(|command| format!("dnssec {}", command.replace("ZONE", ORIGIN))));
         let mut first = Vec::from_iter((0..edits).map(|number| format!("record add {ORIGIN} n{number} A 192.0.2.9")));
@@ -153,7 +152,7 @@ fn an_undo_keeps_what_a_merge_has_kept() {
         let cluster = Cluster::start(2);
         let node = &cluster.nodes[0];
         let dnssec = |node: &Node, command: &str| node.run(&format!("dnssec {}", command.replace("ZONE", ORIGIN)));
-        until("the cluster level", || cluster.running().all(|node| node.status()["level"] == LEVEL));
+        cluster.await_level();
         dnssec(node, "sign ZONE");
         cluster.partition_with(|side, node| {
             (0..edits[side]).for_each(|number| drop(node.run(&format!("record add {ORIGIN} n{number} A 192.0.2.9"))));

@@ -8,6 +8,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use grapevine::master::Marker;
+use grapevine::membership::LEVEL;
 use serde_json::Value;
 
 use crate::world::{Message, Node, Response, UPSTREAM, World};
@@ -152,6 +153,11 @@ impl Cluster {
             let is_equal = !first.is_empty() && states.iter().all(|(is_settled, zones)| *is_settled && zones == first);
             if is_equal { Ok(()) } else { Err(states) }
         });
+    }
+
+    /// Waits until all running nodes use the newest cluster level.
+    pub(super) fn await_level(&self) {
+        until("the cluster level", || self.running().all(|node| node.status()["level"] == LEVEL));
     }
 
     /// Waits until every running node has a file with the marker of the zone's version.

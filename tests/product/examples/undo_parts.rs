@@ -278,7 +278,7 @@ fn a_note_cannot_make_a_change_an_undo() {
     for count in [1, 2] {
         let cluster = Cluster::start(count);
         let node = &cluster.nodes[0];
-        until("the cluster level", || node.status()["level"] == grapevine::membership::LEVEL);
+        cluster.await_level();
         node.told(&["record", "add", ORIGIN, "a", "A", "192.0.2.1", "--note", "taken back: ticket 17"]);
         node.run("undo");
         cluster.await_equal();

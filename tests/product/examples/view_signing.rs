@@ -14,7 +14,7 @@ fn start() -> Cluster {
     cluster.nodes[0].run_all(&format!(
         "view add inside 10.77.1.0/24\nzone add {LAB} --view inside\nrecord add {LAB} www A 10.66.0.1 --view inside"
     ));
-    until("the cluster level", || cluster.nodes[0].status()["level"] == 8);
+    cluster.await_level();
     cluster
 }
 
