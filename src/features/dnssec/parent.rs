@@ -142,8 +142,8 @@ impl DnssecFeature {
                 span(Duration::from_secs(wait_s.into()))
             )),
             Departure::Unknown => Some(format!(
-                "this node cannot find out whether the parent zone has a DS record for {origin}. With one, validating \
-                 resolvers reject unsigned answers. If there is one, remove it, and wait until its TTL has passed"
+                "this node cannot find out whether the parent zone has a DS record for {origin}, which would make \
+                 validating resolvers reject unsigned answers. If there is one, remove it, and wait until its TTL has passed"
             )),
         }
     }
