@@ -36,6 +36,11 @@ impl DnssecFeature {
         self.signing.read(&texts).into_iter().zip(keys).filter_map(|(plan, key)| Some((plan?, key))).collect()
     }
 
+    /// The stored plans of one zone.
+    pub(super) fn plans_of(&self, origin: &Name) -> Vec<SigningPlan> {
+        self.sealed_plans().into_iter().map(|(plan, _)| plan).filter(|plan| plan.origin == *origin).collect()
+    }
+
     /// The plans for the current versions of all signed zones.
     pub(super) fn present_plans(&self) -> Vec<SigningPlan> {
         self.signing.plans(&self.cluster.zones.load())
@@ -56,9 +61,7 @@ impl DnssecFeature {
             ))
         })
     }
-}
 
-impl DnssecFeature {
     /// Signs a zone with a plan that a command has derived from `base`. `step` describes the command for the history.
     pub(super) async fn put_plan(
         &self,
@@ -69,7 +72,7 @@ impl DnssecFeature {
     ) -> Result<SigningPlan, ApiError> {
         let (origin, source) = (&plan.origin.clone(), EditSource::dnssec(caller.who(), !plan.keys.is_empty(), step));
         // Members sign only zones that have a row. One without keys has no effect if a crash follows.
-        if self.sealed_plans().iter().all(|(known, _)| known.origin != *origin) {
+        if self.plans_of(origin).is_empty() {
             let (next, _) = self.with_rows(plan.clone())?;
             let unsigned = SigningPlan { from_serial: next.from_serial.wrapping_sub(1), keys: Vec::new(), ..next };
             self.publish(vec![RowChange::put(&SigningKeys { plan: unsigned.to_string() })], &source).await?;

@@ -102,7 +102,9 @@ pub(crate) async fn sign(
     let Some(zone) = node_status.zones.iter().find(|zone| zone.origin == origin) else {
         return Err(ApiError::new(StatusCode::NOT_FOUND, format!("there is no zone {origin}")));
     };
-    let now_s = now_s();
+    // The status can be ahead of the disk, so it can show a takeover before the zone has its plan.
+    let (now_s, stored) = (now_s(), dnssec.cluster.zones.load().get(&origin).cloned());
+    let is_signed = zone.signed || stored.as_ref().is_some_and(|zone| zone.is_signed());
     if let Some(known) = dnssec.present_plan(&origin)? {
         if !request.keys.is_empty() || algorithm.is_some() || request.zone_key {
             return Err(refused(format!(
@@ -114,19 +116,13 @@ pub(crate) async fn sign(
         return if plan == known {
             Ok(Json(dnssec.report(known).await))
         } else {
-            dnssec
-                .change(
-                    Some(&known),
-                    plan,
-                    if known.is_ending() { "the keys stay" } else { "denial of existence changed" },
-                    &caller,
-                )
-                .await
+            let step = if known.is_ending() { "the keys stay" } else { "denial of existence changed" };
+            dnssec.change(Some(&known), plan, step, &caller).await
         };
     }
     dnssec.check_views(&origin, node_status.level)?;
     refuse_packed(&dnssec.cluster.zones.load(), &origin, "signing")?;
-    let is_foreign = zone.signed || zone.mirrored;
+    let is_foreign = is_signed || zone.mirrored;
     let mut left_out = Vec::new();
     let mut keys: Vec<PlannedKey> = match &request.keys[..] {
         [] if is_foreign => {
@@ -148,14 +144,13 @@ pub(crate) async fn sign(
         }
     };
     // Caches still have answers without signatures, and the parent zone must not name a key yet.
-    if !zone.signed {
+    if !is_signed {
         keys.iter_mut().for_each(|planned| planned.is_for = KeyUse::Next);
     }
     // A migrated zone keeps its denial of existence (NSEC or NSEC3), unless the request names one.
-    let was_hashed = dnssec.cluster.zones.load().get(&origin).is_some_and(|zone| zone.has_nsec3());
+    let was_hashed = stored.is_some_and(|zone| zone.has_nsec3());
     let denial = denial.unwrap_or(if was_hashed { Denial::Nsec3 } else { Denial::Nsec });
-    let mut earlier = Vec::from_iter(dnssec.sealed_plans().into_iter().map(|(plan, _)| plan));
-    earlier.retain(|plan| plan.origin == origin);
+    let earlier = dnssec.plans_of(&origin);
     // In a merge, no earlier command may count as later than this plan. A simultaneous takeover has the next serial, and may.
     let set_ms = SigningPlan::for_serial(&earlier, zone.serial).map(|it| it.set_ms).unwrap_or_default();
     // A member that has missed the end of an earlier signing must not bring its keys back, and neither must a deleted zone.
@@ -190,14 +185,8 @@ pub(crate) async fn roll(
     let request = read::<Option<RollKey>>(&body)?.unwrap_or_default();
     let (plan, algorithm) = (dnssec.signed_plan(&origin)?, parse_algorithm(request.algorithm.as_deref())?);
     if let Some(days) = request.every_days {
-        return dnssec
-            .change(
-                Some(&plan),
-                SigningPlan { roll_days: Some(days).filter(|days| *days > 0), ..plan.clone() },
-                "rollover interval changed",
-                &caller,
-            )
-            .await;
+        let scheduled = SigningPlan { roll_days: Some(days).filter(|days| *days > 0), ..plan.clone() };
+        return dnssec.change(Some(&plan), scheduled, "rollover interval changed", &caller).await;
     }
     let is_changing = plan.has(KeyUse::Next) && !plan.is_first();
     let keys = match (request.finish, is_changing, plan.has(KeyUse::Past)) {
@@ -219,14 +208,8 @@ pub(crate) async fn roll(
             )));
         }
     };
-    dnssec
-        .change(
-            Some(&plan),
-            plan.with_keys(keys, now_s()),
-            if request.finish { "key rollover finished" } else { "key rollover started" },
-            &caller,
-        )
-        .await
+    let step = if request.finish { "key rollover finished" } else { "key rollover started" };
+    dnssec.change(Some(&plan), plan.with_keys(keys, now_s()), step, &caller).await
 }
 
 pub(crate) const UNSIGN: ApiRequest<Option<UnsignZone>, Option<SignedZone>> =
@@ -306,8 +289,8 @@ impl DnssecFeature {
 
     /// The plan that resumes signing with the keys of a plan that is ending. A rollover that it has interrupted continues.
     async fn continued(&self, ending: &SigningPlan) -> SigningPlan {
-        let mut earlier = Vec::from_iter(self.sealed_plans().into_iter().map(|(plan, _)| plan));
-        earlier.retain(|plan| plan.origin == ending.origin && !plan.is_ending());
+        let mut earlier = self.plans_of(&ending.origin);
+        earlier.retain(|plan| !plan.is_ending());
         earlier.sort_by_key(|plan| ending.from_serial.wrapping_sub(plan.from_serial));
         let last_use =
             |planned: &PlannedKey| earlier.iter().flat_map(|plan| &plan.keys).find(|it| it.key == planned.key).cloned();

@@ -60,8 +60,7 @@ impl DnssecFeature {
                  dnssec sign`, `roll` and `unsign` change it safely"
             ))
         };
-        let plans =
-            Vec::from_iter(self.sealed_plans().into_iter().map(|(plan, _)| plan).filter(|plan| plan.origin == *zone));
+        let plans = self.plans_of(zone);
         let before = SigningPlan::for_serial(&plans, serial.wrapping_sub(1));
         let Some(after) =
             plans.iter().find(|plan| plan.from_serial == serial).filter(|_| before.is_some() || plans.len() < KEPT)

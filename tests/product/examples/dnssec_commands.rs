@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::fixture::*;
 use crate::world::{Node, PRIMARY};
@@ -86,6 +86,26 @@ fn an_interrupted_takeover_leaves_a_secondary_zone_or_is_completed() {
         assert_eq!(signing(node, MOVED), (1, false));
         is_done
     });
+}
+
+#[test]
+fn a_zone_gets_no_new_key_while_another_node_takes_it_over() {
+    let signed = signed_records();
+    let cluster = Cluster::start(2);
+    let (world, nodes) = (&cluster.scene.world, &cluster.nodes);
+    mirror(&cluster, &signed);
+    let key = nodes[0].lookup(MOVED, "DNSKEY");
+    world.slow_down_disks();
+    nodes[0].post_in_background(&format!("/v1/zones/{MOVED}/sign"), &json!({ "keys": [KEY] }).to_string());
+    let is_done = (0..5_000).any(|_| {
+        world.run_for(Duration::from_millis(1));
+        let output = nodes[1].ctl(&["dnssec", "sign", MOVED]);
+        assert!(output.is_ok() || output.said().contains("is signed elsewhere"), "{}", output.said());
+        output.is_ok()
+    });
+    assert!(is_done);
+    cluster.await_equal();
+    nodes.iter().for_each(|node| assert_eq!(node.lookup(MOVED, "DNSKEY"), key));
 }
 
 #[test]

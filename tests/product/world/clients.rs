@@ -73,6 +73,11 @@ impl World {
         (network.loss, network.duplication, network.jitter) = (0.01, 0.05, Duration::from_millis(20));
     }
 
+    /// Makes each write take longer than a command, so that commands meet changes that are received but not yet stored.
+    pub(crate) fn slow_down_disks(&self) {
+        *lock(&self.shared.write_time) = Duration::from_millis(20);
+    }
+
     /// Ends all partitions.
     pub(crate) fn heal(&self) {
         self.transport.borrow_mut().network.heal();
@@ -221,6 +226,16 @@ impl Node {
     /// Sends a request to the control socket.
     pub(crate) fn control(&self, method: &str, path: &str, body: &str) -> Response {
         self.request(None, (method, path), &[], body)
+    }
+
+    /// Sends a POST request to the control socket, and does not wait for the response.
+    pub(crate) fn post_in_background(&self, path: &str, body: &str) {
+        let request = Request::post(path).header("host", "localhost").body(Body::from(body.to_owned()));
+        let (request, shared) = (request.expect("a request"), self.world.shared.clone());
+        self.on(|process| {
+            let api = process.api.clone();
+            async move { drop(tokio::spawn(async move { shared.call(&api, request, None).await })) }.boxed()
+        });
     }
 
     fn request(&self, client: Option<IpAddr>, line: (&str, &str), headers: &[(&str, &str)], body: &str) -> Response {

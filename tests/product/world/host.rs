@@ -61,6 +61,8 @@ pub(super) struct Shared {
     pub(super) wall_clock: Mutex<Duration>,
     pub(super) rng: Mutex<StdRng>,
     pub(super) outside: Mutex<Outside>,
+    /// How long a disk takes for a group of writes.
+    pub(super) write_time: Mutex<Duration>,
     /// The APIs of the running nodes, by control socket and by URL.
     pub(super) apis: Mutex<BTreeMap<String, (Handle, DirectApi)>>,
     pub(super) requests: Mutex<Vec<(String, u16)>>,
@@ -71,7 +73,8 @@ impl Shared {
     pub(super) fn new(seed: u64) -> Shared {
         let (outside, apis, requests, workers) = Default::default();
         let rng = Mutex::new(StdRng::seed_from_u64(seed));
-        Shared { wall_clock: Mutex::new(EPOCH), rng, outside, apis, requests, workers }
+        let write_time = Mutex::new(Duration::from_millis(1));
+        Shared { wall_clock: Mutex::new(EPOCH), rng, outside, write_time, apis, requests, workers }
     }
 
     /// Passes a request to a node's router, and records it.

@@ -24,9 +24,6 @@ use super::host::{Host, Shared, lock, paused_runtime};
 use crate::disk::{Disk, Fault};
 use crate::network::addr_of;
 
-/// How long the disk takes for a group of writes.
-const WRITE_TIME: Duration = Duration::from_millis(1);
-
 pub(super) struct Machine {
     index: usize,
     pub(super) home: PathBuf,
@@ -166,7 +163,8 @@ async fn store(mut ports: NodePorts, disk: Arc<Mutex<(Disk, bool)>>, shared: Arc
             1.. = ports.writes.recv_many(&mut group, usize::MAX) => {
                 let (is_full, ids) = (lock(&disk).1, Vec::from_iter(group.iter().map(|set| set.id)));
                 group.drain(..).filter(|_| !is_full).for_each(|set| lock(&disk).0.begin(set.id, set.writes));
-                sleep(WRITE_TIME).await;
+                let write_time = *lock(&shared.write_time);
+                sleep(write_time).await;
                 for id in ids {
                     let result = match is_full {
                         true => Err(WriteFailure::disk_full("no space left on device")),
