@@ -26,7 +26,7 @@ use crate::membership::{Identity, LEVEL, MemberEventKind, Membership, Output, ne
 use crate::readiness::{Readiness, ReadinessState};
 use crate::replica::{Changed, Facts, Replica, StoredState, VersionName, Write};
 use crate::report::WriteFailure;
-use crate::zone::{Zone, ZoneSet};
+use crate::zone::{Name, Zone, ZoneSet};
 
 /// The usual [`NodeConfig::waiting_bytes`]: some seconds of fast large edits.
 pub const WAITING_BYTES: usize = 32 << 20;
@@ -41,6 +41,8 @@ pub struct Node {
     inquiries: Inquiries,
     pub(super) readiness: Readiness,
     is_started: bool,
+    /// The zones whose withdrawal of verdicts is not stored yet. Until it is, no member may fetch them.
+    withdrawing: Vec<Name>,
     /// The inputs of the last review of the level.
     level_input: (bool, bool, u64, usize),
     /// The version of the catalog in the last [`Effect::UnstoredCatalog`].
@@ -72,6 +74,7 @@ impl Node {
             inquiries: Inquiries::default(),
             readiness: Readiness { state: ReadinessState::Joining, reason: None, is_alone: true },
             is_started: false,
+            withdrawing: Vec::new(),
             level_input: Default::default(),
             unstored_catalog: None,
         }
@@ -146,8 +149,10 @@ impl Node {
         state.persist(unrecorded);
         state.follow_level();
         state.with_membership(|membership, now, out| membership.start(now, out));
+        let withdrawals = state.withdraw_verdicts();
+        self.withdrawing = withdrawals.iter().map(Command::zone).collect();
         // Before any sync: a member that was upgraded earlier has deleted the notes that identify this node's legacy records.
-        for command in state.convert_aliases(|_| true).into_iter().chain(state.withdraw_verdicts()) {
+        for command in state.convert_aliases(|_| true).into_iter().chain(withdrawals) {
             self.edits.enqueue(state, None, command);
         }
         self.make_wanted();
@@ -321,6 +326,7 @@ impl Node {
             self.edits.answer(&mut self.state, committed);
         }
         let state = &mut self.state;
+        self.withdrawing.retain(|zone| state.replica.is_staged(zone));
         if has_caught_up {
             let snapshot = state.snapshot();
             state.durability.catch_up(snapshot, &mut state.out);
@@ -380,7 +386,9 @@ impl Node {
             _ if !state.admits_request(payload) => Response::Gone,
             Ok(Request::Roster(_)) => Response::Gone,
             Ok(Request::Members(digest)) => Response::Members(state.swim.read(|membership| membership.export(&digest))),
-            Ok(Request::Summaries { .. }) if state.bootstrap.is_returning() => Response::Gone,
+            Ok(Request::Summaries { .. }) if state.bootstrap.is_returning() || !self.withdrawing.is_empty() => {
+                Response::Gone
+            }
             Ok(Request::Summaries { root }) => state.summaries(root),
             Ok(Request::Pull(wants)) => self.sync.pulled(state, &wants, payload[0] == LEVEL),
             Ok(Request::State { incarnation }) => self.sync.whole_state(state, incarnation),

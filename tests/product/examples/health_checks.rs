@@ -52,6 +52,7 @@ fn a_node_that_has_failed_during_a_partition_does_not_revive_a_dead_address() {
     for count in [2, 3] {
         let cluster = Cluster::start(count);
         let (survivor, failed) = (&cluster.nodes[0], &cluster.nodes[1]);
+        cluster.scene.world.slow_down_disks();
         check(survivor, &[ONE, TWO], "tcp:80");
         await_states(survivor, &["up"; 2]);
         failed.isolate();

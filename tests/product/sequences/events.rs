@@ -51,6 +51,7 @@ impl Run {
             (["jump", days, "days"], _) => self.jump(DAY * number(days)),
             (["wait", seconds, "s"], _) => self.world.run_for(Duration::from_secs(number(seconds).into())),
             (["lossy", "network"], _) => return self.world.degrade_network(),
+            (["slow", "disks"], _) => return self.world.slow_down_disks(),
             _ => self.change_outside(event),
         }
         if self.is_whole() && !was_whole || event[0] == "rebuild" || event[0] == "restore" {

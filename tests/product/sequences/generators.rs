@@ -44,7 +44,7 @@ const INCIDENTS: [&str; 8] = [
     "! jump (1|3) days",
     "! kill NODE\n! recover",
     "! wait 3 s",
-    "! lossy network",
+    "! (lossy network|slow disks)",
 ];
 
 pub(super) struct Theme {
