@@ -5,6 +5,7 @@
 //! plan ───── the keys of a zone and the signature validity periods; each version of the zone has its plan
 //! upkeep ─── the next plan, when it is due; rollover changes the keys, according to the parent's DS records
 //! signed version ───── the zone with its NSEC or NSEC3 chain and its key records
+//! merge ──── the result of concurrent plans
 //! providers  the keys of other providers (multi-signer)
 //! signer ─── deterministic RRSIG records, cached
 //! ```
@@ -16,6 +17,9 @@ mod cluster_tests;
 mod key;
 mod key_file;
 mod key_stage;
+mod merge;
+#[cfg(test)]
+mod merge_tests;
 mod parent;
 mod parent_answer;
 mod period;
@@ -38,7 +42,7 @@ pub use key_stage::{KeyStage, LeavingReason, is_revoked};
 pub use parent::{Departure, ParentNote, ParentRecords};
 pub use parent_answer::ParentAnswer;
 pub use period::{PARTS, Period};
-pub use plan::{CommandTimes, KeyUse, PlanId, PlannedKey, SigningPlan};
+pub use plan::{KeyUse, PlanId, PlannedKey, SigningPlan};
 pub use providers::Unserved;
 pub use rollover::{Memory, RolloverStep, begin, end, finish, wanted_keys};
 pub use signer::{ClosedPlan, PlanSource, Preparation, SignedVersion, Signer, Unsealer};

@@ -61,6 +61,15 @@ pub struct CommandTimes {
     pub denial: u64,
     /// For the rollover interval.
     pub roll_days: u64,
+    /// For a pending end of signing: its request, or its cancellation.
+    pub ending: u64,
+}
+
+impl CommandTimes {
+    /// The time of the next command. It is later than all these, even if the clock is behind.
+    pub fn next(self, now_ms: u64) -> u64 {
+        now_ms.max(self.keys.max(self.denial).max(self.roll_days).saturating_add(1))
+    }
 }
 
 /// The signing of a zone from a serial on.
@@ -86,7 +95,7 @@ pub struct SigningPlan {
     pub gone: Vec<String>,
     /// When commands last set the parameters.
     pub set_ms: CommandTimes,
-    /// Whether the plan merges the keys of plans that members created during a network partition.
+    /// Whether a merge has given the plan keys or uses that no stored plan has. It is then stored anew.
     pub is_joined: bool,
 }
 
@@ -135,11 +144,12 @@ impl SigningPlan {
 
     /// This plan as the result of a command, which has set the parameters that differ from `base`.
     pub fn set_by_command(self, base: &SigningPlan, now_ms: u64) -> SigningPlan {
-        let time = |is_set: bool, last_ms: u64| if is_set { now_ms.max(last_ms.saturating_add(1)) } else { last_ms };
+        let time = |is_set: bool, last_ms: u64| if is_set { base.set_ms.next(now_ms) } else { last_ms };
         let set_ms = CommandTimes {
             keys: time(self.keys != base.keys, base.set_ms.keys),
             denial: time(self.denial != base.denial, base.set_ms.denial),
             roll_days: time(self.roll_days != base.roll_days, base.set_ms.roll_days),
+            ending: time(self.is_ending() != base.is_ending(), base.set_ms.ending),
         };
         SigningPlan { set_ms, ..self }
     }
@@ -152,108 +162,6 @@ impl SigningPlan {
     /// The plan as stored in a version of its zone. `sealed` is its encrypted form.
     pub fn in_zone(&self, sealed: &str) -> Vec<u8> {
         [&self.id()[..], sealed.as_bytes()].concat()
-    }
-
-    /// The plan for the version with this serial.
-    pub fn for_serial<'p>(plans: impl IntoIterator<Item = &'p SigningPlan>, serial: u32) -> Option<SigningPlan> {
-        let plans = Vec::from_iter(plans.into_iter().filter(|plan| !serial_gt(plan.from_serial, serial)));
-        // Only a later plan can sign with the same keys again. Any other was concurrent with their end.
-        let is_ended = |plan: &SigningPlan| {
-            plans.iter().any(|end| end.ends(plan) && !serial_gt(plan.from_serial, end.from_serial))
-        };
-        SigningPlan::joined(plans.iter().copied().filter(|plan| !is_ended(plan)))
-    }
-
-    /// Whether this plan ends the signing with a key of the other one.
-    fn ends(&self, other: &SigningPlan) -> bool {
-        self.keys.is_empty() && other.keys.iter().any(|it| self.has_removed(&it.key))
-    }
-
-    fn has_key(&self, key: &ZoneKey) -> bool {
-        self.keys.iter().any(|planned| planned.key == *key)
-    }
-
-    fn has_removed(&self, key: &ZoneKey) -> bool {
-        self.gone.contains(&fingerprint(key.dnskey()))
-    }
-
-    /// The keys that another plan has not removed.
-    fn keys_left_by<'p>(&'p self, other: &'p SigningPlan) -> impl Iterator<Item = &'p PlannedKey> {
-        self.keys.iter().filter(|planned| !other.has_removed(&planned.key))
-    }
-
-    /// Whether two plans have the same keys, apart from their uses and from those that either has removed.
-    fn has_keys_of(&self, other: &SigningPlan) -> bool {
-        let [own, others] = [(self, other), (other, self)].map(|(a, b)| a.keys_left_by(b).map(|it| &it.key));
-        self.keys_left_by(other).next().is_some() && own.eq(others)
-    }
-
-    fn take_keys_of(&mut self, other: &SigningPlan) {
-        let SigningPlan { from_serial, periods, denial, roll_days, set_ms, .. } = *self;
-        let keys = other.keys_left_by(self).cloned().collect();
-        let set_ms = CommandTimes { keys: other.set_ms.keys, ..set_ms };
-        *self = SigningPlan { from_serial, periods, denial, roll_days, keys, set_ms, ..other.clone() };
-    }
-
-    /// Merges the concurrent plans in a version of a zone. The end of signing wins over the plans that still have one of its keys.
-    pub fn concurrent(plans: &[SigningPlan]) -> Option<SigningPlan> {
-        let is_ended = |plan: &SigningPlan| plans.iter().any(|end| end.ends(plan));
-        let mut joined = SigningPlan::joined(plans.iter().filter(|plan| !is_ended(plan)))?;
-        // A renewal of signatures can have the higher serial, but does not revert a change of the same keys.
-        let changed = plans.iter().filter(|it| it.has_keys_of(&joined) && it.recency() > joined.recency());
-        if let Some(changed) = changed.max_by_key(|it| it.recency()) {
-            joined.take_keys_of(changed);
-        }
-        // An end that still waits for caches wins over a rollover of its keys.
-        let is_rollover = |ending: &SigningPlan, other: &SigningPlan| {
-            let is_known = |planned: &PlannedKey| ending.has_key(&planned.key);
-            other.keys.iter().any(is_known) && !other.keys.iter().all(is_known)
-        };
-        if plans.iter().any(|ending| ending.is_ending() && plans.iter().any(|other| is_rollover(ending, other))) {
-            joined.keys.iter_mut().for_each(|planned| planned.is_for = KeyUse::Past);
-            joined.is_joined = true;
-        }
-        Some(joined)
-    }
-
-    /// Merges several plans. A later one supersedes an earlier one. If partitioned members created plans, the keys of
-    /// all are kept, and the last command for each parameter counts.
-    pub fn joined<'p>(plans: impl IntoIterator<Item = &'p SigningPlan>) -> Option<SigningPlan> {
-        let mut known: Vec<&SigningPlan> = plans.into_iter().collect();
-        known.sort_by(|a, b| b.precedence(a));
-        let mut plan = (*known.first()?).clone();
-        for planned in known.iter().flat_map(|plan| &plan.keys) {
-            if !plan.has_key(&planned.key) && !known.iter().any(|plan| plan.has_removed(&planned.key)) {
-                plan.keys.push(planned.clone());
-                plan.is_joined = true;
-            }
-        }
-        // Any other plan belongs to an earlier signing of the zone.
-        known.retain(|other| other.keys.iter().any(|planned| plan.has_key(&planned.key)));
-        for other in known {
-            if other.set_ms.keys > plan.set_ms.keys && other.has_keys_of(&plan) {
-                plan.take_keys_of(other);
-            }
-            if other.set_ms.denial > plan.set_ms.denial {
-                (plan.denial, plan.set_ms.denial) = (other.denial, other.set_ms.denial);
-            }
-            if other.set_ms.roll_days > plan.set_ms.roll_days {
-                (plan.roll_days, plan.set_ms.roll_days) = (other.roll_days, other.set_ms.roll_days);
-            }
-        }
-        Some(plan)
-    }
-
-    /// Orders plans by serial. Two members can create one for the same serial.
-    fn precedence(&self, other: &SigningPlan) -> std::cmp::Ordering {
-        let by_serial =
-            serial_gt(self.from_serial, other.from_serial).cmp(&serial_gt(other.from_serial, self.from_serial));
-        by_serial.then_with(|| (self.recency(), self.to_string()).cmp(&(other.recency(), other.to_string())))
-    }
-
-    /// Orders the changes of keys. A command wins over an automatic step, whose keys all members have.
-    fn recency(&self) -> (u64, u32, bool) {
-        (self.set_ms.keys, self.changed_s, !self.is_known)
     }
 
     /// When the next signatures are renewed, in seconds since 1970.
@@ -302,8 +210,8 @@ pub(super) fn fingerprint(dnskey: &[u8]) -> String {
     HEXLOWER.encode(&Sha256::digest(dnskey)[..8])
 }
 
-/// `ORIGIN FROM-SERIAL PERIODS DENIAL CHANGED KNOWN ROLL-DAYS KEYS GONE [KEYS-SET DENIAL-SET ROLL-DAYS-SET]`. Each key is
-/// `USE:FLAGS:ALGORITHM:SECRET`. The last three are omitted if they are 0, so that the plans of earlier releases keep their ids.
+/// `ORIGIN FROM-SERIAL PERIODS DENIAL CHANGED KNOWN ROLL-DAYS KEYS GONE [KEYS-SET DENIAL-SET ROLL-DAYS-SET ENDING-SET]`. Each
+/// key is `USE:FLAGS:ALGORITHM:SECRET`. The last four are omitted if they are 0, so that the plans of earlier releases keep their ids.
 impl fmt::Display for SigningPlan {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let SigningPlan { origin, from_serial, periods, denial, changed_s, is_known, roll_days, keys, gone, .. } = self;
@@ -313,8 +221,8 @@ impl fmt::Display for SigningPlan {
             list(keys.iter().map(|planned| format!("{}:{}", planned.is_for.word(), planned.key.text())).collect());
         let (days, gone) = (roll_days.unwrap_or_default(), list(gone.clone()));
         write!(f, "{origin} {from_serial} {periods} {denial} {changed_s} {is_known} {days} {keys} {gone}")?;
-        let CommandTimes { keys, denial, roll_days } = self.set_ms;
-        if self.set_ms == CommandTimes::default() { Ok(()) } else { write!(f, " {keys} {denial} {roll_days}") }
+        let CommandTimes { keys, denial, roll_days, ending } = self.set_ms;
+        if self.set_ms == CommandTimes::default() { Ok(()) } else { write!(f, " {keys} {denial} {roll_days} {ending}") }
     }
 }
 
@@ -349,7 +257,7 @@ impl FromStr for SigningPlan {
             roll_days: roll_days.parse().ok().filter(|days| *days > 0),
             keys: entries(keys).iter().map(key).collect::<Option<_>>().ok_or(())?,
             gone: entries(gone),
-            set_ms: CommandTimes { keys: time(0)?, denial: time(1)?, roll_days: time(2)? },
+            set_ms: CommandTimes { keys: time(0)?, denial: time(1)?, roll_days: time(2)?, ending: time(3)? },
             is_joined: false,
         })
     }

@@ -17,19 +17,18 @@ fn name(text: &str) -> Name {
     text.parse().expect("a name")
 }
 
-fn key(number: u8) -> ZoneKey {
+pub(super) fn key(number: u8) -> ZoneKey {
     ZoneKey::new(Algorithm::Ecdsa, &[number; 32], true).expect("a key")
 }
 
-fn current(number: u8) -> Vec<PlannedKey> {
+pub(super) fn current(number: u8) -> Vec<PlannedKey> {
     vec![PlannedKey { is_for: KeyUse::Current, key: key(number) }]
 }
 
 /// The time at which the zone is signed.
-const NOW_S: u32 = 1_800_000_000;
-const NOW_MS: u64 = NOW_S as u64 * 1000;
+pub(super) const NOW_S: u32 = 1_800_000_000;
 
-fn plan(from_serial: u32, keys: Vec<PlannedKey>) -> SigningPlan {
+pub(super) fn plan(from_serial: u32, keys: Vec<PlannedKey>) -> SigningPlan {
     SigningPlan { from_serial, ..SigningPlan::new(name("example."), NOW_S, keys, Denial::Nsec) }
 }
 
@@ -314,67 +313,4 @@ fn keys_of_another_provider_are_served_beside_ours() {
         assert_eq!(plan.unserved(&zone, &apex, rtype, rdatas[0]), Some(expected));
         assert_eq!(served(&zone, plan), [vec![own()], vec![own()], vec![ds(1)]]);
     }
-}
-
-#[test]
-fn a_concurrent_renewal_does_not_revert_a_change_in_the_same_second() {
-    let past = current(1).into_iter().map(|planned| PlannedKey { is_for: KeyUse::Past, ..planned }).collect();
-    let ending = plan(5, current(1)).with_keys(past, NOW_S);
-    let continued = SigningPlan { from_serial: 6, ..ending.with_keys(current(1), NOW_S) };
-    let renewed = SigningPlan { from_serial: 7, ..ending };
-    assert_eq!(SigningPlan::concurrent(&[continued, renewed]).expect("a plan").keys, current(1));
-}
-
-/// The merge of two plans, for both orders of their serials.
-fn merges(plans: [&SigningPlan; 2]) -> [SigningPlan; 2] {
-    [[6, 9], [9, 6]].map(|serials| {
-        let plans = [0, 1].map(|side| SigningPlan { from_serial: serials[side], ..plans[side].clone() });
-        SigningPlan::concurrent(&plans).expect("a plan")
-    })
-}
-
-#[test]
-fn an_end_of_signing_wins_over_a_concurrent_rollover() {
-    let base = plan(5, current(1));
-    let ending = base.with_keys(end(&base), NOW_S).set_by_command(&base, NOW_MS);
-    let rolled = base.with_keys(begin(&base, vec![key(2)]), NOW_S + 9).set_by_command(&base, NOW_MS + 9);
-    assert!(merges([&ending, &rolled]).iter().all(SigningPlan::is_ending));
-}
-
-#[test]
-fn a_command_for_the_keys_outlasts_a_later_step_and_a_command_for_other_parameters() {
-    let base = plan(5, [end(&plan(1, current(1))), current(2)].concat());
-    let step = SigningPlan { is_known: true, ..base.with_keys(base.keys.clone(), NOW_S + 9) };
-    let other =
-        SigningPlan { denial: Denial::Nsec3, roll_days: Some(30), ..base.clone() }.set_by_command(&base, NOW_MS + 9);
-    for keys in [finish(&base), end(&base)] {
-        let command = base.with_keys(keys.clone(), NOW_S).set_by_command(&base, NOW_MS);
-        for merged in merges([&command, &step]) {
-            assert_eq!(merged.keys, keys);
-        }
-        for merged in merges([&command, &other]) {
-            assert_eq!(merged.parameters(), (&keys[..], Denial::Nsec3, Some(30)));
-        }
-    }
-    let finished = base.with_keys(finish(&base), NOW_S + 9);
-    let ending = base.with_keys(end(&base), NOW_S).set_by_command(&base, NOW_MS);
-    assert!(merges([&ending, &finished]).iter().all(SigningPlan::is_ending));
-}
-
-#[test]
-fn the_later_of_two_commands_for_a_parameter_wins_but_not_over_a_new_signing() {
-    let base = plan(5, current(1));
-    let with_days =
-        |base: &SigningPlan, roll_days, at_ms| SigningPlan { roll_days, ..base.clone() }.set_by_command(base, at_ms);
-    let scheduled = with_days(&base, Some(30), NOW_MS);
-    // The clock of this command is behind.
-    let cancelled = with_days(&scheduled, None, NOW_MS - 60);
-    assert_eq!(merges([&scheduled, &cancelled]).map(|merged| merged.roll_days), [None; 2]);
-    let later = with_days(&base, Some(60), NOW_MS + 9);
-    assert_eq!(merges([&cancelled, &later]).map(|merged| merged.roll_days), [Some(60); 2]);
-    assert_eq!(later.to_string().parse(), Ok(later.clone()));
-    assert_eq!(base.to_string().split(' ').count(), 9);
-
-    let signed_again = SigningPlan { gone: later.with_keys(Vec::new(), NOW_S).gone, ..plan(9, current(2)) };
-    assert_eq!(SigningPlan::joined([&later, &signed_again]), Some(signed_again));
 }

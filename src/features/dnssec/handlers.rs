@@ -160,7 +160,7 @@ pub(crate) async fn sign(
         .unwrap_or_default();
     let mut plan = SigningPlan { gone, set_ms, ..SigningPlan::new(origin, now_s, keys, denial) };
     if request.denial.is_some() && has_command_times(&node_status) {
-        plan.set_ms.denial = wall_ms().max(set_ms.denial.saturating_add(1));
+        plan.set_ms.denial = set_ms.next(wall_ms());
     }
     let Json(mut report) = if is_foreign {
         dnssec.start_takeover(plan, &caller).await?

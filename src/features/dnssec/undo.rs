@@ -3,7 +3,7 @@
 use super::change::KEPT;
 use super::state::{DnssecFeature, now_s};
 use crate::admin::{ApiError, Caller, not_undone};
-use crate::dnssec::SigningPlan;
+use crate::dnssec::{SigningPlan, end};
 use crate::replica::HistoryEntry;
 use crate::zone::{Name, RecordType, ZoneDelta};
 
@@ -70,8 +70,11 @@ impl DnssecFeature {
         if after.keys.is_empty() {
             return Err(refuse("resolvers may have cached unsigned answers"));
         }
-        let Some(now) = present.filter(|now| now.parameters() == after.parameters()) else {
-            return Err(refuse("its signing has changed since"));
+        // A concurrent command can have the same serial.
+        let is_unchanged =
+            |now: &SigningPlan| plans.iter().all(|it| it.from_serial != serial || it.parameters() == now.parameters());
+        let Some(now) = present.filter(is_unchanged) else {
+            return Err(refuse("its signing has changed since, or concurrently"));
         };
         match before.filter(|before| !before.keys.is_empty()) {
             None => match self.reason_to_stay_signed(zone).await {
@@ -80,10 +83,14 @@ impl DnssecFeature {
                 _ => Ok(now.with_keys(Vec::new(), now_s())),
             },
             Some(before) if before.keys == after.keys => {
-                Ok(SigningPlan { denial: before.denial, roll_days: before.roll_days, ..now })
+                // The command has set one parameter. The other can come from a concurrent plan that is no longer stored.
+                let times = after.set_ms;
+                let denial = if times.denial < times.roll_days { now.denial } else { before.denial };
+                let roll_days = if times.roll_days < times.denial { now.roll_days } else { before.roll_days };
+                Ok(SigningPlan { denial, roll_days, ..now })
             }
             // The waiting times of a rollover begin again.
-            Some(before) if after.is_ending() => Ok(now.with_keys(before.keys, now_s())),
+            Some(before) if after.keys == end(&before) => Ok(now.with_keys(before.keys, now_s())),
             Some(_) => Err(refuse("resolvers and the parent zone may have seen its keys")),
         }
     }

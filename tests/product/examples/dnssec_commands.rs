@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::fixture::*;
 use crate::world::{Node, PRIMARY};
@@ -140,57 +140,4 @@ fn a_takeover_retires_the_keys_of_a_deleted_zone() {
     let keys = node.lookup(MOVED, "DNSKEY");
     node.run_all(&format!("zone remove {MOVED} --yes\nundo --yes"));
     assert_eq!(node.lookup(MOVED, "DNSKEY"), keys);
-}
-
-#[test]
-fn commands_on_both_sides_of_a_partition_all_keep_their_effect() {
-    let commands = ["roll ZONE", "sign ZONE --denial nsec3", "roll ZONE --every 30d"];
-    // Either side can have the higher serial.
-    for (alone, edits) in (0..commands.len()).flat_map(|alone| [(alone, 0), (alone, 3)]) {
-        let cluster = Cluster::start(2);
-        let node = &cluster.nodes[0];
-        cluster.await_level();
-        node.run(&format!("dnssec sign {ORIGIN}"));
-        let mut second = Vec::from(commands.map(|command| format!("dnssec {}", command.replace("ZONE", ORIGIN))));
-        let mut first = Vec::from_iter((0..edits).map(|number| format!("record add {ORIGIN} n{number} A 192.0.2.9")));
-        first.push(second.remove(alone));
-        let [first, second] = [&first, &second].map(|side| Vec::from_iter(side.iter().map(String::as_str)));
-        cluster.partition([&first, &second]);
-        let check = |node: &Node| {
-            let is_scheduled = node.run(&format!("dnssec show {ORIGIN}")).contains("every 30 days");
-            assert_eq!((signing(node, ORIGIN), is_scheduled), ((2, true), true), "{first:?}");
-        };
-        cluster.nodes.iter().for_each(check);
-        node.run_all(&format!("zone remove {ORIGIN} --yes\nundo --yes"));
-        check(node);
-    }
-}
-
-#[test]
-fn an_undo_keeps_what_a_merge_has_kept() {
-    for edits in [[3, 0], [0, 3]] {
-        let cluster = Cluster::start(2);
-        let node = &cluster.nodes[0];
-        let dnssec = |node: &Node, command: &str| node.run(&format!("dnssec {}", command.replace("ZONE", ORIGIN)));
-        cluster.await_level();
-        dnssec(node, "sign ZONE");
-        cluster.partition_with(|side, node| {
-            (0..edits[side]).for_each(|number| drop(node.run(&format!("record add {ORIGIN} n{number} A 192.0.2.9"))));
-            let commands = [&["sign ZONE --denial nsec3"][..], &["roll ZONE --every 30d", "unsign ZONE --yes"]];
-            commands[side].iter().for_each(|command| drop(dnssec(node, command)));
-        });
-        let check = || {
-            let shown: Value = serde_json::from_str(&dnssec(node, "show ZONE --json")).expect("JSON");
-            let is_ending = shown["keys"].as_array().expect("a list").iter().all(|key| key["state"] == "past");
-            assert_eq!(
-                (signing(node, ORIGIN), is_ending, shown["roll_days"].as_u64()),
-                ((1, true), true, Some(30)),
-                "{shown}"
-            );
-        };
-        check();
-        dnssec(node, "roll ZONE --every 77d");
-        node.run("undo --yes");
-        check();
-    }
 }

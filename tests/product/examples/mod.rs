@@ -7,6 +7,7 @@ mod blocklists;
 mod changes;
 mod device_rules;
 mod dnssec_commands;
+mod dnssec_merges;
 mod files;
 mod fixture;
 mod glance;
