@@ -49,12 +49,25 @@ impl SigningPlan {
         *self = SigningPlan { from_serial, periods, denial, roll_days, keys, set_ms, is_joined, ..other.clone() };
     }
 
+    /// Takes the denial of existence and the rollover interval from another plan, if a later command has set them there.
+    fn take_later_commands_of(&mut self, other: &SigningPlan) {
+        if other.set_ms.denial > self.set_ms.denial {
+            (self.denial, self.set_ms.denial) = (other.denial, other.set_ms.denial);
+        }
+        if other.set_ms.roll_days > self.set_ms.roll_days {
+            (self.roll_days, self.set_ms.roll_days) = (other.roll_days, other.set_ms.roll_days);
+        }
+    }
+
     /// Merges the concurrent plans in a version of a zone. The end of signing wins over the plans that still have one of its keys.
     pub fn concurrent(plans: &[SigningPlan]) -> Option<SigningPlan> {
+        let newest = plans.iter().max_by(|a, b| a.precedence(b))?;
         let whole = Vec::from_iter(plans.iter().filter(|plan| !plans.iter().any(|end| end.ends(plan))));
         let plans = Vec::from_iter(whole.iter().map(|it| it.without_removed(&whole)).filter(|it| !it.keys.is_empty()));
         // Plans that have removed each other's keys must not leave the zone without any.
         let Some(mut joined) = SigningPlan::joined(&plans) else { return SigningPlan::joined(whole) };
+        // The commands in a plan count even if the other side has replaced all its keys.
+        whole.iter().for_each(|other| joined.take_later_commands_of(other));
         // A renewal of signatures can have the higher serial, but does not revert a change of the keys.
         let changed = plans.iter().filter(|it| it.recency() > joined.recency());
         if let Some(changed) = changed.max_by_key(|it| it.recency()) {
@@ -70,9 +83,7 @@ impl SigningPlan {
             joined.keys.iter_mut().for_each(|planned| planned.is_for = KeyUse::Past);
             joined.is_joined = true;
         }
-        // Otherwise a restored zone, which selects its plan by serial, could get a removed key back.
-        joined.is_joined |= whole.iter().flat_map(|plan| &plan.keys).any(|planned| !joined.has_key(&planned.key));
-        Some(joined)
+        Some(SigningPlan { is_unstored: joined.parameters() != newest.parameters(), ..joined })
     }
 
     /// Merges several plans. A later one supersedes an earlier one. If partitioned members created plans, the keys of
@@ -94,12 +105,7 @@ impl SigningPlan {
             if other.set_ms.keys > plan.set_ms.keys && other.shares_key_with(&plan) {
                 plan.take_keys_of(other);
             }
-            if other.set_ms.denial > plan.set_ms.denial {
-                (plan.denial, plan.set_ms.denial) = (other.denial, other.set_ms.denial);
-            }
-            if other.set_ms.roll_days > plan.set_ms.roll_days {
-                (plan.roll_days, plan.set_ms.roll_days) = (other.roll_days, other.set_ms.roll_days);
-            }
+            plan.take_later_commands_of(other);
         }
         Some(plan)
     }

@@ -95,8 +95,10 @@ pub struct SigningPlan {
     pub gone: Vec<String>,
     /// When commands last set the parameters.
     pub set_ms: CommandTimes,
-    /// Whether a merge has given the plan keys or uses that no stored plan has. It is then stored anew.
+    /// Whether the plan merges the keys of plans that members created during a network partition.
     pub is_joined: bool,
+    /// Whether the plan is a merge that differs from the stored one with the highest serial. An undo or a restore needs it stored.
+    pub is_unstored: bool,
 }
 
 impl SigningPlan {
@@ -115,6 +117,7 @@ impl SigningPlan {
             gone,
             set_ms: CommandTimes::default(),
             is_joined: false,
+            is_unstored: false,
         }
     }
 
@@ -134,7 +137,7 @@ impl SigningPlan {
     /// This plan with new signatures for the parts that are due.
     pub fn renewed(&self, now_s: u32) -> SigningPlan {
         let periods = self.periods.map(|period| if period.is_due(now_s) { period.next(now_s) } else { period });
-        SigningPlan { periods, ..self.clone() }
+        SigningPlan { periods, is_unstored: false, ..self.clone() }
     }
 
     /// The keys, the denial of existence and the rollover interval.
@@ -259,6 +262,7 @@ impl FromStr for SigningPlan {
             gone: entries(gone),
             set_ms: CommandTimes { keys: time(0)?, denial: time(1)?, roll_days: time(2)?, ending: time(3)? },
             is_joined: false,
+            is_unstored: false,
         })
     }
 }

@@ -73,6 +73,9 @@ pub fn next_plan(
             None => {}
         }
     }
+    if plan.is_unstored {
+        return Some((plan.renewed(now_s), "concurrent changes of its signing are merged"));
+    }
     (late_s >= 0).then(|| (plan.renewed(now_s), "signatures are renewed"))
 }
 

@@ -83,11 +83,7 @@ impl DnssecFeature {
                 _ => Ok(now.with_keys(Vec::new(), now_s())),
             },
             Some(before) if before.keys == after.keys => {
-                // The command has set one parameter. The other can come from a concurrent plan that is no longer stored.
-                let times = after.set_ms;
-                let denial = if times.denial < times.roll_days { now.denial } else { before.denial };
-                let roll_days = if times.roll_days < times.denial { now.roll_days } else { before.roll_days };
-                Ok(SigningPlan { denial, roll_days, ..now })
+                Ok(SigningPlan { denial: before.denial, roll_days: before.roll_days, ..now })
             }
             // The waiting times of a rollover begin again.
             Some(before) if after.keys == end(&before) => Ok(now.with_keys(before.keys, now_s())),

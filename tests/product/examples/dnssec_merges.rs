@@ -86,6 +86,7 @@ fn commands_for_different_parameters_all_keep_their_effect() {
         assert_merge("sign", [alone, &others.join("; ")], "new next, old past; nsec3; 30");
     }
     assert_merge("sign", [hash, "roll --every 30d; unsign --yes"], "old past; nsec3; 30");
+    assert_merge("sign", ["roll; roll --finish", &[hash, schedule].join("; ")], "new next; nsec3; 30");
 }
 
 #[test]
@@ -108,11 +109,10 @@ fn an_end_of_signing_wins_over_the_end_of_a_rollover() {
 }
 
 #[test]
-fn a_new_signing_gets_nothing_from_the_ended_one() {
+fn a_new_signing_gets_only_concurrent_commands_from_the_ended_one() {
     let (before, again) = ("sign --denial nsec3; roll --every 30d", "unsign --now --yes; sign");
-    for other in ["roll --every 60d", "unsign --yes"] {
-        assert_merge(before, [again, other], "new next; nsec; null");
-    }
+    assert_merge(before, [again, "unsign --yes"], "new next; nsec; null");
+    assert_merge(before, [again, "roll --every 60d"], "new next; nsec; 60");
     assert_merge("sign", [again, "roll"], "new next, new next; nsec; null");
 }
 
@@ -120,6 +120,8 @@ fn a_new_signing_gets_nothing_from_the_ended_one() {
 fn an_undo_keeps_a_parameter_from_a_plan_that_is_no_longer_stored() {
     let many = ["roll --every 30d; roll --every 60d"; 5].join("; ");
     assert_merge("sign", [&many, "sign --denial nsec3"], "old next; nsec3; 60");
+    let many = ["sign --denial nsec3; sign --denial nsec"; 5].join("; ");
+    assert_merge("sign", [&many, "roll --every 30d"], "old next; nsec; 30");
 }
 
 #[test]
