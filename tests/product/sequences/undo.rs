@@ -247,7 +247,12 @@ impl Run {
         let restores_rpz = change.is_undo() && self.changes[..index].iter().any(is_undone_deletion);
         // The undo of a restore deletes the group's zone again, after a confirmation if it has later rules.
         // If a rule is older than the restore, the zone was not restored with the group, and stays.
-        let rules = Vec::from_iter(self.states[node].table("rule").filter(|it| is_removed_group(it)));
+        // If the group is gone again, only its zone remains to be undone, and no listing shows whether an empty one was restored.
+        let is_unknown =
+            |it: &&Fact| !self.states[node].has("group", &it.scope) && !change.added.has("rule", &it.scope);
+        let (unknown, rules): (Vec<_>, Vec<_>) =
+            self.states[node].table("rule").filter(|it| is_removed_group(it)).partition(is_unknown);
+        unknown.iter().filter(|_| change.is_undo()).for_each(|it| inverse.leave_open(&["rule"], &it.scope));
         let is_older = |rule: &&Fact| self.changes[index..].iter().all(|it| !it.added.0.contains(rule));
         inverse.drop_all(|it| change.is_undo() && !restores_rpz && rules.contains(&it) && !rules.iter().any(is_older));
         // The zone `rpz` is in no listing. Its deletion takes all rules with it.
