@@ -278,8 +278,11 @@ impl Run {
     pub(super) fn expect_retry(&self, action: &Action<'_>) -> Option<Expectation> {
         let is_same = |index: &&usize| self.changes[**index].command == action.command;
         let mut prediction = Prediction::of(&self.states[action.node]);
-        let replaces_zones =
-            |it: &Change| ["zone", "view"].iter().any(|table| it.added.has_any(table) || it.removed.has_any(table));
+        // The zone `rpz` is in no listing.
+        let replaces_zones = |it: &Change| {
+            ["zone", "view"].iter().any(|table| it.added.has_any(table) || it.removed.has_any(table))
+                || it.command.contains("remove rpz") && it.has_effect()
+        };
         let restored = self.restored_changes.iter().position(|it| it.command == action.command);
         if let Some(first) = restored.filter(|_| action.command.contains("request")) {
             let since = &self.restored_changes[first..];
