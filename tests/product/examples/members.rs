@@ -1,5 +1,7 @@
 //! Node reports, and the member event log.
 
+use std::time::Duration;
+
 use serde_json::Value;
 
 use super::fixture::*;
@@ -46,4 +48,19 @@ fn details_that_do_not_fit_a_report_are_requested() {
     cluster.nodes[1].save_zone(ORIGIN, &(cluster.nodes[1].read_file(ORIGIN) + &errors));
     let diagnostics = || cluster.nodes[0].status()["held_elsewhere"][0]["diagnostics"].as_array().map(Vec::len);
     until("all errors to be shown on the other node", || diagnostics() == Some(20));
+}
+
+#[test]
+fn the_deletion_of_a_new_zone_reaches_the_members_without_waiting_for_anti_entropy() {
+    let cluster = Cluster::start(3);
+    let (world, nodes) = (&cluster.scene.world, &cluster.nodes);
+    cluster.await_level();
+    for zone in (0..6).map(|number| format!("z{number}.example.")) {
+        nodes[0].run(&format!("zone add {zone}"));
+        world.run_for(Duration::from_millis(50));
+        assert!(nodes.iter().all(|node| node.serial(&zone).is_some()), "{zone} is not served yet");
+        nodes[0].run(&format!("zone remove {zone} --yes"));
+        world.run_for(Duration::from_millis(50));
+        assert!(nodes.iter().all(|node| node.serial(&zone).is_none()), "{zone} is still served");
+    }
 }
