@@ -118,7 +118,7 @@ impl SigningPlan {
     }
 
     /// Orders the changes of keys. A command wins over an automatic step, whose keys all members have.
-    fn recency(&self) -> (u64, u32, bool) {
+    pub fn recency(&self) -> (u64, u32, bool) {
         (self.set_ms.keys, self.changed_s, !self.is_known)
     }
 }

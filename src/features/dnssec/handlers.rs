@@ -291,7 +291,8 @@ impl DnssecFeature {
     async fn continued(&self, ending: &SigningPlan) -> SigningPlan {
         let mut earlier = self.plans_of(&ending.origin);
         earlier.retain(|plan| !plan.is_ending());
-        earlier.sort_by_key(|plan| ending.from_serial.wrapping_sub(plan.from_serial));
+        // Serials do not order the plans of a zone that was deleted and adopted with a lower one.
+        earlier.sort_by_key(|plan| std::cmp::Reverse(plan.recency()));
         let last_use =
             |planned: &PlannedKey| earlier.iter().flat_map(|plan| &plan.keys).find(|it| it.key == planned.key).cloned();
         let keys: Option<Vec<PlannedKey>> = ending.keys.iter().map(last_use).collect();
