@@ -190,7 +190,7 @@ impl Run {
             _ if self.has_diverged && verb.contains("undo") && outcome.said.contains("there is no device") => true,
             _ if !has_created => false,
             // The edits that were concurrent with the zone's removal.
-            _ if self.has_diverged && ["undo", "restore", "apply"].iter().any(|it| verb.contains(it)) => true,
+            _ if self.has_diverged && ["undo", "restore", "apply", "import"].iter().any(|it| verb.contains(it)) => true,
             // A new machine lacks the history with the catalog properties.
             _ if self.replaced_at[action.node] > 0 && has_removed_property() => true,
             // The catalog properties of a redeployed zone. An undo must restore them itself.

@@ -152,8 +152,10 @@ impl Run {
                     && in_base != *it
                     && (it.key.ends_with("HIDE") || facts.0.contains(&in_base))
             };
-            let returned =
-                removed.filter(|it| facts.0.contains(it) && !is_copied(it) && !may_return(it, &later, &concurrent));
+            let is_explained = |it: &Fact| {
+                is_copied(it) || may_return(it, &later, &concurrent) || self.is_added_under_old_name(it, &concurrent)
+            };
+            let returned = removed.filter(|it| facts.0.contains(it) && !is_explained(it));
             returned.for_each(|it| report("returned", it));
             united(change, facts, &later, &concurrent).for_each(|it| report("two values of", it));
             left_behind(change, facts, &later, &concurrent).for_each(|it| report("a concurrent rename strands", it));
@@ -187,6 +189,15 @@ impl Run {
         })
     }
 
+    /// Whether a concurrent change has added a member or rule for a device, under the name that it had before a rename.
+    fn is_added_under_old_name(&self, fact: &Fact, concurrent: &[&Change]) -> bool {
+        let renames = self.changes.iter().filter_map(|it| {
+            Some((&it.removed.table("device").next()?.scope, &it.added.table("device").next()?.scope))
+        });
+        let mut former = renames.map(|(old, new)| with_device_name(fact, new, old));
+        former.any(|former| concurrent.iter().any(|it| it.added.0.contains(&former)))
+    }
+
     /// The facts that a change has removed, also under the names that their device had before earlier renames.
     fn former_facts(&self, change: &Change) -> Facts {
         let mut former = change.removed.clone();
@@ -216,6 +227,10 @@ impl Run {
 
 fn updates_view(change: &Change) -> bool {
     change.verb == "nsupdate" && change.command.contains("--view")
+}
+
+fn with_device_name(of: &Fact, old: &str, new: &str) -> Fact {
+    fact(of.table, &of.scope.replace(old, new), &of.key, &of.value.replace(old, new))
 }
 
 /// A later change has overwritten it, or a concurrent one has removed it or what it belongs to.
@@ -301,7 +316,7 @@ fn left_behind<'c>(
     };
     let is_stranded = |it: &&Fact| {
         let Some((old, new)) = names.map(|(old, new)| (format!("dev{old}"), new.trim())) else { return false };
-        let renamed = |new: &str| fact(it.table, &it.scope.replace(&old, new), &it.key, &it.value.replace(&old, new));
+        let renamed = |new: &str| with_device_name(it, &old, new);
         // The concurrent change can have removed the new name, which leaves the address.
         let name = if facts.has("device", new) { new } else { Lease::MAC };
         // The change can itself have given the old name back to the device.
