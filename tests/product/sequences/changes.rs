@@ -39,6 +39,8 @@ pub(super) struct Change {
     pub(super) said: String,
     /// True if it has ended a conflict of the configuration.
     pub(super) resolves_conflict: bool,
+    /// True if its node crashed during the action.
+    pub(super) has_crashed: bool,
     /// True once days have passed. Pauses end, and so does the signing of a zone that is to be unsigned.
     pub(super) has_aged: bool,
     /// The zone that it deployed, with the records of the deployment before.
@@ -147,6 +149,7 @@ impl Run {
                 intent,
                 said: outcome.said,
                 resolves_conflict: conflicts > 0 && self.conflict_count(node) < conflicts,
+                has_crashed: action.remark("with a crash").is_some(),
                 has_aged,
                 deployed,
             });

@@ -152,8 +152,15 @@ impl Run {
                     && in_base != *it
                     && (it.key.ends_with("HIDE") || facts.0.contains(&in_base))
             };
+            // The rules and members of a device return to its address if a concurrent change has removed its name.
+            let has_lost_name = change.added.has_any("device")
+                && !facts.has_any("device")
+                && concurrent.iter().any(|it| it.verb == "device remove");
             let is_explained = |it: &Fact| {
-                is_copied(it) || may_return(it, &later, &concurrent) || self.is_added_under_old_name(it, &concurrent)
+                has_lost_name && [&it.scope, &it.value].contains(&&Lease::MAC.to_owned())
+                    || is_copied(it)
+                    || may_return(it, &later, &concurrent)
+                    || self.is_added_under_old_name(it, &concurrent)
             };
             let returned = removed.filter(|it| facts.0.contains(it) && !is_explained(it));
             returned.for_each(|it| report("returned", it));

@@ -190,7 +190,10 @@ impl Run {
         // The undo would give a scope back to both passwords of a user.
         let has_conflict = |user: &Fact| is_listed(&self.nodes[action.node].get("/v1/conflicts"), user);
         let has_two_passwords = self.has_diverged && change.removed.table("user").any(has_conflict);
+        // Only its author can send the creation of a zone, and a crash can precede the entry in that node's history.
+        let may_lack_entry = change.has_crashed && change.added.has_any("zone");
         predictions[0].must_succeed = verb == "undo"
+            && !may_lack_entry
             && !has_two_passwords
             && !restores_conflict
             && !change.resolves_conflict
@@ -226,6 +229,13 @@ impl Run {
         created.for_each(|zone| inverse.remove_zone(&zone.scope));
         for overlay in self.restored_overlays(index).into_iter().filter(|_| !later.is_empty()) {
             inverse.leave_open(&["record"], overlay);
+        }
+        // An empty overlay that has returned with its view adds no fact. A confirmed undo deletes it with its later records.
+        for view in change.added.table("view").filter(|_| change.is_undo() && !later.is_empty()) {
+            let overlays =
+                self.states[node].table("record").filter(|it| it.scope.ends_with(&format!("@{}.", view.scope)));
+            let was_restored = |it: &&Fact| change.said.contains(&format!("zone {} deleted", it.scope));
+            overlays.filter(was_restored).for_each(|it| inverse.leave_open(&["record"], &it.scope));
         }
         // The listings lack the properties of a missing zone, and the members that name a missing device.
         if change.added.has_any("catalog") || change.removed.has_any("zone") && !later.is_empty() {
