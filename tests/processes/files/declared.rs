@@ -118,6 +118,10 @@ fn git_checkouts_on_three_nodes_stay_clean_and_undo_no_edits_of_others() {
     pull("reverted");
     fleet.await_answer("www", RecordType::A, &["192.0.2.80"]);
     fleet.await_answer("api", RecordType::A, &[]);
+    // To a node that has not read the reverted file, the reset below would change nothing.
+    until("all nodes to read their files", || {
+        fleet.nodes[2].ctl(&["zone", "wait", ORIGIN, "--converged"]).status.success()
+    });
     fleet.await_held_on(&[]);
 
     // One node returns to an older commit. That is a deployment, and now the other checkouts differ from the zone.
