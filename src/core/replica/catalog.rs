@@ -97,21 +97,31 @@ pub fn catalog_notes_of(zones: &ZoneSet, kind: NoteKind, is_wanted: impl Fn(&Nam
     catalog_notes(zones, kind).into_iter().filter(concerns).collect()
 }
 
+/// The zones that a version of the catalog lists.
+fn listed_zones(catalog: &Zone) -> impl Iterator<Item = ListedZone> {
+    let read = |entry: NameEntry<'_>| {
+        ListedZone::read(&entry.name(), &Rdata::new(entry.get(RecordType::PTR)?.rdatas().next()?))
+    };
+    catalog.iter().filter_map(read)
+}
+
+/// The zones that the cluster has, but this node does not serve yet.
+pub fn awaited_zones(zones: &ZoneSet) -> impl Iterator<Item = Name> {
+    let listed = zones.get(&catalog_name()).into_iter().flat_map(|catalog| listed_zones(catalog));
+    listed.map(|member| member.origin).filter(|origin| zones.get(origin).is_none())
+}
+
 /// The zones whose content comes from a primary.
 pub fn following_zones(zones: &ZoneSet) -> BTreeSet<Name> {
     let Some(catalog) = zones.get(&catalog_name()) else { return BTreeSet::new() };
-    let read = |entry: NameEntry<'_>| {
-        let member = ListedZone::read(&entry.name(), &Rdata::new(entry.get(RecordType::PTR)?.rdatas().next()?))?;
-        Some((catalog.get(member.property(MIRRORED).owner.as_wire()).is_some(), member))
-    };
-    let (mirrored, edited): (Vec<_>, Vec<_>) =
-        catalog.iter().filter_map(read).partition(|(is_mirrored, _)| *is_mirrored);
+    let is_mirrored = |member: &ListedZone| catalog.get(member.property(MIRRORED).owner.as_wire()).is_some();
+    let (mirrored, edited): (Vec<_>, Vec<_>) = listed_zones(catalog).partition(is_mirrored);
     let mut following = BTreeMap::<Name, u64>::new();
-    for (_, ListedZone { origin, generation, .. }) in mirrored {
+    for ListedZone { origin, generation, .. } in mirrored {
         following.entry(origin).and_modify(|newest| *newest = generation.max(*newest)).or_insert(generation);
     }
     // After a merge, an adopted incarnation is served in place of a transferred one.
-    for (_, adopted) in edited {
+    for adopted in edited {
         if following.get(&adopted.origin).is_some_and(|generation| adopted.generation > *generation) {
             following.remove(&adopted.origin);
         }
@@ -409,11 +419,7 @@ pub fn deleted_zones(catalog: &Zone) -> BTreeMap<Name, Stub> {
 /// A version of the catalog in which each member has the name that `rename` gives it, or is left out.
 pub fn with_members(catalog: &Zone, rename: impl Fn(&Name) -> Option<Name>) -> Zone {
     let mut public = catalog.clone();
-    let listed = |entry: NameEntry<'_>| {
-        let origin = Rdata::new(entry.get(RecordType::PTR)?.rdatas().next()?);
-        ListedZone::read(&entry.name(), &origin)
-    };
-    for member in catalog.iter().filter_map(listed) {
+    for member in listed_zones(catalog) {
         match rename(&member.origin) {
             Some(origin) if origin == member.origin => {}
             Some(origin) => {

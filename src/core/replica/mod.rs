@@ -81,8 +81,8 @@ pub use batch::{Batch, BatchError, MAX_TTL, SoaChange, TtlWrite};
 #[cfg(test)]
 pub(crate) use catalog::stub_owner;
 pub use catalog::{
-    Catalog, ListedZone, NoteKind, Stub, catalog_genesis, catalog_notes, catalog_notes_of, deleted_zones,
-    following_zones, is_deleted, with_members,
+    Catalog, ListedZone, NoteKind, Stub, awaited_zones, catalog_genesis, catalog_notes, catalog_notes_of,
+    deleted_zones, following_zones, is_deleted, with_members,
 };
 pub use catalog_draft::{CatalogDraft, EntryEdit};
 pub use declare::{Declaration, Declared};

@@ -20,7 +20,8 @@ use crate::cluster_state::ClusterSnapshot;
 use crate::cluster_state::ZoneOperation;
 use crate::node::{Command, Edit, Part};
 use crate::ports::PublishedZones;
-use crate::replica::{EditOrigin, EditSource};
+use crate::readiness::ReadinessState;
+use crate::replica::{EditOrigin, EditSource, awaited_zones};
 use crate::secondary::member_owner;
 use crate::zone::{Change, Name, Rdata, Record, RecordKey, RecordType, Soa, Zone, ZoneContent};
 
@@ -61,6 +62,10 @@ impl Job for CatalogJob {
     }
 
     async fn run(&self, origin: &Name, seen: &mut Self::State) -> Result<Duration, ApiError> {
+        // A restarted node can lack zones that are in the catalog. Consumers would delete them.
+        if self.0.status_handle.members().await.readiness.state == ReadinessState::Starting {
+            return Ok(LEAST_PAUSE);
+        }
         let zones = Arc::clone(&self.0.zones.load());
         *seen = Some((zones.generation(), Instant::now()));
         let catalogs = zones.state().decisions().catalogs();
@@ -131,7 +136,11 @@ fn command_for(origin: &Name, parts: &BTreeMap<Name, Members>, zones: &Published
     let members = parts.get(origin).cloned().unwrap_or_default();
     // A view inherits the members and the properties of the base, so each can have the properties of the other's members.
     let related = parts.iter().filter(|(part, _)| *part == origin || !part.has_view() || !origin.has_view());
-    let listed = BTreeSet::from_iter(related.flat_map(|(_, members)| members.keys().map(Name::without_view)));
+    // The catalog can arrive before its members.
+    let awaited =
+        BTreeSet::from_iter(awaited_zones(zones.zones()).filter_map(|zone| member_owner(origin, &zone.without_view())));
+    let listed =
+        BTreeSet::from_iter(related.flat_map(|(_, members)| members.keys()).chain(&awaited).map(Name::without_view));
 
     let Some(present) = zones.get(origin) else {
         let mut content = match origin.has_view() {
@@ -151,7 +160,7 @@ fn command_for(origin: &Name, parts: &BTreeMap<Name, Members>, zones: &Published
     for entry in present.iter() {
         let owner = Name::from_valid_wire(entry.owner());
         let is_member = owner.parent().as_ref() == Some(&above);
-        let is_gone = is_member && !members.contains_key(&owner);
+        let is_gone = is_member && !members.contains_key(&owner) && !awaited.contains(&owner);
         // A zone that is gone takes its properties along.
         let is_property = owner.is_at_or_below(&above)
             && std::iter::successors(owner.parent(), Name::parent)

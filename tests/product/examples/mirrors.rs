@@ -297,3 +297,59 @@ fn a_catalog_keeps_the_property_of_a_zone_that_exists_only_in_a_view() {
     let status = node.ctl(&["status"]).said();
     assert!(!status.contains("manual removal"), "{status}");
 }
+
+/// Fails if a node has removed a record from the generated catalog. Its consumers would have deleted the zone.
+fn expect_no_removal_from_catalog(cluster: &Cluster, case: &str) {
+    cluster.await_equal();
+    // A wrong update can follow the synchronisation.
+    cluster.scene.world.run_for(Duration::from_secs(5));
+    for node in &cluster.nodes {
+        let changes = node.run("change list -n 1000");
+        let mut removals = changes.lines().filter(|it| it.contains("by catalog") && !it.contains("(-0 "));
+        assert_eq!(removals.next(), None, "{case}");
+    }
+}
+
+#[test]
+fn a_restarted_node_keeps_a_zone_in_the_catalog_that_was_created_again_meanwhile() {
+    for away in 0..2 {
+        let cluster = Cluster::start(2);
+        let (other, away) = (&cluster.nodes[1 - away], &cluster.nodes[away]);
+        other.run("zone catalog cat.example");
+        cluster.await_equal();
+        other.run("zone remove example.test --yes");
+        until("the deletion", || away.serial(ORIGIN).is_none());
+        away.terminate();
+        other.run("zone add example.test --ns ns.example.");
+        away.start();
+        expect_no_removal_from_catalog(&cluster, &away.name);
+    }
+}
+
+#[test]
+fn a_node_keeps_a_zone_in_the_catalog_that_it_is_still_fetching() {
+    let cluster = Cluster::start(2);
+    let (world, [other, away]) = (&cluster.scene.world, [0, 1].map(|index| &cluster.nodes[index]));
+    let lists_zone = |node: &Node| node.run("zone show cat.example").contains("large.example");
+    other.run("zone catalog cat.example");
+    cluster.await_equal();
+    away.terminate();
+    // The zone needs more round trips than the catalog.
+    let texts = String::from_iter((0..20_000).map(|index| format!("host{index} TXT {index:0200}\n")));
+    other.save_zone(
+        "large.example",
+        &format!("$TTL 60\n@ SOA ns.example. host 1 1h 1h 1w 60\n@ NS ns.example.\n{texts}"),
+    );
+    until("the member", || lists_zone(other));
+    world.degrade_network();
+    away.launch();
+    let deadline = world.now() + Duration::from_secs(10);
+    while !(away.is_serving() && lists_zone(away)) && world.now() < deadline {
+        world.run_for(Duration::from_millis(1));
+    }
+    away.isolate();
+    assert_eq!((lists_zone(away), away.serial("large.example")), (true, None));
+    world.run_for(Duration::from_secs(30));
+    world.heal();
+    expect_no_removal_from_catalog(&cluster, &away.name);
+}
