@@ -113,10 +113,13 @@ impl Run {
                 |it: &Change| it.removed.has_any("zone") && it.removed.table("record").eq(change.added.table("record"));
             let is_redeployed = change.verb == "apply" && self.changes[..index].iter().any(has_deleted_it);
             let is_restore = (change.is_undo() || change.verb.contains("restore") || is_redeployed)
-                && ["zone", "view", "catalog"].iter().any(|it| change.added.has_any(it));
+                && (["zone", "view", "catalog"].iter().any(|it| change.added.has_any(it))
+                    || change.said.starts_with("rpz.: created"));
             let was_edited = |fact: &Fact| {
                 let is_deletion = |it: &Change| {
-                    it.removed.has("zone", &fact.scope) || fact.table == "property" && it.removed.has_any("catalog")
+                    it.removed.has("zone", &fact.scope)
+                        || fact.table == "property" && it.removed.has_any("catalog")
+                        || it.deletes_rpz()
                 };
                 let mut edits = self.changes.iter().filter(|it| !is_deletion(it));
                 edits.any(|it| it.removed.0.iter().any(|other| other.has_key_of(fact)))

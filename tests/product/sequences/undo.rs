@@ -20,6 +20,11 @@ impl Change {
         self.verb.contains("undo") || self.verb.contains("rollback")
     }
 
+    /// The zone `rpz` is in no listing.
+    pub(super) fn deletes_rpz(&self) -> bool {
+        self.command.contains("remove rpz") || self.said.starts_with("zone rpz. deleted")
+    }
+
     fn is_reversible(&self) -> bool {
         let is_named = IRREVERSIBLE.split(", ").any(|verb| self.verb.starts_with(verb));
         let is_signing =
@@ -253,7 +258,7 @@ impl Run {
             .table("pause")
             .filter(|it| is_removed_group(it))
             .for_each(|it| inverse.leave_open(&["pause"], &it.scope));
-        let is_undone_deletion = |it: &Change| it.command.contains("remove rpz") && it.removed == change.added;
+        let is_undone_deletion = |it: &Change| it.deletes_rpz() && it.removed == change.added;
         let restores_rpz = change.is_undo() && self.changes[..index].iter().any(is_undone_deletion);
         // The undo of a restore deletes the group's zone again, after a confirmation if it has later rules.
         // If a rule is older than the restore, the zone was not restored with the group, and stays.
@@ -274,6 +279,8 @@ impl Run {
         let is_untouched = |fact: &Fact| !later.iter().any(|it| it.touches(fact) || may_hide(it, fact));
         inverse.drop_all(|fact| change.added.0.contains(fact) && is_untouched(fact));
         change.removed.0.iter().filter(|fact| is_untouched(fact)).for_each(|fact| inverse.state(fact.clone()));
+        // A secondary zone that has lost against a primary zone is removed by a change of its own.
+        inverse.drop_all(|it| it.table == "secondary" && change.removed.has("zone", &it.scope));
         for fact in change.added.0.iter().chain(&change.removed.0).filter(|fact| !is_untouched(fact)) {
             inverse.leave_open(&[fact.table], &fact.scope);
             if fact.table == "record" {
