@@ -166,8 +166,12 @@ fn named_zones(mirrors: &[MirroredZone]) -> BTreeSet<Name> {
 pub fn abandoned_zones(zones: &ClusterSnapshot) -> BTreeSet<Name> {
     let mut abandoned = following_zones(zones);
     if !abandoned.is_empty() {
-        let mirrored: BTreeSet<Name> = all_mirrored_zones(zones).into_iter().map(|mirror| mirror.origin).collect();
-        abandoned.retain(|zone| !mirrored.contains(zone));
+        let mirrors = all_mirrored_zones(zones);
+        // A catalog that this node is still fetching from another node can list any zone.
+        if mirrors.iter().any(|it| it.is_catalog && abandoned.contains(&it.origin) && zones.get(&it.origin).is_none()) {
+            return BTreeSet::new();
+        }
+        mirrors.iter().for_each(|mirror| _ = abandoned.remove(&mirror.origin));
     }
     abandoned
 }

@@ -43,10 +43,12 @@ fn published(catalogs: [&Zone; 2], taken: &[String]) -> ClusterSnapshot {
     for mirror in ["new. 192.0.2.2:53 catalog", "old. 192.0.2.1:53 catalog"] {
         draft.change(&RowChange::put(&mirror.parse::<MirroredZone>().expect("a zone"))).expect("a valid row");
     }
-    let member = ListedZone { origin: name(ZONE), generation: 1, incarnation: IncarnationId([7; 16]) };
     let mut changes = draft.finish();
     changes.extend(EntryEdit { kind: NoteKind::Member, remove: Vec::new(), add: taken.to_vec() }.changes());
-    changes.extend(Catalog::list(&member).into_iter().chain([Catalog::list_as_mirrored(&member)]));
+    for (id, origin) in [(7, ZONE), (8, "old."), (9, "new.")] {
+        let member = ListedZone { origin: name(origin), generation: 1, incarnation: IncarnationId([id; 16]) };
+        changes.extend(Catalog::list(&member).into_iter().chain([Catalog::list_as_mirrored(&member)]));
+    }
     let mut own = catalog_genesis().served().to_content();
     for change in changes {
         if let Change::Add(record) = change {
@@ -82,6 +84,13 @@ fn a_zone_moves_to_the_catalog_that_its_catalog_names() {
     let between = published([&left, &empty], &[]);
     assert_eq!((followed(&between), abandoned_zones(&between).len()), (None, 1), "it is served, and reported");
     assert_eq!(CatalogUpdate::of(&between, &new).renewed, [name(ZONE)]);
+}
+
+#[test]
+fn no_zone_is_abandoned_while_a_catalog_is_still_being_fetched() {
+    let all = published([&catalog("old.", &[("a", ZONE, None)]), &catalog("new.", &[])], &[]);
+    let arrived = ZoneSet::new(all.iter().filter(|zone| *zone.origin() != name("old.")).cloned());
+    assert_eq!(abandoned_zones(&arrived.into()), BTreeSet::new());
 }
 
 #[test]
