@@ -329,8 +329,9 @@ fn left_behind<'c>(
         let renamed = |new: &str| with_device_name(it, &old, new);
         // The concurrent change can have removed the new name, which leaves the address.
         let name = if facts.has("device", new) { new } else { Lease::MAC };
-        // The change can itself have given the old name back to the device.
-        let is_named_back = change.added.has("device", &old) && facts.has("device", &old) && facts.0.contains(*it);
+        // The change, or an earlier one on its side, can have given the old name back to the device.
+        let is_given_back = change.added.has("device", &old) || !facts.has("device", new);
+        let is_named_back = is_given_back && facts.has("device", &old) && facts.0.contains(*it);
         it.table != "device" && !is_named_back && renamed(name) != **it && !facts.0.contains(&renamed(name))
     };
     Vec::from_iter(change.added.0.iter().filter(is_stranded)).into_iter()
