@@ -9,7 +9,7 @@ use crate::cluster::{ClusterFacts, Component, Gauge, Notice, Parts, ReportSource
 use crate::config::Config;
 use crate::node::Part;
 use crate::report::{NodeDetails, NodeReport};
-use crate::transaction::{Diagnostic, Effect, Observed, Validator};
+use crate::transaction::{Diagnostic, Effect, FollowUp, Validator};
 use crate::zone::Name;
 
 /// One feature. Its state is a [`Component`], which its handlers extract.
@@ -66,8 +66,9 @@ pub(crate) trait Feature: Component {
         Vec::new()
     }
 
-    /// Its warnings that need a lookup or another task. `limit` is the rest of the client's wait.
-    fn observed_warnings<'a>(&'a self, _effect: &'a Effect<'a>, _limit: Option<Duration>) -> Observed<'a> {
+    /// Its work before a client's change is confirmed, and its warnings that need a lookup or another task. `limit` is the
+    /// rest of the client's wait.
+    fn follow_up<'a>(&'a self, _effect: &'a Effect<'a>, _limit: Option<Duration>) -> FollowUp<'a> {
         None
     }
 
@@ -110,7 +111,7 @@ impl<F: Feature> Validator for F {
         Feature::warnings(self, effect)
     }
 
-    fn observed_warnings<'a>(&'a self, effect: &'a Effect<'a>, limit: Option<Duration>) -> Observed<'a> {
-        Feature::observed_warnings(self, effect, limit)
+    fn follow_up<'a>(&'a self, effect: &'a Effect<'a>, limit: Option<Duration>) -> FollowUp<'a> {
+        Feature::follow_up(self, effect, limit)
     }
 }

@@ -96,11 +96,11 @@ impl Transactions {
         drop((lock, translating));
 
         let deadline = wait.map(|wait| if is_deadline { began } else { Instant::now() } + wait.timeout);
-        let (results, (found, observed)) = {
+        let (results, (found, later)) = {
             let effect = self.effect(&before, &parts, &results, dry_run.then_some(&catalog_changes));
             let limit = deadline.map(remaining);
             tokio::join!(self.confirm(&parts, &results, wait.zip(deadline)), async {
-                (self.warnings(&effect), self.observed_warnings(&effect, limit).await)
+                (self.warnings(&effect), self.follow_up(&effect, limit).await)
             })
         };
         let members = self.members_after(results.iter().find_map(|(_, it)| it.detail.as_ref()?.spread)).await;
@@ -108,7 +108,7 @@ impl Transactions {
         let mut outcome = ChangedSet::new(zones.collect(), set, dry_run);
         translated.iter().for_each(|(zone, changes)| outcome.list_translated(zone, changes));
         saves.report(self, &mut outcome.zones).await?;
-        warnings.extend(found.into_iter().chain(observed));
+        warnings.extend(found.into_iter().chain(later));
         let mut seen = BTreeSet::new();
         warnings.retain(|warning| seen.insert((warning.subject.clone(), warning.text.clone())));
         outcome.warn(warnings.into_iter().filter(|warning| warning.audience.includes(caller)));

@@ -39,4 +39,4 @@ pub(crate) use plan::PartsOrigin;
 pub(crate) use plan::refuse_packed;
 pub(crate) use secrets::{UrlSealer, readable, readable_setting};
 pub(crate) use state::Transactions;
-pub(crate) use validator::{Effect, Observed, Validator, ZoneEffect};
+pub(crate) use validator::{Effect, FollowUp, Validator, ZoneEffect};

@@ -18,11 +18,11 @@ pub(crate) trait Validator: Send + Sync {
     fn deleted_with(&self, zone: &Name, caller: &Caller) -> Option<Part>;
     fn refusal(&self, parts: &[Part]) -> Option<ApiError>;
     fn warnings(&self, effect: &Effect<'_>) -> Vec<Diagnostic>;
-    fn observed_warnings<'a>(&'a self, effect: &'a Effect<'a>, limit: Option<Duration>) -> Observed<'a>;
+    fn follow_up<'a>(&'a self, effect: &'a Effect<'a>, limit: Option<Duration>) -> FollowUp<'a>;
 }
 
-/// The result of [`Validator::observed_warnings`]. `None` if there is nothing to wait for.
-pub(crate) type Observed<'a> = Option<BoxFuture<'a, Vec<Diagnostic>>>;
+/// The result of [`Validator::follow_up`]. `None` if there is nothing to wait for.
+pub(crate) type FollowUp<'a> = Option<BoxFuture<'a, Vec<Diagnostic>>>;
 
 /// The effect of a transaction, or that which a dry run would have.
 pub(crate) struct Effect<'a> {
@@ -73,9 +73,11 @@ impl Transactions {
         self.validators.get_or_init(|| validators);
     }
 
-    /// The warnings about a zone that the approval of its missing file has deleted.
-    pub(crate) fn deletion_warnings(&self, caller: &Caller, zone: Name, before: &ClusterSnapshot) -> Vec<String> {
-        let warnings = self.warnings(&self.effect(before, &[Part::Delete(zone)], &[], None));
+    /// Completes the deletion of a zone by the approval of its missing file, and returns the warnings.
+    pub(crate) async fn finish_deletion(&self, caller: &Caller, zone: Name, before: &ClusterSnapshot) -> Vec<String> {
+        let parts = [Part::Delete(zone)];
+        let effect = self.effect(before, &parts, &[], None);
+        let warnings = [self.warnings(&effect), self.follow_up(&effect, None).await].concat();
         warnings.into_iter().filter(|warning| warning.audience.includes(caller)).map(|warning| warning.text).collect()
     }
 
@@ -109,9 +111,9 @@ impl Transactions {
         self.validators().flat_map(|validator| validator.warnings(effect)).collect()
     }
 
-    pub(super) async fn observed_warnings(&self, effect: &Effect<'_>, limit: Option<Duration>) -> Vec<Diagnostic> {
+    pub(super) async fn follow_up(&self, effect: &Effect<'_>, limit: Option<Duration>) -> Vec<Diagnostic> {
         let validators = Vec::from_iter(self.validators());
-        let waits = Vec::from_iter(validators.iter().filter_map(|it| it.observed_warnings(effect, limit)));
+        let waits = Vec::from_iter(validators.iter().filter_map(|it| it.follow_up(effect, limit)));
         join_all(waits).await.concat()
     }
 }

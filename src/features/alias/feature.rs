@@ -13,7 +13,7 @@ use crate::admin::Caller;
 use crate::cluster::{ClusterFacts, Gauge, Notice, Parts, Problem, Status, Tasks};
 use crate::config::Config;
 use crate::features::Feature;
-use crate::transaction::{Effect, Observed};
+use crate::transaction::{Effect, FollowUp};
 
 impl Feature for AliasFeature {
     fn start(self: Arc<Self>, _: &Config, _: &mut Parts, tasks: &mut Tasks) {
@@ -26,7 +26,7 @@ impl Feature for AliasFeature {
         vec![self.alias_gauge(caller)]
     }
 
-    fn observed_warnings<'a>(&'a self, effect: &'a Effect<'a>, limit: Option<Duration>) -> Observed<'a> {
+    fn follow_up<'a>(&'a self, effect: &'a Effect<'a>, limit: Option<Duration>) -> FollowUp<'a> {
         // A client that does not wait may have many zones to deploy.
         let edits = effect
             .edits

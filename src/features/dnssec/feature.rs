@@ -15,7 +15,7 @@ use crate::cli::{CommandSpec, HelpGroup};
 use crate::cluster::{ClusterFacts, Notice, Parts, Status, Tasks};
 use crate::config::Config;
 use crate::features::Feature;
-use crate::transaction::{Diagnostic, Effect, Observed, WarningCode};
+use crate::transaction::{Diagnostic, Effect, FollowUp, WarningCode};
 
 impl Feature for DnssecFeature {
     fn routes() -> Vec<ApiRoute> {
@@ -43,7 +43,7 @@ impl Feature for DnssecFeature {
         of_edits.chain(of_devices.into_iter().map(Diagnostic::restricted)).collect()
     }
 
-    fn observed_warnings<'a>(&'a self, effect: &'a Effect<'a>, limit: Option<Duration>) -> Observed<'a> {
+    fn follow_up<'a>(&'a self, effect: &'a Effect<'a>, limit: Option<Duration>) -> FollowUp<'a> {
         let created = effect.edits.iter().filter(|edit| edit.is_created && !effect.dry_run);
         Some(Box::pin(join_all(created.map(|it| self.await_renewal(it.zone.origin(), limit))).map(|all| all.concat())))
     }

@@ -1,8 +1,8 @@
 //! Generates catalog zones (RFC 9432), from which external secondaries add and remove the cluster's zones
 //! automatically.
 //!
-//! A catalog is an ordinary zone, so it replicates and has a history. One node maintains its member zones. It leaves
-//! other records alone, such as the properties `group` and `coo`, which users add.
+//! A catalog is an ordinary zone, so it replicates and has a history. One node maintains its member zones, and the
+//! node that deletes a zone removes it at once. Other records stay, such as the properties `group` and `coo`, which users add.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
@@ -23,7 +23,7 @@ use crate::ports::PublishedZones;
 use crate::readiness::ReadinessState;
 use crate::replica::{EditOrigin, EditSource, awaited_zones};
 use crate::secondary::member_owner;
-use crate::zone::{Change, Name, Rdata, Record, RecordKey, RecordType, Soa, Zone, ZoneContent};
+use crate::zone::{Change, Name, Rdata, Record, RecordKey, RecordType, Soa, Zone, ZoneContent, wire_parent};
 
 /// The TTL of the records. Nobody resolves them.
 const TTL: u32 = 0;
@@ -73,6 +73,8 @@ impl Job for CatalogJob {
             return Ok(LONGEST_PAUSE);
         }
         let members = members_by_part(origin, &catalogs, &zones);
+        // The catalog can arrive before its members.
+        let awaited = Vec::from_iter(awaited_zones(zones.zones()));
         for part in parts_of(origin, &zones) {
             let lacks = |owner: &Name| {
                 zones
@@ -82,7 +84,7 @@ impl Job for CatalogJob {
             for (_, zone) in members.get(&part).into_iter().flatten().filter(|(owner, _)| lacks(owner)) {
                 self.restore_properties(origin, &zone.in_view(part.view().as_ref()).unwrap_or(zone.clone())).await?;
             }
-            if let Some(command) = command_for(&part, &members, &zones) {
+            if let Some(command) = command_for(&part, &members, &awaited, &zones) {
                 self.0.submit_unless_exists(command).await?;
             }
         }
@@ -98,6 +100,30 @@ impl CatalogJob {
             self.0.submit(Part::records(zone, changes).into_command(source())).await?;
         }
         Ok(())
+    }
+}
+
+/// Removes zones that this node has just deleted from the catalogs. If only the job did so, its node could be cut off and
+/// then remove records that the others still use for the next zone of that name.
+pub(super) async fn remove_deleted(cluster: &Cluster, deleted: &[&Name]) {
+    let zones = Arc::clone(&cluster.zones.load());
+    for catalog in zones.state().decisions().catalogs() {
+        let parts = parts_of(&catalog, &zones);
+        for (part, present) in parts.iter().filter_map(|part| Some((part, zones.get(part)?))) {
+            let related = parts.iter().filter(|other| is_related(part, other));
+            let exists = |zone: &Name| {
+                related.clone().any(|it| zone.in_view(it.view().as_ref()).is_ok_and(|it| zones.get(&it).is_some()))
+            };
+            let gone = deleted.iter().map(|zone| zone.without_view()).filter(|zone| !exists(zone));
+            let owners = Vec::from_iter(gone.filter_map(|zone| member_owner(part, &zone)));
+            let owners = BTreeSet::from_iter(owners.iter().map(Name::as_wire));
+            let changes = removals(present, |member, _| owners.contains(member));
+            if !changes.is_empty()
+                && let Err(error) = cluster.submit(Part::records(part.clone(), changes).into_command(source())).await
+            {
+                tracing::warn!(catalog = %part, %error, "deleted zones stay in the catalog until its next update");
+            }
+        }
     }
 }
 
@@ -132,13 +158,15 @@ fn members_by_part(origin: &Name, catalogs: &BTreeSet<Name>, zones: &PublishedZo
 }
 
 /// The command that brings a catalog or one of its overlays up to date. `None` if it already is.
-fn command_for(origin: &Name, parts: &BTreeMap<Name, Members>, zones: &PublishedZones) -> Option<Command> {
+fn command_for(
+    origin: &Name,
+    parts: &BTreeMap<Name, Members>,
+    awaited: &[Name],
+    zones: &PublishedZones,
+) -> Option<Command> {
     let members = parts.get(origin).cloned().unwrap_or_default();
-    // A view inherits the members and the properties of the base, so each can have the properties of the other's members.
-    let related = parts.iter().filter(|(part, _)| *part == origin || !part.has_view() || !origin.has_view());
-    // The catalog can arrive before its members.
-    let awaited =
-        BTreeSet::from_iter(awaited_zones(zones.zones()).filter_map(|zone| member_owner(origin, &zone.without_view())));
+    let related = parts.iter().filter(|(part, _)| is_related(part, origin));
+    let awaited = BTreeSet::from_iter(awaited.iter().filter_map(|zone| member_owner(origin, &zone.without_view())));
     let listed =
         BTreeSet::from_iter(related.flat_map(|(_, members)| members.keys()).chain(&awaited).map(Name::without_view));
 
@@ -156,29 +184,44 @@ fn command_for(origin: &Name, parts: &BTreeMap<Name, Members>, zones: &Published
     // A user can have created the zone beforehand.
     let version = version_record(origin).filter(|_| !origin.has_view() && !has_version(present));
     let mut changes = Vec::from_iter(version.map(Change::Add));
-    let above = origin.child(b"zones").ok()?;
-    for entry in present.iter() {
-        let owner = Name::from_valid_wire(entry.owner());
-        let is_member = owner.parent().as_ref() == Some(&above);
-        let is_gone = is_member && !members.contains_key(&owner) && !awaited.contains(&owner);
+    changes.extend(removals(present, |member, is_property| {
+        let member = Name::from_valid_wire(member);
         // A zone that is gone takes its properties along.
-        let is_property = owner.is_at_or_below(&above)
-            && std::iter::successors(owner.parent(), Name::parent)
-                .take_while(|name| *name != above)
-                .any(|name| name.parent().as_ref() == Some(&above) && !listed.contains(&name.without_view()));
-        if is_gone || is_property {
-            let keys = entry.rrsets().flat_map(|rrset| rrset.rdatas().map(move |rdata| (rrset.rtype, rdata)));
-            changes.extend(keys.map(|(rtype, rdata)| {
-                Change::Remove(RecordKey { owner: owner.clone(), rtype, rdata: Rdata::new(rdata) })
-            }));
+        if is_property {
+            !listed.contains(&member.without_view())
+        } else {
+            !members.contains_key(&member) && !awaited.contains(&member)
         }
-    }
+    }));
     for (owner, zone) in members {
         if present.get(owner.as_wire()).and_then(|entry| entry.get(RecordType::PTR)).is_none() {
             changes.push(Change::Add(record(owner, RecordType::PTR, zone.as_wire())));
         }
     }
     (!changes.is_empty()).then(|| Command::Edit(Edit { zone: origin.clone(), changes, serial: None, source: source() }))
+}
+
+/// A view inherits the members and the properties of the base, so each can have the properties of the other's members.
+fn is_related(part: &Name, other: &Name) -> bool {
+    part == other || !part.has_view() || !other.has_view()
+}
+
+/// The removals of the names for which `is_gone` is true. It gets the owner of the member's record, and whether the name is a
+/// property.
+fn removals(catalog: &Zone, is_gone: impl Fn(&[u8], bool) -> bool) -> Vec<Change> {
+    let Ok(above) = catalog.origin().child(b"zones") else { return Vec::new() };
+    let mut changes = Vec::new();
+    for entry in catalog.iter() {
+        let mut ancestors = std::iter::successors(Some(entry.owner()), |name| wire_parent(name));
+        let member = ancestors.find(|name| wire_parent(name) == Some(above.as_wire()));
+        if member.is_some_and(|member| is_gone(member, member != entry.owner())) {
+            let keys = entry.rrsets().flat_map(|rrset| rrset.rdatas().map(move |rdata| (rrset.rtype, rdata)));
+            changes.extend(keys.map(|(rtype, rdata)| {
+                Change::Remove(RecordKey { owner: entry.name(), rtype, rdata: Rdata::new(rdata) })
+            }));
+        }
+    }
+    changes
 }
 
 fn empty_catalog(origin: &Name) -> Option<ZoneContent> {

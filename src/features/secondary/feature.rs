@@ -1,8 +1,9 @@
 //! Registers secondary zones and NOTIFY.
 
 use std::sync::Arc;
+use std::time::Duration;
 
-use super::catalogs::CatalogJob;
+use super::catalogs::{CatalogJob, remove_deleted};
 use super::notices::{mirror_notices, missing_keys};
 use super::notifier::Notifier;
 use super::refresh_job::RefreshJob;
@@ -18,7 +19,7 @@ use crate::host::unix_time;
 use crate::inquiry::FailingSecondaries;
 use crate::report::{NodeDetails, NodeReport};
 use crate::secondary::SecondarySettings;
-use crate::transaction::{Diagnostic, Effect};
+use crate::transaction::{Diagnostic, Effect, FollowUp};
 
 impl Feature for SecondaryFeature {
     fn routes() -> Vec<ApiRoute> {
@@ -69,6 +70,17 @@ impl Feature for SecondaryFeature {
 
     fn warnings(&self, effect: &Effect<'_>) -> Vec<Diagnostic> {
         warnings::of_deletions(effect)
+    }
+
+    fn follow_up<'a>(&'a self, effect: &'a Effect<'a>, _: Option<Duration>) -> FollowUp<'a> {
+        let deleted = Vec::from_iter(effect.deleted());
+        if effect.dry_run || deleted.is_empty() {
+            return None;
+        }
+        Some(Box::pin(async move {
+            remove_deleted(&self.cluster, &deleted).await;
+            Vec::new()
+        }))
     }
 
     fn report(&self, _: &mut NodeReport, details: &mut NodeDetails) {

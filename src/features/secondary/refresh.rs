@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use super::catalogs::remove_deleted;
 use super::incoming_zone::{Received, SkippedRecords};
 use super::primary::Primary;
 use crate::access::{CredentialKind, TsigKey};
@@ -204,5 +205,6 @@ pub(super) async fn delete_members(
     for (zone, _) in applied.detail.iter().flat_map(|detail| &detail.parts) {
         tracing::info!(%zone, reason = source.note, "a secondary zone was deleted");
     }
+    remove_deleted(cluster, &Vec::from_iter(zones)).await;
     Ok(())
 }

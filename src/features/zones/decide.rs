@@ -40,9 +40,9 @@ pub(crate) async fn approve(
     let before = Arc::clone(&shared.cluster.zones.load());
     let mut report = shared.decide(&origin, Decision::Approve, query.0).await?;
     if before.get(&origin).is_some() && shared.cluster.zones.load().get(&origin).is_none() {
+        report.warnings = shared.transactions.finish_deletion(&caller, origin.clone(), &before).await;
         let members = shared.transactions.await_members(catalog_name(), ALL_MEMBERS).await;
         report.outcome = format!("the zone is deleted on {}", members.nodes());
-        report.warnings = shared.transactions.deletion_warnings(&caller, origin.clone(), &before);
     }
     Ok(Json(report))
 }

@@ -15,7 +15,7 @@ use crate::config::Config;
 use crate::features::Feature;
 use crate::inquiry::{ApproveFile, ListHeldFiles, RejectFile, ServedZone, SettleFile};
 use crate::report::{NodeDetails, NodeReport};
-use crate::transaction::{ALL_MEMBERS, Diagnostic, Effect, Observed};
+use crate::transaction::{ALL_MEMBERS, Diagnostic, Effect, FollowUp};
 use crate::working_copy::Decision;
 use crate::zone::catalog_name;
 
@@ -110,7 +110,7 @@ impl Feature for ZonesFeature {
         effect.edits.iter().flat_map(warnings::of_records).collect()
     }
 
-    fn observed_warnings<'a>(&'a self, effect: &'a Effect<'a>, _: Option<Duration>) -> Observed<'a> {
+    fn follow_up<'a>(&'a self, effect: &'a Effect<'a>, _: Option<Duration>) -> FollowUp<'a> {
         Some(Box::pin(self.unwritten(effect)))
     }
 

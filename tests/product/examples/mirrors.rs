@@ -298,16 +298,18 @@ fn a_catalog_keeps_the_property_of_a_zone_that_exists_only_in_a_view() {
     assert!(!status.contains("manual removal"), "{status}");
 }
 
-/// Fails if a node has removed a record from the generated catalog. Its consumers would have deleted the zone.
-fn expect_no_removal_from_catalog(cluster: &Cluster, case: &str) {
+/// Fails if a node removes a record from the generated catalog after `rejoin`. Its consumers would delete the zone.
+fn expect_no_removal_from_catalog(cluster: &Cluster, other: &Node, case: &str, rejoin: impl Fn()) {
+    let removals = || {
+        let changes = other.run("change list -n 1000");
+        changes.lines().filter(|it| it.contains("by catalog") && !it.contains("(-0 ")).count()
+    };
+    let before = removals();
+    rejoin();
     cluster.await_equal();
     // A wrong update can follow the synchronisation.
     cluster.scene.world.run_for(Duration::from_secs(5));
-    for node in &cluster.nodes {
-        let changes = node.run("change list -n 1000");
-        let mut removals = changes.lines().filter(|it| it.contains("by catalog") && !it.contains("(-0 "));
-        assert_eq!(removals.next(), None, "{case}");
-    }
+    assert_eq!(removals(), before, "{case}");
 }
 
 #[test]
@@ -321,8 +323,7 @@ fn a_restarted_node_keeps_a_zone_in_the_catalog_that_was_created_again_meanwhile
         until("the deletion", || away.serial(ORIGIN).is_none());
         away.terminate();
         other.run("zone add example.test --ns ns.example.");
-        away.start();
-        expect_no_removal_from_catalog(&cluster, &away.name);
+        expect_no_removal_from_catalog(&cluster, other, &away.name, || away.start());
     }
 }
 
@@ -350,6 +351,30 @@ fn a_node_keeps_a_zone_in_the_catalog_that_it_is_still_fetching() {
     away.isolate();
     assert_eq!((lists_zone(away), away.serial("large.example")), (true, None));
     world.run_for(Duration::from_secs(30));
-    world.heal();
-    expect_no_removal_from_catalog(&cluster, &away.name);
+    expect_no_removal_from_catalog(&cluster, other, &away.name, || world.heal());
+}
+
+#[test]
+fn a_node_that_is_cut_off_after_a_deletion_removes_nothing_of_the_next_zone_from_the_catalog() {
+    const PROPERTY: &str = "record add cat.example group.MEMBER TXT signed";
+    let returns = ["undo --yes".to_owned(), format!("zone add {ORIGIN} --ns ns.example.\n{PROPERTY}")];
+    for (away, commands) in (0..2).flat_map(|away| returns.iter().map(move |commands| (away, commands))) {
+        let cluster = Cluster::start(2);
+        let (world, other, away) = (&cluster.scene.world, &cluster.nodes[1 - away], &cluster.nodes[away]);
+        other.run("zone catalog cat.example");
+        let catalog = other.run("zone show cat.example");
+        let member = catalog.lines().find(|it| it.contains("PTR")).and_then(|it| it.split_whitespace().next());
+        let member = member.expect("a member");
+        other.run(&PROPERTY.replace("MEMBER", member));
+        cluster.await_equal();
+        other.run(&format!("zone remove {ORIGIN} --yes"));
+        until("the deletion", || away.serial(ORIGIN).is_none());
+        away.isolate();
+        other.run_all(&commands.replace("MEMBER", member));
+        world.run_for(Duration::from_secs(30));
+        let before = other.run("zone show cat.example");
+        assert!(before.contains("signed") && before.contains(ORIGIN), "{before}");
+        expect_no_removal_from_catalog(&cluster, other, &format!("{} {commands}", away.name), || world.heal());
+        assert!(cluster.nodes.iter().all(|node| node.run("zone show cat.example").contains("signed")));
+    }
 }
