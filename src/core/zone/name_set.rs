@@ -387,31 +387,42 @@ impl Zone {
 pub struct NameSetBuilder {
     /// Each name after its length.
     names: Vec<u8>,
-    /// The hash and the position of each name.
-    index: Vec<(u32, u32)>,
+    count: usize,
 }
 
 impl NameSetBuilder {
     /// Reserves memory for this number of names, with these bytes in all.
     pub fn with_capacity(names: usize, bytes: usize) -> NameSetBuilder {
-        NameSetBuilder { names: Vec::with_capacity(names + bytes), index: Vec::with_capacity(names) }
+        NameSetBuilder { names: Vec::with_capacity(names + bytes), count: 0 }
     }
 
     /// Adds the rules for a name and for its wildcard. The name has two labels or more, in lower-case wire form without the
     /// origin, and is added only once.
     pub fn add(&mut self, name: &[u8], matches_itself: bool, matches_below: bool) {
-        let mut labels = Labels::NONE;
-        labels.read_before(name, name.len());
-        let hash = labels.rev().fold(SetHash::ROOT, |hash, start| hash.child(label_at(name, start)));
-        self.index.push((hash.finish(), self.names.len() as u32));
+        self.count += 1;
         let flags = (u8::from(matches_itself) * ITSELF) | (u8::from(matches_below) * BELOW);
         self.names.extend([name.len() as u8, name[0] | flags]);
         self.names.extend_from_slice(&name[1..]);
     }
 
+    /// The hash and the position of each name. It is built last, when the caller has freed its own copy of the names.
+    fn index(&self) -> Vec<(u32, u32)> {
+        let (mut index, mut at, mut name) = (Vec::with_capacity(self.count), 0, Vec::new());
+        while let Some(length) = self.names.get(at) {
+            self.names[at + 1..][..usize::from(*length)].clone_into(&mut name);
+            name[0] &= !(ITSELF | BELOW);
+            let mut labels = Labels::NONE;
+            labels.read_before(&name, name.len());
+            let hash = labels.rev().fold(SetHash::ROOT, |hash, start| hash.child(label_at(&name, start)));
+            index.push((hash.finish(), at as u32));
+            at += 1 + name.len();
+        }
+        index
+    }
+
     /// Adds the set to a zone that has none.
     pub fn finish(self, plain: &Zone, ttl: u32) -> Zone {
-        let NameSetBuilder { names, mut index } = self;
+        let (mut index, names) = (self.index(), self.names);
         let name = |(_, at): &(u32, u32)| &names[*at as usize + 1..][..usize::from(names[*at as usize])];
         let rules: u32 = index.iter().map(|it| (name(it)[0] & (ITSELF | BELOW)).count_ones()).sum();
         index.sort_unstable_by(|a, b| a.0.cmp(&b.0).then_with(|| name(a).cmp(name(b))));

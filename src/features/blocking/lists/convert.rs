@@ -232,7 +232,7 @@ fn add_action(builder: &mut ZoneBuilder, owner: &[u8], action: ListAction, list:
     match action {
         ListAction::Alias(target) => {
             let mut name = Vec::new();
-            set_owner(&mut name, false, &list.aliases[target as usize], "", &Name::root());
+            set_owner(&mut name, false, &list.aliases[target.0 as usize], "", &Name::root());
             builder.add(owner, RecordType::CNAME, TTL, &name)
         }
         ListAction::Allow | ListAction::AllowAlways => builder.add(owner, RecordType::CNAME, TTL, PASS),
@@ -241,7 +241,7 @@ fn add_action(builder: &mut ZoneBuilder, owner: &[u8], action: ListAction, list:
         }
         ListAction::Skip => builder.add(owner, RecordType::TXT, TTL, &txt(&["none"])),
         ListAction::NoData => builder.add(owner, RecordType::CNAME, TTL, NO_DATA),
-        ListAction::Answer(address) | ListAction::Rewrite(address) => match list.addresses[address as usize] {
+        ListAction::Answer(address) | ListAction::Rewrite(address) => match list.addresses[address.0 as usize] {
             IpAddr::V4(address) => builder.add(owner, RecordType::A, TTL, &address.octets()),
             IpAddr::V6(address) => builder.add(owner, RecordType::AAAA, TTL, &address.octets()),
         },

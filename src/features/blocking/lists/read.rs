@@ -136,9 +136,9 @@ mod tests {
             match rule.action {
                 ListAction::Allow => format!("+{name}"),
                 ListAction::AllowAlways => format!("+!{name}"),
-                ListAction::Alias(target) => format!("{name}={}", aliases[target as usize]),
-                ListAction::Answer(address) => format!("{name}={}", read.addresses[address as usize]),
-                ListAction::Rewrite(address) => format!("!{name}={}", read.addresses[address as usize]),
+                ListAction::Alias(target) => format!("{name}={}", aliases[target.0 as usize]),
+                ListAction::Answer(address) => format!("{name}={}", read.addresses[address.0 as usize]),
+                ListAction::Rewrite(address) => format!("!{name}={}", read.addresses[address.0 as usize]),
                 ListAction::Block => name,
                 ListAction::BlockAlways | ListAction::Refuse => format!("!{name}"),
                 ListAction::NoData => format!("!{name}="),

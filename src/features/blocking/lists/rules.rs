@@ -23,20 +23,25 @@ pub(super) enum ListAction {
     /// NODATA, overriding exceptions and rewrites.
     NoData,
     /// A rewrite to another name, such as for safe search: its index in the list's aliases.
-    Alias(u32),
+    Alias(Index),
     /// The address with this index, overriding exceptions.
-    Rewrite(u32),
+    Rewrite(Index),
     /// NXDOMAIN, overriding exceptions.
     BlockAlways,
     /// The real answer.
     Allow,
     /// The address with this index.
-    Answer(u32),
+    Answer(Index),
     /// NXDOMAIN.
     Block,
     /// No effect. For CNAME targets, it hides a rule that exempts them.
     Skip,
 }
+
+/// A position in the aliases or addresses of a list. Its alignment would add a quarter to the size of each rule.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[repr(Rust, packed)]
+pub(super) struct Index(pub(super) u32);
 
 impl ListAction {
     /// The `important` variant of this action.
@@ -238,11 +243,11 @@ impl Rules {
         if address.is_unspecified() || address.is_loopback() {
             return ListAction::Block;
         }
-        ListAction::Answer(self.addresses.insert_full(address).0 as u32)
+        ListAction::Answer(Index(self.addresses.insert_full(address).0 as u32))
     }
 
     /// The action that rewrites to another name.
     pub(super) fn alias(&mut self, target: &str) -> Result<ListAction, &'static str> {
-        Ok(ListAction::Alias(self.aliases.insert_full(usable(target)?.into()).0 as u32))
+        Ok(ListAction::Alias(Index(self.aliases.insert_full(usable(target)?.into()).0 as u32)))
     }
 }
