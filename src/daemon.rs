@@ -39,8 +39,8 @@ use crate::config::{Config, Overrides};
 use crate::pace::next_poll;
 use crate::serve;
 
-/// How long an idle node keeps memory that it has freed.
-const PURGE_PERIOD: Duration = Duration::from_secs(1);
+/// How long an idle node keeps memory that it has freed. The jobs wake it this often anyway.
+const PURGE_PERIOD: Duration = Duration::from_millis(250);
 
 /// Runs a node until SIGTERM or SIGINT. `config` is the result of `overrides`, which are used again at SIGHUP.
 pub fn run(config: Config, overrides: Overrides) -> anyhow::Result<()> {
