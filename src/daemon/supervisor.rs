@@ -11,11 +11,12 @@ use futures_util::stream::{self, BoxStream, StreamExt};
 use tokio::runtime::Handle;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::{JoinError, JoinSet};
-use tokio::time::{MissedTickBehavior, interval, timeout};
+use tokio::time::{MissedTickBehavior, timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::reload::Reload;
 use crate::cluster::{Ended, Tasks};
+use crate::pace::polls;
 
 /// How long the daemon may take to stop. A node that announces addresses can have promised to stay for ten seconds.
 const STOP_TIME: Duration = Duration::from_secs(25);
@@ -83,7 +84,7 @@ impl Supervisor {
     }
 
     async fn watch(&mut self, mut signals: Signals, reload: &mut Reload) -> anyhow::Result<()> {
-        let mut look = interval(LOOK_EVERY);
+        let mut look = polls(LOOK_EVERY);
         look.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             tokio::select! {

@@ -3,7 +3,7 @@
 use std::sync::LazyLock;
 use std::time::Duration;
 
-use tokio::time::Instant;
+use tokio::time::{Instant, Interval, interval_at};
 
 use crate::host::simulation;
 
@@ -24,6 +24,11 @@ pub fn next_poll(period: Duration) -> Instant {
     let epoch = if simulation().is_some() { Instant::now() } else { *EPOCH };
     let now = Instant::now();
     now + period - Duration::from_nanos(((now - epoch).as_nanos() % period.as_nanos()) as u64)
+}
+
+/// An interval that ticks at once, and then at each [`next_poll`].
+pub fn polls(period: Duration) -> Interval {
+    interval_at(next_poll(period) - period, period)
 }
 
 /// The [`next_poll`] after work that took this long, or later if that work needs a longer [`pause_after`] it.

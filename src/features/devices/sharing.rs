@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
-use tokio::time::{Instant, MissedTickBehavior, interval, sleep, sleep_until, timeout};
+use tokio::time::{Instant, MissedTickBehavior, sleep, sleep_until, timeout};
 use tokio_util::sync::CancellationToken;
 
 use serde::{Deserialize, Serialize};
@@ -22,6 +22,7 @@ use crate::host::random;
 use crate::inquiry::{ListDevices, NamedRequest, ShareDevices};
 use crate::local::Lease;
 use crate::node::REQUEST_TIMEOUT;
+use crate::pace::polls;
 use crate::ports::{RecentStatus, StatusScope};
 
 /// The maximum number of devices per message.
@@ -87,7 +88,7 @@ impl DeviceSharing {
         let (mut told, mut asked) = (JoinSet::new(), JoinSet::new());
         let (mut batch, mut ask_at) = (Vec::new(), Instant::now());
         // The members that have all sightings of this node, each with the time since when it is live.
-        let (mut informed, mut retries) = (BTreeSet::new(), interval(ASK_AGAIN));
+        let (mut informed, mut retries) = (BTreeSet::new(), polls(ASK_AGAIN));
         let mut known = BTreeSet::new();
         retries.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {

@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use hashbrown::HashSet;
+use hashbrown::HashMap;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
@@ -20,7 +20,7 @@ use super::held::HeldFiles;
 use super::link::{DeclaredPaths, LinkTarget};
 use super::listing::view_of_directory;
 use super::origin::FileNameKind;
-use super::rescan::{FoundIn, LinkedViews, Rescan, Rescans, ZonesFound, ZonesWanted};
+use super::rescan::{ExistingZones, FoundIn, LinkedViews, Rescan, Rescans, ZonesFound, ZonesWanted};
 use super::schedule::Schedule;
 use super::warnings::Warnings;
 use super::watcher::FileChange as Touch;
@@ -28,6 +28,7 @@ use super::work::{DirectoryContext, Steps};
 use super::workers::Workers;
 use super::write_pace::WritePace;
 use super::{FilesError, editor_lock, origin};
+use crate::cluster_state::ClusterSnapshot;
 use crate::metrics::Metrics;
 use crate::ports::Published;
 use crate::replica::FileNote;
@@ -73,8 +74,8 @@ pub struct ZoneFiles {
     cluster: Arc<Published>,
     /// The views whose directories the last scan has listed.
     pub(super) views: BTreeSet<ViewName>,
-    /// Whether there are other views by now. The directory of a new one may be a link to that of any zone.
-    pub(super) are_views_outdated: bool,
+    /// The views by now. The directory of a new one may be a link to that of any zone.
+    pub(super) wanted_views: BTreeSet<ViewName>,
     pub(super) linked_views: LinkedViews,
     /// Whether any zone has had a shared file or an included one.
     pub(super) may_share: bool,
@@ -86,6 +87,8 @@ pub struct ZoneFiles {
     pub(super) warnings: Warnings,
     pub(super) workers: Workers,
     pub(super) rescans: Rescans,
+    /// Shared by the scans until the next zones are published.
+    pub(super) existing: OnceLock<Arc<ExistingZones>>,
     /// When the last complete scan of the directory began, and how long it took.
     pub(super) scanned_at: Option<Instant>,
     pub(super) scan_took: Duration,
@@ -110,6 +113,11 @@ pub struct ZoneFiles {
     pub(super) first_texts: BTreeMap<Name, Arc<[u8]>>,
     /// The channels to clients that wait for the result of a decision.
     pub(super) deciding: BTreeMap<Name, oneshot::Sender<Result<String, String>>>,
+}
+
+/// The views that exist, or whose overlays still do.
+fn views_of(cluster: &ClusterSnapshot) -> BTreeSet<ViewName> {
+    cluster.overlays().filter_map(|zone| zone.origin().view()).chain(cluster.views().names().iter().cloned()).collect()
 }
 
 impl ZoneFiles {
@@ -143,9 +151,9 @@ impl ZoneFiles {
         let (includable, started) = (Includable { directories: include.into(), secrets }, Instant::now());
         let mut files = ZoneFiles {
             named,
+            wanted_views: views_of(&cluster.load()),
             cluster,
             views: BTreeSet::new(),
-            are_views_outdated: false,
             linked_views: Vec::new(),
             may_share: false,
             context: Arc::new(DirectoryContext { directory, kind, includable, cache, metrics, started }),
@@ -155,6 +163,7 @@ impl ZoneFiles {
             warnings: Warnings::default(),
             workers: Workers::default(),
             rescans: Rescans::default(),
+            existing: OnceLock::new(),
             scanned_at: None,
             scan_took: Duration::ZERO,
             due: Schedule::default(),
@@ -200,20 +209,16 @@ impl ZoneFiles {
         }
     }
 
-    /// The views that exist, or whose overlays still do.
-    fn wanted_views(&self) -> BTreeSet<ViewName> {
-        let cluster = self.cluster.load();
-        cluster
-            .overlays()
-            .filter_map(|zone| zone.origin().view())
-            .chain(cluster.views().names().iter().cloned())
-            .collect()
+    /// Renews what the scans know of the published zones.
+    pub(super) fn note_published(&mut self) {
+        self.existing.take();
+        self.wanted_views = views_of(&self.cluster.load());
+        self.check_views();
     }
 
     /// Plans a scan if the views have changed since the last one.
-    pub(super) fn check_views(&mut self) {
-        self.are_views_outdated = self.wanted_views() != self.views;
-        if self.are_views_outdated {
+    fn check_views(&mut self) {
+        if self.wanted_views != self.views {
             self.rescans.want(&self.context.directory, QUIET);
         }
     }
@@ -224,16 +229,15 @@ impl ZoneFiles {
     }
 
     pub(super) fn zones_wanted(&self) -> ZonesWanted {
-        let zones = HashSet::from_iter(self.copy.known().cloned());
-        let long_names = zones.iter().filter(|zone| origin::is_too_long(zone)).cloned().collect();
-        let files = self.entries.paths().map(|(zone, path)| (path.into(), zone.clone()));
+        let zones = self.existing.get_or_init(|| Arc::new(ExistingZones::new(self.copy.known().cloned().collect())));
+        let mut files = HashMap::with_capacity(self.entries.len());
+        files.extend(self.entries.paths().map(|(zone, path)| (path.into(), zone.clone())));
         ZonesWanted {
             named: self.named.clone(),
-            files: files.collect(),
-            long_names,
-            zones,
+            files,
+            zones: Arc::clone(zones),
             listed: Arc::default(),
-            views: self.wanted_views(),
+            views: self.wanted_views.clone(),
         }
     }
 

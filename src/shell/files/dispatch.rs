@@ -91,7 +91,7 @@ impl ZoneFiles {
 
     /// Whether the state of the directory is known well enough to write into it.
     fn may_write(&self) -> bool {
-        !self.held.directory_is_lost() && !self.are_views_outdated
+        !self.held.directory_is_lost() && self.wanted_views == self.views
     }
 
     /// Everything that can be done for a file now.
@@ -269,9 +269,11 @@ impl ZoneFiles {
         }
         let mut texts: BTreeMap<&Path, TextsOfZones> =
             wanted.iter().map(|(directory, _)| (directory.as_path(), Vec::new())).collect();
+        // Usually all texts are in one directory. Then their paths need not be read here.
+        let only = self.entries.directories().next().filter(|_| self.entries.directories().nth(1).is_none());
         for (origin, entry) in self.entries.iter() {
             let mut last = Path::new("");
-            for directory in entry.sources.iter().map(|source| source.directory()) {
+            for directory in entry.sources.iter().map(|source| only.unwrap_or_else(|| source.directory())) {
                 if directory != last
                     && let Some(texts) = texts.get_mut(directory)
                 {

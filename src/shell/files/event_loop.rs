@@ -177,7 +177,7 @@ impl ZoneFiles {
         for (origin, event) in self.copy.serve(zones) {
             self.tell(&origin, event, false);
         }
-        self.check_views();
+        self.note_published();
         // A zone that was made and deleted between two looks is in neither of them.
         for origin in std::mem::take(&mut self.unseen) {
             if self.copy.is_deleted(&origin) {
@@ -203,7 +203,7 @@ impl ZoneFiles {
                 .watcher
                 .directories
                 .keep(|path| path == directory || self.entries.use_directory(path) || self.view_at(path).is_some());
-            let period = RESCAN.max(RESCAN_PER_ZONE * self.entries.origins().count() as u32);
+            let period = RESCAN.max(RESCAN_PER_ZONE * self.entries.len() as u32);
             inputs.next_rescan = now + pause_after(self.scan_took, period);
         }
         if self.may_share || !self.linked_views.is_empty() {

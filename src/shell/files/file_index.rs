@@ -87,6 +87,11 @@ impl FileIndex {
         self.path(origin) == Some(path) && self.entries.get(origin).is_some_and(|slot| slot.moved.is_none())
     }
 
+    /// The number of zones that have a file or a worker.
+    pub(super) fn len(&self) -> usize {
+        self.entries.len()
+    }
+
     /// Whether a zone has a file.
     pub(super) fn contain(&self, origin: &Name) -> bool {
         self.entries.contains_key(origin)

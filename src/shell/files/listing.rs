@@ -106,12 +106,12 @@ pub(super) fn list_with(directory: &Path, views: &BTreeSet<ViewName>, known: &dy
 
 /// A file with its zone, or with the reason why it is not used. `None` if it is no zone file.
 fn zone_in(path: PathBuf, known: &dyn KnownZones) -> Option<(PathBuf, Result<Name, OriginError>)> {
+    if let Some(zone) = known.of_file(&path) {
+        return Some((path, Ok(zone)));
+    }
     let form = form_of(&path);
     if form == FileNameKind::Other {
         return None;
-    }
-    if let Some(zone) = known.of_file(&path) {
-        return Some((path, Ok(zone)));
     }
     // Earlier releases took the name of some files for the name of a zone. Such a zone keeps its file.
     let before = origin_before(&path).filter(|before| known.exists(before));

@@ -17,7 +17,7 @@ use tokio::time::Instant;
 
 use super::link::LinkTarget;
 use super::listing::{self, KnownZones, Listing};
-use super::origin::file_name;
+use super::origin::{file_name, is_too_long};
 use super::read::SourceFile;
 use super::tasks::next_result;
 use super::watcher::{FileChange, WatchedDirectories};
@@ -72,14 +72,25 @@ pub(super) struct ZonesWanted {
     pub named: PathBuf,
     /// The zones of the files that were found before.
     pub files: HashMap<OsString, Name>,
-    /// Zones whose names are too long for a file.
-    pub long_names: Vec<Name>,
-    /// The zones that exist.
-    pub zones: HashSet<Name>,
+    pub zones: Arc<ExistingZones>,
     /// The views whose directories to list.
     pub views: BTreeSet<ViewName>,
     /// Counts the files, so that others see the progress in a very large directory.
     pub listed: Arc<AtomicUsize>,
+}
+
+/// The zones that exist, or that had a file when the node started.
+#[derive(Default)]
+pub(super) struct ExistingZones {
+    all: HashSet<Name>,
+    /// Those whose names are too long for a file.
+    long_names: Vec<Name>,
+}
+
+impl ExistingZones {
+    pub(super) fn new(all: HashSet<Name>) -> ExistingZones {
+        ExistingZones { long_names: all.iter().filter(|zone| is_too_long(zone)).cloned().collect(), all }
+    }
 }
 
 impl ZonesWanted {
@@ -91,12 +102,12 @@ impl ZonesWanted {
 impl KnownZones for ZonesWanted {
     fn of_file(&self, path: &Path) -> Option<Name> {
         self.count();
-        let with_long_name = || self.long_names.iter().find(|zone| path.ends_with(file_name(zone)));
+        let with_long_name = || self.zones.long_names.iter().find(|zone| path.ends_with(file_name(zone)));
         self.files.get(path.as_os_str()).or_else(with_long_name).cloned()
     }
 
     fn exists(&self, zone: &Name) -> bool {
-        self.zones.contains(zone)
+        self.zones.all.contains(zone)
     }
 }
 
@@ -131,8 +142,11 @@ impl Rescan {
                 .collect();
             ZonesFound { linked_views: linked_views(&path, &wanted.views), path, listing, links, views: wanted.views }
         });
-        let has_changed = |text: &SourceFile| text.directory() == directory && text.may_have_changed();
-        let changed = texts.into_iter().filter(|(_, texts)| texts.iter().any(has_changed)).map(|(origin, _)| origin);
+        // A zone with one text is here because of that text.
+        let has_changed = |texts: &[SourceFile]| {
+            texts.iter().any(|text| (texts.len() == 1 || text.directory() == directory) && text.may_have_changed())
+        };
+        let changed = texts.into_iter().filter(|(_, texts)| has_changed(texts)).map(|(origin, _)| origin);
         Rescan { began, delay, changed: changed.collect(), zones, directory }
     }
 }

@@ -56,7 +56,8 @@ const AT_ONCE: usize = 64;
 /// The shortest time between two statuses for those that wait for a change. A status of a large node is expensive.
 const VIEW_PERIOD: Duration = Duration::from_millis(50);
 
-/// The last whole status is the fallback during a long step. Requests for the members renew it after this many times its cost.
+/// The last whole status is the fallback during a long step. After a change, requests for the members renew it, at
+/// most once in this many times its cost.
 const WHOLE_STATUS_PAUSE: u32 = 500;
 
 /// How long the last writes may take when the daemon stops.
@@ -231,6 +232,8 @@ pub struct Driver {
     next_status: Instant,
     next_whole_status: Instant,
     is_status_stale: bool,
+    /// Whether zones were published since the last whole status.
+    has_new_zones: bool,
     /// The latest time at which the driver ends, once the daemon stops.
     ending: Option<Instant>,
 }
@@ -329,6 +332,7 @@ impl Driver {
             next_status: Instant::now(),
             next_whole_status: Instant::now(),
             is_status_stale: true,
+            has_new_zones: true,
             ending: None,
         };
         (driver, ports)
@@ -550,6 +554,7 @@ impl Driver {
             Effect::Publish(zones) => {
                 self.zones.publish(zones.clone());
                 self.published.send_replace(zones);
+                self.has_new_zones = true;
             }
             Effect::UnstoredCatalog(catalog) => {
                 let revocations = self.zones.load().revoked_in(&catalog);
@@ -626,8 +631,13 @@ impl Driver {
 
     fn current_status(&mut self, scope: StatusScope) -> Arc<NodeStatus> {
         if self.is_status_stale {
-            if scope == StatusScope::Members && Instant::now() < self.next_whole_status {
-                return Arc::new(self.core.status_of_members(self.clock.now()));
+            if scope == StatusScope::Members {
+                let (status, last) = (self.core.status_of_members(self.clock.now()), self.node_status.borrow());
+                let has_changed =
+                    self.has_new_zones || status.members != last.members || status.readiness != last.readiness;
+                if !has_changed || Instant::now() < self.next_whole_status {
+                    return Arc::new(status);
+                }
             }
             self.publish_status();
         }
@@ -642,7 +652,7 @@ impl Driver {
         self.node_status.send_replace(Arc::new(status));
         self.next_status = Instant::now() + pause_after(began.elapsed(), period);
         self.next_whole_status = Instant::now() + began.elapsed() * WHOLE_STATUS_PAUSE;
-        self.is_status_stale = false;
+        (self.is_status_stale, self.has_new_zones) = (false, false);
     }
 
     /// Whether the daemon stops and the driver has nothing left to wait for, or no time left.

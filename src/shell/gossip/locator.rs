@@ -10,7 +10,7 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use tokio::sync::{mpsc, watch};
-use tokio::time::{Instant, interval, timeout};
+use tokio::time::{Instant, timeout};
 
 use super::discovery::{Discovery, link_with};
 use super::endpoint::{Binding, Endpoint, EndpointError};
@@ -21,6 +21,7 @@ use super::seeds::{Resolved, resolve_all};
 use crate::late_address::{is_here, is_own};
 use crate::metrics::Metrics;
 use crate::node::Event;
+use crate::pace::polls;
 
 /// How often the machine's addresses are read.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
@@ -158,7 +159,7 @@ impl Locator {
         mut sealer: Sealer,
         node: mpsc::Sender<Event>,
     ) {
-        let (mut looks, mut pause, mut resolve_at) = (interval(LOOK_EVERY), LOOK_EVERY, Instant::now());
+        let (mut looks, mut pause, mut resolve_at) = (polls(LOOK_EVERY), LOOK_EVERY, Instant::now());
         let (mut resolving, mut reported, mut problem) = (None::<BoxFuture<'_, Resolved>>, None, None);
         settings.mark_changed();
         while !node.is_closed() {

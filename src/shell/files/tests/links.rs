@@ -148,13 +148,11 @@ async fn a_link_that_was_replaced_during_a_scan_is_looked_at_again() {
     fs::create_dir(&zones).expect("a directory");
     fs::write(&main, EXAMPLE).expect("a file");
     symlink(&main, &own).expect("a link");
-    let (files, long_names, known) = Default::default();
     let wanted = ZonesWanted {
         views: Default::default(),
         named: zones.clone(),
-        files,
-        long_names,
-        zones: known,
+        files: Default::default(),
+        zones: Default::default(),
         listed: Default::default(),
     };
     let late = Rescan::new(zones.clone(), Duration::ZERO, Vec::new(), Some(wanted), None);

@@ -196,6 +196,23 @@ async fn the_status_follows_events() {
         .expect("the first event and both events of the files");
 }
 
+#[tokio::test(start_paused = true)]
+async fn requests_for_the_members_renew_the_whole_status_only_after_a_change() {
+    for publishes in [false, true] {
+        let running = Running::start(move |event| {
+            let publishes = publishes && matches!(event, Event::Files(_));
+            Vec::from_iter(publishes.then(|| Effect::Publish(Arc::default())))
+        })
+        .await;
+        let status = &running.ports.status_handle;
+        let before = status.now().await;
+        running.ports.files.send(Vec::new()).await.unwrap();
+        eventually("the files", || running.saw(|event| matches!(event, Event::Files(_)))).await;
+        assert_ne!(status.members().await.name, before.name);
+        assert_eq!(status.last().name != before.name, publishes);
+    }
+}
+
 #[tokio::test]
 async fn a_view_that_is_asked_for_holds_all_that_has_happened() {
     let running = Running::start(|_| Vec::new()).await;
