@@ -28,9 +28,8 @@ use super::work::{DirectoryContext, Steps};
 use super::workers::Workers;
 use super::write_pace::WritePace;
 use super::{FilesError, editor_lock, origin};
-use crate::cluster_state::ClusterSnapshot;
 use crate::metrics::Metrics;
-use crate::ports::Published;
+use crate::ports::{Published, PublishedZones};
 use crate::replica::FileNote;
 use crate::secret_files::SecretFiles;
 use crate::working_copy::{Arrival, DirectoryKind, HoldReason, WorkingCopy, replicated_zones};
@@ -116,7 +115,7 @@ pub struct ZoneFiles {
 }
 
 /// The views that exist, or whose overlays still do.
-fn views_of(cluster: &ClusterSnapshot) -> BTreeSet<ViewName> {
+fn views_of(cluster: &PublishedZones) -> BTreeSet<ViewName> {
     cluster.overlays().filter_map(|zone| zone.origin().view()).chain(cluster.views().names().iter().cloned()).collect()
 }
 
