@@ -82,7 +82,8 @@ impl Job for CatalogJob {
                     .is_some_and(|it| it.get(owner.as_wire()).is_none_or(|it| it.get(RecordType::PTR).is_none()))
             };
             for (_, zone) in members.get(&part).into_iter().flatten().filter(|(owner, _)| lacks(owner)) {
-                self.restore_properties(origin, &zone.in_view(part.view().as_ref()).unwrap_or(zone.clone())).await?;
+                restore_properties(&self.0, origin, &zone.in_view(part.view().as_ref()).unwrap_or(zone.clone()))
+                    .await?;
             }
             if let Some(command) = command_for(&part, &members, &awaited, &zones) {
                 self.0.submit_unless_exists(command).await?;
@@ -92,14 +93,23 @@ impl Job for CatalogJob {
     }
 }
 
-impl CatalogJob {
-    /// An undo restores the properties of a zone, but this job can have removed them concurrently.
-    async fn restore_properties(&self, catalog: &Name, member: &Name) -> Result<(), ApiError> {
-        let Some(deletion) = undone_deletion(&self.0, member).await? else { return Ok(()) };
-        for (zone, changes) in removed_properties(&self.0, catalog, &deletion).await? {
-            self.0.submit(Part::records(zone, changes).into_command(source())).await?;
+/// Restores the properties of a zone that has returned. An undo does that itself, but a node can have removed them concurrently.
+async fn restore_properties(cluster: &Cluster, catalog: &Name, member: &Name) -> Result<(), ApiError> {
+    let Some(deletion) = undone_deletion(cluster, member).await? else { return Ok(()) };
+    for (zone, changes) in removed_properties(cluster, catalog, &deletion).await? {
+        cluster.submit(Part::records(zone, changes).into_command(source())).await?;
+    }
+    Ok(())
+}
+
+/// Restores the properties of zones that this node has just created by a deployment. Another deletion would otherwise lose them.
+pub(super) async fn restore_deployed(cluster: &Cluster, created: &[Name]) {
+    for catalog in cluster.decisions().catalogs() {
+        for zone in created {
+            if let Err(error) = restore_properties(cluster, &catalog, zone).await {
+                tracing::warn!(%catalog, %zone, %error, "the zone lacks its properties until the catalog's next update");
+            }
         }
-        Ok(())
     }
 }
 
@@ -117,7 +127,8 @@ pub(super) async fn remove_deleted(cluster: &Cluster, deleted: &[&Name]) {
             let gone = deleted.iter().map(|zone| zone.without_view()).filter(|zone| !exists(zone));
             let owners = Vec::from_iter(gone.filter_map(|zone| member_owner(part, &zone)));
             let owners = BTreeSet::from_iter(owners.iter().map(Name::as_wire));
-            let changes = removals(present, |member, _| owners.contains(member));
+            let changes =
+                if owners.is_empty() { Vec::new() } else { removals(present, |member, _| owners.contains(member)) };
             if !changes.is_empty()
                 && let Err(error) = cluster.submit(Part::records(part.clone(), changes).into_command(source())).await
             {

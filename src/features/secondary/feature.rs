@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::catalogs::{CatalogJob, remove_deleted};
+use super::catalogs::{CatalogJob, remove_deleted, restore_deployed};
 use super::notices::{mirror_notices, missing_keys};
 use super::notifier::Notifier;
 use super::refresh_job::RefreshJob;
@@ -17,6 +17,7 @@ use crate::config::Config;
 use crate::features::Feature;
 use crate::host::unix_time;
 use crate::inquiry::FailingSecondaries;
+use crate::node::Part;
 use crate::report::{NodeDetails, NodeReport};
 use crate::secondary::SecondarySettings;
 use crate::transaction::{Diagnostic, Effect, FollowUp};
@@ -74,11 +75,14 @@ impl Feature for SecondaryFeature {
 
     fn follow_up<'a>(&'a self, effect: &'a Effect<'a>, _: Option<Duration>) -> FollowUp<'a> {
         let deleted = Vec::from_iter(effect.deleted());
-        if effect.dry_run || deleted.is_empty() {
+        let deployed = effect.parts.iter().filter(|part| matches!(part, Part::Declare(_))).map(Part::zone);
+        let created = Vec::from_iter(deployed.filter(|zone| effect.before.get(zone).is_none()));
+        if effect.dry_run || deleted.is_empty() && created.is_empty() {
             return None;
         }
         Some(Box::pin(async move {
             remove_deleted(&self.cluster, &deleted).await;
+            restore_deployed(&self.cluster, &created).await;
             Vec::new()
         }))
     }

@@ -9,6 +9,8 @@ use crate::world::Node;
 const POWERDNS: &str = "/api/v1/servers/localhost/zones/example.test.";
 const HEAD: &str = "$TTL 60\n@ SOA ns.example. hm 1 7200 900 604800 60\n@ NS ns.example.\n";
 
+const MEMBER_FILE: &str = "tests/product/inputs/a.zone";
+
 fn start() -> Node {
     Cluster::start_each(1, |_| forwarding()).nodes.remove(0)
 }
@@ -249,6 +251,53 @@ fn an_undo_gives_no_network_to_a_second_view() {
     let removal = change(node, "view remove inside --yes");
     node.run("view add office 10.1.0.0/16");
     assert!(refused(node, &removal).contains("belongs to the view office"));
+}
+
+/// Adds `member.example` and a catalog, in which that zone has the property `signed`.
+fn add_member_with_property(node: &Node) {
+    node.run_all(&format!("apply member.example {MEMBER_FILE}\nzone catalog cat.example"));
+    let catalog = node.run("zone show cat.example");
+    let member = catalog.lines().find(|it| it.contains("member.example")).and_then(|it| it.split_whitespace().next());
+    node.run(&format!("record add cat.example group.{} TXT signed", member.expect("a member")));
+}
+
+fn has_property(node: &Node) -> bool {
+    node.run("zone show cat.example").contains("signed")
+}
+
+#[test]
+fn a_catalog_property_survives_quick_deletions_and_deployments() {
+    let node = &start();
+    add_member_with_property(node);
+    for _ in 0..3 {
+        node.run("zone remove member.example --yes");
+        assert!(!has_property(node));
+        node.run(&format!("apply member.example {MEMBER_FILE}"));
+    }
+    assert!(has_property(node));
+}
+
+#[test]
+fn a_catalog_property_returns_with_the_same_file() {
+    let node = &start();
+    add_member_with_property(node);
+    until("the file", || node.file("member.example").exists());
+    node.run("zone remove member.example --yes");
+    until("the removal of the file", || !node.file("member.example").exists());
+    node.save_zone("member.example", &std::fs::read_to_string(MEMBER_FILE).expect("an input file"));
+    until("the property", || has_property(node));
+}
+
+#[test]
+fn an_editor_of_a_zone_can_revert_the_undo_that_restored_its_catalog_property() {
+    let node = &start();
+    add_member_with_property(node);
+    let token = node.told(&["token", "add", "own", "--scope", "edit:member.example"]);
+    node.run(&format!("zone remove member.example --yes --token {}", token.trim()));
+    for exists in [true, false, true] {
+        node.run(&format!("undo --yes --token {}", token.trim()));
+        assert_eq!((node.serial("member.example").is_some(), has_property(node)), (exists, exists));
+    }
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! Finds the history entries of one change, and checks with other members that none is missing.
 
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
+use std::iter::successors;
 use std::sync::Arc;
 
 use axum::http::StatusCode;
@@ -9,13 +10,13 @@ use super::fetch::FetchedVersions;
 use crate::admin::{ApiError, Caller, not_undone};
 use crate::blocking::policy_zone;
 use crate::cluster::by;
-use crate::cluster_state::ZoneKind;
+use crate::cluster_state::{ClusterSnapshot, ZoneKind};
 use crate::features::history::state::HistoryFeature;
 use crate::inquiry::{ChangeName, ChangeOutline, OutlineChange};
 use crate::master::printable;
 use crate::ports::PublishedZones;
 use crate::replica::{Authorship, Cause, ChangeKind, EditOrigin, HistoryEntry};
-use crate::secondary::{CatalogZone, all_mirrored_zones};
+use crate::secondary::{CatalogZone, all_mirrored_zones, member_owner};
 use crate::tables::is_policy_cell;
 use crate::zone::{Name, Record, catalog_name, served_serial};
 
@@ -52,6 +53,20 @@ pub(super) struct RecordedChange {
 }
 
 impl RecordedChange {
+    /// Whether an entry only lists zones in a generated catalog that this undo has restored. Their deletion reverts it.
+    pub(super) fn only_restores_members(&self, entry: &HistoryEntry, zones: &ClusterSnapshot) -> bool {
+        if self.made.source.kind != ChangeKind::Undo
+            || !zones.state().decisions().catalogs().contains(&entry.zone.without_view())
+        {
+            return false;
+        }
+        let created = self.entries.iter().filter(|it| matches!(it.cause, Cause::Created(_)));
+        let members = BTreeSet::from_iter(created.filter_map(|it| member_owner(&entry.zone, &it.zone.without_view())));
+        let is_of_member =
+            |it: &Record| successors(Some(it.owner.clone()), Name::parent).any(|it| members.contains(&it));
+        entry.delta.as_ref().is_some_and(|delta| delta.removed.is_empty() && delta.added.iter().all(is_of_member))
+    }
+
     /// A description of the command.
     pub(super) fn description(&self) -> String {
         let describe = |entry: &HistoryEntry| match (&entry.cause, entry.cause.made().map(by), entry.after) {

@@ -77,6 +77,7 @@ pub(super) fn check_access(shared: &HistoryFeature, caller: &Caller, change: &Re
         Cause::Edit(ref made) if made.source.kind.is_dnssec() => {
             shared.permissions.check_right(caller, Needs::Admin, None)
         }
+        Cause::Edit(_) if change.only_restores_members(entry, &zones) => Ok(()),
         Cause::Edit(_) => shared.permissions.check_right(caller, Needs::RecordEditor, Some(&entry.zone)),
         // The commands that remove a list or a group delete its zone too.
         _ if owned.contains(&entry.zone) && zones.get(&entry.zone).is_none_or(|zone| is_disposable(zone)) => Ok(()),
@@ -146,7 +147,9 @@ impl Planner<'_> {
             planner.fetched = change.fetched.as_ref().map(|versions| versions[index].as_ref());
             if downloads.contains(&entry.zone) && !matches!(entry.cause, Cause::Edit(_)) {
                 planner.download(entry).await;
-            } else if !secondaries.contains(&entry.zone) {
+            } else if !secondaries.contains(&entry.zone)
+                && !change.only_restores_members(entry, &shared.cluster.zones.load())
+            {
                 planner.zone(entry).await?;
             }
         }
