@@ -95,7 +95,7 @@ impl Job for CatalogJob {
 
 /// Restores the properties of a zone that has returned. An undo does that itself, but a node can have removed them concurrently.
 async fn restore_properties(cluster: &Cluster, catalog: &Name, member: &Name) -> Result<(), ApiError> {
-    let Some(deletion) = undone_deletion(cluster, member).await? else { return Ok(()) };
+    let Some(deletion) = undone_deletion(cluster, member, 0).await? else { return Ok(()) };
     for (zone, changes) in removed_properties(cluster, catalog, &deletion).await? {
         cluster.submit(Part::records(zone, changes).into_command(source())).await?;
     }
@@ -122,7 +122,8 @@ pub(super) async fn remove_deleted(cluster: &Cluster, deleted: &[&Name]) {
         for (part, present) in parts.iter().filter_map(|part| Some((part, zones.get(part)?))) {
             let related = parts.iter().filter(|other| is_related(part, other));
             let exists = |zone: &Name| {
-                related.clone().any(|it| zone.in_view(it.view().as_ref()).is_ok_and(|it| zones.get(&it).is_some()))
+                let mut versions = related.clone().filter_map(|it| zones.get(&zone.in_view(it.view().as_ref()).ok()?));
+                versions.any(|it| !it.is_overlay() || !it.inherits_soa())
             };
             let gone = deleted.iter().map(|zone| zone.without_view()).filter(|zone| !exists(zone));
             let owners = Vec::from_iter(gone.filter_map(|zone| member_owner(part, &zone)));

@@ -16,13 +16,33 @@ pub(super) fn parts_of(catalog: &Name, zones: &ClusterSnapshot) -> Vec<Name> {
     [catalog.clone()].into_iter().chain(overlays).collect()
 }
 
-/// The changes that restore the properties which nodes have removed since a deletion, for the catalog and each of its overlays.
+/// Additions to a catalog and to its overlays.
+type Additions = Vec<(Name, Vec<Change>)>;
+
+/// The changes that restore the properties which nodes have removed since a deletion.
 pub(crate) async fn removed_properties(
     cluster: &Cluster,
     catalog: &Name,
     deletion: &HistoryEntry,
-) -> Result<Vec<(Name, Vec<Change>)>, ApiError> {
-    let (zones, mut all) = (Arc::clone(&cluster.zones.load()), Vec::new());
+) -> Result<Additions, ApiError> {
+    let (mut found, mut skipped) = (removed_since(cluster, catalog, deletion).await?, 1);
+    // A restored zone can be deleted again before the catalog lists it.
+    while found.is_none()
+        && let Some(earlier) = undone_deletion(cluster, &deletion.zone, skipped).await?
+        && earlier.at_ms < deletion.at_ms
+    {
+        (found, skipped) = (removed_since(cluster, catalog, &earlier).await?, skipped + 1);
+    }
+    Ok(found.unwrap_or_default())
+}
+
+/// `None` if no record of the zone has been removed since.
+async fn removed_since(
+    cluster: &Cluster,
+    catalog: &Name,
+    deletion: &HistoryEntry,
+) -> Result<Option<Additions>, ApiError> {
+    let (zones, mut all, mut was_listed) = (Arc::clone(&cluster.zones.load()), Vec::new(), false);
     for part in parts_of(catalog, &zones).into_iter().filter(|part| zones.get(part).is_some()) {
         let Some(member) = member_owner(&part, &deletion.zone.without_view()) else { continue };
         let (mut records, mut by_users) = (Vec::new(), Vec::new());
@@ -34,24 +54,33 @@ pub(crate) async fn removed_properties(
             (entry.at_ms < deletion.at_ms).then_some(())
         };
         cluster.search_history(Some(&part), None, visit).await?;
+        was_listed |= !records.is_empty() || !by_users.is_empty();
         records.retain(|it| it.owner == member || !by_users.contains(it));
         // The nodes list a zone without properties themselves.
         all.extend(
             records.iter().any(|it| it.owner != member).then(|| (part, records.into_iter().map(Change::Add).collect())),
         );
     }
-    Ok(all)
+    Ok(was_listed.then_some(all))
 }
 
-/// The last deletion of a zone, if an undo or a deployment of the same content has restored it.
-pub(super) async fn undone_deletion(cluster: &Cluster, zone: &Name) -> Result<Option<HistoryEntry>, ApiError> {
+/// The deletion of a zone before the last `skipped` ones, if an undo or the same content has restored it.
+pub(super) async fn undone_deletion(
+    cluster: &Cluster,
+    zone: &Name,
+    mut skipped: usize,
+) -> Result<Option<HistoryEntry>, ApiError> {
     let zones = Arc::clone(&cluster.zones.load());
     if is_deleted(&zones, zone) != Some(true) {
         return Ok(None);
     }
     let rows = zones.state().tables().with_prefix::<DeletedZone>(&format!("{zone} "));
-    let mut is_restored = rows.last().is_some_and(|row| row.is_restored);
+    let mut is_restored = rows.iter().nth_back(skipped).is_some_and(|row| row.is_restored);
     let visit = |_, entry: HistoryEntry| {
+        if skipped > 0 {
+            skipped -= usize::from(matches!(entry.cause, Cause::Deleted(_)));
+            return None;
+        }
         // A pre-signed zone has no such row.
         is_restored |= matches!(&entry.cause, Cause::Created(Some(made)) if made.source.kind == ChangeKind::Undo);
         matches!(entry.cause, Cause::Deleted(_)).then_some(entry)
