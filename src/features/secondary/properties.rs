@@ -10,6 +10,9 @@ use crate::secondary::member_owner;
 use crate::tables::DeletedZone;
 use crate::zone::{Change, Name};
 
+/// How long before a deletion the removal that followed it can arrive. Zones replicate independently.
+const MAX_LEAD_MS: u64 = 60_000;
+
 /// The origins of a catalog and of the overlays that it can have.
 pub(super) fn parts_of(catalog: &Name, zones: &ClusterSnapshot) -> Vec<Name> {
     let overlays = zones.views().names().iter().filter_map(|view| catalog.in_view(Some(view)).ok());
@@ -48,10 +51,12 @@ async fn removed_since(
         let (mut records, mut by_users) = (Vec::new(), Vec::new());
         let visit = |_, entry: HistoryEntry| {
             let is_automatic = entry.cause.made().is_none_or(|made| !made.source.kind.is_by_user());
-            let removed = entry.delta.filter(|_| entry.at_ms >= deletion.at_ms).map(|it| it.removed);
+            let is_later =
+                entry.cause.made().zip(deletion.cause.made()).is_some_and(|(own, other)| own.hlc > other.hlc);
+            let removed = entry.delta.filter(|_| is_later || entry.at_ms >= deletion.at_ms).map(|it| it.removed);
             let list = if is_automatic { &mut records } else { &mut by_users };
             list.extend(removed.into_iter().flatten().filter(|it| it.owner.is_at_or_below(&member)));
-            (entry.at_ms < deletion.at_ms).then_some(())
+            (entry.at_ms + MAX_LEAD_MS < deletion.at_ms).then_some(())
         };
         cluster.search_history(Some(&part), None, visit).await?;
         was_listed |= !records.is_empty() || !by_users.is_empty();
