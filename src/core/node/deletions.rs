@@ -66,7 +66,7 @@ impl NodeState {
         EntryChange::Rows(rows)
     }
 
-    /// The row that marks the last deletion of a zone as undone by this content. A deployment or a file must have exactly the deleted one.
+    /// The row that marks the last deletion of a zone as undone by this content. A deployment must have exactly the deleted one.
     pub(super) fn restoration(&mut self, content: &Zone, is_deployment: bool) -> EntryChange {
         let origin = content.origin();
         let key = self.replica.catalog().stub(origin).map(|stub| DeletedZone::key_of(origin, stub.generation));

@@ -278,26 +278,6 @@ fn a_catalog_property_survives_quick_deletions_and_deployments() {
 }
 
 #[test]
-fn a_catalog_property_returns_with_the_same_file() {
-    let node = &start();
-    add_member_with_property(node);
-    until("the file", || node.file("member.example").exists());
-    node.run("zone remove member.example --yes");
-    let restore = || {
-        until("the removal of the file", || !node.file("member.example").exists());
-        node.save_zone("member.example", &std::fs::read_to_string(MEMBER_FILE).expect("an input file"));
-        until("the zone", || node.serial("member.example").is_some());
-    };
-    restore();
-    until("the property", || has_property(node));
-    node.run("zone remove member.example --yes");
-    restore();
-    // This deletion precedes the next update of the catalog.
-    node.run_all("zone remove member.example --yes\nundo --yes");
-    assert!(has_property(node));
-}
-
-#[test]
 fn a_zone_with_an_overlay_leaves_the_catalog_at_once() {
     let node = &start();
     add_member_with_property(node);

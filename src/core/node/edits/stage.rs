@@ -52,7 +52,7 @@ impl Edits {
     pub(super) fn stage_creations(&mut self, state: &mut NodeState, creations: BTreeMap<Name, Creation>) {
         let actor = state.actor();
         let (mut waiters, mut contents, mut declared, mut common) = (Vec::new(), Vec::new(), BTreeSet::new(), None);
-        let (mut catalog, mut saved) = (CatalogDraft::default(), BTreeSet::new());
+        let mut catalog = CatalogDraft::default();
         for (zone, Creation { ticket, content, source, is_declared }) in creations {
             let leftovers = state.may_create(&content).and_then(|()| match source.origin {
                 // The request was planned as a transaction, and can be an undo.
@@ -62,7 +62,6 @@ impl Edits {
             match leftovers {
                 Ok(leftovers) => {
                     catalog.extend(leftovers);
-                    saved.extend((source.origin == EditOrigin::File).then(|| zone.clone()));
                     common.get_or_insert(source);
                     contents.push(*content);
                     declared.extend(is_declared.then(|| zone.clone()));
@@ -78,7 +77,7 @@ impl Edits {
         catalog.extend(state.copy_notes(imported));
         let zones = state.served();
         let mut entries = state.entry_draft(&zones, &source);
-        let mut deployed = contents.iter().filter(|it| declared.contains(it.origin()) || saved.contains(it.origin()));
+        let mut deployed = contents.iter().filter(|it| declared.contains(it.origin()));
         let restored = deployed.try_for_each(|it| entries.apply(&state.restoration(it, true)));
         // Only a row of a later release cannot be changed. Its kept edits stay a conflict.
         catalog.extend(restored.and_then(|()| entries.finish()).map(|(edits, _)| edits).unwrap_or_default());
