@@ -300,16 +300,19 @@ fn a_catalog_keeps_the_property_of_a_zone_that_exists_only_in_a_view() {
 
 /// Fails if a node removes a record from the generated catalog after `rejoin`. Its consumers would delete the zone.
 fn expect_no_removal_from_catalog(cluster: &Cluster, other: &Node, case: &str, rejoin: impl Fn()) {
-    let removals = || {
-        let changes = other.run("change list -n 1000");
+    let removals = |node: &Node| {
+        let changes = node.run("change list -n 1000");
         changes.lines().filter(|it| it.contains("by catalog") && !it.contains("(-0 ")).count()
     };
-    let before = removals();
+    // A deletion on `other` has removed its zone.
+    let before = removals(other);
     rejoin();
     cluster.await_equal();
     // A wrong update can follow the synchronisation.
     cluster.scene.world.run_for(Duration::from_secs(5));
-    assert_eq!(removals(), before, "{case}");
+    for node in &cluster.nodes {
+        assert_eq!(removals(node), before, "{case}: {}", node.name);
+    }
 }
 
 #[test]
