@@ -19,6 +19,17 @@ const MAX_GENERATIONS: usize = 4;
 /// The most zones that get their missed edits at once. The commands must be done before the upkeep repeats them.
 const MAX_AT_ONCE: usize = 50;
 
+/// What creates a zone again after its deletion.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Recreation {
+    /// An undo restores the zone.
+    Undo,
+    /// A deployment of exactly the deleted content does too.
+    Deployment,
+    /// A saved file makes a new zone, which gets no kept edits.
+    File,
+}
+
 /// A hash of a zone's records that does not depend on its serial.
 fn content_hash(zone: &Zone) -> String {
     ZoneState::genesis(zone, 0, 0).incarnation().to_string()
@@ -66,15 +77,18 @@ impl NodeState {
         EntryChange::Rows(rows)
     }
 
-    /// The row that marks the last deletion of a zone as undone by this content. A deployment must have exactly the deleted one.
-    pub(super) fn restoration(&mut self, content: &Zone, is_deployment: bool) -> EntryChange {
+    /// The row that records the return of the content that the zone had at its last deletion.
+    pub(super) fn restoration(&mut self, content: &Zone, by: Recreation) -> EntryChange {
         let origin = content.origin();
         let key = self.replica.catalog().stub(origin).map(|stub| DeletedZone::key_of(origin, stub.generation));
         let restored = key.and_then(|key| {
             let (mut row, hash) = (self.tables().get::<DeletedZone>(&key)?.value.clone(), content_hash(content));
-            row.is_restored = !is_deployment || row.deletions.iter().any(|it| it.content == hash);
+            if by != Recreation::Undo && row.deletions.iter().all(|it| it.content != hash) {
+                return None;
+            }
+            row.is_restored |= by != Recreation::File;
             row.restored.push(hash);
-            row.is_restored.then(|| RowChange::put(&row))
+            Some(RowChange::put(&row))
         });
         EntryChange::Rows(Vec::from_iter(restored))
     }

@@ -123,13 +123,15 @@ pub(super) async fn remove_deleted(cluster: &Cluster, deleted: &[&Name]) {
             let related = parts.iter().filter(|other| is_related(part, other));
             let exists = |zone: &Name| {
                 let mut versions = related.clone().filter_map(|it| zones.get(&zone.in_view(it.view().as_ref()).ok()?));
-                versions.any(|it| !it.is_overlay() || !it.inherits_soa())
+                versions.any(|it| !it.inherits_soa())
             };
             let gone = deleted.iter().map(|zone| zone.without_view()).filter(|zone| !exists(zone));
             let owners = Vec::from_iter(gone.filter_map(|zone| member_owner(part, &zone)));
             let owners = BTreeSet::from_iter(owners.iter().map(Name::as_wire));
-            let changes =
-                if owners.is_empty() { Vec::new() } else { removals(present, |member, _| owners.contains(member)) };
+            if owners.is_empty() {
+                continue;
+            }
+            let changes = removals(present, |member, _| owners.contains(member));
             if !changes.is_empty()
                 && let Err(error) = cluster.submit(Part::records(part.clone(), changes).into_command(source())).await
             {

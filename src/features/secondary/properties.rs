@@ -80,7 +80,7 @@ pub(super) async fn undone_deletion(
         return Ok(None);
     }
     let rows = zones.state().tables().with_prefix::<DeletedZone>(&format!("{zone} "));
-    let mut is_restored = rows.iter().nth_back(skipped).is_some_and(|row| row.is_restored);
+    let mut is_restored = rows.iter().nth_back(skipped).is_some_and(|row| row.is_restored || !row.restored.is_empty());
     let visit = |_, entry: HistoryEntry| {
         if skipped > 0 {
             skipped -= usize::from(matches!(entry.cause, Cause::Deleted(_)));

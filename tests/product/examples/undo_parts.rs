@@ -278,6 +278,29 @@ fn a_catalog_property_survives_quick_deletions_and_deployments() {
 }
 
 #[test]
+fn a_catalog_property_returns_with_the_same_file() {
+    let (node, text) = (&start(), std::fs::read_to_string(MEMBER_FILE).expect("an input file"));
+    add_member_with_property(node);
+    until("the file", || node.file("member.example").exists());
+    let recreate = |text: &str| {
+        node.run("zone remove member.example --yes");
+        until("the removal of the file", || !node.file("member.example").exists());
+        node.save_zone("member.example", text);
+        until("the zone", || node.serial("member.example").is_some());
+    };
+    recreate(&text);
+    until("the property", || has_property(node));
+    recreate(&text);
+    // This deletion precedes the next update of the catalog.
+    node.run_all("zone remove member.example --yes\nundo --yes");
+    assert!(has_property(node));
+    until("the file", || node.file("member.example").exists());
+    recreate(&format!("{text}other TXT zone\n"));
+    until("the member", || node.run("zone show cat.example").contains("member.example"));
+    assert!(!has_property(node));
+}
+
+#[test]
 fn a_zone_with_an_overlay_leaves_the_catalog_at_once() {
     let node = &start();
     add_member_with_property(node);

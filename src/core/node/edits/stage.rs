@@ -6,6 +6,7 @@ use super::queue::{Creation, QueuedEdit};
 use super::{Edits, Waiter, refusal};
 use crate::blocking::{is_generated, policy_zone};
 use crate::cluster_state::ClusterChange;
+use crate::node::deletions::Recreation;
 use crate::node::state::NodeState;
 use crate::node::{Command, CommandError, ConfigChange, Detail, Edit, Ticket};
 use crate::replica::{
@@ -52,7 +53,7 @@ impl Edits {
     pub(super) fn stage_creations(&mut self, state: &mut NodeState, creations: BTreeMap<Name, Creation>) {
         let actor = state.actor();
         let (mut waiters, mut contents, mut declared, mut common) = (Vec::new(), Vec::new(), BTreeSet::new(), None);
-        let mut catalog = CatalogDraft::default();
+        let (mut catalog, mut restorations) = (CatalogDraft::default(), Vec::new());
         for (zone, Creation { ticket, content, source, is_declared }) in creations {
             let leftovers = state.may_create(&content).and_then(|()| match source.origin {
                 // The request was planned as a transaction, and can be an undo.
@@ -62,9 +63,14 @@ impl Edits {
             match leftovers {
                 Ok(leftovers) => {
                     catalog.extend(leftovers);
+                    if is_declared {
+                        declared.insert(zone.clone());
+                        restorations.push(state.restoration(&content, Recreation::Deployment));
+                    } else if source.origin == EditOrigin::File {
+                        restorations.push(state.restoration(&content, Recreation::File));
+                    }
                     common.get_or_insert(source);
                     contents.push(*content);
-                    declared.extend(is_declared.then(|| zone.clone()));
                     waiters.push(Waiter { ticket, zone, changed: true });
                 }
                 Err(error) => self.done(state, ticket, Err(error)),
@@ -77,8 +83,7 @@ impl Edits {
         catalog.extend(state.copy_notes(imported));
         let zones = state.served();
         let mut entries = state.entry_draft(&zones, &source);
-        let mut deployed = contents.iter().filter(|it| declared.contains(it.origin()));
-        let restored = deployed.try_for_each(|it| entries.apply(&state.restoration(it, true)));
+        let restored = restorations.iter().try_for_each(|it| entries.apply(it));
         // Only a row of a later release cannot be changed. Its kept edits stay a conflict.
         catalog.extend(restored.and_then(|()| entries.finish()).map(|(edits, _)| edits).unwrap_or_default());
         let drafted = state.replica.draft_creation(&mut catalog, &contents, &declared);

@@ -11,6 +11,7 @@ use crate::blocking::{
     BlockingChange, BlockingDraft, ChangeOutcome, CheckedChange, imported_zone, policy_zone, zone_of_removed,
 };
 use crate::cluster_state::{ClusterChange, EntryChange, EntryDraft};
+use crate::node::deletions::Recreation;
 use crate::node::state::NodeState;
 use crate::node::{Applied, CommandError, Declare, Detail, Part, Ticket, Transaction};
 use crate::replica::{Batch, CatalogDraft, ChangeKind, EditMode, EditRequest, EditSource, Staged, ZoneReplica};
@@ -192,12 +193,15 @@ impl Draft<'_> {
                     let needs_base =
                         content.inherits_soa() && !parts.iter().any(|part| part.zone() == zone.without_view());
                     let refused = self.state.refuses_overlay(&zone, needs_base);
-                    entries.apply(&self.state.restoration(content, true)).map_err(CommandError::Decision)?;
+                    let restoration = self.state.restoration(content, Recreation::Deployment);
+                    entries.apply(&restoration).map_err(CommandError::Decision)?;
                     refused.map_or_else(|| self.create(&mut catalog, content, &BTreeSet::from([zone.clone()])), Err)
                 }
                 Part::Create(content) => self.create(&mut catalog, content, &BTreeSet::new()),
                 Part::Restore(content) => {
-                    entries.apply(&self.state.restoration(content, false)).map_err(CommandError::Decision)?;
+                    entries
+                        .apply(&self.state.restoration(content, Recreation::Undo))
+                        .map_err(CommandError::Decision)?;
                     self.create(&mut catalog, content, &BTreeSet::new())
                 }
                 Part::Delete(_) => {

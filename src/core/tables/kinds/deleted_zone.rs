@@ -23,7 +23,7 @@ pub struct DeletedZone {
     /// The deletion, or several concurrent ones. Release e8373fd does not write it.
     #[serde(rename = "_deletions")]
     pub deletions: Vec<Deletion>,
-    /// The hashes of the contents that were restored.
+    /// The hashes of the contents that have returned, also those of a new zone from a file.
     #[serde(rename = "_restored")]
     pub restored: Vec<String>,
 }
