@@ -161,7 +161,7 @@ impl ViewsFeature {
 
     /// A warning if a removal from an overlay had no effect because the records are in the base.
     fn still_inherited(&self, origin: &Name, changes: &[Change]) -> Option<String> {
-        let served = self.served_zone(origin)?;
+        let served = self.served_zone(origin).or_else(|| self.served_zone(&origin.without_view()))?;
         changes.iter().filter(|it| !matches!(it, Change::Add(_) | Change::AddDefault(_))).find_map(|change| {
             let owner = change.owner()?;
             let (name, own) = (owner.without_view(), served.overlay().and_then(|it| it.get(owner.as_wire())));

@@ -112,3 +112,16 @@ fn only_a_later_access_rule_prevents_the_undo_of_a_new_view() {
     node.run_all(&format!("undo --yes\nundo --id {change} --yes"));
     assert!(!node.run("view list").contains("10.9.0.0/24"));
 }
+
+#[test]
+fn a_removal_without_effect_creates_no_overlay() {
+    let cluster = Cluster::start(2);
+    let node = &cluster.nodes[0];
+    node.run("view add inside 127.1.0.0/16");
+    let before = node.run("change list");
+    for wait in ["", " --wait all"] {
+        let removal = node.ctl(&Vec::from_iter(format!("record remove {ORIGIN} www A --view inside{wait}").split(' ')));
+        assert!(removal.is_ok() && removal.said().contains("the view inherits www.example.test. A"), "{removal:?}");
+        assert_eq!(node.run("change list"), before);
+    }
+}

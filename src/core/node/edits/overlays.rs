@@ -27,7 +27,7 @@ impl NodeState {
     pub(super) fn overlay_creations(&self, command: &Command) -> Vec<Command> {
         let edited: BTreeSet<Name> = match command {
             Command::Direct(direct)
-                if !direct.dry_run && (!direct.edit.changes.is_empty() || direct.prerequisites.is_some()) =>
+                if !needs_no_overlay(direct) && (!direct.edit.changes.is_empty() || direct.prerequisites.is_some()) =>
             {
                 [command.zone()].into()
             }
@@ -62,7 +62,6 @@ impl NodeState {
 
     /// Refuses an edit whose records could not be served. Records can always be removed.
     pub(super) fn refuses_overlay_edit(&self, origin: &Name, changes: &[Change]) -> Option<CommandError> {
-        let adds = |change: &Change| matches!(change, Change::Add(_) | Change::AddDefault(_) | Change::Soa(_));
         if !origin.has_view() || changes.is_empty() || !self.is_new(origin) && !changes.iter().any(adds) {
             return None;
         }
@@ -102,6 +101,15 @@ impl NodeState {
         };
         Some(CommandError::Decision(refusal.into()))
     }
+}
+
+/// True for a dry run, and for removals, which cannot change an empty overlay.
+pub(super) fn needs_no_overlay(DirectEdit { edit, dry_run, prerequisites, .. }: &DirectEdit) -> bool {
+    *dry_run || prerequisites.is_none() && !edit.changes.is_empty() && !edit.changes.iter().any(adds)
+}
+
+fn adds(change: &Change) -> bool {
+    matches!(change, Change::Add(_) | Change::AddDefault(_) | Change::Soa(_))
 }
 
 /// The result of a dry run of an overlay's first edit.

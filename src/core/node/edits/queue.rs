@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
-use super::overlays::first_edit;
+use super::overlays::{first_edit, needs_no_overlay};
 use super::waiter::Waiter;
 use super::{Edits, applied};
 use crate::cluster_state::ClusterChange;
@@ -157,7 +157,7 @@ impl Edits {
             Command::Edit(edit) => {
                 sorted.edits.entry(zone).or_default().push(QueuedEdit { ticket, edit, mode: QueuedMode::Unordered });
             }
-            Command::Direct(direct) if direct.dry_run && state.is_new_overlay(&zone) => {
+            Command::Direct(direct) if state.is_new_overlay(&zone) && needs_no_overlay(&direct) => {
                 let detail = first_edit(&direct.edit.changes);
                 let applied = applied(state, &zone, !detail.changes.is_empty());
                 self.done(state, ticket, Ok(Applied { detail: Some(Arc::new(detail)), ..applied }));
