@@ -7,7 +7,7 @@ use super::file::{Accepted, File, FileState};
 use super::held::Decision;
 use super::note::Note;
 use super::{
-    Arrival, Hold, HoldReason, SavedText, SharedFile, TextHash, is_replicated, marker_of, soa_signature, unlikely,
+    Arrival, Hold, HoldReason, SavedText, SharedFile, Text, TextHash, is_replicated, marker_of, soa_signature, unlikely,
 };
 use crate::master::{Diagnostic, Marker};
 use crate::node::{Applied, Command, CommandError, Declare, Edit, NoVersion, Part};
@@ -353,15 +353,13 @@ impl WorkingCopy {
         if soa_signature(&text.zone).or(soa_signature(&served)).is_some() {
             return self.decide_whole(saved, &served);
         }
-        // A deployment of a shared file would revert the changes that this zone has of its own, and keep records of earlier merges.
-        let file = self.file(&origin);
-        if let Some(before) =
-            file.shared_text().filter(|it| file.declared.is_some() || !served.has_same_content(&it.zone))
-        {
+        // A deployment of a shared file would revert the changes that this zone has of its own.
+        if let Some(before) = self.file(&origin).shared_base().filter(|it| !served.has_same_content(&it.zone)) {
             return self.merge(saved, &before.zone, |_| false, may_shrink);
         }
-        let (stored, is_shared) = (self.stored.get(&origin).copied(), self.is_shared(&origin));
+        let stored = self.stored.get(&origin).copied();
         let file = self.file(&origin);
+        let is_shared = file.shared.is_some() && !file.keeps_marker();
         let last = file.accepted.and_then(|accepted| accepted.marker).or(file.note.base()).or(stored);
         let marker = match (text.marker, last, saved.arrival) {
             (Some(marker), ..) => marker,
@@ -451,8 +449,10 @@ impl WorkingCopy {
         // a later one.
         let is_late = saved.arrival == Arrival::Found && !may_shrink;
         let served = self.served(saved.origin());
-        let compared_with = served.as_ref().filter(|_| is_late).map(|served| served.edited_version());
-        let previous = saved.offset.as_ref().ok().and_then(|offset| offset.previous.clone());
+        // So was the previous text of a shared file. Merges can have added its records.
+        let shared = self.file(saved.origin()).shared_base().map(|text| text.zone);
+        let compared_with = served.as_ref().filter(|_| is_late || shared.is_some()).map(|it| it.edited_version());
+        let previous = shared.or_else(|| saved.offset.as_ref().ok()?.previous.clone());
         let declare = Declare { previous, may_shrink, compared_with, source: source(&saved), ..Declare::of(content) };
         let command = Command::Declare(declare);
         let served = served.map(|served| marker_of(&served));
@@ -608,6 +608,12 @@ impl WorkingCopy {
             Err(why) => {
                 if let Some(version) = saved.text.marker.and_then(|marker| self.recent_version(origin, marker)) {
                     return self.merge_recent(saved, &version, false);
+                }
+                // The marker of a shared file is never renewed, so its version leaves the history.
+                let before = self.file(origin).shared_text().filter(|_| saved.text.marker.is_some());
+                if let Some(before) = before {
+                    let text = Text { marker: None, ..saved.text.clone() };
+                    return self.merge(Box::new(SavedText { text, ..*saved }), &before.zone, |_| false, false);
                 }
                 let hold = Hold::unknown_version(origin, saved.text.hash, &why.to_string());
                 let mut effects = self.hold(origin, hold, Some(saved));

@@ -32,6 +32,17 @@ impl File {
         self.shared.as_ref().and_then(|_| self.declared.clone().or_else(|| self.written_text()))
     }
 
+    /// True if the file has this zone's marker, and only a hard link shares it. It is not written, but its saves follow the usual rules.
+    pub(super) fn keeps_marker(&self) -> bool {
+        self.shared.as_ref().is_some_and(|shared| shared.with.is_empty())
+            && self.accepted.is_some_and(|accepted| accepted.marker.is_some())
+    }
+
+    /// The base of the next save, if the file is shared and its marker is ignored.
+    pub(super) fn shared_base(&self) -> Option<Text> {
+        self.shared_text().filter(|_| !self.keeps_marker())
+    }
+
     /// Whether others would lose their text with this file.
     pub(super) fn is_needed_by_others(&self) -> bool {
         self.shared.as_ref().is_some_and(|shared| !shared.is_link)
@@ -77,7 +88,7 @@ impl WorkingCopy {
     pub(super) fn own_marker(&mut self, origin: &Name, marker: Option<Marker>) -> Option<Marker> {
         let served = self.served(origin).map(|served| marker_of(&served));
         let file = self.file(origin);
-        if file.shared.is_some() {
+        if file.shared.is_some() && !file.keeps_marker() {
             file.common_marker = marker.or(file.common_marker);
             return None;
         }

@@ -419,3 +419,18 @@ fn a_save_that_is_too_large_for_the_note_is_looked_up_when_its_copy_is_saved_aga
     file.note = file.note.after(&saved.text, Some(&zone(1, &["www"]))).after_large_save(&saved.text);
     assert!(matches!(scene.tell(read(saved))[..], [FileEffect::Find(_)]));
 }
+
+#[test]
+fn a_hard_linked_file_whose_version_has_left_the_history_is_an_edit_of_its_previous_text() {
+    // The node has restarted since it wrote the marker.
+    let mut scene = Scene { copy: WorkingCopy::new("ns1", DirectoryKind::Edited, &[], &ZoneSet::default()) };
+    scene.publish(&zone(9, &["www", "old", "own"]));
+    let before = text(&zone(1, &["www", "old"]), Some(1)).text;
+    scene.copy.share(&origin(), Some(SharedFile { with: Vec::new(), is_link: true, exists: true }));
+    scene.copy.remember(&origin(), before.hash, before.marker);
+    scene.copy.remember_shared(before);
+    let effects = scene.tell(read(text(&zone(1, &["www", "new"]), Some(1))));
+    let [FileEffect::Find(marker)] = effects[..] else { panic!("{effects:?}") };
+    let effects = scene.tell(FileEvent::Found(marker, Err(NoVersion::Pruned { zone: origin(), serial: 1 })));
+    assert_eq!(changes(&effects), ["-old.example.", "+new.example."]);
+}

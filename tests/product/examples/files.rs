@@ -63,3 +63,72 @@ fn hard_linked_files_go_with_their_zones() {
         until("the file to be renamed", || !node.file(origin).exists());
     }
 }
+
+#[test]
+fn a_save_that_ends_a_hard_link_is_an_edit_of_the_previous_text() {
+    for (saves, is_stopped) in [(1, false), (1, true), (2, false), (2, true)] {
+        let cluster = Cluster::start(1);
+        let (node, backup) = (&cluster.nodes[0], cluster.scene.path("backup"));
+        cluster.await_files(ORIGIN);
+        let (marked, address) = (node.read_file(ORIGIN), |save: u8| format!("192.0.2.{}", 80 + save));
+        let text = |save| marked.replace(&address(0), &address(save));
+        fs::hard_link(node.file(ORIGIN), &backup).expect("one file system");
+        for save in 1..=saves {
+            fs::write(&backup, text(save)).expect("the directory is ours");
+            cluster.await_answer("www.example.test.", "A", &[&address(save)]);
+        }
+        node.run("record add example.test own A 10.4.0.8");
+        until("the report", || node.status().to_string().contains("a hard link shares it"));
+        if is_stopped {
+            node.terminate();
+        }
+        node.save_zone(ORIGIN, &text(9));
+        if is_stopped {
+            node.start();
+        }
+        until("the zone in its own file", || node.read_file(ORIGIN).contains("10.4.0.8"));
+        assert_eq!(node.lookup("www.example.test.", "A"), [address(9)], "{saves} saves, stopped: {is_stopped}");
+        // The editor is still open.
+        node.run("record add example.test later A 10.4.0.9");
+        node.save_zone(ORIGIN, &text(10));
+        cluster.await_answer("www.example.test.", "A", &[&address(10)]);
+        assert_eq!(["own", "later"].map(|it| node.lookup(&format!("{it}.example.test."), "A").len()), [1, 1]);
+    }
+}
+
+#[test]
+fn a_generated_file_that_ends_a_hard_link_keeps_the_records_of_others() {
+    let cluster = Cluster::start(1);
+    let node = &cluster.nodes[0];
+    node.run("record add example.test own A 10.4.0.8");
+    until("the record in the file", || node.read_file(ORIGIN).contains("10.4.0.8"));
+    fs::hard_link(node.file(ORIGIN), cluster.scene.path("backup")).expect("one file system");
+    node.terminate();
+    node.start();
+    node.run("record add example.test later A 10.4.0.9");
+    until("the report", || node.status().to_string().contains("a hard link shares it"));
+    node.save_zone(ORIGIN, &ZONE.replace("192.0.2.80", "192.0.2.81"));
+    cluster.await_answer("www.example.test.", "A", &["192.0.2.81"]);
+    assert_eq!(node.lookup("own.example.test.", "A"), ["10.4.0.8"]);
+}
+
+#[test]
+fn the_last_zone_of_a_generated_file_keeps_no_earlier_generation() {
+    let (scene, origins) = (Scene::new(), ["a.test", "b.test"]);
+    let node = scene.node("node1");
+    let text = |host| format!("@ 60 SOA ns.example. admin.example. 1 1 1 1 1\n@ NS ns.example.\n{host} A 10.4.0.8\n");
+    let expect = |host| {
+        until("the generation", || !node.lookup(&format!("{host}.a.test."), "A").is_empty());
+        assert_eq!(node.run("zone show a.test").matches("10.4.0.8").count(), 1, "{host}");
+    };
+    node.save_zone(origins[0], &text("first"));
+    fs::hard_link(node.file(origins[0]), node.file(origins[1])).expect("one file system");
+    node.start();
+    expect("first");
+    fs::write(node.file(origins[0]), text("second")).expect("the directory is ours");
+    expect("second");
+    node.told(&["zone", "remove", origins[1], "--yes"]);
+    until("the marker", || node.read_file(origins[0]).contains("; grapevine:"));
+    node.save_zone(origins[0], &text("third"));
+    expect("third");
+}
