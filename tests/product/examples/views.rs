@@ -124,4 +124,5 @@ fn a_removal_without_effect_creates_no_overlay() {
         assert!(removal.is_ok() && removal.said().contains("the view inherits www.example.test. A"), "{removal:?}");
         assert_eq!(node.run("change list"), before);
     }
+    assert!(!node.ctl(&["record", "remove", ORIGIN, "www", "A", "--view", "inside", "--expect", "5"]).is_ok());
 }

@@ -103,9 +103,10 @@ impl NodeState {
     }
 }
 
-/// True for a dry run, and for removals, which cannot change an empty overlay.
-pub(super) fn needs_no_overlay(DirectEdit { edit, dry_run, prerequisites, .. }: &DirectEdit) -> bool {
-    *dry_run || prerequisites.is_none() && !edit.changes.is_empty() && !edit.changes.iter().any(adds)
+/// True for a dry run, and for unconditional removals, which cannot change an empty overlay.
+pub(super) fn needs_no_overlay(DirectEdit { edit, dry_run, prerequisites, terms, .. }: &DirectEdit) -> bool {
+    let is_unconditional = prerequisites.is_none() && terms.expect.is_none() && terms.seen.is_empty();
+    *dry_run || is_unconditional && !edit.changes.is_empty() && !edit.changes.iter().any(adds)
 }
 
 fn adds(change: &Change) -> bool {
