@@ -18,6 +18,8 @@ use crate::zone::{Change, Name, Prerequisite, RecordType, Zone, catalog_name};
 pub enum Command {
     /// Change a zone that exists.
     Edit(Edit),
+    /// The same as a part of a deployment: added records become declared, and removed ones cease to be.
+    Amend(Edit),
     /// Change records of a zone that exists, as a client asked. The changes apply one after another.
     Direct(DirectEdit),
     /// Change the cluster's configuration.
@@ -150,7 +152,7 @@ impl Command {
     /// The zone that the command concerns. For an import, the first one.
     pub fn zone(&self) -> Name {
         match self {
-            Command::Edit(edit) | Command::Direct(DirectEdit { edit, .. }) => edit.zone.clone(),
+            Command::Edit(edit) | Command::Amend(edit) | Command::Direct(DirectEdit { edit, .. }) => edit.zone.clone(),
             Command::Config(config) => config.change.zone(),
             Command::Commit(transaction) => transaction.parts.first().map_or_else(catalog_name, Part::zone),
             Command::Create { content, .. } => content.origin().clone(),

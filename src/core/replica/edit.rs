@@ -45,6 +45,8 @@ impl EditTerms {
 pub enum EditMode<'a> {
     /// All of them are relative to the present zone, and name single records.
     Unordered,
+    /// Like `Unordered`, with the effect of [`EditTerms::is_declaring`].
+    Declaring,
     /// One after another. The edit is refused if the zone could not have all records.
     InOrder,
     /// Like `InOrder`, on a client's terms.
@@ -79,12 +81,12 @@ impl ZoneState {
                 terms.plans.iter().try_for_each(|plans| self.check_plans(plans))?;
                 Stating::Whole(&terms.whole)
             }
-            (EditMode::Unordered, EditOrigin::File) => Stating::Replacements,
+            (EditMode::Unordered | EditMode::Declaring, EditOrigin::File) => Stating::Replacements,
             (EditMode::Unordered, EditOrigin::System) => Stating::ContestedReplacements,
             _ => Stating::Nothing,
         };
         let resolved = match edit.mode {
-            EditMode::Unordered => None,
+            EditMode::Unordered | EditMode::Declaring => None,
             EditMode::OnTerms(EditTerms { reverts: Some(time), .. }) => Some(self.resolve_undo(edit.changes, *time)?),
             EditMode::InOrder | EditMode::OnTerms(_) => Some(self.resolve(edit.changes)?),
             EditMode::Update(prerequisites) => Some(self.resolve_update(prerequisites, edit.changes)?),

@@ -247,7 +247,8 @@ impl Replica {
         // A single edit, which may be large, needs no copy of the state.
         let mut scratch = (requests.len() > 1).then(|| Scratch::new(zone.state()));
         for request in requests {
-            let is_declaring = matches!(request.mode, EditMode::OnTerms(terms) if terms.is_declaring);
+            let is_declaring =
+                matches!(request.mode, EditMode::Declaring | EditMode::OnTerms(EditTerms { is_declaring: true, .. }));
             let time = if is_declaring { hlc.next_declaring(wall_ms) } else { hlc.next(wall_ms) };
             let observed = made.iter().all(|batch: &Arc<Batch>| batch.source.kind.is_derived()).then_some(made.len());
             let terms = observed.and_then(|observed| terms_as_seen(zone, request.mode, observed as u32));

@@ -354,12 +354,11 @@ impl WorkingCopy {
             return self.decide_whole(saved, &served);
         }
         // A deployment of a shared file would revert the changes that this zone has of its own.
-        if let Some(before) = self.file(&origin).shared_base().filter(|it| !served.has_same_content(&it.zone)) {
+        if let Some(before) = self.file(&origin).shared_text().filter(|_| self.ignores_marker(&origin)) {
             return self.merge(saved, &before.zone, |_| false, may_shrink);
         }
-        let stored = self.stored.get(&origin).copied();
+        let (stored, is_shared) = (self.stored.get(&origin).copied(), self.ignores_marker(&origin));
         let file = self.file(&origin);
-        let is_shared = file.shared.is_some() && !file.keeps_marker();
         let last = file.accepted.and_then(|accepted| accepted.marker).or(file.note.base()).or(stored);
         let marker = match (text.marker, last, saved.arrival) {
             (Some(marker), ..) => marker,
@@ -449,10 +448,8 @@ impl WorkingCopy {
         // a later one.
         let is_late = saved.arrival == Arrival::Found && !may_shrink;
         let served = self.served(saved.origin());
-        // So was the previous text of a shared file. Merges can have added its records.
-        let shared = self.file(saved.origin()).shared_base().map(|text| text.zone);
-        let compared_with = served.as_ref().filter(|_| is_late || shared.is_some()).map(|it| it.edited_version());
-        let previous = shared.or_else(|| saved.offset.as_ref().ok()?.previous.clone());
+        let compared_with = served.as_ref().filter(|_| is_late).map(|served| served.edited_version());
+        let previous = saved.offset.as_ref().ok().and_then(|offset| offset.previous.clone());
         let declare = Declare { previous, may_shrink, compared_with, source: source(&saved), ..Declare::of(content) };
         let command = Command::Declare(declare);
         let served = served.map(|served| marker_of(&served));

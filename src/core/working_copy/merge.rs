@@ -109,7 +109,9 @@ impl WorkingCopy {
             false => self.file(&origin).note.after(merged.as_ref().unwrap_or(text), Some(version)),
         };
         let source = EditSource { request: self.request_of(text, offset.is_saved), ..source(&saved) };
-        self.ask(saved, Command::Edit(Edit { zone: origin, changes, serial, source }), note)
+        // A later deployment of the file must remove these records, if it lacks them.
+        let command = if text.marker.is_none() && self.is_shared(&origin) { Command::Amend } else { Command::Edit };
+        self.ask(saved, command(Edit { zone: origin, changes, serial, source }), note)
     }
 
     /// The zone in the last save of the same copy: the last one on this node, and what later ones on other nodes have changed.

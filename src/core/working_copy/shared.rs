@@ -32,17 +32,6 @@ impl File {
         self.shared.as_ref().and_then(|_| self.declared.clone().or_else(|| self.written_text()))
     }
 
-    /// True if the file has this zone's marker, and only a hard link shares it. It is not written, but its saves follow the usual rules.
-    pub(super) fn keeps_marker(&self) -> bool {
-        self.shared.as_ref().is_some_and(|shared| shared.with.is_empty())
-            && self.accepted.is_some_and(|accepted| accepted.marker.is_some())
-    }
-
-    /// The base of the next save, if the file is shared and its marker is ignored.
-    pub(super) fn shared_base(&self) -> Option<Text> {
-        self.shared_text().filter(|_| !self.keeps_marker())
-    }
-
     /// Whether others would lose their text with this file.
     pub(super) fn is_needed_by_others(&self) -> bool {
         self.shared.as_ref().is_some_and(|shared| !shared.is_link)
@@ -83,12 +72,20 @@ impl WorkingCopy {
         self.files.get(origin).is_some_and(|file| file.shared.is_some())
     }
 
+    /// True for a shared file, unless it has this zone's marker and no other zone reads it. Then its saves follow the usual rules.
+    pub fn ignores_marker(&self, origin: &Name) -> bool {
+        let Some(File { shared: Some(shared), accepted, .. }) = self.files.get(origin).map(Box::as_ref) else {
+            return false;
+        };
+        !shared.with.is_empty() || accepted.is_none_or(|accepted| accepted.marker.is_none())
+    }
+
     /// The marker of a text, unless it names a version of another zone. A program that replaces a link starts from the common
     /// text, and its new file can be read long after the zone has a file of its own.
     pub(super) fn own_marker(&mut self, origin: &Name, marker: Option<Marker>) -> Option<Marker> {
         let served = self.served(origin).map(|served| marker_of(&served));
-        let file = self.file(origin);
-        if file.shared.is_some() && !file.keeps_marker() {
+        let (is_ignored, file) = (self.ignores_marker(origin), self.file(origin));
+        if is_ignored {
             file.common_marker = marker.or(file.common_marker);
             return None;
         }

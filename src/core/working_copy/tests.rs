@@ -101,7 +101,7 @@ impl Scene {
 fn changes(effects: &[FileEffect]) -> Vec<String> {
     let Some(FileEffect::Ask(command)) = effects.first() else { panic!("nothing is asked for: {effects:?}") };
     let Command::FromFile { command, .. } = &**command else { panic!("{command:?}") };
-    let Command::Edit(edit) = &**command else { panic!("{command:?}") };
+    let (Command::Edit(edit) | Command::Amend(edit)) = &**command else { panic!("{command:?}") };
     let told = |change: &Change| match change {
         Change::Add(record) => format!("+{}", record.owner),
         Change::Remove(key) => format!("-{}", key.owner),

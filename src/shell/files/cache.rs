@@ -141,6 +141,13 @@ impl Cache {
         }
     }
 
+    /// Forgets that state. The next start would trust a marker that the saves of a shared file have left behind.
+    pub(super) fn end_agreement(&self, origin: &Name) {
+        if let Err(error) = self.remove(origin, Part::Agreed) {
+            tracing::warn!(zone = %origin, %error, "cannot remove the outdated state of a shared zone file");
+        }
+    }
+
     /// The state of the file that agreed with the zone last.
     pub(super) fn agreed(&self, origin: &Name) -> Option<Agreed> {
         self.read_value(origin, Part::Agreed, "the file is read and compared with the zone")

@@ -132,3 +132,31 @@ fn the_last_zone_of_a_generated_file_keeps_no_earlier_generation() {
     node.save_zone(origins[0], &text("third"));
     expect("third");
 }
+
+#[test]
+fn a_generated_file_with_a_hard_link_replaces_its_records_also_after_a_restart() {
+    let cluster = Cluster::start(1);
+    let node = &cluster.nodes[0];
+    let generate = |host: &str| fs::write(node.file(ORIGIN), format!("{ZONE}{host} A 10.4.0.8\n")).expect("it is ours");
+    let expect = |host: &str| {
+        cluster.await_answer(&format!("{host}.example.test."), "A", &["10.4.0.8"]);
+        assert_eq!(node.run("zone show example.test").matches("10.4.0.8").count(), 1, "{host}");
+        assert_eq!(node.zone(ORIGIN).expect("the zone")["drift"], 0, "{host}");
+    };
+    cluster.await_files(ORIGIN);
+    fs::hard_link(node.file(ORIGIN), cluster.scene.path("backup")).expect("one file system");
+    generate("first");
+    expect("first");
+    node.run("record add example.test own A 10.4.0.9");
+    generate("second");
+    expect("second");
+    node.terminate();
+    generate("third");
+    node.start();
+    expect("third");
+    fs::remove_file(cluster.scene.path("backup")).expect("it is ours");
+    until("the marker", || node.read_file(ORIGIN).contains("; grapevine:"));
+    generate("fourth");
+    expect("fourth");
+    assert_eq!(node.lookup("own.example.test.", "A"), ["10.4.0.9"]);
+}

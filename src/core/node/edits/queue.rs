@@ -30,6 +30,7 @@ pub(super) struct QueuedEdit {
 /// How the changes of a waiting edit will be executed; see [`EditMode`].
 pub(super) enum QueuedMode {
     Unordered,
+    Declaring,
     InOrder,
     OnTerms(EditTerms),
     Update(Vec<Prerequisite>),
@@ -43,6 +44,7 @@ impl QueuedMode {
     pub(super) fn as_mode(&self) -> EditMode<'_> {
         match self {
             QueuedMode::Unordered => EditMode::Unordered,
+            QueuedMode::Declaring => EditMode::Declaring,
             QueuedMode::InOrder => EditMode::InOrder,
             QueuedMode::OnTerms(terms) => EditMode::OnTerms(terms),
             QueuedMode::Update(prerequisites) => EditMode::Update(prerequisites),
@@ -157,6 +159,9 @@ impl Edits {
             Command::Edit(edit) => {
                 sorted.edits.entry(zone).or_default().push(QueuedEdit { ticket, edit, mode: QueuedMode::Unordered });
             }
+            Command::Amend(edit) => {
+                sorted.edits.entry(zone).or_default().push(QueuedEdit { ticket, edit, mode: QueuedMode::Declaring });
+            }
             Command::Direct(direct) if state.is_new_overlay(&zone) && needs_no_overlay(&direct) => {
                 let detail = first_edit(&direct.edit.changes);
                 let applied = applied(state, &zone, !detail.changes.is_empty());
@@ -248,7 +253,7 @@ fn may_be_staged(state: &NodeState, command: &Command, zone: &Name, sorted: &Sor
     let is_zone_free = !state.replica.is_staged(zone) && !may_be_replaced;
     match command {
         Command::Direct(direct) if is_edited && state.updates_inherited(direct) => false,
-        Command::Edit(edit) | Command::Direct(DirectEdit { edit, .. }) => {
+        Command::Edit(edit) | Command::Amend(edit) | Command::Direct(DirectEdit { edit, .. }) => {
             sorted.has_room(edit)
                 && !is_created
                 && is_zone_free

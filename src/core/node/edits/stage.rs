@@ -194,6 +194,7 @@ impl Edits {
                 return;
             }
             Command::Edit(_)
+            | Command::Amend(_)
             | Command::Direct(_)
             | Command::Config(_)
             | Command::Commit(_)

@@ -18,7 +18,7 @@ impl NodeState {
     /// whole, or would become so by a signature over its SOA, or has a new version that has not arrived yet.
     pub(super) fn refuses(&self, command: &Command) -> Option<CommandError> {
         match command {
-            Command::Edit(edit) | Command::Direct(DirectEdit { edit, .. }) => {
+            Command::Edit(edit) | Command::Amend(edit) | Command::Direct(DirectEdit { edit, .. }) => {
                 self.refuses_edit(edit.zone.clone(), &edit.changes)
             }
             Command::Declare(declare)

@@ -462,7 +462,7 @@ impl Bench {
             .commands
             .iter()
             .filter_map(|command| match command {
-                Command::Edit(edit) if edit.zone == name(origin) => Some(edit.changes.clone()),
+                Command::Edit(edit) | Command::Amend(edit) if edit.zone == name(origin) => Some(edit.changes.clone()),
                 _ => None,
             })
             .collect()
