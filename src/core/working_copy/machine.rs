@@ -353,12 +353,16 @@ impl WorkingCopy {
         if soa_signature(&text.zone).or(soa_signature(&served)).is_some() {
             return self.decide_whole(saved, &served);
         }
-        // A deployment of a shared file would revert the changes that this zone has of its own.
-        if let Some(before) = self.file(&origin).shared_text().filter(|_| self.ignores_marker(&origin)) {
-            return self.merge(saved, &before.zone, |_| false, may_shrink);
-        }
         let (stored, is_shared) = (self.stored.get(&origin).copied(), self.ignores_marker(&origin));
         let file = self.file(&origin);
+        // A deployment of a shared file would revert the changes that this zone has of its own. But a generator has not seen the
+        // records that Grapevine wrote into the file.
+        let is_edit = file.declared.is_some() || file.common_marker.is_some();
+        if let Some(before) = file.shared_text().filter(|_| is_shared)
+            && (is_edit || !served.has_same_content(&before.zone))
+        {
+            return self.merge(saved, &before.zone, |_| false, may_shrink);
+        }
         let last = file.accepted.and_then(|accepted| accepted.marker).or(file.note.base()).or(stored);
         let marker = match (text.marker, last, saved.arrival) {
             (Some(marker), ..) => marker,

@@ -160,3 +160,21 @@ fn a_generated_file_with_a_hard_link_replaces_its_records_also_after_a_restart()
     expect("fourth");
     assert_eq!(node.lookup("own.example.test.", "A"), ["10.4.0.9"]);
 }
+
+#[test]
+fn the_first_save_of_a_newly_shared_file_removes_the_records_of_others_only_if_its_author_saw_them() {
+    for keeps_marker in [false, true] {
+        let cluster = Cluster::start(1);
+        let node = &cluster.nodes[0];
+        let generated = "@ 60 SOA ns.example. admin.example. 1 1 1 1 1\n@ NS ns.example.\n";
+        node.save_zone("a.test", generated);
+        node.run_all("zone wait a.test --converged\nrecord add a.test own A 10.4.0.8");
+        until("the record in the file", || node.read_file("a.test").contains("10.4.0.8"));
+        std::os::unix::fs::symlink(node.file("a.test"), node.file("b.test")).expect("the directory is ours");
+        until("the parked zone", || node.serial("b.test").is_some());
+        let text = if keeps_marker { node.read_file("a.test").replace("own ", ";") } else { generated.to_owned() };
+        node.save_zone("a.test", &format!("{text}new A 10.4.0.9\n"));
+        cluster.await_answer("new.a.test.", "A", &["10.4.0.9"]);
+        assert_eq!(node.lookup("own.a.test.", "A").is_empty(), keeps_marker);
+    }
+}
