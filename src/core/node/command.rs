@@ -18,7 +18,7 @@ use crate::zone::{Change, Name, Prerequisite, RecordType, Zone, catalog_name};
 pub enum Command {
     /// Change a zone that exists.
     Edit(Edit),
-    /// The same as a part of a deployment: added records become declared, and removed ones cease to be.
+    /// Like `Edit`, but as a part of a deployment: added records become declared, and removed ones cease to be.
     Amend(Edit),
     /// Change records of a zone that exists, as a client asked. The changes apply one after another.
     Direct(DirectEdit),

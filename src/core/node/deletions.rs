@@ -11,24 +11,13 @@ use super::{Command, Edit, Severity};
 use crate::blocking::policy_zone;
 use crate::cluster_state::EntryChange;
 use crate::replica::{EditMode, EditRequest, EditSource, VersionVector, ZoneReplica, ZoneState};
-use crate::tables::{DeletedZone, Deletion, Kind, MissedChange, RowChange};
+use crate::tables::{DeletedZone, Deletion, Kind, MissedChange, Recreation, RowChange};
 use crate::zone::{Change, Name, RecordKey, Zone};
 
 /// The deletions of one name that are remembered.
 const MAX_GENERATIONS: usize = 4;
 /// The most zones that get their missed edits at once. The commands must be done before the upkeep repeats them.
 const MAX_AT_ONCE: usize = 50;
-
-/// What creates a zone again after its deletion.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Recreation {
-    /// An undo restores the zone.
-    Undo,
-    /// A deployment of exactly the deleted content does too.
-    Deployment,
-    /// A saved file makes a new zone, which gets no kept edits.
-    File,
-}
 
 /// A hash of a zone's records that does not depend on its serial.
 fn content_hash(zone: &Zone) -> String {

@@ -6,14 +6,13 @@ use super::queue::{Creation, QueuedEdit};
 use super::{Edits, Waiter, refusal};
 use crate::blocking::{is_generated, policy_zone};
 use crate::cluster_state::ClusterChange;
-use crate::node::deletions::Recreation;
 use crate::node::state::NodeState;
 use crate::node::{Command, CommandError, ConfigChange, Detail, Edit, Ticket};
 use crate::replica::{
     CatalogDraft, ClientRequest, EditOrigin, EditRequest, EditSource, Wanted, rrset_notes, zone_label, zone_notes,
 };
 use crate::secondary::MirroredZone;
-use crate::tables::RowId;
+use crate::tables::{Recreation, RowId};
 use crate::zone::Name;
 
 impl Edits {

@@ -11,10 +11,10 @@ use crate::blocking::{
     BlockingChange, BlockingDraft, ChangeOutcome, CheckedChange, imported_zone, policy_zone, zone_of_removed,
 };
 use crate::cluster_state::{ClusterChange, EntryChange, EntryDraft};
-use crate::node::deletions::Recreation;
 use crate::node::state::NodeState;
 use crate::node::{Applied, CommandError, Declare, Detail, Part, Ticket, Transaction};
 use crate::replica::{Batch, CatalogDraft, ChangeKind, EditMode, EditRequest, EditSource, Staged, ZoneReplica};
+use crate::tables::Recreation;
 use crate::zone::{Change, Name, Zone, catalog_name, served_serial};
 
 /// The result of one of the changes, while it is being stored.

@@ -39,6 +39,17 @@ pub struct Deletion {
     pub version: Vec<([u8; 16], u64)>,
 }
 
+/// What creates a zone again after its deletion.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Recreation {
+    /// An undo restores the zone.
+    Undo,
+    /// A deployment of exactly the deleted content does too.
+    Deployment,
+    /// A saved file makes a new zone, which gets no kept edits.
+    File,
+}
+
 /// A change of a zone that its deletion had not seen.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub enum MissedChange {

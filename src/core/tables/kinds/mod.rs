@@ -6,6 +6,6 @@ mod format;
 mod irreversible;
 
 pub use cluster_level::ClusterLevel;
-pub use deleted_zone::{DeletedZone, Deletion, MissedChange};
+pub use deleted_zone::{DeletedZone, Deletion, MissedChange, Recreation};
 pub use format::Format;
 pub use irreversible::Irreversible;
