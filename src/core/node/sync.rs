@@ -110,6 +110,10 @@ impl Synchronisation {
     /// every node that waits for a cluster.
     pub(super) fn on_up(&mut self, state: &mut NodeState, addr: SocketAddr) {
         self.on_gone(addr);
+        // A request from before a crash or a partition would block all sessions with the member until it times out.
+        if let Some(session) = self.sessions.cancel(addr) {
+            self.keep_partial(session);
+        }
         let alive = state.membership.alive_count();
         if alive <= SMALL_CLUSTER || !state.bootstrap.is_done() || state.rng.random_range(0..alive) < SMALL_CLUSTER {
             self.peers.entry(addr).is_roster_wanted = true;

@@ -89,13 +89,18 @@ impl Synchronisation {
             Err(error) => {
                 self.note_failure(&session.step, &error);
                 self.peers.entry(peer).asked = None;
-                if let SessionStep::Chunks { incarnation, partial, repair: false } = session.step {
-                    self.partials.put(incarnation, partial);
-                }
+                self.keep_partial(session);
             }
         }
         if let Some(next) = self.sessions.next_waiting() {
             self.ask(state, next);
+        }
+    }
+
+    /// Keeps the chunks of an interrupted session, so that the next one resumes the transfer.
+    pub(super) fn keep_partial(&mut self, session: Session) {
+        if let SessionStep::Chunks { incarnation, partial, repair: false } = session.step {
+            self.partials.put(incarnation, partial);
         }
     }
 

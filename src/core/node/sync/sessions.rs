@@ -109,6 +109,11 @@ impl Sessions {
         Some((peer, session))
     }
 
+    /// Takes out the session with `peer`. Its responses are ignored from now on.
+    pub(super) fn cancel(&mut self, peer: SocketAddr) -> Option<Session> {
+        self.active.remove(&peer)
+    }
+
     /// Keeps a response that came before its turn. Gives back any other.
     pub(super) fn set_aside(&mut self, id: RequestId, result: RequestResult) -> Option<RequestResult> {
         let session = self.requests.get(&id).and_then(|peer| self.active.get_mut(peer));

@@ -147,6 +147,23 @@ fn a_cut_transfer_goes_on_where_it_was_cut() {
 }
 
 #[test]
+fn a_request_that_was_lost_in_a_crash_does_not_delay_replication_after_the_restart() {
+    let mut world = World::new(2);
+    let Node { state, sync, .. } = &mut world.nodes[0];
+    sync.ask(state, world.addresses[1]);
+    world.handle(0, Event::Tick);
+    assert!(world.events.iter().any(|event| matches!(event, (1, Event::Request { .. }))));
+    world.restart(1, world.disks[1].clone());
+    world.pass(1_000);
+
+    let content = Box::new(content("new.example.").into());
+    let command = Command::Create { content, source: EditSource::new(EditOrigin::File) };
+    world.tell(1, Event::Command { ticket: Ticket(1), command });
+    world.pass(500);
+    assert!(world.nodes[0].served().get(&name("new.example.")).is_some());
+}
+
+#[test]
 fn nothing_is_served_before_what_failed_earlier_is_kept() {
     let mut world = World::new(2);
     let before = world.published_serial(1);
