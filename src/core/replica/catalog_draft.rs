@@ -93,15 +93,12 @@ impl Replica {
     ) -> Result<(), StageError> {
         for content in contents {
             self.may_create(content)?;
-            let stub = self.catalog().stub(content.origin());
-            let generation = stub.map_or(1, |stub| stub.generation + 1);
-            let serial = self.first_serial(content)?;
-            let state = ZoneState::genesis(content, generation, serial);
-            let (origin, incarnation) = (content.origin().clone(), state.incarnation());
+            let (generation, zone) = self.next_incarnation(content)?;
+            let (origin, incarnation) = (content.origin().clone(), zone.state().incarnation());
             let member = ListedZone { origin, generation, incarnation };
             draft.changes.extend(Catalog::list(&member));
             draft.changes.extend(deployed.contains(&member.origin).then(|| Catalog::list_as_deployed(&member)));
-            draft.created.push(ZoneReplica::new(state, false));
+            draft.created.push(zone);
         }
         draft.note(match contents {
             [] => String::new(),
@@ -109,6 +106,13 @@ impl Replica {
             contents => format!("{} zones created", contents.len()),
         });
         Ok(())
+    }
+
+    /// The generation and the replica that a new zone with this content would have.
+    pub(super) fn next_incarnation(&self, content: &Zone) -> Result<(u64, ZoneReplica), StageError> {
+        let generation = self.catalog().stub(content.origin()).map_or(1, |stub| stub.generation + 1);
+        let state = ZoneState::genesis(content, generation, self.first_serial(content)?);
+        Ok((generation, ZoneReplica::new(state, false)))
     }
 
     /// Deletes all incarnations of a zone on every node.

@@ -113,9 +113,15 @@ impl Replica {
         self.stage(incarnation, requests, actor, wall_ms)
     }
 
-    /// Creates the batch of an edit without staging it.
+    /// Creates the batch of an edit without staging it. An overlay that does not exist yet counts as empty.
     pub fn preview(&self, origin: &Name, request: &EditRequest<'_>) -> Result<Option<Batch>, StageError> {
-        let zone = self.serving(origin).ok_or(StageError::NoSuchZone)?;
+        let zone = match self.serving(origin) {
+            Some(zone) => zone,
+            None if origin.has_view() && self.catalog().of(origin).next().is_none() => {
+                &self.next_incarnation(&Zone::empty_overlay(origin.clone()))?.1
+            }
+            None => return Err(StageError::NoSuchZone),
+        };
         let terms = terms_as_seen(zone, request.mode, 0);
         let request = EditRequest { mode: terms.as_ref().map_or(request.mode, EditMode::OnTerms), ..request.clone() };
         Ok(zone.state().prepare(&request, zone.next_dot(ActorId([0; 16])), self.hlc)?)

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use serde_json::json;
+
 use super::fixture::*;
 use crate::world::{Node, PRIMARY};
 
@@ -114,7 +116,7 @@ fn only_a_later_access_rule_prevents_the_undo_of_a_new_view() {
 }
 
 #[test]
-fn a_removal_without_effect_creates_no_overlay() {
+fn an_edit_without_effect_creates_no_overlay() {
     let cluster = Cluster::start(2);
     let node = &cluster.nodes[0];
     node.run("view add inside 127.1.0.0/16");
@@ -124,5 +126,13 @@ fn a_removal_without_effect_creates_no_overlay() {
         assert!(removal.is_ok() && removal.said().contains("the view inherits www.example.test. A"), "{removal:?}");
         assert_eq!(node.run("change list"), before);
     }
-    assert!(!node.ctl(&["record", "remove", ORIGIN, "www", "A", "--view", "inside", "--expect", "5"]).is_ok());
+    for edit in ["remove %Z www A --expect 5", "add %Z www A 10.0.0.1 --expect 5", "remove %Z @ SOA"] {
+        let command = format!("record {} --view inside", edit.replace("%Z", ORIGIN));
+        let outcome = node.ctl(&Vec::from_iter(command.split(' ')));
+        assert_eq!(node.run("change list"), before, "{outcome:?}");
+        assert!(!outcome.is_ok() || !edit.contains("--expect"), "{outcome:?}");
+    }
+    let removal = json!({ "records": { "zone": format!("{ORIGIN}.@inside"), "verb": "delete", "lines": "www A" } });
+    let response = node.control("POST", "/v1/changes", &json!({ "changes": [removal] }).to_string());
+    assert_eq!((response.status, node.run("change list")), (200, before), "{response:?}");
 }

@@ -1,13 +1,14 @@
-//! Edits of the overlays of views. An overlay is created for its first edit, if its view and its base zone permit it.
+//! Edits of the overlays of views. An overlay is created for the first edit that changes it, if its view and its base zone
+//! permit it.
 
 use std::collections::BTreeSet;
 
 use crate::blocking::{is_generated, policy_zone};
 use crate::node::state::NodeState;
-use crate::node::{Command, CommandError, Detail, DirectEdit, Edit, Part};
-use crate::replica::{EditOrigin, EditSource};
+use crate::node::{Command, CommandError, DirectEdit, Edit, Part, Transaction};
+use crate::replica::{EditMode, EditOrigin, EditRequest, EditSource};
 use crate::view::{SERIAL_OFFSET, View, ViewRefusal, overlay_changes};
-use crate::zone::{Change, Name, Record, RecordKey, Soa, Zone, catalog_name, serial_gt};
+use crate::zone::{Change, Name, Soa, Zone, catalog_name, serial_gt};
 
 impl Command {
     /// Creates an overlay without records.
@@ -23,22 +24,32 @@ impl NodeState {
         origin.has_view() && self.is_new(origin)
     }
 
-    /// The commands that create the overlays which a command edits.
+    /// The commands that create the overlays which a command changes.
     pub(super) fn overlay_creations(&self, command: &Command) -> Vec<Command> {
-        let edited: BTreeSet<Name> = match command {
-            Command::Direct(direct)
-                if !needs_no_overlay(direct) && (!direct.edit.changes.is_empty() || direct.prerequisites.is_some()) =>
-            {
-                [command.zone()].into()
+        let is_needed = |zone: &Name, changes, serial, terms, source| {
+            let request = EditRequest { changes, mode: EditMode::OnTerms(terms), serial, source };
+            self.is_new_overlay(zone) && self.try_edit(zone, &request, true).is_ok_and(|(changed, _)| changed)
+        };
+        let needed: BTreeSet<&Name> = match command {
+            // A dynamic update is translated only when it is staged.
+            Command::Direct(DirectEdit { edit: Edit { zone, .. }, prerequisites: Some(_), dry_run: false, .. }) => {
+                (self.is_new_overlay(zone) && self.refuses_overlay(zone, true).is_none())
+                    .then_some(zone)
+                    .into_iter()
+                    .collect()
             }
-            Command::Commit(transaction) if !transaction.dry_run => {
-                transaction.parts.iter().filter(|part| matches!(part, Part::Records { .. })).map(Part::zone).collect()
+            Command::Direct(DirectEdit {
+                edit: Edit { zone, changes, serial, source }, terms, dry_run: false, ..
+            }) => is_needed(zone, changes, *serial, terms, source).then_some(zone).into_iter().collect(),
+            Command::Commit(Transaction { parts, source, dry_run: false, .. }) => {
+                BTreeSet::from_iter(parts.iter().filter_map(|part| {
+                    let Part::Records { zone, changes, serial, terms } = part else { return None };
+                    is_needed(zone, changes, *serial, terms, source).then_some(zone)
+                }))
             }
             _ => return Vec::new(),
         };
-        let missing =
-            edited.into_iter().filter(|it| self.is_new_overlay(it) && self.refuses_overlay(it, true).is_none());
-        missing.map(Command::create_overlay).collect()
+        needed.into_iter().cloned().map(Command::create_overlay).collect()
     }
 
     /// Whether a command is a dynamic update of names that a view inherits. Its changes depend on the overlay, so it must be the
@@ -62,6 +73,7 @@ impl NodeState {
 
     /// Refuses an edit whose records could not be served. Records can always be removed.
     pub(super) fn refuses_overlay_edit(&self, origin: &Name, changes: &[Change]) -> Option<CommandError> {
+        let adds = |change: &Change| matches!(change, Change::Add(_) | Change::AddDefault(_) | Change::Soa(_));
         if !origin.has_view() || changes.is_empty() || !self.is_new(origin) && !changes.iter().any(adds) {
             return None;
         }
@@ -101,26 +113,4 @@ impl NodeState {
         };
         Some(CommandError::Decision(refusal.into()))
     }
-}
-
-/// True for a dry run, and for unconditional removals, which cannot change an empty overlay.
-pub(super) fn needs_no_overlay(DirectEdit { edit, dry_run, prerequisites, terms, .. }: &DirectEdit) -> bool {
-    let is_unconditional = prerequisites.is_none() && terms.expect.is_none() && terms.seen.is_empty();
-    *dry_run || is_unconditional && !edit.changes.is_empty() && !edit.changes.iter().any(adds)
-}
-
-fn adds(change: &Change) -> bool {
-    matches!(change, Change::Add(_) | Change::AddDefault(_) | Change::Soa(_))
-}
-
-/// The result of a dry run of an overlay's first edit.
-pub(super) fn first_edit(changes: &[Change]) -> Detail {
-    let added = changes.iter().cloned().filter_map(|change| match change {
-        Change::AddDefault(RecordKey { owner, rtype, rdata }) => {
-            Some(Change::Add(Record { owner, rtype, ttl: Soa::inherited().ttl, rdata }))
-        }
-        Change::Add(_) | Change::Soa(_) => Some(change),
-        _ => None,
-    });
-    Detail { changes: added.collect(), ..Detail::default() }
 }

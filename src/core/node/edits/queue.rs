@@ -3,13 +3,10 @@
 //! Commands for one zone keep their order. Edits of one zone are stored with one write, and so are new zones.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::sync::Arc;
 
-use super::overlays::{first_edit, needs_no_overlay};
 use super::waiter::Waiter;
 use super::{Edits, applied};
 use crate::cluster_state::ClusterChange;
-use crate::node::command::Applied;
 use crate::node::state::NodeState;
 use crate::node::{Command, CommandError, ConfigChange, Declare, DirectEdit, Edit, Part, Ticket, Transaction};
 use crate::replica::{EditMode, EditSource, EditTerms};
@@ -161,11 +158,6 @@ impl Edits {
             }
             Command::Amend(edit) => {
                 sorted.edits.entry(zone).or_default().push(QueuedEdit { ticket, edit, mode: QueuedMode::Declaring });
-            }
-            Command::Direct(direct) if state.is_new_overlay(&zone) && needs_no_overlay(&direct) => {
-                let detail = first_edit(&direct.edit.changes);
-                let applied = applied(state, &zone, !detail.changes.is_empty());
-                self.done(state, ticket, Ok(Applied { detail: Some(Arc::new(detail)), ..applied }));
             }
             Command::Direct(direct) => {
                 let queued = self.answer_without_edit(state, ticket, direct);

@@ -14,11 +14,11 @@ use crate::node::wait::Wait;
 use crate::node::{Applied, CommandError, Detail, DirectEdit, Edit, Ticket};
 use crate::replica::{Batch, EditRequest, EditSource, IncarnationId, Stated, StrandedUpdates, VersionVector};
 use crate::view::overlay_changes;
-use crate::zone::{Change, Name, Record, RecordKey, RecordType, catalog_name};
+use crate::zone::{Change, Name, Record, RecordKey, RecordType, Soa, catalog_name};
 
 impl Edits {
-    /// Answers a request that needs no edit: it was executed before, or is a dry run. Gives back any other, to be
-    /// staged. The zone has no edit under way.
+    /// Answers a request that needs no edit: it was executed before, is a dry run, or leaves a missing overlay empty.
+    /// Gives back any other, to be staged. The zone has no edit under way.
     pub(super) fn answer_without_edit(
         &mut self,
         state: &mut NodeState,
@@ -51,9 +51,14 @@ impl Edits {
             self.done(state, ticket, Err(refusal));
             return None;
         }
-        if dry_run {
+        if dry_run || state.is_new_overlay(&edit.zone) {
             let mode = QueuedMode::of(prerequisites, terms);
-            let result = state.try_edit(&edit, &source, &mode);
+            let request =
+                EditRequest { changes: &edit.changes, mode: mode.as_mode(), serial: edit.serial, source: &source };
+            let result = state.try_edit(&edit.zone, &request, dry_run).map(|(changed, detail)| Applied {
+                detail: Some(Arc::new(detail)),
+                ..applied(state, &edit.zone, changed)
+            });
             self.done_in(state, ticket, &edit.zone, result);
             return None;
         }
@@ -179,13 +184,22 @@ impl NodeState {
         (edit, mode)
     }
 
-    /// Works out an edit without making it.
-    fn try_edit(&self, edit: &Edit, source: &EditSource, mode: &QueuedMode) -> Result<Applied, CommandError> {
-        let request = EditRequest { changes: &edit.changes, mode: mode.as_mode(), serial: edit.serial, source };
-        let batch = self.replica.preview(&edit.zone, &request).map_err(|error| refusal(error, &edit.zone))?;
-        let changes = batch.as_ref().map(|batch| self.changes(batch)).unwrap_or_default();
-        let detail = Detail { changes, ..Detail::default() };
-        Ok(Applied { detail: Some(Arc::new(detail)), ..applied(self, &edit.zone, batch.is_some()) })
+    /// Works out an edit without making it, and returns whether it changes the zone, and how. Only a dry run may have an effect: a
+    /// real edit gets here if its overlay was not created.
+    pub(super) fn try_edit(
+        &self,
+        zone: &Name,
+        request: &EditRequest<'_>,
+        dry_run: bool,
+    ) -> Result<(bool, Detail), CommandError> {
+        if self.is_new_overlay(zone) {
+            self.refuses_overlay(zone, true).map_or(Ok(()), Err)?;
+        }
+        match self.replica.preview(zone, request).map_err(|error| refusal(error, zone))? {
+            Some(batch) if dry_run => Ok((true, Detail { changes: self.changes(&batch), ..Detail::default() })),
+            Some(_) => Err(CommandError::NoSuchZone(zone.clone())),
+            None => Ok((false, Detail::default())),
+        }
     }
 
     /// The changes of a batch in readable form.
@@ -208,10 +222,11 @@ impl NodeState {
             Some(Change::Ttl { owner: write.owner.clone(), rtype: write.rtype, ttl })
         }));
         if batch.soa != Default::default()
-            && let Some(zone) = self.replica.get(batch.incarnation)
+            && let soa = self.replica.get(batch.incarnation).map(|zone| zone.state().soa())
+            && let Some(soa) = soa.or_else(|| batch.zone.has_view().then(Soa::inherited))
         {
             // In a dry run the zone does not have the batch.
-            changes.push(Change::Soa(batch.soa.applied_to(zone.state().soa())));
+            changes.push(Change::Soa(batch.soa.applied_to(soa)));
         }
         changes
     }

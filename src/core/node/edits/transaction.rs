@@ -4,7 +4,6 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::overlays::first_edit;
 use super::waiter::Waiter;
 use super::{Edits, Expected, applied, refusal};
 use crate::blocking::{
@@ -326,15 +325,15 @@ impl Draft<'_> {
         if let Some(refused) = self.state.refuses_edit(zone.clone(), changes) {
             return Err(refused);
         }
-        if self.dry_run && self.state.is_new_overlay(zone) {
-            let detail = first_edit(changes);
-            self.results.push(PartResult { zone: zone.clone(), changed: !detail.changes.is_empty(), detail });
-            return Ok(());
-        }
         let (actor, now_ms) = (self.state.actor(), self.state.out.now().wall_ms);
         let own =
             (self.is_undo_of_rows && *zone != policy_zone()).then(|| source.described_as(&format!("edit of {zone}")));
         let request = EditRequest { changes, mode, serial, source: own.as_ref().unwrap_or(source) };
+        if self.state.is_new_overlay(zone) {
+            let (changed, detail) = self.state.try_edit(zone, &request, self.dry_run)?;
+            self.results.push(PartResult { zone: zone.clone(), changed, detail });
+            return Ok(());
+        }
         let group = self.state.replica.stage_edits(zone, &[request], actor, now_ms);
         let group = group.map_err(|error| refusal(error, zone))?;
         self.take(zone, group.staged, None);
