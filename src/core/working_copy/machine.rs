@@ -353,12 +353,12 @@ impl WorkingCopy {
         if soa_signature(&text.zone).or(soa_signature(&served)).is_some() {
             return self.decide_whole(saved, &served);
         }
-        let (stored, is_shared) = (self.stored.get(&origin).copied(), self.ignores_marker(&origin));
+        let (stored, ignores_marker) = (self.stored.get(&origin).copied(), self.ignores_marker(&origin));
         let file = self.file(&origin);
         // A deployment of a shared file would revert the changes that this zone has of its own. But a generator has not seen the
         // records that Grapevine wrote into the file.
         let is_edit = file.declared.is_some() || file.common_marker.is_some();
-        if let Some(before) = file.shared_text().filter(|_| is_shared)
+        if let Some(before) = file.shared_text().filter(|_| ignores_marker)
             && (is_edit || !served.has_same_content(&before.zone))
         {
             return self.merge(saved, &before.zone, |_| false, may_shrink);
@@ -367,7 +367,7 @@ impl WorkingCopy {
         let marker = match (text.marker, last, saved.arrival) {
             (Some(marker), ..) => marker,
             // The file was written while the node did not run. Others may have deployed since.
-            (None, Some(last), Arrival::Found) if last != marker_of(&served) && !may_shrink && !is_shared => {
+            (None, Some(last), Arrival::Found) if last != marker_of(&served) && !may_shrink && !ignores_marker => {
                 self.file(&origin).state = FileState::Seeking { saved, marker: last };
                 return vec![FileEffect::Find(last)];
             }

@@ -1,7 +1,8 @@
 //! Files that several zones have, such as links to one file for parked domains.
 //!
 //! A text with relative names says something else for each zone. So the changes of each save are merged into each of them. Grapevine
-//! does not write it: an edit of one zone would change the others. A marker in it names a version of one zone only and is ignored.
+//! does not write it: an edit of one zone would change the others. A marker in it names a version of one zone only and is ignored,
+//! unless the file was marked before it got a hard link and no other zone reads it.
 
 use super::file::{Accepted, File, FileState};
 use super::{FileEffect, Hold, HoldReason, SavedText, Text, WorkingCopy, marker_of};

@@ -39,7 +39,7 @@ pub struct Deletion {
     pub version: Vec<([u8; 16], u64)>,
 }
 
-/// What creates a zone again after its deletion.
+/// The cause of a zone's recreation after its deletion.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Recreation {
     /// An undo restores the zone.
