@@ -3,7 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::{Authorship, Batch, Cause, HistoryEntry, HistoryHead, IncarnationId, Replica, Write, ZoneReplica};
+use super::{
+    Authorship, Batch, Cause, ChangeKind, HistoryEntry, HistoryHead, IncarnationId, Replica, Write, ZoneReplica,
+};
 use crate::tables::{is_logged, is_policy_cell};
 use crate::zone::{Name, RecordKey, RecordType, Zone, ZoneSet, catalog_name};
 
@@ -105,8 +107,7 @@ impl Replica {
             Some((_, id)) => self.catalog().get(*id).and_then(|member| self.batch_adding(&member.listing())),
             None => self.batch_deleting(origin),
         };
-        let what = format!("zone {origin} {}", if after.is_some() { "created" } else { "deleted" });
-        let made = batch.map(|batch| self.authorship(&batch, &what));
+        let made = batch.map(|batch| self.authorship(&batch, origin, after.is_some()));
         let cause = match (before, &after) {
             (Some(_), Some(_)) => Cause::Switched(made),
             (None, Some(_)) => Cause::Created(made),
@@ -141,15 +142,17 @@ impl Replica {
         last.filter(|batch| !batch.adds.iter().any(is_listing)).cloned().or(of_stub.clone())
     }
 
-    /// The author of an edit of the catalog. `what` replaces a note that also describes other configuration.
-    fn authorship(&mut self, batch: &Batch, what: &str) -> Authorship {
-        let dot = batch.dot;
+    /// The author of a zone's creation or deletion. A note that also describes other zones or configuration is replaced.
+    fn authorship(&mut self, batch: &Batch, origin: &Name, is_created: bool) -> Authorship {
+        let (dot, note, is_undo) = (batch.dot, &batch.source.note, batch.source.kind == ChangeKind::Undo);
+        let what = format!("zone {origin} {}", if is_created == is_undo { "deleted" } else { "created" });
         let is_row = |key: &RecordKey| is_logged(key.owner.as_wire()) && !is_policy_cell(key.owner.as_wire());
         let known = self.last_listing.filter(|(last, _)| *last == dot).map(|(_, has_rows)| has_rows);
         let has_rows = known.unwrap_or_else(|| batch.source.set().is_some() && batch.adds.iter().any(is_row));
         self.last_listing = Some((dot, has_rows));
         let made = Authorship::by(batch);
-        if has_rows { Authorship { source: made.source.described_as(what), ..made } } else { made }
+        let has_other_parts = has_rows || note.contains(", ") && (is_undo || note.contains(&what));
+        if has_other_parts { Authorship { source: made.source.described_as(&what), ..made } } else { made }
     }
 
     /// Moves the end of a name's history to the served version; `None` if no zone is served.

@@ -2,6 +2,8 @@
 
 use std::fs;
 
+use serde_json::json;
+
 use super::fixture::*;
 use crate::world::Node;
 
@@ -170,4 +172,25 @@ fn several_zones_change_as_one_and_one_undo_takes_all_of_it_back() {
     let gone = two.told(&["undo", "--note", "three shops", "--yes"]);
     assert_eq!(gone.matches("deleted").count(), 3, "{gone}");
     await_all(0);
+}
+
+#[test]
+fn the_history_of_a_public_zone_names_no_private_part_of_its_changes() {
+    let node = &Cluster::start(1).nodes[0];
+    node.run_all("view add secret 10.7.0.0/16\ngroup add secret 10.7.0.9\nblock --group secret a.example");
+    let content = "@ 300 SOA ns.example.net. h.example.net. 1 7200 900 1209600 300\n@ 300 NS ns.example.net.\n";
+    let creation = |zone: &str| json!({ "declare": { "zone": zone, "content": content } });
+    let edit = |zone: &str, lines: &str| json!({ "records": { "zone": zone, "lines": lines } });
+    for changes in [
+        [edit(ORIGIN, "add one TXT 1"), edit("secret.group", "add game.example CNAME .")],
+        [edit(ORIGIN, "add two TXT 2"), json!({ "block": { "names": ["secret.example"] } })],
+        [creation("one.test"), creation("private.test.@secret")],
+        [creation("two.test"), edit("secret.group", "add video.example CNAME .")],
+    ] {
+        let response = node.control("POST", "/v1/changes", &json!({ "changes": changes }).to_string());
+        assert_eq!(response.status, 200, "{response:?}");
+        node.run_all("undo --yes\nundo --yes");
+        let history = node.http("GET", "/v1/changes", &[], "").body;
+        assert!(history.contains("taken back") && !history.contains("secret"), "{history}");
+    }
 }

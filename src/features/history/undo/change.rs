@@ -14,6 +14,7 @@ use crate::cluster_state::{ClusterSnapshot, ZoneKind};
 use crate::features::history::state::HistoryFeature;
 use crate::inquiry::{ChangeName, ChangeOutline, OutlineChange};
 use crate::master::printable;
+use crate::node::Part;
 use crate::ports::PublishedZones;
 use crate::replica::{Authorship, Cause, ChangeKind, EditOrigin, HistoryEntry};
 use crate::secondary::{CatalogZone, all_mirrored_zones, member_owner};
@@ -92,6 +93,17 @@ impl RecordedChange {
     /// The note of its undo.
     pub(super) fn undo_note(&self) -> String {
         self.made.source.kind.undo_note(&self.description())
+    }
+
+    /// The note for the edits of its undo. The readers of one zone must not learn the other parts from it. If the undo changes
+    /// rows, only the entry of the configuration gets the note.
+    pub(super) fn stored_undo_note(&self, parts: &[Part]) -> String {
+        let (note, has_rows) = (self.undo_note(), parts.iter().any(|part| part.entry_change().is_some()));
+        let has_several_zones = self.entries.windows(2).any(|pair| pair[0].zone != pair[1].zone);
+        match has_several_zones && note.contains(", ") && !has_rows {
+            true => ChangeKind::User.undo_note(&format!("change {}", self.id)),
+            false => note,
+        }
     }
 
     /// Whether the change is the approved deletion of a zone's file.

@@ -215,7 +215,8 @@ impl HistoryFeature {
             return Ok((Confirmation::default(), UndoneChange { id, description, note, result }));
         }
         let request = Some(request_of(None, id.as_bytes())?);
-        let source = EditSource { kind: ChangeKind::Undo, note: note.clone(), request, ..source_of(caller) };
+        let source =
+            EditSource { kind: ChangeKind::Undo, note: change.stored_undo_note(&parts), request, ..source_of(caller) };
         let before = self.cluster.zones.load().state().tables().clone();
         let options =
             CommitOptions { origin: PartsOrigin::Undo, lock: Some(settings_guard), ..CommitOptions::default() };
