@@ -91,7 +91,10 @@ impl Daemon {
             let served = admin::serve_http(options, registry.clone(), tasks.stop());
             tasks.running.spawn_on(served.map(|()| Ok("the HTTP interface")), &streams);
         }
-        tasks.spawn_named("the control socket", admin::serve(control, shares.control, registry.clone(), tasks.stop()));
+        // The settings from `init` could overwrite an earlier change by a user, or be undone in its place.
+        let setup = first_settings::are_pending(&config).then(|| tasks.stop().child_token());
+        let commands = admin::serve(control, shares.control, registry.clone(), setup.clone(), tasks.stop());
+        tasks.spawn_named("the control socket", commands);
 
         let stop_serving = CancellationToken::new();
         let stop = stop_serving.clone();
@@ -99,6 +102,7 @@ impl Daemon {
             stop.run_until_cancelled(await_first_zones(&registry, offered)).await;
             tracing::info!(name = %config.name, cluster = %config.cluster, dns = ?servers.addresses(), %gossip, "serving");
             let ready = first_settings::apply(config.clone(), || {
+                setup.inspect(CancellationToken::cancel);
                 service_manager::tell(sd_notify::NotifyState::Ready);
             });
             let begin = async { tokio::join!(ready, dns::serve_anycast(config, status_handle, registry.get())) };

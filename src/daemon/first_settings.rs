@@ -16,6 +16,11 @@ const AGAIN: Duration = Duration::from_millis(200);
 /// How long the start may take because of them.
 const START_TIME: Duration = Duration::from_secs(30);
 
+/// Whether the node has yet to store them.
+pub(super) fn are_pending(config: &Config) -> bool {
+    config.data.with_file_name(FIRST_SETTINGS).exists()
+}
+
 /// Sets them for the cluster and calls `ready`: an invitation that is made then knows them. Without any, it is called at once.
 pub(super) async fn apply(config: Config, ready: impl FnOnce()) {
     let mut set = std::pin::pin!(set(config));
@@ -57,7 +62,7 @@ async fn set(config: Config) {
     }
 }
 
-/// Sets one value. The control socket is already open, so a user may have been faster: that change then takes precedence, or
+/// Sets one value. After a slow or interrupted start, a user may have been faster: that change then takes precedence, or
 /// is combined with this one.
 async fn set_unless_changed(client: &ControlClient, key: &str, value: &str) -> Result<(), ClientError> {
     let (mut change, value) = (ChangeSetting::of(key), vec![value.to_owned()]);

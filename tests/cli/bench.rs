@@ -105,7 +105,7 @@ impl Daemon {
         let (admin, ends) = admin(zones, CancellationToken::new());
         let Ends { node_status, held, mut commands, mut decisions, barriers, inquiries, .. } = ends;
         let socket = runtime.block_on(ControlSocket::bind(socket)).expect("a control socket");
-        runtime.spawn(serve(socket, 64, admin, CancellationToken::new()));
+        runtime.spawn(serve(socket, 64, admin, None, CancellationToken::new()));
         runtime.spawn(release_barriers(barriers));
         runtime.spawn(answer_all(inquiries, Vec::new()));
         runtime.spawn(async move {

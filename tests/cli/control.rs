@@ -52,7 +52,7 @@ async fn control_beside(held: Vec<HeldFile>) -> Control {
     tokio::spawn(release_barriers(std::mem::replace(&mut ends.barriers, mpsc::channel(1).1)));
     let member = tokio::spawn(answer_all(std::mem::replace(&mut ends.inquiries, mpsc::channel(1).1), held));
     let socket = ControlSocket::bind(&path).await.expect("a control socket");
-    let server = tokio::spawn(serve(socket, 64, admin, stop.clone()));
+    let server = tokio::spawn(serve(socket, 64, admin, None, stop.clone()));
     Control { client: ControlClient::new(&path), path, ends, member, stop, server, _directory: directory }
 }
 

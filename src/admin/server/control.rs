@@ -6,7 +6,7 @@ use std::time::Duration;
 use axum::Router;
 use axum::body::to_bytes;
 use axum::extract::{Request, State};
-use axum::http::{StatusCode, header};
+use axum::http::{Method, StatusCode, header};
 use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
 use tokio::net::unix::UCred;
@@ -46,17 +46,25 @@ struct Slots {
 }
 
 /// Serves up to `most` connections until `stop` is cancelled, then finishes the running requests and removes the socket's
-/// file.
-pub async fn serve(mut socket: ControlSocket, most: usize, registry: Registry, stop: CancellationToken) {
-    let router = router(registry, most);
+/// file. The changes of other processes wait until `setup` is cancelled.
+pub async fn serve(
+    mut socket: ControlSocket,
+    most: usize,
+    registry: Registry,
+    setup: Option<CancellationToken>,
+    stop: CancellationToken,
+) {
+    let own_router = router(registry, most);
+    let router = own_router.clone().layer(middleware::from_fn_with_state(setup, await_setup));
     let (admission, connections) = (Admission::new(), TaskTracker::new());
     let limits = Limits { total: most, per_client: most };
     while let Some(stream) = stop.run_until_cancelled(socket.accept()).await {
         let peer = stream.peer_cred().ok();
-        let process = ClientId::Process(peer.as_ref().and_then(UCred::pid).unwrap_or_default());
+        let pid = peer.as_ref().and_then(UCred::pid).unwrap_or_default();
+        let router = if pid.cast_unsigned() == std::process::id() { &own_router } else { &router };
         // Commands are never refused. They wait until another one is done.
         let admitted = loop {
-            match admission.admit(process, limits, &CancellationToken::new()) {
+            match admission.admit(ClientId::Process(pid), limits, &CancellationToken::new()) {
                 Some(admitted) => break admitted,
                 None if stop.is_cancelled() => return,
                 None => tokio::time::sleep(FULL_PAUSE).await,
@@ -77,6 +85,13 @@ pub(super) fn router(registry: Registry, connections: usize) -> Router {
     let add = |router: Router<Registry>, route: ApiRoute| router.route(route.path, route.handler);
     let router = registry.get::<RouteTable>().routes().into_iter().fold(Router::new(), add);
     router.fallback(unknown).layer(middleware::from_fn_with_state(slots, limit)).with_state(registry)
+}
+
+async fn await_setup(State(setup): State<Option<CancellationToken>>, request: Request, next: Next) -> Response {
+    if let Some(setup) = setup.filter(|_| request.method() != Method::GET) {
+        setup.cancelled().await;
+    }
+    next.run(request).await
 }
 
 async fn limit(State(slots): State<Arc<Slots>>, request: Request, next: Next) -> Response {

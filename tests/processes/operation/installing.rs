@@ -1,6 +1,7 @@
 //! From a package to a cluster: what is in the package, how machines become nodes, and what the service manager hears.
 
 use std::fs;
+use std::net::UdpSocket;
 use std::os::unix::fs::PermissionsExt;
 use std::os::unix::net::UnixDatagram;
 use std::path::Path;
@@ -209,4 +210,23 @@ fn the_settings_from_init_do_not_overwrite_those_of_a_user() {
     assert!(node.told(&["settings"]).contains("\"10.8.0.0/24\", \"10.9.0.0/24\"]"));
     let response = dig(node.dns, &["www.example.test"]);
     assert!(response.contains("udp: 1300"), "{response}");
+}
+
+#[test]
+fn a_change_during_the_first_start_follows_the_settings_from_init() {
+    let scene = Scene::new();
+    let mut node = scene.serving_node("node");
+    node.terminate();
+    // The test of the silent upstream delays the next setting.
+    let silent = UdpSocket::bind("127.0.0.1:0").expect("a free port");
+    let upstream = silent.local_addr().expect("it is bound");
+    let file = node.home.join("first-settings");
+    fs::write(&file, format!("resolver.upstreams = [\"{upstream}\"]\ndns.max-udp-payload = 1400\n"))
+        .expect("the directory is ours");
+    node.start();
+    node.told(&["record", "add", "example.test", "oops", "A", "192.0.2.9"]);
+    until("the file to be applied", || !file.exists());
+    node.told(&["undo"]);
+    let response = dig(node.dns, &["oops.example.test"]);
+    assert!(!response.contains("192.0.2.9") && response.contains("udp: 1400"), "{response}");
 }
