@@ -4,17 +4,19 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
+use std::pin::pin;
 use std::time::Duration;
 
+use futures_util::FutureExt;
 use futures_util::future::join_all;
 use tokio::sync::watch;
-use tokio::time::{Instant, sleep_until};
+use tokio::time::{Instant, timeout_at};
 
 use crate::address_holder::{HolderState, is_answered};
 use crate::cluster::others;
 use crate::late_address::is_here;
 use crate::netlink::links;
-use crate::ports::{RecentStatus, StatusHandle, StatusScope, publish};
+use crate::ports::{StatusHandle, publish};
 use crate::readiness::ReadinessState;
 use crate::service_address::Role;
 
@@ -25,12 +27,13 @@ const ROUND: Duration = Duration::from_millis(400);
 pub(super) type Occupancy = Option<BTreeMap<IpAddr, bool>>;
 
 /// Queries the addresses until then.
-pub(super) async fn watch(status: StatusHandle, handle: HolderState, port: u16, occupancy: watch::Sender<Occupancy>) {
-    let mut status = RecentStatus::new(status, StatusScope::Members);
+pub(super) async fn watch(node: StatusHandle, handle: HolderState, port: u16, occupancy: watch::Sender<Occupancy>) {
     // The virtual IPs that this node has released to another machine. It stays out of their failover while they are answered.
     let mut given_up = BTreeSet::new();
+    // It ends a round early, because the result is obsolete once the node has caught up.
+    let mut has_started = pin!(node.wait_for(|status| status.readiness.state != ReadinessState::Starting).fuse());
     loop {
-        let (status, end) = (status.get().await.clone(), Instant::now() + ROUND);
+        let (status, end) = (node.members().await, Instant::now() + ROUND);
         let readiness = &status.readiness;
         if !readiness.is_alone && !matches!(readiness.state, ReadinessState::Starting | ReadinessState::Stale) {
             return drop(occupancy.send_replace(None));
@@ -52,7 +55,7 @@ pub(super) async fn watch(status: StatusHandle, handle: HolderState, port: u16, 
         given_up.extend(found.keys().copied().filter(|address| is_here(*address)));
         given_up.retain(|address| found.get(address) == Some(&true));
         publish(&occupancy, Some(found));
-        sleep_until(end).await;
+        let _ = timeout_at(end, &mut has_started).await;
     }
 }
 
