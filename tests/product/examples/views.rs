@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::json;
 
 use super::fixture::*;
-use crate::world::{Node, PRIMARY};
+use crate::world::{Message, Node, PRIMARY};
 
 const INSIDE: &str = "127.1.0.1";
 const OUTSIDE: &str = "127.9.0.1";
@@ -135,4 +135,14 @@ fn an_edit_without_effect_creates_no_overlay() {
     let removal = json!({ "records": { "zone": format!("{ORIGIN}.@inside"), "verb": "delete", "lines": "www A" } });
     let response = node.control("POST", "/v1/changes", &json!({ "changes": [removal] }).to_string());
     assert_eq!((response.status, node.run("change list")), (200, before), "{response:?}");
+}
+
+#[test]
+fn an_update_without_effect_creates_no_overlay() {
+    let node = &Cluster::start(1).nodes[0];
+    node.run_all(&format!("view add inside 127.1.0.0/16\naccess add {INSIDE} update {ORIGIN} --view inside"));
+    let before = node.run("change list");
+    let removal = Message::update(ORIGIN, false, &format!("missing.{ORIGIN}"), "TXT", "one");
+    assert_eq!(node.exchange(INSIDE, &[removal])[0].answer().rcode, "NOERROR");
+    assert_eq!(node.run("change list"), before);
 }

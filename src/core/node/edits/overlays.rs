@@ -1,5 +1,5 @@
-//! Edits of the overlays of views. An overlay is created for the first edit that changes it, if its view and its base zone
-//! permit it.
+//! Edits of the overlays of views. An overlay is created before the first edit that would change it, if its view and its
+//! base zone permit it.
 
 use std::collections::BTreeSet;
 
@@ -26,25 +26,24 @@ impl NodeState {
 
     /// The commands that create the overlays which a command changes.
     pub(super) fn overlay_creations(&self, command: &Command) -> Vec<Command> {
-        let is_needed = |zone: &Name, changes, serial, terms, source| {
-            let request = EditRequest { changes, mode: EditMode::OnTerms(terms), serial, source };
-            self.is_new_overlay(zone) && self.try_edit(zone, &request, true).is_ok_and(|(changed, _)| changed)
+        let changes_overlay = |zone: &Name, request| {
+            let outcome = self.is_new_overlay(zone).then(|| self.try_edit(zone, &request, true));
+            outcome.and_then(Result::ok).map(|(changed, _)| changed)
         };
         let needed: BTreeSet<&Name> = match command {
-            // A dynamic update is translated only when it is staged.
-            Command::Direct(DirectEdit { edit: Edit { zone, .. }, prerequisites: Some(_), dry_run: false, .. }) => {
-                (self.is_new_overlay(zone) && self.refuses_overlay(zone, true).is_none())
-                    .then_some(zone)
-                    .into_iter()
-                    .collect()
+            Command::Direct(direct @ DirectEdit { edit, terms, prerequisites, dry_run: false, .. }) => {
+                let mode = prerequisites.as_deref().map_or(EditMode::OnTerms(terms), EditMode::Update);
+                let request = EditRequest { changes: &edit.changes, mode, serial: edit.serial, source: &edit.source };
+                // An update of inherited records is translated only when it is staged.
+                let is_needed =
+                    changes_overlay(&edit.zone, request).is_some_and(|it| it || self.updates_inherited(direct));
+                BTreeSet::from_iter(is_needed.then_some(&edit.zone))
             }
-            Command::Direct(DirectEdit {
-                edit: Edit { zone, changes, serial, source }, terms, dry_run: false, ..
-            }) => is_needed(zone, changes, *serial, terms, source).then_some(zone).into_iter().collect(),
             Command::Commit(Transaction { parts, source, dry_run: false, .. }) => {
                 BTreeSet::from_iter(parts.iter().filter_map(|part| {
                     let Part::Records { zone, changes, serial, terms } = part else { return None };
-                    is_needed(zone, changes, *serial, terms, source).then_some(zone)
+                    let request = EditRequest { changes, mode: EditMode::OnTerms(terms), serial: *serial, source };
+                    changes_overlay(zone, request)?.then_some(zone)
                 }))
             }
             _ => return Vec::new(),
