@@ -49,11 +49,11 @@ impl EditSource {
         EditSource { kind, who: who.to_owned(), ..EditSource::system(note) }
     }
 
-    /// The same with this note, for the history of a zone. More clients may read that than the configuration, which the note of
-    /// the whole change describes.
-    pub fn described_as(&self, what: &str) -> EditSource {
-        let note = if self.kind == ChangeKind::Undo { ChangeKind::User.undo_note(what) } else { what.to_owned() };
-        EditSource { note, ..self.clone() }
+    /// The same with this description, for the history of a zone. Its readers must not learn the other parts of the change from the
+    /// note. `None` if the note is about nothing else: it has a description, and the change has no rows.
+    pub fn described_as(&self, what: &str, has_rows: bool) -> Option<EditSource> {
+        let (prefix, description) = self.kind.split_note(&self.note);
+        (has_rows || description.is_empty()).then(|| EditSource { note: format!("{prefix}{what}"), ..self.clone() })
     }
 
     /// The id of its set, as clients know it.

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 // The released wording of the notes of undos.
-const UNDONE: &str = "taken back: ";
+pub(super) const UNDONE: &str = "taken back: ";
 const REDONE: &str = "made again: ";
 
 /// The kind of a change. It is stored, so new variants go last.
@@ -51,11 +51,14 @@ impl ChangeKind {
     }
 
     /// The note of the undo of such a change. The notes of successive undos alternate, and do not nest.
-    pub fn undo_note(self, description: &str) -> String {
-        let after = |prefix| description.strip_prefix(prefix).filter(|_| self == ChangeKind::Undo);
-        match after(UNDONE) {
-            Some(what) => format!("{REDONE}{what}"),
-            None => format!("{UNDONE}{}", after(REDONE).unwrap_or(description)),
-        }
+    pub fn undo_note(self, note: &str) -> String {
+        let (prefix, description) = self.split_note(note);
+        format!("{}{description}", if prefix == UNDONE { REDONE } else { UNDONE })
+    }
+
+    /// Splits the note of such a change into the prefix of an undo, which can be empty, and the description.
+    pub fn split_note(self, note: &str) -> (&str, &str) {
+        let prefix = [UNDONE, REDONE].into_iter().find(|it| self == ChangeKind::Undo && note.starts_with(it));
+        note.split_at(prefix.map_or(0, str::len))
     }
 }

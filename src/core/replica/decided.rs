@@ -33,7 +33,8 @@ impl Replica {
         if missed.is_empty() { Vec::new() } else { self.record_decisions(&self.catalog_snapshot().clone(), &missed) }
     }
 
-    fn decided(&self, batch: &Batch) -> Option<HistoryEntry> {
+    /// The entry for an edit of the catalog, if it changes the configuration.
+    pub(super) fn decided(&self, batch: &Batch) -> Option<HistoryEntry> {
         // Of the nodes' own edits, a rollback of the zone `rpz` needs those that convert its rows. They are a part of a set.
         let is_listed = match (batch.source.origin, &batch.source.request) {
             (EditOrigin::System, None) => return None,

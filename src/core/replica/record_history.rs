@@ -3,10 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::{
-    Authorship, Batch, Cause, ChangeKind, HistoryEntry, HistoryHead, IncarnationId, Replica, Write, ZoneReplica,
-};
-use crate::tables::{is_logged, is_policy_cell};
+use super::change_kind::UNDONE;
+use super::{Authorship, Batch, Cause, HistoryEntry, HistoryHead, IncarnationId, Replica, Write, ZoneReplica};
 use crate::zone::{Name, RecordKey, RecordType, Zone, ZoneSet, catalog_name};
 
 impl Replica {
@@ -142,17 +140,15 @@ impl Replica {
         last.filter(|batch| !batch.adds.iter().any(is_listing)).cloned().or(of_stub.clone())
     }
 
-    /// The author of a zone's creation or deletion. A note that also describes other zones or configuration is replaced.
+    /// The author of a zone's creation or deletion, with a note about this zone alone.
     fn authorship(&mut self, batch: &Batch, origin: &Name, is_created: bool) -> Authorship {
-        let (dot, note, is_undo) = (batch.dot, &batch.source.note, batch.source.kind == ChangeKind::Undo);
-        let what = format!("zone {origin} {}", if is_created == is_undo { "deleted" } else { "created" });
-        let is_row = |key: &RecordKey| is_logged(key.owner.as_wire()) && !is_policy_cell(key.owner.as_wire());
-        let known = self.last_listing.filter(|(last, _)| *last == dot).map(|(_, has_rows)| has_rows);
-        let has_rows = known.unwrap_or_else(|| batch.source.set().is_some() && batch.adds.iter().any(is_row));
-        self.last_listing = Some((dot, has_rows));
+        let known = self.last_listing.filter(|(last, _)| *last == batch.dot).map(|(_, has_rows)| has_rows);
+        let has_rows = known.unwrap_or_else(|| batch.source.set().is_some() && self.decided(batch).is_some());
+        self.last_listing = Some((batch.dot, has_rows));
         let made = Authorship::by(batch);
-        let has_other_parts = has_rows || note.contains(", ") && (is_undo || note.contains(&what));
-        if has_other_parts { Authorship { source: made.source.described_as(&what), ..made } } else { made }
+        let is_undone = made.source.kind.split_note(&made.source.note).0 == UNDONE;
+        let what = format!("zone {origin} {}", if is_created == is_undone { "deleted" } else { "created" });
+        Authorship { source: made.source.described_as(&what, has_rows).unwrap_or(made.source), ..made }
     }
 
     /// Moves the end of a name's history to the served version; `None` if no zone is served.

@@ -182,15 +182,42 @@ fn the_history_of_a_public_zone_names_no_private_part_of_its_changes() {
     let creation = |zone: &str| json!({ "declare": { "zone": zone, "content": content } });
     let edit = |zone: &str, lines: &str| json!({ "records": { "zone": zone, "lines": lines } });
     for changes in [
-        [edit(ORIGIN, "add one TXT 1"), edit("secret.group", "add game.example CNAME .")],
-        [edit(ORIGIN, "add two TXT 2"), json!({ "block": { "names": ["secret.example"] } })],
-        [creation("one.test"), creation("private.test.@secret")],
-        [creation("two.test"), edit("secret.group", "add video.example CNAME .")],
+        vec![edit(ORIGIN, "add one TXT 1"), edit("secret.group", "add game.example CNAME .")],
+        vec![edit(ORIGIN, "add two TXT 2"), json!({ "block": { "names": ["secret.example"] } })],
+        vec![creation("one.test"), json!({ "block": { "names": ["secret.example.net"] } })],
+        vec![creation("two.test"), edit("secret.group", "add video.example CNAME .")],
+        vec![creation("three.test"), json!({ "group": { "name": "secret", "add": ["10.7.0.10"] } })],
+        // The list of these zones is longer than a note.
+        ["private.test.@secret", "a.public.test", "b.public.test", "c.public.test", "d.public.test"]
+            .map(creation)
+            .into(),
     ] {
         let response = node.control("POST", "/v1/changes", &json!({ "changes": changes }).to_string());
         assert_eq!(response.status, 200, "{response:?}");
         node.run_all("undo --yes\nundo --yes");
         let history = node.http("GET", "/v1/changes", &[], "").body;
         assert!(history.contains("taken back") && !history.contains("secret"), "{history}");
+    }
+}
+
+#[test]
+fn the_undo_of_several_zones_keeps_the_note_of_a_user_and_tells_a_redo_apart() {
+    let node = &Cluster::start(1).nodes[0];
+    node.run(&format!("zone add {SHOP} --ns ns.example.net."));
+    let edit = |zone: &str, text: &str| json!({ "records": { "zone": zone, "lines": format!("add new TXT {text}") } });
+    let setting = json!({ "setting": { "key": "dns.rotate", "value": ["true"] } });
+    for (body, description) in [
+        (json!({ "changes": [edit(ORIGIN, "1"), edit(SHOP, "1")], "note": "ticket 12, again" }), "ticket 12, again"),
+        (json!({ "changes": [edit(ORIGIN, "2"), edit(SHOP, "2")] }), "edit of shop.test."),
+        (json!({ "changes": [setting, edit(SHOP, "3")] }), "edit of shop.test."),
+    ] {
+        let response = node.control("POST", "/v1/changes", &body.to_string());
+        assert_eq!(response.status, 200, "{response:?}");
+        for prefix in ["taken back", "made again", "taken back"] {
+            let said = node.run("undo --yes");
+            assert_eq!(said.matches("taken back").count() + said.matches("made again").count(), 1, "{said}");
+            let log = node.get(&format!("/v1/zones/{SHOP}/log"));
+            assert_eq!(log["entries"][0]["note"], format!("{prefix}: {description}"), "{log}");
+        }
     }
 }

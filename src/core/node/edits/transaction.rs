@@ -29,8 +29,8 @@ struct Draft<'s> {
     state: &'s mut NodeState,
     dry_run: bool,
     source: EditSource,
-    /// Whether the transaction undoes a change of the configuration, which its note then describes.
-    is_undo_of_rows: bool,
+    /// Whether the transaction changes the configuration. The note of an undo then describes that too.
+    has_rows: bool,
     staged: Vec<Staged>,
     results: Vec<PartResult>,
 }
@@ -47,16 +47,9 @@ impl Edits {
             return self.done(state, ticket, answer);
         }
         let (source, policies) = (state.signed(&transaction.source), self.blocking_draft(state));
-        let is_undo_of_rows =
-            source.kind == ChangeKind::Undo && transaction.parts.iter().any(|it| it.entry_change().is_some());
-        let mut draft = Draft {
-            state,
-            dry_run: transaction.dry_run,
-            source,
-            is_undo_of_rows,
-            staged: Vec::new(),
-            results: Vec::new(),
-        };
+        let has_rows = transaction.parts.iter().any(|part| part.zone() == catalog_name());
+        let mut draft =
+            Draft { state, dry_run: transaction.dry_run, source, has_rows, staged: Vec::new(), results: Vec::new() };
         let outcome = draft.stage(&transaction.parts, policies);
         let Draft { mut staged, results, .. } = draft;
         let previewed = staged.iter().filter(|_| transaction.dry_run).flat_map(Staged::batches);
@@ -326,8 +319,8 @@ impl Draft<'_> {
             return Err(refused);
         }
         let (actor, now_ms) = (self.state.actor(), self.state.out.now().wall_ms);
-        let own =
-            (self.is_undo_of_rows && *zone != policy_zone()).then(|| source.described_as(&format!("edit of {zone}")));
+        let own = source.described_as(&format!("edit of {zone}"), self.has_rows && *zone != policy_zone());
+        let own = own.filter(|_| source.kind == ChangeKind::Undo);
         let request = EditRequest { changes, mode, serial, source: own.as_ref().unwrap_or(source) };
         if self.state.is_new_overlay(zone) {
             let (changed, detail) = self.state.try_edit(zone, &request, self.dry_run)?;

@@ -70,24 +70,31 @@ impl RecordedChange {
 
     /// A description of the command.
     pub(super) fn description(&self) -> String {
+        let (parts, (prefix, _)) = (self.descriptions(), self.made.source.kind.split_note(&self.made.source.note));
+        match parts.len() {
+            0..=3 => format!("{prefix}{}", parts.join(", ")),
+            count => format!("{prefix}{}, and {} more", parts[..2].join(", "), count - 2),
+        }
+    }
+
+    /// The descriptions of its parts, without the prefix of an undo.
+    fn descriptions(&self) -> Vec<String> {
+        let kind = self.made.source.kind;
         let describe = |entry: &HistoryEntry| match (&entry.cause, entry.cause.made().map(by), entry.after) {
-            (_, Some(by), _) if !by.note.is_empty() => printable(by.note),
+            (_, Some(by), _) if !by.note.is_empty() => printable(kind.split_note(&by.note).1.to_owned()),
             (Cause::Edit(_), _, Some(serial)) => format!("edit of {} (serial {})", entry.zone, served_serial(serial)),
             (cause, ..) => format!("zone {} {cause}", entry.zone),
         };
         // The note of the catalog has the whole change if it is an undo, and otherwise also its creations and deletions.
         let whole = self.entries.iter().find(|entry| entry.is_configuration()).map(describe).unwrap_or_default();
-        if self.made.source.kind == ChangeKind::Undo && !whole.is_empty() {
-            return whole;
+        if kind == ChangeKind::Undo && !whole.is_empty() {
+            return vec![whole];
         }
         let is_own = |(entry, text): &(&HistoryEntry, String)| entry.is_configuration() || !whole.contains(text);
         let mut parts =
             Vec::from_iter(self.entries.iter().map(|it| (it, describe(it))).filter(is_own).map(|(_, text)| text));
         parts.dedup();
-        match parts.len() {
-            0..=3 => parts.join(", "),
-            count => format!("{}, and {} more", parts[..2].join(", "), count - 2),
-        }
+        parts
     }
 
     /// The note of its undo.
@@ -95,14 +102,16 @@ impl RecordedChange {
         self.made.source.kind.undo_note(&self.description())
     }
 
-    /// The note for the edits of its undo. The readers of one zone must not learn the other parts from it. If the undo changes
-    /// rows, only the entry of the configuration gets the note.
+    /// The same for the history. Only an entry of the configuration may describe several zones. Without one, the note has no
+    /// description, and each zone's entry gets its own.
     pub(super) fn stored_undo_note(&self, parts: &[Part]) -> String {
-        let (note, has_rows) = (self.undo_note(), parts.iter().any(|part| part.entry_change().is_some()));
+        let (note, has_rows) = (self.undo_note(), parts.iter().any(|part| part.zone() == catalog_name()));
         let has_several_zones = self.entries.windows(2).any(|pair| pair[0].zone != pair[1].zone);
-        match has_several_zones && note.contains(", ") && !has_rows {
-            true => ChangeKind::User.undo_note(&format!("change {}", self.id)),
-            false => note,
+        let is_private = self.entries.iter().any(HistoryEntry::is_configuration) || self.descriptions().len() > 1;
+        if has_several_zones && is_private && !has_rows {
+            ChangeKind::Undo.split_note(&note).0.to_owned()
+        } else {
+            note
         }
     }
 
