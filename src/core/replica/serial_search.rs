@@ -9,7 +9,7 @@
 //! After the merge the serial is 7. A secondary with 5 gets the difference. One with 6 gets the whole zone, because
 //! one of the two authors gave 6 to an edit that the other version lacks.
 
-use super::{Cause, HistoryEntry, HistoryPage, HistoryWalk, Unreachable};
+use super::{Cause, EditOrigin, HistoryEntry, HistoryPage, HistoryWalk, Unreachable};
 use crate::zone::Zone;
 
 /// The number of changed records that are always read. For larger zones it is the number of their records, because a
@@ -93,6 +93,8 @@ impl SerialSearch {
         let is_safe = match &entry.cause {
             // The observations of that time are not kept.
             Cause::Edit(_) if entry.delta.is_none() => false,
+            // This is how a user raises the serial after a restore, which has reused the serials below.
+            Cause::Edit(made) if changed == 0 && made.source.origin == EditOrigin::File => false,
             Cause::Edit(made) => made.serial > self.wanted,
             // A new version of a whole zone has nothing in common with the one before.
             Cause::Switched(_) => was_whole && self.is_at_whole_zone(),

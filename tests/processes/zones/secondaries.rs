@@ -9,7 +9,7 @@ use rand::{RngExt, SeedableRng};
 
 use crate::support::client::dig;
 use crate::support::cluster::Cluster;
-use crate::support::harness::{DEADLINE, Node, ORIGIN, free_address, wait_for};
+use crate::support::harness::{DEADLINE, Node, ORIGIN, Scene, free_address, until, wait_for};
 use crate::support::stock::{NameServer, Role};
 
 /// The number of edits. `GRAPEVINE_SECONDARY_EDITS=<n>` sets another one.
@@ -200,4 +200,21 @@ fn one_node_notifies_a_name_server_of_the_zone_that_is_no_node() {
     }
     let senders = cluster.nodes.iter().filter(|node| node.metric("notifies_sent") > 0).count();
     assert_eq!(senders, 1, "one node notifies it");
+}
+
+/// After a restore, a secondary can have other records under a serial that the cluster has used again.
+#[test]
+fn a_save_that_only_raises_the_serial_causes_a_full_transfer() {
+    let scene = Scene::new();
+    let node = scene.serving_node("node");
+    node.told(&["settings", "add", "dns.allow-transfer", "127.0.0.1"]);
+    node.told(&["record", "add", ORIGIN, "new", "A", "192.0.2.9"]);
+    let is_full = |serial: u32| records(node.dns, &[&format!("ixfr={serial}")]).concat().contains("192.0.2.80");
+    assert!(!is_full(2026010100));
+
+    until("the edit in the file", || node.read_file(ORIGIN).contains("2026010101"));
+    node.sed(ORIGIN, "/; serial/s/2026010101/2026010200/");
+    until("the new serial", || dig(node.dns, &[ORIGIN, "SOA"]).contains("2026010200"));
+    node.told(&["record", "add", ORIGIN, "later", "A", "192.0.2.10"]);
+    assert!(is_full(2026010101) && !is_full(2026010200));
 }
