@@ -20,7 +20,7 @@ use super::overview::is_own_zone;
 use super::state::{Ctx, StatusFeature};
 use crate::admin::{ApiError, Caller};
 use crate::blocking::{group_of, list_of};
-use crate::cluster::{Overview, Refresh};
+use crate::cluster::{Overview, Refresh, shown_held};
 use crate::features::blocking::PauseReport;
 use crate::features::history::ZoneChange;
 use crate::host::wall_ms;
@@ -172,7 +172,7 @@ impl StatusFeature {
                 own_zone_count,
                 pauses,
                 member_events: &member_events,
-                held: held.filter_map(|held| self.shown_held(caller, held)).collect(),
+                held: held.filter_map(|held| shown_held(caller, &snapshot, held)).collect(),
                 changes: &self.shown_changes(caller, changes.clone()),
             };
             Arc::from(serde_json::to_string(&state).unwrap_or_default())

@@ -11,7 +11,7 @@ use serde::Deserialize;
 use super::exposition;
 use super::state::{Ctx, StatusFeature};
 use crate::admin::Caller;
-use crate::cluster::{Overview, Refresh, Status, others};
+use crate::cluster::{Overview, Refresh, Status, others, shown_held};
 use crate::readiness::ReadinessState;
 use crate::working_copy::{HeldFile, HeldOn};
 
@@ -28,9 +28,10 @@ pub(crate) async fn status(State(shared): Ctx, caller: Caller, Query(query): Que
     if caller.is_public_reader() {
         status.overview = public;
     }
-    status.node_status.zones.retain(|zone| caller.may_list(&shared.cluster.zones.load(), &zone.origin));
+    let zones = shared.cluster.zones.load();
+    status.node_status.zones.retain(|zone| caller.may_list(&zones, &zone.origin));
     for held in [&mut status.held, &mut status.held_elsewhere] {
-        *held = std::mem::take(held).into_iter().filter_map(|held| shared.shown_held(&caller, held)).collect();
+        *held = std::mem::take(held).into_iter().filter_map(|held| shown_held(&caller, &zones, held)).collect();
     }
     Json(status)
 }
@@ -73,18 +74,6 @@ pub(crate) async fn ready(State(shared): Ctx) -> (StatusCode, String) {
 }
 
 impl StatusFeature {
-    /// A held file as a client may see it. Its diagnostics can quote its lines.
-    pub(crate) fn shown_held(&self, caller: &Caller, mut held: HeldOn) -> Option<HeldOn> {
-        let zones = self.cluster.zones.load();
-        if !caller.may_read(&zones, &held.held.origin) {
-            held.held.diagnostics.clear();
-        }
-        // A file that is ignored has no origin, and its directory can be that of a view, also of a removed one.
-        let is_hidden =
-            caller.is_public_reader() && zones.get(&held.held.origin).is_none() && held.held.origin.is_root();
-        (caller.may_list(&zones, &held.held.origin) && !is_hidden).then_some(held)
-    }
-
     /// The status of the cluster, and its overview for `reader`, if that caller lacks the scope `read`.
     pub(crate) async fn whole_status(&self, refresh: Refresh, reader: &Caller) -> (Status, Overview) {
         let node_status = Arc::unwrap_or_clone(self.cluster.node_status().await);

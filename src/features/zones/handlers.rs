@@ -11,7 +11,7 @@ use super::state::Ctx;
 use crate::admin::api_request::{ApiRequest, get};
 use crate::admin::{ApiError, Caller, parse_origin};
 use crate::blocking::policy_zone;
-use crate::cluster::{Deleted, SoaReport, ZoneReport, source_of};
+use crate::cluster::{Deleted, SoaReport, ZoneReport, shown_held, source_of};
 use crate::features::secondary::follow_command;
 use crate::node::{CommandError, Part, Transaction, ZoneStatus};
 use crate::secondary::{all_mirrored_zones, mirrored_catalog_of};
@@ -36,7 +36,11 @@ pub(crate) async fn zones(State(shared): Ctx, caller: Caller) -> Json<Vec<ZoneSt
 /// One zone.
 pub const ZONE: ApiRequest<(), ZoneReport> = get("/v1/zones/{origin}", "One zone");
 
-pub(crate) async fn zone(State(shared): Ctx, Path(origin): Path<String>) -> Result<Json<ZoneReport>, ApiError> {
+pub(crate) async fn zone(
+    State(shared): Ctx,
+    caller: Caller,
+    Path(origin): Path<String>,
+) -> Result<Json<ZoneReport>, ApiError> {
     let origin = parse_origin(&origin)?;
     let node_status = shared.cluster.node_status().await;
     let summary = node_status.zones.iter().find(|zone| zone.origin == origin).cloned();
@@ -65,6 +69,7 @@ pub(crate) async fn zone(State(shared): Ctx, Path(origin): Path<String>) -> Resu
         minimum: soa.minimum,
     };
     let held = shared.files.held(&origin).map(|held| HeldOn { node: node_status.name.clone(), held });
+    let held = held.and_then(|held| shown_held(&caller, &shared.cluster.zones.load(), held));
     Ok(Json(ZoneReport { zone: summary, names: plain.name_count() + packed, types, soa, held }))
 }
 

@@ -14,8 +14,8 @@ use tokio::time::{sleep, timeout};
 
 use super::state::{Ctx, ZonesFeature};
 use crate::admin::api_request::{ApiRequest, get};
-use crate::admin::{ApiCall, ApiError, parse_origin};
-use crate::cluster::WaitReport;
+use crate::admin::{ApiCall, ApiError, Caller, parse_origin};
+use crate::cluster::{WaitReport, shown_held};
 use crate::node::{NodeStatus, ZoneStatus};
 use crate::ports::Stopped;
 use crate::transaction::MAX_WAIT;
@@ -77,6 +77,7 @@ pub(crate) const WAIT: ApiRequest<(), WaitReport> =
 
 pub(crate) async fn wait(
     State(shared): Ctx,
+    caller: Caller,
     Path(origin): Path<String>,
     Query(query): Query<WaitQuery>,
 ) -> Result<Json<WaitReport>, ApiError> {
@@ -100,10 +101,11 @@ pub(crate) async fn wait(
         outcome = timeout(limit.min(MAX_WAIT), until(&shared, condition, &origin, &mut silent)) => outcome,
     };
     let (reached, held) = match outcome {
-        Ok(Ok(held)) => (held.is_none(), held.into_iter().collect()),
+        Ok(Ok(held)) => (held.is_none(), held),
         Ok(Err(Stopped)) => return Err(ApiError::stopping()),
-        Err(_) => (false, Vec::new()),
+        Err(_) => (false, None),
     };
+    let held = Vec::from_iter(held.and_then(|held| shown_held(&caller, &shared.cluster.zones.load(), held)));
     let zone = shared.cluster.node_status().await.zones.iter().find(|zone| zone.origin == origin).cloned();
     Ok(Json(WaitReport { reached, zone, held, silent: if reached { Vec::new() } else { silent } }))
 }

@@ -236,3 +236,19 @@ fn a_failing_check_in_a_view_is_named_to_its_readers_and_counted_for_all_others(
         }
     }
 }
+
+#[test]
+fn a_held_file_names_no_view_and_no_private_zone_to_anonymous_clients() {
+    let scene = Scene::new();
+    let (node, url) = with_view(&scene);
+    command(&node, "zone add secret.test --view inside\nrecord add example.test own A 10.0.0.1 --view inside");
+    until("the view's files", || ["secret.test", ORIGIN].iter().all(|it| node.file(&format!("inside/{it}")).exists()));
+    node.save("secret.test", &node.read_file("inside/secret.test"));
+    node.sed(ORIGIN, "$a $INCLUDE inside/example.test.zone");
+    until("both holds", || node.status()["held"].as_array().is_some_and(|held| held.len() == 2));
+    for path in ["/v1/status", "/v1/zones/example.test", "/v1/zones/example.test/wait?converged=true"] {
+        let (whole, public) = (node.get(path), curl(&url, path, &[]).1);
+        assert!(whole.contains("inside/") && public.contains("\"approvable\""), "{path}: {whole}\n{public}");
+        assert!(!public.contains("inside") && !public.contains("secret"), "{path}: {public}");
+    }
+}

@@ -1,0 +1,29 @@
+//! Held files as a client may see them.
+
+use crate::admin::Caller;
+use crate::cluster_state::ClusterSnapshot;
+use crate::working_copy::HeldOn;
+
+/// A held file without what the client may not read. Its diagnostics can quote its lines, and name the files of views.
+pub(crate) fn shown_held(
+    caller: &Caller,
+    zones: &ClusterSnapshot,
+    HeldOn { node, mut held }: HeldOn,
+) -> Option<HeldOn> {
+    if caller.is_public_reader() {
+        // An ignored file has no origin, and can be in the directory of a view, also of a removed one.
+        let may_be_private = held.origin.is_root() || zones.overlays_of(&held.origin).next().is_some();
+        if !caller.may_list(zones, &held.origin) || may_be_private && zones.get(&held.origin).is_none() {
+            return None;
+        }
+        let other_views = zones.views().names().iter().filter(|view| held.origin.view().as_ref() != Some(view));
+        let mentions = Vec::from_iter(other_views.flat_map(|view| [format!("{view}/"), format!("@{view}")]));
+        let is_public = |text: &str| !mentions.iter().any(|it| text.contains(it));
+        held.diagnostics
+            .retain(|it| caller.may_read(zones, &held.origin) && is_public(&it.path) && is_public(&it.message));
+        if !is_public(&held.reason) {
+            "the file is not applied; a token with the scope `read` shows why".clone_into(&mut held.reason);
+        }
+    }
+    Some(HeldOn { node, held })
+}
