@@ -143,6 +143,9 @@ fn an_update_without_effect_creates_no_overlay() {
     node.run_all(&format!("view add inside 127.1.0.0/16\naccess add {INSIDE} update {ORIGIN} --view inside"));
     let before = node.run("change list");
     let removal = Message::update(ORIGIN, false, &format!("missing.{ORIGIN}"), "TXT", "one");
-    assert_eq!(node.exchange(INSIDE, &[removal])[0].answer().rcode, "NOERROR");
-    assert_eq!(node.run("change list"), before);
+    let of_inherited = Message::update(ORIGIN, false, &format!("www.{ORIGIN}"), "TXT", "one").with_id(2);
+    for update in [removal, of_inherited] {
+        assert_eq!(node.exchange(INSIDE, &[update])[0].answer().rcode, "NOERROR");
+        assert_eq!(node.run("change list"), before);
+    }
 }

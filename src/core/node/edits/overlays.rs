@@ -26,24 +26,22 @@ impl NodeState {
 
     /// The commands that create the overlays which a command changes.
     pub(super) fn overlay_creations(&self, command: &Command) -> Vec<Command> {
-        let changes_overlay = |zone: &Name, request| {
-            let outcome = self.is_new_overlay(zone).then(|| self.try_edit(zone, &request, true));
-            outcome.and_then(Result::ok).map(|(changed, _)| changed)
-        };
+        let has_effect = |zone, request: EditRequest<'_>| self.try_edit(zone, &request, true).is_ok_and(|it| it.0);
         let needed: BTreeSet<&Name> = match command {
-            Command::Direct(direct @ DirectEdit { edit, terms, prerequisites, dry_run: false, .. }) => {
-                let mode = prerequisites.as_deref().map_or(EditMode::OnTerms(terms), EditMode::Update);
+            Command::Direct(direct @ DirectEdit { edit: Edit { zone, .. }, dry_run: false, .. })
+                if self.is_new_overlay(zone) =>
+            {
+                let mut edit = direct.edit.clone();
+                let is_valid = !self.updates_inherited(direct) || self.translate_update(&mut edit).is_ok();
+                let mode = direct.prerequisites.as_deref().map_or(EditMode::OnTerms(&direct.terms), EditMode::Update);
                 let request = EditRequest { changes: &edit.changes, mode, serial: edit.serial, source: &edit.source };
-                // An update of inherited records is translated only when it is staged.
-                let is_needed =
-                    changes_overlay(&edit.zone, request).is_some_and(|it| it || self.updates_inherited(direct));
-                BTreeSet::from_iter(is_needed.then_some(&edit.zone))
+                BTreeSet::from_iter((is_valid && has_effect(zone, request)).then_some(zone))
             }
             Command::Commit(Transaction { parts, source, dry_run: false, .. }) => {
                 BTreeSet::from_iter(parts.iter().filter_map(|part| {
                     let Part::Records { zone, changes, serial, terms } = part else { return None };
                     let request = EditRequest { changes, mode: EditMode::OnTerms(terms), serial: *serial, source };
-                    changes_overlay(zone, request)?.then_some(zone)
+                    (self.is_new_overlay(zone) && has_effect(zone, request)).then_some(zone)
                 }))
             }
             _ => return Vec::new(),
@@ -60,11 +58,12 @@ impl NodeState {
         base.flatten().is_some_and(|base| owners.any(|it| base.snapshot().get(it.without_view().as_wire()).is_some()))
     }
 
-    /// Translates such an update into an edit of the overlay.
+    /// Translates such an update into an edit of the overlay, which counts as empty if it does not exist yet.
     pub(super) fn translate_update(&self, edit: &mut Edit) -> Result<(), CommandError> {
-        if let [Some(base), Some(overlay)] = [&edit.zone.without_view(), &edit.zone].map(|it| self.replica.serving(it))
-        {
-            let changes = overlay_changes(std::mem::take(&mut edit.changes), base.snapshot(), overlay.snapshot());
+        if let [Some(base), overlay] = [&edit.zone.without_view(), &edit.zone].map(|it| self.replica.serving(it)) {
+            let empty = Zone::empty_overlay(edit.zone.clone());
+            let overlay = overlay.map_or(&empty, |overlay| overlay.snapshot());
+            let changes = overlay_changes(std::mem::take(&mut edit.changes), base.snapshot(), overlay);
             edit.changes = changes.map_err(|refusal| CommandError::Decision(refusal.into()))?;
         }
         Ok(())
