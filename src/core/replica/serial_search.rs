@@ -94,7 +94,11 @@ impl SerialSearch {
             // The observations of that time are not kept.
             Cause::Edit(_) if entry.delta.is_none() => false,
             // This is how a user raises the serial after a restore, which has reused the serials below.
-            Cause::Edit(made) if changed == 0 && made.source.origin == EditOrigin::File => false,
+            Cause::Edit(made)
+                if changed == 0 && (made.source.origin == EditOrigin::File || made.hlc.is_declaring()) =>
+            {
+                false
+            }
             Cause::Edit(made) => made.serial > self.wanted,
             // A new version of a whole zone has nothing in common with the one before.
             Cause::Switched(_) => was_whole && self.is_at_whole_zone(),

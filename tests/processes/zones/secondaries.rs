@@ -9,7 +9,7 @@ use rand::{RngExt, SeedableRng};
 
 use crate::support::client::dig;
 use crate::support::cluster::Cluster;
-use crate::support::harness::{DEADLINE, Node, ORIGIN, Scene, free_address, until, wait_for};
+use crate::support::harness::{DEADLINE, Node, ORIGIN, Scene, ZONE, free_address, text, until, wait_for};
 use crate::support::stock::{NameServer, Role};
 
 /// The number of edits. `GRAPEVINE_SECONDARY_EDITS=<n>` sets another one.
@@ -204,7 +204,7 @@ fn one_node_notifies_a_name_server_of_the_zone_that_is_no_node() {
 
 /// After a restore, a secondary can have other records under a serial that the cluster has used again.
 #[test]
-fn a_save_that_only_raises_the_serial_causes_a_full_transfer() {
+fn a_save_or_a_deployment_that_only_raises_the_serial_causes_a_full_transfer() {
     let scene = Scene::new();
     let node = scene.serving_node("node");
     node.told(&["settings", "add", "dns.allow-transfer", "127.0.0.1"]);
@@ -217,4 +217,9 @@ fn a_save_that_only_raises_the_serial_causes_a_full_transfer() {
     until("the new serial", || dig(node.dns, &[ORIGIN, "SOA"]).contains("2026010200"));
     node.told(&["record", "add", ORIGIN, "later", "A", "192.0.2.10"]);
     assert!(is_full(2026010101) && !is_full(2026010200));
+
+    let deployed = scene.path("example.test.zone");
+    std::fs::write(&deployed, ZONE.replace("2026010100", "2026010300")).expect("the directory is ours");
+    node.told(&["apply", text(&deployed)]);
+    assert!(dig(node.dns, &[ORIGIN, "SOA"]).contains("2026010300") && is_full(2026010201));
 }
