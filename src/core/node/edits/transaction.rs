@@ -319,8 +319,9 @@ impl Draft<'_> {
             return Err(refused);
         }
         let (actor, now_ms) = (self.state.actor(), self.state.out.now().wall_ms);
-        let own = source.described_as(&format!("edit of {zone}"), self.has_rows && *zone != policy_zone());
-        let own = own.filter(|_| source.kind == ChangeKind::Undo);
+        let undo = Some(source).filter(|source| source.kind == ChangeKind::Undo);
+        let own =
+            undo.and_then(|it| it.described_as(&format!("edit of {zone}"), self.has_rows && *zone != policy_zone()));
         let request = EditRequest { changes, mode, serial, source: own.as_ref().unwrap_or(source) };
         if self.state.is_new_overlay(zone) {
             let (changed, detail) = self.state.try_edit(zone, &request, self.dry_run)?;

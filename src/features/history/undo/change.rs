@@ -107,7 +107,9 @@ impl RecordedChange {
     pub(super) fn stored_undo_note(&self, parts: &[Part]) -> String {
         let (note, has_rows) = (self.undo_note(), parts.iter().any(|part| part.zone() == catalog_name()));
         let has_several_zones = self.entries.windows(2).any(|pair| pair[0].zone != pair[1].zone);
-        let is_private = self.entries.iter().any(HistoryEntry::is_configuration) || self.descriptions().len() > 1;
+        // Earlier releases gave each entry a note that lists all zones.
+        let is_in_note = |entry: &HistoryEntry| entry.is_configuration() || note.contains(&entry.zone.to_string());
+        let is_private = self.entries.iter().any(is_in_note) || self.descriptions().len() > 1;
         if has_several_zones && is_private && !has_rows {
             ChangeKind::Undo.split_note(&note).0.to_owned()
         } else {
