@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use super::catalog::change_catalog_notes;
-use super::notes::{change_notes, is_note, remove_notes};
+use super::notes::{change_notes, is_configuration, remove_notes};
 use super::stage::above;
 use super::state::ZoneState;
 use super::zone_replica::ZoneReplica;
@@ -12,7 +12,6 @@ use super::{
     ActorId, Catalog, EditMode, EditRequest, EditSource, ListedZone, NoteKind, Replica, StageError, Staged, Stub,
     ZoneNote,
 };
-use crate::tables::is_logged;
 use crate::zone::{Change, Name, Zone, serial_gt, served_serial};
 
 /// Observations of one kind that are removed and added.
@@ -169,10 +168,9 @@ impl Replica {
         // A repetition can list zones that are still stored.
         created.retain(|zone| self.get(zone.state().incarnation()).is_none());
         // Only the entry of the configuration may describe all parts. Without one, the entry of each zone describes itself.
-        let is_row = |owner: &Name| is_logged(owner.as_wire()) || is_note(owner.as_wire());
         let note = match notes.len() {
             0 => source.note.clone(),
-            2.. if !changes.iter().filter_map(Change::owner).any(is_row) => String::new(),
+            2.. if !changes.iter().filter_map(Change::owner).map(Name::as_wire).any(is_configuration) => String::new(),
             _ => notes.join(", "),
         };
         let source = EditSource { note, ..source.clone() };

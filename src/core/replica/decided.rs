@@ -4,7 +4,8 @@
 use std::sync::Arc;
 
 use super::catalog::TTL;
-use super::{Authorship, Batch, Cause, EditOrigin, HistoryEntry, HistoryHead, Replica, Write, is_note};
+use super::notes::is_configuration;
+use super::{Authorship, Batch, Cause, EditOrigin, HistoryEntry, HistoryHead, Replica, Write};
 use crate::tables::{is_logged, is_policy_cell, row_counts};
 use crate::zone::{DeltaRecorder, Record, RecordKey, Zone, ZoneDelta, catalog_name};
 
@@ -40,7 +41,7 @@ impl Replica {
             (EditOrigin::System, None) => return None,
             (EditOrigin::System, Some(_)) => is_policy_cell,
             // Notes are only logged as a part of a change that has an id, so that they stay with its other parts.
-            (_, Some(_)) => |owner: &[u8]| is_logged(owner) || is_note(owner),
+            (_, Some(_)) => is_configuration,
             (_, None) => is_logged,
         };
         let record = |RecordKey { owner, rtype, rdata }: &RecordKey| {
