@@ -70,7 +70,7 @@ pub(super) fn parts_of(
 /// The changes in a request, and the comments after it.
 fn read_changes(zone: &Zone, rrsets: &[PowerRrset], before: &Comments) -> Result<(EditLines, Comments), ApiError> {
     let (mut edit, mut comments) = (EditLines::default(), before.clone());
-    let (mut seen, mut filled) = (BTreeSet::new(), BTreeSet::new());
+    let mut seen = BTreeSet::new();
     let exists = |owner: &Name, rtype| zone.get(owner.as_wire()).is_some_and(|entry| entry.get(rtype).is_some());
     for rrset in rrsets {
         let (change, owner, rtype) = (ChangeType::of(rrset)?, owner_of(rrset)?, type_of(rrset)?);
@@ -87,9 +87,7 @@ fn read_changes(zone: &Zone, rrsets: &[PowerRrset], before: &Comments) -> Result
             (ChangeType::Extend, _) => true,
             (ChangeType::Replace | ChangeType::Prune, _) => exists(&owner, rtype),
         };
-        if has_records {
-            filled.insert((owner.clone(), rtype));
-        } else {
+        if !has_records {
             comments.remove(&owner, rtype);
         }
         if let (ChangeType::Replace | ChangeType::Extend, Some(records)) = (change, &rrset.records) {
@@ -98,8 +96,11 @@ fn read_changes(zone: &Zone, rrsets: &[PowerRrset], before: &Comments) -> Result
         let Some(new) = rrset.comments.as_ref().filter(|_| change == ChangeType::Replace) else { continue };
         comments.set(&owner, rtype, new, has_records)?;
     }
-    if comments != *before {
-        comments.retain(|owner, rtype| exists(owner, rtype) || filled.contains(&(owner.clone(), rtype)));
+    let after = zone.preview(&edit.changes);
+    let remains = |owner: &Name, rtype| after.get(owner.as_wire()).is_some_and(|entry| entry.get(rtype).is_some());
+    let is_emptied = |change: &Change| matches!(change, Change::Remove(key) if !remains(&key.owner, key.rtype));
+    if comments != *before || edit.changes.iter().any(is_emptied) {
+        comments.retain(remains);
     }
     Ok((edit, comments.limited()?))
 }

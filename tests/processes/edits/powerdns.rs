@@ -263,6 +263,14 @@ fn a_comment_stays_until_its_rrset_or_zone_is_deleted() {
     tool.patch(json!([resource("www.t.example.", "A", &["192.0.2.80"])]));
     assert_eq!(tool.comments("www.t.example."), [""; 0]);
 
+    let change = |kind: &str, address: &str| json!({"name": "www.t.example.", "type": "A", "ttl": 60, "changetype": kind, "records": [{"content": address}]});
+    tool.patch(comment("pruned"));
+    tool.patch(json!([change("PRUNE", "192.0.2.80"), change("EXTEND", "192.0.2.82")]));
+    assert_eq!(tool.comments("www.t.example."), ["pruned"]);
+    tool.patch(json!([change("PRUNE", "192.0.2.82")]));
+    tool.patch(json!([change("EXTEND", "192.0.2.80")]));
+    assert_eq!(tool.comments("www.t.example."), [""; 0]);
+
     tool.patch(comment("third"));
     cluster.nodes[0].told(&["zone", "delete", "t.example", "--yes"]);
     until("the end of the zone", || cluster.nodes.iter().all(|node| node.zone("t.example").is_none()));
