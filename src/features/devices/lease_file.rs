@@ -19,19 +19,25 @@ pub(super) fn leases(text: &str, written_s: u64, now_s: u64) -> Vec<ValidLease> 
 
 /// `EXPIRES MAC ADDRESS NAME CLIENT`. For IPv6, an id comes instead of the MAC address.
 fn leases_of_dnsmasq(text: &str, written_s: u64, now_s: u64) -> Vec<ValidLease> {
-    let lease = |line: &str| {
-        let [expires, id, address, host, client] = line.split_whitespace().collect::<Vec<_>>()[..] else { return None };
+    let lines = text.lines().filter_map(|line| Vec::from_iter(line.split_whitespace()).try_into().ok());
+    let lines: Vec<[&str; 5]> = lines.collect();
+    // Other networks than Ethernet have their number before the address.
+    let hardware = |id: &str| id.rsplit_once('-').map_or(id, |(_, hardware)| hardware).parse().ok();
+    // An IPv4 client can send its DUID after the type 255 and an IAID (RFC 4361 §6.1).
+    let by_duid: HashMap<&str, HardwareAddress> =
+        HashMap::from_iter(lines.iter().filter_map(|[_, id, .., client]| {
+            Some((client.strip_prefix("ff:")?.splitn(5, ':').nth(4)?, hardware(id)?))
+        }));
+    let lease = |&[expires, id, address, host, client]: &[&str; 5]| {
         // 0 stands for a lease without an end.
         let expires: u64 = expires.parse().ok().filter(|expires| *expires == 0 || *expires > now_s)?;
-        // Other networks than Ethernet have their number before the address.
-        let hardware = id.rsplit_once('-').map_or(id, |(_, hardware)| hardware);
-        let hardware = hardware.parse().ok().or_else(|| hardware_of_duid(client));
+        let hardware = hardware(id).or_else(|| by_duid.get(client).copied()).or_else(|| hardware_of_duid(client));
         let host = (host != NO_NAME).then(|| host.to_owned());
         // The file does not say when the device was there. Later leases expire later.
         let seen = Sighting { address: address.parse().ok()?, hardware, host, seen_s: written_s };
         Some(ValidLease { seen, expires_s: expires })
     };
-    let mut leases = Vec::from_iter(text.lines().filter_map(lease));
+    let mut leases = Vec::from_iter(lines.iter().filter_map(lease));
     leases.sort_by_key(|lease| lease.expires_s);
     leases
 }
@@ -96,7 +102,9 @@ mod tests {
             0 06-00:00:5e:00:53:03 192.0.2.19 * *\n\
             nonsense\n\nduid 00:01:00:01:2a:00:00:00:00:00:5e:00:53:ff\n\
             1700003601 7340033 2001:db8::17 tablet 00:01:00:01:2a:00:00:00:00:00:5e:00:53:01\n\
-            1700003602 T7340034 2001:db8::18 * 00:04:aa\n";
+            1700003602 T7340034 2001:db8::18 * 00:04:aa\n\
+            1700003603 7 2001:db8::20 server 00:04:bb\n\
+            1700003604 00:00:5e:00:53:04 192.0.2.20 server ff:00:00:00:07:00:04:bb\n";
         assert_eq!(
             shown(text),
             [
@@ -104,6 +112,8 @@ mod tests {
                 "192.0.2.17 00:00:5e:00:53:01 tablet",
                 "2001:db8::17 00:00:5e:00:53:01 tablet",
                 "2001:db8::18  -",
+                "2001:db8::20 00:00:5e:00:53:04 server",
+                "192.0.2.20 00:00:5e:00:53:04 server",
             ]
         );
     }
