@@ -55,7 +55,8 @@ pub fn follow<'z>(
     is_allowed: bool,
 ) -> TargetAnswer<'z> {
     // Anybody can publish a CNAME, and could use it for DNS rebinding to a device.
-    let is_protected = server.no_rebinding && server.local.devices.as_ref().is_some_and(|it| it.get(target).is_some());
+    let is_protected =
+        server.no_rebinding && server.local.devices.as_ref().is_some_and(|it| it.zone.get(target).is_some());
     let without_devices = is_protected
         .then(|| Box::new(Server { local: LocalSettings { devices: None, ..server.local.clone() }, ..server.clone() }));
     let server = without_devices.as_deref().unwrap_or(server);

@@ -2,7 +2,7 @@
 //!
 //! A client chooses the host name in its lease, so that name is untrusted.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
@@ -12,9 +12,8 @@ use super::table::{DEFAULT_TTL, Lease};
 use crate::blocking::NamedDevice;
 use crate::devices::ValidLease;
 use crate::net::HardwareAddress;
-use crate::observation::OwnName;
 use crate::tables::{Kind, RowChange};
-use crate::zone::{Name, Record, RecordKey, Zone, ZoneSet, address_record};
+use crate::zone::{Name, Record, RecordKey, Zone, address_record};
 
 /// Clients send their traffic to hosts with these names (CERT VU#598349).
 const RESERVED: [&str; 3] = ["wpad", "isatap", "localhost"];
@@ -34,6 +33,15 @@ pub struct DeviceName {
     pub addresses: BTreeSet<IpAddr>,
     /// Why the device does not get the name.
     pub refusal: Option<NameRefusal>,
+}
+
+/// The records of the devices that got their names.
+#[derive(Debug)]
+pub struct DeviceRecords {
+    /// The A, AAAA and PTR records.
+    pub zone: Zone,
+    /// The names that are only from leases, in wire form. They do not override the wildcard of a view.
+    pub(super) leased: HashSet<Box<[u8]>>,
 }
 
 /// Why a device does not get a name.
@@ -161,16 +169,9 @@ pub fn assign_device_names(
     names
 }
 
-/// Why devices get no names in a domain, if it is in a signed one of these served zones.
-pub fn signed_device_domain(zones: &ZoneSet, domain: &Name) -> Option<String> {
-    let (OwnName::Found(zone, _) | OwnName::Missing(zone)) = OwnName::find(zones, None, domain) else { return None };
-    (zone.is_signed() || zone.signer().is_some())
-        .then(|| format!("devices get no names, because {domain} is in a signed zone; change devices.domain"))
-}
-
-/// The A, AAAA and PTR records for the result of [`assign_device_names`].
-pub fn device_zone(domain: &Name, names: &[DeviceName]) -> Zone {
-    let mut zone = empty_zone();
+/// The records for the result of [`assign_device_names`].
+pub fn device_records(domain: &Name, names: &[DeviceName]) -> DeviceRecords {
+    let (mut zone, mut leased) = (empty_zone(), HashSet::new());
     // The strongest claim comes last, and so has the PTR record.
     for device in names.iter().rev().filter(|device| device.refusal.is_none()) {
         let Ok(name) = domain.child(device.host.as_bytes()) else { continue };
@@ -178,8 +179,9 @@ pub fn device_zone(domain: &Name, names: &[DeviceName]) -> Zone {
         let records = keys.map(|RecordKey { owner, rtype, rdata }| Record { owner, rtype, ttl: DEFAULT_TTL, rdata });
         zone.set(&name, rrsets(&Vec::from_iter(records)));
         device.addresses.iter().for_each(|address| set_ptr(&mut zone, *address, Some(&name)));
+        leased.extend((!device.is_given).then(|| name.as_wire().into()));
     }
-    zone
+    DeviceRecords { zone, leased }
 }
 
 /// The identity of a lease's client.

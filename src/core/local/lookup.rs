@@ -8,9 +8,10 @@ use std::sync::Arc;
 use ipnet::IpNet;
 use smallvec::SmallVec;
 
+use super::device_names::DeviceRecords;
 use super::index::LocalNames;
 use super::table::DomainMode;
-use crate::zone::{ADDRESS_FAMILY, MAX_NAME, NameEntry, RecordType, ViewName, WILDCARD, Zone, wire_parent};
+use crate::zone::{ADDRESS_FAMILY, MAX_NAME, NameEntry, RecordType, ViewName, WILDCARD, wire_parent};
 
 /// The node's own input for local names.
 #[derive(Clone, Debug, Default)]
@@ -19,8 +20,8 @@ pub struct LocalSettings {
     pub allow: Arc<[IpNet]>,
     /// The domains in `resolver.routes`.
     pub routes: Arc<HashSet<Box<[u8]>>>,
-    /// The records of devices, see [`super::device_zone`].
-    pub devices: Option<Arc<Zone>>,
+    /// The records of devices.
+    pub devices: Option<Arc<DeviceRecords>>,
 }
 
 /// The origin of local records.
@@ -76,6 +77,10 @@ impl LocalSettings {
         domains_of(name).any(|domain| self.routes.contains(domain))
     }
 
+    fn is_leased(&self, name: &[u8]) -> bool {
+        self.devices.as_ref().is_some_and(|devices| devices.leased.contains(name))
+    }
+
     /// Whether a client gets local names.
     pub fn allows(&self, client: IpAddr) -> bool {
         self.allow.iter().any(|network| network.contains(&client))
@@ -99,7 +104,7 @@ impl LocalNames {
         }
         let written = |name: &[u8]| [own.and_then(|own| own.records.get(name)), self.records.get(name)];
         let reverse = [own.and_then(|own| own.reverse.get(name)), self.inherited_reverse(own, name)];
-        let device = [None, device_records(settings, own, name)];
+        let device = [None, device_entry(settings, own, name)];
         for (source, entries) in
             [(LocalSource::Written, written(name)), (LocalSource::Reverse, reverse), (LocalSource::Device, device)]
         {
@@ -110,6 +115,9 @@ impl LocalNames {
             let offset = name.len() - domain.len();
             if offset > 0 && own.into_iter().chain([self]).any(|names| names.records.has_wildcards()) {
                 let wildcard: SmallVec<[u8; MAX_NAME]> = WILDCARD.iter().chain(domain).copied().collect();
+                if own.and_then(|own| own.records.get(&wildcard)).is_some_and(has_addresses) {
+                    found.records.take_if(|(source, _)| *source == LocalSource::Device && settings.is_leased(name));
+                }
                 found.consider(LocalSource::Written, deciding(written(&wildcard), rtype), rtype);
             }
             let route = settings.routes.contains(domain).then_some(&DomainMode::Forward);
@@ -132,7 +140,7 @@ impl LocalNames {
     ) -> Option<(LocalSource, NameEntry<'a>)> {
         let own = view.and_then(|view| self.views.get(view));
         let reverse = own.and_then(|own| own.reverse.get(name)).or_else(|| self.inherited_reverse(own, name));
-        let of_device = || Some((LocalSource::Device, device_records(settings, own, name)?));
+        let of_device = || Some((LocalSource::Device, device_entry(settings, own, name)?));
         reverse.map(|entry| (LocalSource::Reverse, entry)).or_else(of_device)
     }
 
@@ -146,8 +154,8 @@ impl LocalNames {
 }
 
 /// The records of a device at a name, unless it is a PTR record for a name that the view has taken.
-fn device_records<'a>(settings: &'a LocalSettings, own: Option<&LocalNames>, name: &[u8]) -> Option<NameEntry<'a>> {
-    settings.devices.as_deref()?.get(name).filter(|entry| replaced_target(own, *entry).is_none())
+fn device_entry<'a>(settings: &'a LocalSettings, own: Option<&LocalNames>, name: &[u8]) -> Option<NameEntry<'a>> {
+    settings.devices.as_deref()?.zone.get(name).filter(|entry| replaced_target(own, *entry).is_none())
 }
 
 /// The target of a PTR record, if the local names of a view replace its addresses.

@@ -11,8 +11,7 @@ mod table;
 #[cfg(test)]
 mod tests;
 
-pub use device_names::signed_device_domain;
-pub use device_names::{DeviceName, NameRefusal, assign_device_names, device_zone, lease_changes};
+pub use device_names::{DeviceName, DeviceRecords, NameRefusal, assign_device_names, device_records, lease_changes};
 pub use edit::{LocalDraft, LocalEdit, LocalRefusal, check_local_record, check_undo, statements_of_undo};
 pub use index::LocalNames;
 pub use lookup::{LocalMatch, LocalSettings, LocalSource, has_addresses, is_exception};

@@ -22,6 +22,14 @@ pub enum OwnName<'z> {
 }
 
 impl<'z> OwnName<'z> {
+    /// The zone that answers for the name.
+    pub fn zone(&self) -> Option<&'z Arc<Zone>> {
+        match *self {
+            OwnName::Found(zone, _) | OwnName::Missing(zone) | OwnName::Redirected(zone, _) => Some(zone),
+            OwnName::Outside => None,
+        }
+    }
+
     /// Looks up the addresses of a name in the written zones, for the clients of a view or for the others.
     pub fn find(zones: &'z ZoneSet, view: Option<&ViewName>, name: &Name) -> OwnName<'z> {
         let path = Vec::from_iter(std::iter::successors(Some(name.clone()), Name::parent));

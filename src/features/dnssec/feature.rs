@@ -37,8 +37,8 @@ impl Feature for DnssecFeature {
     }
 
     fn warnings(&self, effect: &Effect<'_>) -> Vec<Diagnostic> {
-        let is_created = |origin: &_| effect.edits.iter().any(|it| it.is_created && it.zone.origin() == origin);
-        let of_devices = WarningCode::NoEffect.all(self.ended_device_names(&effect.zones, is_created));
+        let created = Vec::from_iter(effect.edits.iter().filter(|it| it.is_created).map(|it| it.zone.origin()));
+        let of_devices = WarningCode::NoEffect.all(self.ended_device_names(&effect.zones, &created));
         let of_edits = effect.edits.iter().flat_map(|edit| self.of_change(edit));
         of_edits.chain(of_devices.into_iter().map(Diagnostic::restricted)).collect()
     }

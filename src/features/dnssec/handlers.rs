@@ -168,7 +168,7 @@ pub(crate) async fn sign(
         dnssec.change(None, plan, "", &caller).await?
     };
     report.notes.extend(left_out);
-    report.record_warnings.extend(dnssec.ended_device_names(&dnssec.cluster.zones.load(), |it| *it == report.zone));
+    report.record_warnings.extend(dnssec.ended_device_names(&dnssec.cluster.zones.load(), &[&report.zone]));
     Ok(Json(report))
 }
 

@@ -6,7 +6,7 @@ use crate::cluster_state::ClusterSnapshot;
 use crate::dnssec::{SigningPlan, Unserved};
 use crate::observation::OwnName;
 use crate::transaction::{Diagnostic, WarningCode, ZoneEffect};
-use crate::zone::{Name, Record, Zone};
+use crate::zone::{Name, Record, Zone, is_wire_at_or_below};
 
 impl DnssecFeature {
     pub(super) fn of_change(&self, edit: &ZoneEffect<'_>) -> Vec<Diagnostic> {
@@ -20,17 +20,24 @@ impl DnssecFeature {
         [WarningCode::NestedZone.about(origin, nested), WarningCode::NoEffect.about(origin, unserved)].concat()
     }
 
-    /// The warning for a new or newly signed zone that has signatures and contains `devices.domain`.
-    pub(super) fn ended_device_names(&self, zones: &ClusterSnapshot, is_new: impl Fn(&Name) -> bool) -> Option<String> {
-        let value = zones.state().decisions().settings().usable_value("devices.domain", |_| true)?;
-        let domain: Name = value.trim_matches('"').parse().ok()?;
-        let (OwnName::Found(zone, _) | OwnName::Missing(zone)) = OwnName::find(zones, None, &domain) else {
-            return None;
+    /// The warnings for new or newly signed zones whose signatures exclude the records of devices.
+    pub(super) fn ended_device_names(&self, zones: &ClusterSnapshot, new: &[&Name]) -> Vec<String> {
+        let value = zones.state().decisions().settings().usable_value("devices.domain", |_| true);
+        let Some(domain) = value.and_then(|it| it.trim_matches('"').parse::<Name>().ok()) else { return Vec::new() };
+        let warning = |origin: &&Name| {
+            if !zones.get(origin)?.is_signed() && self.signing.plan(zones, origin).ok()?.is_none() {
+                return None;
+            }
+            if OwnName::find(zones, origin.view().as_ref(), &domain).zone().is_some_and(|it| it.origin() == *origin) {
+                return Some(format!(
+                    "devices get no names, because {domain} is in the signed zone {origin}; change devices.domain"
+                ));
+            }
+            let is_below = |tree: &[u8]| is_wire_at_or_below(origin.without_view().as_wire(), tree);
+            (is_below(b"\x07in-addr\x04arpa\0") || is_below(b"\x03ip6\x04arpa\0"))
+                .then(|| format!("devices get no PTR records in the signed zone {origin}"))
         };
-        let origin = Some(zone.origin()).filter(|it| is_new(it))?;
-        (zone.is_signed() || self.signing.plan(zones, origin).ok()?.is_some()).then(|| {
-            format!("devices get no names, because {domain} is in the signed zone {origin}; change devices.domain")
-        })
+        new.iter().filter_map(warning).collect()
     }
 }
 

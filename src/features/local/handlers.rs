@@ -14,16 +14,14 @@ use crate::admin::{ApiError, Caller, Needs};
 use crate::cluster::{Notice, Problem, blocking};
 use crate::cluster_state::EntryChange;
 use crate::features::zones::{RecordVerb, RecordsRequest};
-use crate::local::{
-    DeviceName, LocalDomain, LocalEdit, LocalMatch, LocalRecord, LocalSettings, LocalSource, signed_device_domain,
-};
+use crate::local::{DeviceName, LocalDomain, LocalEdit, LocalMatch, LocalRecord, LocalSettings, LocalSource};
 use crate::node::Part;
 use crate::tables::Tables;
 use crate::transaction::Effect;
 
 use crate::cluster_state::ClusterSnapshot;
 use crate::observation::OwnName;
-use crate::zone::{Name, RecordType, ViewName, ZoneSet};
+use crate::zone::{Name, RecordType, ViewName, Zone, ZoneSet};
 
 /// The most records and domains that one change adds. Other edits of the node wait for it.
 pub(crate) const MAX_RECORDS: usize = 20_000;
@@ -146,6 +144,15 @@ impl LocalFeature {
     }
 }
 
+/// Why devices get no names in a domain, if it is in a signed zone for some clients.
+pub(crate) fn signed_device_domain(served: &ClusterSnapshot, domain: &Name) -> Option<String> {
+    let is_signed = |zone: &Zone| zone.is_signed() || zone.signer().is_some();
+    let mut zones = served.of_views().iter().chain([served]).filter_map(|it| OwnName::find(it, None, domain).zone());
+    zones
+        .any(|zone| is_signed(zone))
+        .then(|| format!("devices get no names, because {domain} is in a signed zone; change devices.domain"))
+}
+
 /// The owners of all local records and domain rules.
 pub(crate) fn local_names(tables: &Tables) -> impl Iterator<Item = &Name> {
     let of_records = tables.all::<LocalRecord>().map(|row| &row.value.name);
@@ -190,12 +197,7 @@ pub(super) fn refusal(zones: &ZoneSet, parts: &[Part]) -> Option<ApiError> {
 
 /// The zone that answers for a name in a view, qualified by that view.
 fn zone_of(zones: &ZoneSet, view: Option<&ViewName>, name: &Name) -> Option<Name> {
-    let (OwnName::Found(zone, _) | OwnName::Missing(zone) | OwnName::Redirected(zone, _)) =
-        OwnName::find(zones, view, &name.without_view())
-    else {
-        return None;
-    };
-    zone.origin().without_view().in_view(view).ok()
+    OwnName::find(zones, view, &name.without_view()).zone()?.origin().without_view().in_view(view).ok()
 }
 
 /// The warnings about the local names that a change adds within a zone, or that its new zones hide.

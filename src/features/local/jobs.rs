@@ -13,7 +13,7 @@ use crate::cluster::jobs::{Job, Owner};
 use crate::cluster_state::{ClusterSnapshot, EntryChange};
 use crate::devices::{AddressEnd, DeviceIndex, Sighting};
 use crate::host::wall_ms;
-use crate::local::{Lease, assign_device_names, device_zone, lease_changes};
+use crate::local::{Lease, assign_device_names, device_records, lease_changes};
 use crate::node::{Command, NodeStatus};
 use crate::pace::pause_after;
 use crate::tables::RowChange;
@@ -123,7 +123,7 @@ impl LocalFeature {
         });
         if *self.assigned.borrow() != assigned {
             self.answers
-                .use_device_names(assigned.as_ref().map(|(domain, names)| Arc::new(device_zone(domain, names))));
+                .use_device_names(assigned.as_ref().map(|(domain, names)| Arc::new(device_records(domain, names))));
             self.assigned.send_replace(assigned);
         }
     }

@@ -50,10 +50,7 @@ pub(super) fn hidden_routes(
 
 /// The zone that answers for a domain, if one does in every view.
 fn answering_zone<'z>(domain: &Name, zones: &'z ClusterSnapshot) -> Option<&'z Name> {
-    let origin_in = |view| match OwnName::find(zones, view, domain) {
-        OwnName::Found(zone, _) | OwnName::Missing(zone) | OwnName::Redirected(zone, _) => Some(zone.origin()),
-        OwnName::Outside => None,
-    };
+    let origin_in = |view| OwnName::find(zones, view, domain).zone().map(|zone| zone.origin());
     origin_in(None).filter(|_| zones.views().names().iter().all(|view| origin_in(Some(view)).is_some()))
 }
 

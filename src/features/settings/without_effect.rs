@@ -6,7 +6,7 @@ use super::hidden_routes::hidden_routes;
 use super::state::SettingsFeature;
 use crate::blocking::GroupMember;
 use crate::cluster_state::ClusterSnapshot;
-use crate::local::signed_device_domain;
+use crate::features::local::signed_device_domain;
 use crate::net::{network, unmapped};
 use crate::settings::strings;
 

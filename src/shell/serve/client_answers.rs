@@ -10,10 +10,11 @@ use tokio::time::Instant;
 use super::outside::OwnSources;
 use super::responder::{Client, Responder};
 use crate::answer::{Outcome, PolicyRule, Server, Trace, TraceStep, Transport};
+use crate::local::DeviceRecords;
 use crate::net::reverse_zones;
 use crate::querylog::Modification;
 use crate::resolver::is_special_use;
-use crate::zone::{Name, RecordType, ViewName, Zone};
+use crate::zone::{Name, RecordType, ViewName};
 
 /// The answers of the node's own servers, without a query over the network. They are neither counted nor logged.
 #[derive(Clone, Debug)]
@@ -85,7 +86,7 @@ impl ClientAnswers {
     }
 
     /// Uses these records of devices in all answers.
-    pub fn use_device_names(&self, names: Option<Arc<Zone>>) {
+    pub fn use_device_names(&self, names: Option<Arc<DeviceRecords>>) {
         self.0.use_device_names(names);
     }
 

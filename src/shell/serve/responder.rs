@@ -29,6 +29,7 @@ use crate::answer::{
 };
 use crate::devices::ClientDevice;
 use crate::host::{random, spawn_blocking, unix_time};
+use crate::local::DeviceRecords;
 use crate::metrics::{AnswerTable, Metrics};
 use crate::net::HardwareAddress;
 use crate::ports::{DeviceLookup, DevicesAtRest, Published, PublishedZones};
@@ -271,7 +272,7 @@ impl Responder {
     }
 
     /// Uses these records of devices.
-    pub(super) fn use_device_names(&self, names: Option<Arc<Zone>>) {
+    pub(super) fn use_device_names(&self, names: Option<Arc<DeviceRecords>>) {
         self.policy.rcu(|policy| {
             let mut policy = AnswerPolicy::clone(policy);
             Arc::make_mut(&mut policy.server).local.devices.clone_from(&names);

@@ -69,6 +69,40 @@ fn devices_get_their_names_on_all_nodes_until_their_leases_end() {
 }
 
 #[test]
+fn a_lease_does_not_take_a_name_from_the_wildcard_of_a_view() {
+    let scene = Scene::new();
+    let node = scene.node("one");
+    node.save("leases", "0 00:00:5e:00:53:01 10.0.0.1 git *\n0 00:00:5e:00:53:02 10.0.0.2 * *\n");
+    node.start();
+    until("the start", || node.sees_alive(1));
+    node.run_all(&format!(
+        "device set 00:00:5e:00:53:02 tv\nsettings set devices.domain lan\nview add inside {CLIENT}/32"
+    ));
+    expect(&node, &[("git.lan", "10.0.0.1"), ("tv.lan", "10.0.0.2")]);
+    node.run_all("local add *.lan A 10.0.0.8 --view inside");
+    expect(&node, &[("other.lan", "10.0.0.8"), ("git.lan", "10.0.0.8"), ("tv.lan", "10.0.0.2")]);
+    assert_eq!(node.ask("127.0.0.2", "git.lan", "A").records, ["A 10.0.0.1"]);
+}
+
+#[test]
+fn signing_warns_about_the_names_that_devices_lose() {
+    let scene = Scene::new();
+    let node = scene.serving_node("one");
+    node.run_all(&format!(
+        "view add inside {CLIENT}/32\nzone add office.test --view inside --ns ns.example.test.\n\
+         zone add 0.0.10.in-addr.arpa --ns ns.example.test.\nsettings set devices.domain office.test"
+    ));
+    for (zone, warning) in [
+        (&["0.0.10.in-addr.arpa"][..], "no PTR records"),
+        (&["office.test", "--view", "inside"], "devices get no names"),
+    ] {
+        let said = node.ctl(&[&["dnssec", "sign"], zone].concat()).said();
+        assert!(said.contains(warning), "{said}");
+    }
+    until("the warning", || node.ctl(&["status"]).said().contains("devices get no names"));
+}
+
+#[test]
 fn an_undo_restores_no_record_beside_its_later_replacement() {
     let scene = Scene::new();
     let node = scene.serving_node("one");
