@@ -167,7 +167,18 @@ impl DnssecFeature {
         });
         let unsigned = self.zones_without_expected_signatures().into_iter();
         let unsigned = unsigned.map(|zone| Problem::Zones.says(missing_signatures(&zone)).about(&zone));
-        late.chain(closed).chain(failed).chain(unsigned).collect()
+        let notes = self.parent_notes();
+        let has_wrong_ds = |plan: &SigningPlan| {
+            let parent = notes.get(&plan.origin).map(|note| note.records(true, 0));
+            SigningStep::of(plan, parent.as_ref()) == SigningStep::WrongDs
+        };
+        let bogus = self.present_plans().into_iter().filter(has_wrong_ds).map(|SigningPlan { origin, .. }| {
+            Problem::Zones.says(format!(
+                "the parent zone of {origin} has DS records only for other keys, so validation fails; `grapevine dnssec \
+                 show {origin}` prints the right ones"
+            )).about(&origin)
+        });
+        late.chain(closed).chain(failed).chain(unsigned).chain(bogus).collect()
     }
 }
 

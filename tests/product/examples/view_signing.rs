@@ -77,6 +77,24 @@ fn the_ds_record_is_looked_up_in_the_view() {
 }
 
 #[test]
+fn status_warns_while_the_parent_has_only_the_ds_record_of_another_key() {
+    let cluster = start();
+    let node = &cluster.nodes[0];
+    node.run_all(&format!("dnssec sign {LAB}\nrecord add {ORIGIN} lab NS ns1 --view inside"));
+    cluster.nodes.iter().for_each(Node::kill);
+    cluster.scene.world.jump(Duration::from_secs(2 * 86_400));
+    cluster.nodes.iter().for_each(Node::start);
+    until("the first key", || node.get("/v1/signed")[0]["step"]["kind"] == "add_ds");
+    let (right, wrong) = (word(&node.get("/v1/signed")[0]["ds"][0]), format!("1 13 2 {}", "AB".repeat(32)));
+    for (ds, is_wrong) in [(wrong, true), (right, false)] {
+        node.run(&format!("record replace {ORIGIN} lab DS {ds} --view inside"));
+        assert_eq!(node.get("/v1/signed")[0]["parent"][0], ds);
+        until("the status", || cluster.nodes[1].status().to_string().contains("only for other keys") == is_wrong);
+        assert!(!node.http_as("", "GET", "/v1/status", "").body.contains(LAB));
+    }
+}
+
+#[test]
 fn a_later_base_is_signed_only_after_the_keys_of_the_view_have_ended() {
     let cluster = start();
     let node = &cluster.nodes[0];
