@@ -7,9 +7,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::zone::MirroredZone;
+use crate::blocking::policy_zone;
 use crate::cluster_state::ClusterSnapshot;
 use crate::replica::{NoteKind, catalog_notes, following_zones, is_deleted};
-use crate::zone::{Name, NameEntry, RecordType, Zone, rdata};
+use crate::zone::{Name, NameEntry, RecordType, Zone, catalog_name, rdata, wire_parent};
 
 /// The label of the property that names the next catalog of a zone (RFC 9432 §4.3.1).
 const CHANGE_OF_OWNERSHIP: &[u8] = b"coo";
@@ -142,7 +143,7 @@ pub fn all_mirrored_zones(zones: &ClusterSnapshot) -> Vec<MirroredZone> {
     }
     let (followed, following) = (FollowedCatalogs::read(zones), following_zones(zones));
     let named = named_zones(&mirrors);
-    let is_own = |zone: &Name| zones.get(zone).is_some() && !following.contains(zone);
+    let is_own = |zone: &Name| is_taken(zones, zone) && !following.contains(zone);
     let listed: BTreeSet<&Name> = followed.catalogs.iter().flat_map(|(_, members)| members.keys()).collect();
     for zone in listed.into_iter().filter(|zone| !named.contains(*zone) && !is_own(zone)) {
         if let Some((catalog, _)) = followed.owner(zone) {
@@ -150,6 +151,15 @@ pub fn all_mirrored_zones(zones: &ClusterSnapshot) -> Vec<MirroredZone> {
         }
     }
     mirrors
+}
+
+/// Whether no catalog may add a zone with this name. Its primary could otherwise write the cluster's views or policy.
+pub fn is_reserved(origin: &Name) -> bool {
+    origin.has_view() || [policy_zone(), catalog_name()].contains(origin)
+}
+
+fn is_taken(zones: &ClusterSnapshot, origin: &Name) -> bool {
+    zones.get(origin).is_some() || is_reserved(origin)
 }
 
 fn mirrored_zones(zones: &ClusterSnapshot) -> Vec<MirroredZone> {
@@ -185,7 +195,7 @@ pub fn dependent_members(zones: &ClusterSnapshot, catalog: &Name) -> Vec<Name> {
     let (followed, named) = (FollowedCatalogs::read(zones), named_zones(&mirrored_zones(zones)));
     let is_secondary = |zone: &Name| match zones.get(zone) {
         Some(_) => zones.state().secondaries().contains(zone),
-        None => followed.is_followed(catalog),
+        None => followed.is_followed(catalog) && !is_reserved(zone),
     };
     let has_other_source =
         |zone: &Name| named.contains(zone) || followed.listing(zone).any(|(other, _)| other.origin != *catalog);
@@ -215,15 +225,16 @@ pub fn contested_zones(zones: &ClusterSnapshot) -> Vec<(Name, Name)> {
     followed.first.iter().filter(is_kept).map(|(zone, first)| (zone.clone(), first.clone())).collect()
 }
 
-/// The members of a consumed catalog that are ignored, because they are primary zones of this cluster (RFC 9432 §5.2).
+/// The members of a consumed catalog that are ignored, because they are primary zones of this cluster (RFC 9432 §5.2), or
+/// have reserved names.
 pub fn clashing_zones(zones: &ClusterSnapshot, catalog: &Zone) -> Vec<Name> {
     let following = following_zones(zones);
-    members(catalog).into_keys().filter(|zone| zones.get(zone).is_some() && !following.contains(zone)).collect()
+    members(catalog).into_keys().filter(|zone| is_taken(zones, zone) && !following.contains(zone)).collect()
 }
 
 /// The consumed catalog that a zone belongs to.
 pub fn mirrored_catalog_of(zones: &ClusterSnapshot, origin: &Name) -> Option<Name> {
-    let is_own = || zones.get(origin).is_some() && !following_zones(zones).contains(origin);
+    let is_own = || is_taken(zones, origin) && !following_zones(zones).contains(origin);
     FollowedCatalogs::read(zones).owner(origin).filter(|_| !is_own()).map(|(catalog, _)| catalog.origin.clone())
 }
 
@@ -232,37 +243,45 @@ pub fn lists(catalog: &Zone, zone: &Name) -> bool {
     members(catalog).contains_key(zone)
 }
 
-/// The zones that a catalog of another name server lists (RFC 9432 §4.1).
+/// The member nodes of a catalog, each with a zone that it names (RFC 9432 §4.1).
+fn member_nodes(catalog: &Zone) -> impl Iterator<Item = (Name, Name)> {
+    let above = catalog.origin().child(b"zones").ok();
+    let nodes = catalog.iter().filter(move |entry| wire_parent(entry.owner()) == above.as_ref().map(Name::as_wire));
+    nodes.flat_map(|entry| {
+        let pointers = entry.get(RecordType::PTR).into_iter().flat_map(|rrset| rrset.rdatas());
+        pointers.filter_map(move |pointer| Some((entry.name(), Name::from_wire(pointer).ok()?)))
+    })
+}
+
+/// The zones that a catalog of another name server lists.
 fn members(catalog: &Zone) -> BTreeMap<Name, CatalogEntry> {
     let mut found = BTreeMap::<Name, CatalogEntry>::new();
-    let Ok(above) = catalog.origin().child(b"zones") else { return found };
     let first = |entry: NameEntry<'_>| Name::from_wire(entry.get(RecordType::PTR)?.rdatas().next()?).ok();
-    for entry in catalog.iter() {
-        let owner = Name::from_valid_wire(entry.owner());
-        let Some(pointers) = entry.get(RecordType::PTR).filter(|_| owner.parent().as_ref() == Some(&above)) else {
-            continue;
-        };
+    for (owner, zone) in member_nodes(catalog) {
         let label = owner.labels().next().unwrap_or_default().to_vec();
         let property = owner.child(CHANGE_OF_OWNERSHIP).ok();
         let successor = property.and_then(|property| first(catalog.get(property.as_wire())?));
-        for zone in pointers.rdatas().filter_map(|pointer| Name::from_wire(pointer).ok()) {
-            // If a broken catalog has a zone twice, the choice is the same on all nodes.
-            if found.get(&zone).is_none_or(|known| label < known.label) {
-                found.insert(zone, CatalogEntry { label: label.clone(), successor: successor.clone() });
-            }
+        // Earlier releases accepted a catalog that has a zone twice. The choice is the same on all nodes.
+        if found.get(&zone).is_none_or(|known| label < known.label) {
+            found.insert(zone, CatalogEntry { label, successor });
         }
     }
     found
 }
 
-/// Whether a catalog has the only defined schema version (RFC 9432 §4.2.1). The zones of any other version must not be
-/// used.
-pub fn is_catalog(zone: &Zone) -> bool {
-    let version = zone.origin().child(b"version").ok().and_then(|owner| {
-        let texts = zone.get(owner.as_wire())?.get(RecordType::TXT)?;
-        rdata::joined_strings(texts.rdatas().next()?)
-    });
-    version.as_deref() == Some("2")
+/// Why a catalog must not be processed (RFC 9432 §4.1, §4.2.1).
+pub fn catalog_defect(catalog: &Zone) -> Option<String> {
+    let texts = catalog.origin().child(b"version").ok().and_then(|it| catalog.get(it.as_wire())?.get(RecordType::TXT));
+    let versions = Vec::from_iter(texts.into_iter().flat_map(|it| it.rdatas()).map(rdata::joined_strings));
+    if versions != [Some("2".to_owned())] {
+        return Some("this zone is not a catalog of version 2".to_owned());
+    }
+    let (mut owners, mut zones) = (BTreeSet::new(), BTreeSet::new());
+    member_nodes(catalog).find_map(|(owner, zone)| match (owners.insert(owner.clone()), zones.insert(zone.clone())) {
+        (false, _) => Some(format!("the catalog is broken: {owner} has several PTR records")),
+        (_, false) => Some(format!("the catalog is broken: it lists {zone} twice")),
+        _ => None,
+    })
 }
 
 #[cfg(test)]

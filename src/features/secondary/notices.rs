@@ -7,7 +7,7 @@ use super::refresh::RefreshError;
 use crate::cluster::{Notice, Problem};
 use crate::cluster_state::ClusterSnapshot;
 use crate::secondary::{
-    MirrorState, SecondarySettings, abandoned_zones, all_mirrored_zones, clashing_zones, contested_zones,
+    MirrorState, SecondarySettings, abandoned_zones, all_mirrored_zones, clashing_zones, contested_zones, is_reserved,
 };
 use crate::text::span;
 use crate::zone::{Name, Zone};
@@ -84,14 +84,13 @@ pub(crate) fn mirror_notices(not_refreshed: &[MirrorState], zones: &ClusterSnaps
         zones.state().decisions().mirrors().filter(|it| it.is_catalog).filter_map(|it| zones.get(&it.origin));
     for catalog in catalogs {
         let clashing = clashing_zones(zones, catalog);
-        notices.extend((!clashing.is_empty()).then(|| {
-            format!(
-                "the catalog {} lists {}, but this cluster serves its own zone of that name: to follow the catalog, \
-                 run `grapevine zone remove ZONE`",
-                catalog.origin(),
-                named(&Vec::from_iter(&clashing))
-            )
-        }));
+        let (reserved, own): (Vec<_>, Vec<_>) = clashing.iter().partition(|zone| is_reserved(zone));
+        let remedy =
+            "this cluster serves its own zone of that name: to follow the catalog, run `grapevine zone remove ZONE`";
+        for (listed, why) in [(own, remedy), (reserved, "that name is reserved: remove it from the catalog")] {
+            let notice = || format!("the catalog {} lists {}, but {why}", catalog.origin(), named(&listed));
+            notices.extend((!listed.is_empty()).then(notice));
+        }
     }
     notices.extend(contested_zones(zones).into_iter().take(MAX_REASONS).map(|(zone, catalog)| {
         format!(

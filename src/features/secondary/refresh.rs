@@ -14,7 +14,7 @@ use crate::cluster::{Cluster, CommandFailed};
 use crate::metrics::Metrics;
 use crate::node::{Command, Configure, Part, Transaction};
 use crate::replica::{EditOrigin, EditSource, EntryEdit, NoteKind, WholeSource};
-use crate::secondary::{CatalogUpdate, MirroredZone, clashing_zones, is_catalog, is_still_followed, lists};
+use crate::secondary::{CatalogUpdate, MirroredZone, catalog_defect, clashing_zones, is_still_followed, lists};
 use crate::zone::{Name, Zone};
 
 /// Transfers zones from their primaries to this node.
@@ -74,7 +74,7 @@ impl Refresher {
     }
 
     /// The newest version that a primary has, with its address. `None` if that is served already.
-    async fn newest(
+    pub(super) async fn newest(
         &self,
         mirror: &MirroredZone,
         begins_anew: bool,
@@ -91,10 +91,12 @@ impl Refresher {
             {
                 continue;
             }
-            match primary.transfer(origin, known).await {
-                Ok(Some(received)) if mirror.is_catalog && !is_catalog(&received.zone) => {
-                    problems.push(format!("{address}: this zone is not a catalog of version 2"));
-                }
+            let transferred = primary.transfer(origin, known).await.map_err(|error| error.to_string());
+            let checked = transferred.and_then(|received| {
+                let catalog = received.as_ref().filter(|_| mirror.is_catalog);
+                catalog.and_then(|it| catalog_defect(&it.zone)).map_or(Ok(received), Err)
+            });
+            match checked {
                 Ok(received) => {
                     has_answer = true;
                     if let Some(key) = &primary.key {
@@ -127,7 +129,7 @@ impl Refresher {
             self.find_elsewhere(&mut update, catalog.origin(), &mut look_at).await;
         }
         for zone in clashing_zones(&self.cluster.zones.load(), catalog) {
-            tracing::error!(catalog = %catalog.origin(), %zone, "a member zone is ignored: this cluster has its own");
+            tracing::error!(catalog = %catalog.origin(), %zone, "a member zone is ignored: its name is in use or reserved");
         }
         for taken in &update.taken {
             tracing::warn!(catalog = %catalog.origin(), taken, "another catalog lists the zone already, and keeps it");

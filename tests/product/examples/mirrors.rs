@@ -45,6 +45,23 @@ fn a_mirrored_zone_expires_and_returns_with_its_primary() {
     until("its return", || all_answer(&cluster, "NOERROR"));
 }
 
+#[test]
+fn a_secondary_zone_stays_current_while_one_node_reaches_its_primary() {
+    for unrouted in 0..2 {
+        let cluster = Cluster::start(2);
+        cluster.nodes[unrouted].remove_route();
+        serve(&cluster.scene, 7);
+        cluster.nodes[0].told(&["zone", "mirror", OLD, PRIMARY]);
+        until("the zone", || all_answer(&cluster, "NOERROR"));
+        for _ in 0..40 {
+            cluster.scene.world.run_for(Duration::from_secs(1));
+            assert!(all_answer(&cluster, "NOERROR"));
+        }
+        serve(&cluster.scene, 8);
+        cluster.await_answer(&format!("ns1.{OLD}."), "A", &["192.0.2.8"]);
+    }
+}
+
 /// Creates [`OLD`] as a secondary zone, or as a primary zone with a higher serial.
 fn create(node: &Node, is_primary: bool) {
     match is_primary {
@@ -187,6 +204,49 @@ fn members_that_leave_a_catalog_are_deleted_at_once_and_the_others_are_adopted_w
     assert!(node.run_all("change list").contains("2 member zones"));
     node.run_all("record add m1.example www A 192.0.2.1");
     assert_eq!(node.lookup("www.m1.example", "A"), ["192.0.2.1"]);
+}
+
+/// Adds a record to the catalog of [`serve_catalog`].
+fn add_to_catalog(scene: &Scene, record: &str) {
+    scene.world.outside().zones.get_mut("feed.example.").expect("the catalog").push(record.to_owned());
+}
+
+#[test]
+fn a_broken_catalog_deletes_no_member() {
+    for (record, reason) in [
+        ("m0.zones.feed.example. 60 PTR other.example.", "several PTR records"),
+        ("again.zones.feed.example. 60 PTR m0.example.", "twice"),
+        ("version.feed.example. 60 TXT 3", "version 2"),
+    ] {
+        let scene = Scene::new();
+        let node = scene.serving_node("one");
+        serve_catalog(&scene, 1, 2);
+        node.run_all(&format!("zone mirror feed.example {PRIMARY} --catalog"));
+        until("the members", || node.serial("m1.example").is_some());
+        serve_catalog(&scene, 2, 1);
+        add_to_catalog(&scene, record);
+        until("the refusal", || node.ctl(&["status"]).said().contains(reason));
+        assert_eq!(["feed.example", "m1.example"].map(|zone| node.serial(zone)), [Some(1); 2]);
+    }
+}
+
+#[test]
+fn a_catalog_cannot_add_an_overlay_or_the_policy_zone() {
+    let scene = Scene::new();
+    let node = scene.serving_node("one");
+    node.run_all(&format!("view add inside {CLIENT}/32"));
+    serve_catalog(&scene, 1, 1);
+    for (label, zone) in [("view", "example.test.@inside."), ("policy", "rpz.")] {
+        add_to_catalog(&scene, &format!("{label}.zones.feed.example. 60 PTR {zone}"));
+        let records = ["SOA ns. host. 1 2 2 86400 60", "NS ns."].map(|rest| format!("{zone} 60 {rest}"));
+        scene.world.outside().zones.insert(zone.to_owned(), records.into());
+    }
+    node.run_all(&format!("zone mirror feed.example {PRIMARY} --catalog"));
+    until("the member", || node.serial("m0.example").is_some());
+    let mirrors = node.run("zone mirror");
+    assert!(!mirrors.contains("inside") && !mirrors.contains("rpz"), "{mirrors}");
+    assert!(node.ctl(&["status"]).said().contains("reserved"));
+    node.run_all("block ads.example\nrecord add example.test new A 192.0.2.1 --view inside");
 }
 
 #[test]

@@ -140,6 +140,11 @@ impl Node {
         self.world.transport.borrow_mut().network.filters.insert(self.index, Filter::CutOff);
     }
 
+    /// Cuts the node off from all servers outside the cluster.
+    pub(crate) fn remove_route(&self) {
+        self.world.outside().unrouted.insert(self.index);
+    }
+
     pub(crate) fn set_disk_full(&self, is_full: bool) {
         self.machine(|machine| lock(&machine.disk).1 = is_full);
     }

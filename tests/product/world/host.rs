@@ -101,6 +101,7 @@ pub(super) struct Host {
     this: Weak<Host>,
     shared: Arc<Shared>,
     runtime: Handle,
+    index: Option<usize>,
     /// Both clocks at the start of a node.
     node: Option<(Duration, Instant)>,
     log: Arc<Mutex<String>>,
@@ -109,13 +110,20 @@ pub(super) struct Host {
 }
 
 impl Host {
-    /// Only a node has a log.
-    pub(super) fn new(shared: &Arc<Shared>, runtime: &Runtime, log: Option<Arc<Mutex<String>>>) -> Arc<Host> {
-        let _entered = runtime.enter();
+    /// Only a node has an index and a log.
+    pub(super) fn new(shared: &Arc<Shared>, runtime: &Runtime, node: Option<(usize, Arc<Mutex<String>>)>) -> Arc<Host> {
+        let (_entered, (index, log)) = (runtime.enter(), node.unzip());
         let node = log.is_some().then(|| (*lock(&shared.wall_clock), Instant::now()));
         let log = log.unwrap_or_default();
         let (shared, runtime, (watchers, streams)) = (shared.clone(), runtime.handle().clone(), Default::default());
-        Arc::new_cyclic(|this| Host { this: this.clone(), shared, runtime, node, log, watchers, streams })
+        Arc::new_cyclic(|this| Host { this: this.clone(), shared, runtime, index, node, log, watchers, streams })
+    }
+
+    /// The other servers, if this machine has a route to them.
+    fn outside(&self) -> io::Result<MutexGuard<'_, Outside>> {
+        let outside = lock(&self.shared.outside);
+        let has_route = self.index.is_none_or(|index| !outside.unrouted.contains(&index));
+        has_route.then_some(outside).ok_or(io::ErrorKind::HostUnreachable.into())
     }
 
     /// Runs work as this machine.
@@ -152,7 +160,7 @@ impl Simulation for Host {
 
     fn connect(&self, server: &str) -> io::Result<Box<dyn AnyStream>> {
         if let Ok(address) = server.parse() {
-            return lock(&self.shared.outside).connect(address);
+            return self.outside()?.connect(address);
         }
         let (runtime, api) = lock(&self.shared.apis).get(server).cloned().ok_or(io::ErrorKind::ConnectionRefused)?;
         let (shared, client) = (self.shared.clone(), server.starts_with("http").then_some(HTTP_CLIENT));
@@ -166,7 +174,7 @@ impl Simulation for Host {
     }
 
     fn exchange(&self, server: SocketAddr, message: &[u8]) -> io::Result<Vec<u8>> {
-        lock(&self.shared.outside).exchange(server, message)
+        self.outside()?.exchange(server, message)
     }
 
     fn download(&self, url: &str) -> Result<Vec<u8>, u16> {

@@ -89,7 +89,7 @@ impl Machine {
     pub(super) fn start(&mut self, shared: &Arc<Shared>, seed: Option<usize>) {
         assert!(self.process.is_none(), "the node runs already");
         let (runtime, stop, (inbox, arrived)) = (paused_runtime(), CancellationToken::new(), mpsc::unbounded_channel());
-        let host = Host::new(shared, &runtime, Some(self.log.clone()));
+        let host = Host::new(shared, &runtime, Some((self.index, self.log.clone())));
         let overrides = Overrides::of_file(Some(self.home.join("grapevine.toml")));
         let overrides = seed.iter().fold(overrides, |all, seed| all.with("--join", [addr_of(*seed).to_string()]));
         let stored = (lock(&self.disk).0.read(), Default::default());

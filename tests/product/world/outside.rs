@@ -23,6 +23,8 @@ pub(crate) struct Outside {
     pub(crate) lists: BTreeMap<String, String>,
     /// The servers that refuse connections. All others accept them.
     pub(crate) dead: BTreeSet<IpAddr>,
+    /// The nodes that reach none of the servers.
+    pub(super) unrouted: BTreeSet<usize>,
     /// The number of connections that each server has accepted.
     pub(crate) connections: BTreeMap<IpAddr, usize>,
     /// Name servers whose behaviour a test defines.
