@@ -1,4 +1,4 @@
-//! Records the commit in release builds, and makes the debug program start faster.
+//! Records the commit in release builds, orders their functions, and makes the debug program start faster.
 
 use std::path::Path;
 use std::process::Command;
@@ -10,10 +10,26 @@ fn main() {
     if is("PROFILE", "debug") && is("CARGO_CFG_TARGET_OS", "linux") && is("CARGO_CFG_TARGET_ENV", "gnu") {
         println!("cargo::rustc-link-arg-bins=-no-pie");
     }
+    if is("PROFILE", "release") && is("CARGO_CFG_TARGET_OS", "linux") && has_default_linker() {
+        order_functions();
+    }
     // Each commit would rebuild a debug program. An unpacked archive can lie inside another repository.
     if is("PROFILE", "release") && Path::new(".git").exists() {
         record_commit();
     }
+}
+
+/// Whether GNU ld or LLD links the program. gold and mold cannot extend their layout with a script.
+fn has_default_linker() -> bool {
+    let flags = std::env::var("CARGO_ENCODED_RUSTFLAGS").unwrap_or_default();
+    !flags.contains("-fuse-ld") && !flags.contains("--ld-path") && std::env::var_os("MOLD_PATH").is_none()
+}
+
+/// Places the functions that commonly run together, so that fewer pages of the program are resident.
+fn order_functions() {
+    let script = std::path::absolute("packaging/function-order.ld").expect("the package's directory exists");
+    println!("cargo::rerun-if-changed={}", script.display());
+    println!("cargo::rustc-link-arg-bins=-T{}", script.display());
 }
 
 /// Passes the commit to `grapevine version`.
