@@ -24,14 +24,15 @@ fn leases_of_dnsmasq(text: &str, written_s: u64, now_s: u64) -> Vec<ValidLease> 
     // Other networks than Ethernet have their number before the address.
     let hardware = |id: &str| id.rsplit_once('-').map_or(id, |(_, hardware)| hardware).parse().ok();
     // An IPv4 client can send its DUID after the type 255 and an IAID (RFC 4361 §6.1).
-    let by_duid: HashMap<&str, HardwareAddress> =
-        HashMap::from_iter(lines.iter().filter_map(|[_, id, .., client]| {
-            Some((client.strip_prefix("ff:")?.splitn(5, ':').nth(4)?, hardware(id)?))
-        }));
+    let by_duid: HashMap<_, HardwareAddress> = HashMap::from_iter(lines.iter().filter_map(|[_, id, .., client]| {
+        let (iaid, duid) = client.strip_prefix("ff:")?.split_at_checked("00:00:00:00:".len())?;
+        Some(((u32::from_str_radix(&iaid.replace(':', ""), 16).ok()?, duid), hardware(id)?))
+    }));
     let lease = |&[expires, id, address, host, client]: &[&str; 5]| {
         // 0 stands for a lease without an end.
         let expires: u64 = expires.parse().ok().filter(|expires| *expires == 0 || *expires > now_s)?;
-        let hardware = hardware(id).or_else(|| by_duid.get(client).copied()).or_else(|| hardware_of_duid(client));
+        let of_ipv4 = || by_duid.get(&(id.parse().ok()?, client)).copied();
+        let hardware = hardware(id).or_else(of_ipv4).or_else(|| hardware_of_duid(client));
         let host = (host != NO_NAME).then(|| host.to_owned());
         // The file does not say when the device was there. Later leases expire later.
         let seen = Sighting { address: address.parse().ok()?, hardware, host, seen_s: written_s };
@@ -104,7 +105,8 @@ mod tests {
             1700003601 7340033 2001:db8::17 tablet 00:01:00:01:2a:00:00:00:00:00:5e:00:53:01\n\
             1700003602 T7340034 2001:db8::18 * 00:04:aa\n\
             1700003603 7 2001:db8::20 server 00:04:bb\n\
-            1700003604 00:00:5e:00:53:04 192.0.2.20 server ff:00:00:00:07:00:04:bb\n";
+            1700003604 00:00:5e:00:53:04 192.0.2.20 server ff:00:00:00:07:00:04:bb\n\
+            1700003605 00:00:5e:00:53:05 192.0.2.21 clone ff:00:00:00:08:00:04:bb\n";
         assert_eq!(
             shown(text),
             [
@@ -114,6 +116,7 @@ mod tests {
                 "2001:db8::18  -",
                 "2001:db8::20 00:00:5e:00:53:04 server",
                 "192.0.2.20 00:00:5e:00:53:04 server",
+                "192.0.2.21 00:00:5e:00:53:05 clone",
             ]
         );
     }

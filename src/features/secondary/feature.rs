@@ -55,10 +55,9 @@ impl Feature for SecondaryFeature {
         };
         tasks.spawn_named("the NOTIFY sender", notifier.run(tasks.stop()));
         let NotifiedZones(notified) = parts.take();
-        let (refresh, fallback, late) =
+        let (refresh, late) =
             RefreshJob::new(self.cluster.clone(), (parts.get(), parts.get()), notified, self.mirrors.clone());
         tasks.spawn_job(refresh);
-        tasks.spawn_job(fallback);
         tasks.spawn_job(late);
         tasks.spawn_job(CatalogJob(self.cluster.clone()));
         parts.component::<Reports>().follow(self.mirrors.subscribe(), tasks);

@@ -6,7 +6,6 @@ mod adoption;
 mod catalog_request;
 mod catalogs;
 pub(crate) mod commands;
-mod fallback_job;
 mod feature;
 pub(crate) mod handlers;
 mod incoming_zone;

@@ -17,7 +17,6 @@ use std::time::Duration;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::Instant;
 
-use super::fallback_job::FallbackJob;
 use super::incoming_zone::SkippedRecords;
 use super::refresh::{RefreshError, Refreshed, Refresher, delete_members};
 use crate::audit::AuditJournal;
@@ -49,9 +48,9 @@ const LONGEST_TRANSFER: Duration = Duration::from_secs(3600);
 /// Refreshes the secondary zones.
 pub(crate) struct RefreshJob {
     refresher: Refresher,
-    /// The zones for which a NOTIFY has arrived, and those that a catalog zone has changed or the fallback has reached.
+    /// The zones for which a NOTIFY has arrived, and those that a catalog zone has changed.
     requests: tokio::sync::Mutex<(mpsc::Receiver<Name>, mpsc::UnboundedReceiver<Name>)>,
-    own_requests: mpsc::UnboundedSender<Name>,
+    by_catalog: mpsc::UnboundedSender<Name>,
     /// The zones whose next version may have any serial (RFC 9432 §5.6).
     renewed: Mutex<HashSet<Name>>,
     gone: Arc<Mutex<Gone>>,
@@ -94,13 +93,12 @@ impl RefreshJob {
         (metrics, audit): (Arc<Metrics>, Arc<AuditJournal>),
         notified: mpsc::Receiver<Name>,
         states: watch::Sender<Arc<Vec<MirrorState>>>,
-    ) -> (RefreshJob, FallbackJob, LateZonesJob) {
+    ) -> (RefreshJob, LateZonesJob) {
         let refresher = Refresher { cluster: cluster.clone(), metrics, audit };
-        let ((own_requests, requests), gone) = (mpsc::unbounded_channel(), Arc::<Mutex<Gone>>::default());
+        let ((by_catalog, requests), gone) = (mpsc::unbounded_channel(), Arc::<Mutex<Gone>>::default());
         let late = LateZonesJob { cluster, gone: Arc::clone(&gone) };
-        let fallback = FallbackJob { refresher: refresher.clone(), requests: own_requests.clone() };
         let (requests, renewed) = ((notified, requests).into(), Mutex::default());
-        (RefreshJob { refresher, requests, own_requests, renewed, gone, states }, fallback, late)
+        (RefreshJob { refresher, requests, by_catalog, renewed, gone, states }, late)
     }
 
     /// Applies a new version of a catalog zone to its member zones.
@@ -113,7 +111,7 @@ impl RefreshJob {
         for (zone, is_renewed) in look_at {
             lock(&self.renewed).extend(is_renewed.then(|| zone.clone()));
             // The job owns the receiver.
-            let _ = self.own_requests.send(zone);
+            let _ = self.by_catalog.send(zone);
         }
     }
 
@@ -191,12 +189,12 @@ impl Job for RefreshJob {
     }
 
     async fn requested(&self) -> Vec<MirroredZone> {
-        let (notified, own_requests) = &mut *self.requests.lock().await;
+        let (notified, by_catalog) = &mut *self.requests.lock().await;
         let first = tokio::select! {
             Some(zone) = notified.recv() => zone,
-            Some(zone) = own_requests.recv() => zone,
+            Some(zone) = by_catalog.recv() => zone,
         };
-        let more = std::iter::from_fn(|| notified.try_recv().or_else(|_| own_requests.try_recv()).ok());
+        let more = std::iter::from_fn(|| notified.try_recv().or_else(|_| by_catalog.try_recv()).ok());
         let wanted: HashSet<Name> = more.chain([first]).collect();
         all_mirrored_zones(&self.refresher.cluster.zones.load())
             .into_iter()
