@@ -65,9 +65,7 @@ pub fn device_name_obstacle(
     let found =
         zone.map(|zone| (zone, ZoneMatch::new(zone, &NameBuf::of_question(name.as_wire()), RecordType::A).found));
     match found {
-        Some((zone, Match::Missing(_))) => {
-            (zone.is_signed() || zone.signer().is_some()).then_some(NameRefusal::SignedZone)
-        }
+        Some((zone, Match::Missing(_))) => zone.is_served_signed().then_some(NameRefusal::SignedZone),
         None if !is_given && server.local.is_routed(name.as_wire()) => Some(NameRefusal::Routed),
         Some((_, Match::Delegation(_))) if !is_given => Some(NameRefusal::Routed),
         None | Some((_, Match::Delegation(_))) => {
@@ -147,7 +145,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
     /// are some of the type, or `None` if the name has none at all.
     #[cold]
     pub(super) fn answer_generated(&mut self, zone: &Zone, name: &NameBuf<'q>) -> Result<Option<bool>, Full> {
-        let is_seen = self.sees_local_names() && !zone.is_signed() && zone.signer().is_none();
+        let is_seen = self.sees_local_names() && !zone.is_served_signed();
         let found =
             self.state.decisions().local().generated(&self.context.server.local, self.zones.view(), name.lower());
         let own =

@@ -41,6 +41,11 @@ impl Zone {
         self.signed_since().is_some()
     }
 
+    /// Whether the answers from a served zone have signatures: its own, or those that the cluster makes.
+    pub fn is_served_signed(&self) -> bool {
+        self.is_signed() || self.signer().is_some()
+    }
+
     /// The latest inception of a signature over the SOA, in seconds since 1970; `None` if there is no such signature.
     pub fn signed_since(&self) -> Option<u32> {
         let signatures = self.apex().get(RecordType::RRSIG)?;

@@ -16,6 +16,7 @@ use crate::cluster::{ClusterFacts, Notice, Parts, Status, Tasks};
 use crate::config::Config;
 use crate::features::Feature;
 use crate::transaction::{Diagnostic, Effect, FollowUp, WarningCode};
+use crate::zone::Zone;
 
 impl Feature for DnssecFeature {
     fn routes() -> Vec<ApiRoute> {
@@ -50,6 +51,6 @@ impl Feature for DnssecFeature {
 
     fn notices(&self, _: &Status, _: &ClusterFacts, notices: &mut Vec<Notice>) {
         notices.extend(self.late_renewals());
-        notices.extend(nesting::denied_zones(&self.served.0.load(), nesting::is_signed));
+        notices.extend(nesting::denied_zones(&self.served.0.load(), Zone::is_served_signed));
     }
 }

@@ -24,12 +24,12 @@ pub(super) fn of_new_zone(served: &ClusterSnapshot, origin: &Name) -> Vec<String
     let hidden = parent.get(origin.as_wire()).map(|_| {
         format!("{origin} hides the records that {} has at and below that name; move them into it", parent.origin())
     });
-    is_signed(parent).then(|| denial(origin, parent).text).into_iter().chain(hidden).collect()
+    parent.is_served_signed().then(|| denial(origin, parent).text).into_iter().chain(hidden).collect()
 }
 
 /// The warnings for an edit that adds records which a child zone hides, or removes the delegation of one.
 pub(super) fn of_edit(served: &ClusterSnapshot, parent: &Zone, changes: &[Change]) -> Vec<String> {
-    let (origin, is_signed) = (parent.origin(), served.get(parent.origin()).is_some_and(|it| is_signed(it)));
+    let (origin, is_signed) = (parent.origin(), served.get(parent.origin()).is_some_and(|it| it.is_served_signed()));
     let warning = |change: &Change| {
         let owner = change.owner()?;
         let child = served.find(owner.as_wire()).map(|it| it.origin()).filter(|it| *it != origin && !it.has_view())?;
@@ -42,10 +42,6 @@ pub(super) fn of_edit(served: &ClusterSnapshot, parent: &Zone, changes: &[Change
     };
     let warnings = changes.iter().filter(|_| !origin.is_root() && !origin.has_view()).filter_map(warning);
     BTreeSet::from_iter(warnings.take(MAX_WARNINGS)).into_iter().collect()
-}
-
-pub(super) fn is_signed(served: &Zone) -> bool {
-    served.is_signed() || served.signer().is_some()
 }
 
 fn undelegating_parent<'z>(zones: &'z ClusterSnapshot, origin: &Name) -> Option<&'z Zone> {

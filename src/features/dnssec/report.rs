@@ -137,9 +137,7 @@ impl DnssecFeature {
             )
         })
     }
-}
 
-impl DnssecFeature {
     /// The zones whose signatures are not renewed, or cannot be generated.
     pub(crate) fn late_renewals(&self) -> Vec<Notice> {
         let now_s = wall_ms() / 1000;

@@ -21,7 +21,7 @@ use crate::transaction::Effect;
 
 use crate::cluster_state::ClusterSnapshot;
 use crate::observation::OwnName;
-use crate::zone::{Name, RecordType, ViewName, Zone, ZoneSet};
+use crate::zone::{Name, RecordType, ViewName, ZoneSet};
 
 /// The most records and domains that one change adds. Other edits of the node wait for it.
 pub(crate) const MAX_RECORDS: usize = 20_000;
@@ -146,10 +146,9 @@ impl LocalFeature {
 
 /// Why devices get no names in a domain, if it is in a signed zone for some clients.
 pub(crate) fn signed_device_domain(served: &ClusterSnapshot, domain: &Name) -> Option<String> {
-    let is_signed = |zone: &Zone| zone.is_signed() || zone.signer().is_some();
     let mut zones = served.of_views().iter().chain([served]).filter_map(|it| OwnName::find(it, None, domain).zone());
     zones
-        .any(|zone| is_signed(zone))
+        .any(|zone| zone.is_served_signed())
         .then(|| format!("devices get no names, because {domain} is in a signed zone; change devices.domain"))
 }
 
