@@ -15,6 +15,8 @@ pub(crate) enum Owner {
     Hashed(HashedTask),
     /// The member with this name.
     Member(String),
+    /// Each member that could be chosen by hashing.
+    Ready,
     /// Each member.
     Every,
 }

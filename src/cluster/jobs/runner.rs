@@ -159,6 +159,7 @@ impl<J: Job> Runner<J> {
         let is_owned = |key: &&J::Key| match self.job.owner(key) {
             Owner::Hashed(task) => task.owner(self.candidates.iter().map(String::as_str)) == Some(name),
             Owner::Member(member) => member == name && self.candidates.contains(&member),
+            Owner::Ready => !self.candidates.is_empty(),
             Owner::Every => true,
         };
         let owned: Vec<J::Key> = self.keys.iter().filter(is_owned).cloned().collect();

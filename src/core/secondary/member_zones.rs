@@ -96,8 +96,7 @@ impl CatalogUpdate {
                 *members = listed.clone();
             }
         }
-        let named = named_zones(&mirrored_zones(zones));
-        for zone in concerned.into_iter().filter(|zone| !named.contains(zone)) {
+        for zone in concerned.into_iter().filter(|zone| !is_named(zones, zone)) {
             let owner = before.owner(&zone);
             if after.listing(&zone).nth(1).is_none() {
                 update.outdated.extend(before.first.get(&zone).map(|catalog| format!("{zone} {catalog}")));
@@ -142,10 +141,9 @@ pub fn all_mirrored_zones(zones: &ClusterSnapshot) -> Vec<MirroredZone> {
         return mirrors;
     }
     let (followed, following) = (FollowedCatalogs::read(zones), following_zones(zones));
-    let named = named_zones(&mirrors);
     let is_own = |zone: &Name| is_taken(zones, zone) && !following.contains(zone);
     let listed: BTreeSet<&Name> = followed.catalogs.iter().flat_map(|(_, members)| members.keys()).collect();
-    for zone in listed.into_iter().filter(|zone| !named.contains(*zone) && !is_own(zone)) {
+    for zone in listed.into_iter().filter(|zone| !is_named(zones, zone) && !is_own(zone)) {
         if let Some((catalog, _)) = followed.owner(zone) {
             mirrors.push(MirroredZone { origin: zone.clone(), is_catalog: false, ..catalog.clone() });
         }
@@ -166,9 +164,9 @@ fn mirrored_zones(zones: &ClusterSnapshot) -> Vec<MirroredZone> {
     zones.state().decisions().mirrors().cloned().collect()
 }
 
-/// The secondary zones that were configured individually. Catalogs do not affect them.
-fn named_zones(mirrors: &[MirroredZone]) -> BTreeSet<Name> {
-    mirrors.iter().map(|mirror| mirror.origin.clone()).collect()
+/// Whether a secondary zone was configured individually. Catalogs do not affect it.
+fn is_named(zones: &ClusterSnapshot, origin: &Name) -> bool {
+    zones.state().decisions().mirror(origin).is_some()
 }
 
 /// The zones that came from a primary, and that nothing refreshes any more: they left their catalog, or it is no longer
@@ -192,13 +190,13 @@ pub fn dependent_members(zones: &ClusterSnapshot, catalog: &Name) -> Vec<Name> {
     if listed.is_empty() {
         return Vec::new();
     }
-    let (followed, named) = (FollowedCatalogs::read(zones), named_zones(&mirrored_zones(zones)));
+    let followed = FollowedCatalogs::read(zones);
     let is_secondary = |zone: &Name| match zones.get(zone) {
         Some(_) => zones.state().secondaries().contains(zone),
         None => followed.is_followed(catalog) && !is_reserved(zone),
     };
     let has_other_source =
-        |zone: &Name| named.contains(zone) || followed.listing(zone).any(|(other, _)| other.origin != *catalog);
+        |zone: &Name| is_named(zones, zone) || followed.listing(zone).any(|(other, _)| other.origin != *catalog);
     listed.into_keys().filter(|zone| is_secondary(zone) && !has_other_source(zone)).collect()
 }
 
@@ -238,13 +236,8 @@ pub fn mirrored_catalog_of(zones: &ClusterSnapshot, origin: &Name) -> Option<Nam
     FollowedCatalogs::read(zones).owner(origin).filter(|_| !is_own()).map(|(catalog, _)| catalog.origin.clone())
 }
 
-/// Whether a catalog of another name server lists a zone.
-pub fn lists(catalog: &Zone, zone: &Name) -> bool {
-    members(catalog).contains_key(zone)
-}
-
 /// The member nodes of a catalog, each with a zone that it names (RFC 9432 §4.1).
-fn member_nodes(catalog: &Zone) -> impl Iterator<Item = (Name, Name)> {
+pub fn member_nodes(catalog: &Zone) -> impl Iterator<Item = (Name, Name)> {
     let above = catalog.origin().child(b"zones").ok();
     let nodes = catalog.iter().filter(move |entry| wire_parent(entry.owner()) == above.as_ref().map(Name::as_wire));
     nodes.flat_map(|entry| {

@@ -83,14 +83,19 @@ pub(crate) fn mirror_notices(not_refreshed: &[MirrorState], zones: &ClusterSnaps
     let catalogs =
         zones.state().decisions().mirrors().filter(|it| it.is_catalog).filter_map(|it| zones.get(&it.origin));
     for catalog in catalogs {
-        let clashing = clashing_zones(zones, catalog);
-        let (reserved, own): (Vec<_>, Vec<_>) = clashing.iter().partition(|zone| is_reserved(zone));
-        let remedy =
-            "this cluster serves its own zone of that name: to follow the catalog, run `grapevine zone remove ZONE`";
-        for (listed, why) in [(own, remedy), (reserved, "that name is reserved: remove it from the catalog")] {
-            let notice = || format!("the catalog {} lists {}, but {why}", catalog.origin(), named(&listed));
-            notices.extend((!listed.is_empty()).then(notice));
-        }
+        let (origin, clashing) = (catalog.origin(), clashing_zones(zones, catalog));
+        let own = Vec::from_iter(clashing.iter().filter(|zone| !is_reserved(zone)));
+        notices.extend((!own.is_empty()).then(|| {
+            format!(
+                "the catalog {origin} lists {}, but this cluster serves its own zone of that name: to follow the catalog, \
+                 run `grapevine zone remove ZONE`",
+                named(&own)
+            )
+        }));
+        // Anonymous clients must not see the names of views.
+        let reserved =
+            || format!("the catalog {origin} lists a reserved name, such as rpz or a zone in a view; it is ignored");
+        notices.extend((own.len() < clashing.len()).then(reserved));
     }
     notices.extend(contested_zones(zones).into_iter().take(MAX_REASONS).map(|(zone, catalog)| {
         format!(

@@ -14,7 +14,7 @@ use crate::cluster::{Cluster, CommandFailed};
 use crate::metrics::Metrics;
 use crate::node::{Command, Configure, Part, Transaction};
 use crate::replica::{EditOrigin, EditSource, EntryEdit, NoteKind, WholeSource};
-use crate::secondary::{CatalogUpdate, MirroredZone, catalog_defect, clashing_zones, is_still_followed, lists};
+use crate::secondary::{CatalogUpdate, MirroredZone, catalog_defect, clashing_zones, is_still_followed, member_nodes};
 use crate::zone::{Name, Zone};
 
 /// Transfers zones from their primaries to this node.
@@ -74,7 +74,7 @@ impl Refresher {
     }
 
     /// The newest version that a primary has, with its address. `None` if that is served already.
-    pub(super) async fn newest(
+    async fn newest(
         &self,
         mirror: &MirroredZone,
         begins_anew: bool,
@@ -160,9 +160,10 @@ impl Refresher {
     async fn find_elsewhere(&self, update: &mut CatalogUpdate, left: &Name, look_at: &mut Vec<(Name, bool)>) {
         let decisions = Arc::clone(self.cluster.zones.load().state().decisions());
         for other in decisions.mirrors().filter(|other| other.is_catalog && other.origin != *left) {
-            match self.newest(other, false).await {
+            // A broken catalog is not served, but shows which zones its primary wants to keep.
+            match self.newest(&MirroredZone { is_catalog: false, ..other.clone() }, false).await {
                 Ok(Some((Received { zone, .. }, _))) => {
-                    update.gone.retain(|gone| !lists(&zone, gone));
+                    member_nodes(&zone).for_each(|(_, listed)| _ = update.gone.remove(&listed));
                     look_at.push((other.origin.clone(), false));
                 }
                 Ok(None) => {}

@@ -5,7 +5,8 @@
 //! same version do no harm.
 //!
 //! If no primary answers within the SOA's EXPIRE time, all nodes answer with an error. The refreshing node records the
-//! start of the outage in the cluster's catalog, so that the timer continues when another node takes over.
+//! start of the outage in the cluster's catalog, so that the timer continues when another node takes over. While that note
+//! exists, the other nodes try too, because only its own route may have failed.
 //!
 //! A member zone that no consumed catalog zone (RFC 9432) lists any more is deleted.
 
@@ -27,6 +28,7 @@ use crate::host::unix_time;
 use crate::jobs::{Backoff, Limits};
 use crate::metrics::Metrics;
 use crate::node::{Command, Configure};
+use crate::rendezvous::choose_member;
 use crate::replica::{EditOrigin, EditSource, EntryEdit, NoteKind};
 use crate::secondary::{MirrorState, MirroredZone, abandoned_zones, all_mirrored_zones};
 use crate::zone::Name;
@@ -167,7 +169,8 @@ impl Job for RefreshJob {
     }
 
     fn owner(&self, zone: &MirroredZone) -> Owner {
-        Owner::hashed(&zone.origin)
+        let is_silent = self.refresher.cluster.decisions().silent().contains_key(&zone.origin);
+        if is_silent { Owner::Ready } else { Owner::hashed(&zone.origin) }
     }
 
     fn label(zone: &MirroredZone) -> Option<String> {
@@ -251,7 +254,11 @@ impl Job for RefreshJob {
                 if !is_expired {
                     state.retry = state.retry.min(left);
                 }
-                self.note_silence(origin, Some(silence), is_expired);
+                // The failures of other nodes would keep renewing the note, and with it the attempts of all.
+                let status = self.refresher.cluster.status_handle.members().await;
+                if choose_member(origin, status.names_alive()) == Some(&status.name) {
+                    self.note_silence(origin, Some(silence), is_expired);
+                }
                 if state.problem.replace(problem.clone()).as_ref() != Some(&problem) {
                     let served = if soa.is_some() { "its last version is served" } else { "it is not served yet" };
                     tracing::warn!(zone = %origin, problem, "a secondary zone was not refreshed; {served}");

@@ -59,6 +59,9 @@ fn a_secondary_zone_stays_current_while_one_node_reaches_its_primary() {
         }
         serve(&cluster.scene, 8);
         cluster.await_answer(&format!("ns1.{OLD}."), "A", &["192.0.2.8"]);
+        // A lower serial is accepted after the expiry.
+        serve(&cluster.scene, 2);
+        cluster.await_answer(&format!("ns1.{OLD}."), "A", &["192.0.2.2"]);
     }
 }
 
@@ -231,6 +234,21 @@ fn a_broken_catalog_deletes_no_member() {
 }
 
 #[test]
+fn a_broken_catalog_does_not_keep_the_former_members_of_another() {
+    let scene = Scene::new();
+    let node = scene.serving_node("one");
+    serve_catalog(&scene, 1, 2);
+    let broken = ["SOA ns. host. 1 2 2 86400 60", "NS ns."].map(|rest| format!("broken.example. 60 {rest}"));
+    scene.world.outside().zones.insert("broken.example.".to_owned(), broken.into());
+    node.run_all(&format!(
+        "zone mirror feed.example {PRIMARY} --catalog\nzone mirror broken.example {PRIMARY} --catalog"
+    ));
+    until("the members", || node.serial("m1.example").is_some());
+    serve_catalog(&scene, 2, 1);
+    until("the deletion", || node.serial("m1.example").is_none());
+}
+
+#[test]
 fn a_catalog_cannot_add_an_overlay_or_the_policy_zone() {
     let scene = Scene::new();
     let node = scene.serving_node("one");
@@ -245,7 +263,8 @@ fn a_catalog_cannot_add_an_overlay_or_the_policy_zone() {
     until("the member", || node.serial("m0.example").is_some());
     let mirrors = node.run("zone mirror");
     assert!(!mirrors.contains("inside") && !mirrors.contains("rpz"), "{mirrors}");
-    assert!(node.ctl(&["status"]).said().contains("reserved"));
+    let status = node.http_as("", "GET", "/v1/status", "").body;
+    assert!(status.contains("reserved") && !status.contains("inside"), "{status}");
     node.run_all("block ads.example\nrecord add example.test new A 192.0.2.1 --view inside");
 }
 

@@ -8,7 +8,7 @@ use crate::cluster_state::ClusterChange;
 use crate::node::state::NodeState;
 use crate::node::{Applied, Command, CommandError, ConfigChange, Detail, DirectEdit, Edit, Severity};
 use crate::replica::{EditOrigin, EditSource, Replacement, Staged, WholeSource};
-use crate::secondary::{MirroredZone, lists};
+use crate::secondary::{MirroredZone, member_nodes};
 use crate::tables::RowId;
 use crate::view::ViewRefusal;
 use crate::zone::{Change, Name, Record, RecordKey, RecordType, Zone};
@@ -68,8 +68,8 @@ impl NodeState {
             return Some(true);
         }
         let catalogs = || tables.all::<MirroredZone>().filter(|it| it.is_catalog);
-        let is_listed =
-            || catalogs().filter_map(|it| self.replica.serving(&it.origin)).any(|it| lists(it.snapshot(), origin));
+        let served = catalogs().filter_map(|it| self.replica.serving(&it.origin));
+        let is_listed = || served.flat_map(|it| member_nodes(it.snapshot())).any(|(_, zone)| zone == *origin);
         catalogs().all(|it| self.has_arrived(&it.origin)).then(is_listed)
     }
 
