@@ -54,7 +54,9 @@ pub(crate) trait Job: Send + Sync + 'static {
     /// All keys. They are read again after each change of the zones or the configuration.
     fn keys(&self, zones: &ClusterSnapshot) -> Vec<Self::Key>;
 
-    fn owner(&self, key: &Self::Key) -> Owner;
+    fn owner(&self, _key: &Self::Key) -> Owner {
+        Owner::Every
+    }
 
     /// Does the work, and returns the pause until the next run.
     fn run(

@@ -18,11 +18,9 @@ use std::time::Duration;
 use super::outbox::Timer;
 use super::state::NodeState;
 use super::sync::peers::Peers;
-use super::{Command, CommandError, Configure, NodeConfig, Severity};
+use super::{Command, CommandError, NodeConfig, Severity};
 use crate::membership::Membership;
-use crate::replica::{
-    Batch, Catalog, EditOrigin, EditSource, EntryEdit, NoteKind, check_content, check_receivable, copy_note,
-};
+use crate::replica::{Batch, Catalog, EditOrigin, EntryEdit, NoteKind, check_content, check_receivable, copy_note};
 use crate::zone::{Change, Name, Zone, ZoneSet};
 
 /// How often a joining node checks whether it has to start the cluster, and a failed import is tried again.
@@ -216,8 +214,7 @@ impl NodeState {
             |it: &Batch| it.source.origin == EditOrigin::File && it.incarnation == self.replica.catalog_id();
         batches.iter().find(|batch| batch.source.origin != EditOrigin::System && !is_import(batch))?;
         let remove = Some(self.replica.notes(NoteKind::Tentative)).filter(|notes| !notes.is_empty())?;
-        let edit = EntryEdit { kind: NoteKind::Tentative, remove, add: Vec::new() }.into();
-        Some(Command::Configure(Configure { edit, source: EditSource::new(EditOrigin::System) }))
+        Some(Command::notes(NoteKind::Tentative, remove, Vec::new()))
     }
 
     fn may_import(&mut self, content: &Zone) -> bool {

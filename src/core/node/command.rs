@@ -7,8 +7,8 @@ use super::wait::{Spread, Wait};
 use crate::blocking::ChangeOutcome;
 use crate::cluster_state::{ClusterChange, EntryChange};
 use crate::replica::{
-    CatalogDraft, DropRefused, EditOrigin, EditSource, EditTerms, FileNote, IncarnationId, Rival, VersionHash,
-    WholeSource,
+    CatalogDraft, DropRefused, EditOrigin, EditSource, EditTerms, EntryEdit, FileNote, IncarnationId, NoteKind, Rival,
+    VersionHash, WholeSource,
 };
 use crate::tables::ChangeRefused;
 use crate::zone::{Change, Name, Prerequisite, RecordType, Zone, catalog_name};
@@ -135,6 +135,12 @@ impl Command {
     pub fn system(change: EntryChange, note: String) -> Command {
         let source = EditSource::system(note);
         Part::from(change).into_command(source)
+    }
+
+    /// A change of the catalog's notes that the node makes by itself.
+    pub fn notes(kind: NoteKind, remove: Vec<String>, add: Vec<String>) -> Command {
+        let (edit, source) = (EntryEdit { kind, remove, add }.into(), EditSource::new(EditOrigin::System));
+        Command::Configure(Configure { edit, source })
     }
 
     /// The members that the answer waits for.

@@ -195,6 +195,7 @@ impl WorkingCopy {
     }
 
     /// The files that are held.
+    #[cfg(any(test, feature = "testing"))]
     pub fn all_held(&self) -> impl Iterator<Item = (&Name, &Hold)> {
         self.files.iter().filter_map(|(origin, file)| Some((origin, file.hold()?)))
     }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use rpds::RedBlackTreeMapSync;
 
-use super::{Name, ObservationChange, Rdata, RecordType, Zone, served_serial};
+use super::{Name, Rdata, RecordType, Zone, served_serial};
 
 /// The first bytes of an observation mark. Other marks begin with a record type, and no record has type 0.
 pub const OBSERVATION_PREFIX: [u8; 2] = [0, 0];
@@ -36,7 +36,9 @@ impl Zone {
     }
 
     /// Applies a change to this copy of the zone.
-    pub fn change_observations(&mut self, ObservationChange { owner, remove, add }: &ObservationChange) {
+    #[cfg(test)]
+    pub fn change_observations(&mut self, change: &super::ObservationChange) {
+        let super::ObservationChange { owner, remove, add } = change;
         let kept = self.observation_marks(owner).iter().filter(|mark| !remove.contains(mark));
         self.set_observation_marks(owner, kept.chain(add).cloned().collect());
     }

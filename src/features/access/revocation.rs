@@ -16,7 +16,7 @@ use tokio::time::{Instant, sleep, timeout};
 use super::state::AccessFeature;
 use crate::access::{EndedSessions, Removal, Revocations};
 use crate::admin::{ApiError, Caller};
-use crate::cluster::jobs::{Job, Owner};
+use crate::cluster::jobs::Job;
 use crate::cluster::{CommandFailed, others};
 use crate::cluster_state::{ClusterSnapshot, EntryChange};
 use crate::host::wall_ms;
@@ -190,10 +190,6 @@ impl Job for LogoutJob {
 
     fn keys(&self, _: &ClusterSnapshot) -> Vec<()> {
         vec![()]
-    }
-
-    fn owner(&self, (): &()) -> Owner {
-        Owner::Every
     }
 
     async fn run(&self, (): &(), before: &mut Self::State) -> Result<Duration, RemovalFailed> {

@@ -7,8 +7,8 @@ use std::time::Duration;
 use super::state::{DnssecFeature, now_s};
 use crate::cluster_state::ZoneKind;
 use crate::dnssec::{Departure, ParentAnswer, ParentNote, ParentRecords};
-use crate::node::{Command, Configure};
-use crate::replica::{EditOrigin, EditSource, EntryEdit, NoteKind, catalog_notes};
+use crate::node::Command;
+use crate::replica::{NoteKind, catalog_notes};
 use crate::text::span;
 use crate::zone::{Name, RecordType, Zone, is_wire_occluded};
 
@@ -96,10 +96,7 @@ impl DnssecFeature {
         // Entries of a later release stay.
         remove.retain(|text| text.parse().is_ok_and(|note: ParentNote| notes.contains_key(&note.origin)));
         let add = notes.into_values().flatten().map(|note| note.to_string()).collect();
-        let source = EditSource::new(EditOrigin::System);
-        let configure =
-            Command::Configure(Configure { edit: EntryEdit { kind: NoteKind::Parent, remove, add }.into(), source });
-        if let Err(error) = self.cluster.submit(configure).await {
+        if let Err(error) = self.cluster.submit(Command::notes(NoteKind::Parent, remove, add)).await {
             tracing::warn!(error = error.message(), "the DS records of parent zones are not noted");
         }
     }

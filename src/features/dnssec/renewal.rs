@@ -12,7 +12,7 @@ use super::handlers::refused;
 use super::state::{DnssecFeature, now_s};
 use crate::admin::ApiError;
 use crate::clock::Now;
-use crate::cluster::jobs::{Job, Owner};
+use crate::cluster::jobs::Job;
 use crate::cluster_state::ClusterSnapshot;
 use crate::dnssec::{
     ChangeTimer, KeyUse, Memory, ParentNote, ParentRecords, SigningPlan, Situation, next_plan, next_step,
@@ -261,10 +261,6 @@ impl Job for RenewalJob {
 
     fn keys(&self, _: &ClusterSnapshot) -> Vec<()> {
         vec![()]
-    }
-
-    fn owner(&self, (): &()) -> Owner {
-        Owner::Every
     }
 
     fn has_changed(&self, (): &(), state: &Renewal, zones: &ClusterSnapshot) -> bool {

@@ -18,7 +18,8 @@ const DELAY: Duration = Duration::from_secs(5);
 /// The interval between attempts while a secret still needs one.
 const INTERVAL: Duration = Duration::from_secs(10);
 
-/// Re-encrypts the secrets in the tables with the new cluster key, so that the old one can be removed.
+/// Re-encrypts the secrets in the tables with the new cluster key, so that the old one can be removed. Each node gets the key by
+/// itself, and all make the same edit.
 pub(crate) struct ResealJob(pub(crate) Cluster);
 
 impl Job for ResealJob {
@@ -30,11 +31,6 @@ impl Job for ResealJob {
 
     fn keys(&self, zones: &ClusterSnapshot) -> Vec<()> {
         zones.state().tables().with_trouble(Trouble::OldKey).take(1).map(drop).collect()
-    }
-
-    /// Each node gets the key by itself, and all make the same edit.
-    fn owner(&self, (): &()) -> Owner {
-        Owner::Every
     }
 
     async fn run(&self, (): &(), (): &mut ()) -> Result<Duration, CommandFailed> {

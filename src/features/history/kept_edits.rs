@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use super::state::HistoryFeature;
 use crate::admin::{ApiError, Caller};
-use crate::cluster::jobs::{Job, Owner};
+use crate::cluster::jobs::Job;
 use crate::cluster_state::{ClusterSnapshot, EntryChange};
 use crate::features::settings::ConfigurationConflict;
 use crate::master::{rdata_to_text, record_to_text};
@@ -39,10 +39,6 @@ impl Job for KeepEditsJob {
     fn keys(&self, zones: &ClusterSnapshot) -> Vec<Self::Key> {
         let concurrent = zones.state().tables().aliased::<DeletedZone>().filter(|row| row.deletions.len() > 1);
         concurrent.map(|row| Some((row.key(), row.deletions.len()))).chain([None]).collect()
-    }
-
-    fn owner(&self, _: &Self::Key) -> Owner {
-        Owner::Every
     }
 
     async fn run(&self, key: &Self::Key, is_done: &mut bool) -> Result<Duration, ApiError> {

@@ -9,7 +9,7 @@ use super::state::LocalFeature;
 use crate::admin::ApiError;
 use crate::answer::device_name_obstacle;
 use crate::cluster::blocking;
-use crate::cluster::jobs::{Job, Owner};
+use crate::cluster::jobs::Job;
 use crate::cluster_state::{ClusterSnapshot, EntryChange};
 use crate::devices::{AddressEnd, DeviceIndex, Sighting};
 use crate::host::wall_ms;
@@ -34,10 +34,6 @@ impl Job for LeaseJob {
 
     fn keys(&self, _: &ClusterSnapshot) -> Vec<()> {
         vec![()]
-    }
-
-    fn owner(&self, (): &()) -> Owner {
-        Owner::Every
     }
 
     async fn run(&self, (): &(), (): &mut ()) -> Result<Duration, ApiError> {
@@ -66,10 +62,6 @@ impl Job for DeviceNamesJob {
 
     fn keys(&self, _: &ClusterSnapshot) -> Vec<()> {
         vec![()]
-    }
-
-    fn owner(&self, (): &()) -> Owner {
-        Owner::Every
     }
 
     async fn run(&self, (): &(), (): &mut ()) -> Result<Duration, ApiError> {

@@ -12,8 +12,8 @@ use crate::access::{CredentialKind, TsigKey};
 use crate::audit::AuditJournal;
 use crate::cluster::{Cluster, CommandFailed};
 use crate::metrics::Metrics;
-use crate::node::{Command, Configure, Part, Transaction};
-use crate::replica::{EditOrigin, EditSource, EntryEdit, NoteKind, WholeSource};
+use crate::node::{Command, Part, Transaction};
+use crate::replica::{EditOrigin, EditSource, NoteKind, WholeSource};
 use crate::secondary::{CatalogUpdate, MirroredZone, catalog_defect, clashing_zones, is_still_followed, member_nodes};
 use crate::zone::{Name, Zone};
 
@@ -135,12 +135,8 @@ impl Refresher {
             tracing::warn!(catalog = %catalog.origin(), taken, "another catalog lists the zone already, and keeps it");
         }
         if !(update.taken.is_empty() && update.outdated.is_empty()) {
-            let source = EditSource::new(EditOrigin::System);
-            let configure = Configure {
-                edit: EntryEdit { kind: NoteKind::Member, remove: update.outdated, add: update.taken }.into(),
-                source,
-            };
-            if let Err(error) = self.cluster.execute(Command::Configure(configure)).await {
+            let notes = Command::notes(NoteKind::Member, update.outdated, update.taken);
+            if let Err(error) = self.cluster.execute(notes).await {
                 tracing::warn!(catalog = %catalog.origin(), %error, "the owner of zones in several catalogs was not noted");
             }
         }

@@ -27,9 +27,9 @@ use crate::cluster_state::ClusterSnapshot;
 use crate::host::unix_time;
 use crate::jobs::{Backoff, Limits};
 use crate::metrics::Metrics;
-use crate::node::{Command, Configure};
+use crate::node::Command;
 use crate::rendezvous::choose_member;
-use crate::replica::{EditOrigin, EditSource, EntryEdit, NoteKind};
+use crate::replica::{EditSource, NoteKind};
 use crate::secondary::{MirrorState, MirroredZone, abandoned_zones, all_mirrored_zones};
 use crate::zone::Name;
 
@@ -82,7 +82,8 @@ struct Gone {
     seen: Option<u64>,
 }
 
-/// Deletes zones that arrive after they have left their catalogs, because their transfer had already begun.
+/// Deletes zones that arrive after they have left their catalogs, because their transfer had already begun. Only the node that
+/// has transferred a catalog knows which zones have left it.
 pub(crate) struct LateZonesJob {
     cluster: Cluster,
     gone: Arc<Mutex<Gone>>,
@@ -148,10 +149,8 @@ impl RefreshJob {
     }
 
     fn configure(&self, kind: NoteKind, remove: Vec<String>, add: Vec<String>) {
-        let source = EditSource::new(EditOrigin::System);
-        let command = Command::Configure(Configure { edit: EntryEdit { kind, remove, add }.into(), source });
         // If the node is busy, the next look at the primary repeats it.
-        let _ = self.refresher.cluster.commands.try_send((command, oneshot::channel().0));
+        let _ = self.refresher.cluster.commands.try_send((Command::notes(kind, remove, add), oneshot::channel().0));
     }
 }
 
@@ -295,11 +294,6 @@ impl Job for LateZonesJob {
     /// A zone can also arrive after its catalog was removed.
     fn keys(&self, _: &ClusterSnapshot) -> Vec<()> {
         vec![()]
-    }
-
-    /// Only the node that has transferred a catalog knows which zones have left it.
-    fn owner(&self, (): &()) -> Owner {
-        Owner::Every
     }
 
     async fn run(&self, (): &(), (): &mut ()) -> Result<Duration, CommandFailed> {

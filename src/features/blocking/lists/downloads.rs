@@ -9,8 +9,8 @@ use crate::blocking::Blocklist;
 use crate::cluster::Cluster;
 use crate::cluster_state::ClusterSnapshot;
 use crate::host::system_time;
-use crate::node::{Command, Configure};
-use crate::replica::{EditOrigin, EditSource, EntryEdit, NoteKind, catalog_notes};
+use crate::node::Command;
+use crate::replica::{NoteKind, catalog_notes};
 
 /// The age of a request when its download starts, including clock skew. Release e8373fd notes no request as served.
 const MAX_AGE: Duration = Duration::from_secs(600);
@@ -48,9 +48,7 @@ impl LastDownload {
         let is_other = |name: &str| name != list.name && cluster.zones.load().state().blocking().list(name).is_some();
         remove.retain(|note| !note.split(' ').next().is_some_and(is_other));
         let add = vec![format!("{} {} {}", list.name, self.read_ms, self.served)];
-        let (edit, source) =
-            (EntryEdit { kind: NoteKind::Download, remove, add }.into(), EditSource::new(EditOrigin::System));
-        if let Err(error) = cluster.execute(Command::Configure(Configure { edit, source })).await {
+        if let Err(error) = cluster.execute(Command::notes(NoteKind::Download, remove, add)).await {
             tracing::warn!(list = list.name, %error, "the download of a blocklist was not noted for the other nodes");
         }
     }

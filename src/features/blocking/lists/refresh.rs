@@ -229,10 +229,6 @@ impl Job for ApproveFilesJob {
         self.missing(zones).into_iter().take(1).map(drop).collect()
     }
 
-    fn owner(&self, (): &()) -> Owner {
-        Owner::Every
-    }
-
     async fn run(&self, (): &(), (): &mut ()) -> Result<Duration, CommandFailed> {
         self.cluster.status_handle.wait_for(|status| status.initialised && status.synced).await;
         let rows = self.missing(&self.cluster.zones.load());
