@@ -262,18 +262,23 @@ fn members(catalog: &Zone) -> BTreeMap<Name, CatalogEntry> {
     found
 }
 
-/// Why a catalog must not be processed (RFC 9432 §4.1, §4.2.1).
+/// Why a catalog must not be processed (RFC 9432 §4.1, §4.2.1, §4.3.1).
 pub fn catalog_defect(catalog: &Zone) -> Option<String> {
     let texts = catalog.origin().child(b"version").ok().and_then(|it| catalog.get(it.as_wire())?.get(RecordType::TXT));
     let versions = Vec::from_iter(texts.into_iter().flat_map(|it| it.rdatas()).map(rdata::joined_strings));
     if versions != [Some("2".to_owned())] {
         return Some("this zone is not a catalog of version 2".to_owned());
     }
-    let (mut owners, mut zones) = (BTreeSet::new(), BTreeSet::new());
-    member_nodes(catalog).find_map(|(owner, zone)| match (owners.insert(owner.clone()), zones.insert(zone.clone())) {
-        (false, _) => Some(format!("the catalog is broken: {owner} has several PTR records")),
-        (_, false) => Some(format!("the catalog is broken: it lists {zone} twice")),
-        _ => None,
+    let has_several = |owner: &Name| {
+        let pointers = catalog.get(owner.as_wire()).and_then(|entry| entry.get(RecordType::PTR));
+        pointers.is_some_and(|rrset| rrset.rdatas().nth(1).is_some())
+    };
+    let mut zones = BTreeSet::new();
+    member_nodes(catalog).find_map(|(owner, zone)| {
+        match owner.child(CHANGE_OF_OWNERSHIP).into_iter().chain([owner]).find(has_several) {
+            Some(owner) => Some(format!("the catalog is broken: {owner} has several PTR records")),
+            None => zones.replace(zone).map(|zone| format!("the catalog is broken: it lists {zone} twice")),
+        }
     })
 }
 

@@ -31,7 +31,8 @@ fn leases_of_dnsmasq(text: &str, written_s: u64, now_s: u64) -> Vec<ValidLease> 
     let lease = |&[expires, id, address, host, client]: &[&str; 5]| {
         // 0 stands for a lease without an end.
         let expires: u64 = expires.parse().ok().filter(|expires| *expires == 0 || *expires > now_s)?;
-        let of_ipv4 = || by_duid.get(&(id.parse().ok()?, client)).copied();
+        // The IAID of a temporary address begins with T.
+        let of_ipv4 = || by_duid.get(&(id.trim_start_matches('T').parse().ok()?, client)).copied();
         let hardware = hardware(id).or_else(of_ipv4).or_else(|| hardware_of_duid(client));
         let host = (host != NO_NAME).then(|| host.to_owned());
         // The file does not say when the device was there. Later leases expire later.
@@ -104,7 +105,7 @@ mod tests {
             nonsense\n\nduid 00:01:00:01:2a:00:00:00:00:00:5e:00:53:ff\n\
             1700003601 7340033 2001:db8::17 tablet 00:01:00:01:2a:00:00:00:00:00:5e:00:53:01\n\
             1700003602 T7340034 2001:db8::18 * 00:04:aa\n\
-            1700003603 7 2001:db8::20 server 00:04:bb\n\
+            1700003603 T7 2001:db8::20 server 00:04:bb\n\
             1700003604 00:00:5e:00:53:04 192.0.2.20 server ff:00:00:00:07:00:04:bb\n\
             1700003605 00:00:5e:00:53:05 192.0.2.21 clone ff:00:00:00:08:00:04:bb\n";
         assert_eq!(

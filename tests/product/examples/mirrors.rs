@@ -216,8 +216,9 @@ fn add_to_catalog(scene: &Scene, record: &str) {
 
 #[test]
 fn a_broken_catalog_deletes_no_member() {
-    for (record, reason) in [
+    for (records, reason) in [
         ("m0.zones.feed.example. 60 PTR other.example.", "several PTR records"),
+        ("coo.m0.zones.feed.example. 60 PTR a.\ncoo.m0.zones.feed.example. 60 PTR b.", "several PTR records"),
         ("again.zones.feed.example. 60 PTR m0.example.", "twice"),
         ("version.feed.example. 60 TXT 3", "version 2"),
     ] {
@@ -227,7 +228,7 @@ fn a_broken_catalog_deletes_no_member() {
         node.run_all(&format!("zone mirror feed.example {PRIMARY} --catalog"));
         until("the members", || node.serial("m1.example").is_some());
         serve_catalog(&scene, 2, 1);
-        add_to_catalog(&scene, record);
+        records.lines().for_each(|record| add_to_catalog(&scene, record));
         until("the refusal", || node.ctl(&["status"]).said().contains(reason));
         assert_eq!(["feed.example", "m1.example"].map(|zone| node.serial(zone)), [Some(1); 2]);
     }
