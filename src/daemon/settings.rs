@@ -1,9 +1,10 @@
 //! The settings of the cluster on this node: follows them, tries new ones, and tells which ones the node uses.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, sleep_until, timeout};
 use tokio_util::sync::CancellationToken;
@@ -64,14 +65,10 @@ impl SettingsInUse {
         settings
     }
 
-    fn config(&self) -> MutexGuard<'_, Arc<Config>> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Notes the configuration that is in use from now on, and the cluster's values that this node could not use.
     pub(super) fn replace(&self, config: Config, used: &ValuesToUse, refused: &RefusedValues) {
         self.own.send_replace(Arc::new(describe(&config, used, refused)));
-        *self.config() = Arc::new(config);
+        *self.state.lock() = Arc::new(config);
         self.considered.send_replace(used.wanted.clone());
     }
 
@@ -103,7 +100,7 @@ impl SharedSettings for SettingsInUse {
     }
 
     fn check(&self, key: &str, words: Option<&[String]>, before: Option<&str>) -> Result<CheckedValue, SettingError> {
-        let config = self.config().clone();
+        let config = self.state.lock().clone();
         config.check_value(&self.overrides, key, words, before)
     }
 }
@@ -195,7 +192,7 @@ impl SettingsFollower {
         let mut to_use = ValuesToUse::all(wanted);
         let old = self.used.values.get(UPSTREAMS);
         let Some(new) = to_use.wanted.get(UPSTREAMS).filter(|new| Some(*new) != old) else { return to_use };
-        let config = self.in_use.config().clone();
+        let config = self.in_use.state.lock().clone();
         let mut new = ClusterValues::from([(UPSTREAMS.to_owned(), new.clone())]);
         new.extend(
             NEEDED_BY_UPSTREAMS.iter().filter_map(|key| Some(((*key).to_owned(), to_use.wanted.get(*key)?.clone()))),

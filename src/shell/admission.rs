@@ -11,10 +11,11 @@ mod turns;
 use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::future::pending;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::{Instant, timeout_at};
 use tokio_util::sync::CancellationToken;
@@ -154,7 +155,7 @@ impl Admission {
         stop: &CancellationToken,
     ) -> Result<Admitted, AtLimit> {
         let now = self.micros(Instant::now());
-        let mut open = self.open();
+        let mut open = self.open.lock();
         let count = open.clients.get(&client).map_or(0, Vec::len);
         let makes_room = if count >= limits.per_client {
             let own = open.clients.get(&client).and_then(|seats| first_to_close(seats, now));
@@ -210,11 +211,6 @@ impl Admission {
     fn beginning(began: Instant) -> Arc<Admission> {
         let (open, closed, turns) = Default::default();
         Arc::new(Admission { began, open, closed, turns })
-    }
-
-    fn open(&self) -> MutexGuard<'_, Open> {
-        // The code under this lock does not panic, and the counts would still be right.
-        self.open.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn micros(&self, at: Instant) -> u64 {
@@ -329,7 +325,7 @@ impl Drop for Answering {
 
 impl Drop for Admitted {
     fn drop(&mut self) {
-        let mut open = self.admission.open();
+        let mut open = self.admission.open.lock();
         if !open.remove(self.client, &self.seat) {
             open.closing -= 1;
             open.closing_at_once -= usize::from(self.seat.ends_at_once.load(Ordering::Relaxed));

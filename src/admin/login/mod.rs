@@ -3,8 +3,9 @@
 pub(crate) mod sessions;
 
 use std::net::IpAddr;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
 use crate::encryption::KeySealer;
@@ -33,17 +34,13 @@ impl Logins {
         Logins { wrong: Mutex::default(), checks: Semaphore::new(MAX_CHECKS), sessions: Sessions::new(sealer) }
     }
 
-    fn wrong(&self) -> MutexGuard<'_, WrongPasswords> {
-        self.wrong.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Records a failed login.
     pub(crate) fn note(&self, now_ms: u64, client: IpAddr, name: &str) {
-        self.wrong().note(now_ms, client, name);
+        self.wrong.lock().note(now_ms, client, name);
     }
 
     /// The failed logins that count for this client and this name.
     pub(crate) fn failed(&self, now_ms: u64, client: IpAddr, name: &str) -> FailedLogins {
-        self.wrong().count(now_ms, client, name)
+        self.wrong.lock().count(now_ms, client, name)
     }
 }

@@ -7,7 +7,7 @@
 use std::collections::{HashMap, HashSet};
 use std::io;
 use std::net::IpAddr;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use data_encoding::BASE64;
@@ -15,6 +15,7 @@ use p256::SecretKey;
 use p256::ecdsa::signature::Signer;
 use p256::ecdsa::{Signature, SigningKey as EcdsaKey};
 use p256::pkcs8::EncodePrivateKey;
+use parking_lot::Mutex;
 use rcgen::{
     BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyIdMethod,
     KeyUsagePurpose, PKCS_ECDSA_P256_SHA256, PublicKeyData, SanType, SerialNumber, SignatureAlgorithm, SigningKey,
@@ -134,7 +135,7 @@ impl WebCertificates {
     }
 
     fn log_once(&self, message: String) {
-        let mut logged = self.logged.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut logged = self.logged.lock();
         if logged.len() < MAX_LOGGED && logged.insert(message.clone()) {
             tracing::info!("{message}");
         }
@@ -197,7 +198,7 @@ impl WebCertificates {
         let now = unix_time();
         let period = now.as_secs() / PERIOD.as_secs();
         let subject = Subject { name: name.to_ascii_lowercase(), period, root: self.root()? };
-        let kept = || self.kept.lock().unwrap_or_else(PoisonError::into_inner);
+        let kept = || self.kept.lock();
         if let Some(known) = kept().get(&subject) {
             return Some(Arc::clone(known));
         }

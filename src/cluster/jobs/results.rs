@@ -1,8 +1,9 @@
 //! The last results of this node's jobs, for its report and for `job list`.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 /// The state of one background job on one node.
@@ -28,18 +29,14 @@ type ByName = BTreeMap<String, (JobStatus, Option<String>)>;
 
 impl JobResults {
     pub(super) fn set(&self, status: JobStatus, warning: Option<String>) {
-        self.lock().insert(status.name.clone(), (status, warning));
+        self.0.lock().insert(status.name.clone(), (status, warning));
     }
 
     pub(crate) fn all(&self) -> Vec<JobStatus> {
-        self.lock().values().map(|(status, _)| status.clone()).collect()
+        self.0.lock().values().map(|(status, _)| status.clone()).collect()
     }
 
     pub(crate) fn warnings(&self) -> Vec<String> {
-        self.lock().values().filter_map(|(_, warning)| warning.clone()).collect()
-    }
-
-    fn lock(&self) -> MutexGuard<'_, ByName> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock().values().filter_map(|(_, warning)| warning.clone()).collect()
     }
 }

@@ -2,9 +2,10 @@
 
 use std::collections::HashMap;
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use super::lag::Lag;
@@ -13,8 +14,7 @@ use crate::node::MemberStatus;
 use crate::report::{NodeReport, NodeVitals};
 
 /// The latest observation of each live member, by its gossip address.
-#[derive(Debug, Default)]
-pub(super) struct Observations(Mutex<HashMap<SocketAddr, Observation>>);
+pub(super) type Observations = Mutex<HashMap<SocketAddr, Observation>>;
 
 /// This node's observation of one member.
 #[derive(Clone, Debug, Default)]
@@ -80,11 +80,5 @@ impl Observation {
             })
         };
         self.report.as_ref().filter(is_usable).or(member.report.as_ref()).cloned()
-    }
-}
-
-impl Observations {
-    pub(super) fn lock(&self) -> MutexGuard<'_, HashMap<SocketAddr, Observation>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -1,6 +1,6 @@
 //! The trace of a lookup. The lookup writes it as it goes, if its [`super::Context`] has one.
 
-use std::sync::{Mutex, PoisonError};
+use parking_lot::Mutex;
 
 use super::lookup::{self, Found};
 use super::name_buf::NameBuf;
@@ -77,12 +77,12 @@ impl Trace {
     #[cold]
     pub(super) fn note(&self, name: &NameBuf<'_>, source: StepSource) {
         let step = TraceStep { name: Name::from_valid_wire(name.lower()), source };
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).push(step);
+        self.0.lock().push(step);
     }
 
     /// The steps so far.
     pub fn into_steps(self) -> Vec<TraceStep> {
-        self.0.into_inner().unwrap_or_else(PoisonError::into_inner)
+        self.0.into_inner()
     }
 }
 

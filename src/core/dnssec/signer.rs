@@ -4,8 +4,10 @@
 use std::collections::{HashMap, HashSet};
 use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use parking_lot::Mutex;
 
 use super::chain::nsec_ttl;
 use super::plan::{PlanId, SigningPlan};
@@ -93,7 +95,7 @@ impl Signer {
 
     /// Parses all plans. `None` for one that is damaged.
     pub fn read(&self, texts: &[String]) -> Vec<Option<SigningPlan>> {
-        let mut state = self.state();
+        let mut state = self.state.lock();
         let known = std::mem::take(&mut state.read);
         let read = |text: &String| known.get(text).cloned().unwrap_or_else(|| text.parse().ok());
         let plans: Vec<Option<SigningPlan>> = texts.iter().map(read).collect();
@@ -107,14 +109,14 @@ impl Signer {
         for plan in plans {
             by_zone.entry(plan.origin.clone()).or_default().insert(plan.id(), plan);
         }
-        let mut state = self.state();
+        let mut state = self.state.lock();
         state.plans = by_zone;
         state.generation += 1;
     }
 
     /// The plans for the versions of all zones that are signed.
     pub fn plans(&self, zones: &ZoneSet) -> Vec<SigningPlan> {
-        let state = self.state();
+        let state = self.state.lock();
         let plan = |origin: &Name| state.plan(zones.get(origin)?, &self.source).ok()?;
         let mut present: Vec<SigningPlan> = state.plans.keys().filter_map(plan).collect();
         present.sort_by(|a, b| a.origin.cmp(&b.origin));
@@ -123,13 +125,13 @@ impl Signer {
 
     /// The plan for the version of one zone, if it is signed.
     pub fn plan(&self, zones: &ZoneSet, origin: &Name) -> Result<Option<SigningPlan>, ClosedPlan> {
-        zones.get(origin).map_or(Ok(None), |zone| self.state().plan(zone, &self.source))
+        zones.get(origin).map_or(Ok(None), |zone| self.state.lock().plan(zone, &self.source))
     }
 
     /// The zones as they are served: those with a plan are replaced by their signed versions. If this node cannot
     /// decrypt a plan, it keeps serving the previous version.
     pub fn signed_zones(&self, zones: &Arc<ZoneSet>) -> Arc<ZoneSet> {
-        let mut state = self.state();
+        let mut state = self.state.lock();
         let origins: HashSet<Name> = state.plans.keys().chain(state.signed_zones.keys()).cloned().collect();
         let mut served = None;
         state.overlay_names.clear();
@@ -149,36 +151,36 @@ impl Signer {
 
     /// Signs the zone of a view, if its overlay has keys.
     pub fn signed_view(&self, overlay: &Zone, composed: &Arc<Zone>) -> Option<Arc<Zone>> {
-        let mut state = self.state();
+        let mut state = self.state.lock();
         let is_known = state.plans.contains_key(overlay.origin()) || state.signed_zones.contains_key(overlay.origin());
         Some(is_known.then(|| state.refresh(overlay, composed, &self.source))??.signed_zone)
     }
 
     /// The origins of the signed zones, in order.
     pub fn origins(&self) -> Vec<Name> {
-        let mut origins = Vec::from_iter(self.state().signed_zones.keys().cloned());
+        let mut origins = Vec::from_iter(self.state.lock().signed_zones.keys().cloned());
         origins.sort_unstable();
         origins
     }
 
     /// The zones whose newest versions could not be signed, and so are not served.
     pub fn failed(&self) -> Vec<Name> {
-        self.state().failed.keys().cloned().collect()
+        self.state.lock().failed.keys().cloned().collect()
     }
 
     /// The newest version of a zone that is signed, with its unsigned form.
     pub fn version(&self, origin: &Name) -> Option<SignedVersion> {
-        self.state().signed_zones.get(origin).cloned()
+        self.state.lock().signed_zones.get(origin).cloned()
     }
 
     /// The newest signed version of a zone.
     pub fn signed(&self, origin: &Name) -> Option<Arc<Zone>> {
-        self.state().signed_zones.get(origin).map(|version| Arc::clone(&version.signed_zone))
+        self.state.lock().signed_zones.get(origin).map(|version| Arc::clone(&version.signed_zone))
     }
 
     /// The version of a zone without signatures, if this signed version of it is the newest one.
     pub fn plain(&self, signed_zone: &Zone) -> Option<Arc<Zone>> {
-        let state = self.state();
+        let state = self.state.lock();
         let version = state
             .signed_zones
             .get(signed_zone.origin())
@@ -189,7 +191,7 @@ impl Signer {
     /// An earlier version as it was served, for a secondary that has it. `None` if it had no signatures and `served`,
     /// the current version, has some, or the other way round, or if all have changed: an AXFR is cheaper then.
     pub fn earlier(&self, served: &Zone, earlier: Zone) -> Option<Zone> {
-        let state = self.state();
+        let state = self.state.lock();
         let plan = state.plan_for_serial(&earlier);
         if served.signer().is_none() {
             return plan.is_none().then_some(earlier);
@@ -206,15 +208,11 @@ impl Signer {
 
     /// The next zone whose signatures have changed.
     pub fn preparation(&self) -> Option<Preparation> {
-        let state = self.state();
+        let state = self.state.lock();
         let version =
             state.signed_zones.values().find(|version| !version.signer.is_prepared.swap(true, Ordering::Relaxed))?;
         let (signed_zone, signer) = (Arc::clone(&version.signed_zone), Arc::clone(&version.signer));
         Some(Preparation { parts: signed_zone.record_count() / AT_ONCE + 1, signed_zone, signer, done: 0 })
-    }
-
-    fn state(&self) -> MutexGuard<'_, SignerState> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -7,8 +7,10 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
+
+use parking_lot::Mutex;
 
 use super::Effect;
 use super::wire::{self, Datagram, Extension, MAX_RUMOUR, MemberQuestion};
@@ -84,12 +86,12 @@ impl SharedMembership {
     }
 
     fn address(&self) -> SocketAddr {
-        self.lock().membership.me().addr
+        self.0.lock().membership.me().addr
     }
 
     /// Handles the timers that are due.
     pub fn tick(&self, now: Now) -> Vec<Effect> {
-        let (mut protocol, mut effects) = (self.lock(), Vec::new());
+        let (mut protocol, mut effects) = (self.0.lock(), Vec::new());
         while let Some(due) = protocol.timers.first_entry().filter(|first| first.key().0 <= now.mono) {
             let timer = due.remove();
             protocol.call(now, &mut effects, |membership, now, out| membership.timer(timer, now, out));
@@ -100,7 +102,7 @@ impl SharedMembership {
     /// Sends the datagrams among the effects over streams if their paths need that, and marks the requests for members
     /// that support this node's highest level.
     pub(super) fn route(&self, effects: &mut [Effect], now: Now) {
-        let membership = &self.lock().membership;
+        let membership = &self.0.lock().membership;
         for effect in effects {
             if let Effect::SendDatagram { to, payload } = effect
                 && !wire::is_about_membership(payload)
@@ -122,12 +124,12 @@ impl SharedMembership {
 
     /// Reads the present state of membership.
     pub fn read<T>(&self, read: impl FnOnce(&Membership) -> T) -> T {
-        read(&self.lock().membership)
+        read(&self.0.lock().membership)
     }
 
     /// The time at which the next timer is due.
     pub(super) fn next_deadline(&self) -> Option<Duration> {
-        self.lock().timers.keys().next().map(|(due, _)| *due)
+        self.0.lock().timers.keys().next().map(|(due, _)| *due)
     }
 
     /// Calls into membership. The datagrams to send are added to `effects`.
@@ -137,18 +139,14 @@ impl SharedMembership {
         effects: &mut Vec<Effect>,
         call: impl FnOnce(&mut Membership, Now, &mut Vec<Output>) -> T,
     ) -> T {
-        self.lock().call(now, effects, call)
+        self.0.lock().call(now, effects, call)
     }
 
     /// Updates a snapshot, and returns the events that lead to it.
     pub(super) fn catch_up(&self, snapshot: &mut MembersSnapshot) -> Vec<Output> {
-        let mut protocol = self.lock();
+        let mut protocol = self.0.lock();
         *snapshot = MembersSnapshot::of(&protocol.membership);
         std::mem::take(&mut protocol.events)
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Protocol> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

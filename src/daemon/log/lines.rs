@@ -2,8 +2,10 @@
 //! paused.
 
 use std::io::{self, Write};
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
+
+use parking_lot::{Condvar, Mutex};
 
 /// The most bytes that wait. Further lines are left out.
 const MAX_WAITING: usize = 4 << 20;
@@ -39,7 +41,7 @@ impl Lines {
 
     /// Adds a line, whose parts these are, unless more than one part in `share` of the room is taken.
     pub(super) fn add(&self, line: &[&[u8]], share: usize) {
-        let mut queue = self.lock();
+        let mut queue = self.queue.lock();
         if queue.text.len() > MAX_WAITING / share {
             queue.missing += 1;
             return;
@@ -51,13 +53,13 @@ impl Lines {
     /// Waits until everything is written, but not long for a reader that does not read.
     pub(super) fn finish(&self) {
         let is_unfinished = |queue: &mut Queue| queue.is_writing || !queue.text.is_empty();
-        drop(self.changed.wait_timeout_while(self.lock(), LAST_LINES, is_unfinished));
+        self.changed.wait_while_for(&mut self.queue.lock(), is_unfinished, LAST_LINES);
     }
 
     fn write(&self, mut out: impl Write, tell: impl Fn(u64)) {
         loop {
-            let waiting = self.changed.wait_while(self.lock(), |queue| queue.text.is_empty());
-            let mut queue = waiting.unwrap_or_else(PoisonError::into_inner);
+            let mut queue = self.queue.lock();
+            self.changed.wait_while(&mut queue, |queue| queue.text.is_empty());
             let (text, missing) = (std::mem::take(&mut queue.text), std::mem::take(&mut queue.missing));
             queue.is_writing = true;
             drop(queue);
@@ -67,13 +69,9 @@ impl Lines {
             }
             // Where nobody can read, there is nobody to tell.
             let _ = out.write_all(&text);
-            self.lock().is_writing = false;
+            self.queue.lock().is_writing = false;
             self.changed.notify_all();
         }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Queue> {
-        self.queue.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -95,17 +93,17 @@ mod tests {
         let more_than_a_pipe_holds = [b'\n'; 1 << 20];
         lines.add(&[&more_than_a_pipe_holds], 1);
         let end = Instant::now() + DEADLINE;
-        while !lines.lock().is_writing {
+        while !lines.queue.lock().is_writing {
             assert!(Instant::now() < end, "the thread writes");
             std::thread::yield_now();
         }
-        while lines.lock().missing < 10 {
+        while lines.queue.lock().missing < 10 {
             lines.add(&[b"one of many lines\n"], 1);
         }
         lines.finish();
-        assert_eq!(lines.lock().missing, 10, "it gave up waiting");
+        assert_eq!(lines.queue.lock().missing, 10, "it gave up waiting");
 
-        let waiting = more_than_a_pipe_holds.len() + lines.lock().text.len();
+        let waiting = more_than_a_pipe_holds.len() + lines.queue.lock().text.len();
         reader.read_exact(&mut vec![0; waiting]).expect("the lines that waited");
         assert_eq!(missing.recv_timeout(DEADLINE), Ok(10));
     }
@@ -113,10 +111,10 @@ mod tests {
     #[test]
     fn many_lines_of_one_kind_leave_room_for_others() {
         let lines = Lines::default();
-        while lines.lock().missing == 0 {
+        while lines.queue.lock().missing == 0 {
             lines.add(&[b"a query\n"], 2);
         }
         lines.add(&[b"<4>", b"a warning\n"], 1);
-        assert!(lines.lock().text.ends_with(b"a query\n<4>a warning\n"));
+        assert!(lines.queue.lock().text.ends_with(b"a query\n<4>a warning\n"));
     }
 }

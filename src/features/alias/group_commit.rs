@@ -3,9 +3,10 @@
 //! Many aliases can have the same target. A version for each would be slow, and would exceed the history that IXFR needs.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::sync::OnceCell;
 
 use crate::cluster::{Cluster, CommandFailed};
@@ -28,20 +29,16 @@ impl GroupCommit {
     /// Returns when the change is stored. It is not cancel safe: one caller writes for the whole group.
     pub(super) async fn observe(&self, cluster: &Cluster, zone: &Name, change: Change) -> Result<(), CommandFailed> {
         let result = {
-            let mut groups = self.groups();
+            let mut groups = self.0.lock();
             let group = groups.entry(zone.clone()).or_default();
             group.changes.push(change);
             Arc::clone(&group.result)
         };
         let write = async {
             tokio::time::sleep(GATHERING).await;
-            let group = self.groups().remove(zone).unwrap_or_default();
+            let group = self.0.lock().remove(zone).unwrap_or_default();
             cluster.observe(zone, group.changes).await
         };
         result.get_or_init(|| write).await.clone()
-    }
-
-    fn groups(&self) -> MutexGuard<'_, HashMap<Name, Group>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -1,6 +1,8 @@
 //! Registers health checks.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
+
+use parking_lot::Mutex;
 
 use super::commands::{edit, list};
 use super::handlers;
@@ -56,11 +58,11 @@ impl Feature for ChecksFeature {
     }
 
     fn reconfigure(&self, config: &Config) {
-        *self.networks() = ProbeNetworks(config.probe_networks.clone());
+        *self.networks.lock() = ProbeNetworks(config.probe_networks.clone());
     }
 
     fn report(&self, _: &mut NodeReport, details: &mut NodeDetails) {
-        details.warnings.extend(self.faults().warnings());
+        details.warnings.extend(self.faults.lock().warnings());
     }
 
     fn warnings(&self, effect: &Effect<'_>) -> Vec<Diagnostic> {

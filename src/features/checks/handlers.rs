@@ -102,7 +102,7 @@ impl ChecksFeature {
         names: impl IntoIterator<Item = &'n Name>,
         secondary: &BTreeSet<Name>,
     ) -> Vec<CheckReport> {
-        let networks = (!zone.is_signed() && !secondary.contains(zone.origin())).then(|| self.networks().clone());
+        let networks = (!zone.is_signed() && !secondary.contains(zone.origin())).then(|| self.networks.lock().clone());
         names.into_iter().map(|name| CheckReport::of(zone, name, networks.as_ref())).collect()
     }
 

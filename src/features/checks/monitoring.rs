@@ -19,7 +19,7 @@ impl ChecksFeature {
     /// Adds the problems of all checks.
     pub(super) fn add_problems(&self, status: &NodeStatus, notices: &mut Vec<Notice>) {
         let checks = self.reports(&Caller::default(), |_| true);
-        let cut_off = self.monitor().is_cut_off().then(|| {
+        let cut_off = self.monitor.lock().is_cut_off().then(|| {
             "health checks find no address dead, because this node reaches neither another member nor a checked server; \
              check its network, or remove the members that will not return"
                 .to_owned()

@@ -87,10 +87,10 @@ impl Probing {
         if zones.observable(Zone::has_checks).next().is_some() {
             self.status = self.recent.get().await;
         }
-        let (began, networks) = (Instant::now(), self.checks.networks().clone());
-        self.checks.monitor().update(&zones, Probers::of(&self.status), networks, self.began.elapsed());
+        let (began, networks) = (Instant::now(), self.checks.networks.lock().clone());
+        self.checks.monitor.lock().update(&zones, Probers::of(&self.status), networks, self.began.elapsed());
         if began >= self.faults_end {
-            *self.checks.faults() = Default::default();
+            *self.checks.faults.lock() = Default::default();
         }
         began.elapsed()
     }
@@ -98,13 +98,13 @@ impl Probing {
     /// Starts the probes, requests and writes that are due. Returns whether this node has no targets.
     fn tick(&mut self) -> bool {
         let (checks, now) = (Arc::clone(&self.checks), self.now());
-        let (zones, mut monitor) = (checks.cluster.zones.load(), checks.monitor());
+        let (zones, mut monitor) = (checks.cluster.zones.load(), checks.monitor.lock());
         let room = self.sockets.saturating_sub(self.probes.len());
         for (id, target) in std::iter::from_fn(|| monitor.start_probe(&zones, now)).take(room.min(STARTS_PER_TICK)) {
             self.probes.spawn(async move { (id, probe(&target).await) });
         }
         if self.probes.len() >= self.sockets && monitor.next_due().is_some_and(|due| due + LATE < now.mono) {
-            (checks.faults().late, self.faults_end) = (Some(self.sockets), Instant::now() + FAULT_TIME);
+            (checks.faults.lock().late, self.faults_end) = (Some(self.sockets), Instant::now() + FAULT_TIME);
         }
         monitor.take_questions().into_iter().for_each(|(member, targets)| self.ask(member, targets));
         let conclusions = if self.writing.is_empty() { monitor.take_conclusions() } else { Default::default() };
@@ -130,17 +130,18 @@ impl Probing {
     fn on_result(&mut self, id: TargetId, result: Result<(), ProbeError>) {
         let (now, zones) = (self.now(), self.checks.cluster.zones.load());
         match result {
-            Ok(()) => self.checks.monitor().on_result(id, None, &zones, now),
-            Err(ProbeError::Failed(failure)) => self.checks.monitor().on_result(id, Some(failure), &zones, now),
+            Ok(()) => self.checks.monitor.lock().on_result(id, None, &zones, now),
+            Err(ProbeError::Failed(failure)) => self.checks.monitor.lock().on_result(id, Some(failure), &zones, now),
             Err(ProbeError::Local(error)) => {
-                self.checks.monitor().on_inconclusive(id, now.mono);
-                (self.checks.faults().local, self.faults_end) = (Some(error.to_string()), Instant::now() + FAULT_TIME);
+                self.checks.monitor.lock().on_inconclusive(id, now.mono);
+                (self.checks.faults.lock().local, self.faults_end) =
+                    (Some(error.to_string()), Instant::now() + FAULT_TIME);
             }
         }
     }
 
     fn on_votes(&self, member: &str, votes: Vec<(TargetId, Vote)>) {
-        let (now, zones, mut monitor) = (self.now(), self.checks.cluster.zones.load(), self.checks.monitor());
+        let (now, zones, mut monitor) = (self.now(), self.checks.cluster.zones.load(), self.checks.monitor.lock());
         votes.into_iter().for_each(|(id, vote)| monitor.on_vote(id, member, vote, &zones, now));
     }
 
@@ -149,6 +150,6 @@ impl Probing {
             tracing::debug!(%error, "results of health checks were not stored");
             self.faults_end = Instant::now() + FAULT_TIME;
         }
-        self.checks.faults().not_stored = error;
+        self.checks.faults.lock().not_stored = error;
     }
 }

@@ -1,8 +1,9 @@
 //! The state and the dependencies of health checks.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use axum::extract::State;
+use parking_lot::Mutex;
 
 use crate::checks::{CheckMonitor, ProbeNetworks};
 use crate::cluster::{Cluster, Component, Parts};
@@ -13,9 +14,10 @@ pub struct ProbeSockets(pub usize);
 
 pub(crate) struct ChecksFeature {
     pub(super) cluster: Cluster,
-    monitor: Mutex<CheckMonitor>,
-    networks: Mutex<ProbeNetworks>,
-    faults: Mutex<ProbingFaults>,
+    pub(super) monitor: Mutex<CheckMonitor>,
+    /// The setting `checks.networks`.
+    pub(super) networks: Mutex<ProbeNetworks>,
+    pub(super) faults: Mutex<ProbingFaults>,
 }
 
 pub(super) type Ctx = State<Arc<ChecksFeature>>;
@@ -39,21 +41,6 @@ impl Component for ChecksFeature {
             networks: Mutex::default(),
             faults: Mutex::default(),
         }
-    }
-}
-
-impl ChecksFeature {
-    pub(super) fn monitor(&self) -> MutexGuard<'_, CheckMonitor> {
-        self.monitor.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    /// The setting `checks.networks`.
-    pub(super) fn networks(&self) -> MutexGuard<'_, ProbeNetworks> {
-        self.networks.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    pub(super) fn faults(&self) -> MutexGuard<'_, ProbingFaults> {
-        self.faults.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

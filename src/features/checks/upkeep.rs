@@ -1,8 +1,9 @@
 //! The job that records the dead targets of MX and SRV records, and removes verdicts that no longer apply.
 
 use std::collections::BTreeSet;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
+
+use parking_lot::Mutex;
 
 use crate::checks::{CheckUpkeep, Conclusions};
 use crate::cluster::jobs::{Job, Owner};
@@ -27,11 +28,7 @@ pub(super) struct DueChanges {
     changes: Conclusions,
 }
 
-impl CheckUpkeepJob {
-    fn due(&self) -> MutexGuard<'_, DueChanges> {
-        self.due.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
+impl CheckUpkeepJob {}
 
 impl Job for CheckUpkeepJob {
     type Key = Name;
@@ -41,7 +38,7 @@ impl Job for CheckUpkeepJob {
     const HAS_PUBLIC_ERRORS: bool = true;
 
     fn keys(&self, zones: &ClusterSnapshot) -> Vec<Name> {
-        let mut due = self.due();
+        let mut due = self.due.lock();
         due.changes = due.upkeep.changes(zones, zones.views().names());
         let checked = zones.observable(Zone::has_checks).map(|zone| zone.origin());
         Vec::from_iter(checked.chain(due.changes.keys()).cloned().collect::<BTreeSet<Name>>())
@@ -56,16 +53,16 @@ impl Job for CheckUpkeepJob {
     }
 
     fn has_changed(&self, zone: &Name, (): &(), _: &ClusterSnapshot) -> bool {
-        self.due().changes.contains_key(zone)
+        self.due.lock().changes.contains_key(zone)
     }
 
     async fn run(&self, zone: &Name, (): &mut ()) -> Result<Duration, CommandFailed> {
-        let Some(changes) = self.due().changes.get(zone).cloned() else { return Ok(PAUSE) };
+        let Some(changes) = self.due.lock().changes.get(zone).cloned() else { return Ok(PAUSE) };
         if zone.has_view() && self.cluster.zones.load().get(zone).is_none() {
             self.cluster.execute(Command::create_overlay(zone.clone())).await?;
         }
         self.cluster.observe(zone, changes.clone()).await?;
-        let mut due = self.due();
+        let mut due = self.due.lock();
         if due.changes.get(zone) == Some(&changes) {
             due.changes.remove(zone);
         }

@@ -25,7 +25,7 @@ impl NamedRequest for AskVotes {
 impl ChecksFeature {
     /// This node's votes on those of the targets that it has probed.
     pub(super) fn votes(&self, targets: &[TargetId]) -> Vec<(TargetId, Vote)> {
-        let monitor = self.monitor();
+        let monitor = self.monitor.lock();
         targets.iter().filter_map(|id| Some((*id, monitor.vote(*id)?))).collect()
     }
 

@@ -2,10 +2,10 @@
 
 use std::collections::HashMap;
 use std::net::IpAddr;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures_util::{StreamExt, stream};
+use parking_lot::Mutex;
 use tokio::time::{Instant, timeout};
 
 use crate::serve::ClientAnswers;
@@ -29,21 +29,21 @@ pub(super) struct HostNames(Mutex<Found>);
 impl HostNames {
     /// The last name that was found for an address.
     pub(super) fn get(&self, address: IpAddr) -> Option<String> {
-        self.found().get(&address)?.1.clone()
+        self.0.lock().get(&address)?.1.clone()
     }
 
     /// All addresses with names.
     pub(super) fn all(&self) -> Vec<(IpAddr, String)> {
-        self.found().iter().filter_map(|(address, (_, name))| Some((*address, name.clone()?))).collect()
+        self.0.lock().iter().filter_map(|(address, (_, name))| Some((*address, name.clone()?))).collect()
     }
 
     /// Looks up the addresses without a recent result.
     pub(super) async fn find(&self, answers: &ClientAnswers, addresses: Vec<IpAddr>) {
-        self.found().retain(|_, (at, _)| at.elapsed() < KEPT);
+        self.0.lock().retain(|_, (at, _)| at.elapsed() < KEPT);
         let lookup = async |address| {
             if self.begin(address) {
                 let name = answers.host_name(address).await.map(|it| it.to_string().trim_end_matches('.').to_owned());
-                self.found().insert(address, (Instant::now(), name));
+                self.0.lock().insert(address, (Instant::now(), name));
             }
         };
         // Names are a convenience, so the list does not wait for a router that is down.
@@ -52,15 +52,11 @@ impl HostNames {
 
     /// Whether an address needs a lookup. It then counts as looked up, so that a failure is not repeated at once.
     fn begin(&self, address: IpAddr) -> bool {
-        let mut found = self.found();
+        let mut found = self.0.lock();
         let is_due = found.get(&address).is_none_or(|(at, _)| at.elapsed() >= FRESH);
         if is_due {
             found.entry(address).or_insert((Instant::now(), None)).0 = Instant::now();
         }
         is_due
-    }
-
-    fn found(&self) -> MutexGuard<'_, Found> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -2,12 +2,13 @@
 
 use std::hash::BuildHasher;
 use std::net::IpAddr;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use hashbrown::{DefaultHashBuilder, HashMap};
+use parking_lot::{Mutex, RwLock};
 use tokio::sync::{Notify, mpsc, watch};
 use tokio::time::timeout;
 
@@ -71,7 +72,7 @@ impl FindsDevices for KnownDevices {
             return Ok(None);
         }
         let now_s = now_s();
-        if let Some(known) = self.part(client).read().unwrap_or_else(PoisonError::into_inner).get(&client) {
+        if let Some(known) = self.part(client).read().get(&client) {
             // Many threads read this, so it is only written if it changes.
             if known.seen_s.load(Ordering::Relaxed) != now_s {
                 known.seen_s.store(now_s, Ordering::Relaxed);
@@ -85,7 +86,7 @@ impl FindsDevices for KnownDevices {
     }
 
     fn device_with(&self, hardware: HardwareAddress) -> ClientDevice {
-        self.table().device_with(hardware)
+        self.table.lock().device_with(hardware)
     }
 }
 
@@ -112,13 +113,9 @@ impl KnownDevices {
         &self.parts[self.hasher.hash_one(address) as usize % PARTS]
     }
 
-    fn table(&self) -> MutexGuard<'_, DeviceTable> {
-        self.table.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// The last reported address of a device in each family, except link-local ones. Earlier ones may have other users by now.
     pub(crate) fn latest_addresses(&self, hardware: HardwareAddress) -> Vec<IpAddr> {
-        let table = self.table();
+        let table = self.table.lock();
         let is_ipv6 = |address: &IpAddr| matches!(address, IpAddr::V6(v6) if !v6.is_unicast_link_local());
         let latest = |is_wanted: fn(&IpAddr) -> bool| {
             let all = table.addresses_of(hardware).iter().copied().filter(is_wanted).filter(|it| !table.is_former(*it));
@@ -129,7 +126,7 @@ impl KnownDevices {
 
     /// Whether a client has sent a query from this address.
     pub fn has_asked(&self, address: IpAddr) -> bool {
-        let part = self.part(address).read().unwrap_or_else(PoisonError::into_inner);
+        let part = self.part(address).read();
         part.get(&address).is_some_and(|known| known.seen_s.load(Ordering::Relaxed) > 0)
     }
 
@@ -141,28 +138,29 @@ impl KnownDevices {
         hardware: Option<HardwareAddress>,
         now_s: u64,
     ) -> Result<Option<Arc<ClientDevice>>, NotYetKnown> {
-        let is_known = self.table().get(client).is_some_and(|known| !known.is_released());
+        let is_known = self.table.lock().get(client).is_some_and(|known| !known.is_released());
         let hardware = match hardware {
             // Another device may have taken an idle address.
             None if !is_known || self.is_idle(client) => {
-                let mut lookup = self.lookup.lock().unwrap_or_else(PoisonError::into_inner);
+                let mut lookup = self.lookup.lock();
                 lookup.hardware_of(client)?
             }
             known => known,
         };
         let seen = Sighting { address: client, hardware, host: None, seen_s: now_s };
         let mut changed = match hardware {
-            None if is_known => self.table().used(client, now_s),
+            None if is_known => self.table.lock().used(client, now_s),
             None => self.learn_unknown(&seen),
-            Some(_) => self.table().learn(&seen, now_s),
+            Some(_) => self.table.lock().learn(&seen, now_s),
         };
         // Another thread may have just learned it, and not made it ready yet.
         changed.push(client);
         self.refresh(&changed);
-        if let Some(known) = self.part(client).read().unwrap_or_else(PoisonError::into_inner).get(&client) {
+        if let Some(known) = self.part(client).read().get(&client) {
             known.seen_s.store(now_s, Ordering::Relaxed);
         }
-        let hardware = self.table().get(client).filter(|known| !known.is_released()).and_then(|known| known.hardware);
+        let hardware =
+            self.table.lock().get(client).filter(|known| !known.is_released()).and_then(|known| known.hardware);
         if hardware.is_some() {
             self.tell(Sighting { hardware, ..seen });
         }
@@ -172,11 +170,12 @@ impl KnownDevices {
     /// Looks up the MAC address of a client in a local network. If the kernel does not know it yet, this waits briefly.
     /// Clients without one are identified by their addresses.
     async fn await_neighbour(&self, client: IpAddr) {
-        let is_found = || self.known(client).is_some() && self.table().get(client).is_some_and(|it| it.end.is_none());
+        let is_found =
+            || self.known(client).is_some() && self.table.lock().get(client).is_some_and(|it| it.end.is_none());
         if is_found() {
             return;
         }
-        let found = self.lookup.lock().unwrap_or_else(PoisonError::into_inner).hardware_of(client);
+        let found = self.lookup.lock().hardware_of(client);
         let hardware = match found {
             Ok(hardware) => hardware,
             Err(NotYetKnown) => {
@@ -201,32 +200,32 @@ impl KnownDevices {
         let now_s = now_s();
         let seen = Sighting { address: client, hardware, host: None, seen_s: hardware.map_or(0, |_| now_s) };
         let changed = match hardware {
-            None if self.is_idle(client) => self.table().used(client, now_s),
+            None if self.is_idle(client) => self.table.lock().used(client, now_s),
             None => self.learn_unknown(&seen),
-            Some(_) => self.table().learn(&seen, now_s),
+            Some(_) => self.table.lock().learn(&seen, now_s),
         };
         self.refresh(&changed);
     }
 
     fn is_idle(&self, address: IpAddr) -> bool {
-        self.table().get(address).is_some_and(|known| matches!(known.end, Some((AddressEnd::Idle, _))))
+        self.table.lock().get(address).is_some_and(|known| matches!(known.end, Some((AddressEnd::Idle, _))))
     }
 
     /// Whether the lease of an address and the neighbour table disagree, and it is not known yet which is right.
     pub(super) fn is_disputed(&self, address: IpAddr) -> bool {
-        self.table().is_disputed(address)
+        self.table.lock().is_disputed(address)
     }
 
     /// Records a local sighting that did not come from a query.
     pub fn see(&self, seen: Sighting) {
         let now_s = now_s();
-        let is_new = self.table().get(seen.address).is_none_or(|known| {
+        let is_new = self.table.lock().get(seen.address).is_none_or(|known| {
             seen.hardware.is_some_and(|hardware| known.hardware != Some(hardware))
                 || seen.host.is_some() && known.host != seen.host
                 || matches!(known.end, Some((AddressEnd::Idle, _)))
         });
         if is_new {
-            let changed = self.table().learn(&seen, now_s);
+            let changed = self.table.lock().learn(&seen, now_s);
             self.refresh(&changed);
             self.arrivals.notify_waiters();
             self.tell(seen);
@@ -236,7 +235,7 @@ impl KnownDevices {
     /// Records a client without a MAC address. A released address stays with its device.
     fn learn_unknown(&self, seen: &Sighting) -> Vec<IpAddr> {
         self.new_clients.notify_one();
-        let mut table = self.table();
+        let mut table = self.table.lock();
         if table.get(seen.address).is_some_and(|known| known.is_released()) {
             return Vec::new();
         }
@@ -246,7 +245,7 @@ impl KnownDevices {
     /// Records that the kernel has dropped a neighbour. A valid lease outweighs that.
     pub(super) fn lose_neighbour(&self, address: IpAddr) {
         let is_leased = self.leases.borrow().as_deref().is_some_and(|leases| has_address(leases, address));
-        let hardware = self.table().get(address).and_then(|known| known.hardware);
+        let hardware = self.table.lock().get(address).and_then(|known| known.hardware);
         if hardware.is_some() && !is_leased {
             self.end(address, hardware, AddressEnd::Idle);
         }
@@ -259,7 +258,8 @@ impl KnownDevices {
             self.end(lease.address, lease.hardware, AddressEnd::Released);
         }
         for lease in leases.iter().map(|it| &it.seen) {
-            if self.table().get(lease.address).is_some_and(|it| it.is_released() && it.hardware == lease.hardware) {
+            if self.table.lock().get(lease.address).is_some_and(|it| it.is_released() && it.hardware == lease.hardware)
+            {
                 let renewed = Sighting { seen_s: now_s(), ..lease.clone() };
                 self.learn(std::slice::from_ref(&renewed));
                 self.tell(renewed);
@@ -277,14 +277,14 @@ impl KnownDevices {
     /// Records that devices no longer use these addresses.
     pub(crate) fn learn_ends(&self, ends: &[(Sighting, AddressEnd)]) {
         for (seen, end) in ends {
-            let changed = self.table().end(seen, *end, now_s());
+            let changed = self.table.lock().end(seen, *end, now_s());
             self.refresh(&changed);
         }
     }
 
     /// The addresses that have ended, each with the time of its end.
     pub(super) fn ends(&self) -> Vec<(Sighting, AddressEnd)> {
-        let table = self.table();
+        let table = self.table.lock();
         let ends = table.iter().filter_map(|(address, known)| Some((address, known.hardware, known.end?)));
         ends.map(|(address, hardware, (end, seen_s))| (Sighting { address, hardware, host: None, seen_s }, end))
             .collect()
@@ -308,7 +308,7 @@ impl KnownDevices {
     pub fn learn(&self, all: &[Sighting]) {
         let now_s = now_s();
         for seen in all.iter().filter(|seen| !seen.address.is_loopback()) {
-            let changed = self.table().learn(seen, now_s);
+            let changed = self.table.lock().learn(seen, now_s);
             self.refresh(&changed);
         }
     }
@@ -322,10 +322,10 @@ impl KnownDevices {
     fn refresh(&self, changed: &[IpAddr]) {
         for &address in changed {
             let (device, must_record, is_known) = {
-                let table = self.table();
+                let table = self.table.lock();
                 (table.device_of(address).map(Arc::new), table.must_record(address), table.get(address).is_some())
             };
-            let mut part = self.part(address).write().unwrap_or_else(PoisonError::into_inner);
+            let mut part = self.part(address).write();
             if !is_known {
                 part.remove(&address);
                 continue;
@@ -337,7 +337,7 @@ impl KnownDevices {
 
     /// Records or clears a problem that limits device discovery.
     pub fn note_problem(&self, place: &str, problem: Option<String>) {
-        let mut problems = self.problems.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut problems = self.problems.lock();
         match problem {
             Some(problem) => drop(problems.insert(place.to_owned(), problem)),
             None => drop(problems.remove(place)),
@@ -346,7 +346,7 @@ impl KnownDevices {
 
     /// The problems that limit device discovery, each with its remedy.
     pub fn problems(&self) -> Vec<String> {
-        let problems = self.problems.lock().unwrap_or_else(PoisonError::into_inner);
+        let problems = self.problems.lock();
         let mut problems: Vec<String> = problems.values().cloned().collect();
         problems.sort_unstable();
         problems
@@ -364,19 +364,19 @@ pub(super) fn now_s() -> u64 {
 
 impl DeviceIndex for KnownDevices {
     fn known(&self, address: IpAddr) -> Option<Arc<ClientDevice>> {
-        self.part(address).read().unwrap_or_else(PoisonError::into_inner).get(&address)?.device.clone()
+        self.part(address).read().get(&address)?.device.clone()
     }
 
     fn addresses_of(&self, hardware: HardwareAddress) -> Vec<IpAddr> {
-        self.table().addresses_of(hardware).to_vec()
+        self.table.lock().addresses_of(hardware).to_vec()
     }
 
     fn is_shared(&self, hardware: HardwareAddress) -> bool {
-        self.table().is_shared(hardware)
+        self.table.lock().is_shared(hardware)
     }
 
     fn all(&self) -> Vec<Sighting> {
-        let table = self.table();
+        let table = self.table.lock();
         let known: Vec<Sighting> = table
             .iter()
             .filter(|(address, _)| !table.is_former(*address))
@@ -388,7 +388,7 @@ impl DeviceIndex for KnownDevices {
             .collect();
         drop(table);
         let used = |address: IpAddr| -> Option<u64> {
-            let part = self.part(address).read().unwrap_or_else(PoisonError::into_inner);
+            let part = self.part(address).read();
             Some(part.get(&address)?.seen_s.load(Ordering::Relaxed))
         };
         known

@@ -1,7 +1,7 @@
 //! Queries the parent zone for a zone's DS records, and records for all members when they changed.
 
 use std::collections::{BTreeSet, HashMap};
-use std::sync::{Arc, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use super::state::{DnssecFeature, now_s};
@@ -80,7 +80,7 @@ impl DnssecFeature {
         let now = self.now();
         let next = ParentNote::next(known, origin, &found, self.key_ttl(origin), (now.wall_ms / 1000) as u32);
         let note = next.or_else(|| known.cloned())?;
-        let mut timers = self.parents.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut timers = self.parents.lock();
         let records = note.records(found.is_direct, timers.entry(origin.clone()).or_default().age_s(note.since_s, now));
         Some((note, records))
     }

@@ -1,9 +1,10 @@
 //! Maps the written zones to their derived and signed versions, which are served to clients.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::time::{Instant, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;
 
@@ -54,7 +55,7 @@ pub(crate) fn served(zones: &Published, signing: Arc<Signer>, were_signed: Vec<N
         (Arc::clone(&served), Mutex::new((None, DerivedZones::default(), ViewZones::default())));
     zones.follow(move |snapshot| {
         let decisions = snapshot.state().decisions();
-        let (known, derived, views) = &mut *state.lock().unwrap_or_else(PoisonError::into_inner);
+        let (known, derived, views) = &mut *state.lock();
         // The keys of a deleted zone must not sign a secondary zone with its name. A zone with a plan of its own is a primary
         // one, even if a concurrent secondary zone is listed beside it.
         let has_plan = |origin: &Name| snapshot.get(origin).is_some_and(|zone| !signing_plans(zone).is_empty());

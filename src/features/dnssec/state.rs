@@ -1,8 +1,9 @@
 //! The state and the dependencies of DNSSEC signing.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use crate::clock::Now;

@@ -2,9 +2,10 @@
 
 use std::fmt;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use crate::cluster::{ClusterKeys, ClusterKeysError};
@@ -52,13 +53,9 @@ impl NodeKeys {
         NodeKeys { secrets, sealer, zones, cookies, state, inherited }
     }
 
-    fn state(&self) -> MutexGuard<'_, KeyState> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Reads the key file again. Returns the number of keys if they have changed.
     pub(crate) fn reload(&self, config: &Config) -> anyhow::Result<Option<usize>> {
-        let mut state = self.state();
+        let mut state = self.state.lock();
         let keyring = load_keys(config)?;
         state.file.clone_from(&config.gossip.key_file);
         Ok(self.use_keys(&keyring, state.file.is_some()).then_some(keyring.keys().len()))
@@ -88,7 +85,7 @@ impl fmt::Debug for NodeKeys {
 
 impl ClusterKeys for NodeKeys {
     fn is_secret(&self) -> bool {
-        self.state().file.is_some()
+        self.state.lock().file.is_some()
     }
 
     fn invite(
@@ -98,7 +95,7 @@ impl ClusterKeys for NodeKeys {
         service: &[String],
         inviter: CredentialCheck,
     ) -> Result<String, ClusterKeysError> {
-        let state = self.state();
+        let state = self.state.lock();
         let file = state.file.as_ref().ok_or(ClusterKeysError::NoKey)?;
         // The key file may have been replaced since it was last read.
         let loaded = Keyring::load(file)?;
@@ -108,7 +105,7 @@ impl ClusterKeys for NodeKeys {
     }
 
     fn change(&self, change: &KeyChange) -> Result<(), ClusterKeysError> {
-        let mut state = self.state();
+        let mut state = self.state.lock();
         let file = state.file.clone().ok_or(ClusterKeysError::NoKey)?;
         if let Some((KeyChange { by, key, .. }, since)) = &state.exchange
             && *key != change.key

@@ -1,7 +1,9 @@
 //! The jobs that encrypt stored secrets: again after a key rotation, and those that were stored unencrypted.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
+
+use parking_lot::Mutex;
 
 use crate::blocking::{POLICY_ZONE, policy_zone};
 use crate::cluster::jobs::{Job, Owner};
@@ -64,7 +66,7 @@ impl SealUrlsJob {
     }
 
     fn needs_encryption(&self, policy: &Zone) -> bool {
-        let (sealer, mut scanned) = (&self.urls.sealer, self.scanned.lock().unwrap_or_else(PoisonError::into_inner));
+        let (sealer, mut scanned) = (&self.urls.sealer, self.scanned.lock());
         let input = (policy.version(), sealer.generation());
         scanned.take_if(|(known, _)| *known != input);
         scanned.get_or_insert_with(|| (input, !sealer.seal_lists(policy, false).is_empty())).1

@@ -12,9 +12,10 @@
 
 use std::collections::{HashMap, HashSet};
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::Instant;
 
@@ -107,12 +108,12 @@ impl RefreshJob {
     /// Applies a new version of a catalog zone to its member zones.
     fn note_members(&self, Refreshed { look_at, gone, .. }: Refreshed) {
         if !gone.is_empty() {
-            let mut known = lock(&self.gone);
+            let mut known = self.gone.lock();
             known.zones.extend(gone.into_iter().map(|(zone, source)| (zone, (Instant::now(), source))));
             known.seen = None;
         }
         for (zone, is_renewed) in look_at {
-            lock(&self.renewed).extend(is_renewed.then(|| zone.clone()));
+            self.renewed.lock().extend(is_renewed.then(|| zone.clone()));
             // The job owns the receiver.
             let _ = self.by_catalog.send(zone);
         }
@@ -223,7 +224,7 @@ impl Job for RefreshJob {
             state.contact.take_if(|(contact, before)| noted < *before + contact.elapsed());
         }
         let (contact, silent_before) = *state.contact.get_or_insert_with(|| (Instant::now(), self.silence(origin)));
-        state.is_renewed |= lock(&self.renewed).remove(origin);
+        state.is_renewed |= self.renewed.lock().remove(origin);
         let result = self.refresher.refresh(zone, state.is_renewed).await;
         let soa = self.refresher.cluster.zones.load().get(origin).map(|zone| zone.soa().clone());
         let bounded = |seconds: u32| Duration::from_secs(seconds.into()).clamp(LEAST_REFRESH, MOST_REFRESH);
@@ -271,7 +272,7 @@ impl Job for RefreshJob {
 impl LateZonesJob {
     /// The zones to delete, each with the source for the history.
     fn deletions(&self) -> Vec<(Name, EditSource)> {
-        let (mut gone, zones) = (lock(&self.gone), self.cluster.zones.load());
+        let (mut gone, zones) = (self.gone.lock(), self.cluster.zones.load());
         gone.zones.retain(|_, (at, _)| at.elapsed() < LONGEST_TRANSFER);
         if gone.zones.is_empty() || gone.seen.replace(zones.generation()) == Some(zones.generation()) {
             return Vec::new();
@@ -301,14 +302,10 @@ impl Job for LateZonesJob {
         for (zone, source) in self.deletions() {
             tracing::info!(%zone, reason = source.note, "a zone that was on its way is deleted");
             if let Err(error) = delete_members(&self.cluster, &[zone].into(), &source).await {
-                lock(&self.gone).seen = None;
+                self.gone.lock().seen = None;
                 result = result.and(Err(error));
             }
         }
         result
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -9,11 +9,11 @@ use std::collections::HashMap;
 use std::future::poll_fn;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::pin::Pin;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll};
 
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
+use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, WeakUnboundedSender, unbounded_channel};
 use tokio::task::{JoinSet, coop};
@@ -61,7 +61,7 @@ impl Turns {
     /// The client's task with the least work, or a new one while it has fewer than there are threads. Must be called on
     /// the runtime that serves the client.
     pub(super) fn task(&self, client: ClientId) -> ClientTask {
-        let all = &mut *self.lock();
+        let all = &mut *self.0.lock();
         while all.running.try_join_next().is_some() {}
         if all.clients.len() >= all.clean_at {
             all.clients.retain(|_, tasks| tasks.iter().any(|task| task.strong_count() > 0));
@@ -82,12 +82,7 @@ impl Turns {
 
     /// Ends all tasks with their work.
     pub(super) fn cut(&self) {
-        self.lock().running.abort_all();
-    }
-
-    fn lock(&self) -> MutexGuard<'_, TasksByClient> {
-        // The code under this lock does not panic.
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock().running.abort_all();
     }
 }
 

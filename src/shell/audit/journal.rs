@@ -6,9 +6,10 @@ use std::io::{self, Write};
 use std::net::IpAddr;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio_util::sync::CancellationToken;
 
@@ -78,7 +79,7 @@ impl AuditJournal {
 
     /// Notes that a client was let in.
     pub fn used(&self, kind: CredentialKind, name: &str, client: IpAddr) {
-        let (credential, mut noted) = (Credential { kind, name: name.to_owned() }, self.noted());
+        let (credential, mut noted) = (Credential { kind, name: name.to_owned() }, self.0.lock());
         if noted.uses.len() >= MAX_USES && !noted.uses.contains_key(&credential) {
             let oldest =
                 noted.uses.iter().min_by_key(|(_, (at_ms, _))| *at_ms).map(|(credential, _)| credential.clone());
@@ -92,7 +93,7 @@ impl AuditJournal {
     pub fn refused(&self, refusal: RefusedClient) {
         let RefusedClient { reason, client, credential, wanted, advice } = refusal;
         let now_ms = wall_ms();
-        let mut noted = self.noted();
+        let mut noted = self.0.lock();
         noted.refusals.note(RefusedAttempts {
             reason,
             client: Some(client.to_canonical()),
@@ -109,7 +110,7 @@ impl AuditJournal {
 
     /// The last use of each credential.
     pub fn uses(&self) -> Vec<CredentialUse> {
-        let noted = self.noted();
+        let noted = self.0.lock();
         let used = |(credential, &(at_ms, client)): (&Credential, &(u64, IpAddr))| CredentialUse {
             credential: credential.clone(),
             at_ms,
@@ -120,16 +121,12 @@ impl AuditJournal {
 
     /// The refused attempts, the newest first.
     pub fn refusals(&self) -> Vec<RefusedAttempts> {
-        self.noted().refusals.list(wall_ms())
-    }
-
-    fn noted(&self) -> MutexGuard<'_, Noted> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock().refusals.list(wall_ms())
     }
 
     /// Writes the file if it lacks something.
     fn write(&self, data: &Path) -> io::Result<()> {
-        if !std::mem::take(&mut self.noted().is_new) {
+        if !std::mem::take(&mut self.0.lock().is_new) {
             return Ok(());
         }
         let file = AuditFile { uses: self.uses(), refused: self.refusals() };
@@ -145,7 +142,7 @@ impl AuditJournal {
         write().inspect_err(|_| {
             let _ = fs::remove_file(&new);
             // The next attempt writes it.
-            self.noted().is_new = true;
+            self.0.lock().is_new = true;
         })
     }
 }

@@ -5,9 +5,10 @@
 //! others can be taken from it.
 
 use std::collections::VecDeque;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use super::file_system::FileSystem;
@@ -49,7 +50,7 @@ impl Batch {
 
     /// When the last file was begun.
     pub(super) fn advanced(&self) -> Instant {
-        self.queues().advanced
+        self.queues.lock().advanced
     }
 
     /// Works on the files, and returns all that were not taken meanwhile.
@@ -57,10 +58,10 @@ impl Batch {
         let mut shared = None;
         while let Some(work) = self.next() {
             let open = || FileSystem::open(&work.context.directory).map(Arc::new);
-            let has_many_writes = self.queues().staged.len() >= SINGLE_SYNCS;
+            let has_many_writes = self.queues.lock().staged.len() >= SINGLE_SYNCS;
             let file_system = if has_many_writes { shared.get_or_insert_with(open).clone() } else { None };
             let work = FileWork { is_in_batch: true, file_system, ..work }.run();
-            let queues = &mut *self.queues();
+            let queues = &mut *self.queues.lock();
             if matches!(work.progress, Progress::Staged(_)) { &mut queues.staged } else { &mut queues.done }.push(work);
         }
         let mut done = self.commit();
@@ -70,29 +71,25 @@ impl Batch {
 
     /// Takes the files that are done or not begun.
     pub(super) fn take_rest(&self) -> Vec<FileWork> {
-        let Queues { waiting, done, .. } = &mut *self.queues();
+        let Queues { waiting, done, .. } = &mut *self.queues.lock();
         done.drain(..).chain(waiting.drain(..)).collect()
     }
 
     /// Whether files wait for [`Batch::commit`].
     pub(super) fn has_staged(&self) -> bool {
-        !self.queues().staged.is_empty()
+        !self.queues.lock().staged.is_empty()
     }
 
     /// Commits the staged writes, and returns their files.
     pub(super) fn commit(&self) -> Vec<FileWork> {
-        let mut staged = std::mem::take(&mut self.queues().staged);
+        let mut staged = std::mem::take(&mut self.queues.lock().staged);
         commit(&mut staged);
         staged.into_iter().map(FileWork::resume).collect()
     }
 
     fn next(&self) -> Option<FileWork> {
-        let mut queues = self.queues();
+        let mut queues = self.queues.lock();
         queues.advanced = Instant::now();
         (queues.advanced < self.began + MAX_TIME).then(|| queues.waiting.pop_front()).flatten()
-    }
-
-    fn queues(&self) -> MutexGuard<'_, Queues> {
-        self.queues.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -7,9 +7,10 @@
 
 use std::collections::{BTreeSet, HashSet};
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::{fs, io};
 
+use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -84,7 +85,7 @@ impl Cache {
 
     /// Moves the small parts into the log that earlier releases kept as files.
     fn migrate(&self) -> io::Result<()> {
-        let (origins, mut moved) = (Vec::from_iter(self.contents().with_directory.iter().cloned()), Vec::new());
+        let (origins, mut moved) = (Vec::from_iter(self.contents.lock().with_directory.iter().cloned()), Vec::new());
         for origin in &origins {
             for part in [Part::Text, Part::Agreed, Part::Warnings] {
                 let path = self.path(origin, part);
@@ -93,9 +94,9 @@ impl Cache {
                 {
                     if part == Part::Agreed {
                         // A state without a file of warnings has none. Those in the log are from before a downgrade.
-                        self.contents().log.remove(origin, Part::Warnings)?;
+                        self.contents.lock().log.remove(origin, Part::Warnings)?;
                     }
-                    self.contents().log.put(origin, part, &value)?;
+                    self.contents.lock().log.put(origin, part, &value)?;
                     moved.push((origin, part));
                 }
             }
@@ -196,13 +197,13 @@ impl Cache {
     /// Waits until everything that was recorded is on disk.
     pub(super) fn sync(&self) -> io::Result<()> {
         let (file, is_linked) = {
-            let contents = self.contents();
+            let contents = self.contents.lock();
             (contents.log.file(), contents.is_linked)
         };
         file.sync_data()?;
         if !is_linked {
             atomic_write::sync_directory_of(&self.root.join(LOG))?;
-            self.contents().is_linked = true;
+            self.contents.lock().is_linked = true;
         }
         Ok(())
     }
@@ -224,7 +225,7 @@ impl Cache {
 
     /// The zones about which anything is kept.
     pub(super) fn origins(&self) -> BTreeSet<Name> {
-        let contents = self.contents();
+        let contents = self.contents.lock();
         contents.log.origins().chain(&contents.with_directory).cloned().collect()
     }
 
@@ -273,23 +274,23 @@ impl Cache {
                 result => return result?.ok_or_else(damaged).map(Some),
             }
         }
-        let value = self.contents().log.get(origin, part)?;
+        let value = self.contents.lock().log.get(origin, part)?;
         value.map(|value| decode(&value).ok_or_else(damaged)).transpose()
     }
 
     /// Replaces a part, in the log if it fits.
     fn put(&self, origin: &Name, part: Part, value: &[u8]) -> io::Result<()> {
         if value.len() <= MAX_VALUE {
-            self.contents().log.put(origin, part, value)?;
+            self.contents.lock().log.put(origin, part, value)?;
             return self.remove_file(origin, part);
         }
         let replace = if part == Part::Bases { atomic_write::replace } else { atomic_write::replace_soon };
         replace(&self.new_file(origin, part)?, value)?;
-        self.contents().log.remove(origin, part)
+        self.contents.lock().log.remove(origin, part)
     }
 
     fn remove(&self, origin: &Name, part: Part) -> io::Result<()> {
-        let from_log = self.contents().log.remove(origin, part);
+        let from_log = self.contents.lock().log.remove(origin, part);
         self.remove_file(origin, part).and(from_log)
     }
 
@@ -303,7 +304,7 @@ impl Cache {
             _ => {}
         }
         if fs::remove_dir(self.directory(origin)).is_ok() {
-            self.contents().with_directory.remove(origin);
+            self.contents.lock().with_directory.remove(origin);
         }
         Ok(())
     }
@@ -311,13 +312,13 @@ impl Cache {
     /// Creates the zone's directory, and returns the path for a part in it.
     fn new_file(&self, origin: &Name, part: Part) -> io::Result<PathBuf> {
         fs::create_dir_all(self.directory(origin))?;
-        self.contents().with_directory.insert(origin.clone());
+        self.contents.lock().with_directory.insert(origin.clone());
         Ok(self.path(origin, part))
     }
 
     /// The short form of a long name does not tell its zone, so such a directory is not in the list.
     fn has_directory(&self, origin: &Name) -> bool {
-        origin::is_too_long(origin) || self.contents().with_directory.contains(origin)
+        origin::is_too_long(origin) || self.contents.lock().with_directory.contains(origin)
     }
 
     fn path(&self, origin: &Name, part: Part) -> PathBuf {
@@ -326,10 +327,6 @@ impl Cache {
 
     fn directory(&self, origin: &Name) -> PathBuf {
         self.root.join(origin::stem(origin))
-    }
-
-    fn contents(&self) -> MutexGuard<'_, Contents> {
-        self.contents.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -3,8 +3,8 @@
 use std::fs::File;
 use std::io;
 use std::path::Path;
-use std::sync::{Mutex, PoisonError};
 
+use parking_lot::Mutex;
 use rustix::fs::{fstatfs, syncfs};
 
 /// ext4, XFS and Btrfs in statfs(2). FUSE, for example, ignores the call.
@@ -31,7 +31,7 @@ impl FileSystem {
 
     /// Waits until all of its files are on disk.
     pub(super) fn sync(&self) -> io::Result<()> {
-        let mut status = self.status.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut status = self.status.lock();
         *status = status.and_then(|()| syncfs(&self.directory));
         status.map_err(io::Error::from)
     }

@@ -5,7 +5,9 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
+
+use parking_lot::Mutex;
 
 use crate::master::ZoneFile;
 
@@ -36,11 +38,11 @@ pub struct DeclaredPaths(Arc<Mutex<BTreeSet<PathBuf>>>);
 
 impl DeclaredPaths {
     pub(super) fn extend<'p>(&self, paths: impl IntoIterator<Item = &'p PathBuf>) {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).extend(paths.into_iter().cloned());
+        self.0.lock().extend(paths.into_iter().cloned());
     }
 
     pub(super) fn contains(&self, path: &Path) -> bool {
-        let declared = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let declared = self.0.lock();
         path.ancestors().any(|path| declared.contains(path))
     }
 }

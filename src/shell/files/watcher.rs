@@ -7,8 +7,9 @@ use std::mem::MaybeUninit;
 use std::os::fd::OwnedFd;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use rustix::fs::inotify::{self, CreateFlags, ReadFlags, WatchFlags};
 use tokio::io::unix::AsyncFd;
 use tokio::sync::mpsc;
@@ -119,7 +120,7 @@ impl WatchedDirectories {
         // Without `MASK_ADD`, the kernel clears the mask of an existing watch for a moment, and can lose an event.
         let added = inotify::add_watch(inotify, path, CHANGES | WatchFlags::MASK_ADD);
         match added {
-            Ok(watch) if !self.paths().entry(watch).or_default().insert(path.to_owned()) => return,
+            Ok(watch) if !self.paths.lock().entry(watch).or_default().insert(path.to_owned()) => return,
             Err(error) if path.exists() => {
                 tracing::warn!(path = %path.display(), %error, "cannot watch a directory of zone files");
             }
@@ -135,7 +136,7 @@ impl WatchedDirectories {
 
     fn retain(&self, is_kept: impl Fn(i32, &Path) -> bool) {
         let Some(inotify) = &self.inotify else { return };
-        self.paths().retain(|watch, paths| {
+        self.paths.lock().retain(|watch, paths| {
             paths.retain(|path| is_kept(*watch, path));
             if paths.is_empty() {
                 // The kernel has removed the watch already if the directory is gone.
@@ -153,7 +154,7 @@ impl WatchedDirectories {
             let event = events.next().ok()?;
             hints.extend(event.events().contains(ReadFlags::QUEUE_OVERFLOW).then_some(Hint::Lost));
             let name = event.file_name().map(|name| OsStr::from_bytes(name.to_bytes()));
-            for directory in self.paths().get(&event.wd()).into_iter().flatten() {
+            for directory in self.paths.lock().get(&event.wd()).into_iter().flatten() {
                 let path = name.map_or_else(|| directory.clone(), |name| directory.join(name));
                 hints.extend((!is_temporary(&path)).then(|| Hint::At(path, FileChange::of(event.events()))));
             }
@@ -161,10 +162,6 @@ impl WatchedDirectories {
                 return Some(hints);
             }
         }
-    }
-
-    fn paths(&self) -> MutexGuard<'_, BTreeMap<i32, BTreeSet<PathBuf>>> {
-        self.paths.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

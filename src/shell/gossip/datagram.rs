@@ -1,8 +1,9 @@
 //! The datagram transport: one UDP socket, sealed payloads, and counters for dropped datagrams.
 
 use std::net::{IpAddr, SocketAddr};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use rustix::net::{RecvFlags, recvfrom};
 use socket2::SockRef;
 
@@ -35,7 +36,7 @@ impl Datagrams {
             tracing::error!(%to, len = payload.len(), "a datagram that is too long was not sent");
             return;
         }
-        let datagram = self.sealer().seal(to, payload);
+        let datagram = self.sealer.lock().seal(to, payload);
         self.send_sealed(to, &datagram);
     }
 
@@ -79,14 +80,10 @@ impl Datagrams {
         self.metrics.gossip_malformed.inc();
     }
 
-    fn sealer(&self) -> MutexGuard<'_, Sealer> {
-        self.sealer.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Opens the datagram in the buffer, or counts the reason why it cannot.
     fn open(&mut self, len: usize, from: SocketAddr) -> Option<(SocketAddr, Vec<u8>)> {
         let from = SocketAddr::new(from.ip().to_canonical(), from.port());
-        let opened = self.sealer().open(from, &self.buffer[..len]);
+        let opened = self.sealer.lock().open(from, &self.buffer[..len]);
         match opened {
             Ok(Opened::Payload(payload)) => {
                 self.metrics.gossip_datagrams.inc();

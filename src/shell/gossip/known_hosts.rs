@@ -2,7 +2,8 @@
 
 use std::collections::HashSet;
 use std::net::IpAddr;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use parking_lot::Mutex;
 
 /// The most hosts that are remembered. Beyond that all are removed, and each returns with its next datagram.
 const MAX_HOSTS: usize = 10_000;
@@ -14,7 +15,7 @@ pub(super) struct KnownHosts(Mutex<HashSet<IpAddr>>);
 impl KnownHosts {
     /// Records that an authentic datagram came from this host.
     pub(super) fn note(&self, host: IpAddr) {
-        let mut hosts = self.hosts();
+        let mut hosts = self.0.lock();
         if hosts.len() >= MAX_HOSTS {
             hosts.clear();
         }
@@ -22,11 +23,6 @@ impl KnownHosts {
     }
 
     pub(super) fn contains(&self, host: IpAddr) -> bool {
-        self.hosts().contains(&host)
-    }
-
-    fn hosts(&self) -> MutexGuard<'_, HashSet<IpAddr>> {
-        // No code panics while it holds the lock.
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock().contains(&host)
     }
 }

@@ -2,10 +2,11 @@
 
 use std::collections::HashMap;
 use std::net::{IpAddr, SocketAddr};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
+use parking_lot::Mutex;
 use tokio::net::{TcpSocket, TcpStream};
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, timeout};
@@ -99,7 +100,7 @@ impl ConnectionPool {
     /// The same for an inquiry, which does not count against the limit for other requests.
     pub(super) async fn inquire(&self, to: SocketAddr, payload: &[u8]) -> Result<Vec<u8>, RequestError> {
         let of_peer = {
-            let mut all = self.peer_permits.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut all = self.peer_permits.lock();
             all.retain(|_, permits| Arc::strong_count(permits) > 1);
             let (reserved, shared) = (Semaphore::new(RESERVED_PER_PEER), Semaphore::new(MAX_INQUIRIES_PER_PEER));
             Arc::clone(all.entry(to).or_insert_with(|| Arc::new(PeerPermits { reserved, shared })))
@@ -154,14 +155,14 @@ impl ConnectionPool {
     }
 
     fn take_idle(&self, to: Path) -> Option<PeerStream> {
-        let mut idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut idle = self.idle.lock();
         let streams = idle.get_mut(&to)?;
         streams.retain(|(stream, since)| since.elapsed() < IDLE && self.secrets.find(stream.key()).is_some());
         streams.pop().map(|(stream, _)| stream)
     }
 
     fn keep_idle(&self, to: Path, stream: PeerStream) {
-        let mut idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut idle = self.idle.lock();
         idle.retain(|_, streams| {
             streams.retain(|(_, since)| since.elapsed() < IDLE);
             !streams.is_empty()

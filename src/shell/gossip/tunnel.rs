@@ -5,9 +5,10 @@
 
 use std::collections::{HashMap, VecDeque};
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::sync::{Notify, mpsc};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
@@ -72,7 +73,7 @@ impl Tunnel {
     pub(super) fn accept(&self, from: SocketAddr, request: &[u8]) -> bool {
         let Some((&TUNNEL, datagrams)) = request.split_first() else { return false };
         let Ok(datagrams) = codec::decode::<Vec<Vec<u8>>>(datagrams) else { return false };
-        let mut arrived = self.arrived.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut arrived = self.arrived.0.lock();
         let room = MAX_WAITING - arrived.len();
         let usable = datagrams.into_iter().filter(|datagram| datagram.len() <= codec::MAX_DECODED_DATAGRAM);
         arrived.extend(usable.take(room).map(|datagram| (from, datagram)));
@@ -81,7 +82,7 @@ impl Tunnel {
     }
 
     pub(super) fn try_receive(&self) -> Option<Arrived> {
-        self.arrived.0.lock().unwrap_or_else(PoisonError::into_inner).pop_front()
+        self.arrived.0.lock().pop_front()
     }
 
     /// Waits for a datagram. Dropping the future loses nothing.

@@ -5,9 +5,11 @@
 //! are taken from one in [`SAMPLE`] answers.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
+
+use parking_lot::Mutex;
 
 /// One in this many answers is looked at more closely.
 const SAMPLE: u64 = 64;
@@ -92,13 +94,13 @@ impl AnswerCounts {
     /// A table for a thread that answers.
     pub fn new_table(&self) -> Arc<AnswerTable> {
         let table = Arc::<AnswerTable>::default();
-        self.tables.lock().unwrap_or_else(PoisonError::into_inner).push(Arc::clone(&table));
+        self.tables.lock().push(Arc::clone(&table));
         table
     }
 
     /// Counts an answer of the sample for its zone. If another thread is doing that, it is left out.
     pub fn count_zone(&self, zone: &str) {
-        let Ok(mut zones) = self.zones.try_lock() else { return };
+        let Some(mut zones) = self.zones.try_lock() else { return };
         let zone = if zones.len() < MAX_ZONES || zones.contains_key(zone) { zone } else { "" };
         *zones.entry(zone.to_owned()).or_default() += SAMPLE;
     }
@@ -106,7 +108,7 @@ impl AnswerCounts {
     /// The number of answers by type and response code, without those that are 0.
     pub fn by_type(&self) -> Vec<(&'static str, &'static str, u64)> {
         let mut found = Vec::new();
-        let tables = self.tables.lock().unwrap_or_else(PoisonError::into_inner);
+        let tables = self.tables.lock();
         for row in 0..ROWS {
             for (rcode, name) in RCODES.iter().enumerate() {
                 let count = tables.iter().map(|table| table.answers[row][rcode].load(Ordering::Relaxed)).sum();
@@ -120,12 +122,12 @@ impl AnswerCounts {
 
     /// The number of answers by zone, estimated from a sample.
     pub fn by_zone(&self) -> BTreeMap<String, u64> {
-        self.zones.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.zones.lock().clone()
     }
 
     /// The times of a sample of the answers.
     pub fn times(&self) -> TimeHistogram {
-        let tables = self.tables.lock().unwrap_or_else(PoisonError::into_inner);
+        let tables = self.tables.lock();
         let mut histogram = TimeHistogram::default();
         let ends = BUCKETS_US.iter().map(|end| *end as f64 / 1e6).chain([f64::INFINITY]);
         let mut total = 0;

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{PoisonError, RwLock};
+
+use parking_lot::RwLock;
 
 /// How many answers each policy zone has blocked. There are as many entries as policy zones.
 #[derive(Debug, Default)]
@@ -11,19 +12,19 @@ pub struct BlockedCounts(RwLock<BTreeMap<String, AtomicU64>>);
 impl BlockedCounts {
     /// Counts an answer that this zone blocks.
     pub fn count(&self, zone: &str) {
-        let counts = self.0.read().unwrap_or_else(PoisonError::into_inner);
+        let counts = self.0.read();
         if let Some(count) = counts.get(zone) {
             count.fetch_add(1, Ordering::Relaxed);
             return;
         }
         drop(counts);
-        let mut counts = self.0.write().unwrap_or_else(PoisonError::into_inner);
+        let mut counts = self.0.write();
         counts.entry(zone.to_owned()).or_default().fetch_add(1, Ordering::Relaxed);
     }
 
     /// The counts so far.
     pub fn by_zone(&self) -> Vec<(String, u64)> {
-        let counts = self.0.read().unwrap_or_else(PoisonError::into_inner);
+        let counts = self.0.read();
         counts.iter().map(|(zone, count)| (zone.clone(), count.load(Ordering::Relaxed))).collect()
     }
 }

@@ -2,7 +2,8 @@
 
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicU16, Ordering};
-use std::sync::{Mutex, PoisonError};
+
+use parking_lot::Mutex;
 
 /// The address from which the node currently queries itself, if any. Traffic from there is neither counted nor
 /// logged. It is alone in its part of the cache, because every query reads it, and writes to the counters beside it.
@@ -18,7 +19,7 @@ impl OwnQueries {
     /// Notes the sockets of the next queries. Only those with the port of the first one are recognised.
     pub fn come_from(&self, sources: Vec<SocketAddr>) {
         let port = sources.first().map_or(0, SocketAddr::port);
-        *self.sources.lock().unwrap_or_else(PoisonError::into_inner) = sources;
+        *self.sources.lock() = sources;
         self.port.store(port, Ordering::Release);
     }
 
@@ -29,6 +30,6 @@ impl OwnQueries {
 
     #[cold]
     fn is_source(&self, source: SocketAddr) -> bool {
-        self.sources.lock().unwrap_or_else(PoisonError::into_inner).contains(&source)
+        self.sources.lock().contains(&source)
     }
 }

@@ -1,7 +1,9 @@
 //! The latency of each upstream query, for the query statistics.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+
+use parking_lot::Mutex;
 
 /// The most times that wait to be fetched. Further ones are left out.
 const MAX_WAITING: usize = 1 << 16;
@@ -33,7 +35,7 @@ impl UpstreamTimes {
     /// Notes a time, if it is wanted.
     pub fn note(&self, time: impl FnOnce() -> UpstreamTime) {
         if self.is_on.load(Ordering::Relaxed) {
-            let mut waiting = self.waiting.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut waiting = self.waiting.lock();
             if waiting.len() < MAX_WAITING {
                 waiting.push(time());
             }
@@ -42,6 +44,6 @@ impl UpstreamTimes {
 
     /// The times since the last call.
     pub fn take(&self) -> Vec<UpstreamTime> {
-        std::mem::take(&mut *self.waiting.lock().unwrap_or_else(PoisonError::into_inner))
+        std::mem::take(&mut *self.waiting.lock())
     }
 }

@@ -2,9 +2,10 @@
 
 use std::fmt;
 use std::ops::Deref;
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 
 use arc_swap::{ArcSwap, Guard};
+use parking_lot::Mutex;
 
 use crate::access::Revocations;
 use crate::cluster_state::ClusterSnapshot;
@@ -78,34 +79,34 @@ impl Published {
 
     /// Publishes these zones, with what the cluster has decided in them.
     pub fn publish(&self, zones: Arc<ZoneSet>) {
-        let _next = self.next.lock().unwrap_or_else(PoisonError::into_inner);
+        let _next = self.next.lock();
         let snapshot = self.load().next(zones);
         self.publish_snapshot(snapshot);
     }
 
     /// Reads again what the cluster has decided, after its key has changed.
     pub fn read_again(&self) {
-        let _next = self.next.lock().unwrap_or_else(PoisonError::into_inner);
+        let _next = self.next.lock();
         let newest = self.load().snapshot.clone();
         self.publish_snapshot(newest.next(Arc::clone(newest.zones())));
     }
 
     /// Treats these zones as policy zones from now on.
     pub fn set_policy_zones(&self, origins: Vec<Name>) {
-        let _next = self.next.lock().unwrap_or_else(PoisonError::into_inner);
+        let _next = self.next.lock();
         let snapshot = self.load().with_policy_zones(origins);
         snapshot.into_iter().for_each(|snapshot| self.publish_snapshot(snapshot));
     }
 
     /// Refuses these credentials and sessions from now on, although the zones still have them.
     pub fn revoke(&self, revocations: &Revocations) {
-        let _next = self.next.lock().unwrap_or_else(PoisonError::into_inner);
+        let _next = self.next.lock();
         self.publish_revoking(revocations);
     }
 
     /// The same without waiting. Returns `false` if another thread is publishing.
     pub fn try_revoke(&self, revocations: &Revocations) -> bool {
-        self.next.try_lock().map(|_next| self.publish_revoking(revocations)).is_ok()
+        self.next.try_lock().map(|_next| self.publish_revoking(revocations)).is_some()
     }
 
     fn publish_revoking(&self, revocations: &Revocations) {

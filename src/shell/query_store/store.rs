@@ -3,10 +3,11 @@
 use std::collections::HashMap;
 use std::path::PathBuf;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex, OnceLock, Weak};
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 use std::{io, thread};
 
+use parking_lot::Mutex;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
@@ -14,7 +15,7 @@ use super::block_files::BlockFiles;
 use super::journal::{Journal, SETTLED_MS, Unwritten, count, find};
 use super::log_block::LogBlock;
 use super::settings::QuerySettings;
-use super::tap::{Consumer, NotedAnswer, QueryTap, lock};
+use super::tap::{Consumer, NotedAnswer, QueryTap};
 use crate::host::{spawn_blocking, wall_ms};
 use crate::metrics::Metrics;
 use crate::ports::{DeviceLookup, Published};
@@ -61,22 +62,22 @@ impl QueryStore {
     pub fn start(self: Arc<Self>) -> io::Result<Arc<QueryStore>> {
         let (taker, kept) = (Arc::clone(&self.taker), Arc::downgrade(&self));
         let thread = thread::Builder::new().name("queries".to_owned()).spawn(move || keep(&taker, &kept))?;
-        *lock(&self.taker.thread) = Some(thread.thread().clone());
+        *self.taker.thread.lock() = Some(thread.thread().clone());
         self.taker.wake();
         Ok(self)
     }
 
     /// Logs queries with these settings from now on. Data that they no longer permit is removed.
     pub fn configure(&self, settings: QuerySettings) {
-        if lock(&self.journal).settings == settings {
+        if self.journal.lock().settings == settings {
             return;
         }
         let exclusions = Exclusions::new(&settings.ignored_clients, &settings.ignored_names);
         // A write that is under way would bring back what is removed here.
-        let _writing = lock(&self.writing);
-        let mut journal = lock(&self.journal);
+        let _writing = self.writing.lock();
+        let mut journal = self.journal.lock();
         self.collect(&mut journal);
-        *lock(&self.exclusions) = exclusions;
+        *self.exclusions.lock() = exclusions;
         let (before, is_on) = (&journal.settings, settings.is_on());
         self.taker.is_on.store(is_on, Ordering::Relaxed);
         self.metrics.upstream_times.want(is_on);
@@ -98,7 +99,7 @@ impl QueryStore {
     /// A tap for a thread that answers.
     pub fn new_tap(&self) -> Arc<QueryTap> {
         let tap = Arc::new(QueryTap::new(Arc::clone(&self.taker)));
-        let mut taps = lock(&self.taps);
+        let mut taps = self.taps.lock();
         // The answers of a thread that has ended are still collected.
         taps.retain(|tap| Arc::strong_count(tap) > 1 || !tap.is_empty());
         taps.push(Arc::clone(&tap));
@@ -107,7 +108,7 @@ impl QueryStore {
 
     /// Takes the answers that wait.
     fn collect(&self, journal: &mut Journal) {
-        let taps = lock(&self.taps).clone();
+        let taps = self.taps.lock().clone();
         // Each tap continues with the memory of the one before.
         let (now_ms, mut answers) = (wall_ms(), std::mem::take(&mut journal.spare));
         for tap in taps {
@@ -131,7 +132,7 @@ impl QueryStore {
 
     /// Removes the queries of ignored clients and for ignored names.
     fn exclude(&self, answers: &mut Vec<NotedAnswer>) {
-        let exclusions = lock(&self.exclusions);
+        let exclusions = self.exclusions.lock();
         if exclusions.is_empty() {
             return;
         }
@@ -158,7 +159,7 @@ impl QueryStore {
     /// Finds queries. This reads files, and blocks the thread.
     pub fn search(&self, wanted: &QuerySearch) -> FoundQueries {
         let (begun, span, wanted) = {
-            let mut journal = lock(&self.journal);
+            let mut journal = self.journal.lock();
             self.collect(&mut journal);
             let span = self.span(&journal);
             let until_ms = if wanted.is_settled { span.now_ms.saturating_sub(SETTLED_MS) } else { span.now_ms + 1 };
@@ -175,13 +176,13 @@ impl QueryStore {
 
     fn span(&self, journal: &Journal) -> KeptSpan {
         let mut span = journal.span(wall_ms());
-        span.problem.clone_from(&lock(&self.problem));
+        span.problem.clone_from(&self.problem.lock());
         span
     }
 
     /// Statistics of the queries that a search would find. Unless that is all of its time, this reads files and blocks the thread.
     pub fn figures(&self, wanted: &QuerySearch) -> NodeFigures {
-        let mut journal = lock(&self.journal);
+        let mut journal = self.journal.lock();
         self.collect(&mut journal);
         let kept = self.span(&journal);
         // Queries from when the clock was ahead do not count yet.
@@ -198,7 +199,7 @@ impl QueryStore {
 
     /// The queries since a time that each policy zone has blocked or rewritten. This reads files and blocks the thread.
     pub fn policy_hits(&self, from_ms: u64) -> PolicyHits {
-        let mut journal = lock(&self.journal);
+        let mut journal = self.journal.lock();
         self.collect(&mut journal);
         let (mut hits, blocks) = journal.begin_hits(from_ms);
         drop(journal);
@@ -215,17 +216,17 @@ impl QueryStore {
     }
 
     fn write_new(&self, with_stats: bool) {
-        let _writing = lock(&self.writing);
+        let _writing = self.writing.lock();
         let unwritten = {
-            let mut journal = lock(&self.journal);
+            let mut journal = self.journal.lock();
             self.collect(&mut journal);
             journal.tidy(wall_ms(), Instant::now(), with_stats)
         };
         let Some(unwritten) = unwritten else { return };
         let (written, result) = unwritten.write();
-        let mut journal = lock(&self.journal);
+        let mut journal = self.journal.lock();
         journal.written(written);
-        let mut problem = lock(&self.problem);
+        let mut problem = self.problem.lock();
         match result {
             Ok(()) if problem.take().is_some() => tracing::info!("queries are written to the disk again"),
             Ok(()) => {}
@@ -261,13 +262,13 @@ fn keep(taker: &Consumer, store: &Weak<QueryStore>) {
         thread::park_timeout(COLLECT_EVERY);
         let Some(store) = store.upgrade() else { return };
         let has_block = {
-            let mut journal = lock(&store.journal);
+            let mut journal = store.journal.lock();
             store.collect(&mut journal);
             journal.has_unwritten_block()
         };
         let now_ms = wall_ms();
         let pause = match has_block {
-            true if lock(&store.problem).is_none() => Duration::ZERO,
+            true if store.problem.lock().is_none() => Duration::ZERO,
             true => TRY_AGAIN,
             false => WRITE_EVERY,
         };

@@ -1,10 +1,11 @@
 //! The way of answers from the threads that give them to the store. Each thread has a tap of its own, so none waits for another.
 
 use std::net::IpAddr;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::Thread;
 
+use parking_lot::{Mutex, MutexGuard};
 use smallvec::SmallVec;
 
 use crate::net::HardwareAddress;
@@ -48,7 +49,7 @@ pub(super) struct Consumer {
 
 impl Consumer {
     pub(super) fn wake(&self) {
-        if let Some(thread) = &*lock(&self.thread) {
+        if let Some(thread) = &*self.thread.lock() {
             thread.unpark();
         }
     }
@@ -73,17 +74,17 @@ impl QueryTap {
         if !self.taker.is_on.load(Ordering::Relaxed) {
             return None;
         }
-        let waiting = lock(&self.waiting);
+        let waiting = self.waiting.lock();
         Some(NotedBatch { tap: self, begin: waiting.len(), waiting })
     }
 
     pub(super) fn is_empty(&self) -> bool {
-        lock(&self.waiting).is_empty()
+        self.waiting.lock().is_empty()
     }
 
     /// Fills an empty list with the answers that wait. Returns how many were left out.
     pub(super) fn take(&self, answers: &mut Vec<NotedAnswer>) -> u64 {
-        std::mem::swap(&mut *lock(&self.waiting), answers);
+        std::mem::swap(&mut *self.waiting.lock(), answers);
         self.left_out.swap(0, Ordering::Relaxed)
     }
 }
@@ -121,8 +122,4 @@ impl Drop for NotedBatch<'_> {
             self.tap.taker.wake();
         }
     }
-}
-
-pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -4,9 +4,9 @@
 use std::io;
 use std::os::fd::OwnedFd;
 use std::sync::atomic::{AtomicBool, AtomicU16, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use hashbrown::HashMap;
+use parking_lot::Mutex;
 use rustix::io::Errno;
 use rustix::net::{RecvFlags, SendFlags, recv, send};
 use tokio::io::unix::AsyncFd;
@@ -45,11 +45,7 @@ impl Link {
 
     /// When the last query was sent.
     pub(super) fn last_used(&self) -> Instant {
-        *self.last_used.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn waiting(&self) -> MutexGuard<'_, HashMap<u16, oneshot::Sender<Vec<u8>>>> {
-        self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
+        *self.last_used.lock()
     }
 
     /// Sends a DNS query and waits for the response, which has the same id. `None` if the child had ended before.
@@ -79,7 +75,7 @@ impl Link {
     }
 
     async fn send(&self, query: &[u8]) -> io::Result<()> {
-        *self.last_used.lock().unwrap_or_else(PoisonError::into_inner) = Instant::now();
+        *self.last_used.lock() = Instant::now();
         let socket = self.socket.get_ref();
         loop {
             match send(socket, query, SendFlags::DONTWAIT | SendFlags::NOSIGNAL) {
@@ -105,7 +101,7 @@ impl Link {
                 let response = &buffer[..length];
                 let id = response.first_chunk().map(|id| u16::from_be_bytes(*id));
                 let (sender, is_last) = {
-                    let mut waiting = self.waiting();
+                    let mut waiting = self.waiting.lock();
                     (id.and_then(|id| waiting.remove(&id)), waiting.is_empty())
                 };
                 if let Some(sender) = sender {
@@ -124,12 +120,12 @@ impl Link {
     /// The child has ended: nobody has to wait any more.
     fn close(&self) {
         self.is_closed.store(true, Ordering::Relaxed);
-        self.waiting().clear();
+        self.waiting.lock().clear();
     }
 
     /// Finds a free id.
     fn register(&self, sender: oneshot::Sender<Vec<u8>>) -> Result<Registered<'_>, EngineError> {
-        let mut waiting = self.waiting();
+        let mut waiting = self.waiting.lock();
         let mut ids = (0..=u16::MAX).map(|_| self.next_id.fetch_add(1, Ordering::Relaxed));
         let busy = || EngineError::Unavailable("too many recursive queries are in progress".to_owned());
         let id = ids.find(|id| !waiting.contains_key(id)).ok_or_else(busy)?;
@@ -146,6 +142,6 @@ struct Registered<'a> {
 
 impl Drop for Registered<'_> {
     fn drop(&mut self) {
-        self.link.waiting().remove(&self.id);
+        self.link.waiting.lock().remove(&self.id);
     }
 }

@@ -8,7 +8,6 @@
 //! is remembered.
 
 use std::pin::{Pin, pin};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -16,6 +15,7 @@ use domain::base::Message;
 use domain::base::iana::Rcode;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
+use parking_lot::Mutex;
 use tokio::time::error::Elapsed;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -55,20 +55,16 @@ impl PlainTransport {
         }
     }
 
-    fn quirks(&self) -> MutexGuard<'_, UpstreamQuirks> {
-        self.quirks.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Queries in the mode that is known to work, and in all others if that fails.
     pub(super) async fn ask(&self, query: &UpstreamQuery) -> Result<Message<Bytes>, Fault> {
         let (mode, time_limit) = {
-            let (quirks, now) = (self.quirks(), Instant::now());
+            let (quirks, now) = (self.quirks.lock(), Instant::now());
             (quirks.mode(now), quirks.time_limit(now))
         };
         let mut first = pin!(self.ask_in(mode, query));
         match timeout(time_limit, &mut first).await {
             Ok(Ok(response)) if !refuses_format(&response) => {
-                self.quirks().answered(mode, Instant::now());
+                self.quirks.lock().answered(mode, Instant::now());
                 Ok(response)
             }
             early => Box::pin(self.ask_in_all(mode, early, first, query)).await,
@@ -117,7 +113,7 @@ impl PlainTransport {
             }
         }
         let Some((mode, response)) = best else { return last };
-        self.quirks().answered(mode, Instant::now());
+        self.quirks.lock().answered(mode, Instant::now());
         Ok(response)
     }
 
@@ -128,7 +124,7 @@ impl PlainTransport {
             QueryMode::SmallUdp => Some(SHORT_PAYLOAD),
             QueryMode::NoEdns => None,
         };
-        let has_fixed_case = self.quirks().changes_case(Instant::now());
+        let has_fixed_case = self.quirks.lock().changes_case(Instant::now());
         let bits = if has_fixed_case { [0; 32] } else { random() };
         let sent = SentQuery::new(query, random(), payload).with_case(bits);
         let response = sent.exchange(&self.sockets).await?;
@@ -162,7 +158,7 @@ impl PlainTransport {
         if let Ok(Ok(response)) = timeout(CONFIRMATION_TIME, self.streams.ask(query.clone())).await {
             return Ok(response);
         }
-        self.quirks().note_changed_case(Instant::now());
+        self.quirks.lock().note_changed_case(Instant::now());
         sent.with_own_case(response)
     }
 }

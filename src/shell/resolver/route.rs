@@ -3,11 +3,12 @@
 use std::future::poll_fn;
 use std::ops::Deref;
 use std::pin::Pin;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
 
 use domain::base::iana::Rcode;
+use parking_lot::Mutex;
 use smallvec::SmallVec;
 use tokio::time::{Instant, timeout, timeout_at};
 

@@ -8,8 +8,8 @@ use std::io;
 use std::mem::MaybeUninit;
 use std::net::SocketAddr;
 use std::os::fd::OwnedFd;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use parking_lot::Mutex;
 use rustix::net::{RecvFlags, SendFlags, connect, connect_unspec, getsockname, recv, send};
 use socket2::{Domain, Socket, Type};
 use tokio::io::Interest;
@@ -68,7 +68,7 @@ impl UpstreamSockets {
 
     /// Takes an idle socket of this runtime. If there is none, makes room for a new one.
     fn take_idle(&self, runtime: runtime::Id) -> Option<WatchedSocket> {
-        let mut idle = self.idle();
+        let mut idle = self.idle.lock();
         let found = idle.iter().rposition(|socket| socket.runtime == runtime).and_then(|index| idle.remove(index));
         if idle.len() > self.permits.available_permits() {
             idle.pop_front();
@@ -79,10 +79,6 @@ impl UpstreamSockets {
     fn open(&self, runtime: runtime::Id) -> io::Result<WatchedSocket> {
         let socket = Socket::new(Domain::for_address(self.upstream), Type::DGRAM.nonblocking().cloexec(), None)?;
         Ok(WatchedSocket { descriptor: watch_to_read(socket.into())?, runtime })
-    }
-
-    fn idle(&self) -> MutexGuard<'_, VecDeque<WatchedSocket>> {
-        self.idle.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -110,7 +106,7 @@ impl QuerySocket<'_> {
         let has_no_port =
             || matches!(getsockname(descriptor).map(SocketAddr::try_from), Ok(Ok(own)) if own.port() == 0);
         if connect_unspec(descriptor).is_ok() && (!is_new || has_no_port()) && is_empty(descriptor) {
-            let mut idle = sockets.idle();
+            let mut idle = sockets.idle.lock();
             if idle.len() == MAX_IDLE {
                 idle.pop_front();
             }
@@ -172,7 +168,7 @@ mod tests {
             let mut ports = Vec::new();
             for _ in 0..200 {
                 ports.push(exchange(&upstream, &sockets, &[b"response"]).await.0.port());
-                let idle = sockets.idle();
+                let idle = sockets.idle.lock();
                 let own = idle.iter().map(|socket| getsockname(&socket.descriptor).expect("an address"));
                 let own: Vec<u16> = own.map(|own| SocketAddr::try_from(own).expect("of the Internet").port()).collect();
                 assert_eq!(own, [0], "one socket is idle, without a port");
@@ -212,7 +208,7 @@ mod tests {
             for _ in 0..MAX_IDLE + 2 {
                 assert_eq!(runtime().block_on(exchange(&upstream, &sockets, &[b"response"])).1, b"response");
             }
-            assert_eq!(sockets.idle().len(), kept);
+            assert_eq!(sockets.idle.lock().len(), kept);
         }
     }
 }

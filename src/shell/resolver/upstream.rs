@@ -2,10 +2,11 @@
 
 use std::net::IpAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use domain::base::iana::Rcode;
+use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use tokio::time::{Instant, sleep_until, timeout};
 
@@ -106,10 +107,10 @@ impl Upstream {
             None => {
                 std::mem::forget(unanswered);
                 if !(self.is_root() && self.trial.has_forwarder) {
-                    lock(&self.trial.query).clone_from(&query);
+                    self.trial.query.lock().clone_from(&query);
                 }
-                *lock(&self.answered) = Some(query);
-                lock(&self.latency).note(began.elapsed(), Instant::now());
+                *self.answered.lock() = Some(query);
+                self.latency.lock().note(began.elapsed(), Instant::now());
                 self.hear(HealthEvent::Answer);
             }
             Some(fault) => {
@@ -125,7 +126,7 @@ impl Upstream {
         match self.try_once().await {
             None => true,
             // A resolver for some names refuses the first query.
-            Some(Fault::Unusable(Rcode::REFUSED)) => lock(&self.answered).is_none(),
+            Some(Fault::Unusable(Rcode::REFUSED)) => self.answered.lock().is_none(),
             Some(fault) => {
                 self.hear(HealthEvent::Fault(fault));
                 false
@@ -140,7 +141,7 @@ impl Upstream {
 
     /// Measures its latency in the background, if that was not done for a while.
     pub(super) fn measure_if_due(self: &Arc<Self>) {
-        if lock(&self.latency).begin_measuring(Instant::now()) {
+        if self.latency.lock().begin_measuring(Instant::now()) {
             let upstream = Arc::clone(self);
             tokio::spawn(async move { upstream.measure().await });
         }
@@ -152,7 +153,7 @@ impl Upstream {
         let _ = self.transport.ask(&question).await;
         let began = Instant::now();
         if self.transport.ask(&question).await.is_ok() {
-            lock(&self.latency).replace(began.elapsed(), Instant::now());
+            self.latency.lock().replace(began.elapsed(), Instant::now());
         }
     }
 
@@ -166,22 +167,22 @@ impl Upstream {
         // A resolver for some names refuses the others at once. That costs no time, and it can be the only one to know
         // the next name.
         let keeps_place = |fault: &Fault| order == UpstreamOrder::Given && *fault == Fault::Unusable(Rcode::REFUSED);
-        lock(&self.health).trouble().is_some_and(|trouble| !keeps_place(&trouble.fault))
+        self.health.lock().trouble().is_some_and(|trouble| !keeps_place(&trouble.fault))
     }
 
     /// Whether the upstream fails, or has answered nothing for this time although queries are overdue.
     pub(super) fn is_silent_for(&self, time: Duration) -> bool {
-        lock(&self.health).trouble().is_some_and(|trouble| trouble.is_failing || trouble.since.elapsed() >= time)
+        self.health.lock().trouble().is_some_and(|trouble| trouble.is_failing || trouble.since.elapsed() >= time)
     }
 
     /// Whether the upstream is known to fail.
     pub(super) fn is_failing(&self) -> bool {
-        lock(&self.health).trouble().is_some_and(|trouble| trouble.is_failing)
+        self.health.lock().trouble().is_some_and(|trouble| trouble.is_failing)
     }
 
     fn hear(self: &Arc<Self>, heard: HealthEvent) {
         let (change, problem, begins_trials) = {
-            let mut health = lock(&self.health);
+            let mut health = self.health.lock();
             let change = health.hear(heard, Instant::now());
             let problem = health.trouble().map(|trouble| trouble.fault.to_string());
             (change, problem.unwrap_or_default(), health.begin_trials())
@@ -203,12 +204,12 @@ impl Upstream {
 
     /// The query to try it with. One that refuses many names has to answer again what it has answered before.
     fn trial_query(&self) -> UpstreamQuery {
-        let own = lock(&self.answered).clone();
-        own.filter(|_| self.is_refusing()).unwrap_or_else(|| lock(&self.trial.query).clone())
+        let own = self.answered.lock().clone();
+        own.filter(|_| self.is_refusing()).unwrap_or_else(|| self.trial.query.lock().clone())
     }
 
     fn is_refusing(&self) -> bool {
-        lock(&self.health).trouble().is_some_and(|trouble| trouble.fault == Fault::Unusable(Rcode::REFUSED))
+        self.health.lock().trouble().is_some_and(|trouble| trouble.fault == Fault::Unusable(Rcode::REFUSED))
     }
 
     async fn request(&self, mut query: UpstreamQuery) -> Result<UpstreamReply, Fault> {
@@ -234,7 +235,7 @@ impl Upstream {
 
     /// The error text for clients if the upstream fails. They need not know its address.
     pub(super) fn problem(&self) -> Option<String> {
-        let health = lock(&self.health);
+        let health = self.health.lock();
         let trouble = health.trouble().filter(|trouble| trouble.is_failing)?;
         Some(match &trouble.fault {
             Fault::Engine(EngineError::Unavailable(_) | EngineError::Ended) => trouble.fault.to_string(),
@@ -245,7 +246,7 @@ impl Upstream {
 
     /// Its state, for display.
     pub(super) fn report(&self, domain: &str) -> UpstreamReport {
-        let problem = lock(&self.health).trouble().filter(|trouble| trouble.is_failing).map(|trouble| {
+        let problem = self.health.lock().trouble().filter(|trouble| trouble.is_failing).map(|trouble| {
             let since_ms = unix_time().saturating_sub(trouble.since.elapsed()).as_millis() as u64;
             UpstreamProblem { reason: trouble.fault.to_string(), since_ms }
         });
@@ -270,7 +271,7 @@ impl Upstream {
 
     /// The expected latency in milliseconds. 0 if it has never answered.
     pub(super) fn latency_ms(&self) -> u32 {
-        lock(&self.latency).average_ms()
+        self.latency.lock().average_ms()
     }
 }
 
@@ -285,7 +286,7 @@ impl Drop for FailureCount<'_> {
 
 /// Sends trial queries to an upstream until it works.
 async fn try_until_back(upstream: Weak<Upstream>) {
-    while let Some(next) = upstream.upgrade().and_then(|upstream| lock(&upstream.health).next_trial()) {
+    while let Some(next) = upstream.upgrade().and_then(|upstream| upstream.health.lock().next_trial()) {
         sleep_until(next).await;
         let Some(upstream) = upstream.upgrade() else { return };
         // A resolver for some names refuses the probe, so only the queries of clients show whether it refuses all.
@@ -295,8 +296,4 @@ async fn try_until_back(upstream: Weak<Upstream>) {
     if let Some(upstream) = upstream.upgrade() {
         upstream.measure().await;
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -1,7 +1,7 @@
 //! Validates answers with DNSSEC (RFC 4035).
 
 use std::fmt;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
@@ -12,6 +12,7 @@ use domain::base::{Message, MessageBuilder, Name, Serial, Ttl};
 use domain::dnssec::validator::anchor::TrustAnchors;
 use domain::dnssec::validator::context::{Config, ValidationContext, ValidationState};
 use domain::rdata::{Cname, Soa};
+use parking_lot::Mutex;
 use tokio::time::{Instant, timeout};
 
 use super::anchors::Anchors;
@@ -100,7 +101,7 @@ impl Validator {
 
     /// Whether an invalid answer is validated again. Forged answers must not cause too many queries about keys.
     fn may_revalidate(&self) -> bool {
-        let mut last = self.second_opinion.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut last = self.second_opinion.lock();
         let is_due = last.is_none_or(|last| last.elapsed() >= BOGUS_TIME);
         if is_due {
             *last = Some(Instant::now());

@@ -1,8 +1,9 @@
 //! The state of a node's announcements that requests can read, and the decisions that other members can bind.
 
 use std::net::IpAddr;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
@@ -40,7 +41,7 @@ impl RouteState {
 
     /// Calls the announcer with the present time on its clock.
     pub fn with<T>(&self, call: impl FnOnce(&mut Announcer, u64) -> T) -> T {
-        let mut announcer = self.announcer.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut announcer = self.announcer.lock();
         call(&mut announcer, self.now_ms())
     }
 

@@ -5,8 +5,8 @@
 use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::pin::pin;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -21,6 +21,7 @@ use hyper::service::service_fn;
 use hyper::{Method, Request, Response, StatusCode};
 use hyper_util::rt::TokioIo;
 use hyper_util::server::conn::auto;
+use parking_lot::Mutex;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::time::{Instant, sleep_until, timeout};
 
@@ -100,7 +101,7 @@ impl HttpsClient {
     /// The moment at which the connection has been idle for too long.
     fn idle_until(&self) -> Instant {
         let since = match self.running.load(Ordering::Relaxed) {
-            0 => *self.idle_since.lock().unwrap_or_else(PoisonError::into_inner),
+            0 => *self.idle_since.lock(),
             _ => Instant::now(),
         };
         since + self.limits.idle_timeout
@@ -117,7 +118,7 @@ impl HttpsClient {
             Err(status) => Err(status),
         };
         charge(REQUEST_COST).await;
-        *self.idle_since.lock().unwrap_or_else(PoisonError::into_inner) = Instant::now();
+        *self.idle_since.lock() = Instant::now();
         self.running.fetch_sub(1, Ordering::Relaxed);
         response.unwrap_or_else(|status| {
             let mut response = Response::new(Full::default());

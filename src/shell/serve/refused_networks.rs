@@ -2,11 +2,11 @@
 
 use std::collections::HashSet;
 use std::net::IpAddr;
-use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use domain::base::iana::Rcode;
 use ipnet::IpNet;
+use parking_lot::Mutex;
 
 use super::query_log::question;
 
@@ -53,7 +53,7 @@ impl RefusedNetworks {
     /// The client's network, if it is to be named now.
     fn note(&self, client: IpAddr, now_s: u64) -> Option<IpNet> {
         // No thread waits for another one that is about to name a network.
-        let mut named = self.named.try_lock().ok()?;
+        let mut named = self.named.try_lock()?;
         let prefix = if client.is_ipv4() { IPV4_PREFIX } else { IPV6_PREFIX };
         let network = IpNet::new_assert(client, prefix).trunc();
         if !self.is_due(now_s) || !named.insert(network) {

@@ -2,12 +2,13 @@
 
 use std::collections::HashMap;
 use std::net::IpAddr;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use domain::base::iana::Rcode;
 use hickory_server::proto::op::ResponseCode;
+use parking_lot::Mutex;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
 
@@ -225,7 +226,7 @@ impl Updates {
             // Scanners on the Internet try transfers all the time.
             return;
         }
-        let (mut refused, now) = (self.refused.lock().unwrap_or_else(PoisonError::into_inner), Instant::now());
+        let (mut refused, now) = (self.refused.lock(), Instant::now());
         refused.retain(|_, last| now.duration_since(*last) < LOG_AGAIN);
         if refused.len() < MAX_REFUSALS && refused.insert(missing.to_owned(), now).is_none() {
             tracing::warn!("a request was refused; to allow it, run: {advice}");

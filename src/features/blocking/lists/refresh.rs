@@ -3,9 +3,10 @@
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
+use parking_lot::Mutex;
 use tokio::sync::watch;
 use ureq::http::HeaderValue;
 
@@ -95,7 +96,7 @@ impl ListJob {
             || zones.state().decisions().is_approved_file(&list.source) || self.inherited.contains(&list.source);
         let lacks_approval = file.is_some() && !is_approved();
         let modified = file.filter(|_| !lacks_approval).and_then(|file| std::fs::metadata(file).ok()?.modified().ok());
-        let disabling = Arc::clone(&self.disabling.lock().unwrap_or_else(PoisonError::into_inner));
+        let disabling = Arc::clone(&self.disabling.lock());
         let (may_pack, has_zone) = (may_pack(list, zones), zones.get(&list.zone).is_some());
         // The row has the source as it is stored, which can be encrypted.
         let restriction = zones.state().blocking().list(&list.name).map(|it| RestrictedList::new(&it.name, &it.source));
@@ -117,8 +118,7 @@ impl Job for ListJob {
     const IS_CANCELLABLE: bool = true;
 
     fn keys(&self, zones: &ClusterSnapshot) -> Vec<Blocklist> {
-        let (disabling, mut known) =
-            (zones.state().disabling(), self.disabling.lock().unwrap_or_else(PoisonError::into_inner));
+        let (disabling, mut known) = (zones.state().disabling(), self.disabling.lock());
         if disabling[..] != known[..] {
             *known = disabling.into();
         }

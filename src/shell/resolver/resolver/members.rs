@@ -5,7 +5,7 @@
 use std::fs;
 use std::pin::pin;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, LazyLock, PoisonError};
+use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use tokio::sync::oneshot;
@@ -194,7 +194,7 @@ impl Resolver {
 
     /// The default upstreams, for the node's report.
     pub fn upstream_facts(&self) -> UpstreamFacts {
-        let mut locality = self.locality.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut locality = self.locality.lock();
         // The address of a local server must not count as a distant one while its link is down.
         locality.take_if(|(checked, is_local)| !*is_local && checked.elapsed() >= LOCALITY_TIME);
         let check = || {
