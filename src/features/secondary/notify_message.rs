@@ -62,6 +62,9 @@ fn answers(message: &[u8], answer: &[u8]) -> bool {
 /// Sends a message to a secondary from this address, and waits for the answer.
 pub(super) async fn exchange(source: IpAddr, secondary: SocketAddr, message: &[u8]) -> io::Result<Vec<u8>> {
     if let Some(simulation) = simulation() {
+        if simulation.drops_packets_to(secondary) {
+            return timeout(ANSWER_TIME, std::future::pending()).await?;
+        }
         return simulation.exchange(secondary, message);
     }
     let socket = UdpSocket::bind((source, 0)).await?;

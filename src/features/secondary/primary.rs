@@ -17,6 +17,7 @@ use tokio::time::timeout;
 
 use super::incoming_zone::{IncomingError, IncomingZone, Received};
 use super::notify_message::{exchange, serial_in};
+use super::timeouts::{Timeouts, Transport};
 use crate::access::TsigKey;
 use crate::host::{AnyStream, connect, unix_time};
 use crate::update::read_record;
@@ -31,9 +32,10 @@ const TOTAL_TIME: Duration = Duration::from_secs(3600);
 
 /// A server that the zone is transferred from.
 #[derive(Clone, Debug)]
-pub(super) struct Primary {
+pub(super) struct Primary<'a> {
     pub(super) address: SocketAddr,
     pub(super) key: Option<TsigKey>,
+    pub(super) timeouts: &'a Timeouts,
 }
 
 /// Why a transfer failed.
@@ -88,7 +90,7 @@ impl TransferError {
     }
 }
 
-impl Primary {
+impl Primary<'_> {
     /// Transfers the current version of a zone, by IXFR from the served version if possible. `None` if there is nothing
     /// newer.
     pub(super) async fn transfer(
@@ -124,7 +126,8 @@ impl Primary {
         let (query, signature) = self.query(origin, None, Rtype::SOA).ok()?;
         let any: IpAddr =
             if self.address.is_ipv4() { Ipv4Addr::UNSPECIFIED.into() } else { Ipv6Addr::UNSPECIFIED.into() };
-        let answer = exchange(any, self.address, &query).await.ok()?;
+        let answer = exchange(any, self.address, &query);
+        let answer = self.timeouts.guard((self.address, Transport::Udp), answer).await.ok()?;
         let mut answer = Message::from_octets(answer).ok()?;
         if let Some(mut signature) = signature {
             signature.answer(&mut answer, tsig_time()).ok()?;
@@ -139,8 +142,8 @@ impl Primary {
         rtype: Rtype,
     ) -> Result<Option<Received>, TransferError> {
         let (query, mut signature) = self.query(origin, served, rtype)?;
-        let connection = timeout(STEP_TIME, connect(self.address)).await;
-        let connection = connection.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()));
+        let connection = async { timeout(STEP_TIME, connect(self.address)).await? };
+        let connection = self.timeouts.guard((self.address, Transport::Tcp), connection).await;
         let mut stream = connection.map_err(TransferError::Unreachable)?;
         let length = u16::try_from(query.len()).map_err(|_| TransferError::Malformed)?;
         stream.write_all(&[&length.to_be_bytes()[..], &query].concat()).await?;

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use super::catalogs::remove_deleted;
 use super::incoming_zone::{Received, SkippedRecords};
 use super::primary::Primary;
+use super::timeouts::Timeouts;
 use crate::access::{CredentialKind, TsigKey};
 use crate::audit::AuditJournal;
 use crate::cluster::{Cluster, CommandFailed};
@@ -18,11 +19,11 @@ use crate::secondary::{CatalogUpdate, MirroredZone, catalog_defect, clashing_zon
 use crate::zone::{Name, Zone};
 
 /// Transfers zones from their primaries to this node.
-#[derive(Clone)]
 pub(super) struct Refresher {
     pub(super) cluster: Cluster,
     pub(super) metrics: Arc<Metrics>,
     pub(super) audit: Arc<AuditJournal>,
+    pub(super) timeouts: Timeouts,
 }
 
 /// Why a secondary zone was not refreshed. It keeps its last version.
@@ -83,7 +84,7 @@ impl Refresher {
         let served = self.cluster.zones.load().get(origin).filter(|_| !begins_anew).cloned();
         let (mut newest, mut has_answer, mut problems) = (None::<(Received, SocketAddr)>, false, Vec::new());
         for &address in &mirror.primaries {
-            let primary = Primary { address, key: key.clone() };
+            let primary = Primary { address, key: key.clone(), timeouts: &self.timeouts };
             let known = newest.as_ref().map(|(received, _)| &received.zone).or(served.as_deref());
             // One primary may have a change before the others.
             if let Some(known) = known.filter(|_| has_answer)

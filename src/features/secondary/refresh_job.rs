@@ -32,6 +32,7 @@ use crate::node::Command;
 use crate::rendezvous::choose_member;
 use crate::replica::{EditSource, NoteKind};
 use crate::secondary::{MirrorState, MirroredZone, abandoned_zones, all_mirrored_zones};
+use crate::serve::Notification;
 use crate::zone::Name;
 
 /// The maximum number of concurrent transfers, in total and per primary. Primaries allow few: BIND allows 10 for all
@@ -52,7 +53,7 @@ const LONGEST_TRANSFER: Duration = Duration::from_secs(3600);
 pub(crate) struct RefreshJob {
     refresher: Refresher,
     /// The zones for which a NOTIFY has arrived, and those that a catalog zone has changed.
-    requests: tokio::sync::Mutex<(mpsc::Receiver<Name>, mpsc::UnboundedReceiver<Name>)>,
+    requests: tokio::sync::Mutex<(mpsc::Receiver<Notification>, mpsc::UnboundedReceiver<Name>)>,
     by_catalog: mpsc::UnboundedSender<Name>,
     /// The zones whose next version may have any serial (RFC 9432 §5.6).
     renewed: Mutex<HashSet<Name>>,
@@ -95,10 +96,10 @@ impl RefreshJob {
     pub(crate) fn new(
         cluster: Cluster,
         (metrics, audit): (Arc<Metrics>, Arc<AuditJournal>),
-        notified: mpsc::Receiver<Name>,
+        notified: mpsc::Receiver<Notification>,
         states: watch::Sender<Arc<Vec<MirrorState>>>,
     ) -> (RefreshJob, LateZonesJob) {
-        let refresher = Refresher { cluster: cluster.clone(), metrics, audit };
+        let refresher = Refresher { cluster: cluster.clone(), metrics, audit, timeouts: Default::default() };
         let ((by_catalog, requests), gone) = (mpsc::unbounded_channel(), Arc::<Mutex<Gone>>::default());
         let late = LateZonesJob { cluster, gone: Arc::clone(&gone) };
         let (requests, renewed) = ((notified, requests).into(), Mutex::default());
@@ -193,11 +194,15 @@ impl Job for RefreshJob {
 
     async fn requested(&self) -> Vec<MirroredZone> {
         let (notified, by_catalog) = &mut *self.requests.lock().await;
+        let accept = |Notification { zone, primaries }| {
+            primaries.into_iter().for_each(|primary| self.refresher.timeouts.clear(primary));
+            zone
+        };
         let first = tokio::select! {
-            Some(zone) = notified.recv() => zone,
+            Some(notification) = notified.recv() => accept(notification),
             Some(zone) = by_catalog.recv() => zone,
         };
-        let more = std::iter::from_fn(|| notified.try_recv().or_else(|_| by_catalog.try_recv()).ok());
+        let more = std::iter::from_fn(|| notified.try_recv().map(accept).or_else(|_| by_catalog.try_recv()).ok());
         let wanted: HashSet<Name> = more.chain([first]).collect();
         all_mirrored_zones(&self.refresher.cluster.zones.load())
             .into_iter()

@@ -8,8 +8,8 @@ use tokio::sync::{mpsc, watch};
 use crate::cluster::{Cluster, Component, Parts};
 use crate::features::alias::AliasFeature;
 use crate::secondary::{MirrorState, SecondarySettings};
+use crate::serve::Notification;
 use crate::transaction::Transactions;
-use crate::zone::Name;
 
 pub(crate) struct SecondaryFeature {
     pub(super) cluster: Cluster,
@@ -36,4 +36,4 @@ impl Component for SecondaryFeature {
 }
 
 /// The zones for which a primary has sent a NOTIFY.
-pub(crate) struct NotifiedZones(pub(crate) mpsc::Receiver<Name>);
+pub(crate) struct NotifiedZones(pub(crate) mpsc::Receiver<Notification>);

@@ -16,6 +16,9 @@ impl<S: AsyncRead + AsyncWrite + Unpin + Send + Sync> AnyStream for S {}
 /// Connects over TCP. Requests are short and wait for their responses, so Nagle's algorithm is off.
 pub async fn connect(server: SocketAddr) -> io::Result<Box<dyn AnyStream>> {
     if let Some(simulation) = simulation() {
+        if simulation.drops_packets_to(server) {
+            return std::future::pending().await;
+        }
         return simulation.connect(&server.to_string());
     }
     let stream = TcpStream::connect(server).await?;

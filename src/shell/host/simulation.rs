@@ -28,6 +28,8 @@ pub trait Simulation: Send + Sync {
     fn block_on(&self, future: Pin<&mut dyn Future<Output = ()>>);
     /// Connects to a TCP address, a control socket, or the URL of an HTTP API.
     fn connect(&self, server: &str) -> io::Result<Box<dyn AnyStream>>;
+    /// Whether packets to this server are lost without an error.
+    fn drops_packets_to(&self, server: SocketAddr) -> bool;
     /// Sends a DNS message over UDP, and returns the response.
     fn exchange(&self, server: SocketAddr, message: &[u8]) -> io::Result<Vec<u8>>;
     /// The content at a URL, or the HTTP status of the error.

@@ -65,4 +65,4 @@ pub use served_versions::ServedVersions;
 pub use servers::{LaterListeners, LiveSettings, Servers};
 pub use sys::{purge_freed_memory, shorten_purge_delay};
 pub use threads::stream_threads;
-pub use updates::Updates;
+pub use updates::{Notification, Updates};

@@ -1,7 +1,7 @@
 //! Executes dynamic updates: each message is one edit, which the node makes like any other.
 
 use std::collections::HashMap;
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -17,9 +17,10 @@ use crate::audit::{AuditJournal, RefusedClient};
 use crate::cluster_state::ZoneKind;
 use crate::metrics::Metrics;
 use crate::node::{Applied, CommandError, Part, Transaction, Wait};
+use crate::pace::pause_after;
 use crate::ports::{CommandRequest, Published};
 use crate::replica::{ClientRequest, EditOrigin, EditSource};
-use crate::secondary::all_mirrored_zones;
+use crate::secondary::{MirroredZone, all_mirrored_zones};
 use crate::text::shell_words;
 use crate::update::{ZoneUpdate, ZoneUpdateError};
 use crate::view::overlay_prerequisites;
@@ -32,6 +33,15 @@ const LOG_AGAIN: Duration = Duration::from_secs(60);
 /// The most refusals that are remembered.
 const MAX_REFUSALS: usize = 1000;
 
+/// An accepted NOTIFY.
+#[derive(Debug)]
+pub struct Notification {
+    /// The secondary zone that has changed.
+    pub zone: Name,
+    /// The primary that sent it, or all primaries of the zone if another server did.
+    pub primaries: Vec<SocketAddr>,
+}
+
 /// Executes updates.
 #[derive(Debug)]
 pub struct Updates {
@@ -42,7 +52,9 @@ pub struct Updates {
     /// Notes who was let in and who was refused.
     audit: Arc<AuditJournal>,
     /// Receives mirrored zones whose primary has announced a change.
-    notified: mpsc::Sender<Name>,
+    notified: mpsc::Sender<Notification>,
+    /// All secondary zones, and until when they are not read again.
+    secondaries: Mutex<(Instant, HashMap<Name, MirroredZone>)>,
     /// When each refusal was last logged.
     refused: Mutex<HashMap<String, Instant>>,
 }
@@ -53,11 +65,11 @@ impl Updates {
         zones: Arc<Published>,
         commands: mpsc::Sender<CommandRequest>,
         wait: Option<Wait>,
-        notified: mpsc::Sender<Name>,
+        notified: mpsc::Sender<Notification>,
         (metrics, audit): (Arc<Metrics>, Arc<AuditJournal>),
     ) -> Updates {
-        let wait = ArcSwap::from_pointee(wait);
-        Updates { zones, commands, wait, notified, metrics, audit, refused: Mutex::default() }
+        let (wait, secondaries) = (ArcSwap::from_pointee(wait), Mutex::new((Instant::now(), HashMap::new())));
+        Updates { zones, commands, wait, notified, secondaries, metrics, audit, refused: Mutex::default() }
     }
 
     /// The present keys and rules.
@@ -91,18 +103,32 @@ impl Updates {
 
     /// Takes a notification that a zone has changed (RFC 1996 §4): from its primaries, and from others that a rule allows.
     pub fn take_notification(&self, zone: &Name, requester: &Requester) -> ResponseCode {
-        let mirrors = all_mirrored_zones(&self.zones.load());
-        let Some(mirror) = mirrors.into_iter().find(|mirror| mirror.origin == *zone) else {
-            return ResponseCode::NotAuth;
-        };
-        let is_primary = mirror.primaries.iter().any(|primary| primary.ip().to_canonical() == requester.address);
+        let Some(mirror) = self.secondary(zone) else { return ResponseCode::NotAuth };
+        let (mut primaries, is_sender) =
+            (mirror.primaries, |primary: &SocketAddr| primary.ip().to_canonical() == requester.address);
+        let is_primary = primaries.iter().any(is_sender);
         if !is_primary && !self.is_allowed(requester, ClientAction::Notify, zone) {
             self.metrics.notifications_refused.inc();
             return ResponseCode::Refused;
         }
+        primaries.retain(|primary| !is_primary || is_sender(primary));
         // If many are waiting, the zone is looked at soon anyway.
-        let _ = self.notified.try_send(mirror.origin);
+        let _ = self.notified.try_send(Notification { zone: mirror.origin, primaries });
         ResponseCode::NoError
+    }
+
+    /// Finds a secondary zone. Reading large catalogs is slow, and any client can send a NOTIFY, so that is paced.
+    fn secondary(&self, zone: &Name) -> Option<MirroredZone> {
+        let (zones, mut known) = (self.zones.load(), self.secondaries.lock());
+        if let Some(mirror) = zones.state().decisions().mirror(zone) {
+            return Some(mirror.clone());
+        }
+        let began = Instant::now();
+        if began >= known.0 {
+            let all = all_mirrored_zones(&zones).into_iter().map(|mirror| (mirror.origin.clone(), mirror)).collect();
+            *known = (began + pause_after(began.elapsed(), Duration::ZERO), all);
+        }
+        known.1.get(zone).cloned()
     }
 
     /// Whether a rule allows a client to do this in a zone. Notes the use of the rule, or that it is missing.

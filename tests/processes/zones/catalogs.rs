@@ -5,6 +5,7 @@ use std::io::{self, Write};
 use std::net::{SocketAddr, TcpStream, UdpSocket};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant};
 use std::{fs, thread};
 
 use crate::support::client::{dig, read_message};
@@ -187,6 +188,33 @@ fn save_catalog(primary: &Node, catalog: &str, serial: u32, records: &str) {
     let head =
         format!("$TTL 0\n@ SOA invalid. invalid. {serial} 3600 3600 86400 0\n@ NS invalid.\nversion TXT \"2\"\n");
     primary.save(catalog, &(head + records));
+}
+
+#[test]
+fn a_notify_takes_about_as_long_as_a_query_however_large_the_catalog_is() {
+    let scene = Scene::new();
+    let [mut mirror, mut primary] = [scene.node("mirror").flag("--cluster", "other"), scene.node("primary")];
+    let members = String::from_iter((0..5000).map(|index| format!("m{index}.zones PTR m{index}.test.\n")));
+    save_catalog(&primary, CATALOG, 1, &members);
+    primary.start();
+    mirror.start();
+    mirror.told(&["zone", "mirror", CATALOG, &primary.dns.to_string(), "--catalog"]);
+    until("the catalog", || serial(mirror.dns, CATALOG).is_some());
+    let socket = UdpSocket::bind("127.0.0.1:0").expect("a socket");
+    socket.set_read_timeout(Some(Duration::from_secs(30))).expect("a timeout");
+    let exchange = |opcode: u8| {
+        let message = [&[0, 1, opcode << 3, 0, 0, 1, 0, 0, 0, 0, 0, 0], &b"\x02m7\x04test\0\0\x06\0\x01"[..]].concat();
+        let (began, mut response) = (Instant::now(), [0; 512]);
+        socket.send_to(&message, mirror.dns).and_then(|_| socket.recv(&mut response)).expect("a response");
+        (began.elapsed(), response[3] & 15)
+    };
+    let (mut queries, mut notifications): (Vec<_>, Vec<_>) = (0..200).map(|_| (exchange(0), exchange(4))).unzip();
+    assert!(notifications.iter().all(|(_, rcode)| *rcode == 0), "{notifications:?}");
+    queries.sort();
+    notifications.sort();
+    // Other tests slow down some exchanges, but not the fastest.
+    let (query, notify) = (queries[10].0, notifications[10].0);
+    assert!(notify < query + Duration::from_millis(5), "a query takes {query:?}, and a NOTIFY {notify:?}");
 }
 
 #[test]

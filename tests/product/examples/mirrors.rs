@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::fixture::*;
-use crate::world::{Node, PRIMARY};
+use crate::world::{Message, Node, PRIMARY};
 
 const OLD: &str = "old.example";
 
@@ -190,6 +190,40 @@ fn serve_catalog(scene: &Scene, serial: u32, members: usize) {
         outside.zones.insert(member.clone(), apex(&member));
     }
     outside.zones.insert("feed.example.".to_owned(), catalog);
+}
+
+#[test]
+fn a_primary_that_drops_packets_does_not_delay_each_zone() {
+    const SILENT: &str = "198.51.100.55";
+    for primaries in [format!("{SILENT} {PRIMARY}"), format!("{PRIMARY} {SILENT}")] {
+        let scene = Scene::new();
+        let node = scene.serving_node("one");
+        scene.world.outside().silent.insert(SILENT.parse().expect("an address"));
+        serve_catalog(&scene, 1, 150);
+        node.run_all(&format!("zone mirror feed.example {primaries} --catalog"));
+        scene.world.run_for(Duration::from_secs(60));
+        let served = (0..150).filter(|index| node.serial(&format!("m{index}.example")).is_some());
+        assert_eq!(served.count(), 150, "{primaries}");
+    }
+}
+
+#[test]
+fn a_primary_that_has_timed_out_is_used_again_after_its_notify_or_a_minute() {
+    // The primary returns during the first attempt to connect, or after it.
+    for (outage_ms, sends_notify, limit_s) in [(10_000, true, 6), (15_500, true, 1), (15_500, false, 90)] {
+        let scene = Scene::new();
+        let node = scene.serving_node("one");
+        serve(&scene, 7);
+        scene.world.outside().silent.insert(PRIMARY.parse().expect("an address"));
+        node.told(&["zone", "mirror", OLD, PRIMARY]);
+        scene.world.run_for(Duration::from_millis(outage_ms));
+        scene.world.outside().silent.clear();
+        if sends_notify {
+            assert_eq!(node.exchange(PRIMARY, &[Message::notify(OLD)])[0].answer().rcode, "NOERROR");
+        }
+        scene.world.run_for(Duration::from_secs(limit_s));
+        assert_eq!(node.serial(OLD), Some(7), "after {outage_ms} ms");
+    }
 }
 
 #[test]

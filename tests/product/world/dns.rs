@@ -84,6 +84,11 @@ impl Message {
         Message::new(5 << 11, zone, "SOA").push(2, name, (type_code(rtype), class, ttl), &rdata(rtype, data))
     }
 
+    /// A NOTIFY (RFC 1996).
+    pub(crate) fn notify(zone: &str) -> Message {
+        Message::new(4 << 11 | 0x0400, zone, "SOA")
+    }
+
     /// The same with another ID, so that it is no retransmission.
     pub(crate) fn with_id(mut self, id: u16) -> Message {
         self.0[..2].copy_from_slice(&id.to_be_bytes());

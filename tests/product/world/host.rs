@@ -173,6 +173,10 @@ impl Simulation for Host {
         Ok(Box::new(near))
     }
 
+    fn drops_packets_to(&self, server: SocketAddr) -> bool {
+        lock(&self.shared.outside).silent.contains(&server.ip())
+    }
+
     fn exchange(&self, server: SocketAddr, message: &[u8]) -> io::Result<Vec<u8>> {
         self.outside()?.exchange(server, message)
     }

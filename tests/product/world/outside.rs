@@ -23,6 +23,8 @@ pub(crate) struct Outside {
     pub(crate) lists: BTreeMap<String, String>,
     /// The servers that refuse connections. All others accept them.
     pub(crate) dead: BTreeSet<IpAddr>,
+    /// The servers that no packet reaches.
+    pub(crate) silent: BTreeSet<IpAddr>,
     /// The nodes that reach none of the servers.
     pub(super) unrouted: BTreeSet<usize>,
     /// The number of connections that each server has accepted.
