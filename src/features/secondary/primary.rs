@@ -49,6 +49,9 @@ pub(super) enum TransferError {
     Closed,
     #[error("no answer within {} s", STEP_TIME.as_secs())]
     Silent,
+    /// The error of an earlier attempt, which was a timeout.
+    #[error("{0}")]
+    Skipped(String),
     #[error("the response is malformed")]
     Malformed,
     #[error("the response is empty: does this server have the zone?")]
@@ -78,6 +81,13 @@ impl From<io::Error> for TransferError {
 }
 
 impl TransferError {
+    pub(super) fn is_timeout(&self) -> bool {
+        match self {
+            TransferError::Unreachable(error) | TransferError::Io(error) => error.kind() == io::ErrorKind::TimedOut,
+            error => matches!(error, TransferError::Silent),
+        }
+    }
+
     /// Whether AXFR may succeed although IXFR failed.
     fn allows_another_way(&self) -> bool {
         !matches!(
@@ -98,22 +108,27 @@ impl Primary<'_> {
         origin: &Name,
         served: Option<&Zone>,
     ) -> Result<Option<Received>, TransferError> {
+        let result = self.timeouts.guard((self.address, Transport::Tcp), self.ixfr_or_axfr(origin, served)).await;
+        match (result, served) {
+            (Err(TransferError::Zone(error)), _) => Err(error.into()),
+            (Err(_), Some(known)) if self.serial(origin).await == Some(known.soa().serial) => Ok(None),
+            (result, _) => result,
+        }
+    }
+
+    async fn ixfr_or_axfr(&self, origin: &Name, served: Option<&Zone>) -> Result<Option<Received>, TransferError> {
         let attempt = |rtype| async move {
             timeout(TOTAL_TIME, self.attempt(origin, served, rtype)).await.unwrap_or(Err(TransferError::Silent))
         };
-        let Some(known) = served else { return attempt(Rtype::AXFR).await };
-        let mut result = attempt(Rtype::IXFR).await;
-        if let Err(error) = &result
-            && error.allows_another_way()
-        {
-            tracing::debug!(zone = %origin, primary = %self.address, %error, "no difference; asking for the whole zone");
-            result = attempt(Rtype::AXFR).await;
+        if served.is_some() {
+            match attempt(Rtype::IXFR).await {
+                Err(error) if error.allows_another_way() => {
+                    tracing::debug!(zone = %origin, primary = %self.address, %error, "IXFR failed; trying AXFR");
+                }
+                result => return result,
+            }
         }
-        match result {
-            Err(TransferError::Zone(error)) => Err(error.into()),
-            Err(_) if self.serial(origin).await == Some(known.soa().serial) => Ok(None),
-            result => result,
-        }
+        attempt(Rtype::AXFR).await
     }
 
     /// Whether this primary has a newer version than the known one.
@@ -126,7 +141,7 @@ impl Primary<'_> {
         let (query, signature) = self.query(origin, None, Rtype::SOA).ok()?;
         let any: IpAddr =
             if self.address.is_ipv4() { Ipv4Addr::UNSPECIFIED.into() } else { Ipv6Addr::UNSPECIFIED.into() };
-        let answer = exchange(any, self.address, &query);
+        let answer = async { Ok(exchange(any, self.address, &query).await?) };
         let answer = self.timeouts.guard((self.address, Transport::Udp), answer).await.ok()?;
         let mut answer = Message::from_octets(answer).ok()?;
         if let Some(mut signature) = signature {
@@ -142,8 +157,7 @@ impl Primary<'_> {
         rtype: Rtype,
     ) -> Result<Option<Received>, TransferError> {
         let (query, mut signature) = self.query(origin, served, rtype)?;
-        let connection = async { timeout(STEP_TIME, connect(self.address)).await? };
-        let connection = self.timeouts.guard((self.address, Transport::Tcp), connection).await;
+        let connection = timeout(STEP_TIME, connect(self.address)).await.unwrap_or_else(|late| Err(late.into()));
         let mut stream = connection.map_err(TransferError::Unreachable)?;
         let length = u16::try_from(query.len()).map_err(|_| TransferError::Malformed)?;
         stream.write_all(&[&length.to_be_bytes()[..], &query].concat()).await?;

@@ -11,6 +11,7 @@
 //! A member zone that no consumed catalog zone (RFC 9432) lists any more is deleted.
 
 use std::collections::{HashMap, HashSet};
+use std::iter::from_fn;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -198,16 +199,14 @@ impl Job for RefreshJob {
             primaries.into_iter().for_each(|primary| self.refresher.timeouts.clear(primary));
             zone
         };
-        let first = tokio::select! {
-            Some(notification) = notified.recv() => accept(notification),
-            Some(zone) = by_catalog.recv() => zone,
-        };
-        let more = std::iter::from_fn(|| notified.try_recv().map(accept).or_else(|_| by_catalog.try_recv()).ok());
-        let wanted: HashSet<Name> = more.chain([first]).collect();
-        all_mirrored_zones(&self.refresher.cluster.zones.load())
-            .into_iter()
-            .filter(|zone| wanted.contains(&zone.origin))
-            .collect()
+        tokio::select! {
+            Some(first) = notified.recv() => from_fn(|| notified.try_recv().ok()).chain([first]).map(accept).collect(),
+            Some(first) = by_catalog.recv() => {
+                let wanted: HashSet<Name> = from_fn(|| by_catalog.try_recv().ok()).chain([first]).collect();
+                let all = all_mirrored_zones(&self.refresher.cluster.zones.load());
+                all.into_iter().filter(|zone| wanted.contains(&zone.origin)).collect()
+            }
+        }
     }
 
     fn publish(&self, states: Vec<(&MirroredZone, &Followed)>) {

@@ -1,15 +1,18 @@
-//! Recent timeouts of primaries. Without this memory, each zone would wait for a primary that drops packets.
+//! Recent timeouts of primaries. Without this memory, each zone would wait for a primary that does not respond.
 
 use std::collections::HashMap;
-use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-/// How long a primary is skipped, from the start of an attempt that timed out. Most of that time is left for other work.
-const SKIP_TIME: Duration = Duration::from_secs(60);
+use super::primary::TransferError;
+
+/// How long a primary is skipped. The next attempts block other zones for about as long, if they time out too.
+const SKIP_TIME: Duration = Duration::from_secs(40);
+/// A primary is skipped after this many consecutive timeouts. A single one can be a lost datagram.
+const MAX_TIMEOUTS: u8 = 2;
 
 /// Firewalls can drop one transport and pass the other.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -18,31 +21,54 @@ pub(super) enum Transport {
     Tcp,
 }
 
-/// The latest evidence about each primary: its time, and whether it was a timeout.
+/// The last contact with each configured primary.
 #[derive(Debug, Default)]
-pub(super) struct Timeouts(Mutex<HashMap<(SocketAddr, Transport), (Instant, bool)>>);
+pub(super) struct Timeouts(Mutex<HashMap<(SocketAddr, Transport), Contact>>);
+
+#[derive(Debug, Default)]
+struct Contact {
+    heard: Option<Instant>,
+    /// The number of timeouts since then.
+    timeouts: u8,
+    /// Until when the primary is skipped, and the error of the last timeout.
+    skipped: Option<(Instant, String)>,
+}
 
 impl Timeouts {
-    /// Runs an attempt to reach a primary, or fails immediately if a recent one timed out.
+    /// Runs an attempt to reach a primary, or fails immediately if the recent ones timed out.
     pub(super) async fn guard<T>(
         &self,
         route: (SocketAddr, Transport),
-        attempt: impl Future<Output = io::Result<T>>,
-    ) -> io::Result<T> {
-        if self.0.lock().get(&route).is_some_and(|(at, timed_out)| *timed_out && at.elapsed() < SKIP_TIME) {
-            return Err(io::ErrorKind::TimedOut.into());
+        attempt: impl Future<Output = Result<T, TransferError>>,
+    ) -> Result<T, TransferError> {
+        let (began, skipped) = (Instant::now(), self.0.lock().get(&route).and_then(|it| it.skipped.clone()));
+        if let Some((_, error)) = skipped.filter(|(until, _)| began < *until) {
+            return Err(TransferError::Skipped(error));
         }
-        let (began, result) = (Instant::now(), attempt.await);
-        let timed_out = result.as_ref().is_err_and(|error| error.kind() == io::ErrorKind::TimedOut);
-        // A timeout does not count if the primary was heard during the attempt.
-        let evidence = (if timed_out { began } else { Instant::now() }, timed_out);
-        self.0.lock().entry(route).and_modify(|known| *known = evidence.max(*known)).or_insert(evidence);
+        let result = attempt.await;
+        let mut contacts = self.0.lock();
+        let contact = contacts.entry(route).or_default();
+        match result.as_ref().err().filter(|error| error.is_timeout()) {
+            None => *contact = Contact::heard_now(),
+            // The primary responded during this attempt.
+            Some(_) if contact.heard > Some(began) => {}
+            Some(error) => {
+                contact.timeouts = contact.timeouts.saturating_add(1);
+                let skipped = (Instant::now() + SKIP_TIME, error.to_string());
+                contact.skipped = (contact.timeouts >= MAX_TIMEOUTS).then_some(skipped);
+            }
+        }
         result
     }
 
     /// Ends the skipping of a primary that has sent a NOTIFY.
     pub(super) fn clear(&self, primary: SocketAddr) {
-        let routes = [Transport::Udp, Transport::Tcp].map(|transport| (primary, transport));
-        self.0.lock().extend(routes.map(|route| (route, (Instant::now(), false))));
+        self.0.lock().extend([Transport::Udp, Transport::Tcp].map(|by| ((primary, by), Contact::heard_now())));
+    }
+}
+
+impl Contact {
+    fn heard_now() -> Contact {
+        Contact { heard: Some(Instant::now()), ..Contact::default() }
     }
 }

@@ -37,9 +37,19 @@ const MAX_REFUSALS: usize = 1000;
 #[derive(Debug)]
 pub struct Notification {
     /// The secondary zone that has changed.
-    pub zone: Name,
+    pub zone: MirroredZone,
     /// The primary that sent it, or all primaries of the zone if another server did.
     pub primaries: Vec<SocketAddr>,
+}
+
+/// The secondary zones as they were last read.
+#[derive(Debug, Default)]
+struct KnownSecondaries {
+    zones: HashMap<Name, MirroredZone>,
+    /// The consumed catalogs at that time, with their serials.
+    catalogs: Vec<(MirroredZone, Option<u32>)>,
+    /// When the zones are read again although no catalog has changed.
+    next_read: Option<Instant>,
 }
 
 /// Executes updates.
@@ -53,8 +63,7 @@ pub struct Updates {
     audit: Arc<AuditJournal>,
     /// Receives mirrored zones whose primary has announced a change.
     notified: mpsc::Sender<Notification>,
-    /// All secondary zones, and until when they are not read again.
-    secondaries: Mutex<(Instant, HashMap<Name, MirroredZone>)>,
+    secondaries: Mutex<KnownSecondaries>,
     /// When each refusal was last logged.
     refused: Mutex<HashMap<String, Instant>>,
 }
@@ -68,7 +77,7 @@ impl Updates {
         notified: mpsc::Sender<Notification>,
         (metrics, audit): (Arc<Metrics>, Arc<AuditJournal>),
     ) -> Updates {
-        let (wait, secondaries) = (ArcSwap::from_pointee(wait), Mutex::new((Instant::now(), HashMap::new())));
+        let (wait, secondaries) = (ArcSwap::from_pointee(wait), Mutex::default());
         Updates { zones, commands, wait, notified, secondaries, metrics, audit, refused: Mutex::default() }
     }
 
@@ -105,7 +114,7 @@ impl Updates {
     pub fn take_notification(&self, zone: &Name, requester: &Requester) -> ResponseCode {
         let Some(mirror) = self.secondary(zone) else { return ResponseCode::NotAuth };
         let (mut primaries, is_sender) =
-            (mirror.primaries, |primary: &SocketAddr| primary.ip().to_canonical() == requester.address);
+            (mirror.primaries.clone(), |primary: &SocketAddr| primary.ip().to_canonical() == requester.address);
         let is_primary = primaries.iter().any(is_sender);
         if !is_primary && !self.is_allowed(requester, ClientAction::Notify, zone) {
             self.metrics.notifications_refused.inc();
@@ -113,22 +122,24 @@ impl Updates {
         }
         primaries.retain(|primary| !is_primary || is_sender(primary));
         // If many are waiting, the zone is looked at soon anyway.
-        let _ = self.notified.try_send(Notification { zone: mirror.origin, primaries });
+        let _ = self.notified.try_send(Notification { zone: mirror, primaries });
         ResponseCode::NoError
     }
 
     /// Finds a secondary zone. Reading large catalogs is slow, and any client can send a NOTIFY, so that is paced.
     fn secondary(&self, zone: &Name) -> Option<MirroredZone> {
-        let (zones, mut known) = (self.zones.load(), self.secondaries.lock());
+        let zones = self.zones.load();
         if let Some(mirror) = zones.state().decisions().mirror(zone) {
             return Some(mirror.clone());
         }
-        let began = Instant::now();
-        if began >= known.0 {
-            let all = all_mirrored_zones(&zones).into_iter().map(|mirror| (mirror.origin.clone(), mirror)).collect();
-            *known = (began + pause_after(began.elapsed(), Duration::ZERO), all);
+        let catalogs = zones.state().decisions().mirrors().filter(|mirror| mirror.is_catalog);
+        let catalogs = Vec::from_iter(catalogs.map(|it| (it.clone(), zones.get(&it.origin).map(|it| it.soa().serial))));
+        let (mut known, began) = (self.secondaries.lock(), Instant::now());
+        if catalogs != known.catalogs || Some(began) >= known.next_read {
+            known.zones = all_mirrored_zones(&zones).into_iter().map(|it| (it.origin.clone(), it)).collect();
+            (known.catalogs, known.next_read) = (catalogs, Some(began + pause_after(began.elapsed(), Duration::ZERO)));
         }
-        known.1.get(zone).cloned()
+        known.zones.get(zone).cloned()
     }
 
     /// Whether a rule allows a client to do this in a zone. Notes the use of the rule, or that it is missing.

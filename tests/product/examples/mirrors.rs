@@ -1,9 +1,10 @@
 //! Secondary zones whose primary fails, or returns with other data.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use super::fixture::*;
-use crate::world::{Message, Node, PRIMARY};
+use crate::world::{Message, Node, PRIMARY, Reply, Script};
 
 const OLD: &str = "old.example";
 
@@ -193,12 +194,24 @@ fn serve_catalog(scene: &Scene, serial: u32, members: usize) {
 }
 
 #[test]
-fn a_primary_that_drops_packets_does_not_delay_each_zone() {
+fn a_primary_that_drops_packets_or_hangs_does_not_delay_each_zone() {
     const SILENT: &str = "198.51.100.55";
-    for primaries in [format!("{SILENT} {PRIMARY}"), format!("{PRIMARY} {SILENT}")] {
+    const HUNG: &str = "198.51.100.56";
+    struct Hung;
+    impl Script for Hung {
+        fn respond_to_datagram(&self, _: &[u8]) -> Option<Vec<u8>> {
+            None
+        }
+
+        fn respond_on_stream(&self, _: &[u8]) -> Reply {
+            Reply::Silence
+        }
+    }
+    for primaries in [[SILENT, PRIMARY], [PRIMARY, SILENT], [HUNG, PRIMARY]].map(|both| both.join(" ")) {
         let scene = Scene::new();
         let node = scene.serving_node("one");
         scene.world.outside().silent.insert(SILENT.parse().expect("an address"));
+        scene.world.outside().scripted.insert(HUNG.parse().expect("an address"), Arc::new(Hung));
         serve_catalog(&scene, 1, 150);
         node.run_all(&format!("zone mirror feed.example {primaries} --catalog"));
         scene.world.run_for(Duration::from_secs(60));
@@ -208,9 +221,10 @@ fn a_primary_that_drops_packets_does_not_delay_each_zone() {
 }
 
 #[test]
-fn a_primary_that_has_timed_out_is_used_again_after_its_notify_or_a_minute() {
-    // The primary returns during the first attempt to connect, or after it.
-    for (outage_ms, sends_notify, limit_s) in [(10_000, true, 6), (15_500, true, 1), (15_500, false, 90)] {
+fn a_primary_that_has_timed_out_twice_is_used_again_after_its_notify_or_a_pause() {
+    // The primary returns after the first attempt to connect, during the second, or after it.
+    let cases = [(15_500, false, 2), (25_000, true, 8), (35_000, true, 1), (35_000, false, 70)];
+    for (outage_ms, sends_notify, limit_s) in cases {
         let scene = Scene::new();
         let node = scene.serving_node("one");
         serve(&scene, 7);
