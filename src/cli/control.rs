@@ -5,10 +5,12 @@ use std::path::{Path, PathBuf};
 use std::pin::{Pin, pin};
 
 use clap::Args;
+use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::runtime::Builder;
 
 use super::exit::{CommandFailure, Exit, OrExit};
+use super::output::{print, print_json};
 use super::settings;
 use crate::admin::ApiCall;
 use crate::client::{ControlClient, RemoteServer};
@@ -46,6 +48,13 @@ pub(crate) struct JsonArgs {
     /// Print JSON instead of text
     #[arg(long)]
     pub(crate) json: bool,
+}
+
+impl JsonArgs {
+    /// Prints a result as JSON or as text.
+    pub(crate) fn print(&self, value: &impl Serialize, text: impl FnOnce() -> String) -> Result<(), CommandFailure> {
+        if self.json { print_json(value) } else { print(&text()) }
+    }
 }
 
 impl ControlArgs {

@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use crate::cli::{CommandFailure, Exit, JsonArgs, print, print_json};
+use crate::cli::{CommandFailure, Exit, JsonArgs};
 
 /// Shows the version of this program
 #[derive(clap::Args, Debug)]
@@ -20,11 +20,9 @@ struct ReleaseReport {
 
 pub(super) fn run(args: &VersionArgs) -> Result<Exit, CommandFailure> {
     let (version, commit) = (env!("CARGO_PKG_VERSION"), option_env!("GRAPEVINE_COMMIT"));
-    if args.json.json {
-        print_json(&ReleaseReport { version, commit })?
-    } else {
+    args.json.print(&ReleaseReport { version, commit }, || {
         let commit = commit.map(|commit| format!(" ({commit})")).unwrap_or_default();
-        print(&format!("grapevine {version}{commit}\n"))?
-    }
+        format!("grapevine {version}{commit}\n")
+    })?;
     Ok(Exit::Ok)
 }

@@ -524,8 +524,7 @@ impl Running {
 
     fn with(runtime: Runtime, config: ServeConfig, nsid: &str) -> Running {
         let (servers, zones, metrics) = bind_with_nsid(config, nsid).unwrap();
-        let (addresses, tls, quic) = (servers.addresses(), servers.tls_addresses(), servers.quic_addresses());
-        let https = servers.https_addresses();
+        let (addresses, [tls, https, quic]) = (servers.addresses(), servers.encrypted_addresses());
         let stop = CancellationToken::new();
         let task = Some(runtime.spawn(servers.run(stop.clone())));
         Running { addresses, tls, https, quic, metrics, zones, stop, task, runtime }

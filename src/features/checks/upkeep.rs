@@ -28,8 +28,6 @@ pub(super) struct DueChanges {
     changes: Conclusions,
 }
 
-impl CheckUpkeepJob {}
-
 impl Job for CheckUpkeepJob {
     type Key = Name;
     type State = ();

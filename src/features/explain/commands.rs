@@ -2,7 +2,7 @@
 
 use super::ask::{ASK, AskReport, MemberAnswer};
 use super::steps::{EXPLAIN, ExplainReport};
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, WIDTH, ask, print, print_json, wrap};
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, WIDTH, ask, wrap};
 use crate::client::ControlClient;
 use crate::features::blocking::client_of_group;
 use crate::features::checks::render_check;
@@ -62,11 +62,7 @@ pub(crate) fn run(args: &AskArgs) -> Result<Exit, CommandFailure> {
     let report =
         ask(control
             .send(ASK.of(&args.name).query("type", args.rtype).maybe("client", args.client(&control)?.as_deref())))?;
-    if args.json.json {
-        print_json(&report)?
-    } else {
-        print(&render(&report, &args.explaining()))?
-    }
+    args.json.print(&report, || render(&report, &args.explaining()))?;
     Ok(if report.is_same { Exit::Ok } else { Exit::No })
 }
 
@@ -75,11 +71,7 @@ pub(crate) fn explain(args: &ExplainArgs) -> Result<Exit, CommandFailure> {
     let control = args.control.client()?;
     let report = ask(control
         .send(EXPLAIN.of(&args.name).query("type", args.rtype).maybe("client", args.client(&control)?.as_deref())))?;
-    if args.json.json {
-        print_json(&report)?
-    } else {
-        print(&render_steps(&report, args.rtype))?
-    }
+    args.json.print(&report, || render_steps(&report, args.rtype))?;
     Ok(Exit::Ok)
 }
 

@@ -1,7 +1,7 @@
 //! `grapevine job list`.
 
 use super::handlers::{JOBS, JobsReport};
-use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, print, print_json, span, warn};
+use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, span, warn};
 use crate::host::wall_ms;
 
 /// Lists the background jobs that have run on each node, with their last results
@@ -15,11 +15,7 @@ pub(super) struct JobListArgs {
 
 pub(super) fn list(args: &JobListArgs) -> Result<Exit, CommandFailure> {
     let report = args.control.ask(JOBS)?;
-    if args.json.json {
-        print_json(&report)?
-    } else {
-        print(&render(&report, wall_ms()))?
-    }
+    args.json.print(&report, || render(&report, wall_ms()))?;
     for node in &report.silent {
         warn(format!("{node} did not answer, or runs a release that cannot list its jobs"));
     }

@@ -54,7 +54,7 @@ pub(crate) async fn list(
     let mirrors = mirrors(&zones);
     let described = zones.allowing(ZoneOperation::PowerDns).filter(|zone| is_wanted(zone)).map(|zone| {
         let mut described = describe(zone, &zones, &mirrors);
-        described["dnssec"] = json!(shared.is_signed(zone.origin()));
+        described["dnssec"] = json!(shared.dnssec.has_signatures(zone.origin()));
         described
     });
     Ok(Json(described.collect()))
@@ -208,7 +208,7 @@ impl PowerDnsFeature {
     ) -> Result<Response, ApiError> {
         let (zone, zones) = (self.power_zone(id)?, Arc::clone(&self.cluster.zones.load()));
         let mut described = with_settings(&zone, &zones, caller);
-        described["dnssec"] = json!(self.is_signed(zone.origin()));
+        described["dnssec"] = json!(self.dnssec.has_signatures(zone.origin()));
         let rrsets = (wanted.rrsets != Some(false)).then(|| Rrsets {
             comments: Comments::read(&zones, zone.origin()),
             zone,

@@ -6,19 +6,11 @@ use serde_json::{Value, json};
 
 use super::content::content_text;
 use super::forms::refusal;
-use super::state::{Ctx, PowerDnsFeature};
+use super::state::Ctx;
 use crate::admin::ApiError;
 use crate::dnssec::{KeyUse, PlannedKey, SigningPlan};
 use crate::features::dnssec::ds_text;
-use crate::zone::{Name, RecordType};
-
-impl PowerDnsFeature {
-    /// Whether the zone is served with signatures.
-    pub(super) fn is_signed(&self, origin: &Name) -> bool {
-        let is_signed_elsewhere = || self.cluster.zones.load().get(origin).is_some_and(|zone| zone.is_signed());
-        self.dnssec.signing.signed(origin).is_some() || is_signed_elsewhere()
-    }
-}
+use crate::zone::RecordType;
 
 /// The public parts of the keys with which the cluster signs a zone.
 pub(crate) async fn keys(State(shared): Ctx, Path(id): Path<String>) -> Result<Json<Value>, ApiError> {

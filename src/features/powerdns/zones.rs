@@ -185,7 +185,7 @@ pub(crate) async fn configure(
     let zone = shared.power_zone(&id)?;
     let (origin, mut request): (&Name, ChangedPowerZone) = (zone.origin(), read(&body)?);
     // Tools send back what they have read.
-    if shared.is_signed(origin) && request.settings.dnssec.take() == Some(false) {
+    if shared.dnssec.has_signatures(origin) && request.settings.dnssec.take() == Some(false) {
         return Err(refusal(format!(
             "this interface does not remove signatures; see `grapevine dnssec unsign {origin}`"
         )));

@@ -157,11 +157,7 @@ pub(crate) fn run(args: &SettingsArgs) -> Result<Exit, CommandFailure> {
 
 fn print_list(args: &ListArgs) -> Result<Exit, CommandFailure> {
     let report = args.control.ask(SETTINGS)?;
-    if args.json.json {
-        print_json(&report)?
-    } else {
-        print(&list(&report, wall_ms()))?
-    }
+    args.json.print(&report, || list(&report, wall_ms()))?;
     Ok(Exit::Ok)
 }
 
@@ -176,11 +172,7 @@ impl ChangeArgs {
         change: impl AsyncFn(&ControlClient, bool) -> Result<ChangedSetting, ClientError>,
     ) -> Result<Exit, CommandFailure> {
         let made = self::change(&self.control.client()?, &self.confirm, change)?;
-        if self.json.json {
-            print_json(&made)?
-        } else {
-            print(&spread(&made))?
-        }
+        self.json.print(&made, || spread(&made))?;
         Ok(if self.wait.is_some() && !made.late.is_empty() { Exit::Pending } else { Exit::Ok })
     }
 }

@@ -8,9 +8,9 @@
 //! those that persist stay. Nothing disappears without a trace: the attempts are added to an entry without an address.
 
 use std::collections::BTreeMap;
-use std::net::{IpAddr, Ipv6Addr};
 
 use crate::access::{RefusalReason, RefusedAttempts};
+use crate::admission::ClientId;
 
 /// The most entries with an address. There is at most one more for each reason.
 const MAX_ENTRIES: usize = 200;
@@ -31,7 +31,7 @@ impl Refusals {
 
     /// Adds an attempt. Its count is 1.
     pub(super) fn note(&mut self, attempt: RefusedAttempts) {
-        let key = |entry: &RefusedAttempts| (entry.reason, entry.client.map(client_of));
+        let key = |entry: &RefusedAttempts| (entry.reason, entry.client.map(ClientId::from));
         let known = self.0.iter_mut().find(|entry| {
             key(entry) == key(&attempt) && entry.client.is_some() && entry.credential == attempt.credential
         });
@@ -88,16 +88,10 @@ impl Refusals {
     }
 }
 
-/// The part of an address that identifies a client.
-fn client_of(address: IpAddr) -> IpAddr {
-    match address.to_canonical() {
-        IpAddr::V6(address) => Ipv6Addr::from(u128::from(address) & !0 << 64).into(),
-        address => address,
-    }
-}
-
 #[cfg(test)]
 mod tests {
+    use std::net::IpAddr;
+
     use super::*;
 
     const NOW: u64 = 1_800_000_000_000;

@@ -142,24 +142,13 @@ impl Servers {
         self.bound.iter().map(|bound| bound.address).collect()
     }
 
-    /// The addresses for DNS over TLS in the order of the configuration, with real ports.
-    pub fn tls_addresses(&self) -> Vec<SocketAddr> {
-        self.addresses_of(TlsProtocol::Dns)
-    }
-
-    /// The addresses for DNS over HTTPS in the order of the configuration, with real ports.
-    pub fn https_addresses(&self) -> Vec<SocketAddr> {
-        self.addresses_of(TlsProtocol::Http)
-    }
-
-    fn addresses_of(&self, protocol: TlsProtocol) -> Vec<SocketAddr> {
-        let bound = self.tls.iter().filter(|bound| bound.protocol == protocol);
-        bound.flat_map(|bound| &bound.listeners).map(|(address, _)| *address).collect()
-    }
-
-    /// The addresses for DNS over QUIC in the order of the configuration, with real ports.
-    pub fn quic_addresses(&self) -> Vec<SocketAddr> {
-        self.quic.as_ref().map(QuicServer::addresses).unwrap_or_default()
+    /// The same for DoT, DoH and DoQ.
+    pub fn encrypted_addresses(&self) -> [Vec<SocketAddr>; 3] {
+        let of = |protocol| {
+            let bound = self.tls.iter().filter(|bound| bound.protocol == protocol);
+            bound.flat_map(|bound| &bound.listeners).map(|(address, _)| *address).collect()
+        };
+        [of(TlsProtocol::Dns), of(TlsProtocol::Http), self.quic.as_ref().map(QuicServer::addresses).unwrap_or_default()]
     }
 
     /// The answers that clients get from these servers.

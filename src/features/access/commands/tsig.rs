@@ -138,11 +138,7 @@ fn show(TsigShowArgs { key: TsigNameArgs { name, control }, json }: &TsigShowArg
     let keys = control.ask(TSIG_KEYS)?;
     let missing = || CommandFailure::say(Exit::No, format!("there is no key {name}"));
     let key = keys.iter().find(|key| key.name == *name).ok_or_else(missing)?;
-    if json.json {
-        print_json(key)?;
-    } else {
-        print(&snippets(key))?;
-    }
+    json.print(key, || snippets(key))?;
     Ok(Exit::Ok)
 }
 

@@ -82,6 +82,6 @@ fn name_of(pattern: &str) -> String {
 }
 
 /// A name and all its ancestors.
-fn domains_of(name: &str) -> impl Iterator<Item = &str> {
+pub(super) fn domains_of(name: &str) -> impl Iterator<Item = &str> {
     std::iter::successors(Some(name), |name| Some(name.split_once('.')?.1))
 }

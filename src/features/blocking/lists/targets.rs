@@ -10,15 +10,10 @@
 //! ```
 
 use std::collections::{BTreeSet, HashSet};
-use std::iter::successors;
 
+use super::disabled::domains_of;
 use super::rules::{Covers, ListAction, NameRule, Rules};
 use crate::blocking::NamePattern;
-
-/// A name and the domains above it.
-fn suffixes(name: &str) -> impl Iterator<Item = &str> {
-    successors(Some(name), |name| Some(name.split_once('.')?.1))
-}
 
 /// The rules for names in the part, grouped by name. Most lists need none.
 pub(super) fn rules_for_targets(list: &Rules) -> Vec<NameRule> {
@@ -29,14 +24,14 @@ pub(super) fn rules_for_targets(list: &Rules) -> Vec<NameRule> {
         return Vec::new();
     }
     // An ordinary rule for a domain above a limited one still applies. Its copy would hide the rules below it without theirs.
-    let above: HashSet<&str> = limited.iter().copied().flat_map(suffixes).collect();
+    let above: HashSet<&str> = limited.iter().copied().flat_map(domains_of).collect();
     let ordinary = list.names.iter().filter(|rule| !rule.is_qname_only && rule.covers != Covers::Name);
     let covering: HashSet<&str> = ordinary.map(name).filter(|name| above.contains(name)).collect();
     let for_targets = |rule: &NameRule| match rule.is_qname_only {
-        true if suffixes(name(rule)).skip(1).any(|domain| covering.contains(domain)) => None,
+        true if domains_of(name(rule)).skip(1).any(|domain| covering.contains(domain)) => None,
         true => Some(rule.with_action(ListAction::Skip)),
         false => {
-            suffixes(name(rule)).any(|domain| limited.contains(domain) || covering.contains(domain)).then_some(*rule)
+            domains_of(name(rule)).any(|domain| limited.contains(domain) || covering.contains(domain)).then_some(*rule)
         }
     };
     list.names.iter().filter_map(for_targets).collect()

@@ -50,11 +50,7 @@ pub(crate) fn show(args: &CheckShowArgs) -> Result<Exit, CommandFailure> {
         );
         return Err(CommandFailure::say(Exit::No, message));
     }
-    if args.json.json {
-        print_json(&check)?;
-    } else {
-        print(&render_check(&check))?;
-    }
+    args.json.print(&check, || render_check(&check))?;
     Ok(Exit::Ok)
 }
 

@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use super::blame::origin_of;
 use super::log::{by, moment};
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, print, print_json, with_current_name};
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, with_current_name};
 use crate::cluster::{ContestedReport, StatedValue};
 use crate::features::history::conflicts::CONFLICTS;
 use crate::features::history::reports::{ConflictsReport, IncarnationReport, ShadowedReport, ZoneConflictsReport};
@@ -22,11 +22,7 @@ pub(crate) struct ConflictsArgs {
 
 pub(crate) fn run(args: &ConflictsArgs) -> Result<Exit, CommandFailure> {
     let report = args.control.ask(CONFLICTS)?;
-    if args.json.json {
-        print_json(&report)?
-    } else {
-        print(&render(&report))?
-    }
+    args.json.print(&report, || render(&report))?;
     Ok(Exit::Ok)
 }
 

@@ -1,6 +1,6 @@
 //! `grapevine zone diff`: shows the differences between two versions of a zone.
 
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg, print, print_json};
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg};
 use crate::features::history::log::DIFF;
 
 /// Shows the differences between two versions of a zone, record by record
@@ -22,11 +22,9 @@ pub(crate) struct ZoneDiffArgs {
 
 pub(crate) fn run(args: &ZoneDiffArgs) -> Result<Exit, CommandFailure> {
     let diff = args.control.ask(DIFF.of(&args.origin).query("from", args.from).maybe("to", args.to))?;
-    if args.json.json {
-        print_json(&diff)?;
-    } else {
-        print(&format!("--- {0} {1}\n+++ {0} {2}\n{3}", diff.origin, diff.from, diff.to, lines(&diff.changes)))?;
-    }
+    args.json.print(&diff, || {
+        format!("--- {0} {1}\n+++ {0} {2}\n{3}", diff.origin, diff.from, diff.to, lines(&diff.changes))
+    })?;
     Ok(Exit::Ok)
 }
 

@@ -1,6 +1,6 @@
 //! `grapevine zone incarnation remove`: resolves a conflict between incarnations of a zone by dropping one that is not served.
 
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg, print, print_json};
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg};
 use crate::features::history::conflicts::DROP_INCARNATION;
 
 /// Removes an incarnation that is not served from every node
@@ -20,13 +20,8 @@ pub(crate) struct ZoneDropArgs {
 
 pub(crate) fn run(args: &ZoneDropArgs) -> Result<Exit, CommandFailure> {
     let dropped = args.control.ask(DROP_INCARNATION.of(&args.origin).query("incarnation", &args.incarnation))?;
-    if args.json.json {
-        print_json(&dropped)?;
-    } else {
-        print(&format!(
-            "incarnation {} of {} is dropped here; the other nodes follow\n",
-            dropped.incarnation, dropped.origin
-        ))?;
-    }
+    args.json.print(&dropped, || {
+        format!("incarnation {} of {} is dropped here; the other nodes follow\n", dropped.incarnation, dropped.origin)
+    })?;
     Ok(Exit::Ok)
 }

@@ -3,7 +3,7 @@
 use std::fmt::Write;
 use std::time::{Duration, UNIX_EPOCH};
 
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg, ask, print, print_json};
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg, ask};
 use crate::client::{ClientError, ControlClient};
 use crate::cluster::LogEntry;
 use crate::features::history::log::ZONE_LOG;
@@ -34,11 +34,7 @@ pub(crate) struct ZoneLogArgs {
 pub(crate) fn run(args: &ZoneLogArgs) -> Result<Exit, CommandFailure> {
     let changes = (!args.json.json).then_some(SHOWN);
     let log = ask(fetch(&args.control.client()?, &args.origin, args.number, changes))?;
-    if args.json.json {
-        print_json(&log)?;
-    } else {
-        print(&render(&log))?;
-    }
+    args.json.print(&log, || render(&log))?;
     Ok(Exit::Ok)
 }
 

@@ -1,6 +1,6 @@
 //! `grapevine zone show`: prints a version of a zone as a master file.
 
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg, ask, print, print_json, warn};
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg, ask, warn};
 use crate::features::history::log::SHOW;
 
 /// Prints a zone as a master file: the served version, an earlier one, or another incarnation
@@ -31,10 +31,6 @@ pub(crate) fn run(args: &ZoneShowArgs) -> Result<Exit, CommandFailure> {
         ask(client.send(SHOW.of(&args.origin).maybe("at", args.at).maybe("incarnation", args.incarnation.as_deref())))?
     };
     version.warning.iter().for_each(warn);
-    if args.json.json {
-        print_json(&version)?
-    } else {
-        print(&version.text)?
-    }
+    args.json.print(&version, || version.text.clone())?;
     Ok(Exit::Ok)
 }

@@ -89,11 +89,7 @@ pub(crate) fn run(args: &MemberArgs) -> Result<Exit, CommandFailure> {
 fn events(args: &EventsArgs) -> Result<Exit, CommandFailure> {
     let request = MEMBER_EVENTS.call().query("limit", args.number).maybe("member", args.name.as_ref());
     let events = args.control.ask(request)?;
-    if args.json.json {
-        print_json(&events)?
-    } else {
-        print(&render_events(&events, wall_ms()))?
-    }
+    args.json.print(&events, || render_events(&events, wall_ms()))?;
     Ok(Exit::Ok)
 }
 

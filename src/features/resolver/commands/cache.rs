@@ -34,11 +34,7 @@ pub(crate) fn run(command: &CacheCommand) -> Result<Exit, CommandFailure> {
         }
         CacheCommand::Flush(args) => {
             let report = args.control.ask(FLUSH.of(&args.name))?;
-            if args.json.json {
-                print_json(&report)?
-            } else {
-                print(&flushed(&report))?
-            }
+            args.json.print(&report, || flushed(&report))?;
             if !report.silent.is_empty() {
                 return Ok(Exit::No);
             }

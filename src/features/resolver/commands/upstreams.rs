@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, print, print_json, span};
+use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, span};
 use crate::features::resolver::handlers::RESOLVER;
 use crate::host::wall_ms;
 use crate::resolution::{ResolverReport, UpstreamProblem};
@@ -18,11 +18,7 @@ pub(crate) struct UpstreamsArgs {
 
 pub(crate) fn run(args: &UpstreamsArgs) -> Result<Exit, CommandFailure> {
     let report = args.control.ask(RESOLVER)?;
-    if args.json.json {
-        print_json(&report)?
-    } else {
-        print(&render(&report, wall_ms()))?
-    }
+    args.json.print(&report, || render(&report, wall_ms()))?;
     Ok(Exit::Ok)
 }
 

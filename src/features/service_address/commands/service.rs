@@ -13,7 +13,7 @@ use crate::cli::{
 use crate::client::ControlClient;
 use crate::features::service_address::conflicts::about_conflicts;
 use crate::features::service_address::handlers::SERVICE_ADDRESSES;
-use crate::features::settings::{CHANGE_SETTING, ChangeSetting, SETTINGS, change_as};
+use crate::features::settings::{CHANGE_SETTING, ChangeSetting, SETTINGS, addresses, change_as};
 use crate::host::wall_ms;
 use crate::service_address::{NodeSession, ServiceAddress, ServicePlan, SiteLimit, absences};
 use crate::settings::strings;
@@ -150,10 +150,6 @@ fn plan_of(client: &ControlClient) -> Result<ServicePlan, CommandFailure> {
 
 fn texts(values: &[impl ToString]) -> Vec<String> {
     values.iter().map(ToString::to_string).collect()
-}
-
-fn addresses(value: Option<&str>) -> Vec<IpAddr> {
-    strings(value).filter_map(|text| text.parse().ok()).collect()
 }
 
 fn edit(client: &ControlClient, args: &AddressArgs, request: &ChangeSetting) -> Result<Exit, CommandFailure> {

@@ -1,6 +1,6 @@
 //! `grapevine ca`: the certificate authority of the web console.
 
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, print, print_json, warn};
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, warn};
 use crate::cluster::STATUS;
 use crate::features::users::certificate::CERTIFICATE;
 
@@ -24,11 +24,7 @@ pub(crate) struct CaShowArgs {
 
 pub(crate) fn run(CaCommand::Show(args): &CaCommand) -> Result<Exit, CommandFailure> {
     let certificate = args.control.ask(CERTIFICATE)?;
-    if args.json.json {
-        print_json(&certificate)?
-    } else {
-        print(&certificate)?
-    }
+    args.json.print(&certificate, || certificate.clone())?;
     let status = args.control.ask(STATUS)?;
     let members = status.node_status.members.iter().filter(|member| !member.this_node && !member.is_forgotten());
     for member in members.filter(|member| !status.overview.health.contains_key(&member.name)) {

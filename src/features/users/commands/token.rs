@@ -70,11 +70,7 @@ pub(crate) fn run(command: &TokenCommand) -> Result<Exit, CommandFailure> {
             let request = AddToken { name: args.name.clone(), scope: args.scope.to_string() };
             let token = args.control.ask(ADD_TOKEN.with(&request))?;
             token.warning.iter().for_each(warn);
-            if args.json.json {
-                print_json(&token)?;
-            } else {
-                print(&format!("{}\n", token.token.unwrap_or_default()))?;
-            }
+            args.json.print(&token, || format!("{}\n", token.token.as_deref().unwrap_or_default()))?;
         }
         TokenCommand::List(args) => {
             let tokens = args.control.ask(TOKENS)?;

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use serde::Serialize;
 
 use super::files::{ZoneFileArgs, include, read};
-use crate::cli::{CommandFailure, Exit, JsonArgs, print, print_json};
+use crate::cli::{CommandFailure, Exit, JsonArgs};
 use crate::master::{Diagnostic, Level, ZoneFile};
 use crate::text::plural;
 use crate::zone::Name;
@@ -36,11 +36,7 @@ struct Checked {
 pub(crate) fn run(args: &ZoneCheckArgs) -> Result<Exit, CommandFailure> {
     let files = args.files.expand(&args.files.apparent_views())?;
     let checked: Vec<Checked> = files.into_iter().map(|(path, origin)| check(&path, origin)).collect();
-    if args.json.json {
-        print_json(&checked)?;
-    } else {
-        print(&checked.iter().map(render).collect::<String>())?;
-    }
+    args.json.print(&checked, || checked.iter().map(render).collect::<String>())?;
     Ok(if checked.iter().all(|file| file.ok) { Exit::Ok } else { Exit::No })
 }
 

@@ -1,6 +1,6 @@
 //! `grapevine zone approve` and `grapevine zone reject`: decide about a held file, on this node or another.
 
-use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, ZoneArg, ask, print, print_json, warn};
+use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, ZoneArg, ask, warn};
 use crate::client::{ClientError, WOULD_DELETE};
 use crate::cluster::DecisionReport;
 use crate::features::zones::decide::decision_request;
@@ -64,11 +64,7 @@ impl ZoneDecideArgs {
 
     fn show(&self, decided: &DecisionReport) -> Result<Exit, CommandFailure> {
         decided.warnings.iter().for_each(warn);
-        if self.json.json {
-            print_json(decided)?;
-        } else {
-            print(&format!("{} on {}: {}\n", decided.origin, decided.node, decided.outcome))?;
-        }
+        self.json.print(decided, || format!("{} on {}: {}\n", decided.origin, decided.node, decided.outcome))?;
         Ok(Exit::Ok)
     }
 }

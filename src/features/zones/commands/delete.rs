@@ -1,6 +1,6 @@
 //! `grapevine zone remove`: deletes a zone on every node.
 
-use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, ZoneArg, ask, print, print_json, wrap};
+use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, ZoneArg, ask, wrap};
 use crate::cluster::{DELETE_ZONE, Deleted, ZoneReport};
 use crate::features::zones::handlers::ZONE;
 
@@ -30,11 +30,7 @@ pub(crate) fn run(args: &ZoneDeleteArgs) -> Result<Exit, CommandFailure> {
         args.confirm.ask(&question, "nothing was deleted")?;
     }
     let deleted = ask(client.send(DELETE_ZONE.of(&args.origin)))?;
-    if args.json.json {
-        print_json(&deleted)?;
-    } else {
-        print(&render(&deleted))?;
-    }
+    args.json.print(&deleted, || render(&deleted))?;
     Ok(Exit::Ok)
 }
 

@@ -4,9 +4,7 @@ use std::path::PathBuf;
 
 use anyhow::Context;
 
-use crate::cli::{
-    CommandFailure, ControlArgs, Exit, JsonArgs, OrExit, WaitArgs, ZoneArg, os_user, print, print_edit, print_json,
-};
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, OrExit, WaitArgs, ZoneArg, os_user, print_edit};
 use crate::cluster::BLAME;
 use crate::features::zones::records::{EDIT_RECORDS, RecordVerb, RecordsRequest};
 use crate::master::parse_ttl;
@@ -110,11 +108,7 @@ fn list(args: &RecordListArgs) -> Result<Exit, CommandFailure> {
     let blame = args.control.ask(BLAME.of(&args.origin).maybe("name", owner.as_ref()))?;
     let records: Vec<&str> =
         blame.records.iter().filter(|record| record.served).map(|record| record.record.as_str()).collect();
-    if args.json.json {
-        print_json(&records)?;
-    } else {
-        print(&records.iter().map(|record| format!("{record}\n")).collect::<String>())?;
-    }
+    args.json.print(&records, || records.iter().map(|record| format!("{record}\n")).collect::<String>())?;
     match records.is_empty() {
         true => Err(CommandFailure::say(Exit::No, format_args!("{} has no records of that name", args.origin))),
         false => Ok(Exit::Ok),
