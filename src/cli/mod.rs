@@ -29,7 +29,7 @@ pub(crate) use outcome::{
     exit_of, exit_of_set, outcome, print_edit, print_policy_change, print_set, render_changes, show_policy_change,
     summary, unsettled, warn_of_missing,
 };
-pub(crate) use output::{Colour, WIDTH, eprint, paint, print, print_json, warn, wrap};
+pub(crate) use output::{Colour, WIDTH, eprint, paint, print, print_json, print_update, warn, wrap};
 pub(crate) use show::ShowArgs;
 pub(crate) use spec::{CommandSpec, HelpGroup};
 pub(crate) use table::{Alignment, TextTable};

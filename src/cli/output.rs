@@ -10,16 +10,21 @@ use crate::host::simulation;
 
 /// Writes the text unchanged.
 pub(crate) fn print(text: &str) -> Result<(), CommandFailure> {
+    print_update(text).map(drop)
+}
+
+/// The same for a command that keeps running. Returns whether the reader is still there.
+pub(crate) fn print_update(text: &str) -> Result<bool, CommandFailure> {
     if let Some(simulation) = simulation() {
         simulation.write_stdout(text);
-        return Ok(());
+        return Ok(true);
     }
     let mut out = io::stdout().lock();
     match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
         Err(error) if error.kind() != ErrorKind::BrokenPipe => {
             Err(CommandFailure::say(Exit::Internal, format_args!("cannot write to standard output: {error}")))
         }
-        _ => Ok(()),
+        result => Ok(result.is_ok()),
     }
 }
 

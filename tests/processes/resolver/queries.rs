@@ -3,10 +3,11 @@
 use std::io::{BufRead, BufReader};
 use std::process::Stdio;
 
+use hickory_server::proto::rr::RecordType;
 use serde_json::Value;
 
 use crate::operation::http::{curl, with_http};
-use crate::support::client::dig;
+use crate::support::client::{ask, dig};
 use crate::support::harness::*;
 
 /// The lines of a search, each as client, name, answer, source and node.
@@ -64,8 +65,19 @@ fn what_clients_ask_of_any_node_is_found_on_all() {
     tv(&two, "live.corp.example");
     let line = lines.next().expect("a new query");
     assert!(line.contains("live.corp.example") && line.ends_with("two"), "{line}");
-    follow.kill().expect("it runs");
-    follow.wait().expect("it ends");
+    // A burst needs several pages.
+    (0..3500).for_each(|index| drop(ask(one.dns, &format!("burst{index}.corp.example."), RecordType::A)));
+    tv(&one, "last.corp.example");
+    let burst = lines.by_ref().take_while(|line| !line.contains("last.corp.example"));
+    assert_eq!(burst.filter(|line| line.contains("burst")).count(), 3500);
+    // Both commands end when their reader has gone.
+    let mut top = one.command(&["top", "--interval", "100ms"]).stdout(Stdio::piped()).spawn().expect("it starts");
+    drop((lines, top.stdout.take()));
+    tv(&one, "unread.corp.example");
+    for child in [&mut follow, &mut top] {
+        until("its end", || child.try_wait().expect("a child").is_some());
+        assert!(child.wait().expect("it has ended").success());
+    }
 
     let top = one.told(&["top", "-n", "1", "--interval", "100ms"]);
     assert!(top.contains("MOST QUERIED") && top.contains("BUSIEST CLIENTS"), "{top}");

@@ -7,7 +7,8 @@ use super::time_span::{ClockTimes, SpanArgs};
 use super::traffic;
 use crate::admin::ApiCall;
 use crate::cli::{
-    Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, ask, eprint, print, print_json, wrap,
+    Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, ask, eprint, print, print_json, print_update,
+    warn, wrap,
 };
 use crate::client::ControlClient;
 use crate::features::querylog::handlers::{QUERIES, QueriesReport, QueryLine};
@@ -18,6 +19,8 @@ const MAX_PAGE: usize = 1000;
 const MIN_PAGES: usize = 12;
 /// How often new queries are asked for.
 const FOLLOW_EVERY: Duration = Duration::from_secs(1);
+/// The most new queries that are printed at a time.
+const MAX_FOLLOWED: usize = 50_000;
 /// The characters at the beginning of a cell that make spreadsheets calculate.
 const FORMULAS: [char; 6] = ['=', '+', '-', '@', '\t', '\r'];
 
@@ -84,13 +87,14 @@ impl QueriesArgs {
     }
 
     /// The newest queries, from several pages if it takes them. One client that repeats itself could fill any number of pages with a
-    /// single line, so they have an end.
-    fn newest(&self, client: &ControlClient) -> Result<QueriesReport, CommandFailure> {
-        let (span, wanted) = (self.span.read()?, self.limit.max(1));
+    /// single line, so they have an end. `after` is the `newest` of an earlier report.
+    fn newest(&self, client: &ControlClient, after: Option<&str>) -> Result<QueriesReport, CommandFailure> {
+        let (span, wanted) = (self.span.read()?, if after.is_some() { MAX_FOLLOWED } else { self.limit.max(1) });
+        let from = span.from_ms.filter(|_| after.is_none());
         let mut whole = QueriesReport { older: span.until_ms, ..QueriesReport::default() };
         let mut size = wanted;
         for page in 0..MIN_PAGES + wanted / MAX_PAGE * 2 {
-            let request = self.request(size).maybe("from", span.from_ms).maybe("until", whole.older);
+            let request = self.request(size).maybe("from", from).maybe("after", after).maybe("until", whole.older);
             let mut next = ask(client.send(request))?;
             if page > 0 {
                 next.newest = whole.newest;
@@ -109,7 +113,7 @@ impl QueriesArgs {
 
 pub(crate) fn run(args: &QueriesArgs) -> Result<Exit, CommandFailure> {
     let client = args.control.client()?;
-    let mut report = args.newest(&client)?;
+    let mut report = args.newest(&client, None)?;
     if args.json.json {
         print_json(&report)?;
         return Ok(Exit::Ok);
@@ -133,20 +137,17 @@ pub(crate) fn run(args: &QueriesArgs) -> Result<Exit, CommandFailure> {
     } else {
         print(&notes)?
     }
-    if !args.follow {
-        return Ok(Exit::Ok);
-    }
-    let mut newest = report.newest;
-    loop {
+    let mut is_following = args.follow;
+    while is_following {
         sleep(FOLLOW_EVERY);
-        let mut report = ask(client.send(args.request(MAX_PAGE).query("after", &newest)))?;
-        newest = report.newest;
-        report.queries.reverse();
-        let lines: String = report.queries.iter().map(|line| follow_line(line, args.why)).collect();
-        if !lines.is_empty() {
-            print(&lines)?;
+        report = args.newest(&client, Some(&report.newest))?;
+        if report.older.is_some() {
+            warn("queries arrive too fast, and some are not shown; filter by name or client");
         }
+        let lines: String = report.queries.iter().rev().map(|line| follow_line(line, args.why)).collect();
+        is_following = print_update(&lines)?;
     }
+    Ok(Exit::Ok)
 }
 
 /// The client as users know it.

@@ -6,7 +6,9 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use super::status::glance;
-use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, TextTable, ago, ask, parse_timeout, print, wrap};
+use crate::cli::{
+    Alignment, CommandFailure, ControlArgs, Exit, TextTable, ago, ask, parse_timeout, print, print_update, wrap,
+};
 use crate::cluster::{HealthReport, STATUS, Status};
 use crate::features::querylog::commands::traffic;
 use crate::features::querylog::{FIGURES, SpanArgs};
@@ -69,7 +71,9 @@ pub(crate) fn run(args: &TopArgs) -> Result<Exit, CommandFailure> {
         let status = live_status()?;
         let text = format!("{}\n{}", render(&status, &before, wall_ms()), figures()?);
         let text = if on_terminal { TO_START.to_owned() + &text.replace('\n', CLEAR_LINE) + CLEAR_REST } else { text };
-        print(&text)?;
+        if !print_update(&text)? {
+            break;
+        }
         before = status;
     }
     Ok(Exit::Ok)
