@@ -22,6 +22,7 @@ use tokio::time::Instant;
 
 use super::incoming_zone::SkippedRecords;
 use super::refresh::{RefreshError, Refreshed, Refresher, delete_members};
+use super::timeouts::SKIP_TIME;
 use crate::audit::AuditJournal;
 use crate::cluster::jobs::{Job, Owner};
 use crate::cluster::{Cluster, CommandFailed};
@@ -257,6 +258,10 @@ impl Job for RefreshJob {
                 let is_expired = left == Some(Duration::ZERO);
                 if !is_expired {
                     state.retry = state.retry.min(left);
+                }
+                // A primary that was skipped may have returned already.
+                if zone.primaries.iter().any(|primary| self.refresher.timeouts.is_failing(primary)) {
+                    state.retry = state.retry.min(Some(SKIP_TIME));
                 }
                 // The failures of other nodes would keep renewing the note, and with it the attempts of all.
                 let status = self.refresher.cluster.status_handle.members().await;

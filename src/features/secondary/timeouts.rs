@@ -10,7 +10,7 @@ use tokio::time::Instant;
 use super::primary::TransferError;
 
 /// How long a primary is skipped. The next attempts block other zones for about as long, if they time out too.
-const SKIP_TIME: Duration = Duration::from_secs(40);
+pub(super) const SKIP_TIME: Duration = Duration::from_secs(40);
 /// A primary is skipped after this many consecutive timeouts. A single one can be a lost datagram.
 const MAX_TIMEOUTS: u8 = 2;
 
@@ -32,6 +32,8 @@ struct Contact {
     timeouts: u8,
     /// Until when the primary is skipped, and the error of the last timeout.
     skipped: Option<(Instant, String)>,
+    /// Whether only a NOTIFY was heard.
+    is_unconfirmed: bool,
 }
 
 impl Timeouts {
@@ -49,7 +51,7 @@ impl Timeouts {
         let mut contacts = self.0.lock();
         let contact = contacts.entry(route).or_default();
         match result.as_ref().err().filter(|error| error.is_timeout()) {
-            None => *contact = Contact::heard_now(),
+            None => *contact = Contact { heard: Some(Instant::now()), ..Contact::default() },
             // The primary responded during this attempt.
             Some(_) if contact.heard > Some(began) => {}
             Some(error) => {
@@ -61,14 +63,19 @@ impl Timeouts {
         result
     }
 
-    /// Ends the skipping of a primary that has sent a NOTIFY.
-    pub(super) fn clear(&self, primary: SocketAddr) {
-        self.0.lock().extend([Transport::Udp, Transport::Tcp].map(|by| ((primary, by), Contact::heard_now())));
+    /// Whether the last transfers from a primary timed out.
+    pub(super) fn is_failing(&self, primary: &SocketAddr) -> bool {
+        self.0.lock().get(&(*primary, Transport::Tcp)).is_some_and(|contact| contact.timeouts > 0)
     }
-}
 
-impl Contact {
-    fn heard_now() -> Contact {
-        Contact { heard: Some(Instant::now()), ..Contact::default() }
+    /// Ends the skipping of a primary that has sent a NOTIFY, once: a firewall may only pass what the primary sends.
+    pub(super) fn clear(&self, primary: SocketAddr) {
+        let mut contacts = self.0.lock();
+        for transport in [Transport::Udp, Transport::Tcp] {
+            let contact = contacts.entry((primary, transport)).or_default();
+            if !contact.is_unconfirmed {
+                *contact = Contact { heard: Some(Instant::now()), is_unconfirmed: true, ..Contact::default() };
+            }
+        }
     }
 }

@@ -214,7 +214,11 @@ fn a_primary_that_drops_packets_or_hangs_does_not_delay_each_zone() {
         scene.world.outside().scripted.insert(HUNG.parse().expect("an address"), Arc::new(Hung));
         serve_catalog(&scene, 1, 150);
         node.run_all(&format!("zone mirror feed.example {primaries} --catalog"));
-        scene.world.run_for(Duration::from_secs(60));
+        // A firewall can pass what a primary sends.
+        for _ in 0..40 {
+            node.exchange(SILENT, &[Message::notify("feed.example")]);
+            scene.world.run_for(Duration::from_secs(2));
+        }
         let served = (0..150).filter(|index| node.serial(&format!("m{index}.example")).is_some());
         assert_eq!(served.count(), 150, "{primaries}");
     }
@@ -238,6 +242,27 @@ fn a_primary_that_has_timed_out_twice_is_used_again_after_its_notify_or_a_pause(
         scene.world.run_for(Duration::from_secs(limit_s));
         assert_eq!(node.serial(OLD), Some(7), "after {outage_ms} ms");
     }
+}
+
+#[test]
+fn zones_that_skipped_their_primary_do_not_wait_for_the_retry_time() {
+    let scene = Scene::new();
+    let node = scene.serving_node("one");
+    let serve_all = |serial| {
+        serve_catalog(&scene, serial, 20);
+        let mut outside = scene.world.outside();
+        outside.zones.values_mut().for_each(|zone| zone[0] = zone[0].replace(" 2 2 86400", " 2 3600 86400"));
+    };
+    let count = |serial| (0..20).filter(|index| node.serial(&format!("m{index}.example")) == Some(serial)).count();
+    serve_all(1);
+    node.run_all(&format!("zone mirror feed.example {PRIMARY} --catalog"));
+    until("the members", || count(1) == 20);
+    scene.world.outside().silent.insert(PRIMARY.parse().expect("an address"));
+    scene.world.run_for(Duration::from_secs(45));
+    serve_all(2);
+    scene.world.outside().silent.clear();
+    scene.world.run_for(Duration::from_secs(60));
+    assert_eq!(count(2), 20);
 }
 
 #[test]
