@@ -50,15 +50,13 @@ struct NewKey {
 
 pub(crate) fn change(KeysCommand::Rotate(args): &KeysCommand) -> Result<Exit, CommandFailure> {
     let rotation = args.control.ask(ROTATE_KEY)?;
-    if args.json.json {
-        print_json(&rotation)?;
-    } else {
+    args.json.print(&rotation, || {
         let nodes = match rotation.members.as_slice() {
             [only] => format!("{only} uses"),
             members => format!("all {} nodes use", members.len()),
         };
-        print(&format!("{nodes} a new key, and the old one is not accepted any more\n"))?;
-    }
+        format!("{nodes} a new key, and the old one is not accepted any more\n")
+    })?;
     Ok(Exit::Ok)
 }
 

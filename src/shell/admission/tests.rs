@@ -39,7 +39,7 @@ fn a_connection_counts_for_its_client_and_in_total_until_it_ends() {
     assert!(admit(&admission, "192.0.2.1").is_none(), "an address has one client, however it is written");
     drop(second);
     assert!(admit(&admission, "2001:db8::1").is_some_and(|admitted| !admitted.takes_place));
-    assert_eq!(admission.0.open().total, 2);
+    assert_eq!(admission.0.open.lock().total, 2);
 }
 
 #[test]
@@ -58,9 +58,9 @@ fn the_client_s_connection_that_has_waited_longest_makes_room() {
     let _fifth = busy(&admission, "192.0.2.1").expect("room");
     assert_eq!(ended(&seats), [false, true, true]);
     assert!(admit(&admission, "192.0.2.1").is_none(), "all are busy");
-    assert_eq!(admission.0.open().closing, 2);
+    assert_eq!(admission.0.open.lock().closing, 2);
     drop(seats);
-    let open = admission.0.open();
+    let open = admission.0.open.lock();
     assert_eq!((open.total, open.closing), (3, 0));
 }
 
@@ -83,7 +83,7 @@ async fn a_new_connection_waits_for_those_that_only_have_to_get_a_turn() {
     assert!(matches!(refused, Some(AtLimit::Yet(TURN_TIME))));
     let (newcomer, ()) = tokio::join!(admission.admit_in_time(client, limits, &stop), async { ending.clear() });
     assert!(newcomer.is_some());
-    assert_eq!(admission.open().closing_at_once, 0);
+    assert_eq!(admission.open.lock().closing_at_once, 0);
 }
 
 #[test]

@@ -155,13 +155,11 @@ fn list(args: &ListArgs) -> Result<Exit, CommandFailure> {
 
 fn list_available(args: &ListArgs) -> Result<Exit, CommandFailure> {
     let available = args.control.ask(AVAILABLE_FILTERS)?;
-    if args.json.json {
-        print_json(&available)?;
-    } else {
+    args.json.print(&available, || {
         let mut table = TextTable::new(&[("FILTER", Alignment::Left), ("TITLE", Alignment::Left)]);
         available.filters.iter().for_each(|it| table.row([it.name.clone(), it.title.replace(char::is_control, " ")]));
-        print(&table.render())?;
-    }
+        table.render()
+    })?;
     let Some(problem) = available.problem else { return Ok(Exit::Ok) };
     let message =
         format!("the registry of services cannot be downloaded: {problem}; see the setting resolver.filter-source");

@@ -1,9 +1,7 @@
 //! `grapevine zone blame`: shows the edit that each record of a zone comes from.
 
-use std::fmt::Write;
-
 use super::log::{by, moment};
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg, print, print_json};
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg};
 use crate::cluster::{BLAME, BlamedRecord};
 use crate::features::zones::in_zone;
 
@@ -26,16 +24,11 @@ pub(crate) struct ZoneBlameArgs {
 pub(crate) fn run(args: &ZoneBlameArgs) -> Result<Exit, CommandFailure> {
     let name = args.name.as_ref().map(|name| in_zone(name, &args.origin)).transpose()?;
     let blame = args.control.ask(BLAME.of(&args.origin).maybe("name", name.as_ref()))?;
-    if args.json.json {
-        print_json(&blame)?;
-    } else {
-        let mut text = String::new();
-        for record in &blame.records {
-            let shadowed = if record.served { "" } else { "  (shadowed: see `grapevine conflict list`)" };
-            writeln!(text, "{}{shadowed}\n    {}", record.record, origin_of(record)).expect("a string takes all");
-        }
-        print(&text)?;
-    }
+    let lines = |record: &BlamedRecord| {
+        let shadowed = if record.served { "" } else { "  (shadowed: see `grapevine conflict list`)" };
+        format!("{}{shadowed}\n    {}\n", record.record, origin_of(record))
+    };
+    args.json.print(&blame, || blame.records.iter().map(lines).collect())?;
     if blame.records.is_empty() {
         return Err(CommandFailure::say(Exit::No, format_args!("{} has no records of that name", args.origin)));
     }

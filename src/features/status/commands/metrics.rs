@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ask, print, print_json};
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ask};
 
 /// Prints the metrics in the Prometheus text format
 #[derive(clap::Args, Debug)]
@@ -15,11 +15,7 @@ pub(crate) struct MetricsArgs {
 
 pub(crate) fn run(args: &MetricsArgs) -> Result<Exit, CommandFailure> {
     let page = ask(args.control.client()?.metrics())?;
-    if args.json.json {
-        print_json(&samples(&page))?
-    } else {
-        print(&page)?
-    }
+    args.json.print(&samples(&page), || page.clone())?;
     Ok(Exit::Ok)
 }
 
