@@ -238,7 +238,7 @@ pub(crate) async fn queries(
     let wanted = shared.query_search(&FiguresQuery { name, client, answers, from, until, interval: None })?;
     let wanted = QuerySearch { limit, is_settled: after.is_some(), ..wanted };
     let node_status = shared.cluster.node_status().await;
-    // A node that was away begins with what it has answered since the last one.
+    // A node that no earlier poll has reached begins at the time of the last one.
     let latest = after.as_ref().and_then(|after| after.values().max().copied());
     let search = |node: &str| {
         let after = after.as_ref().and_then(|after| after.get(node).copied()).or(latest);
@@ -247,7 +247,8 @@ pub(crate) async fn queries(
     let (own, others) =
         tokio::join!(shared.search_queries(search(&node_status.name)), shared.search_members(&node_status, search));
     let mut nodes = absent(&node_status);
-    let (mut found, mut newest) = (Vec::new(), BTreeMap::new());
+    // A node that does not respond keeps its position.
+    let (mut found, mut newest) = (Vec::new(), after.clone().unwrap_or_default());
     let mut add = |node: String, answer: FoundQueries, took: Duration, nodes: &mut Vec<KeptOnNode>| {
         newest.insert(node.clone(), answer.until_ms);
         nodes.push(kept_on(&node, answer.kept, took));

@@ -1,4 +1,6 @@
-//! Merges of concurrent commands and undos after a network partition.
+//! Merges of concurrent commands and undos, and polls of the query log, after a network partition.
+
+use std::time::Duration;
 
 use serde_json::{Value, json};
 
@@ -159,4 +161,28 @@ fn the_end_of_signing_wins_over_a_concurrent_rollover() {
         cluster.partition_with(|side, node| drop(node.run(if (side == 0) == is_first { &unsign } else { &roll })));
         cluster.await_answer("example.test.", "DNSKEY", &[]);
     }
+}
+
+#[test]
+fn a_poll_of_the_query_log_gets_what_a_node_answered_while_it_was_cut_off() {
+    let cluster = Cluster::start(2);
+    cluster.nodes[0].run("settings set queries.keep 1d");
+    cluster.await_equal();
+    let mut newest = word(&cluster.nodes[0].get("/v1/queries")["newest"]);
+    let mut poll_for = |seconds| {
+        let poll = |_| {
+            cluster.scene.world.run_for(Duration::from_secs(1));
+            let after = percent_encoding::utf8_percent_encode(&newest, percent_encoding::NON_ALPHANUMERIC);
+            let report = cluster.nodes[0].get(&format!("/v1/queries?name=apart&after={after}"));
+            newest = word(&report["newest"]);
+            report["queries"].as_array().expect("a list").len()
+        };
+        (0..seconds).map(poll).sum::<usize>()
+    };
+    assert_eq!(poll_for(3), 0);
+    cluster.nodes[1].isolate();
+    cluster.nodes[1].query("apart.example.test", "A");
+    assert_eq!(poll_for(20), 0);
+    cluster.scene.world.heal();
+    assert_eq!(poll_for(60), 1);
 }
