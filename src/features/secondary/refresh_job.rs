@@ -73,6 +73,8 @@ pub(crate) struct Followed {
     serial: Option<u32>,
     problem: Option<String>,
     retry: Option<Duration>,
+    /// The primaries that timed out or were skipped, if the last refresh failed.
+    silent: Vec<SocketAddr>,
     /// Whether the next version may have any serial.
     is_renewed: bool,
 }
@@ -185,9 +187,11 @@ impl Job for RefreshJob {
     }
 
     /// A zone that was deleted and is listed again has no version to serve meanwhile. A merge can replace a version that has expired.
+    /// Another zone can have reached a silent primary.
     fn has_changed(&self, zone: &MirroredZone, state: &Followed, zones: &ClusterSnapshot) -> bool {
         let served = zones.get(&zone.origin).map(|zone| zone.soa().serial);
         served != state.serial && (served.is_none() || state.problem.is_some())
+            || state.silent.iter().any(|primary| !self.refresher.timeouts.is_failing(primary))
     }
 
     fn retry_after(state: &Followed) -> Option<Duration> {
@@ -234,6 +238,8 @@ impl Job for RefreshJob {
         let soa = self.refresher.cluster.zones.load().get(origin).map(|zone| zone.soa().clone());
         let bounded = |seconds: u32| Duration::from_secs(seconds.into()).clamp(LEAST_REFRESH, MOST_REFRESH);
         (state.serial, state.retry) = soa.as_ref().map(|soa| (soa.serial, bounded(soa.retry))).unzip();
+        state.silent.clone_from(&zone.primaries);
+        state.silent.retain(|primary| result.is_err() && self.refresher.timeouts.is_failing(primary));
         match result {
             Ok(mut refreshed) => {
                 (state.contact, state.problem, state.is_renewed) =
@@ -260,7 +266,7 @@ impl Job for RefreshJob {
                     state.retry = state.retry.min(left);
                 }
                 // A primary that was skipped may have returned already.
-                if zone.primaries.iter().any(|primary| self.refresher.timeouts.is_failing(primary)) {
+                if !state.silent.is_empty() {
                     state.retry = state.retry.min(Some(SKIP_TIME));
                 }
                 // The failures of other nodes would keep renewing the note, and with it the attempts of all.

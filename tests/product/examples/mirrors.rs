@@ -266,6 +266,26 @@ fn zones_that_skipped_their_primary_do_not_wait_for_the_retry_time() {
 }
 
 #[test]
+fn all_zones_are_retried_as_soon_as_a_skipped_primary_is_heard() {
+    let scene = Scene::new();
+    let node = scene.serving_node("one");
+    let count = || (0..20).filter(|index| node.serial(&format!("m{index}.example")) == Some(2)).count();
+    serve_catalog(&scene, 1, 20);
+    for zone in scene.world.outside().zones.values_mut() {
+        zone[0] = zone[0].replace(" 2 2 86400", " 2 3600 86400");
+    }
+    node.run_all(&format!("zone mirror feed.example {PRIMARY} --catalog"));
+    scene.world.run_for(Duration::from_secs(10));
+    scene.world.outside().silent.insert(PRIMARY.parse().expect("an address"));
+    scene.world.run_for(Duration::from_secs(35));
+    serve_catalog(&scene, 2, 20);
+    scene.world.outside().silent.clear();
+    node.exchange(PRIMARY, &[Message::notify("m0.example")]);
+    scene.world.run_for(Duration::from_secs(5));
+    assert_eq!(count(), 20);
+}
+
+#[test]
 fn members_that_leave_a_catalog_are_deleted_at_once_and_the_others_are_adopted_with_it() {
     let scene = Scene::new();
     let node = scene.serving_node("one");
