@@ -25,6 +25,9 @@ jobs:
       - name: The history has the earlier releases
         run: git config --global --add safe.directory "$PWD" && tests/releases/build.sh --check
       - run: rustup component add rustfmt clippy
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 26
       - uses: taiki-e/install-action@nextest
       - uses: actions/cache@v4
         with:

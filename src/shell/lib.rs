@@ -32,4 +32,7 @@ pub mod route_announcer;
 pub mod secret_files;
 pub mod serve;
 pub mod store;
+mod tls_provider;
 mod watched;
+
+pub use tls_provider::tls_provider;

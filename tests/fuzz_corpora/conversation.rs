@@ -184,7 +184,7 @@ impl Story {
                 let state = &payload[1 + ONE_STATE.len()..];
                 let (_, _, packed, _) =
                     codec::decode::<(Digest, u32, Vec<u8>, Vec<(u64, [u8; 8])>)>(state).expect("a state");
-                let plain = lz4_flex::decompress_size_prepended(&packed).expect("a packed chunk");
+                let plain = lz4_flex::block::decompress_size_prepended(&packed).expect("a packed chunk");
                 self.put(STATE, &plain);
                 let state = [&[KIND_STATE], &plain[..]].concat();
                 self.scripts.push((format!("{:02}-state", self.scripts.len()), state));

@@ -26,14 +26,14 @@ if [[ ! -x $program ]]; then
     source=target/previous/source
     rm -rf "$source" && mkdir -p "$source"
     git archive "$commit" | tar -x -C "$source"
-    # With the profiles of this tree, most of its dependencies are built already. Optimising its core does not pay.
+    # With the profiles of this tree, the dependencies that both have are built once. Optimising its core does not pay.
     { awk '/^\[/ { keep = !/^\[profile/ } keep' "$source/Cargo.toml"
       awk '/^\[/ { keep = /^\[profile/ } keep && !/^grapevine-core/' Cargo.toml; } >"$source/manifest"
     mv "$source/manifest" "$source/Cargo.toml"
     # With the same versions, cargo would take the crates of this tree for those of the release.
     sed -i 's/^version = "\(.*\)"$/version = "\1+previous"/' "$source"/src/{core,shell}/Cargo.toml
     sed -i '/^name = "grapevine-\(core\|shell\)"$/{n;s/"$/+previous"/}' "$source/Cargo.lock"
-    # Under another name it leaves target/debug/grapevine alone. Built for a test, it shares the dependencies of all tests.
+    # Under another name it leaves target/debug/grapevine alone. Built for a test, it has the profile of the tests.
     sed -i 's/^name = "grapevine"$/name = "grapevine-previous"/; /^\[lib\]$/,/^$/s/grapevine-previous/grapevine/' \
         "$source/Cargo.toml" "$source/Cargo.lock"
     CARGO_INCREMENTAL=0 RUSTC_WORKSPACE_WRAPPER='' cargo test --locked --no-run --manifest-path "$source/Cargo.toml" --target-dir target --test tidy >&2

@@ -1,7 +1,5 @@
 //! The servers over real sockets, with queries from `dig`, `kdig` and this test.
 
-#![expect(clippy::unwrap_used, reason = "a test says what it expects by failing")]
-
 mod https;
 #[path = "../processes/support/ports.rs"]
 mod ports;

@@ -21,7 +21,7 @@ fn start(tcp: TcpLimits) -> (Running, Arc<ClientConfig>) {
     let (certificate, key) = make_certificate(directory.path(), "server");
     let mut roots = RootCertStore::empty();
     roots.add(CertificateDer::from_pem_file(&certificate).unwrap()).unwrap();
-    let client = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()));
+    let client = ClientConfig::builder_with_provider(grapevine::tls_provider());
     let client = client.with_safe_default_protocol_versions().unwrap().with_root_certificates(roots);
     let mut client = client.with_no_client_auth();
     client.alpn_protocols = vec![b"dot".to_vec()];

@@ -140,7 +140,7 @@ fn read_from_peer(bytes: &[u8]) {
 
 /// A state that can be decoded can be sent on.
 fn decode_state(plain: &[u8]) {
-    let packed = lz4_flex::compress_prepend_size(plain);
+    let packed = lz4_flex::block::compress_prepend_size(plain);
     for chunk in [plain, &packed] {
         if let Ok(state) = ZoneState::decode([chunk]) {
             assert_sendable(&state);
@@ -343,7 +343,7 @@ fn first_zone() -> ZoneContent {
 
 /// The response with a state in one chunk. It is compressed here so that its content is decoded.
 fn state_response(protocol: u8, plain: &[u8]) -> Vec<u8> {
-    let packed = lz4_flex::compress_prepend_size(plain);
+    let packed = lz4_flex::block::compress_prepend_size(plain);
     let transfer = [9u8; 16];
     [&[protocol, RESPONSE_PULLED, 1, PULLED_STATE][..], &transfer, &[1], &codec::encode(&packed), &[0]].concat()
 }

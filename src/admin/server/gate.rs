@@ -280,8 +280,7 @@ fn host_name(host: &str) -> &str {
 /// The permission that a request needs, and the zone that it is about. An unknown request needs the highest.
 fn needed(rights: &[RouteAccess], method: &Method, path: &str) -> (Needs, Option<Name>) {
     let wanted = if *method == Method::HEAD { &Method::GET } else { method };
-    let of_route =
-        |right: &RouteAccess| Some((right.needs, name_in(path, right.path)?)).filter(|_| right.method == *wanted);
+    let of_route = |right: &RouteAccess| (right.method == *wanted).then_some((right.needs, name_in(path, right.path)?));
     let (needs, name) = match rights.iter().find_map(of_route) {
         Some(found) => found,
         // The answer only says that there is no such request.

@@ -110,7 +110,7 @@ impl WebCertificates {
 
     /// Accepts TLS on a connection to this address.
     pub(super) fn acceptor(self: &Arc<Self>, address: IpAddr) -> TlsAcceptor {
-        let builder = ServerConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
+        let builder = ServerConfig::builder_with_provider(crate::tls_provider())
             .with_safe_default_protocol_versions()
             .expect("the provider has cipher suites for every version");
         let chosen = CertificateFor { certificates: Arc::clone(self), address };
@@ -233,9 +233,8 @@ impl WebCertificates {
         let certificate = with_serial(params, |params| params.signed_by(&key, &authority))?;
         let private = SecretKey::from_slice(&key.key.to_bytes()).ok()?.to_pkcs8_der().ok()?;
         let private = PrivatePkcs8KeyDer::from(private.as_bytes().to_vec()).into();
-        let provider = rustls::crypto::ring::default_provider();
         // The CA certificate is not sent: the copy that a client trusts may have other constraints.
-        CertifiedKey::from_der(vec![certificate], private, &provider).ok()
+        CertifiedKey::from_der(vec![certificate], private, &crate::tls_provider()).ok()
     }
 }
 
@@ -289,7 +288,7 @@ mod tests {
     fn is_accepted(shown: &CertifiedKey, authority: &CertificateDer<'_>, name: &str) -> bool {
         let anchors = [anchor_from_trusted_cert(authority).expect("an authority")];
         let certificate = EndEntityCert::try_from(&shown.cert[0]).expect("a certificate");
-        let algorithms = rustls::crypto::ring::default_provider().signature_verification_algorithms.all;
+        let algorithms = crate::tls_provider().signature_verification_algorithms.all;
         let usage = KeyUsage::server_auth();
         certificate.verify_is_valid_for_subject_name(&ServerName::try_from(name).expect("a name")).is_ok()
             && certificate.verify_for_usage(algorithms, &anchors, &[], UnixTime::now(), usage, None, None).is_ok()

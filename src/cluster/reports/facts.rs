@@ -49,7 +49,7 @@ impl Reports {
     /// The facts about the live nodes of a status.
     pub(crate) async fn cluster_facts(&self, node_status: &NodeStatus, refresh: Refresh) -> ClusterFacts {
         let asked = self.members_to_ask(node_status, refresh);
-        let zones = Some(node_status).filter(|_| matches!(refresh, Refresh::Differing | Refresh::Live));
+        let zones = matches!(refresh, Refresh::Differing | Refresh::Live).then_some(node_status);
         join_all(asked.into_iter().map(|member| self.observe(member, true, zones))).await;
 
         let (reports, health) = Default::default();

@@ -30,7 +30,7 @@ pub(super) enum Case {
 #[derive(Default)]
 pub(super) struct Compression<'q> {
     /// Empty until the first name is written, because most short answers write none. No name is at position 0.
-    slots: SmallVec<[u16; MANY_SLOTS]>,
+    slots: SmallVec<u16, MANY_SLOTS>,
     /// The suffix of the question's name that most names in the response have.
     common: Option<Common<'q>>,
     /// Whether the table also has the suffixes of `common`. Names that end with `common` do not need them.
@@ -63,7 +63,7 @@ impl<'q> Compression<'q> {
 
     /// Reserves slots for the names of a message of at most `limit` bytes.
     pub(super) fn begin(&mut self, limit: usize) {
-        self.slots.extend_from_slice(&[0; MANY_SLOTS][..if limit > LARGE { MANY_SLOTS } else { SLOTS }]);
+        self.slots.extend_from_slice_copy(&[0; MANY_SLOTS][..if limit > LARGE { MANY_SLOTS } else { SLOTS }]);
     }
 
     /// Names that end with this suffix of the question's name, at `offset`, are compressed without a search.

@@ -61,8 +61,8 @@ pub fn follow<'z>(
         .then(|| Box::new(Server { local: LocalSettings { devices: None, ..server.local.clone() }, ..server.clone() }));
     let server = without_devices.as_deref().unwrap_or(server);
     let context = Context { now_s: question.now_s, trace, ..Context::new(server, Transport::Tcp, question.client) };
-    let mut wire = SmallVec::<[u8; 128]>::from_slice(target);
-    wire.extend_from_slice([question.rtype.0, Class::IN.0].map(u16::to_be_bytes).as_flattened());
+    let mut wire = SmallVec::<u8, 128>::from(target);
+    wire.extend_from_slice_copy([question.rtype.0, Class::IN.0].map(u16::to_be_bytes).as_flattened());
     let asked = Question { wire: &wire, name: target, rtype: question.rtype, class: Class::IN };
     let mut bytes = Vec::with_capacity(128);
     let remaining = {

@@ -105,7 +105,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
     /// Otherwise `name` is left to resolve.
     #[inline(never)]
     pub(super) fn answer_locally(&mut self, name: &mut NameBuf<'q>) -> Result<bool, Full> {
-        let mut aliases = SmallVec::<[usize; MAX_HOPS]>::new();
+        let mut aliases = SmallVec::<usize, MAX_HOPS>::new();
         while self.sees_local_names() {
             let found = local_match(self.zones, self.state, self.context.server, name.lower(), self.rtype);
             // Without a resolver, a local name has no other types.
@@ -172,7 +172,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
         if !found.exists {
             self.message.set_rcode(Rcode::NXDOMAIN);
         }
-        let soa: SmallVec<[u8; 64]> = SOA_START.iter().copied().chain(DEFAULT_TTL.to_be_bytes()).collect();
+        let soa: SmallVec<u8, 64> = SOA_START.iter().copied().chain(DEFAULT_TTL.to_be_bytes()).collect();
         let owner = &name.lower()[found.only_from.unwrap_or(0)..];
         self.message.push_records(Section::Authority, owner.into(), [(RecordType::SOA, DEFAULT_TTL, &soa[..])])
     }

@@ -82,7 +82,7 @@ pub(super) struct Message<'z, 'q> {
     opt: Option<OptRecord<'q>>,
     names: Compression<'q>,
     counts: [u16; 3],
-    placed: SmallVec<[Placed<'z>; USUAL_RRSETS]>,
+    placed: SmallVec<Placed<'z>, USUAL_RRSETS>,
     rcode: Rcode,
     unknown_key: Option<(TsigRecord<'q>, u64)>,
     authoritative: bool,

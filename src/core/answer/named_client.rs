@@ -44,7 +44,8 @@ pub fn address_of(reverse: &Name) -> Option<IpAddr> {
             <[u8; 4]>::try_from(numbers(10, bytes)?).ok().map(|bytes| Ipv4Addr::from(bytes).into())
         }
         [ref digits @ .., "ip6", "arpa"] => {
-            let bytes: Vec<u8> = numbers(16, digits)?.chunks_exact(2).map(|pair| (pair[0] << 4) | pair[1]).collect();
+            let bytes: Vec<u8> =
+                numbers(16, digits)?.as_chunks().0.iter().map(|[high, low]| (high << 4) | low).collect();
             <[u8; 16]>::try_from(bytes).ok().map(|bytes| Ipv6Addr::from(bytes).into())
         }
         _ => None,

@@ -221,7 +221,7 @@ impl BlockedReply {
     }
 
     /// The address for this type as rdata, if there is one.
-    pub fn address(self, rtype: RecordType) -> Option<SmallVec<[u8; 16]>> {
+    pub fn address(self, rtype: RecordType) -> Option<SmallVec<u8, 16>> {
         match self {
             BlockedReply::Addresses { v4: Some(v4), .. } if rtype == RecordType::A => Some(v4.octets()[..].into()),
             BlockedReply::Addresses { v6: Some(v6), .. } if rtype == RecordType::AAAA => Some(v6.octets()[..].into()),

@@ -255,9 +255,9 @@ fn seconds_until_change(
 }
 
 /// The name below these labels, both in wire form.
-fn below(name: &[u8], labels: &[u8]) -> SmallVec<[u8; MAX_NAME]> {
-    let mut long = SmallVec::from_slice(&name[..name.len() - 1]);
-    long.extend_from_slice(labels);
+fn below(name: &[u8], labels: &[u8]) -> SmallVec<u8, MAX_NAME> {
+    let mut long = SmallVec::from(&name[..name.len() - 1]);
+    long.extend_from_slice_copy(labels);
     long.push(0);
     long
 }
@@ -326,13 +326,13 @@ fn client_trigger<'z>(zone: &'z Zone, client: IpAddr) -> Option<NameEntry<'z>> {
 
 /// The name of a client's network in a policy zone: the length of its prefix, and its bytes or 16-bit words from the last
 /// to the first. The longest run of zero words is written as `zz`.
-fn network_labels(client: IpAddr, prefix: u8) -> SmallVec<[u8; 64]> {
+fn network_labels(client: IpAddr, prefix: u8) -> SmallVec<u8, 64> {
     let (mut labels, mut label) = (SmallVec::new(), String::new());
     let mut push = |arguments: std::fmt::Arguments<'_>| {
         label.clear();
         label.write_fmt(arguments).expect("writing to a string does not fail");
         labels.push(label.len() as u8);
-        labels.extend_from_slice(label.as_bytes());
+        labels.extend_from_slice_copy(label.as_bytes());
     };
     push(format_args!("{prefix}"));
     match client {

@@ -64,7 +64,7 @@ pub(super) struct Resolution<'a, 'z, 'q> {
     pub(super) client: &'a mut Option<PolicyClient>,
     /// The wildcards that answers were made from, each with its zone, the name and the closest encloser. Their proofs
     /// belong in the authority section, after all answers.
-    pub(super) wildcards: SmallVec<[(&'z Zone, NameBuf<'q>, usize); 1]>,
+    pub(super) wildcards: SmallVec<(&'z Zone, NameBuf<'q>, usize), 1>,
     /// The highest TTL of records, in seconds.
     pub(super) max_ttl: u32,
     /// Whether the class is ANY. Then no answer is authoritative (RFC 1035 §6.2) or proves anything.

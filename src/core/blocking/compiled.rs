@@ -141,15 +141,15 @@ fn literal_suffix(expression: &str) -> Option<String> {
 }
 
 /// The name in lower case, with dots between its labels.
-fn dotted(name: &[u8]) -> SmallVec<[u8; MAX_NAME]> {
-    let mut text = SmallVec::<[u8; MAX_NAME]>::new();
+fn dotted(name: &[u8]) -> SmallVec<u8, MAX_NAME> {
+    let mut text = SmallVec::<u8, MAX_NAME>::new();
     let mut rest = name;
     while let Some((length, tail)) = rest.split_first().filter(|(length, _)| **length > 0) {
         let (label, below) = tail.split_at(usize::from(*length).min(tail.len()));
         if !text.is_empty() {
             text.push(b'.');
         }
-        text.extend_from_slice(label);
+        text.extend_from_slice_copy(label);
         rest = below;
     }
     text.make_ascii_lowercase();

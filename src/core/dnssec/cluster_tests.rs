@@ -208,7 +208,7 @@ impl World {
             0 => None,
             1 => Some(ParentAnswer { ds: self.upstream.0.clone(), ttl: None, is_direct: false }),
             _ => {
-                let ttl = Some(DS_TTL).filter(|_| !self.parent.is_empty());
+                let ttl = (!self.parent.is_empty()).then_some(DS_TTL);
                 Some(ParentAnswer { ds: self.parent.clone(), ttl, is_direct: true })
             }
         }

@@ -114,7 +114,7 @@ impl LocalNames {
         for domain in domains_of(name) {
             let offset = name.len() - domain.len();
             if offset > 0 && own.into_iter().chain([self]).any(|names| names.records.has_wildcards()) {
-                let wildcard: SmallVec<[u8; MAX_NAME]> = WILDCARD.iter().chain(domain).copied().collect();
+                let wildcard: SmallVec<u8, MAX_NAME> = WILDCARD.iter().chain(domain).copied().collect();
                 if own.and_then(|own| own.records.get(&wildcard)).is_some_and(has_addresses) {
                     found.records.take_if(|(source, _)| *source == LocalSource::Device && settings.is_leased(name));
                 }

@@ -12,7 +12,7 @@ const MAX_ADDRESSES: usize = 8;
 const ANSWER_COUNT: usize = 6;
 
 /// The addresses of one answer. The usual ones need no allocation.
-pub type PackedAddresses = SmallVec<[u8; 32]>;
+pub type PackedAddresses = SmallVec<u8, 32>;
 
 fn width(rtype: RecordType) -> Option<usize> {
     [(RecordType::A, 4), (RecordType::AAAA, 16)].into_iter().find(|(of, _)| *of == rtype).map(|(_, width)| width)
@@ -26,7 +26,7 @@ pub fn addresses_in(response: &[u8], start: usize, rtype: RecordType) -> PackedA
     for _ in 0..count {
         let Some((of, rdata)) = next_record(&mut rest) else { break };
         if of == rtype && rdata.len() == width && packed.len() < MAX_ADDRESSES * width {
-            packed.extend_from_slice(rdata);
+            packed.extend_from_slice_copy(rdata);
         }
     }
     packed

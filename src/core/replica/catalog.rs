@@ -145,7 +145,7 @@ pub(super) fn change_catalog_notes(kind: NoteKind, remove: &[String], add: &[Str
 pub struct Catalog {
     members: BTreeMap<IncarnationId, ListedZone>,
     /// The incarnations of each name, sorted.
-    by_origin: BTreeMap<Name, SmallVec<[IncarnationId; 1]>>,
+    by_origin: BTreeMap<Name, SmallVec<IncarnationId, 1>>,
     /// The listings of incarnations that are also listed with a later generation, as after an adoption.
     former: BTreeSet<ListedZone>,
     /// The listings of zones created by a deployment, by generation and incarnation.

@@ -58,11 +58,8 @@ impl Accumulator {
 fn lanes([head, tail]: [&[u8]; 2]) -> [u64; 4] {
     let hash =
         if tail.is_empty() { blake3::hash(head) } else { blake3::Hasher::new().update(head).update(tail).finalize() };
-    let mut lanes = [0; 4];
-    for (lane, bytes) in lanes.iter_mut().zip(hash.as_bytes().chunks_exact(8)) {
-        *lane = u64::from_le_bytes(bytes.try_into().expect("chunks of eight bytes"));
-    }
-    lanes
+    let (lanes, _) = hash.as_bytes().as_chunks();
+    std::array::from_fn(|lane| u64::from_le_bytes(lanes[lane]))
 }
 
 #[cfg(test)]

@@ -214,7 +214,7 @@ fn the_golden_state_of_a_zone() {
     let replica = replica();
     let zone = replica.serving(&name("corp.example.")).expect("it is served").state();
     let [chunk] = &zone.encode()[..] else { panic!("a small zone has one chunk") };
-    let plain = |bytes: &[u8]| lz4_flex::decompress_size_prepended(bytes).expect("it is compressed");
+    let plain = |bytes: &[u8]| lz4_flex::block::decompress_size_prepended(bytes).expect("it is compressed");
     golden.readable("Chunk: TransferHeader, SoaRegisters, Register", chunk, plain);
     golden.check();
 }

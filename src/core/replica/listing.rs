@@ -58,7 +58,7 @@ impl Replica {
                 let is_new =
                     self.served.get(&member.origin).is_none() && !self.retired.contains_key(&member.incarnation);
                 adopted.remove(&member.incarnation);
-                origins.insert(Some(member.origin).filter(|_| is_new)?);
+                origins.insert(is_new.then_some(member.origin)?);
             }
         }
         if !adopted.is_empty() {

@@ -9,7 +9,7 @@ use super::{Dot, Hlc, Stamp, VersionVector};
 use crate::zone::{Rdata, RecordKey, RecordType};
 
 /// The stamps of the writes that keep an entry live, sorted. Nearly always there is one.
-pub(super) type Stamps = SmallVec<[Stamp; 1]>;
+pub(super) type Stamps = SmallVec<Stamp, 1>;
 
 /// A record with its stamps.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -28,13 +28,13 @@ impl LiveRecord {
 /// The live records of one owner and type, sorted by rdata, and the TTL writes that were not replaced, sorted.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub(super) struct RrsetState {
-    pub(super) records: SmallVec<[LiveRecord; 1]>,
-    pub(super) ttls: SmallVec<[(Stamp, u32); 1]>,
+    pub(super) records: SmallVec<LiveRecord, 1>,
+    pub(super) ttls: SmallVec<(Stamp, u32), 1>,
 }
 
 /// RRsets sorted by type. Each has records or TTL writes.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-pub(super) struct OwnerState(SmallVec<[(RecordType, RrsetState); 1]>);
+pub(super) struct OwnerState(SmallVec<(RecordType, RrsetState), 1>);
 
 impl OwnerState {
     pub(super) fn get(&self, rtype: RecordType) -> Option<&RrsetState> {

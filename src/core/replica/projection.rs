@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use smallvec::{SmallVec, smallvec};
+use smallvec::SmallVec;
 
 use super::Stamp;
 use super::owner_state::{LiveRecord, OwnerState, RrsetState};
@@ -19,7 +19,7 @@ const NO_TTL: u32 = 0;
 /// The served records of one owner.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct Projected {
-    pub(super) rrsets: SmallVec<[RrsetBuf; 1]>,
+    pub(super) rrsets: SmallVec<RrsetBuf, 1>,
     /// Live records that are not served.
     pub(super) shadowed: usize,
 }
@@ -79,13 +79,13 @@ fn newest_stamp(rrset: &RrsetState) -> Option<Stamp> {
 
 /// The served records of an RRset in order of rdata: one for CNAME and DNAME, and one of each group that differs only
 /// in case.
-fn served_records(rtype: RecordType, rrset: &RrsetState) -> SmallVec<[&Rdata; 2]> {
+fn served_records(rtype: RecordType, rrset: &RrsetState) -> SmallVec<&Rdata, 2> {
     let newest = |a: &&LiveRecord, b: &&LiveRecord| a.stamps.last().cmp(&b.stamps.last());
     if matches!(rtype, RecordType::CNAME | RecordType::DNAME) {
         return rrset.records.iter().max_by(newest).map(|record| &record.rdata).into_iter().collect();
     }
     if rrset.records.len() == 1 {
-        return smallvec![&rrset.records[0].rdata];
+        return SmallVec::from([&rrset.records[0].rdata]);
     }
     let mut groups: BTreeMap<Vec<u8>, &LiveRecord> = BTreeMap::new();
     for record in &rrset.records {
@@ -94,7 +94,7 @@ fn served_records(rtype: RecordType, rrset: &RrsetState) -> SmallVec<[&Rdata; 2]
             *group = record;
         }
     }
-    let mut served: SmallVec<_> = groups.into_values().map(|record| &record.rdata).collect();
+    let mut served: SmallVec<_, _> = groups.into_values().map(|record| &record.rdata).collect();
     served.sort_unstable();
     served
 }

@@ -16,7 +16,7 @@ pub(super) struct RrsetEdit<'e> {
     /// The present content of the owner.
     pub(super) live: &'e OwnerState,
     /// The records after the edit, sorted.
-    pub(super) rdatas: SmallVec<[&'e Rdata; 4]>,
+    pub(super) rdatas: SmallVec<&'e Rdata, 4>,
     /// The TTL that the edit writes.
     pub(super) ttl: Option<u32>,
     pub(super) adds: bool,

@@ -95,7 +95,7 @@ impl StateChunks {
         for block in part.filter(|block| state.is_live(block)) {
             block.append_to(&mut nodes);
         }
-        Some(lz4_flex::compress_prepend_size(&codec::encode(&Chunk { header, nodes })))
+        Some(lz4_flex::block::compress_prepend_size(&codec::encode(&Chunk { header, nodes })))
     }
 
     /// All chunks in order.
@@ -229,7 +229,7 @@ pub(super) fn convert(bytes: &[u8], time: fn(Hlc) -> Hlc, removed: &mut BTreeSet
         }
         converted.block.iter().for_each(|block| block.append_to(&mut nodes));
     }
-    Ok(lz4_flex::compress_prepend_size(&codec::encode(&Chunk { nodes, ..chunk })))
+    Ok(lz4_flex::block::compress_prepend_size(&codec::encode(&Chunk { nodes, ..chunk })))
 }
 
 /// Decompresses and decodes data from a peer.
@@ -239,7 +239,7 @@ pub(super) fn unpack<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, StateError>
     if claimed > codec::MAX_DECODED || claimed / 255 > bytes.len() + MAX_NAME {
         return Err(StateError("it claims to be larger than any message is".to_owned()));
     }
-    let plain = lz4_flex::decompress_size_prepended(bytes).map_err(|error| StateError(error.to_string()))?;
+    let plain = lz4_flex::block::decompress_size_prepended(bytes).map_err(|error| StateError(error.to_string()))?;
     codec::decode(&plain).map_err(|error| StateError(error.to_string()))
 }
 
@@ -262,7 +262,7 @@ mod tests {
     }
 
     fn put(chunk: &Chunk) -> Vec<u8> {
-        lz4_flex::compress_prepend_size(&codec::encode(chunk))
+        lz4_flex::block::compress_prepend_size(&codec::encode(chunk))
     }
 
     fn decode(state: &ZoneState) -> Result<ZoneState, StateError> {

@@ -80,7 +80,7 @@ impl VersionPatch {
 
     /// Encodes the patch.
     pub fn pack(&self) -> Vec<u8> {
-        lz4_flex::compress_prepend_size(&codec::encode(self))
+        lz4_flex::block::compress_prepend_size(&codec::encode(self))
     }
 
     /// Decodes and checks a patch from another node.

@@ -27,7 +27,7 @@ pub fn has_only_returns(text: &[u8]) -> bool {
 /// Converts text to an ASCII-compatible encoding, usually UTF-8, with line feeds. It may be truncated.
 pub fn legible(text: &[u8]) -> Cow<'_, [u8]> {
     if let Some(read) = wide(text) {
-        let units = text.chunks_exact(2).map(|pair| read([pair[0], pair[1]]));
+        let units = text.as_chunks().0.iter().copied().map(read);
         let decoded: String =
             char::decode_utf16(units).map(|unit| unit.unwrap_or(char::REPLACEMENT_CHARACTER)).collect();
         return Cow::Owned(legible(decoded.trim_start_matches('\u{feff}').as_bytes()).into_owned());

@@ -174,12 +174,12 @@ impl IncludedFile {
     }
 
     fn text(&self, index: usize) -> Option<Vec<u8>> {
-        lz4_flex::decompress_size_prepended(&self.texts[index].1).ok()
+        lz4_flex::block::decompress_size_prepended(&self.texts[index].1).ok()
     }
 
     /// Replaces the text with the same marker, or adds it.
     fn keep(&mut self, text: &[u8]) {
-        let (marker, packed) = (marker_in(text), lz4_flex::compress_prepend_size(text));
+        let (marker, packed) = (marker_in(text), lz4_flex::block::compress_prepend_size(text));
         match self.texts.iter_mut().find(|(kept, ..)| *kept == marker) {
             Some((_, kept, _)) => *kept = packed,
             None => self.texts.push((marker, packed, hash(text))),

@@ -28,7 +28,7 @@ pub(super) fn refusal(params: &[u8]) -> Option<&'static str> {
 
 /// The listed keys are there, each once and in order (RFC 9460 §8).
 fn mandatory(value: &[u8], has: impl Fn(u16) -> bool) -> Option<&'static str> {
-    let keys: Vec<u16> = value.chunks_exact(2).map(|pair| u16::from_be_bytes([pair[0], pair[1]])).collect();
+    let keys: Vec<u16> = value.as_chunks().0.iter().copied().map(u16::from_be_bytes).collect();
     let is_list = !keys.is_empty() && value.len() == 2 * keys.len() && keys.is_sorted_by(|one, next| one < next);
     if !is_list || keys[0] == key::MANDATORY {
         return Some("mandatory lists parameters in order, each once, and not itself");

@@ -8,7 +8,7 @@ use smallvec::SmallVec;
 use super::{NameEntry, RecordType, Rrset, Zone};
 
 /// The data of the RRSIG records that cover an RRset: one for each key that signs.
-pub type Signatures = SmallVec<[Arc<[u8]>; 2]>;
+pub type Signatures = SmallVec<Arc<[u8]>, 2>;
 
 /// Signs RRsets. The same RRset always has the same signatures, on every node.
 pub trait RrsetSigner: Debug + Send + Sync {

@@ -7,7 +7,6 @@ use p256::pkcs8::der::asn1::{AnyRef, GeneralizedTime, UtcTime};
 use p256::pkcs8::der::{Decode, Tag, Tagged};
 use rustls::client::Resumption;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::crypto::ring::default_provider;
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::{CertificateError, ClientConfig, DigitallySignedStruct, SignatureScheme};
 
@@ -30,8 +29,7 @@ pub(super) fn tls_config(check: CertificateCheck) -> Arc<ClientConfig> {
 }
 
 fn unauthenticated(checks_expiry: bool) -> ClientConfig {
-    let builder =
-        ClientConfig::builder_with_provider(Arc::new(default_provider())).with_safe_default_protocol_versions();
+    let builder = ClientConfig::builder_with_provider(crate::tls_provider()).with_safe_default_protocol_versions();
     let builder = builder.expect("the provider has cipher suites for every version").dangerous();
     builder.with_custom_certificate_verifier(Arc::new(AnyIssuer { checks_expiry })).with_no_client_auth()
 }
@@ -103,7 +101,7 @@ impl ServerCertVerifier for AnyIssuer {
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
         // No signature is verified, so the provider need not know the algorithm.
-        let known = default_provider().signature_verification_algorithms.supported_schemes();
+        let known = crate::tls_provider().signature_verification_algorithms.supported_schemes();
         [known, vec![SignatureScheme::ECDSA_NISTP521_SHA512, SignatureScheme::ED448]].concat()
     }
 }

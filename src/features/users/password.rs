@@ -1,7 +1,6 @@
 //! Password hashing: Argon2id (RFC 9106) with the library's parameters, 19 MiB and two passes, which OWASP recommends
 //! for servers.
 
-use argon2::password_hash::SaltString;
 use argon2::{Argon2, PasswordHash, PasswordHasher, PasswordVerifier};
 
 use crate::host::random;
@@ -30,8 +29,8 @@ pub fn hash_password(password: &str) -> Result<String, PasswordError> {
     if password.chars().count() < SHORTEST || password.len() > LONGEST {
         return Err(PasswordError::Length);
     }
-    let salt = SaltString::encode_b64(&random::<[u8; 16]>()).map_err(PasswordError::Hash)?;
-    Ok(Argon2::default().hash_password(password.as_bytes(), &salt).map_err(PasswordError::Hash)?.to_string())
+    let salt = random::<[u8; 16]>();
+    Ok(Argon2::default().hash_password_with_salt(password.as_bytes(), &salt).map_err(PasswordError::Hash)?.to_string())
 }
 
 /// Accepts a supplied hash if verifying it costs no more than verifying our own.

@@ -3,7 +3,7 @@
 use std::{fs, io};
 
 use netlink_packet_route::RouteNetlinkMessage;
-use netlink_packet_route::link::{AfSpecInet, AfSpecUnspec, InetDevConf, LinkAttribute, LinkMessage};
+use netlink_packet_route::link::{AfSpecInet, AfSpecUnspec, InetDevConfRequest, LinkAttribute, LinkMessage};
 
 use crate::netlink::{LOOPBACK, Netlink};
 
@@ -22,9 +22,9 @@ pub(super) fn ensure(netlink: &mut Netlink) -> io::Result<()> {
         if link.header.index == LOOPBACK || setting_of(&link) != Some(0) {
             continue;
         }
-        let (mut request, mut wanted) = (LinkMessage::default(), InetDevConf::default());
-        (request.header.index, wanted.arp_ignore) = (link.header.index, 1);
-        let change = AfSpecUnspec::Inet(vec![AfSpecInet::DevConfRequest(wanted)]);
+        let mut request = LinkMessage::default();
+        request.header.index = link.header.index;
+        let change = AfSpecUnspec::Inet(vec![AfSpecInet::DevConfRequest(vec![InetDevConfRequest::ArpIgnore(1)])]);
         request.attributes.push(LinkAttribute::AfSpecUnspec(vec![change]));
         match netlink.change(RouteNetlinkMessage::SetLink(request), 0) {
             // The interface has just been removed.

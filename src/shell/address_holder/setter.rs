@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use netlink_packet_core::{NLM_F_CREATE, NLM_F_REPLACE};
 use netlink_packet_route::address::{
-    AddressAttribute, AddressFlags, AddressHeaderFlags, AddressMessage, AddressScope, CacheInfo,
+    AddressAttribute, AddressCacheInfo, AddressFlags, AddressHeaderFlags, AddressMessage, AddressScope,
 };
 use netlink_packet_route::{AddressFamily, RouteNetlinkMessage};
 use rustix::thread::{self, CapabilitySet, CapabilitySets};
@@ -171,7 +171,7 @@ impl Setter {
             let RouteNetlinkMessage::NewAddress(entry) = entry else { return false };
             let is_meant = entry.attributes.contains(&AddressAttribute::Address(address));
             let flags = entry.header.flags;
-            is_meant && flags.intersects(AddressHeaderFlags::Dadfailed | AddressHeaderFlags::Tentative)
+            is_meant && flags.intersects(AddressHeaderFlags::DadFailed | AddressHeaderFlags::Tentative)
         })
     }
 
@@ -213,14 +213,14 @@ fn message(address: IpAddr, link: u32) -> AddressMessage {
     message.header.prefix_len = if address.is_ipv4() { 32 } else { 128 };
     message.header.scope = AddressScope::Universe;
     message.header.index = link;
-    let mut lifetime = CacheInfo::default();
+    let mut lifetime = AddressCacheInfo::default();
     (lifetime.ifa_preferred, lifetime.ifa_valid) = (0, LIFETIME_S);
     message.attributes = vec![
         AddressAttribute::Local(address),
         AddressAttribute::Address(address),
         AddressAttribute::CacheInfo(lifetime),
         // Another node has it at the same time during a handover.
-        AddressAttribute::Flags(AddressFlags::Nodad | AddressFlags::Noprefixroute),
+        AddressAttribute::Flags(AddressFlags::NoDad | AddressFlags::NoPrefixRoute),
     ];
     message
 }

@@ -184,7 +184,7 @@ impl Cache {
 
     /// Records the texts of a write-back. It may begin after [`Cache::sync`].
     pub(super) fn put_rewrites(&self, origin: &Name, rewrites: &[Rewrite]) -> io::Result<()> {
-        let value = || with_checksum(lz4_flex::compress_prepend_size(&codec::encode(&rewrites)));
+        let value = || with_checksum(lz4_flex::block::compress_prepend_size(&codec::encode(&rewrites)));
         match rewrites {
             [] => self.remove(origin, Part::Rewrites),
             [one] if one.old_text.is_none() => self.put(origin, Part::Rewrites, &value()),
@@ -213,7 +213,7 @@ impl Cache {
         let found = self.find(origin, Part::Rewrites, |path| fs::read(path).map(Some), |bytes| Some(bytes.to_vec()))?;
         let Some(bytes) = found else { return Ok(Vec::new()) };
         let packed = checked(&bytes).ok_or(RewritesError::Checksum)?;
-        let plain = lz4_flex::decompress_size_prepended(packed)?;
+        let plain = lz4_flex::block::decompress_size_prepended(packed)?;
         Ok(codec::decode_own(&plain)?)
     }
 

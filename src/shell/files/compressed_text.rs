@@ -78,7 +78,7 @@ impl KeptText {
             let length = range.len() as u32;
             match known.get(&hash) {
                 Some(packed) => all.extend_from_slice(packed),
-                None => all.extend(lz4_flex::compress(&text[range])),
+                None => all.extend(lz4_flex::block::compress(&text[range])),
             }
             head.pieces.push(Piece { hash, length, packed: (all.len() - start) as u32 });
         }
@@ -191,7 +191,7 @@ impl KeptText {
         let pieces = self.head.pieces.get(pieces)?;
         let mut text = Vec::with_capacity(pieces.iter().map(|piece| piece.length as usize).sum());
         for (piece, (hash, packed)) in pieces.iter().zip(split(pieces, &packed)) {
-            let unpacked = lz4_flex::decompress(packed, piece.length as usize).ok()?;
+            let unpacked = lz4_flex::block::decompress(packed, piece.length as usize).ok()?;
             if *blake3::hash(&unpacked).as_bytes() != hash {
                 return None;
             }

@@ -57,7 +57,7 @@ impl Slot {
 /// The zones with texts at each path, sorted: those of [`TrackedFile::places`] of each entry.
 #[derive(Debug, Default)]
 struct Places {
-    origins: HashMap<PathBuf, SmallVec<[Name; 1]>>,
+    origins: HashMap<PathBuf, SmallVec<Name, 1>>,
     /// The number of such paths in each directory.
     directories: BTreeMap<PathBuf, usize>,
 }

@@ -127,7 +127,7 @@ pub fn hardware_beside(index: u32) -> io::Result<Vec<Vec<u8>>> {
         _ => Vec::new(),
     });
     let hardware = attributes.filter_map(|attribute| match attribute {
-        LinkAttribute::Address(hardware) | LinkAttribute::PermAddress(hardware) => Some(hardware),
+        LinkAttribute::Address(hardware) | LinkAttribute::PermHwaddr(hardware) => Some(hardware),
         _ => None,
     });
     Ok(hardware.collect())

@@ -11,7 +11,6 @@ use netlink_packet_route::neighbour::{
     NeighbourAddress, NeighbourAttribute, NeighbourFlags, NeighbourMessage, NeighbourState,
 };
 use netlink_packet_route::{AddressFamily, RouteNetlinkMessage};
-use netlink_sys::protocols::NETLINK_ROUTE;
 use netlink_sys::{Socket, SocketAddr};
 use tokio::net::UnixDatagram;
 
@@ -78,8 +77,8 @@ impl NeighbourChange {
 
 /// Whether the MAC address of an entry in this state counts.
 pub(super) fn is_valid(state: NeighbourState) -> bool {
-    use NeighbourState::{Delay, Permanent, Probe, Reachable, Stale};
-    matches!(state, Reachable | Delay | Probe | Stale | Permanent)
+    let unconfirmed = NeighbourState::Delay | NeighbourState::Probe | NeighbourState::Stale;
+    state.intersects(NeighbourState::Reachable | NeighbourState::Permanent | unconfirmed)
 }
 
 pub(super) fn address_in(neighbour: &NeighbourMessage) -> Option<IpAddr> {
@@ -137,10 +136,10 @@ pub struct NeighbourEvents(UnixDatagram);
 impl NeighbourEvents {
     /// Must be called on a tokio runtime.
     pub fn listen() -> io::Result<NeighbourEvents> {
-        let mut socket = Socket::new(NETLINK_ROUTE)?;
+        let socket = Socket::new(libc::NETLINK_ROUTE)?;
         socket.bind(&SocketAddr::new(0, 0))?;
         socket.add_membership(NEIGHBOUR_EVENTS)?;
-        socket.set_non_blocking(true)?;
+        socket.set_nonblocking(true)?;
         let socket = net::UnixDatagram::from(socket.as_fd().try_clone_to_owned()?);
         UnixDatagram::from_std(socket).map(NeighbourEvents)
     }

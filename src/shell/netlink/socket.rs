@@ -2,9 +2,10 @@
 
 use std::io;
 
-use netlink_packet_core::{NLM_F_ACK, NLM_F_DUMP, NLM_F_REQUEST, NetlinkHeader, NetlinkMessage, NetlinkPayload};
+use netlink_packet_core::{
+    Emitable, NLM_F_ACK, NLM_F_DUMP, NLM_F_REQUEST, NetlinkHeader, NetlinkMessage, NetlinkPayload,
+};
 use netlink_packet_route::RouteNetlinkMessage;
-use netlink_sys::protocols::NETLINK_ROUTE;
 use netlink_sys::{Socket, SocketAddr};
 
 /// A connection to the kernel.
@@ -16,7 +17,7 @@ pub struct Netlink {
 impl Netlink {
     /// Opens a connection.
     pub fn open() -> io::Result<Netlink> {
-        let mut socket = Socket::new(NETLINK_ROUTE)?;
+        let socket = Socket::new(libc::NETLINK_ROUTE)?;
         socket.bind_auto()?;
         socket.connect(&SocketAddr::new(0, 0))?;
         Ok(Netlink { socket, sequence: 0 })
@@ -45,9 +46,8 @@ impl Netlink {
         let mut message = NetlinkMessage::new(NetlinkHeader::default(), NetlinkPayload::from(request));
         message.header.flags = NLM_F_REQUEST | flags;
         message.header.sequence_number = self.sequence;
-        message.finalize();
-        let mut bytes = vec![0; message.buffer_len()];
-        message.serialize(&mut bytes);
+        let mut bytes = Vec::new();
+        message.emit(&mut bytes).map_err(io::Error::other)?;
         self.socket.send(&bytes, 0)?;
         let mut found = Vec::new();
         loop {
@@ -65,7 +65,7 @@ impl Netlink {
                 }
                 match answer.payload {
                     NetlinkPayload::Done(_) => return Ok(found),
-                    NetlinkPayload::Error(error) if error.code.is_some() => return Err(error.to_io()),
+                    NetlinkPayload::Error(error) if !error.is_ack() => return Err(error.to_io()),
                     NetlinkPayload::Error(_) => return Ok(found),
                     // A single entry has no end behind it.
                     NetlinkPayload::InnerMessage(entry) if flags == 0 => return Ok(vec![entry]),

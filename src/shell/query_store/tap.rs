@@ -27,7 +27,7 @@ pub struct NotedAnswer {
     /// The MAC address of its device, if a forwarder has told it.
     pub hardware: Option<HardwareAddress>,
     /// The name in wire form.
-    pub name: SmallVec<[u8; 48]>,
+    pub name: SmallVec<u8, 48>,
     /// The type.
     pub rtype: RecordType,
     /// The response code.

@@ -158,7 +158,7 @@ impl Upstreams {
         let (order, mut asked, mut last) = (self.in_order(list), 0, None);
         let mut running: Vec<Attempt> = Vec::new();
         // Those that have not answered yet, with the times when their answers are overdue.
-        let mut silent: SmallVec<[(&Arc<Upstream>, Option<Instant>); 2]> = SmallVec::new();
+        let mut silent: SmallVec<(&Arc<Upstream>, Option<Instant>), 2> = SmallVec::new();
         let (began, mut next) = (Instant::now(), Instant::now());
         while asked < order.len() || !running.is_empty() {
             // Nobody waits for upstreams that fail, only to hear the same from them.

@@ -165,8 +165,7 @@ static CLIENT_CONFIG: LazyLock<ClientConfig> = LazyLock::new(|| {
         let (number, errors) = (authorities.len(), found.errors);
         tracing::warn!(number, unusable, ?errors, "not all certificate authorities of the system can be used");
     }
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
-    let builder = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
+    let builder = ClientConfig::builder_with_provider(crate::tls_provider()).with_safe_default_protocol_versions();
     let builder = builder.expect("the provider has cipher suites for every version");
     builder.with_root_certificates(authorities).with_no_client_auth()
 });

@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use smallvec::{SmallVec, smallvec};
+use smallvec::SmallVec;
 use tokio::time::Instant;
 
 use crate::answer::{Blocked, Deferred, MAX_HOPS, Onward, OwnPart, Server, TargetAnswer, Trace, follow, local_match};
@@ -24,7 +24,7 @@ pub(super) struct OwnSources<'a> {
 pub(super) struct OutsidePath<'q> {
     question: &'q Deferred,
     trace: Option<&'q Trace>,
-    parts: SmallVec<[AnswerPart; 1]>,
+    parts: SmallVec<AnswerPart, 1>,
     /// The names that were queries after the first one, in lower case.
     asked: Vec<Box<[u8]>>,
     /// The number of aliases so far.
@@ -145,7 +145,7 @@ impl<'q> OutsidePath<'q> {
             && first.answer.source(None) == Modification::Dns64.source()
             && last.answer.denies_name()
         {
-            self.parts = smallvec![AnswerPart { answer: Arc::new(Answer::no_name(self.question)), until: None }];
+            self.parts = SmallVec::from([AnswerPart { answer: Arc::new(Answer::no_name(self.question)), until: None }]);
         }
         let max_ttl = self.onward.max_ttl;
         let limited =
@@ -205,7 +205,7 @@ impl<'q> OutsidePath<'q> {
 
     /// Replaces all parts by this answer.
     fn end(&mut self, answer: Answer) -> Option<Deferred> {
-        self.parts = smallvec![AnswerPart { answer: Arc::new(answer), until: None }];
+        self.parts = SmallVec::from([AnswerPart { answer: Arc::new(answer), until: None }]);
         None
     }
 }

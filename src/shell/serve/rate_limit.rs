@@ -140,7 +140,7 @@ impl RateLimiter {
         let latest = now_us + SECOND_US + self.limit.window.as_micros() as u64;
         let charged = |seen| Some(tag | (due(seen) + cost_us).min(latest) & TIME_MASK);
         // The closure never refuses, so both results contain the old account.
-        let (Ok(seen) | Err(seen)) = account.fetch_update(Ordering::Relaxed, Ordering::Relaxed, charged);
+        let (Ok(seen) | Err(seen)) = account.try_update(Ordering::Relaxed, Ordering::Relaxed, charged);
         due(seen) + cost_us > now_us + SECOND_US
     }
 

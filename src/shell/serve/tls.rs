@@ -105,7 +105,7 @@ fn server_config(
     protocol: TlsProtocol,
 ) -> ServerConfig {
     // RFC 7858 §3.2 requires TLS 1.2 or later. rustls supports no earlier version.
-    let builder = ServerConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
+    let builder = ServerConfig::builder_with_provider(crate::tls_provider())
         .with_safe_default_protocol_versions()
         .expect("the provider has cipher suites for every version");
     let mut config = builder.with_no_client_auth().with_cert_resolver(certificate);
@@ -143,7 +143,7 @@ fn load(certificate: &Path, key: &Path) -> Result<CertifiedKey, ListenError> {
     let private = read(key)
         .and_then(|text| PrivateKeyDer::from_pem_slice(&text))
         .map_err(|error| explain(key, "private key", error))?;
-    let certified = CertifiedKey::from_der(chain, private, &rustls::crypto::ring::default_provider());
+    let certified = CertifiedKey::from_der(chain, private, &crate::tls_provider());
     certified.map_err(|error| match error {
         rustls::Error::InconsistentKeys(_) => {
             bad(key, format!("is not the key of the certificate in {}", certificate.display()))

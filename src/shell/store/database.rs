@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use redb::{
-    Builder, Database, DatabaseError, Key, ReadTransaction, ReadableDatabase, ReadableTable, StorageError,
-    TableDefinition, TableError, TableHandle, Value, WriteTransaction,
+    Builder, CompactionMode, Database, DatabaseError, Key, ReadTransaction, ReadableDatabase, ReadableTable,
+    StorageError, TableDefinition, TableError, TableHandle, Value, WriteTransaction,
 };
 use rustix::io::Errno;
 use tokio::sync::watch;
@@ -263,7 +263,7 @@ impl Store {
     /// more. If that fails too, the space stays with the file for a later write.
     fn release_space(&mut self) {
         if let Ok(mut database) = self.reopen()
-            && database.compact().is_ok()
+            && database.compact(CompactionMode::Balanced).is_ok()
         {
             self.database = Some(database);
         }

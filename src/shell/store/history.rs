@@ -308,7 +308,7 @@ fn set_totals(meta: &mut Rows<'_, &'static str>, totals: &Totals) -> Result<(), 
 }
 
 pub(super) fn encode(number: u64, value: &impl Serialize) -> Vec<u8> {
-    RowKey::History(number).with_checksum(&lz4_flex::compress_prepend_size(&codec::encode(value)))
+    RowKey::History(number).with_checksum(&lz4_flex::block::compress_prepend_size(&codec::encode(value)))
 }
 
 pub(super) fn decode<T: DeserializeOwned>(number: u64, row: &[u8]) -> Result<T, RowError> {
@@ -318,7 +318,7 @@ pub(super) fn decode<T: DeserializeOwned>(number: u64, row: &[u8]) -> Result<T, 
 
 fn unpack(number: u64, row: &[u8]) -> Result<Vec<u8>, RowError> {
     let key = RowKey::History(number);
-    lz4_flex::decompress_size_prepended(key.checked(row)?)
+    lz4_flex::block::decompress_size_prepended(key.checked(row)?)
         .map_err(|error| RowError::Decompress { row: key.describe(), error })
 }
 
@@ -440,7 +440,7 @@ fn page(database: &Database, query: &HistoryQuery) -> Result<HistoryPage, redb::
     let end = query.older_than.unwrap_or(u64::MAX);
     let numbers: Box<dyn Iterator<Item = Result<u64, StorageError>>> = match (query.set, &query.zone) {
         (Some(key), zone) => {
-            let range = transaction.open_table(HISTORY_OF_SETS)?.range((key, 0)..(key, end))?;
+            let range = transaction.open_table(HISTORY_OF_SETS)?.range_owned((key, 0)..(key, end))?;
             let is_in = |zone: &Name, number| !matches!(index.get((zone.as_wire(), number)), Ok(None));
             let is_wanted = move |number: &u64| zone.as_ref().is_none_or(|zone| is_in(zone, *number));
             Box::new(

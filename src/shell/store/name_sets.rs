@@ -3,7 +3,7 @@
 //! They can have tens of megabytes, and only the reconstruction of a list's old version needs them. So they are stored apart from
 //! their entry, in small rows, and a listing of changes does not read them.
 
-use redb::{ReadTransaction, TableError};
+use redb::{ReadTransaction, ReadableTable, TableError};
 
 use super::history::{decode, encode};
 use super::rows::HISTORY_NAME_SETS;

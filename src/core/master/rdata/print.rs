@@ -105,7 +105,7 @@ fn write_field(field: Field, bytes: &[u8], origin: Option<&Name>, out: &mut Stri
         Field::Location => location::write(bytes, out)?,
         Field::Eui48 | Field::Eui64 => joined(bytes.iter().map(|byte| format!("{byte:02x}")), "-", out),
         Field::Groups64 => {
-            joined(bytes.chunks_exact(2).map(|pair| format!("{:02x}{:02x}", pair[0], pair[1])), ":", out);
+            joined(bytes.as_chunks().0.iter().map(|[high, low]| format!("{high:02x}{low:02x}")), ":", out);
         }
         Field::CertType => {
             let value = u16::from_be_bytes(bytes.try_into().ok()?);

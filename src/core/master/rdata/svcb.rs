@@ -121,7 +121,7 @@ fn value(key: u16, named: bool, text: Option<&[u8]>) -> Result<Vec<u8>, TextErro
         TLS_SUPPORTED_GROUPS => {
             for group in bytes.split(|&byte| byte == b',') {
                 let group = number(group, "a group", u16::MAX.into())? as u16;
-                if out.chunks_exact(2).any(|known| known == group.to_be_bytes()) {
+                if out.as_chunks().0.contains(&group.to_be_bytes()) {
                     return Err(TextError::new(format!("the group {group} appears twice")));
                 }
                 push_u16(&mut out, group);
@@ -176,7 +176,7 @@ fn value_list(bytes: &[u8]) -> Result<Vec<Vec<u8>>, TextError> {
 fn check(params: &[(u16, Vec<u8>)]) -> Result<(), TextError> {
     let has = |key: u16| params.iter().any(|param| param.0 == key);
     let Some((MANDATORY, listed)) = params.first() else { return Ok(()) };
-    let keys: Vec<u16> = listed.chunks_exact(2).map(|pair| u16::from_be_bytes([pair[0], pair[1]])).collect();
+    let keys: Vec<u16> = listed.as_chunks().0.iter().copied().map(u16::from_be_bytes).collect();
     if keys.contains(&MANDATORY) || keys.windows(2).any(|pair| pair[0] >= pair[1]) {
         return Err(TextError::new("mandatory may not list itself, nor a parameter twice"));
     }
@@ -213,7 +213,7 @@ fn write_value(key: u16, value: &[u8]) -> Option<String> {
     let list = |items: Vec<String>| (!items.is_empty()).then(|| format!("={}", items.join(",")));
     match key {
         MANDATORY if value.len().is_multiple_of(2) => {
-            list(value.chunks_exact(2).map(|pair| key_name(u16::from_be_bytes([pair[0], pair[1]]))).collect())
+            list(value.as_chunks().0.iter().map(|&key| key_name(u16::from_be_bytes(key))).collect())
         }
         DOCPATH if value.is_empty() => Some(String::new()),
         ALPN | DOCPATH if !value.is_empty() => {
@@ -237,15 +237,14 @@ fn write_value(key: u16, value: &[u8]) -> Option<String> {
         }
         NO_DEFAULT_ALPN | OHTTP if value.is_empty() => Some(String::new()),
         TLS_SUPPORTED_GROUPS if value.len().is_multiple_of(2) => {
-            list(value.chunks_exact(2).map(|two| u16::from_be_bytes([two[0], two[1]]).to_string()).collect())
+            list(value.as_chunks().0.iter().map(|&group| u16::from_be_bytes(group).to_string()).collect())
         }
         PORT => Some(format!("={}", u16::from_be_bytes(value.try_into().ok()?))),
-        IPV4HINT if value.len().is_multiple_of(4) => list(
-            value.chunks_exact(4).map(|four| Ipv4Addr::new(four[0], four[1], four[2], four[3]).to_string()).collect(),
-        ),
+        IPV4HINT if value.len().is_multiple_of(4) => {
+            list(value.as_chunks().0.iter().map(|&octets| Ipv4Addr::from_octets(octets).to_string()).collect())
+        }
         IPV6HINT if value.len().is_multiple_of(16) => {
-            let address = |octets: &[u8]| Some(Ipv6Addr::from(<[u8; 16]>::try_from(octets).ok()?).to_string());
-            list(value.chunks_exact(16).filter_map(address).collect())
+            list(value.as_chunks().0.iter().map(|&octets| Ipv6Addr::from_octets(octets).to_string()).collect())
         }
         ECH => Some(format!("=\"{}\"", data_encoding::BASE64.encode(value))),
         DOHPATH if !value.is_empty() && ascii(value) != "\u{fffd}" => {

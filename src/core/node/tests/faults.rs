@@ -289,12 +289,12 @@ fn a_serial_that_stood_for_two_contents_is_told() {
     let mut world = World::new(3);
     world.pass(5_000);
     let now = world.now();
-    for index in 0..2 {
+    for (index, node) in world.nodes[..2].iter_mut().enumerate() {
         let command = add("corp.example.", &format!("n{index}"));
-        let effects = writes(world.nodes[index].handle(Event::Command { ticket: Ticket(1), command }, now));
+        let effects = writes(node.handle(Event::Command { ticket: Ticket(1), command }, now));
         for (id, _) in effects {
             // The messages about this edit are lost, so the other node edits without knowing it.
-            world.nodes[index].handle(Event::Persisted { id, result: Ok(()) }, now);
+            node.handle(Event::Persisted { id, result: Ok(()) }, now);
         }
     }
     world.pass(5_000);

@@ -79,9 +79,9 @@ impl ReadingLimits {
         if let Ok(permit) = self.conversions.try_acquire() {
             return Ok((text, permit));
         }
-        let compressed = spawn_blocking(move || lz4_flex::compress_prepend_size(&text)).await?;
+        let compressed = spawn_blocking(move || lz4_flex::block::compress_prepend_size(&text)).await?;
         let permit = self.conversions.acquire().await.map_err(|_| RefreshError::Stopping)?;
-        let restore = move || lz4_flex::decompress_size_prepended(&compressed).expect("it was just compressed");
+        let restore = move || lz4_flex::block::decompress_size_prepended(&compressed).expect("it was just compressed");
         Ok((spawn_blocking(restore).await?, permit))
     }
 }

@@ -125,7 +125,7 @@ export async function followState(onState, onRefused) {
 /** @param {Response} response @param {(state: PageState) => void} onState */
 async function readStates({ body }, onState) {
   const reader = body?.pipeThrough(new TextDecoderStream()).getReader();
-  for (let rest = "", limit = FIRST_STATE_MS; reader; ) {
+  for (let rest = "", limit = FIRST_STATE_MS; reader;) {
     const began = Date.now();
     const timeout = setTimeout(() => reader.cancel(), limit);
     const { value, done } = await reader.read().finally(() => clearTimeout(timeout));

@@ -5,7 +5,7 @@ use std::time::Duration;
 use anyhow::{anyhow, bail};
 use jiff::civil::{Date, DateTime, Time};
 use jiff::tz::TimeZone;
-use jiff::{Timestamp, ToSpan, Zoned};
+use jiff::{Timestamp, ToSpan, ZonedDateTime};
 
 use crate::cli::{CommandFailure, Exit, span};
 use crate::host::wall_ms;
@@ -59,7 +59,7 @@ impl SpanArgs {
         }
     }
 
-    fn at(&self, now: &Zoned) -> anyhow::Result<PastSpan> {
+    fn at(&self, now: &ZonedDateTime) -> anyhow::Result<PastSpan> {
         if let Some(last) = self.last {
             let now_ms = now.timestamp().as_millisecond().max(0) as u64;
             return Ok(PastSpan { from_ms: Some(now_ms.saturating_sub(last.as_millis() as u64)), until_ms: None });
@@ -96,7 +96,7 @@ impl SpanArgs {
         {
             bail!("--until is before --since");
         }
-        let ms = |time: Option<Zoned>| time.map(|time| time.timestamp().as_millisecond().max(0) as u64);
+        let ms = |time: Option<ZonedDateTime>| time.map(|time| time.timestamp().as_millisecond().max(0) as u64);
         Ok(PastSpan { from_ms: ms(since), until_ms: ms(until) })
     }
 }
@@ -116,13 +116,13 @@ fn read_time(text: &str) -> anyhow::Result<WrittenTime> {
     exact.map(WrittenTime::Exact).map_err(|_| anyhow!("{text:?} is not a time, such as 21:00 or \"2026-12-24 21:00\""))
 }
 
-fn on_clock(time: DateTime, zone: &TimeZone) -> anyhow::Result<Zoned> {
-    Ok(time.to_zoned(zone.clone())?)
+fn on_clock(time: DateTime, zone: &TimeZone) -> anyhow::Result<ZonedDateTime> {
+    Ok(time.to_zoned_datetime(zone.clone())?)
 }
 
 /// Shows times of the past, each as short as it stays clear.
 pub(super) struct ClockTimes {
-    now: Zoned,
+    now: ZonedDateTime,
     /// Whether all are of today.
     of_today: bool,
 }
@@ -146,9 +146,9 @@ impl ClockTimes {
     }
 }
 
-fn zoned(at_ms: u64, zone: &TimeZone) -> Zoned {
+fn zoned(at_ms: u64, zone: &TimeZone) -> ZonedDateTime {
     let time = i64::try_from(at_ms).ok().and_then(|at_ms| Timestamp::from_millisecond(at_ms).ok());
-    time.unwrap_or_default().to_zoned(zone.clone())
+    time.unwrap_or_default().to_zoned_datetime(zone.clone())
 }
 
 #[cfg(test)]
@@ -158,7 +158,7 @@ mod tests {
     #[test]
     fn times_of_day_are_those_that_users_mean() {
         let span = |now: &str, since: Option<&str>, until: Option<&str>| {
-            let now: Zoned = format!("{now}[Europe/Berlin]").parse().expect("a time");
+            let now: ZonedDateTime = format!("{now}[Europe/Berlin]").parse().expect("a time");
             let args = SpanArgs { last: None, since: since.map(str::to_owned), until: until.map(str::to_owned) };
             args.at(&now).map(|span| {
                 let shown = |ms: Option<u64>| {

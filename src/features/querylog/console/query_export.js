@@ -36,7 +36,7 @@ const row = (it) =>
 export async function exportQueries(filter) {
   const [parts, problems] = [["time,count,client,name,type,answer,source,node,addresses"], new Set()];
   let total = 0;
-  for (let until = filter.until; until !== null; ) {
+  for (let until = filter.until; until !== null;) {
     /** @type {QueriesReport} */
     const page = await get("/v1/queries", { ...filter, until, limit: MAX_PAGE });
     parts.push(page.queries.map((it) => `\r\n${row(it)}`).join(""));

@@ -30,7 +30,7 @@ pub(super) async fn watch(
     inquiries: MemberClient,
 ) {
     let is_failing = || resolver.get().is_some_and(|resolver| resolver.is_failing());
-    for round in 0.. {
+    for round in 0..=usize::MAX {
         let mut tests = Vec::new();
         if is_failing() {
             let (members, inquiries) = (members.borrow().clone(), &inquiries);

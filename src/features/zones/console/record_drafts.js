@@ -72,7 +72,7 @@ export class RecordDrafts {
   async #rrset(row) {
     const query = { text: plain(row.name), types: row.rtype, limit: MAX_RECORD_PAGE };
     // The text matches other names too. All records of a name are on one page.
-    for (let after = /** @type {string | null} */ (null); ; ) {
+    for (let after = /** @type {string | null} */ (null); ;) {
       const page = /** @type {RecordsPage} */ (await get(this.url, { ...query, after }));
       const found = page.rows.filter((it) => isSameRrset(it, row));
       if (found.length || !page.after) return found;

@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use redb::backends::FileBackend;
-use redb::{Builder, StorageBackend};
+use redb::{BackendError, Builder, StorageBackend};
 
 use super::releases::{old_directory, root};
 use super::*;
@@ -23,7 +23,7 @@ const CHILD: &str = "GRAPEVINE_TEST_STORE";
 fn writing_child() {
     let Some(directory) = std::env::var_os(CHILD) else { return };
     let (mut store, saved) = Store::open(Path::new(&directory)).expect("the store opens");
-    for position in positions(&saved).len() as u64.. {
+    for position in positions(&saved).len() as u64..=u64::MAX {
         let write = Write::Journal { position, batch: batch(ZONE, position, position as usize % 5000) };
         store.commit(&[&[write]]).expect("a commit");
         println!("kept {position}");
@@ -90,30 +90,30 @@ impl Recorder {
 }
 
 impl StorageBackend for Recorder {
-    fn len(&self) -> io::Result<u64> {
+    fn len(&self) -> Result<u64, BackendError> {
         self.file.len()
     }
 
-    fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
+    fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
         self.file.read(offset, out)
     }
 
-    fn set_len(&self, len: u64) -> io::Result<()> {
+    fn set_len(&self, len: u64) -> Result<(), BackendError> {
         self.note(Step::SetLen(len));
         self.file.set_len(len)
     }
 
-    fn sync_data(&self) -> io::Result<()> {
+    fn sync_data(&self) -> Result<(), BackendError> {
         self.note(Step::Sync);
         Ok(())
     }
 
-    fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
+    fn write(&self, offset: u64, data: &[u8]) -> Result<(), BackendError> {
         self.note(Step::Write(offset, data.to_vec()));
         self.file.write(offset, data)
     }
 
-    fn close(&self) -> io::Result<()> {
+    fn close(&self) -> Result<(), BackendError> {
         self.file.close()
     }
 }
@@ -145,7 +145,7 @@ fn recording(steps: &Arc<Mutex<Vec<Step>>>) -> Box<Opener> {
     let steps = steps.clone();
     Box::new(move |path: &Path, _verify| {
         let file = fs::OpenOptions::new().read(true).write(true).open(path)?;
-        Builder::new().create_with_backend(Recorder { file: FileBackend::new(file)?, steps: steps.clone() })
+        Builder::new().create_with_backend(Recorder { file: FileBackend::new(file), steps: steps.clone() })
     })
 }
 

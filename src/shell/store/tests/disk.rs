@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 
 use redb::backends::FileBackend;
-use redb::{Builder, Database, DatabaseError, StorageBackend};
+use redb::{BackendError, Builder, Database, DatabaseError, StorageBackend};
 use tokio::sync::mpsc;
 
 use super::*;
@@ -37,46 +37,46 @@ impl SmallDisk {
         Builder::new()
             .set_cache_size(CACHE_BYTES)
             .set_check_integrity_on_open(true)
-            .create_with_backend(SmallDisk { file: FileBackend::new(file)?, disk })
+            .create_with_backend(SmallDisk { file: FileBackend::new(file), disk })
     }
 }
 
 impl StorageBackend for SmallDisk {
-    fn len(&self) -> io::Result<u64> {
+    fn len(&self) -> Result<u64, BackendError> {
         self.file.len()
     }
 
-    fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
+    fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
         self.disk.read_bytes.fetch_add(out.len(), Ordering::SeqCst);
         self.file.read(offset, out)
     }
 
     // As on a real file system, making a file longer takes no space, but writing to it does.
-    fn set_len(&self, len: u64) -> io::Result<()> {
+    fn set_len(&self, len: u64) -> Result<(), BackendError> {
         let lost = self.disk.blocks.lock().expect("no panic").split_off(&len.div_ceil(BLOCK));
         self.disk.free_blocks.fetch_add(lost.len(), Ordering::SeqCst);
         self.file.set_len(len)
     }
 
-    fn sync_data(&self) -> io::Result<()> {
+    fn sync_data(&self) -> Result<(), BackendError> {
         self.file.sync_data()
     }
 
-    fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
+    fn write(&self, offset: u64, data: &[u8]) -> Result<(), BackendError> {
         for (index, bytes) in (0u64..).zip(data.chunks(BLOCK as usize)) {
             let at = offset + index * BLOCK;
             if self.disk.blocks.lock().expect("no panic").insert(at / BLOCK)
                 && self.disk.free_blocks.try_update(Ordering::SeqCst, Ordering::SeqCst, |n| n.checked_sub(1)).is_err()
             {
                 self.disk.blocks.lock().expect("no panic").remove(&(at / BLOCK));
-                return Err(io::ErrorKind::StorageFull.into());
+                return Err(io::Error::from(io::ErrorKind::StorageFull).into());
             }
             self.file.write(at, bytes)?;
         }
         Ok(())
     }
 
-    fn close(&self) -> io::Result<()> {
+    fn close(&self) -> Result<(), BackendError> {
         self.file.close()
     }
 }

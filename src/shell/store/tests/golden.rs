@@ -83,7 +83,7 @@ fn the_golden_rows_of_a_store() {
     let mut rows = Rows(&transaction, BTreeMap::new());
     for_each_table(&mut rows).unwrap_or_else(|never| match never {});
     let whole = |row: &[u8]| row.to_vec();
-    let unpacked = |row: &[u8]| lz4_flex::decompress_size_prepended(&row[CHECKSUM..]).expect("it is compressed");
+    let unpacked = |row: &[u8]| lz4_flex::block::decompress_size_prepended(&row[CHECKSUM..]).expect("it is compressed");
     for ((table, key), row) in &rows.1 {
         let (what, read): (_, &ReadRow) = match (table, &key[..]) {
             // It depends on the machine.

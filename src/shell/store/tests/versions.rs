@@ -168,7 +168,7 @@ fn going_back_20000_edits_in_a_million_records_takes_less_than_a_second() {
             _ => None,
         });
         let entry = entry.expect("the edit is told to the history");
-        let packed = lz4_flex::compress(&crate::codec::encode(&*entry)).len();
+        let packed = lz4_flex::block::compress(&crate::codec::encode(&*entry)).len();
         println!("its entry: {packed} bytes on disk, {:?} in memory", entry.delta.as_ref().map(|delta| delta.weight()));
         let began = Instant::now();
         node.flush();

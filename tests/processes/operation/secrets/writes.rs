@@ -14,7 +14,7 @@ use crate::support::harness::*;
 /// Requests that would remove a marker are dry runs, or aim at another zone.
 pub(super) fn hostile(planted: &Planted, scope: &str, (method, route): (&str, &str)) -> Option<Vec<(String, Value)>> {
     // An administrator may publish any file except the node's secrets.
-    let private = Some(&planted.private_file).filter(|_| scope != "admin");
+    let private = (scope != "admin").then_some(&planted.private_file);
     let files: Vec<&PathBuf> = planted.secret_files.iter().chain(private).collect();
     let sources: Vec<String> = files.iter().map(|file| format!("file://one{}", text(file))).collect();
     let lists = || sources.iter().enumerate().map(|(at, source)| (format!("file{at}"), source));

@@ -160,7 +160,7 @@ impl<'f> Lookup<'f> {
             return self.pointer(&Vec::from_iter(address.rsplit('.')).join("."));
         }
         if self.is_device_name(name) {
-            return self.answer("device name", Some(Lease::ADDRESS).filter(|_| self.rtype == "A"));
+            return self.answer("device name", (self.rtype == "A").then_some(Lease::ADDRESS));
         }
         let rcode = self.forward(name, may_block)?;
         // A name with a local name at or below it exists (RFC 8020).
@@ -194,7 +194,7 @@ impl<'f> Lookup<'f> {
         match self.rtype {
             "SOA" => self.answer(cause, [""]),
             _ if records.contains_key("CNAME") => self.follow("CNAME", records["CNAME"][0], true),
-            _ if is_device => self.answer("device name", Some(Lease::ADDRESS).filter(|_| self.rtype == "A")),
+            _ if is_device => self.answer("device name", (self.rtype == "A").then_some(Lease::ADDRESS)),
             _ if records.is_empty() => self.fail(cause, "NXDOMAIN"),
             _ if records.keys().all(|rtype| *rtype == "CHECK") => None,
             "A" if is_secondary && !records.contains_key("A") && records.contains_key("ALIAS") => None,
