@@ -34,9 +34,10 @@ cp -r src/core "$fresh/src/"
 cp -r tests/sim "$fresh/tests/"
 {
     sed -n '/^\[package\]/,/^$/p' Cargo.toml | grep -v '^readme'
-    printf '[workspace]\nmembers = ["src/core"]\n\n[dependencies]\ngrapevine-core = { path = "src/core" }\n'
+    printf '[workspace]\nmembers = ["src/core"]\n\n[dependencies]\ngrapevine-core = { path = "src/core", features = ["testing"] }\n'
     printf '%s.workspace = true\n' blake3 data-encoding foca ipnet lz4_flex mimalloc rand serde serde_json toml
     printf '\n[profile.dev]\nopt-level = 1\ndebug = false\n\n'
+    printf '[lints]\nworkspace = true\n\n[workspace.lints.cargo]\nunused_workspace_dependencies = "allow"\n\n'
     sed -n '/^\[workspace.dependencies\]/,/^$/p; /^\[workspace.lints/,$p' Cargo.toml
 } >"$fresh/Cargo.toml"
 add_switch "$fresh/src/core/lib.rs"
