@@ -134,7 +134,8 @@ fn query_parameters(schema: Value) -> Vec<Value> {
     let required: Vec<&Value> = schema["required"].as_array().into_iter().flatten().collect();
     let fields = schema["properties"].as_object().into_iter().flatten();
     let parameter = |(name, field): (&String, &Value)| {
-        let kind = field["type"].as_array().map_or(&field["type"], |kinds| &kinds[0]);
+        // A field that refers to another schema, such as a domain name, has no type of its own.
+        let kind = field["type"].as_str().or(field["type"][0].as_str()).unwrap_or("string");
         let (is_required, description) = (required.contains(&&json!(name)), &field["description"]);
         json!({ "name": name, "in": "query", "required": is_required, "description": description, "schema": { "type": kind } })
     };
