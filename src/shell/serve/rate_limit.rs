@@ -138,9 +138,8 @@ impl RateLimiter {
         let Some(account) = own.or_else(soonest_idle) else { return false };
         let due = |seen: u64| if seen & !TIME_MASK == tag { (seen & TIME_MASK).max(now_us) } else { now_us };
         let latest = now_us + SECOND_US + self.limit.window.as_micros() as u64;
-        let charged = |seen| Some(tag | (due(seen) + cost_us).min(latest) & TIME_MASK);
-        // The closure never refuses, so both results contain the old account.
-        let (Ok(seen) | Err(seen)) = account.try_update(Ordering::Relaxed, Ordering::Relaxed, charged);
+        let charged = |seen| tag | (due(seen) + cost_us).min(latest) & TIME_MASK;
+        let seen = account.update(Ordering::Relaxed, Ordering::Relaxed, charged);
         due(seen) + cost_us > now_us + SECOND_US
     }
 
