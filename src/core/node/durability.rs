@@ -258,9 +258,9 @@ impl Durability {
     }
 
     /// Writes an edit of this node, together with the waiting writes that it may rely on.
-    pub(super) fn persist_edit(&mut self, writes: &[Write], out: &mut Outbox) -> PersistId {
-        let (id, taken) = (self.next_id(), self.backlog.before(writes));
-        self.send(id, Purpose::Edit, writes.to_vec(), taken, out);
+    pub(super) fn persist_edit(&mut self, writes: Vec<Write>, out: &mut Outbox) -> PersistId {
+        let (id, taken) = (self.next_id(), self.backlog.before(&writes));
+        self.send(id, Purpose::Edit, writes, taken, out);
         id
     }
 

@@ -207,8 +207,7 @@ impl Edits {
     fn persist_all(&mut self, state: &mut NodeState, waiters: Vec<Waiter>, mut staged: Vec<Staged>) {
         let notes = self.file_notes.stage(&waiters);
         let writes = staged.iter_mut().flat_map(|staged| std::mem::take(&mut staged.writes));
-        let writes: Vec<Write> = writes.chain(notes).collect();
-        let id = state.durability.persist_edit(&writes, &mut state.out);
+        let id = state.durability.persist_edit(writes.chain(notes).collect(), &mut state.out);
         self.staged.insert(id, (waiters, staged));
     }
 

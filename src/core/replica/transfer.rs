@@ -50,7 +50,7 @@ pub struct StateError(String);
 /// A state as chunks. A received state keeps its chunks; otherwise each chunk is encoded on demand.
 #[derive(Clone, Debug)]
 pub struct StateChunks {
-    state: Box<ZoneState>,
+    state: Arc<ZoneState>,
     count: u32,
     received: Option<Arc<[Vec<u8>]>>,
     /// The recent batches that the sender has sent with it, in causal order.
@@ -60,7 +60,7 @@ pub struct StateChunks {
 impl StateChunks {
     /// A received state with its chunks.
     pub fn received(state: ZoneState, chunks: Vec<Vec<u8>>, log: Vec<Arc<Batch>>) -> StateChunks {
-        StateChunks { state: Box::new(state), count: chunks.len() as u32, received: Some(chunks.into()), log }
+        StateChunks { state: Arc::new(state), count: chunks.len() as u32, received: Some(chunks.into()), log }
     }
 
     /// The number of chunks.
@@ -108,7 +108,7 @@ impl ZoneState {
     /// The present state, to be encoded later.
     pub fn chunks(&self) -> StateChunks {
         let count = self.served().size().div_ceil(CHUNK_BYTES) as u32;
-        StateChunks { state: Box::new(self.clone()), count, received: None, log: Vec::new() }
+        StateChunks { state: Arc::new(self.clone()), count, received: None, log: Vec::new() }
     }
 
     /// Encodes the whole state.

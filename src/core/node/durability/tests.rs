@@ -119,7 +119,7 @@ fn refused_writes_go_ahead_of_the_next_edit_and_then_all_is_served() {
     tell(&mut disk, 1, false, &mut out);
     assert_eq!(words(&mut out), ["write 1 (1)", "report", "answer 1 unserved"]);
     assert!(disk.is_outdated(&zone) && disk.failure() == Some(FULL));
-    let edit = disk.persist_edit(&note("example.", 1), &mut out);
+    let edit = disk.persist_edit(note("example.", 1), &mut out);
     assert_eq!((words(&mut out), edit), (vec!["write 2 (2)".to_owned()], PersistId(2)), "it takes along the other");
     assert!(tell(&mut disk, 2, true, &mut out), "all is stored");
     disk.catch_up(snapshot(2), &mut out);
@@ -129,11 +129,11 @@ fn refused_writes_go_ahead_of_the_next_edit_and_then_all_is_served() {
 #[test]
 fn an_edit_stored_after_a_refused_write_is_stored_again_after_it() {
     let (mut disk, mut out) = machine();
-    disk.persist_edit(&facts(9), &mut out);
+    disk.persist_edit(facts(9), &mut out);
     disk.persist(facts(1), &mut out);
     // The results come in the order of the writes, unless the first one was requested again.
     tell(&mut disk, 2, false, &mut out);
-    let third = disk.persist_edit(&facts(10), &mut out);
+    let third = disk.persist_edit(facts(10), &mut out);
     tell(&mut disk, 1, true, &mut out);
     out.take();
     assert!(tell(&mut disk, third.0, true, &mut out));
