@@ -1,5 +1,6 @@
 //! The queries of clients: searched on any node for all, gone when they are not wanted, and only for those who may see them.
 
+use std::fs::{self, File};
 use std::io::{BufRead, BufReader};
 use std::process::Stdio;
 
@@ -105,8 +106,20 @@ fn what_clients_ask_of_any_node_is_found_on_all() {
     }
 
     // A node that is away is named, and has its queries again when it is back.
+    let warnings = scene.path("warnings");
+    let mut follow = one.command(&["queries", "--follow", "--limit", "1"]);
+    follow.stdout(Stdio::piped()).stderr(File::create(&warnings).expect("the directory is ours"));
+    let mut follow = follow.spawn().expect("it starts");
+    let mut lines = BufReader::new(follow.stdout.take().expect("it is piped")).lines().map_while(Result::ok);
+    assert!(lines.any(|line| line.starts_with("kept since")));
     two.terminate();
     until("it is away", || one.told(&["queries"]).contains("two: it "));
+    let warnings = || fs::read_to_string(&warnings).expect("a text").matches("two: it ").count();
+    until("the warning of --follow", || warnings() > 0);
+    tv(&one, "later.corp.example");
+    assert!(lines.any(|line| line.contains("later.corp.example")));
+    follow.kill().and_then(|()| follow.wait()).expect("it ends");
+    assert_eq!(warnings(), 1);
     two.start();
     until("its queries are back", || found(&one, &["ads.example"]).len() == 1);
 

@@ -11,7 +11,7 @@ use crate::cli::{
     warn, wrap,
 };
 use crate::client::ControlClient;
-use crate::features::querylog::handlers::{QUERIES, QueriesReport, QueryLine};
+use crate::features::querylog::handlers::{KeptOnNode, QUERIES, QueriesReport, QueryLine};
 
 /// The most queries that one request asks for.
 const MAX_PAGE: usize = 1000;
@@ -140,7 +140,10 @@ pub(crate) fn run(args: &QueriesArgs) -> Result<Exit, CommandFailure> {
     let mut is_following = args.follow;
     while is_following {
         sleep(FOLLOW_EVERY);
-        report = args.newest(&client, Some(&report.newest))?;
+        let earlier = report;
+        report = args.newest(&client, Some(&earlier.newest))?;
+        let has_news = |node: &&KeptOnNode| !earlier.nodes.iter().any(|it| has_same_problems(it, node));
+        report.nodes.iter().filter(has_news).flat_map(traffic::problems).for_each(|problem| warn(&problem));
         if report.older.is_some() {
             warn("queries arrive too fast, and some are not shown; filter by name or client");
         }
@@ -148,6 +151,12 @@ pub(crate) fn run(args: &QueriesArgs) -> Result<Exit, CommandFailure> {
         is_following = print_update(&lines)?;
     }
     Ok(Exit::Ok)
+}
+
+/// Whether two reports of a node agree, except in details that change with each poll, such as the end of a gap.
+fn has_same_problems(one: &KeptOnNode, other: &KeptOnNode) -> bool {
+    let last_gap = |node: &KeptOnNode| node.missing.last().map(|gap| gap.from_ms);
+    one.node == other.node && one.problem.is_some() == other.problem.is_some() && last_gap(one) == last_gap(other)
 }
 
 /// The client as users know it.

@@ -22,15 +22,18 @@ pub(crate) fn notes(nodes: &[KeptOnNode]) -> String {
         None => {}
         Some(since) => notes.push(format!("kept since {}", ClockTimes::since(since).show(since))),
     }
-    for KeptOnNode { node, problem, missing, .. } in nodes {
-        notes.extend(problem.iter().map(|problem| format!("{node}: {problem}")));
-        for gap in missing {
-            let times = ClockTimes::since(gap.from_ms);
-            let (from, until) = (times.show(gap.from_ms), times.show(gap.until_ms));
-            notes.push(format!("{node}: {} from {from} to {until} are missing: {}", count(gap.queries), gap.reason));
-        }
-    }
+    notes.extend(nodes.iter().flat_map(problems));
     notes.iter().map(|note| wrap(note, "")).collect()
+}
+
+/// Why queries of this node are missing or have a wrong time.
+pub(super) fn problems(KeptOnNode { node, problem, missing, .. }: &KeptOnNode) -> impl Iterator<Item = String> {
+    let gaps = missing.iter().map(|gap| {
+        let times = ClockTimes::since(gap.from_ms);
+        let (from, until) = (times.show(gap.from_ms), times.show(gap.until_ms));
+        format!("{} from {from} to {until} are missing: {}", count(gap.queries), gap.reason)
+    });
+    problem.clone().into_iter().chain(gaps).map(move |text| format!("{node}: {text}"))
 }
 
 /// A duration in microseconds, as short as possible.
