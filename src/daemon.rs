@@ -35,6 +35,7 @@ pub use self::huge_pages::defer_huge_pages;
 use self::log::LogLevel;
 pub use self::start::NodePorts;
 use crate::address_holder::AddressPermission;
+use crate::allocator::{purge_freed_memory, tune_allocator};
 use crate::config::{Config, Overrides};
 use crate::pace::next_poll;
 use crate::serve;
@@ -46,7 +47,7 @@ const PURGE_PERIOD: Duration = Duration::from_millis(250);
 pub fn run(config: Config, overrides: Overrides) -> anyhow::Result<()> {
     // Before there is any other thread.
     let permission = AddressPermission::take();
-    serve::shorten_purge_delay();
+    tune_allocator();
     let huge_pages = HugePages::start(&config);
     let (log, _last_lines) = LogLevel::start(&config.log)?;
     let runtime = tokio::runtime::Builder::new_multi_thread()
@@ -65,7 +66,7 @@ pub fn run(config: Config, overrides: Overrides) -> anyhow::Result<()> {
         tokio::spawn(async {
             loop {
                 tokio::time::sleep_until(next_poll(PURGE_PERIOD)).await;
-                serve::purge_freed_memory();
+                purge_freed_memory();
             }
         });
         daemon.run(log, permission).await

@@ -9,8 +9,9 @@ pub use grapevine_core::{
     report, resolution, secondary, service_address, settings, tables, text, update, users, view, working_copy, zone,
 };
 pub use grapevine_shell::{
-    account, address_holder, admission, audit, certificate, files, gossip, host, late_address, metrics, named_file,
-    netlink, pace, ports, query_store, recursion, resolver, route_announcer, secret_files, serve, store, tls_provider,
+    account, address_holder, admission, allocator, audit, certificate, files, gossip, host, late_address, metrics,
+    named_file, netlink, pace, ports, query_store, recursion, resolver, route_announcer, secret_files, serve, store,
+    tls_provider,
 };
 
 pub mod admin;

@@ -23,7 +23,7 @@ mod report;
 mod samples;
 mod servers;
 mod summary;
-#[expect(dead_code, unreachable_pub, reason = "Grapevine's own system calls, of which not all are needed here")]
+#[expect(dead_code, reason = "Grapevine's own system calls, of which not all are needed here")]
 #[path = "../../src/shell/serve/sys.rs"]
 mod sys;
 mod zones;

@@ -13,6 +13,7 @@ pub use grapevine_core::{
 pub mod account;
 pub mod address_holder;
 pub mod admission;
+pub mod allocator;
 pub mod audit;
 pub mod certificate;
 mod expiry_clock;

@@ -63,6 +63,5 @@ pub use rate_limit::RateLimit;
 pub use serve_error::ServeError;
 pub use served_versions::ServedVersions;
 pub use servers::{LaterListeners, LiveSettings, Servers};
-pub use sys::{purge_freed_memory, shorten_purge_delay};
 pub use threads::stream_threads;
 pub use updates::{Notification, Updates};

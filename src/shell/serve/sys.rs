@@ -1,5 +1,4 @@
-//! Batches of datagrams with recvmmsg(2) and sendmmsg(2), the socket options without a safe wrapper, and one setting of
-//! the allocator.
+//! Batches of datagrams with recvmmsg(2) and sendmmsg(2), and the socket options without a safe wrapper.
 //!
 //! It does not know the meaning of a datagram. It works on Linux only: the calls, `IP_PKTINFO` and `SO_RCVBUFFORCE` do not exist
 //! elsewhere.
@@ -12,9 +11,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, SocketAddrV4, SocketAddrV
 use std::os::fd::{AsFd, AsRawFd};
 use std::ptr::{self, NonNull};
 
-use libc::{c_int, c_long};
-// The allocator. Two of its functions are called by their C names.
-use mimalloc as _;
+use libc::c_int;
 
 /// Datagrams in one system call. From 8 to 128 the cost of a datagram is the same. 32 has room for a burst.
 pub(super) const BATCH: usize = 32;
@@ -24,27 +21,6 @@ const MAX_DATAGRAM: usize = 4096 + 64;
 /// The size of the ancillary data of one datagram. IPV6_PKTINFO is the larger of the two kinds.
 // SAFETY: CMSG_SPACE only computes.
 const CONTROL: usize = unsafe { libc::CMSG_SPACE(size_of::<libc::in6_pktinfo>() as u32) } as usize;
-
-/// `mi_option_purge_delay` of mimalloc 3: how many milliseconds freed memory is kept.
-const PURGE_DELAY: c_int = 15;
-
-unsafe extern "C" {
-    fn mi_option_set(option: c_int, value: c_long);
-    fn mi_collect(force: bool);
-}
-
-/// Makes the allocator return freed memory to the system after a millisecond. Its default of a second raises the peak while
-/// a large zone is read. Without any delay, a block that is alone in its page costs a system call each time it is freed.
-pub fn shorten_purge_delay() {
-    // SAFETY: the function takes any option and value, and may be called at any time.
-    unsafe { mi_option_set(PURGE_DELAY, 1) }
-}
-
-/// Returns freed memory to the system. The allocator does so only in a later call, which may never come on an idle node.
-pub fn purge_freed_memory() {
-    // SAFETY: the function may be called at any time, on any thread.
-    unsafe { mi_collect(true) }
-}
 
 /// Received datagrams, each with a buffer for its response. After the first responses, nothing is allocated.
 pub(super) struct PacketBatch {
