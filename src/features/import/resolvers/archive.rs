@@ -1,9 +1,9 @@
 //! Unpacks the files of a backup that an import needs. A small archive can expand a thousandfold, so everything has a limit.
 
 use std::collections::BTreeMap;
-use std::io::{Cursor, Read};
+use std::io::{self, Cursor, Read};
 
-use flate2::read::GzDecoder;
+use flate2::read::MultiGzDecoder;
 
 /// The maximum number of entries in an archive. A Pi-hole backup has a few dozen.
 const MAX_ENTRIES: usize = 10_000;
@@ -54,7 +54,7 @@ pub(super) enum ArchiveError {
 
 /// Unpacks a tar archive that is compressed with gzip.
 pub(super) fn unpack_tar(bytes: &[u8], use_of: fn(&str) -> FileUse) -> Result<Files, ArchiveError> {
-    let mut archive = tar::Archive::new(GzDecoder::new(bytes).take(MAX_TAR + 1));
+    let mut archive = tar::Archive::new(MultiGzDecoder::new(bytes).take(MAX_TAR + 1));
     let mut unpacker = Unpacker::new(use_of);
     let mut long_path = None;
     // Otherwise the library reads extension headers of any size into memory.
@@ -80,8 +80,14 @@ pub(super) fn unpack_tar(bytes: &[u8], use_of: fn(&str) -> FileUse) -> Result<Fi
         let path = long_path.take().unwrap_or_else(|| String::from_utf8_lossy(&entry.path_bytes()).into_owned());
         unpacker.add(&path, entry.size(), entry)
     });
+    // The last checksum follows the end of the archive. After it may come padding, which has no gzip header.
+    let mut rest = archive.into_inner();
+    let result = result.and_then(|()| match io::copy(&mut rest, &mut io::sink()) {
+        Err(error) if rest.get_ref().header().is_some() => Err(damaged(error)),
+        _ => Ok(()),
+    });
     // At the limit the archive looks complete or cut off, and is neither.
-    if archive.into_inner().limit() == 0 {
+    if rest.limit() == 0 {
         return Err(ArchiveError::TooLarge);
     }
     result.map(|()| unpacker.files)
@@ -176,6 +182,26 @@ mod tests {
         assert!(unpack(1000).is_err_and(|error| error.to_string().contains("a file name of more than")));
     }
 
+    #[test]
+    fn all_gzip_members_are_read_and_their_checksums_are_verified() {
+        let (mut archive, mut header) = (tar::Builder::new(Vec::new()), tar::Header::new_gnu());
+        header.set_size(4);
+        for name in ["a.conf", "b.conf"] {
+            archive.append_data(&mut header, name, &b"text"[..]).expect("memory");
+        }
+        let gzip = |part: &[u8]| {
+            let mut encoder = GzEncoder::new(Vec::new(), Compression::fast());
+            encoder.write_all(part).and_then(|()| encoder.finish()).expect("memory")
+        };
+        let mut members: Vec<u8> = archive.into_inner().expect("memory").chunks(1024).flat_map(gzip).collect();
+        let count = |bytes: &[u8]| unpack_tar(bytes, use_of).ok().map(|files| files.len());
+        assert_eq!(count(&members), Some(2));
+        assert_eq!(count(&[&members[..], &[0; 512]].concat()), Some(2), "bsdtar pads its output");
+        let checksum = members.len() - 8;
+        members[checksum] ^= 1;
+        assert_eq!(count(&members), None);
+    }
+
     fn zip_of(files: &[(String, &[u8])]) -> Vec<u8> {
         let mut archive = zip::ZipWriter::new(Cursor::new(Vec::new()));
         let options = zip::write::SimpleFileOptions::default().compression_method(zip::CompressionMethod::Stored);
@@ -192,7 +218,7 @@ mod tests {
         for (name, size) in files {
             let mut header = tar::Header::new_gnu();
             header.set_size(size);
-            archive.append_data(&mut header, name, std::io::empty()).expect("memory");
+            archive.append_data(&mut header, name, io::empty()).expect("memory");
         }
         archive.into_inner().and_then(GzEncoder::finish).expect("memory")
     }
@@ -211,9 +237,7 @@ mod tests {
     #[test]
     fn a_file_that_is_larger_than_it_states_is_refused() {
         let mut unpacker = Unpacker { texts_left: 100, ..Unpacker::new(use_of) };
-        assert!(
-            unpacker.add("a.conf", 1, std::io::repeat(0)).is_err_and(|why| why.to_string().contains("unpacks to more"))
-        );
+        assert!(unpacker.add("a.conf", 1, io::repeat(0)).is_err_and(|why| why.to_string().contains("unpacks to more")));
     }
 
     #[test]

@@ -12,7 +12,7 @@ pub(super) enum ImportError {
     #[error(transparent)]
     Pihole(#[from] BackupError),
     /// It is not YAML.
-    #[error("it is not an AdGuardHome.yaml: {0}")]
+    #[error("it is not an AdGuardHome.yaml: {}", .0.render_with_formatter(&serde_saphyr::UserMessageFormatter))]
     NotYaml(Box<serde_saphyr::Error>),
     /// It is YAML of another program.
     #[error("it is not an AdGuardHome.yaml: it has no schema_version and no section dns")]
