@@ -1,6 +1,7 @@
 //! Blocklists from a web server and from a file.
 
-use std::net::SocketAddr;
+use std::io::{self, Read, Write};
+use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::process::{Command, Stdio};
 
 use crate::operation::http::{curl, with_http};
@@ -12,7 +13,7 @@ pub(crate) fn web_server(scene: &Scene, at: SocketAddr) -> Ending {
     server.args(["-m", "http.server", &at.port().to_string(), "--bind", "127.0.0.1", "--directory"]);
     let server = server.arg(scene.path("")).stdout(Stdio::null()).stderr(Stdio::null()).spawn();
     let server = Ending(server.expect("python3 runs"));
-    until("the web server", || std::net::TcpStream::connect(at).is_ok());
+    until("the web server", || TcpStream::connect(at).is_ok());
     server
 }
 
@@ -115,6 +116,37 @@ fn one_node_fetches_a_blocklist_for_all_and_any_node_blocks_its_names() {
     first.told(&["unblock", "www.corp.example"]);
     first.told(&["blocklist", "remove", "ads"]);
     assert!(!first.told(&["blocklist", "list"]).contains("ads"));
+}
+
+#[test]
+fn a_list_is_downloaded_through_the_socks_proxy_of_the_environment() {
+    let scene = Scene::new();
+    let (web, proxy) = (free_address(), TcpListener::bind("127.0.0.1:0").expect("a free port"));
+    std::fs::write(scene.path("hosts"), "0.0.0.0 www.corp.example\n").expect("it is ours");
+    let _server = web_server(&scene, web);
+    let mut node = scene.node("n1").flag("--upstream", free_address());
+    let variable = format!("ALL_PROXY=socks5://{}", proxy.local_addr().expect("it is bound"));
+    node.wrapper = ["env", "-u", "NO_PROXY", "-u", "no_proxy", &variable, PROGRAM].map(str::to_owned).to_vec();
+    node.start();
+    // It grants each request (RFC 1928), and relays to the web server instead of the address in the URL.
+    std::thread::spawn(move || -> io::Result<()> {
+        loop {
+            let (mut client, _) = proxy.accept()?;
+            for reply in [&[5, 0][..], &[5, 0, 0, 1, 0, 0, 0, 0, 0, 0]] {
+                assert_ne!(client.read(&mut [0; 512])?, 0);
+                client.write_all(reply)?;
+            }
+            let mut server = TcpStream::connect(web)?;
+            let (mut from, mut to) = (client.try_clone()?, server.try_clone()?);
+            std::thread::spawn(move || io::copy(&mut from, &mut to));
+            io::copy(&mut server, &mut client)?;
+        }
+    });
+    node.told(&["blocklist", "add", "ads", &format!("http://{}/hosts", free_address())]);
+    let port = node.dns.port().to_string();
+    let ask = || said(&run("dig", &["@127.0.0.1", "-p", &port, "www.corp.example"]));
+    until("the name to be blocked", || ask().contains("(Blocked)"));
+    node.terminate();
 }
 
 /// A secret that must not appear anywhere.
