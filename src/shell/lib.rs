@@ -36,4 +36,4 @@ pub mod store;
 mod tls_provider;
 mod watched;
 
-pub use tls_provider::tls_provider;
+pub use tls_provider::{tls_provider, tls_server_provider};

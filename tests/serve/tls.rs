@@ -9,7 +9,7 @@ use grapevine::serve::{EncryptedConfig, ServeConfig, TcpLimits};
 use grapevine::zone::RecordType;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, ServerName};
-use rustls::{ClientConfig, ClientConnection, RootCertStore, StreamOwned};
+use rustls::{ClientConfig, ClientConnection, HandshakeKind, NamedGroup, RootCertStore, StreamOwned};
 
 use super::*;
 
@@ -45,6 +45,16 @@ fn dns_over_tls_gives_the_same_answers() {
         assert_eq!(over_tls, sections(server.address(), "+tcp", name, rtype));
     }
     assert_eq!(server.metrics.queries_tls.get(), 7);
+}
+
+#[test]
+fn a_handshake_takes_one_round_trip_and_uses_the_key_share_of_the_client() {
+    let (server, config) = start(TcpLimits::default());
+    let StreamOwned { mut conn, mut sock } = connect(&server, &config);
+    conn.complete_io(&mut sock).unwrap();
+    assert!(config.crypto_provider().kx_groups.iter().any(|group| group.name() == NamedGroup::secp384r1));
+    assert_eq!(conn.handshake_kind(), Some(HandshakeKind::Full));
+    assert_eq!(conn.negotiated_key_exchange_group().unwrap().name(), NamedGroup::X25519);
 }
 
 #[test]

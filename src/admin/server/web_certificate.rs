@@ -110,7 +110,7 @@ impl WebCertificates {
 
     /// Accepts TLS on a connection to this address.
     pub(super) fn acceptor(self: &Arc<Self>, address: IpAddr) -> TlsAcceptor {
-        let builder = ServerConfig::builder_with_provider(crate::tls_provider())
+        let builder = ServerConfig::builder_with_provider(crate::tls_server_provider())
             .with_safe_default_protocol_versions()
             .expect("the provider has cipher suites for every version");
         let chosen = CertificateFor { certificates: Arc::clone(self), address };

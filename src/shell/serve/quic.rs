@@ -108,7 +108,7 @@ fn server_config(
     tickets: Option<Arc<SharedTickets>>,
     idle_timeout: Duration,
 ) -> quinn::ServerConfig {
-    let builder = rustls::ServerConfig::builder_with_provider(crate::tls_provider())
+    let builder = rustls::ServerConfig::builder_with_provider(crate::tls_server_provider())
         .with_protocol_versions(&[&rustls::version::TLS13])
         .expect("the provider has cipher suites for TLS 1.3");
     let mut tls = builder.with_no_client_auth().with_cert_resolver(certificate);

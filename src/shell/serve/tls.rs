@@ -105,7 +105,7 @@ fn server_config(
     protocol: TlsProtocol,
 ) -> ServerConfig {
     // RFC 7858 §3.2 requires TLS 1.2 or later. rustls supports no earlier version.
-    let builder = ServerConfig::builder_with_provider(crate::tls_provider())
+    let builder = ServerConfig::builder_with_provider(crate::tls_server_provider())
         .with_safe_default_protocol_versions()
         .expect("the provider has cipher suites for every version");
     let mut config = builder.with_no_client_auth().with_cert_resolver(certificate);
