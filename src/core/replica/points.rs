@@ -6,7 +6,7 @@
 //!
 //! Only versions of one incarnation are compared. `grapevine conflict list` lists the other incarnations of a name.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeSet, VecDeque};
 
 /// The hash of a version vector.
 pub type VersionHash = [u8; 8];
@@ -19,7 +19,8 @@ const MAX_AMBIGUOUS: usize = 1024;
 /// Recent serials of one incarnation, each with the first version reported for it.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Points {
-    seen: BTreeMap<u64, VersionHash>,
+    /// Sorted by serial. Many zones have only one.
+    seen: VecDeque<(u64, VersionHash)>,
     ambiguous: BTreeSet<u64>,
     /// The number of serials with two contents.
     pub(super) count: u64,
@@ -29,9 +30,13 @@ impl Points {
     /// Notes that a node serves `version` under `serial`. Returns `true` the first time that the serial has two
     /// contents.
     pub(super) fn note(&mut self, serial: u64, version: VersionHash) -> bool {
-        let first = *self.seen.entry(serial).or_insert(version);
+        let at = self.seen.partition_point(|(known, _)| *known < serial);
+        if self.seen.get(at).is_none_or(|(known, _)| *known != serial) {
+            self.seen.insert(at, (serial, version));
+        }
+        let (_, first) = self.seen[at];
         if self.seen.len() > MAX_POINTS {
-            self.seen.pop_first();
+            self.seen.pop_front();
         }
         if first == version || !self.ambiguous.insert(serial) {
             return false;
@@ -45,7 +50,7 @@ impl Points {
 
     /// The latest serials with their versions, at most `count`.
     pub(super) fn latest(&self, count: usize) -> Vec<(u64, VersionHash)> {
-        self.seen.iter().rev().take(count).map(|(serial, version)| (*serial, *version)).collect()
+        self.seen.iter().rev().take(count).copied().collect()
     }
 }
 

@@ -1,7 +1,7 @@
 //! One incarnation on a node: its state, the served snapshot, recent batches, and batches that wait for others.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 use super::history::{DEFAULT_ENTRY_BYTES, SnapshotChange};
 use super::log::Log;
@@ -50,7 +50,8 @@ pub struct Committed {
 pub struct ZoneReplica {
     state: ZoneState,
     snapshot: Arc<Zone>,
-    log: Log,
+    /// `None` before the first batch. Many zones are never edited.
+    log: Option<Box<Log>>,
     pending: BTreeMap<Dot, Arc<Batch>>,
     next_position: u64,
     checkpointed: u64,
@@ -75,7 +76,7 @@ impl ZoneReplica {
         ZoneReplica {
             snapshot: state.snapshot(None),
             state,
-            log: Log::default(),
+            log: None,
             pending: BTreeMap::new(),
             next_position: 0,
             checkpointed: 0,
@@ -147,7 +148,7 @@ impl ZoneReplica {
         replica.last_edit.take_if(|_| told.is_none_or(|told| !replica.state.version().includes(told)));
         replica.publish();
         kept.sort_by_key(|(position, _)| *position);
-        kept.into_iter().for_each(|(position, batch)| replica.log.push(position, batch));
+        kept.into_iter().for_each(|(position, batch)| replica.log.get_or_insert_default().push(position, batch));
         // An edit at a position that was used again may come before the batches that it depends on.
         if let Some(batch) = replica.take_ready() {
             alarms.extend(replica.ingest(batch).alarm);
@@ -168,7 +169,7 @@ impl ZoneReplica {
 
     /// A recent batch with its changes.
     pub(super) fn batch(&self, dot: Dot) -> Option<&Arc<Batch>> {
-        self.log.get(dot).filter(|batch| !batch.is_empty())
+        self.log().get(dot).filter(|batch| !batch.is_empty())
     }
 
     /// A batch that waits for others.
@@ -178,7 +179,7 @@ impl ZoneReplica {
 
     /// The last batches that were applied, the newest first.
     pub fn newest_batches(&self) -> impl Iterator<Item = &Arc<Batch>> {
-        self.log.newest()
+        self.log().newest()
     }
 
     /// The state.
@@ -237,7 +238,7 @@ impl ZoneReplica {
                     self.note(before.served(), &owners, &batch);
                     let position = self.take_position();
                     self.journaled += batch.weight();
-                    self.log.push(position, batch.clone());
+                    self.log.get_or_insert_default().push(position, batch.clone());
                     if self.points.note(batch.serial, batch.version_after().hash()) {
                         ingested.ambiguous.push(batch.serial);
                     }
@@ -320,7 +321,7 @@ impl ZoneReplica {
                 Ok(owners) => {
                     self.note(&before, &owners, &batch);
                     self.journaled += batch.weight();
-                    self.log.push(position, batch.clone());
+                    self.log.get_or_insert_default().push(position, batch.clone());
                     committed.news.push(batch);
                 }
                 Err(ApplyError::Known) => {}
@@ -355,10 +356,10 @@ impl ZoneReplica {
             let is_new = theirs.contains(batch.dot) && !mine.contains(batch.dot) && dots.insert(batch.dot);
             is_new && (&batch.zone, batch.incarnation) == zone && batch.check().is_ok()
         });
-        let surplus = batches.len() - self.log.room_for(&batches, theirs);
+        let surplus = batches.len() - self.log().room_for(&batches, theirs);
         let remember = |batch: Arc<Batch>| {
             let position = self.take_position();
-            self.log.push(position, batch.clone());
+            self.log.get_or_insert_default().push(position, batch.clone());
             Write::Journal { position, batch }
         };
         batches.into_iter().skip(surplus).map(remember).collect()
@@ -366,7 +367,7 @@ impl ZoneReplica {
 
     /// The batches that a peer with version `have` lacks, if they are recent enough.
     pub fn delta(&self, have: &VersionVector) -> Option<Vec<Arc<Batch>>> {
-        self.log.delta(have, self.state.version())
+        self.log().delta(have, self.state.version())
     }
 
     /// Whether another batch is known with the same dot.
@@ -378,8 +379,8 @@ impl ZoneReplica {
     /// The batch of a client's request and its serial, if it is recent.
     pub fn requested(&self, request: &ClientRequest) -> Option<(&Arc<Batch>, u64)> {
         // An edit of an old form becomes a set if it concerns rows. That can differ between its attempts.
-        let in_other_form = || self.log.requested(&request.other_id()).filter(|batch| batch.answers(request));
-        let batch = self.log.requested(&request.id).or_else(in_other_form)?;
+        let in_other_form = || self.log().requested(&request.other_id()).filter(|batch| batch.answers(request));
+        let batch = self.log().requested(&request.id).or_else(in_other_form)?;
         Some((batch, batch.serial))
     }
 
@@ -388,14 +389,15 @@ impl ZoneReplica {
         let count = served_serial(self.state.serial()).wrapping_sub(serial);
         let since = self.state.serial().saturating_sub(count.into());
         let is_observation = |batch: &&Arc<Batch>| batch.source.kind.is_derived() && batch.serial > since;
-        let first = || self.log.newest().take_while(is_observation).nth((count as usize).checked_sub(1)?);
+        let first = || self.log().newest().take_while(is_observation).nth((count as usize).checked_sub(1)?);
         self.snapshot.is_unedited_since(serial)
             || first().is_some_and(|first| first.deps.total() + u64::from(count) == self.state.version().total())
     }
 
     /// The recent batches.
     pub(super) fn log(&self) -> &Log {
-        &self.log
+        static EMPTY: LazyLock<Log> = LazyLock::new(Log::default);
+        self.log.as_deref().unwrap_or(&EMPTY)
     }
 
     /// The number of states and concurrent batches that were merged since the start.
@@ -432,7 +434,7 @@ impl ZoneReplica {
             incarnation: self.state.incarnation(),
             position,
             state,
-            keep_from: self.log.first_position().unwrap_or(position).min(position),
+            keep_from: self.log().first_position().unwrap_or(position).min(position),
             is_compaction,
         }
     }

@@ -18,7 +18,7 @@ impl WorkingCopy {
     pub(super) fn answered(&mut self, origin: &Name, result: Result<Applied, CommandError>) -> Vec<FileEffect> {
         let Some(file) = self.files.get_mut(origin) else { return Vec::new() };
         let (saved, note, decides) = match std::mem::take(&mut file.state) {
-            FileState::Asked { saved: Some(saved), note, decides } => (saved, note, decides),
+            FileState::Asked { saved: Some(saved), note, decides } => (saved, *note, decides),
             // The next publication shows the deletion of the zone.
             FileState::Asked { saved: None, note, decides } if result.is_ok() => {
                 file.state = FileState::Asked { saved: None, note, decides };
@@ -148,7 +148,7 @@ impl WorkingCopy {
             (Decision::Approve, HoldReason::Missing, _) => {
                 let command = Part::Delete(origin.clone()).into_command(EditSource::new(EditOrigin::File));
                 let file = self.file(origin);
-                file.state = FileState::Asked { saved: None, note: file.note.clone(), decides: true };
+                file.state = FileState::Asked { saved: None, note: Box::new(file.note.clone()), decides: true };
                 vec![FileEffect::Ask(Box::new(command))]
             }
             (Decision::Approve, cause, Some(saved)) if cause.is_approvable() => {

@@ -28,7 +28,7 @@ impl WorkingCopy {
             };
         }
         file.accepted = Some(Accepted { hash: saved.text.hash, marker: None });
-        file.declared = Some(saved.text.clone());
+        file.declared = Some(Box::new(saved.text.clone()));
         self.look_for_drift(&origin)
     }
 
@@ -39,7 +39,9 @@ impl WorkingCopy {
         }
         let Some(served) = self.served(origin) else { return Vec::new() };
         let Some(file) = self.files.get_mut(origin) else { return Vec::new() };
-        let (Some(text), true) = (file.declared.clone(), served.serial() >= file.applied) else { return Vec::new() };
+        let (Some(text), true) = (file.declared.as_deref().cloned(), served.serial() >= file.applied) else {
+            return Vec::new();
+        };
         let is_free =
             file.hold().map_or(matches!(file.state, FileState::Settled), |hold| hold.cause == HoldReason::Drift);
         if !is_free {

@@ -21,9 +21,9 @@ pub(super) struct File {
     /// The text that was accepted or written last. `None` if this node has never accepted or written the file.
     pub(super) accepted: Option<Accepted>,
     /// The zone that the file contained at the start of the node, when it was offered to the cluster, and its marker.
-    pub(super) offered: Option<(Box<Zone>, Option<Marker>)>,
+    pub(super) offered: Option<Box<(Zone, Option<Marker>)>>,
     /// The text of a file that is never written: one in a declared directory, or one that other zones have too.
-    pub(super) declared: Option<Text>,
+    pub(super) declared: Option<Box<Text>>,
     /// The other zones that have the file.
     pub(super) shared: Option<SharedFile>,
     /// The marker in the text that the zone has, or last had, in common with others.
@@ -65,7 +65,7 @@ pub(super) enum FileState {
     /// The version that a text was made from is being looked up by its marker.
     Seeking { saved: Box<SavedText>, marker: Marker },
     /// The node was asked to execute the command for a text.
-    Asked { saved: Option<Box<SavedText>>, note: Note, decides: bool },
+    Asked { saved: Option<Box<SavedText>>, note: Box<Note>, decides: bool },
     /// The node accepts no edits yet, or not this one.
     Waiting { saved: Box<SavedText> },
     /// The text was never part of the cluster's zone. It is copied to another file, and then the zone replaces it.

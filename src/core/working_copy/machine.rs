@@ -156,7 +156,7 @@ impl WorkingCopy {
 
     /// Records the content of a file that was offered to the cluster before the node had any zones.
     pub fn offer(&mut self, zone: &Zone, marker: Option<Marker>) {
-        self.files.entry(zone.origin().clone()).or_default().offered = Some((Box::new(zone.clone()), marker));
+        self.files.entry(zone.origin().clone()).or_default().offered = Some(Box::new((zone.clone(), marker)));
     }
 
     /// Records that a file had this text during the node's last run, and that it agreed with the zone then.
@@ -326,14 +326,14 @@ impl WorkingCopy {
             // The file was never part of the cluster's zone. The cluster's zone has precedence, except for edits that
             // were saved after the file was offered.
             // The offer counts until a text is accepted: the node may refuse this one for now.
-            let offered = file.offered.clone();
+            let offered = file.offered.as_deref().cloned();
             // The offer of a large file, or of one with includes, may not outlast a restart.
             let may_be_saved_since = offered.as_ref().is_none_or(|(zone, _)| !zone.has_same_content(&text.zone));
             // An author whose text has another marker started from another text.
             let offered = offered.filter(|(zone, marker)| *marker == text.marker && zone.has_same_content(&served));
             let is_made_from_served = text.marker == Some(marker_of(&served));
             if let Some(zone) =
-                offered.map(|(zone, _)| zone).or_else(|| is_made_from_served.then(|| Box::new(Zone::clone(&served))))
+                offered.map(|(zone, _)| zone).or_else(|| is_made_from_served.then(|| Zone::clone(&served)))
             {
                 return match text.marker {
                     Some(_) => self.merge(saved, &zone, |_| false, may_shrink),
@@ -493,7 +493,8 @@ impl WorkingCopy {
             DirectoryKind::Declared => command,
         };
         let file = self.file(&origin);
-        (file.state, file.has_news) = (FileState::Asked { saved: Some(saved), note, decides: false }, false);
+        (file.state, file.has_news) =
+            (FileState::Asked { saved: Some(saved), note: Box::new(note), decides: false }, false);
         vec![FileEffect::Ask(Box::new(command))]
     }
 
@@ -515,7 +516,7 @@ impl WorkingCopy {
         let kept = saved.offset.as_ref().map(|offset| offset.kept.clone()).unwrap_or_default();
         let is_kept_changed = std::mem::replace(&mut file.taken_out, kept) != file.taken_out;
         if kind == DirectoryKind::Declared || file.shared.is_some() {
-            file.declared = Some(text.clone());
+            file.declared = Some(Box::new(text.clone()));
         }
         let version = version.map(|zone| Arc::new(zone.clone())).or(served);
         version.iter().filter(|zone| text.marker == Some(marker_of(zone))).for_each(|zone| file.shows(zone));

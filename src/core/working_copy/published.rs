@@ -95,9 +95,9 @@ impl WorkingCopy {
 
     /// Handles the deletion of the zone. Its file must not create it again.
     pub(super) fn deleted(&mut self, origin: &Name) -> Vec<FileEffect> {
-        let Some(mut file) = self.files.remove(origin) else { return Vec::new() };
+        let Some(file) = self.files.remove(origin) else { return Vec::new() };
         let mut effects = vec![FileEffect::Shown];
-        match file.declared.take().or_else(|| file.written_text()) {
+        match file.declared.as_deref().cloned().or_else(|| file.written_text()) {
             _ if self.kind == DirectoryKind::Edited && !file.is_needed_by_others() => {
                 effects.push(FileEffect::MoveAside)
             }
@@ -105,7 +105,8 @@ impl WorkingCopy {
                 // The file belongs to another program or to other zones. It creates no zone until it is written again.
                 let hold = Hold::drift(origin, text.hash, DELETED);
                 let kept = self.file(origin);
-                (kept.accepted, kept.shared, kept.declared) = (file.accepted, file.shared, Some(text.clone()));
+                (kept.accepted, kept.shared, kept.declared) =
+                    (file.accepted, file.shared, Some(Box::new(text.clone())));
                 self.hold(origin, hold, Some(SavedText::again(text)));
             }
             _ => {}

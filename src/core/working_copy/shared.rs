@@ -30,7 +30,7 @@ impl File {
 
     /// The last accepted text, if the file is shared.
     pub(super) fn shared_text(&self) -> Option<Text> {
-        self.shared.as_ref().and_then(|_| self.declared.clone().or_else(|| self.written_text()))
+        self.shared.as_ref().and_then(|_| self.declared.as_deref().cloned().or_else(|| self.written_text()))
     }
 
     /// Whether others would lose their text with this file.
@@ -64,7 +64,7 @@ impl WorkingCopy {
         let file = self.file(text.zone.origin());
         if file.shared.is_some() {
             file.accepted.get_or_insert(Accepted { hash: text.hash, marker: None });
-            file.declared = Some(text);
+            file.declared = Some(Box::new(text));
         }
     }
 

@@ -14,28 +14,31 @@ const CHUNK: usize = 256;
 /// A sorted set of names.
 #[derive(Debug, Clone, Default)]
 pub(super) struct OrderedNames {
-    /// No chunk is empty.
-    chunks: Vec<Arc<Vec<Name>>>,
+    /// No chunk is empty. Each zone has several of these sets, and most of them never have a name.
+    chunks: Option<Arc<Vec<Chunk>>>,
 }
+
+type Chunk = Arc<Vec<Name>>;
 
 impl OrderedNames {
     /// A set of distinct names.
     pub(super) fn from_unsorted(mut names: Vec<Name>) -> OrderedNames {
         names.sort_by_cached_key(|name| canonical_key_of(name.as_wire()));
-        OrderedNames { chunks: names.chunks(CHUNK).map(|chunk| Arc::new(chunk.to_vec())).collect() }
+        let chunks = names.chunks(CHUNK).map(|chunk| Arc::new(chunk.to_vec()));
+        OrderedNames { chunks: (!names.is_empty()).then(|| Arc::new(chunks.collect())) }
     }
 
     pub(super) fn is_empty(&self) -> bool {
-        self.chunks.is_empty()
+        self.chunks().is_empty()
     }
 
     pub(super) fn iter(&self) -> impl Iterator<Item = &Name> {
-        self.chunks.iter().flat_map(|chunk| chunk.iter())
+        self.chunks().iter().flat_map(|chunk| chunk.iter())
     }
 
     /// The names from this one on.
     pub(super) fn from<'a>(&'a self, first: &'a Name) -> impl Iterator<Item = &'a Name> {
-        let chunks = &self.chunks[self.chunk_of(first.as_wire()).unwrap_or(0)..];
+        let chunks = &self.chunks()[self.chunk_of(first.as_wire()).unwrap_or(0)..];
         chunks.iter().flat_map(move |chunk| &chunk[chunk.partition_point(|name| name < first)..])
     }
 
@@ -45,9 +48,9 @@ impl OrderedNames {
             return;
         }
         let index = self.chunk_of(name.as_wire()).unwrap_or(0);
-        let place = self.chunks.get(index).map(|chunk| chunk.binary_search(name));
+        let place = self.chunks().get(index).map(|chunk| chunk.binary_search(name));
         match (place, present) {
-            (None, true) => self.chunks.push(Arc::new(vec![name.clone()])),
+            (None, true) => self.chunks_mut().push(Arc::new(vec![name.clone()])),
             (Some(Err(at)), true) => self.insert(index, at, name),
             (Some(Ok(at)), false) => self.remove(index, at),
             _ => {}
@@ -56,31 +59,39 @@ impl OrderedNames {
 
     /// The name itself or the last one before it. For a name before the first one, that is the last one.
     pub(super) fn at_or_before(&self, wire: &[u8]) -> Option<&Name> {
-        let Some(index) = self.chunk_of(wire) else { return self.chunks.last()?.last() };
-        let chunk = &self.chunks[index];
+        let Some(index) = self.chunk_of(wire) else { return self.chunks().last()?.last() };
+        let chunk = &self.chunks()[index];
         let after = chunk.partition_point(|name| canonical_cmp(name.as_wire(), wire).is_le());
         after.checked_sub(1).map(|at| &chunk[at])
     }
 
+    fn chunks(&self) -> &[Chunk] {
+        self.chunks.as_deref().map_or(&[], Vec::as_slice)
+    }
+
+    fn chunks_mut(&mut self) -> &mut Vec<Chunk> {
+        Arc::make_mut(self.chunks.get_or_insert_default())
+    }
+
     /// The last chunk whose first name is not after `wire`.
     fn chunk_of(&self, wire: &[u8]) -> Option<usize> {
-        self.chunks.partition_point(|chunk| canonical_cmp(chunk[0].as_wire(), wire).is_le()).checked_sub(1)
+        self.chunks().partition_point(|chunk| canonical_cmp(chunk[0].as_wire(), wire).is_le()).checked_sub(1)
     }
 
     fn insert(&mut self, index: usize, at: usize, name: &Name) {
-        let chunk = Arc::make_mut(&mut self.chunks[index]);
+        let chunk = Arc::make_mut(&mut self.chunks_mut()[index]);
         chunk.insert(at, name.clone());
         if chunk.len() > CHUNK {
             let tail = chunk.split_off(CHUNK / 2);
-            self.chunks.insert(index + 1, Arc::new(tail));
+            self.chunks_mut().insert(index + 1, Arc::new(tail));
         }
     }
 
     fn remove(&mut self, index: usize, at: usize) {
-        let chunk = Arc::make_mut(&mut self.chunks[index]);
+        let chunk = Arc::make_mut(&mut self.chunks_mut()[index]);
         chunk.remove(at);
         if chunk.is_empty() {
-            self.chunks.remove(index);
+            self.chunks_mut().remove(index);
         }
     }
 }
