@@ -11,25 +11,13 @@ use crate::replica::{Batch, Facts, FileNote, IncarnationId, StateChunks, Write};
 pub(super) type Rows<'t, K> = Table<'t, K, &'static [u8]>;
 type Keyed = (&'static [u8; 16], u64);
 
-/// The reason why a transaction was cancelled. Nothing of it is on disk.
-pub(super) enum CommitError {
-    /// An error of redb.
-    Redb(Box<redb::Error>),
-}
-
-impl<E: Into<redb::Error>> From<E> for CommitError {
-    fn from(error: E) -> CommitError {
-        CommitError::Redb(Box::new(error.into()))
-    }
-}
-
-/// Writes all groups in order and waits until they are on disk.
+/// Writes all groups in order and waits until they are on disk. After an error, none of them is.
 pub(super) fn commit(
     database: &Database,
     groups: &[&[Write]],
     retention: Retention,
     oldest: &mut Option<OldestEntry>,
-) -> Result<(), CommitError> {
+) -> Result<(), redb::Error> {
     let mut transaction = database.begin_write()?;
     transaction.set_durability(Durability::Immediate)?;
     let mut tables = Tables {
@@ -57,7 +45,7 @@ struct Tables<'t> {
 }
 
 impl Tables<'_> {
-    fn apply(&mut self, write: &Write) -> Result<(), CommitError> {
+    fn apply(&mut self, write: &Write) -> Result<(), redb::Error> {
         match write {
             Write::Journal { position, batch } => self.append(batch.incarnation, *position, batch),
             Write::Erase { incarnation, positions, .. } => self.erase(*incarnation, positions),
@@ -73,13 +61,13 @@ impl Tables<'_> {
 
     /// Writes a journal entry. If one with this number exists, it is either the same entry, written again after a
     /// failure, or an edit that was refused but had reached the disk before the disk failed. The new one replaces it.
-    fn append(&mut self, incarnation: IncarnationId, position: u64, batch: &Batch) -> Result<(), CommitError> {
+    fn append(&mut self, incarnation: IncarnationId, position: u64, batch: &Batch) -> Result<(), redb::Error> {
         let row = RowKey::Journal(incarnation, position).encode(batch, batch.weight());
         self.journal.insert((&incarnation.0, position), row.as_slice())?;
         Ok(())
     }
 
-    fn erase(&mut self, incarnation: IncarnationId, positions: &[u64]) -> Result<(), CommitError> {
+    fn erase(&mut self, incarnation: IncarnationId, positions: &[u64]) -> Result<(), redb::Error> {
         for position in positions {
             self.journal.remove((&incarnation.0, *position))?;
         }
@@ -92,7 +80,7 @@ impl Tables<'_> {
         position: u64,
         state: &StateChunks,
         keep_from: u64,
-    ) -> Result<(), CommitError> {
+    ) -> Result<(), redb::Error> {
         let id = &incarnation.0;
         let head = CheckpointHead { position, chunks: state.count().into() };
         self.heads.insert(id, RowKey::Head(incarnation).with_checksum(&codec::encode(&head)).as_slice())?;
@@ -104,7 +92,7 @@ impl Tables<'_> {
         Ok(())
     }
 
-    fn forget(&mut self, incarnation: IncarnationId) -> Result<(), CommitError> {
+    fn forget(&mut self, incarnation: IncarnationId) -> Result<(), redb::Error> {
         let id = &incarnation.0;
         self.heads.remove(id)?;
         self.chunks.retain_in((id, 0)..=(id, u64::MAX), |_, _| false)?;
@@ -112,7 +100,7 @@ impl Tables<'_> {
         Ok(())
     }
 
-    fn file_note(&mut self, FileNote { zone, note }: &FileNote) -> Result<(), CommitError> {
+    fn file_note(&mut self, FileNote { zone, note }: &FileNote) -> Result<(), redb::Error> {
         let key = zone.as_wire();
         match note {
             Some(note) => self.file_notes.insert(key, RowKey::FileNote(key).with_checksum(note).as_slice())?,
@@ -121,7 +109,7 @@ impl Tables<'_> {
         Ok(())
     }
 
-    fn facts(&mut self, facts: &Facts) -> Result<(), CommitError> {
+    fn facts(&mut self, facts: &Facts) -> Result<(), redb::Error> {
         self.meta.insert(META_FACTS, RowKey::Facts.with_checksum(&codec::encode(facts)).as_slice())?;
         Ok(())
     }

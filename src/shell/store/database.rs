@@ -129,10 +129,7 @@ impl Store {
             return Err(StoreError::Write { path: self.path.clone(), source });
         }
         self.keep_place()?;
-        let database = match self.database.take() {
-            Some(database) => database,
-            None => self.reopen()?,
-        };
+        let database = self.take_database()?;
         let length = self.file_length();
         let retention = self.present_retention();
         let failure = match commit::commit(&database, groups, retention, &mut self.oldest) {
@@ -150,17 +147,12 @@ impl Store {
         };
         // The entries that the transaction has removed are back.
         self.oldest = None;
-        let path = self.path.clone();
-        match failure {
-            commit::CommitError::Redb(source) => {
-                drop(database);
-                if self.file_length() > length {
-                    self.release_space();
-                }
-                self.refusal = is_full(&source).then(|| Refusal::of(bytes, self.data_dir()));
-                Err(StoreError::Write { path, source })
-            }
+        drop(database);
+        if self.file_length() > length {
+            self.release_space();
         }
+        self.refusal = is_full(&failure).then(|| Refusal::of(bytes, self.data_dir()));
+        Err(StoreError::Write { path: self.path.clone(), source: Box::new(failure) })
     }
 
     /// The limits of the history for the next write. Entries expire by age only while the wall clock is trusted.
@@ -179,7 +171,7 @@ impl Store {
 
     /// Replaces that note.
     pub fn set_list_files(&mut self, note: &[u8]) -> Result<(), StoreError> {
-        let database = self.database.take().map_or_else(|| self.reopen(), Ok)?;
+        let database = self.take_database()?;
         let write = || -> Result<(), redb::Error> {
             let transaction = database.begin_write()?;
             transaction.open_table(META)?.insert(META_LIST_FILES, note)?;
@@ -202,10 +194,7 @@ impl Store {
 
     /// Reads entries of the history, the newest first, or says why that is impossible.
     pub fn history(&mut self, query: &HistoryQuery) -> Result<HistoryPage, HistoryError> {
-        let database = match self.database.take() {
-            Some(database) => database,
-            None => self.reopen().map_err(|error| HistoryError::Store(error.into()))?,
-        };
+        let database = self.take_database().map_err(|error| HistoryError::Store(error.into()))?;
         let page = history::read(&database, query);
         self.database = Some(database);
         page
@@ -213,13 +202,15 @@ impl Store {
 
     /// The present content of the store. It can be read while the store is written.
     pub fn snapshot(&mut self) -> Result<StoreSnapshot, BackupError> {
-        let database = match self.database.take() {
-            Some(database) => database,
-            None => self.reopen()?,
-        };
+        let database = self.take_database()?;
         let snapshot = StoreSnapshot::of(&database);
         self.database = Some(database);
         snapshot
+    }
+
+    /// The open database. The caller puts it back unless a write fails.
+    fn take_database(&mut self) -> Result<Database, StoreError> {
+        self.database.take().map_or_else(|| self.reopen(), Ok)
     }
 
     fn reopen(&self) -> Result<Database, StoreError> {

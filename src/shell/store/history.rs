@@ -13,7 +13,7 @@ use redb::{
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use super::commit::{CommitError, Rows};
+use super::commit::Rows;
 use super::name_sets;
 use super::rows::{
     HISTORY, HISTORY_HEADS, HISTORY_NAME_SETS, HISTORY_OF, HISTORY_OF_SETS, META, META_HISTORY, RowError, RowKey,
@@ -94,7 +94,7 @@ impl<'t> HistoryTables<'t> {
         transaction: &'t WriteTransaction,
         retention: Retention,
         oldest: &'t mut Option<OldestEntry>,
-    ) -> Result<Self, CommitError> {
+    ) -> Result<Self, redb::Error> {
         Ok(HistoryTables {
             log: transaction.open_table(HISTORY)?,
             index: transaction.open_table(HISTORY_OF)?,
@@ -112,7 +112,7 @@ impl<'t> HistoryTables<'t> {
         meta: &mut Rows<'_, &'static str>,
         entry: &HistoryEntry,
         head: &HistoryHead,
-    ) -> Result<(), CommitError> {
+    ) -> Result<(), redb::Error> {
         let zone = entry.zone.as_wire();
         let before = self.head(zone)?;
         if before.as_ref().is_some_and(|row| row.head.count >= head.count) {
@@ -154,7 +154,7 @@ impl<'t> HistoryTables<'t> {
     }
 
     /// Drops the delta of the observation that is no longer among the newest, and joins it with the one before.
-    fn join_oldest_observation(&mut self, zone: &[u8]) -> Result<(), CommitError> {
+    fn join_oldest_observation(&mut self, zone: &[u8]) -> Result<(), redb::Error> {
         let (mut found, mut previous) = (None, None);
         let (mut older, mut kept) = (self.index.range((zone, 0)..=(zone, u64::MAX))?.rev(), 0);
         while let Some((key, kind)) = older.next().transpose()?.filter(|(_, kind)| kind.value() != JOINED) {
@@ -187,11 +187,11 @@ impl<'t> HistoryTables<'t> {
         Ok(())
     }
 
-    fn entry(&self, number: u64) -> Result<Option<HistoryEntry>, CommitError> {
+    fn entry(&self, number: u64) -> Result<Option<HistoryEntry>, redb::Error> {
         Ok(self.log.get(number)?.and_then(|row| decode(number, row.value()).ok()))
     }
 
-    fn trim(&mut self, totals: &mut Totals, zone: &[u8], now_ms: u64) -> Result<(), CommitError> {
+    fn trim(&mut self, totals: &mut Totals, zone: &[u8], now_ms: u64) -> Result<(), redb::Error> {
         for _ in 0..TRIM_AT_ONCE {
             let surplus = self.head(zone)?.is_some_and(|row| row.entries > self.retention.edits);
             let oldest = if surplus { self.oldest_of(zone)? } else { None };
@@ -203,13 +203,13 @@ impl<'t> HistoryTables<'t> {
         Ok(())
     }
 
-    fn oldest_of(&self, zone: &[u8]) -> Result<Option<u64>, CommitError> {
+    fn oldest_of(&self, zone: &[u8]) -> Result<Option<u64>, redb::Error> {
         let first = self.index.range((zone, 0)..=(zone, u64::MAX))?.next().transpose()?;
         Ok(first.map(|(key, _)| key.value().1))
     }
 
     /// The first entry of the log, if it is too old or the log is too large.
-    fn outdated(&mut self, totals: &Totals, now_ms: u64) -> Result<Option<u64>, CommitError> {
+    fn outdated(&mut self, totals: &Totals, now_ms: u64) -> Result<Option<u64>, redb::Error> {
         if self.oldest.is_none()
             && let Some((number, row)) = self.log.first()?
         {
@@ -224,7 +224,7 @@ impl<'t> HistoryTables<'t> {
         Ok((number + 1 < totals.next && is_outdated).then_some(number))
     }
 
-    fn remove(&mut self, totals: &mut Totals, number: u64) -> Result<(), CommitError> {
+    fn remove(&mut self, totals: &mut Totals, number: u64) -> Result<(), redb::Error> {
         self.oldest.take_if(|oldest| oldest.number == number);
         let Some(entry) = self.log.remove(number)?.map(|row| decode::<HistoryEntry>(number, row.value())) else {
             return Ok(());
@@ -258,7 +258,7 @@ impl<'t> HistoryTables<'t> {
     }
 
     /// The zone of an entry according to the index, which has to be searched.
-    fn zone_of(&self, number: u64) -> Result<Option<Vec<u8>>, CommitError> {
+    fn zone_of(&self, number: u64) -> Result<Option<Vec<u8>>, redb::Error> {
         for row in self.index.iter()? {
             let (key, _) = row?;
             if key.value().1 == number {
@@ -268,12 +268,12 @@ impl<'t> HistoryTables<'t> {
         Ok(None)
     }
 
-    fn head(&self, zone: &[u8]) -> Result<Option<HeadRow>, CommitError> {
+    fn head(&self, zone: &[u8]) -> Result<Option<HeadRow>, redb::Error> {
         // A damaged row costs its zone some history and nothing else.
         Ok(self.heads.get(zone)?.and_then(|row| decode_head(zone, row.value()).ok()))
     }
 
-    fn set_head(&mut self, zone: &[u8], row: &HeadRow) -> Result<(), CommitError> {
+    fn set_head(&mut self, zone: &[u8], row: &HeadRow) -> Result<(), redb::Error> {
         self.heads.insert(zone, RowKey::HistoryHead(zone).with_checksum(&codec::encode(row)).as_slice())?;
         Ok(())
     }
