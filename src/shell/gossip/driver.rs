@@ -630,18 +630,19 @@ impl Driver {
     }
 
     fn current_status(&mut self, scope: StatusScope) -> Arc<NodeStatus> {
-        if self.is_status_stale {
-            if scope == StatusScope::Members {
-                let (status, last) = (self.core.status_of_members(self.clock.now()), self.node_status.borrow());
-                let has_changed =
-                    self.has_new_zones || status.members != last.members || status.readiness != last.readiness;
-                if !has_changed || Instant::now() < self.next_whole_status {
-                    return Arc::new(status);
-                }
+        if scope == StatusScope::Whole {
+            if self.is_status_stale {
+                self.publish_status();
             }
+            return Arc::clone(&self.node_status.borrow());
+        }
+        // Background tasks keep this status, so it never has the zones.
+        let (status, last) = (self.core.status_of_members(self.clock.now()), Arc::clone(&self.node_status.borrow()));
+        let has_changed = self.has_new_zones || status.members != last.members || status.readiness != last.readiness;
+        if self.is_status_stale && has_changed && Instant::now() >= self.next_whole_status {
             self.publish_status();
         }
-        Arc::clone(&self.node_status.borrow())
+        Arc::new(status)
     }
 
     fn publish_status(&mut self) {
