@@ -26,7 +26,7 @@ use crate::ports::{
 use crate::replica::{FileNote, StoredState, Write, written_zones};
 use crate::secret_files::SecretFiles;
 use crate::store::Store;
-use crate::working_copy::{DirectoryKind, FileRemarks, HeldFile};
+use crate::working_copy::{DirectoryKind, FileRemarks, HeldFile, is_replicated};
 use crate::zone::{Name, Zone, ZoneSet};
 
 /// The data that the task for zone files needs when the node starts.
@@ -77,6 +77,9 @@ const EDITED: &str = "zones";
 
 /// How long the zones of the files may take to be served. A full disk can prevent it.
 const OFFER_TIME: Duration = Duration::from_secs(2);
+
+/// How much longer the import of those zones may take for each of them.
+const IMPORT_TIME: Duration = Duration::from_micros(200);
 
 /// How long to wait for the directories at the start. One that answers later is used from then on.
 const OPEN_TIME: Duration = Duration::from_secs(5);
@@ -145,6 +148,13 @@ impl FilesTask {
         let is_served = |zones: &Arc<ZoneSet>| origins.iter().all(|origin| zones.get(origin).is_some());
         let _ = timeout(OFFER_TIME, published.wait_for(is_served)).await;
         let _ = self.offered.send(!origins.is_empty());
+        // Each file that is read during the import of its zone would stay in memory, and be handled twice.
+        let is_imported = |zones: &Arc<ZoneSet>| {
+            zones.is_incomplete || origins.iter().filter_map(|origin| zones.get(origin)).all(|zone| is_replicated(zone))
+        };
+        let import = async { published.wait_for(is_imported).await.is_ok() };
+        let _ = timeout(OFFER_TIME + IMPORT_TIME * origins.len() as u32, stop.run_until_cancelled(import)).await;
+        drop(origins);
 
         let (changes_in, mut changes) = mpsc::channel(1);
         let (mut tasks, mut handles, mut barriers) = (JoinSet::new(), Handles::new(), JoinSet::new());

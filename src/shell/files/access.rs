@@ -66,10 +66,14 @@ impl Access<'_> {
         }
         let mut owners = Vec::new();
         for _ in 0..MAX_LINKS {
+            if !location.pinned.is_symlink() {
+                return self.checked(open_regular(&location.pinned, OFlags::NOFOLLOW)?, location, &owners);
+            }
             let entry = open(&location.pinned, OFlags::PATH | OFlags::NOFOLLOW)?;
             let metadata = entry.metadata()?;
             if !metadata.is_symlink() {
-                return self.checked(open_regular(&location.pinned, OFlags::NOFOLLOW)?, location, &owners);
+                // The link has just been replaced.
+                continue;
             }
             owners.extend((owners.is_empty() || self.allows(&location.real)).then(|| metadata.uid()));
             let target = OsString::from_vec(rustix::fs::readlinkat(&entry, "", Vec::new())?.into_bytes());
@@ -87,11 +91,15 @@ impl Access<'_> {
 
     /// The directory entry at a path, which need not exist.
     pub(super) fn locate(self, path: &Path) -> io::Result<Location> {
-        match path.parent() == self.main.parent() && !self.origin.has_view() {
-            // The path of the zone directory has no links.
+        match self.is_in_zone_directory(path) {
             true => Ok(Location { real: path.to_owned(), pinned: path.to_owned(), _directory: None }),
             false => Location::of(path),
         }
+    }
+
+    /// Whether a file is directly in the zone directory, whose path has no links.
+    pub(super) fn is_in_zone_directory(self, path: &Path) -> bool {
+        path.parent() == self.main.parent() && !self.origin.has_view()
     }
 
     /// Refuses a file with secrets of the node. Errors in it would be quoted.

@@ -232,8 +232,10 @@ fn fill(temporary: &Path, path: &Path, bytes: &[u8], sync: bool) -> io::Result<(
         _ => Err(error),
     })?;
     if let Some(old) = path.symlink_metadata().ok().filter(fs::Metadata::is_file) {
-        file.set_permissions(old.permissions())?;
         let new = file.metadata()?;
+        if new.mode() != old.mode() {
+            file.set_permissions(old.permissions())?;
+        }
         if (new.uid(), new.gid()) != (old.uid(), old.gid()) {
             // Only root may change the owner. A file with another owner is better than one that is out of date.
             let _ = fchown(&file, Some(old.uid()), Some(old.gid()));

@@ -133,7 +133,7 @@ impl Cache {
     /// Records that a file equals the version of its zone that its marker names, so that it need not be read at the
     /// next start.
     pub(super) fn put_agreed(&self, origin: &Name, reading: &Reading, file: &ZoneFile) {
-        let sources = reading.sources.iter().map(|source| (source.name.clone(), source.path.clone())).collect();
+        let sources = reading.sources.iter().map(|source| (source.name().into(), source.path.to_path_buf())).collect();
         let (marker, serial) = (file.marker(), file.zone().soa().serial);
         let of = marker.map(|marker| (marker.serial, marker.version));
         let agreed = Agreed { sources, hash: reading.hash, marker: of, serial };
@@ -372,7 +372,7 @@ impl Agreed {
 
     /// The texts, not read yet.
     pub(super) fn sources(&self) -> Vec<SourceFile> {
-        self.sources.iter().map(|(name, path)| SourceFile::unread(name.clone(), path.clone())).collect()
+        self.sources.iter().map(|(_, path)| SourceFile::unread(path)).collect()
     }
 }
 

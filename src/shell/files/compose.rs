@@ -55,7 +55,8 @@ impl FileWork {
     pub(super) fn kept_texts(&self) -> Option<Texts> {
         let (path, cache) = (self.path(), &self.context.cache);
         let (main, bases) = (cache.text(&self.origin)?.text()?, cache.bases(&self.origin));
-        let all = bases.current().map(|(name, text)| (path.with_file_name(name), text)).chain([(path.clone(), main)]);
+        let all =
+            bases.current().map(|(name, text)| (path.with_file_name(name), text)).chain([(path.to_path_buf(), main)]);
         Some(all.map(|(path, text)| (path.to_string_lossy().into_owned(), text.into())).collect())
     }
 

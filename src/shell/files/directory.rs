@@ -146,7 +146,7 @@ impl ZoneFiles {
             fs::read_dir(&named).map_err(unusable)?;
         }
         let directory = named.canonicalize().unwrap_or_else(|_| named.clone());
-        declared.extend((kind == DirectoryKind::Declared).then_some(&directory));
+        declared.extend((kind == DirectoryKind::Declared).then_some(&*directory));
         let (includable, started) = (Includable { directories: include.into(), secrets }, Instant::now());
         let mut files = ZoneFiles {
             named,
@@ -298,7 +298,7 @@ impl ZoneFiles {
             // A file that could not be read may have returned with the attributes that it had before, such as after its
             // disk was mounted again.
             let is_back = matches!(cause(&origin), Some(HoldReason::Missing | HoldReason::Unreadable));
-            let known = self.entries.get(&origin).map(|entry| (entry.path == path, entry.sources.is_empty()));
+            let known = self.entries.get(&origin).map(|entry| (*entry.path == *path, entry.sources.is_empty()));
             match known {
                 Some((true, is_unread)) if !is_unread && !is_back => continue,
                 Some((true, _)) => {}

@@ -154,7 +154,9 @@ impl ZoneFiles {
 
     pub(super) fn put_back(&mut self, origin: &Name, copy: WorkingCopy, entry: Option<TrackedFile>) {
         if let Some(entry) = entry.as_ref().filter(|_| self.context.kind == DirectoryKind::Declared) {
-            self.entries.declared.extend(entry.texts().iter().skip(1).flat_map(|source| &source.places));
+            self.entries
+                .declared
+                .extend(entry.texts().iter().skip(1).flat_map(|source| &source.places).map(Arc::as_ref));
         }
         self.copy.reclaim(copy);
         self.entries.reclaim(origin, entry);

@@ -36,7 +36,7 @@ struct Slot {
     /// `None` while a worker has it.
     file: Option<TrackedFile>,
     /// Its paths in [`Places`].
-    places: Box<[PathBuf]>,
+    places: SmallVec<Arc<Path>, 1>,
     /// The path that it has got while a worker had it, and how its text arrived there.
     moved: Option<(PathBuf, Arrival)>,
     /// The file that it leads to, if it is a link.
@@ -50,14 +50,14 @@ struct Slot {
 impl Slot {
     fn path(&self) -> Option<&Path> {
         // While a worker has it, the path of the main file is the last one.
-        self.file.as_ref().map(|file| &file.path).or(self.places.last()).map(PathBuf::as_path)
+        self.file.as_ref().map(|file| &file.path).or(self.places.last()).map(Arc::as_ref)
     }
 }
 
 /// The zones with texts at each path, sorted: those of [`TrackedFile::places`] of each entry.
 #[derive(Debug, Default)]
 struct Places {
-    origins: HashMap<PathBuf, SmallVec<Name, 1>>,
+    origins: HashMap<Arc<Path>, SmallVec<Name, 1>>,
     /// The number of such paths in each directory.
     directories: BTreeMap<PathBuf, usize>,
 }
@@ -112,7 +112,7 @@ impl FileIndex {
         match self.entries.get_mut(origin) {
             None => {
                 self.unread.insert(origin.clone());
-                self.put(origin, TrackedFile::new(path.to_owned(), arrival));
+                self.put(origin, TrackedFile::new(path, arrival));
             }
             // A worker has found no file until now.
             Some(slot) if slot.file.is_none() && slot.places.is_empty() => {
@@ -125,7 +125,7 @@ impl FileIndex {
     /// Makes an entry for a file of the first scan.
     pub(super) fn add_found(&mut self, origin: &Name, path: &Path, has_notes: bool) {
         self.unread.insert(origin.clone());
-        self.put(origin, TrackedFile { has_notes, ..TrackedFile::new(path.to_owned(), Arrival::Found) });
+        self.put(origin, TrackedFile { has_notes, ..TrackedFile::new(path, Arrival::Found) });
     }
 
     /// Moves a file to another directory, to which the directory's link points now.
@@ -155,7 +155,7 @@ impl FileIndex {
         let change = self.entries.get_mut(origin).and_then(|slot| slot.moved.take());
         let file = match (file, change) {
             (Some(file), Some((path, arrival))) => Some(moved(file, path, arrival)),
-            (None, Some((path, arrival))) => Some(TrackedFile::new(path, arrival)),
+            (None, Some((path, arrival))) => Some(TrackedFile::new(&path, arrival)),
             (file, None) => file,
         };
         match file {
@@ -173,9 +173,9 @@ impl FileIndex {
 
     fn put(&mut self, origin: &Name, file: TrackedFile) {
         let slot = self.entries.entry(origin.clone()).or_default();
-        if !file.places().eq(slot.places.iter().map(PathBuf::as_path)) {
+        if !file.places().eq(&slot.places) {
             slot.places.iter().for_each(|path| self.places.remove(origin, path));
-            let before = std::mem::replace(&mut slot.places, file.places().map(Path::to_owned).collect());
+            let before = std::mem::replace(&mut slot.places, file.places().cloned().collect());
             slot.places.iter().for_each(|path| self.places.add(origin, path));
             self.sole_readers
                 .extend(before.iter().filter_map(|path| self.places.sole_reader(path)).filter(|it| it != origin));
@@ -208,20 +208,18 @@ impl FileIndex {
     fn includes(&self, origin: &Name, path: &Path) -> bool {
         let Some(slot) = self.entries.get(origin) else { return false };
         let included = slot.sources.iter().skip(1).chain(slot.formerly_included.as_deref().unwrap_or_default());
-        included.flat_map(|source| &source.places).any(|place| place == path)
+        included.flat_map(|source| &source.places).any(|place| **place == *path)
     }
 
     /// The files that a zone included when it was last read.
     pub(super) fn included(&self, origin: &Name) -> IncludedFiles {
         let mut included = IncludedFiles::default();
-        for SourceFile { name, places, .. } in
-            self.entries.get(origin).iter().flat_map(|slot| slot.sources.iter().skip(1))
-        {
+        for source in self.entries.get(origin).iter().flat_map(|slot| slot.sources.iter().skip(1)) {
             let has_other_reader = |path| self.at(path).any(|zone| zone != origin && !self.is_fragment(zone));
-            if places.iter().any(|path| has_other_reader(path) || self.declared.contains(path)) {
-                included.shared.insert(name.clone());
+            if source.places.iter().any(|path| has_other_reader(path) || self.declared.contains(path)) {
+                included.shared.insert(source.name().into());
             } else if self.unread.is_empty() {
-                included.exclusive.insert(name.clone());
+                included.exclusive.insert(source.name().into());
             }
         }
         included
@@ -281,6 +279,7 @@ impl FileIndex {
 }
 
 fn moved(file: TrackedFile, path: PathBuf, arrival: Arrival) -> TrackedFile {
+    let path = path.into();
     match arrival {
         Arrival::Switched => TrackedFile { sources: Arc::default(), arrival, path, ..file },
         _ => TrackedFile { path, ..file },
@@ -292,9 +291,9 @@ impl Places {
         self.origins.get(path).filter(|origins| origins.len() == 1).map(|origins| origins[0].clone())
     }
 
-    fn add(&mut self, origin: &Name, path: &Path) {
+    fn add(&mut self, origin: &Name, path: &Arc<Path>) {
         // Most paths belong to one zone, and only once.
-        match self.origins.entry(path.to_owned()) {
+        match self.origins.entry(Arc::clone(path)) {
             hash_map::Entry::Occupied(mut there) => {
                 if let Err(at) = there.get().binary_search(origin) {
                     there.get_mut().insert(at, origin.clone());
@@ -347,7 +346,7 @@ mod tests {
     /// Simulates a worker that reads the file.
     fn read(entries: &mut FileIndex, origin: &Name, paths: &[&str]) {
         let text =
-            |path: &&str| SourceFile { places: vec![path.into()], ..SourceFile::unread((*path).into(), path.into()) };
+            |path: &&str| SourceFile { places: [Path::new(path).into()].into(), ..SourceFile::unread(Path::new(path)) };
         let file = entries.lend(origin).expect("an entry");
         entries.reclaim(origin, Some(TrackedFile { sources: paths.iter().map(text).collect(), ..file }));
     }
@@ -358,7 +357,7 @@ mod tests {
         entries.add(&a, Path::new("/zones/a.zone"), Arrival::Found);
         entries.add(&b, Path::new("/zones/b.zone"), Arrival::Found);
         entries.add(&a, Path::new("/elsewhere/a.zone"), Arrival::Written);
-        assert_eq!(entries.get(&a).expect("an entry").path, Path::new("/zones/a.zone"));
+        assert_eq!(&*entries.get(&a).expect("an entry").path, Path::new("/zones/a.zone"));
         assert_eq!(at(&entries, "/zones/a.zone"), ["a."]);
         assert_eq!(directories(&entries), [Path::new("/zones")]);
         for origin in [&a, &b] {
@@ -419,7 +418,7 @@ mod tests {
         assert!(entries.get(&a).is_none() && entries.origins().eq([&a]));
         entries.reclaim(&a, file);
         let file = entries.get(&a).expect("it is back");
-        assert_eq!((file.path.as_path(), file.arrival), (Path::new("/new/a.zone"), Arrival::Switched));
+        assert_eq!((&*file.path, file.arrival), (Path::new("/new/a.zone"), Arrival::Switched));
         // The worker has found no file, and one appears in the meantime.
         assert!(entries.lend(&b).is_none() && entries.origins().eq([&a]));
         entries.add(&b, Path::new("/zones/db.b"), Arrival::Written);

@@ -7,6 +7,7 @@ use tokio::time::{Instant, sleep_until};
 
 use super::batch::{MAX_BATCH, MIN_BATCH};
 use super::directory::ZoneFiles;
+use super::tracked_file::TrackedFile;
 use super::work::{FileWork, Progress, Steps};
 use super::workers::Lane;
 use crate::working_copy::unlikely;
@@ -39,18 +40,17 @@ impl ZoneFiles {
                 () = sleep_until(next.unwrap_or(now)), if next.is_some() => continue,
             };
             let mut finished = Some(work);
-            while let Some(FileWork { origin, copy, entry, steps, progress, .. }) = finished {
+            while let Some(FileWork { origin, copy, mut entry, steps, progress, .. }) = finished {
                 if matches!(progress, Progress::Untouched) {
                     small.push_back(origin.clone());
                 } else if !steps.is_empty() {
                     large.push_back(origin.clone());
                 }
+                let offered = entry.as_mut().and_then(TrackedFile::take_offer);
                 self.put_back(&origin, copy, entry);
-                let reading = self.entries.get(&origin).and_then(|entry| entry.reading.as_ref());
-                if let Some(Ok(file)) = reading.map(|reading| &reading.parsed) {
-                    self.copy.offer(file.zone(), file.marker());
-                    let mut zone = file.zone().clone();
-                    zone.set_version(file.marker().map_or([0; 8], |marker| marker.version));
+                if let Some((mut zone, marker)) = offered {
+                    self.copy.offer(&zone, marker);
+                    zone.set_version(marker.map_or([0; 8], |marker| marker.version));
                     offer.push(zone);
                 }
                 finished = self.workers.try_next();

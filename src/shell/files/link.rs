@@ -37,8 +37,8 @@ impl IncludedFiles {
 pub struct DeclaredPaths(Arc<Mutex<BTreeSet<PathBuf>>>);
 
 impl DeclaredPaths {
-    pub(super) fn extend<'p>(&self, paths: impl IntoIterator<Item = &'p PathBuf>) {
-        self.0.lock().extend(paths.into_iter().cloned());
+    pub(super) fn extend<'p>(&self, paths: impl IntoIterator<Item = &'p Path>) {
+        self.0.lock().extend(paths.into_iter().map(Path::to_owned));
     }
 
     pub(super) fn contains(&self, path: &Path) -> bool {

@@ -1,14 +1,16 @@
 //! Reads one zone file and all files that it includes, at one moment.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fs::{self, File, Metadata};
 use std::io::{self, Read};
 use std::os::unix::fs::MetadataExt;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
 use rustix::fs::OFlags;
+use smallvec::SmallVec;
 
 use super::access::{Access, Includable, Opened, open_regular};
 use super::checksum::Hash;
@@ -95,20 +97,23 @@ fn age((seconds, nanoseconds): (i64, i64)) -> Duration {
 /// One text of a zone file.
 #[derive(Clone, Debug)]
 pub(super) struct SourceFile {
-    /// Its name in diagnostics and in patches.
-    pub name: String,
-    /// Its path.
-    pub path: PathBuf,
+    /// Its path. The places share it if they are equal.
+    pub path: Arc<Path>,
     /// `None` if it was not read from its path.
     pub signature: Option<FileStamp>,
     /// The paths of its directory entries in the system's form: its own, and that of the link's target.
-    pub places: Vec<PathBuf>,
+    pub places: SmallVec<Arc<Path>, 1>,
 }
 
 impl SourceFile {
     /// A text that was not read yet.
-    pub(super) fn unread(name: String, path: PathBuf) -> SourceFile {
-        SourceFile { name, path, signature: None, places: Vec::new() }
+    pub(super) fn unread(path: &Path) -> SourceFile {
+        SourceFile { path: path.into(), signature: None, places: SmallVec::new() }
+    }
+
+    /// Its name in diagnostics and in patches.
+    pub(super) fn name(&self) -> Cow<'_, str> {
+        self.path.to_string_lossy()
     }
 
     /// The directory that contains the text. If the file is a link, that is its target's directory.
@@ -119,7 +124,7 @@ impl SourceFile {
     /// Whether the text may have changed since it was read.
     pub(super) fn may_have_changed(&self) -> bool {
         match self.signature {
-            Some(signature) => !signature.proves_unchanged(FileStamp::now(&self.path)),
+            Some(signature) => signature.fresh || !signature.proves_unchanged(FileStamp::now(&self.path)),
             None => self.path.exists(),
         }
     }
@@ -127,20 +132,22 @@ impl SourceFile {
     /// The same text with its present attributes. Links are resolved again only if those have changed.
     fn reread(&self, now: FileStamp) -> SourceFile {
         let is_same = self.signature.is_some_and(|then| FileStamp { fresh: now.fresh, ..then } == now);
-        match is_same && self.places == [&*self.path] {
+        match is_same && self.places[..] == *std::slice::from_ref(&self.path) {
             true => SourceFile { signature: Some(now), ..self.clone() },
-            false => SourceFile::new(self.name.clone(), self.path.clone(), Some(now)),
+            false => SourceFile::new(Arc::clone(&self.path), Some(now)),
         }
     }
 
-    pub(super) fn new(name: String, path: PathBuf, signature: Option<FileStamp>) -> SourceFile {
-        let own = path
-            .parent()
-            .and_then(|directory| directory.canonicalize().ok())
-            .zip(path.file_name())
-            .map_or_else(|| path.clone(), |(directory, name)| directory.join(name));
+    pub(super) fn new(path: Arc<Path>, signature: Option<FileStamp>) -> SourceFile {
+        let real = || Some(path.parent()?.canonicalize().ok()?.join(path.file_name()?));
+        let own = real().filter(|real| *real != *path).map_or_else(|| Arc::clone(&path), Arc::from);
+        SourceFile::placed(path, own, signature)
+    }
+
+    /// A text whose own directory entry has the path `own` in the system's form.
+    fn placed(path: Arc<Path>, own: Arc<Path>, signature: Option<FileStamp>) -> SourceFile {
         let target = path.is_symlink().then(|| path.canonicalize().ok()).flatten();
-        SourceFile { name, places: std::iter::once(own).chain(target).collect(), path, signature }
+        SourceFile { places: std::iter::once(own).chain(target.map(Arc::from)).collect(), path, signature }
     }
 }
 
@@ -255,7 +262,11 @@ pub(super) fn assemble(
         io::ErrorKind::Interrupted => Unread::Moving,
         _ => Unread::Failed(error),
     })?;
-    let mut sources = vec![SourceFile::new(name.clone(), path.to_owned(), signature)];
+    let main = Arc::from(path);
+    let mut sources = vec![match access.is_in_zone_directory(path) {
+        true => SourceFile::placed(Arc::clone(&main), main, signature),
+        false => SourceFile::new(main, signature),
+    }];
     let mut hasher = blake3::Hasher::new();
     hasher.update(&text);
     if let Some(earlier) = earlier
@@ -269,15 +280,15 @@ pub(super) fn assemble(
         return Err(Unread::TooLong);
     }
     let mut include = |included: &str| {
-        let path = PathBuf::from(included);
-        length += FileStamp::now(&path).map_or(0, FileStamp::length);
+        let path = Path::new(included);
+        length += FileStamp::now(path).map_or(0, FileStamp::length);
         if !budget.allows_bytes(length) {
             return Err("it is read by another worker".to_owned());
         }
         let result =
-            load(included, &path).and_then(|(text, stamp, opened)| refuse_secret(opened).map(|()| (text, stamp)));
+            load(included, path).and_then(|(text, stamp, opened)| refuse_secret(opened).map(|()| (text, stamp)));
         let signature = result.as_ref().ok().and_then(|(_, signature)| *signature);
-        sources.push(SourceFile::new(included.to_owned(), path, signature));
+        sources.push(SourceFile::new(path.into(), signature));
         hash_included(&mut hasher, included);
         match result {
             Ok((text, _)) => {
@@ -315,7 +326,7 @@ pub(super) fn still(sources: &[SourceFile], hash: Hash) -> Option<Arc<[SourceFil
     let mut now = vec![main.reread(signature)];
     for source in included {
         let (text, signature) = read_source(&source.path).ok()?;
-        hash_included(&mut hasher, &source.name);
+        hash_included(&mut hasher, &source.name());
         hash_text(&mut hasher, &text);
         now.push(source.reread(signature));
     }

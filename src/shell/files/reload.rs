@@ -208,7 +208,7 @@ impl FileWork {
             .as_mut()
             .and_then(|entry| entry.reading.take_if(|reading| reading.is_within(&self.budget) || earlier.is_some()));
         if let Some(mut reading) = known
-            && reading.sources.first().is_some_and(|main| main.path == path)
+            && reading.sources.first().is_some_and(|main| *main.path == *path)
             && let Some(sources) = unchanged(&reading.sources).or_else(|| still(&reading.sources, reading.hash))
         {
             reading.sources = sources;

@@ -3,7 +3,7 @@
 //! Usually nothing was saved, and the file's hash proves that at once. Otherwise the request waits until no work on the file
 //! is left, which includes timers and write-backs.
 
-use std::path::PathBuf;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -40,7 +40,7 @@ enum Finding {
     /// It is being compared with the accepted text.
     Comparing,
     /// It had the accepted text after the request came, at this path.
-    Unchanged(PathBuf),
+    Unchanged(Arc<Path>),
     /// It may have been saved.
     Unknown,
 }

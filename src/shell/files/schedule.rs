@@ -1,17 +1,18 @@
 //! When something is due for the files of zones. With thousands of them, finding the next one must not require a look at
 //! all.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::zone::Name;
+use super::batch::MAX_BATCH;
+use crate::zone::{Name, NameMap};
 
 /// Times by zone, at most one for each.
 #[derive(Debug, Default)]
 pub(super) struct Schedule {
-    times: BTreeMap<Name, Instant>,
+    times: NameMap<Instant>,
     order: BTreeSet<(Instant, Name)>,
 }
 
@@ -33,6 +34,10 @@ impl Schedule {
     pub(super) fn remove(&mut self, origin: &Name) -> Option<Instant> {
         let at = self.times.remove(origin)?;
         self.order.remove(&(at, origin.clone()));
+        // The first start has an entry for each zone.
+        if self.times.is_empty() {
+            self.times.shrink_to(MAX_BATCH);
+        }
         Some(at)
     }
 

@@ -9,7 +9,7 @@ use std::{fs, io};
 
 use super::atomic_write;
 use super::delays::QUIET;
-use super::read::{SourceFile, read_opened};
+use super::read::read_opened;
 use super::work::{FileWork, Progress, StagedWrite};
 use super::write_journal::{Composed, rewrites};
 use crate::working_copy::FileEvent;
@@ -42,7 +42,8 @@ impl FileWork {
             return Err(error);
         }
         self.context.cache.put_rewrites(&self.origin, &rewrites(&reading.sources, before, texts))?;
-        for SourceFile { name, path, .. } in reading.sources.iter().rev().filter(|it| texts.contains_key(&it.name)) {
+        for source in reading.sources.iter().rev() {
+            let (path, Some((name, text))) = (&*source.path, texts.get_key_value(&*source.name())) else { continue };
             let target = match before.get(name).map(|old| (old, self.access(&main).open(path))) {
                 None => self.access(&main).locate(path)?,
                 Some((_, Err(error))) if error.kind() == io::ErrorKind::NotFound => return Ok(false),
@@ -56,7 +57,7 @@ impl FileWork {
                 Some((_, opened)) => opened?.location,
             };
             let shares_sync = self.file_system.is_some() && target.real.parent() == Some(&self.context.directory);
-            atomic_write::prepare(&target.pinned, &texts[name], !shares_sync)?;
+            atomic_write::prepare(&target.pinned, text, !shares_sync)?;
             staged.targets.push((name.clone(), target));
         }
         Ok(true)

@@ -1,6 +1,6 @@
 //! The state of one zone's file on disk.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use super::checksum::Hash;
 use super::racing_saves::RacingSave;
 use super::read::{FileStamp, Reading, SourceFile};
 use super::work_budget::LARGE;
-use crate::master::ZoneFile;
+use crate::master::{Marker, ZoneFile};
 use crate::working_copy::Arrival;
 use crate::zone::Zone;
 
@@ -18,12 +18,14 @@ use crate::zone::Zone;
 /// one directory would write in turns for ever.
 const MAX_CLAIMS: usize = 8;
 const CLAIM_PAUSE: Duration = Duration::from_secs(20);
+/// The most bytes in a file that is parsed again after its offer. That takes less time than the system calls that read it.
+const MAX_REPARSED: usize = 4096;
 
 /// The file of one zone, from the time that it is found. [`super::file_index::FileIndex`] holds all of them.
 #[derive(Debug)]
 pub(super) struct TrackedFile {
     /// Its path.
-    pub path: PathBuf,
+    pub path: Arc<Path>,
     /// The texts that it consisted of when it was last read.
     pub sources: Arc<[SourceFile]>,
     /// The files that it included at its last write, while its present text is not accepted. That text may hide them.
@@ -57,9 +59,9 @@ pub(super) struct KnownText {
 }
 
 impl TrackedFile {
-    pub(super) fn new(path: PathBuf, arrival: Arrival) -> TrackedFile {
+    pub(super) fn new(path: &Path, arrival: Arrival) -> TrackedFile {
         TrackedFile {
-            path,
+            path: path.into(),
             sources: Arc::default(),
             formerly_included: None,
             claims: Vec::new(),
@@ -79,11 +81,22 @@ impl TrackedFile {
         self.reading.as_ref().filter(|_| self.sources.is_empty()).map_or(&self.sources, |offer| &offer.sources)
     }
 
+    /// The zone and the marker that were read for the first offer. A small file without includes or links is parsed again later:
+    /// thousands of parsed files would leave as many gaps in the heap.
+    pub(super) fn take_offer(&mut self) -> Option<(Zone, Option<Marker>)> {
+        let file = self.reading.as_ref()?.parsed.as_ref().ok()?;
+        let offer = (file.zone().clone(), file.marker());
+        if self.places().count() == 1 {
+            self.reading.take_if(|reading| reading.text.len() <= MAX_REPARSED);
+        }
+        Some(offer)
+    }
+
     /// The paths where the file has a text, in the system's form, with its own path last. A path can appear twice.
-    pub(super) fn places(&self) -> impl Iterator<Item = &Path> {
+    pub(super) fn places(&self) -> impl Iterator<Item = &Arc<Path>> {
         let texts = self.texts().iter().chain(self.formerly_included.as_deref().unwrap_or_default());
         let texts = texts.flat_map(|source| &source.places).filter(|place| **place != self.path);
-        texts.chain([&self.path]).map(PathBuf::as_path)
+        texts.chain([&self.path])
     }
 
     /// Whether a reading that began at this time is too early, because a text has been empty for less than `pause`. A

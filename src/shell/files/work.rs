@@ -198,12 +198,9 @@ impl FileWork {
             // Earlier releases kept no bases, and a shared file never agrees.
             let (agreed, bases) =
                 (cache.agreed(origin).map(|it| it.sources()).unwrap_or_default(), cache.bases(origin));
-            let paths = agreed
-                .into_iter()
-                .skip(1)
-                .map(|it| it.path)
-                .chain(bases.paths().map(|it| entry.path.with_file_name(it)));
-            paths.map(|path| SourceFile::new(String::new(), path, None)).collect()
+            let of_bases = bases.paths().map(|it| entry.path.with_file_name(it).into());
+            let paths = agreed.into_iter().skip(1).map(|it| it.path).chain(of_bases);
+            paths.map(|path| SourceFile::new(path, None)).collect()
         };
         entry.formerly_included = is_pending.then(|| entry.formerly_included.clone().unwrap_or_else(load));
     }
@@ -279,9 +276,9 @@ impl FileWork {
     }
 
     /// The path of the file, or where it will be created.
-    pub(super) fn path(&self) -> PathBuf {
-        let path = self.entry.as_ref().map(|entry| entry.path.clone());
-        path.unwrap_or_else(|| self.context.directory.join(origin::file_name(&self.origin)))
+    pub(super) fn path(&self) -> Arc<Path> {
+        let path = self.entry.as_ref().map(|entry| Arc::clone(&entry.path));
+        path.unwrap_or_else(|| self.context.directory.join(origin::file_name(&self.origin)).into())
     }
 
     /// The access of the zone with this main file.
@@ -291,7 +288,7 @@ impl FileWork {
 
     /// The entry of the file, made if there is none.
     pub(super) fn entry_at(&mut self, path: &Path, arrival: Arrival) -> &mut TrackedFile {
-        self.entry.get_or_insert_with(|| TrackedFile::new(path.to_owned(), arrival))
+        self.entry.get_or_insert_with(|| TrackedFile::new(path, arrival))
     }
 
     /// Reads the file again after `delay`.

@@ -1,7 +1,7 @@
 //! The workers, each with the file of one zone. There are some for small files and some for large ones, so that a small
 //! file never waits for a large one. When many files wait, a worker takes a whole [`Batch`].
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ use super::tracked_file::KnownText;
 use super::work::FileWork;
 use super::work_budget::WorkBudget;
 use crate::host::spawn_blocking_in;
-use crate::zone::Name;
+use crate::zone::{Name, NameMap};
 
 /// For which files a worker is.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -48,9 +48,9 @@ pub(super) struct Workers {
     running: JoinSet<Vec<FileWork>>,
     /// Files that workers have returned, and that were not taken yet.
     finished: VecDeque<FileWork>,
-    busy: HashMap<Name, BusyFile>,
+    busy: NameMap<BusyFile>,
     /// The workers with a single file, and when they began.
-    singles: HashMap<Name, (Lane, Instant)>,
+    singles: NameMap<(Lane, Instant)>,
     /// The batches that are making progress.
     batches: Vec<Arc<Batch>>,
 }

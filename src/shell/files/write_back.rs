@@ -104,9 +104,9 @@ impl FileWork {
         // The first marker does not wait for included files. Without it, their next save would be a deployment of the zone.
         let needs_only_marker = file.marker().is_none() && file.zone().has_same_content(zone);
         let sources = if needs_only_marker { &reading.sources[..1] } else { &reading.sources };
-        let mut unshared = sources.iter().filter(|source| !self.includes.shared.contains(&source.name));
+        let mut unshared = sources.iter().filter(|source| !self.includes.shared.contains(&*source.name()));
         if let Some(open) = unshared.find(|source| is_open(&source.path)) {
-            tracing::debug!(zone = %self.origin, file = open.name, "a program has the file open; the zone is written later");
+            tracing::debug!(zone = %self.origin, file = &*open.name(), "a program has the file open; the zone is written later");
             return Ok(self.postpone());
         }
         self.entry_at(&path, Arrival::Written).claims.extend(is_claim.then(Instant::now));
@@ -125,8 +125,8 @@ impl FileWork {
 
     /// Whether an included file would be written that a zone may include whose file is not read yet.
     fn may_be_shared(&self, composed: &Composed) -> bool {
-        let mut written = composed.reading.sources[1..].iter().filter(|it| composed.texts.contains_key(&it.name));
-        written.any(|source| !self.includes.exclusive.contains(&source.name))
+        let mut written = composed.reading.sources[1..].iter().filter(|it| composed.texts.contains_key(&*it.name()));
+        written.any(|source| !self.includes.exclusive.contains(&*source.name()))
     }
 
     fn postpone(&mut self) -> Option<FileEvent> {

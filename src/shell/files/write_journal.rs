@@ -49,7 +49,7 @@ pub(super) struct Rewrite {
 
 /// The records of these texts, in the order in which they will be written, with the main file last.
 pub(super) fn rewrites(sources: &[SourceFile], before: &Texts, texts: &Texts) -> Vec<Rewrite> {
-    let of: BTreeMap<&str, &Path> = sources.iter().map(|source| (source.name.as_str(), &*source.path)).collect();
+    let of: BTreeMap<_, &Path> = sources.iter().map(|source| (source.name(), &*source.path)).collect();
     let mut rewrites: Vec<Rewrite> = texts
         .iter()
         .filter_map(|(name, text)| {
@@ -58,7 +58,7 @@ pub(super) fn rewrites(sources: &[SourceFile], before: &Texts, texts: &Texts) ->
             Some(Rewrite { path, old: hash(old), old_text, new: hash(text) })
         })
         .collect();
-    rewrites.sort_by_key(|rewrite| sources.first().is_some_and(|main| main.path == rewrite.path));
+    rewrites.sort_by_key(|rewrite| sources.first().is_some_and(|main| *main.path == *rewrite.path));
     rewrites
 }
 

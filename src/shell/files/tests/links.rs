@@ -8,6 +8,7 @@ use rustix::fs::{CWD, RenameFlags, renameat_with};
 
 use super::bench::{Bench, EXAMPLE, name, open, parse};
 use crate::files::access::{Access, Includable, Opened};
+use crate::files::read::{FileStamp, SourceFile};
 use crate::files::rescan::{FoundIn, Rescan, ZonesWanted};
 use crate::working_copy::Decision;
 use crate::zone::ZoneSet;
@@ -162,7 +163,7 @@ async fn a_link_that_was_replaced_during_a_scan_is_looked_at_again() {
     assert_eq!(offer.len(), 2);
     // The file was read since.
     let mut entry = files.entries.lend(&zone).expect("it has a file");
-    entry.sources = entry.reading.take().expect("it was offered").sources;
+    entry.sources = [SourceFile::new(own.as_path().into(), FileStamp::now(&own))].into();
     files.entries.reclaim(&zone, Some(entry));
     files.due.remove(&zone);
     files.found(FoundIn::Directory(late));
