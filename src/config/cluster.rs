@@ -22,20 +22,9 @@ pub enum SettingError {
     /// No setting has this key.
     #[error("{}", unknown_setting(.0))]
     Unknown(String),
-    /// The cluster has a setting that this release lacks.
-    #[error("this version of Grapevine does not know it")]
-    OfLaterRelease,
-    /// Each node has its own value.
-    #[error("{key} belongs to each node, because {why}: set it in the node's configuration file")]
-    PerNode {
-        /// The key of the setting.
-        key: String,
-        /// The reason.
-        why: &'static str,
-    },
-    /// This value is not TOML.
-    #[error("{0} is no value in TOML")]
-    NotToml(String),
+    /// Each node has its own value of the setting with this key, for this reason.
+    #[error("{0} belongs to each node, because {1}: set it in the node's configuration file")]
+    PerNode(String, &'static str),
     /// The configuration would be invalid with it.
     #[error("{}", messages(.0))]
     Invalid(ConfigErrors),
@@ -51,11 +40,14 @@ impl Config {
     ) -> Result<(Config, RefusedValues), ConfigErrors> {
         let (mut values, mut refused) = (values.clone(), RefusedValues::new());
         values.retain(|key, value| {
-            let is_value = || value.parse::<toml::Value>().map_err(|_| SettingError::NotToml(value.clone()));
-            let is_known = SETTINGS.iter().any(|setting| setting.key == *key);
-            let known = if is_known { shared(key) } else { Err(SettingError::OfLaterRelease) };
-            let checked = known.and_then(|_| is_value());
-            checked.map_err(|reason| refused.insert(key.clone(), reason.to_string())).is_ok()
+            let reason = match shared(key) {
+                Err(SettingError::Unknown(_)) => "this version of Grapevine does not know it".to_owned(),
+                Err(error) => error.to_string(),
+                Ok(_) if value.parse::<toml::Value>().is_err() => format!("{value} is no value in TOML"),
+                Ok(_) => return true,
+            };
+            refused.insert(key.clone(), reason);
+            false
         });
         loop {
             let errors = match Config::read(overrides, self.text.clone(), Some(&text_of(&values)), None) {
@@ -108,12 +100,8 @@ impl Config {
         before: Option<&str>,
     ) -> Result<CheckedValue, SettingError> {
         let setting = shared(key)?;
-        let mut values: ClusterValues = self
-            .effective
-            .iter()
-            .filter_map(|entry| Some((entry.setting.key.to_owned(), entry.value.clone()?)))
-            .collect();
-        values.retain(|key, _| shared(key).is_ok());
+        let mut values: ClusterValues =
+            self.shared_values().filter_map(|(it, value, _)| Some((it.key.to_owned(), value?.to_owned()))).collect();
         // The node's own value would count otherwise.
         let (flags, without) = (overrides.clone().without(setting), Some(setting));
         let mut with = |value: Option<String>| {
@@ -193,7 +181,7 @@ fn shared(key: &str) -> Result<Setting, SettingError> {
         SETTINGS.iter().find(|setting| setting.key == key).ok_or_else(|| SettingError::Unknown(key.to_owned()))?;
     match setting.per_node {
         None => Ok(*setting),
-        Some(why) => Err(SettingError::PerNode { key: key.to_owned(), why }),
+        Some(why) => Err(SettingError::PerNode(key.to_owned(), why)),
     }
 }
 

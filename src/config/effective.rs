@@ -2,8 +2,8 @@
 
 use std::fmt::{self, Write};
 
-use super::layers::Effective;
-use super::{Config, Setting, SettingPlace};
+use super::layers::EffectiveValue;
+use super::{Config, SettingPlace};
 use crate::encryption::without_secrets;
 
 impl Config {
@@ -15,7 +15,7 @@ impl Config {
             None => "# From flags and defaults; no configuration file was found.\n".to_owned(),
         };
         let mut section = "";
-        for Effective { setting, value, place } in &self.effective {
+        for EffectiveValue { setting, value, place } in &self.effective {
             let (of, key) = setting.key.rsplit_once('.').unwrap_or(("", setting.key));
             if of != section {
                 section = of;
@@ -30,36 +30,25 @@ impl Config {
         }
         text
     }
+
+    /// The settings with another value in `new`.
+    pub fn changes_to<'n>(&self, new: &'n Config) -> Vec<&'n EffectiveValue> {
+        let pairs = self.effective.iter().zip(&new.effective);
+        pairs.filter(|(old, new)| old.value != new.value).map(|(_, new)| new).collect()
+    }
 }
 
 /// The longest value that a log line shows, in bytes. A list can have megabytes.
 const MAX_LOGGED: usize = 2000;
 
-/// A setting that differs between two configurations.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct SettingChange {
-    /// The setting.
-    pub setting: Setting,
-    /// Its new value in TOML. `None` if it is not set any more.
-    pub value: Option<String>,
-}
-
-impl fmt::Display for SettingChange {
+/// The setting with its new value, for the log.
+impl fmt::Display for EffectiveValue {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.value {
             Some(value) if value.len() > MAX_LOGGED => write!(f, "{} ({} bytes)", self.setting.key, value.len()),
             Some(value) => write!(f, "{} = {}", self.setting.key, without_secrets(value)),
             None => write!(f, "{} is not set any more", self.setting.key),
         }
-    }
-}
-
-impl Config {
-    /// The settings with another value in `new`.
-    pub fn changes_to(&self, new: &Config) -> Vec<SettingChange> {
-        let pairs = self.effective.iter().zip(&new.effective);
-        let changed = pairs.filter(|(old, new)| old.value != new.value);
-        changed.map(|(_, new)| SettingChange { setting: new.setting, value: new.value.clone() }).collect()
     }
 }
 

@@ -9,7 +9,7 @@ use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
 use super::settings::SETTINGS;
-use super::{ConfigError, SettingPlace};
+use super::{ConfigError, ConfigErrors, SettingPlace};
 use crate::named_file::read_soon;
 use crate::text::legible;
 
@@ -36,7 +36,7 @@ pub(super) struct Document<'s> {
 
 impl ConfigText {
     /// Reads the requested file, which must exist, or else the first existing one of the usual files.
-    pub(super) fn find(wanted: Option<&Path>, usual: &[&Path]) -> Result<Option<ConfigText>, ConfigError> {
+    pub(super) fn find(wanted: Option<&Path>, usual: &[&Path]) -> Result<Option<ConfigText>, ConfigErrors> {
         let candidates = wanted.map_or(usual.to_vec(), |path| vec![path]);
         for path in candidates {
             match read_soon(path, MAX_BYTES) {
@@ -45,7 +45,7 @@ impl ConfigText {
                 Err(error) => {
                     let place = SettingPlace::Flag("--config");
                     let message = format!("cannot read {}: {error}", path.display());
-                    return Err(ConfigError { place, message });
+                    return Err(ConfigErrors(vec![ConfigError { place, message }]));
                 }
             }
         }
@@ -53,16 +53,15 @@ impl ConfigText {
     }
 
     /// Takes a file as any editor saves it.
-    fn decode(path: &Path, bytes: &[u8]) -> Result<ConfigText, ConfigError> {
-        let text = legible(bytes).into_owned();
-        String::from_utf8(text)
-            .map(|text| ConfigText { path: path.to_owned(), text: text.trim_start_matches('\u{feff}').to_owned() })
-            .map_err(|error| {
-                let valid = error.utf8_error().valid_up_to();
-                let text = String::from_utf8_lossy(&error.as_bytes()[..valid]).into_owned();
-                let place = ConfigText { path: path.to_owned(), text }.place(valid..valid);
-                ConfigError { place, message: "this letter is not in UTF-8; save the file as UTF-8".to_owned() }
-            })
+    fn decode(path: &Path, bytes: &[u8]) -> Result<ConfigText, ConfigErrors> {
+        let text = String::from_utf8(legible(bytes).into_owned()).map_err(|error| {
+            let valid = error.utf8_error().valid_up_to();
+            let text = String::from_utf8_lossy(&error.as_bytes()[..valid]).into_owned();
+            let place = ConfigText { path: path.to_owned(), text }.place(valid..valid);
+            let message = "this letter is not in UTF-8; save the file as UTF-8".to_owned();
+            ConfigErrors(vec![ConfigError { place, message }])
+        })?;
+        Ok(ConfigText { path: path.to_owned(), text: text.trim_start_matches('\u{feff}').to_owned() })
     }
 
     /// Parses the file. Continues after errors, to find all of them.
@@ -125,7 +124,7 @@ impl<'s> Document<'s> {
                 "" => key.get_ref().to_string(),
                 prefix => format!("{prefix}.{}", key.get_ref()),
             };
-            if SETTINGS.iter().any(|setting| setting.key == path) {
+            if is_setting(&path) {
                 self.values.insert(path, value);
             } else if is_section(&path) {
                 let at = value.span();

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use toml::Spanned;
 use toml::de::DeValue;
 
-use super::file::{Document, article};
+use super::file::{ConfigText, Document, article};
 use super::value::{SettingValue, ValueKind};
 use super::{ConfigError, Setting, SettingPlace};
 
@@ -51,7 +51,7 @@ pub(super) struct Layers<'s> {
     /// The settings of the cluster, which count where neither the flags nor the file have a value.
     cluster: Option<Document<'s>>,
     pub errors: Vec<ConfigError>,
-    pub effective: Vec<Effective>,
+    pub effective: Vec<EffectiveValue>,
 }
 
 /// A value in a file, or in the settings of the cluster.
@@ -62,28 +62,33 @@ struct WrittenValue<'s> {
 
 /// The effective value of a setting.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct Effective {
+pub struct EffectiveValue {
+    /// The setting.
     pub setting: Setting,
     /// The value in TOML. `None` if it is not set and has no default.
     pub value: Option<String>,
+    /// Where the value comes from.
     pub place: SettingPlace,
 }
 
-impl Layers<'_> {
+impl<'s> Layers<'s> {
+    pub(super) fn new(flags: &'s Overrides, file: Option<&'s ConfigText>, cluster: Option<&'s ConfigText>) -> Self {
+        let (document, cluster) = (file.map(ConfigText::parse), cluster.map(ConfigText::parse));
+        Layers { flags, document, cluster, errors: Vec::new(), effective: Vec::new() }
+    }
+
     /// A setting with one value. After an error the default is used, only to find further errors.
     pub(super) fn one<T: SettingValue>(&mut self, setting: Setting, default: T) -> T {
-        let written = self.written(setting);
-        let (value, place) = written.unwrap_or((default, SettingPlace::Default));
-        self.note(setting, Some(toml_text(&value)), place);
+        let (value, place) = self.written(setting).unwrap_or((default, SettingPlace::Default));
+        self.effective.push(EffectiveValue { setting, value: Some(toml_text(&value)), place });
         value
     }
 
     /// A setting that can be unset.
     pub(super) fn maybe<T: SettingValue>(&mut self, setting: Setting) -> Option<T> {
-        let written = self.written(setting);
-        let place = written.as_ref().map_or(SettingPlace::Default, |(_, place)| place.clone());
-        let value = written.map(|(value, _)| value);
-        self.note(setting, value.as_ref().map(toml_text), place);
+        let (value, place) = self.written(setting).unzip();
+        let place = place.unwrap_or(SettingPlace::Default);
+        self.effective.push(EffectiveValue { setting, value: value.as_ref().map(toml_text), place });
         value
     }
 
@@ -100,7 +105,7 @@ impl Layers<'_> {
             _ => (default, SettingPlace::Default),
         };
         let text = values.iter().map(toml_text).collect::<Vec<_>>().join(", ");
-        self.note(setting, Some(format!("[{text}]")), place);
+        self.effective.push(EffectiveValue { setting, value: Some(format!("[{text}]")), place });
         values
     }
 
@@ -120,13 +125,12 @@ impl Layers<'_> {
         self.errors.push(ConfigError { place, message });
     }
 
-    /// Whether a flag sets this, while the file was found without being named. The file is then about another node.
-    pub(super) fn is_elsewhere(&self, setting: Setting) -> bool {
-        self.flags.config.is_none() && !self.flags.of(setting).is_empty()
-    }
-
-    pub(super) fn ignore_in_file(&mut self, setting: Setting) {
-        self.value_in_file(setting);
+    /// Ignores the file's value of `dependent` if a flag sets `setting`, while the file was found without being named. The file is
+    /// then about another node.
+    pub(super) fn ignore_if_overridden(&mut self, dependent: Setting, setting: Setting) {
+        if self.flags.config.is_none() && !self.flags.of(setting).is_empty() {
+            self.value_in_file(dependent);
+        }
     }
 
     fn written<T: SettingValue>(&mut self, setting: Setting) -> Option<(T, SettingPlace)> {
@@ -192,26 +196,11 @@ impl Layers<'_> {
         None
     }
 
-    fn note(&mut self, setting: Setting, value: Option<String>, place: SettingPlace) {
-        self.effective.push(Effective { setting, value, place });
-    }
-
     fn place(&self, setting: Setting, written: &WrittenValue<'_>, span: std::ops::Range<usize>) -> SettingPlace {
         if written.is_shared {
             return SettingPlace::Cluster(setting.key);
         }
         self.document.as_ref().map_or(SettingPlace::Default, |document| document.source.place(span))
-    }
-}
-
-impl<'s> Layers<'s> {
-    pub(super) fn new(flags: &'s Overrides, document: Option<Document<'s>>) -> Layers<'s> {
-        Layers { flags, document, cluster: None, errors: Vec::new(), effective: Vec::new() }
-    }
-
-    /// The same above these settings of the cluster.
-    pub(super) fn above(self, cluster: Option<Document<'s>>) -> Layers<'s> {
-        Layers { cluster, ..self }
     }
 
     fn value_in_file(&mut self, setting: Setting) -> Option<WrittenValue<'s>> {

@@ -1,6 +1,5 @@
 //! The configuration of the daemon, read from all sources.
 
-use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -8,7 +7,7 @@ use std::time::Duration;
 use ipnet::IpNet;
 
 use super::file::ConfigText;
-use super::layers::{Effective, Layers};
+use super::layers::{EffectiveValue, Layers};
 use super::resolver::{ResolverAccess, UpstreamLists, read_anchors, read_resolver};
 use super::selectors::Domain;
 use super::settings::*;
@@ -110,7 +109,7 @@ pub struct Config {
     pub file: Option<PathBuf>,
     /// The text of that file, from which the configuration is made again when the settings of the cluster change.
     pub(super) text: Option<ConfigText>,
-    pub(super) effective: Vec<Effective>,
+    pub(super) effective: Vec<EffectiveValue>,
 }
 
 /// The settings for DNS.
@@ -150,22 +149,6 @@ pub struct DnsConfig {
     pub rrl: Option<RateLimit>,
     /// DNS over TLS and QUIC, if enabled.
     pub tls: Option<EncryptedConfig>,
-}
-
-/// Why the file of the trust anchor cannot be used.
-#[derive(Debug, thiserror::Error)]
-pub enum TrustAnchorError {
-    /// It cannot be read.
-    #[error("{} cannot be read: {error}", .path.display())]
-    Unreadable {
-        /// The file.
-        path: PathBuf,
-        /// The cause.
-        error: io::Error,
-    },
-    /// This file has no valid DS or DNSKEY record.
-    #[error("{} has no valid DS or DNSKEY record", .0.display())]
-    NoAnchor(PathBuf),
 }
 
 impl DnsConfig {
@@ -230,9 +213,8 @@ impl Config {
 
     /// The path of the control socket. Other settings may be wrong: a node goes on with the earlier ones.
     pub fn control_path(overrides: &Overrides) -> Result<PathBuf, ConfigErrors> {
-        let source = ConfigText::find(overrides.config.as_deref(), &USUAL_FILES.map(Path::new));
-        let source = source.map_err(|error| ConfigErrors(vec![error]))?;
-        let mut layers = Layers::new(overrides, source.as_ref().map(ConfigText::parse));
+        let source = ConfigText::find(overrides.config.as_deref(), &USUAL_FILES.map(Path::new))?;
+        let mut layers = Layers::new(overrides, source.as_ref(), None);
         let path = read_control(&mut layers).1;
         if layers.errors.is_empty() { Ok(path) } else { Err(ConfigErrors(layers.errors)) }
     }
@@ -261,9 +243,9 @@ impl Config {
     }
 
     /// Reads the trust anchor's file again. After an error, the keys stay.
-    pub fn read_trust_anchor(&mut self) -> Result<(), TrustAnchorError> {
+    pub fn read_trust_anchor(&mut self) -> Result<(), String> {
         if let (Some(resolver), Some(file)) = (&mut self.resolver, &self.trust_anchor) {
-            resolver.anchors = read_anchors(Some(file))?;
+            resolver.anchors = Some(read_anchors(file)?);
         }
         Ok(())
     }
@@ -285,8 +267,7 @@ impl Config {
 
     /// Like [`Config::load`], with other usual places of the file.
     pub(super) fn load_among(overrides: &Overrides, usual: &[&Path]) -> Result<Config, ConfigErrors> {
-        let source = ConfigText::find(overrides.config.as_deref(), usual).map_err(|error| ConfigErrors(vec![error]))?;
-        Config::read(overrides, source, None, None)
+        Config::read(overrides, ConfigText::find(overrides.config.as_deref(), usual)?, None, None)
     }
 
     /// Reads the configuration from the flags, the text of the file, and the settings of the cluster in the same form. What
@@ -297,8 +278,7 @@ impl Config {
         cluster: Option<&ConfigText>,
         without: Option<Setting>,
     ) -> Result<Config, ConfigErrors> {
-        let mut layers = Layers::new(overrides, source.as_ref().map(ConfigText::parse));
-        layers = layers.above(cluster.map(ConfigText::parse));
+        let mut layers = Layers::new(overrides, source.as_ref(), cluster);
         if let Some(document) = &mut layers.document {
             layers.errors.append(&mut document.errors);
             without.map(|setting| document.values.remove(setting.key));
@@ -326,9 +306,7 @@ fn read(layers: &mut Layers<'_>) -> Config {
     let cluster = layers.one(CLUSTER, Label("grapevine".to_owned())).0;
     let site = layers.one(SITE, Label(DEFAULT_SITE.to_owned())).0;
     let zones = layers.one(ZONES, PathBuf::from("zones"));
-    if layers.is_elsewhere(ZONES) {
-        layers.ignore_in_file(DECLARED);
-    }
+    layers.ignore_if_overridden(DECLARED, ZONES);
     let declared = layers.list(DECLARED, Vec::new());
     let include = layers.list(INCLUDE, Vec::new());
     let (data, control) = read_control(layers);
@@ -338,22 +316,26 @@ fn read(layers: &mut Layers<'_>) -> Config {
     let (named_upstreams, resolver_access) = (UpstreamLists::read(layers), ResolverAccess::read(layers, &dns));
     let allow_resolve = resolver_access.networks();
     let (resolver, trust_anchor) = read_resolver(layers, &dns, &named_upstreams, allow_resolve.clone(), &data);
-    let policies = layers.list(RESOLVER_POLICIES, vec![POLICY_ZONE.parse().expect("a name")]);
-    let blocked = layers.one(RESOLVER_BLOCKED, BlockedReply::NoName);
-    let time_zone = layers.one(RESOLVER_TIME_ZONE, TimeZone::default());
-    let DirectoryUrl(filter_source) = layers.one(RESOLVER_FILTER_SOURCE, DirectoryUrl(FILTER_SOURCE.to_owned()));
-    let leases = layers.list(DEVICES_LEASES, USUAL_LEASE_FILES.map(PathBuf::from).to_vec());
-    let forwarders = layers.list(DEVICES_FORWARDERS, Vec::new());
-    let device_domain = read_device_domain(layers);
-    let queries = read_queries(layers, &data);
-    let probe_networks = layers.list(CHECKS_NETWORKS, Vec::new());
-    let (level, timeout) = (layers.one(UPDATE_WAIT, WaitFor::All), layers.one(UPDATE_TIMEOUT, Duration::from_secs(2)));
-    let update_wait = (level != WaitFor::Local).then_some(Wait { level, timeout });
-    let http = read_http(layers, &name, &dns);
-    let counts_answers = layers.one(METRICS_ANSWERS, false);
-    let gossip = GossipConfig::read(layers);
-    let (history, log) = (read_history(layers), read_log(layers));
     Config {
+        policies: layers.list(RESOLVER_POLICIES, vec![POLICY_ZONE.parse().expect("a name")]),
+        blocked: layers.one(RESOLVER_BLOCKED, BlockedReply::NoName),
+        time_zone: layers.one(RESOLVER_TIME_ZONE, TimeZone::default()),
+        filter_source: layers.one(RESOLVER_FILTER_SOURCE, DirectoryUrl(FILTER_SOURCE.to_owned())).0,
+        leases: layers.list(DEVICES_LEASES, USUAL_LEASE_FILES.map(PathBuf::from).to_vec()),
+        forwarders: layers.list(DEVICES_FORWARDERS, Vec::new()),
+        device_domain: read_device_domain(layers),
+        queries: read_queries(layers, &data),
+        probe_networks: layers.list(CHECKS_NETWORKS, Vec::new()),
+        update_wait: Some(Wait {
+            level: layers.one(UPDATE_WAIT, WaitFor::All),
+            timeout: layers.one(UPDATE_TIMEOUT, Duration::from_secs(2)),
+        })
+        .filter(|wait| wait.level != WaitFor::Local),
+        http: read_http(layers, &name, &dns),
+        counts_answers: layers.one(METRICS_ANSWERS, false),
+        gossip: GossipConfig::read(layers),
+        history: read_history(layers),
+        log: read_log(layers),
         name,
         cluster,
         site,
@@ -369,22 +351,7 @@ fn read(layers: &mut Layers<'_>) -> Config {
         named_upstreams,
         trust_anchor,
         resolver_access,
-        policies,
-        time_zone,
-        filter_source,
-        leases,
-        forwarders,
-        device_domain,
         allow_resolve,
-        blocked,
-        queries,
-        probe_networks,
-        update_wait,
-        http,
-        counts_answers,
-        gossip,
-        history,
-        log,
         file: None,
         text: None,
         effective: Vec::new(),
@@ -479,10 +446,9 @@ fn read_tls(layers: &mut Layers<'_>) -> Option<EncryptedConfig> {
     let listed = [(TLS_LISTEN, &tls), (TLS_HTTPS, &https), (TLS_QUIC, &quic)];
     let served = listed.iter().find(|(_, addresses)| !addresses.is_empty()).map(|(setting, _)| *setting);
     match (served, certificate, key) {
-        (Some(_), Some(certificate), Some(key)) => return Some(EncryptedConfig { tls, https, quic, certificate, key }),
+        // The HTTP interface uses them even without a listener for DNS.
+        (_, Some(certificate), Some(key)) => return Some(EncryptedConfig { tls, https, quic, certificate, key }),
         (None, None, None) => {}
-        // The HTTP interface uses them too.
-        (None, Some(certificate), Some(key)) => return Some(EncryptedConfig { tls, https, quic, certificate, key }),
         (Some(setting), ..) => layers.blame(setting, all.to_owned()),
         (None, Some(_), _) => layers.blame(TLS_CERTIFICATE, all.to_owned()),
         (None, None, Some(_)) => layers.blame(TLS_KEY, all.to_owned()),
@@ -525,16 +491,16 @@ fn read_history(layers: &mut Layers<'_>) -> HistoryConfig {
 }
 
 fn read_log(layers: &mut Layers<'_>) -> LogConfig {
+    let level = layers.one(LOG_LEVEL, LogFilter("info".to_owned())).0;
+    let format = layers.one(LOG_FORMAT, LogFormat::Text);
+    let collector = layers.maybe(LOG_DNSTAP);
+    let every = layers.one(LOG_QUERIES, Number::<0, 1_000_000_000>(collector.is_some().into())).0.into();
+    let below = layers.list(LOG_QUERIES_BELOW, Vec::new()).into_iter().map(|Domain(name)| name).collect();
+    let from = layers.list(LOG_QUERIES_FROM, Vec::new());
     LogConfig {
-        level: layers.one(LOG_LEVEL, LogFilter("info".to_owned())).0,
-        format: layers.one(LOG_FORMAT, LogFormat::Text),
-        queries: {
-            let collector = layers.maybe(LOG_DNSTAP);
-            let every = layers.one(LOG_QUERIES, Number::<0, 1_000_000_000>(collector.is_some().into())).0;
-            let (below, from) = (layers.list(LOG_QUERIES_BELOW, Vec::new()), layers.list(LOG_QUERIES_FROM, Vec::new()));
-            let below = below.into_iter().map(|Domain(name)| name).collect();
-            (every > 0).then(|| QueryLogSettings { every: every.into(), below, from, collector })
-        },
+        level,
+        format,
+        queries: Some(QueryLogSettings { every, below, from, collector }).filter(|it| it.every > 0),
     }
 }
 

@@ -24,11 +24,10 @@ mod value;
 mod tests;
 
 pub use cluster::{ClusterValues, RefusedValues, SettingError};
-pub use effective::SettingChange;
 pub use error::{ConfigError, ConfigErrors, SettingPlace};
 pub(crate) use file::{is_setting, unknown_setting};
 pub use gossip::{GOSSIP_PORT, GossipConfig, Seed};
-pub use layers::Overrides;
-pub use load::{Config, DnsConfig, FIRST_SETTINGS, FIRST_USER, HistoryConfig, HttpConfig, LogConfig, TrustAnchorError};
+pub use layers::{EffectiveValue, Overrides};
+pub use load::{Config, DnsConfig, FIRST_SETTINGS, FIRST_USER, HistoryConfig, HttpConfig, LogConfig};
 pub use settings::{Flag, SETTINGS, Setting};
 pub use value::{LogFormat, query_age};

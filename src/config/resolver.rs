@@ -9,7 +9,7 @@ use ipnet::IpNet;
 
 use super::file::MAX_BYTES;
 use super::layers::Layers;
-use super::load::{DnsConfig, TrustAnchorError, loopback};
+use super::load::{DnsConfig, loopback};
 use super::route;
 use super::selectors::{Dns64Exception, Domain, RecordNetwork};
 use super::settings::*;
@@ -18,7 +18,7 @@ use crate::named_file::read_soon;
 use crate::net::{Dns64, allowed_networks};
 use crate::netlink::links;
 use crate::resolver::{Anchors, ResolverSettings, RootZone, UPSTREAM_SOCKETS, UpstreamAddress, UpstreamOrder};
-use crate::text::text_of;
+use crate::text::into_text;
 
 /// The cache keeps no answer for longer than a day.
 const MAX_TTL: u32 = 86_400;
@@ -63,11 +63,8 @@ pub(super) fn read_resolver(
     // Full recursion implies DNSSEC validation.
     let validate = layers.one(RESOLVER_VALIDATE, false) || named.main.contains(&NamedUpstream::root());
     let trust_anchor: Option<PathBuf> = layers.maybe(RESOLVER_TRUST_ANCHOR);
-    let anchors = if validate { read_anchors(trust_anchor.as_deref()) } else { Ok(None) };
-    let anchors = anchors.unwrap_or_else(|problem| {
-        layers.blame(RESOLVER_TRUST_ANCHOR, problem.to_string());
-        None
-    });
+    let anchors = validate.then(|| trust_anchor.as_deref().map_or_else(|| Ok(Anchors::root()), read_anchors));
+    let anchors = anchors.and_then(|read| read.map_err(|problem| layers.blame(RESOLVER_TRUST_ANCHOR, problem)).ok());
     let [upstreams, fallback, bootstrap, single_label] = named.resolved(&dns.addresses());
     let settings = ResolverSettings {
         is_without_system: upstreams.is_empty() && fallback.is_empty() && !named.main.is_empty(),
@@ -151,17 +148,11 @@ impl UpstreamLists {
 /// The name servers of a private root zone.
 fn read_root_servers(layers: &mut Layers<'_>) -> Vec<IpAddr> {
     let Some(file) = layers.maybe::<PathBuf>(RESOLVER_ROOT_HINTS) else { return Vec::new() };
-    let servers = match read_soon(&file, MAX_BYTES) {
-        Ok(bytes) => root_servers(&text_of(&bytes)),
-        Err(error) => {
-            layers.blame(RESOLVER_ROOT_HINTS, format!("{} cannot be read: {error}", file.display()));
-            return Vec::new();
-        }
-    };
-    if servers.is_empty() {
-        layers.blame(RESOLVER_ROOT_HINTS, format!("{} has no A or AAAA record", file.display()));
-    }
-    servers
+    let servers = read_text(&file).and_then(|text| match root_servers(&text) {
+        servers if servers.is_empty() => Err(format!("{} has no A or AAAA record", file.display())),
+        servers => Ok(servers),
+    });
+    servers.map_err(|problem| layers.blame(RESOLVER_ROOT_HINTS, problem)).unwrap_or_default()
 }
 
 /// The addresses in a file such as IANA's `named.root`.
@@ -170,13 +161,13 @@ fn root_servers(text: &str) -> Vec<IpAddr> {
     words.filter_map(|mut words| words.next_back()?.parse().ok()).collect()
 }
 
-/// The keys to validate with: those in a file, or else the public ones.
-pub(super) fn read_anchors(file: Option<&Path>) -> Result<Option<Anchors>, TrustAnchorError> {
-    let Some(file) = file else { return Ok(Some(Anchors::root())) };
-    let bytes =
-        read_soon(file, MAX_BYTES).map_err(|error| TrustAnchorError::Unreadable { path: file.to_owned(), error })?;
-    let anchors = Anchors::parse(&text_of(&bytes));
-    anchors.map(Some).ok_or_else(|| TrustAnchorError::NoAnchor(file.to_owned()))
+/// The keys to validate with, from a file.
+pub(super) fn read_anchors(file: &Path) -> Result<Anchors, String> {
+    Anchors::parse(&read_text(file)?).ok_or_else(|| format!("{} has no valid DS or DNSKEY record", file.display()))
+}
+
+fn read_text(file: &Path) -> Result<String, String> {
+    read_soon(file, MAX_BYTES).map(into_text).map_err(|error| format!("{} cannot be read: {error}", file.display()))
 }
 
 /// The addresses of clients on this machine. A client that asks one of the machine's own addresses has that address too.

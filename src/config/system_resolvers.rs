@@ -22,7 +22,6 @@ pub(super) fn read(own: &[SocketAddr]) -> Vec<UpstreamAddress> {
     found.into_iter().map(|socket| UpstreamAddress { socket, host: None, protocol: UpstreamProtocol::Plain }).collect()
 }
 
-/// Whether a query to this address reaches a node that answers at `own`. Where it listens on all addresses, nothing else
 /// The addresses in the file. `index` returns the number of an interface.
 fn parse(text: &str, index: impl Fn(&str) -> Option<u32>) -> Vec<SocketAddr> {
     let mut found = Vec::new();

@@ -1,7 +1,9 @@
 //! The types of settings: how each is read and written, and the description of valid values.
 
+use std::fmt::Display;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::{Path, PathBuf};
+use std::str::FromStr;
 use std::time::Duration;
 
 use ipnet::IpNet;
@@ -61,6 +63,61 @@ pub(super) trait SettingValue: Sized + Clone {
     }
 }
 
+/// A value that is a string, which `FromStr` reads and `Display` writes.
+trait TextValue: FromStr + Display + Clone {
+    /// See [`SettingValue::wanted`].
+    const WANTED: &str;
+}
+
+impl<T: TextValue> SettingValue for T {
+    fn wanted() -> String {
+        T::WANTED.to_owned()
+    }
+
+    fn parse(text: &str) -> Option<T> {
+        text.parse().ok()
+    }
+
+    fn show(&self) -> String {
+        self.to_string()
+    }
+}
+
+impl TextValue for SocketAddr {
+    const WANTED: &str = "an address with a port, such as 192.0.2.1:53 or [2001:db8::1]:53";
+}
+
+impl TextValue for IpAddr {
+    const WANTED: &str = "an address without a port, such as 192.0.2.53 or 2001:db8::53";
+}
+
+impl TextValue for Seed {
+    const WANTED: &str = "a member's name or address, with its gossip port if that is not 7946, such as ns1.example.net or 192.0.2.1:7946";
+}
+
+impl TextValue for TimeZone {
+    const WANTED: &str = "a time zone, such as Europe/Berlin or America/New_York";
+}
+
+impl TextValue for Nat64Prefix {
+    const WANTED: &str =
+        "the network of a translator, such as 64:ff9b::/96, with a prefix of 32, 40, 48, 56, 64 or 96 bits";
+}
+
+impl TextValue for Name {
+    const WANTED: &str = "a domain name, such as corp.example";
+}
+
+impl TextValue for CollectorAddress {
+    const WANTED: &str =
+        "the path of a socket, such as /run/dnstap.sock, or an address with a port, such as 192.0.2.1:6000";
+}
+
+impl TextValue for SecondaryAddress {
+    const WANTED: &str = "a secondary's address, with its port if that is not 53, such as 192.0.2.7 or [2001:db8::7]:5353, and with the \
+            name of its TSIG key if it needs one, such as 192.0.2.7#xfr";
+}
+
 /// Settings that are one of several words.
 macro_rules! words {
     ($($type:ident: $wanted:literal { $($word:literal => $value:ident),+ })+) => {$(
@@ -87,6 +144,7 @@ words! {
     WaitFor: "all, quorum or local" { "all" => All, "quorum" => Quorum, "local" => Local }
     UpstreamOrder: "fastest or given" { "fastest" => Fastest, "given" => Given }
     ClientDetail: "whole, networks or none" { "whole" => Whole, "networks" => Networks, "none" => None }
+    NotifyMode: "yes, explicit or no" { "yes" => Yes, "explicit" => Explicit, "no" => No }
     LogFormat: "text or json" { "text" => Text, "json" => Json }
 }
 
@@ -112,34 +170,6 @@ impl SettingValue for Label {
     }
 }
 
-impl SettingValue for SocketAddr {
-    fn wanted() -> String {
-        "an address with a port, such as 192.0.2.1:53 or [2001:db8::1]:53".to_owned()
-    }
-
-    fn parse(text: &str) -> Option<SocketAddr> {
-        text.parse().ok()
-    }
-
-    fn show(&self) -> String {
-        self.to_string()
-    }
-}
-
-impl SettingValue for IpAddr {
-    fn wanted() -> String {
-        "an address without a port, such as 192.0.2.53 or 2001:db8::53".to_owned()
-    }
-
-    fn parse(text: &str) -> Option<IpAddr> {
-        text.parse().ok()
-    }
-
-    fn show(&self) -> String {
-        self.to_string()
-    }
-}
-
 impl SettingValue for PathBuf {
     fn wanted() -> String {
         "a path".to_owned()
@@ -155,21 +185,6 @@ impl SettingValue for PathBuf {
 
     fn within(self, directory: &Path) -> PathBuf {
         directory.join(self)
-    }
-}
-
-impl SettingValue for Seed {
-    fn wanted() -> String {
-        "a member's name or address, with its gossip port if that is not 7946, such as ns1.example.net or 192.0.2.1:7946"
-            .to_owned()
-    }
-
-    fn parse(text: &str) -> Option<Seed> {
-        text.parse().ok()
-    }
-
-    fn show(&self) -> String {
-        self.to_string()
     }
 }
 
@@ -201,20 +216,6 @@ impl SettingValue for IpNet {
     }
 }
 
-impl SettingValue for TimeZone {
-    fn wanted() -> String {
-        "a time zone, such as Europe/Berlin or America/New_York".to_owned()
-    }
-
-    fn parse(text: &str) -> Option<TimeZone> {
-        text.parse().ok()
-    }
-
-    fn show(&self) -> String {
-        self.to_string()
-    }
-}
-
 /// An HTTP URL to which file names can be appended.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct DirectoryUrl(pub(super) String);
@@ -232,48 +233,6 @@ impl SettingValue for DirectoryUrl {
 
     fn show(&self) -> String {
         self.0.clone()
-    }
-}
-
-impl SettingValue for Nat64Prefix {
-    fn wanted() -> String {
-        "the network of a translator, such as 64:ff9b::/96, with a prefix of 32, 40, 48, 56, 64 or 96 bits".to_owned()
-    }
-
-    fn parse(text: &str) -> Option<Nat64Prefix> {
-        text.parse().ok()
-    }
-
-    fn show(&self) -> String {
-        self.to_string()
-    }
-}
-
-impl SettingValue for Name {
-    fn wanted() -> String {
-        "a domain name, such as corp.example".to_owned()
-    }
-
-    fn parse(text: &str) -> Option<Name> {
-        text.parse().ok()
-    }
-
-    fn show(&self) -> String {
-        self.to_string()
-    }
-}
-
-impl SettingValue for CollectorAddress {
-    fn wanted() -> String {
-        "the path of a socket, such as /run/dnstap.sock, or an address with a port, such as 192.0.2.1:6000".to_owned()
-    }
-
-    fn parse(text: &str) -> Option<CollectorAddress> {
-        text.parse().ok()
-    }
-
-    fn show(&self) -> String {
-        self.to_string()
     }
 }
 
@@ -366,22 +325,6 @@ pub(super) fn upstream_advice(text: &str) -> Option<String> {
     is_name.then(|| format!("write {form}"))
 }
 
-impl SettingValue for SecondaryAddress {
-    fn wanted() -> String {
-        "a secondary's address, with its port if that is not 53, such as 192.0.2.7 or [2001:db8::7]:5353, and with the \
-            name of its TSIG key if it needs one, such as 192.0.2.7#xfr"
-            .to_owned()
-    }
-
-    fn parse(text: &str) -> Option<SecondaryAddress> {
-        text.parse().ok()
-    }
-
-    fn show(&self) -> String {
-        self.to_string()
-    }
-}
-
 impl SettingValue for BlockedReply {
     fn wanted() -> String {
         "nxdomain, nodata, refused, or an address such as 0.0.0.0 or 192.0.2.1,2001:db8::1".to_owned()
@@ -417,20 +360,6 @@ impl SettingValue for BlockedReply {
                 both.into_iter().flatten().map(|address| address.to_string()).collect::<Vec<_>>().join(",")
             }
         }
-    }
-}
-
-impl SettingValue for NotifyMode {
-    fn wanted() -> String {
-        "yes, explicit or no".to_owned()
-    }
-
-    fn parse(text: &str) -> Option<NotifyMode> {
-        NotifyMode::ALL.into_iter().find(|mode| mode.to_string() == text)
-    }
-
-    fn show(&self) -> String {
-        self.to_string()
     }
 }
 
