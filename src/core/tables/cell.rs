@@ -46,7 +46,7 @@ impl Author {
 }
 
 /// The place of a value in a row. Concurrent writes leave several cells in one register.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Register {
     pub(super) instance: String,
     pub(super) field: String,
@@ -60,7 +60,7 @@ impl Register {
     }
 }
 
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Cell {
     pub(super) register: Register,
     /// The value in JSON, or the position of an element. `None` is a tombstone.

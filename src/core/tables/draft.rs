@@ -12,6 +12,7 @@ use super::migration;
 use super::slot::{Decoded, Trouble};
 use super::slot_edit::SlotEdit;
 use super::store::{RowId, Tables};
+use super::undo::RowDelta;
 use crate::access::CredentialId;
 use crate::zone::{Change, Record, RecordKey};
 
@@ -22,28 +23,28 @@ const MAX_CELL: usize = 65_000;
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum TableError {
     /// The key is in use.
-    #[error("there is a {} {} already", .0.schema().noun, .0.key)]
+    #[error("there is a {0} already")]
     Exists(RowId),
     /// The key is not in use.
-    #[error("there is no {} {}", .0.schema().noun, .0.key)]
+    #[error("there is no {0}")]
     Missing(RowId),
     /// The row is invalid.
     #[error(transparent)]
     Invalid(InvalidRow),
     /// One value is too long.
-    #[error("a value of {} {} is longer than {MAX_CELL} bytes", .0.schema().noun, .0.key)]
+    #[error("a value of {0} is longer than {MAX_CELL} bytes")]
     TooLong(RowId),
     /// The row has a secret, and the cluster has no key.
     #[error("the cluster has no key to seal it with")]
     NoKey,
     /// A later release has written the row.
-    #[error("{} {} was written by a later release; change it on an upgraded node", .0.schema().noun, .0.key)]
+    #[error("{0} was written by a later release; change it on an upgraded node")]
     Later(RowId),
     /// An undo does not find the row as the change left it.
-    #[error("{} {} has changed since; undo the later change first", .0.schema().noun, .0.key)]
+    #[error("{0} has changed since; undo the later change first")]
     ChangedSince(RowId),
     /// An undo would restore a conflict, or a state that another change has replaced.
-    #[error("{} {} has had other changes that this undo would revert; add or set it again instead", .0.schema().noun, .0.key)]
+    #[error("{0} has had other changes that this undo would revert; add or set it again instead")]
     Ambiguous(RowId),
     /// An undo needs a secret that cannot be decrypted.
     #[error("its {0} is encrypted with a cluster key that has since been rotated; make the opposite change instead")]
@@ -127,8 +128,7 @@ pub struct TableDraft {
     pub(super) tables: Tables,
     pub(super) author: Author,
     changed: BTreeSet<RowId>,
-    removed: BTreeSet<RecordKey>,
-    added: BTreeSet<RecordKey>,
+    delta: RowDelta,
     /// The authors of re-encrypted records in old forms.
     kept_authors: BTreeMap<RecordKey, Author>,
 }
@@ -137,8 +137,8 @@ impl TableDraft {
     /// Begins with these tables.
     pub fn new(mut tables: Tables, author: Author) -> TableDraft {
         tables.hide(&BTreeSet::new());
-        let (removed, added, changed, kept_authors) = Default::default();
-        TableDraft { before: tables.clone(), tables, author, changed, removed, added, kept_authors }
+        let (delta, changed, kept_authors) = Default::default();
+        TableDraft { before: tables.clone(), tables, author, changed, delta, kept_authors }
     }
 
     /// The tables with the changes so far.
@@ -167,10 +167,9 @@ impl TableDraft {
             _ => {}
         }
         let fields = row.as_ref().map(|(_, fields)| fields);
-        fields
-            .and_then(|fields| (schema.read)(fields))
-            .map_or(Ok(()), |row| row.check())
-            .map_err(TableError::Invalid)?;
+        if let Some(row) = fields.and_then(schema.read) {
+            row.check().map_err(TableError::Invalid)?;
+        }
         let before = images.iter().flatten().next().map(|image| &image.fields);
         let is_settled = matches!(&images[..], [Some(image)] if image.overruled.is_empty());
         if is_settled && before == fields && !decoded.has(Unreadable::Locked) {
@@ -190,7 +189,7 @@ impl TableDraft {
             self.edit(&removed, &added);
         }
         let description = (schema.describe)(before, fields);
-        Ok(if description.is_empty() && is_later { format!("{} {} removed", schema.noun, id.key) } else { description })
+        Ok(if description.is_empty() && is_later { format!("{id} removed") } else { description })
     }
 
     fn encode(&self, id: &RowId, cell: &Cell) -> Result<RecordKey, TableError> {
@@ -245,16 +244,7 @@ impl TableDraft {
 
     pub(super) fn edit(&mut self, removed: &[RecordKey], added: &[RecordKey]) {
         self.changed.extend(self.tables.apply(removed, added));
-        for record in removed {
-            if !self.added.remove(record) {
-                self.removed.insert(record.clone());
-            }
-        }
-        for record in added {
-            if !self.removed.remove(record) {
-                self.added.insert(record.clone());
-            }
-        }
+        self.delta.record(removed.to_vec(), added.to_vec());
     }
 
     /// The credentials that the changes revoke.
@@ -269,16 +259,17 @@ impl TableDraft {
 
     /// The number of cells and old forms that the changes remove and add.
     pub fn size(&self) -> usize {
-        self.removed.len() + self.added.len()
+        self.delta.removed.len() + self.delta.added.len()
     }
 
     /// The edit of the catalog.
-    pub fn finish(mut self) -> Vec<Change> {
+    pub fn finish(self) -> Vec<Change> {
+        let RowDelta { mut removed, mut added } = self.delta;
         let author = |record: &RecordKey| self.kept_authors.get(record).unwrap_or(&self.author);
-        let (old_notes, new_notes) = migration::author_notes(&self.removed, &self.added, author, self.before.context());
-        self.removed.extend(old_notes);
-        self.added.extend(new_notes);
+        let (old_notes, new_notes) = migration::author_notes(&removed, &added, author, self.before.context());
+        removed.extend(old_notes);
+        added.extend(new_notes);
         let add = |RecordKey { owner, rtype, rdata }| Change::Add(Record { owner, rtype, ttl: 0, rdata });
-        self.removed.into_iter().map(Change::Remove).chain(self.added.into_iter().map(add)).collect()
+        removed.into_iter().map(Change::Remove).chain(added.into_iter().map(add)).collect()
     }
 }

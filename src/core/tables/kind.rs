@@ -1,7 +1,6 @@
 //! The declaration of a kind of configuration, and its type-erased form.
 
 use std::any::Any;
-use std::fmt;
 use std::sync::Arc;
 
 use serde::Serialize;
@@ -278,20 +277,6 @@ impl Schema {
     /// Whether this is the schema of a kind.
     pub fn is<K: Kind>(&self) -> bool {
         self.table == K::TABLE
-    }
-}
-
-impl PartialEq for Schema {
-    fn eq(&self, other: &Schema) -> bool {
-        self.table == other.table
-    }
-}
-
-impl Eq for Schema {}
-
-impl fmt::Debug for Schema {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.table)
     }
 }
 

@@ -35,16 +35,10 @@ pub struct ListedRow {
 impl Tables {
     /// The rows of a table, in the order of their keys. `policy` has the blocking configuration, including its records.
     pub fn listing(&self, schema: &Schema, policy: &PolicyRows) -> Vec<ListedRow> {
-        let listed = |key: &String, mut all: Fields, author: &Author| {
+        let listed = |key: &String, mut all: Fields, Author { at_ms, node, who }: &Author| {
             let shown = |field: &Field| Some((field.name.to_owned(), shown(field, all.remove(field.name)?)));
             let fields = schema.fields.iter().filter(|field| field.is_listed).filter_map(shown).collect();
-            ListedRow {
-                key: key.clone(),
-                fields,
-                who: author.who.clone(),
-                node: author.node.clone(),
-                changed_ms: author.at_ms,
-            }
+            ListedRow { key: key.clone(), fields, who: who.clone(), node: node.clone(), changed_ms: *at_ms }
         };
         if !schema.is_policy() {
             return self.untyped(schema.table).map(|(key, row)| listed(key, row.value.fields(), &row.author)).collect();

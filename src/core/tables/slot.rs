@@ -65,10 +65,6 @@ impl StoredRow {
         let value = (&*self.value as &dyn Any).downcast_ref()?;
         Some(Row { value, author: Some(&self.author).filter(|author| author.at_ms > 0), overruled: &self.overruled })
     }
-
-    pub(super) fn alias(&self) -> Option<String> {
-        self.value.alias()
-    }
 }
 
 /// The records of a key, decoded.
@@ -116,6 +112,18 @@ impl<'r> Decoded<'r> {
     pub(super) fn images(&self, schema: &Schema) -> Vec<Option<Image>> {
         if self.has(Unreadable::Later) { vec![None] } else { self.registers(schema).rows() }
     }
+
+    /// The tombstones that hide nothing at present, each with its time.
+    pub(super) fn tombstones(&self) -> impl Iterator<Item = (u64, &'r RecordKey)> {
+        let is_tombstone = |(cell, _): &&(Cell, _)| cell.value.is_none();
+        let (tombstones, values): (Vec<_>, Vec<_>) = self.cells.iter().partition(is_tombstone);
+        let mut registers = HashSet::<_>::from_iter(tombstones.iter().map(|(cell, _)| &cell.register));
+        for (cell, _) in values {
+            registers.remove(&cell.register);
+        }
+        let unused = tombstones.into_iter().filter(move |(cell, _)| registers.contains(&cell.register));
+        unused.filter_map(|(cell, record)| Some((cell.author.at_ms, (*record)?)))
+    }
 }
 
 /// See the module.
@@ -151,20 +159,6 @@ impl Slot {
         }
         let oldest_tombstone_ms = decoded.tombstones().map(|(at_ms, _)| at_ms).min();
         Slot { rows, troubles, oldest_tombstone_ms, records }
-    }
-}
-
-impl<'r> Decoded<'r> {
-    /// The tombstones that hide nothing at present, each with its time.
-    pub(super) fn tombstones(&self) -> impl Iterator<Item = (u64, &'r RecordKey)> {
-        let is_tombstone = |(cell, _): &&(Cell, _)| cell.value.is_none();
-        let (tombstones, values): (Vec<_>, Vec<_>) = self.cells.iter().partition(is_tombstone);
-        let mut registers = HashSet::<_>::from_iter(tombstones.iter().map(|(cell, _)| &cell.register));
-        for (cell, _) in values {
-            registers.remove(&cell.register);
-        }
-        let unused = tombstones.into_iter().filter(move |(cell, _)| registers.contains(&cell.register));
-        unused.filter_map(|(cell, record)| Some((cell.author.at_ms, (*record)?)))
     }
 }
 

@@ -8,6 +8,7 @@ use serde_json::Value;
 use super::cell::{Author, Cell, Override, PRESENCE, Register, digest};
 use super::kind::{Fields, Merge, Schema};
 use super::merge::Registers;
+use super::ordered_set::OrderedSet;
 use super::slot::Decoded;
 use super::{migration, order};
 use crate::zone::RecordKey;
@@ -103,17 +104,9 @@ impl<'d> SlotEdit<'d> {
         // Old forms stay, because they carry the identity of the row.
         let kept = stored.iter().filter(|cell| cell.is_old && !self.removes_old_forms);
         let mut overrides: Vec<Override> = kept.map(|cell| (self.registers.digest(cell), [0; 8])).collect();
-        let mut cell = Cell {
-            register,
-            value,
-            author: self.author.clone(),
-            overrides: Vec::new(),
-            is_old: false,
-            old_record: [0; 8],
-        };
+        let mut cell = Cell { register, value, author: self.author.clone(), ..Cell::default() };
         overrides.extend(self.earlier_values(&cell).into_iter().take(MAX_OVERRIDES));
-        let mut seen = HashSet::new();
-        cell.overrides = overrides.into_iter().filter(|digest| seen.insert(*digest)).collect();
+        cell.overrides = OrderedSet::from_iter(overrides).into_vec();
         self.cells.push(cell);
     }
 
@@ -130,8 +123,7 @@ impl<'d> SlotEdit<'d> {
         let overridden = values.iter().chain(presence).flat_map(|cell| cell.overrides.iter().copied());
         let replaced =
             values.iter().filter(|cell| cell.value != new.value).map(|cell| (cell.digest(), digest(&self.author)));
-        let mut seen = HashSet::new();
-        replaced.chain(overridden).filter(|entry| seen.insert(*entry)).collect()
+        OrderedSet::from_iter(replaced.chain(overridden)).into_vec()
     }
 
     pub(super) fn remove_all(&mut self) {

@@ -135,7 +135,7 @@ impl Tables {
         let table = self.slots.entry(id.table).or_default();
         if let Some(old) = table.get(&id.key) {
             for row in &old.rows {
-                row.alias().map(|alias| self.aliases.remove_mut(&(id.table, alias)));
+                row.value.alias().map(|alias| self.aliases.remove_mut(&(id.table, alias)));
                 row.credential.map(|credential| self.credentials.remove_mut(&credential));
             }
             for trouble in &old.troubles {
@@ -148,7 +148,7 @@ impl Tables {
             return;
         };
         for row in &slot.rows {
-            row.alias().into_iter().for_each(|alias| self.aliases.insert_mut((id.table, alias), id.key.clone()));
+            row.value.alias().into_iter().for_each(|alias| self.aliases.insert_mut((id.table, alias), id.key.clone()));
             row.credential.into_iter().for_each(|credential| self.credentials.insert_mut(credential, id.clone()));
         }
         slot.troubles.iter().for_each(|trouble| self.troubles.insert_mut((*trouble, id.clone())));

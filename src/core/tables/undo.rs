@@ -20,8 +20,8 @@ use crate::zone::{Name, Record, RecordKey, ZoneDelta};
 /// The net effect of a change on the tables.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct RowDelta {
-    removed: BTreeSet<RecordKey>,
-    added: BTreeSet<RecordKey>,
+    pub(super) removed: BTreeSet<RecordKey>,
+    pub(super) added: BTreeSet<RecordKey>,
 }
 
 /// For each row, the change that restores it. `None` if it needs none.
@@ -56,8 +56,7 @@ impl Reversal {
 
     /// The credential whose earlier access is restored, such as `token ci`.
     pub fn restored_credential(&self) -> Option<String> {
-        let id = &self.change.id;
-        (id.schema().role == Role::Credential && self.is_new).then(|| format!("{} {}", id.schema().noun, id.key))
+        (self.id().schema().role == Role::Credential && self.is_new).then(|| self.id().to_string())
     }
 }
 
@@ -67,16 +66,13 @@ impl RowDelta {
         let keys = |records: &'_ [Record]| -> Vec<RecordKey> {
             records.iter().filter(|record| is_logged(record.owner.as_wire())).map(Record::key).collect()
         };
-        for record in keys(&edit.removed) {
-            if !self.added.remove(&record) {
-                self.removed.insert(record);
-            }
-        }
-        for record in keys(&edit.added) {
-            if !self.removed.remove(&record) {
-                self.added.insert(record);
-            }
-        }
+        self.record(keys(&edit.removed), keys(&edit.added));
+    }
+
+    /// Adds the removal of some records, and then the addition of others.
+    pub(super) fn record(&mut self, removed: Vec<RecordKey>, added: Vec<RecordKey>) {
+        self.removed.extend(removed.into_iter().filter(|record| !self.added.remove(record)));
+        self.added.extend(added.into_iter().filter(|record| !self.removed.remove(record)));
     }
 
     /// The rows that count as content of a zone: the blocking configuration for `rpz`, and the local names for `imported`.

@@ -23,10 +23,13 @@ pub(super) fn text_of(Author { at_ms, node, who }: &Author) -> String {
 }
 
 fn notes(record: &RecordKey, context: Context<'_>) -> Vec<RecordKey> {
-    let Some(owner) = place(record) else { return Vec::new() };
-    let notes = context.catalog.and_then(|catalog| catalog.get(owner.as_wire())?.get(RecordType::TXT));
-    let note = |rdata| RecordKey { owner: owner.clone(), rtype: RecordType::TXT, rdata: Rdata::new(rdata) };
-    notes.into_iter().flat_map(|notes| notes.rdatas()).map(note).collect()
+    context.catalog.zip(place(record)).map(|(catalog, owner)| txt_records(catalog, &owner)).unwrap_or_default()
+}
+
+fn txt_records(catalog: &Zone, owner: &Name) -> Vec<RecordKey> {
+    let texts = catalog.get(owner.as_wire()).and_then(|entry| entry.get(RecordType::TXT));
+    let record = |rdata| RecordKey { owner: owner.clone(), rtype: RecordType::TXT, rdata: Rdata::new(rdata) };
+    texts.into_iter().flat_map(|texts| texts.rdatas()).map(record).collect()
 }
 
 /// The author of a record. If several nodes wrote it concurrently, that is the first one.
@@ -59,12 +62,6 @@ pub(in crate::tables) fn is_author_note(owner: &[u8]) -> bool {
 
 /// The records whose notes are at these names. A record that was removed and added again differs only in its note.
 pub(in crate::tables) fn with_notes(catalog: &Zone, notes: &BTreeSet<Name>) -> Vec<RecordKey> {
-    let mut records = Vec::new();
-    for owner in OWNERS.iter().filter(|_| !notes.is_empty()) {
-        let texts = catalog.get(owner.as_wire()).and_then(|entry| entry.get(RecordType::TXT));
-        let record = |rdata| RecordKey { owner: owner.clone(), rtype: RecordType::TXT, rdata: Rdata::new(rdata) };
-        let all = texts.into_iter().flat_map(|texts| texts.rdatas()).map(record);
-        records.extend(all.filter(|record| place(record).is_some_and(|place| notes.contains(&place))));
-    }
-    records
+    let records = OWNERS.iter().filter(|_| !notes.is_empty()).flat_map(|owner| txt_records(catalog, owner));
+    records.filter(|record| place(record).is_some_and(|place| notes.contains(&place))).collect()
 }

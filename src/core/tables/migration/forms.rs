@@ -12,7 +12,7 @@ use crate::settings::{ClusterSetting, Setting};
 use crate::tables::kind::{Fields, to_fields};
 use crate::tables::{Kind, Schema, Trouble};
 use crate::users::{Token, User};
-use crate::zone::{Name, Rdata, RecordKey, RecordType, catalog_name, rdata};
+use crate::zone::{Name, RecordKey, RecordType, catalog_name, rdata};
 
 /// A row that is read from a text: its key, its instance and its fields.
 pub(super) type OldRow = (String, String, Fields);
@@ -28,7 +28,7 @@ pub(super) struct Form {
     pub(super) read: fn(&str) -> Option<OldRow>,
 }
 
-static FORMS: [Form; 8] = [
+pub(super) static FORMS: [Form; 8] = [
     Form {
         label: "token",
         table: Token::TABLE,
@@ -36,11 +36,8 @@ static FORMS: [Form; 8] = [
         has_authors: true,
         read: |text| {
             let [name, scope, hash] = words(text)?;
-            Some((
-                name.to_owned(),
-                Token::instance_of(hash),
-                object(json!({ "name": name, "scope": scope, "hash": hash })),
-            ))
+            let fields = object(json!({ "name": name, "scope": scope, "hash": hash }));
+            Some((name.to_owned(), Token::instance_of(hash), fields))
         },
     },
     Form {
@@ -109,18 +106,8 @@ fn object(value: Value) -> Fields {
 }
 
 impl Form {
-    pub(super) fn of(table: &str) -> Option<&'static Form> {
-        FORMS.iter().find(|form| form.table == table)
-    }
-
     pub(super) fn at(owner: &[u8]) -> Option<&'static Form> {
         FORMS.iter().zip(&*OWNERS).find(|(_, own)| own.as_wire() == owner).map(|(form, _)| form)
-    }
-
-    /// The record with a text as it is stored.
-    pub(super) fn record(&self, text: &str) -> RecordKey {
-        let index = FORMS.iter().position(|form| form.table == self.table).expect("all forms are listed");
-        txt(OWNERS[index].clone(), text)
     }
 
     /// Whether a text has a secret, and should be encrypted.
@@ -135,8 +122,7 @@ impl Form {
 }
 
 pub(super) fn txt(owner: Name, text: &str) -> RecordKey {
-    let strings = text.as_bytes().chunks(255).flat_map(|chunk| [&[chunk.len() as u8], chunk].concat());
-    RecordKey { owner, rtype: RecordType::TXT, rdata: Rdata::new(strings.collect::<Vec<u8>>()) }
+    RecordKey { owner, rtype: RecordType::TXT, rdata: rdata::txt(&[text]) }
 }
 
 pub(super) fn stored_text(record: &RecordKey) -> Option<String> {
@@ -164,6 +150,6 @@ pub(in crate::tables) fn resealed(record: &RecordKey, sealer: &KeySealer) -> Opt
     let form = Form::at(record.owner.as_wire())?;
     let plain = plain(record, sealer).filter(|plain| form.is_secret(plain))?;
     let trouble = if form.is_encrypted(&stored_text(record)?) { Trouble::OldKey } else { Trouble::Unsealed };
-    let sealed = sealer.seal_text(&plain).map_or_else(|| record.clone(), |text| form.record(&text));
+    let sealed = sealer.seal_text(&plain).map_or_else(|| record.clone(), |text| txt(record.owner.clone(), &text));
     (trouble == Trouble::Unsealed || sealed != *record).then_some((trouble, sealed))
 }

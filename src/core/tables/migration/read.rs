@@ -48,7 +48,7 @@ pub(in crate::tables) fn cells(schema: &Schema, records: &[&RecordKey], context:
     let mut latest_ms = 0;
     let of_record = |record: &&RecordKey| {
         let text = plain(record, context.sealer)?;
-        let (_, instance, fields) = (Form::of(schema.table)?.read)(&text)?;
+        let (_, instance, fields) = (Form::at(record.owner.as_wire())?.read)(&text)?;
         let mut author = author_of(record, context);
         // Of keys with the same name, old nodes use the last one in the order of the records.
         if schema.is::<TsigKey>() && records.len() > 1 {
@@ -62,7 +62,7 @@ pub(in crate::tables) fn cells(schema: &Schema, records: &[&RecordKey], context:
 }
 
 pub(super) fn old_cell(register: Register, value: Option<String>, author: &Author) -> Cell {
-    Cell { register, value, author: author.clone(), overrides: Vec::new(), is_old: true, old_record: [0; 8] }
+    Cell { register, value, author: author.clone(), is_old: true, ..Cell::default() }
 }
 
 pub(super) fn row_cells(schema: &Schema, instance: &str, fields: &Fields, author: &Author) -> Vec<Cell> {

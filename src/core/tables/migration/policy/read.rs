@@ -12,7 +12,7 @@ use crate::blocking::{
 use crate::devices::Device;
 use crate::encryption::shown_url;
 use crate::tables::kind::{Fields, to_fields};
-use crate::tables::{Kind, RowId, Schema, Tables};
+use crate::tables::{Kind, OrderedSet, RowId, Schema, Tables};
 use crate::zone::{Change, Name, NameEntry, RecordType, Zone, rdata};
 
 /// The labels of blocking rules with a regular expression, a client network or a schedule. They are read elsewhere.
@@ -309,13 +309,10 @@ fn strings(rdata: &[u8]) -> Vec<String> {
 
 /// The distinct words of all records of a name. Each side of a partition can have written one record.
 fn words(texts: &Texts) -> Vec<String> {
-    let mut words: Vec<String> =
-        texts.iter().flatten().filter(|word| !word.is_empty()).map(|word| word.to_ascii_lowercase()).collect();
-    deduplicate(&mut words);
-    words
+    let words = texts.iter().flatten().filter(|word| !word.is_empty());
+    OrderedSet::from_iter(words.map(|word| word.to_ascii_lowercase())).into_vec()
 }
 
-fn deduplicate<T: Ord + Clone>(items: &mut Vec<T>) {
-    let mut seen = BTreeSet::new();
-    items.retain(|item| seen.insert(item.clone()));
+fn deduplicate<T: Ord>(items: &mut Vec<T>) {
+    *items = OrderedSet::from_iter(items.drain(..)).into_vec();
 }

@@ -18,6 +18,7 @@ use crate::blocking::{Group, ListRefresh, Pause, Subscription, group_origin, is_
 use crate::devices::Device;
 use crate::tables::RowId;
 use crate::zone::Name;
+use crate::zone::rdata::strings;
 
 /// A kind of record, with the list or the group that it is about.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -73,13 +74,9 @@ impl<'a> PolicyRecord<'a> {
 
     /// The kind of record at a name of the cluster's policy zone, in wire form.
     pub fn at(owner: &'a [u8]) -> Option<PolicyRecord<'a>> {
-        let mut labels = Vec::new();
-        let mut rest = owner;
-        while let Some((&length, tail)) = rest.split_first().filter(|(length, _)| **length > 0) {
-            let (label, tail) = tail.split_at_checked(length.into())?;
-            labels.push(std::str::from_utf8(label).ok()?);
-            rest = tail;
-        }
+        // Labels have the same encoding as character strings.
+        let labels = strings(owner).take_while(|label| !label.is_empty());
+        let labels: Vec<&str> = labels.map(|label| str::from_utf8(label).ok()).collect::<Option<_>>()?;
         match labels[..] {
             [name, label, _] => PolicyRecord::of(label, Some(name)),
             [label, _] => PolicyRecord::of(label, None),

@@ -1,6 +1,6 @@
 //! Writes the old forms as release 135870b does, so that tests have data to read.
 
-use super::super::forms::Form;
+use super::super::forms::{FORMS, Form, OWNERS, txt};
 use super::super::policy::marker;
 use crate::access::{Rule, TsigKey};
 use crate::settings::{ClusterSetting, Setting};
@@ -21,6 +21,18 @@ pub(super) fn text_of(table: &str, fields: &Fields) -> String {
         other => panic!("no test writes the old form of {other}"),
     };
     text.expect("a valid row")
+}
+
+impl Form {
+    pub(super) fn of(table: &str) -> Option<&'static Form> {
+        FORMS.iter().find(|form| form.table == table)
+    }
+
+    /// The record with a text as it is stored.
+    pub(super) fn record(&self, text: &str) -> RecordKey {
+        let index = FORMS.iter().position(|form| form.table == self.table).expect("all forms are listed");
+        txt(OWNERS[index].clone(), text)
+    }
 }
 
 impl TableDraft {
