@@ -23,7 +23,7 @@ pub struct Decisions {
     local: Arc<LocalNames>,
     views: Arc<Views>,
     /// Revocations that apply although the stored catalog does not have them yet.
-    revoked: Revocations,
+    pub(super) revoked: Revocations,
     silent: BTreeMap<Name, BTreeSet<u64>>,
     expired: BTreeSet<Name>,
 }
@@ -80,11 +80,6 @@ impl Decisions {
                 Arc::make_mut(&mut self.access).set_key(name, self.tables.get::<TsigKey>(&id.key).as_deref());
             }
         }
-    }
-
-    /// The revocations that apply although they are not stored.
-    pub(super) fn revoked(&self) -> &Revocations {
-        &self.revoked
     }
 
     /// The cluster's configuration.

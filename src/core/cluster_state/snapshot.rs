@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 use std::ops::Deref;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 use super::ClusterState;
 use crate::access::Revocations;
@@ -21,7 +21,8 @@ pub struct ClusterSnapshot {
 
 impl Default for ClusterSnapshot {
     fn default() -> ClusterSnapshot {
-        ClusterSnapshot { zones: Arc::default(), state: ClusterState::nothing(), of_views: None }
+        static EMPTY: LazyLock<Arc<ClusterState>> = LazyLock::new(Arc::default);
+        ClusterSnapshot { zones: Arc::default(), state: Arc::clone(&EMPTY), of_views: None }
     }
 }
 
@@ -72,14 +73,19 @@ impl ClusterSnapshot {
 
     /// The same snapshot, in which queries fail for these zones: they are signed, and this node lacks their keys.
     pub fn with_unsigned(&self, origins: Vec<Name>) -> ClusterSnapshot {
-        let state =
-            if origins.is_empty() { Arc::clone(&self.state) } else { Arc::new(self.state.with_unsigned(origins)) };
-        ClusterSnapshot { state, ..self.clone() }
+        let mut next = self.clone();
+        if !origins.is_empty() {
+            Arc::make_mut(&mut next.state).unsigned = origins;
+        }
+        next
     }
 
     /// The same snapshot, in which these zones are policy zones. `None` if they are already.
-    pub fn with_policy_zones(&self, origins: Vec<Name>) -> Option<ClusterSnapshot> {
-        Some(ClusterSnapshot { state: Arc::new(self.state.with_policy_zones(origins)?), ..self.clone() })
+    pub fn with_policy_zones(&self, mut origins: Vec<Name>) -> Option<ClusterSnapshot> {
+        origins.retain(|origin| *origin != self.state.policy_zone().name);
+        let mut next = (origins != self.state.kinds.policies).then(|| self.clone())?;
+        Arc::make_mut(&mut next.state).kinds.policies = origins;
+        Some(next)
     }
 
     /// The snapshot for DNS clients, from the result of [`crate::view::ViewZones::of`].

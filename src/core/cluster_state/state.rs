@@ -1,7 +1,7 @@
 //! The value, and how it follows the zones.
 
 use std::net::IpAddr;
-use std::sync::{Arc, LazyLock};
+use std::sync::Arc;
 
 use super::decisions::Decisions;
 use super::zone_kind::KindIndex;
@@ -27,7 +27,7 @@ pub struct ClusterState {
     latest: Arc<Decisions>,
     expired: Vec<Name>,
     /// Zones that are signed, but whose keys this node lacks.
-    unsigned: Vec<Name>,
+    pub(super) unsigned: Vec<Name>,
     /// See [`ZoneSet::is_incomplete`].
     is_joining: bool,
     pub(crate) reader: BlockingReader,
@@ -46,16 +46,8 @@ impl Default for ClusterState {
     }
 }
 
-/// The state of a cluster that has decided nothing.
-static NOTHING: LazyLock<Arc<ClusterState>> = LazyLock::new(Arc::default);
-
 impl ClusterState {
-    /// The state of a cluster that has decided nothing.
-    pub(super) fn nothing() -> Arc<ClusterState> {
-        Arc::clone(&NOTHING)
-    }
-
-    /// The same, if this node can open what such a key has sealed.
+    /// The state of a cluster without configuration, on a node with these cluster keys.
     pub(super) fn sealed_by(sealer: Arc<KeySealer>) -> ClusterState {
         let decisions = Arc::new(Decisions::new(Arc::clone(&sealer)));
         ClusterState {
@@ -116,9 +108,8 @@ impl ClusterState {
         let new = || Arc::new(ClientRules::new(&blocking, &rules));
         let clients = if has_new_rules { new() } else { Arc::clone(&self.clients) };
         let policy_parts = PolicyZone::with_parts(policy_zone, &rules);
-        let sealer = Arc::clone(&self.sealer);
         Arc::new(ClusterState {
-            sealer,
+            sealer: Arc::clone(&self.sealer),
             decisions,
             looked_at,
             latest,
@@ -142,7 +133,7 @@ impl ClusterState {
 
     /// The revocations that apply although they are not stored.
     pub fn revoked(&self) -> &Revocations {
-        self.latest.revoked()
+        &self.latest.revoked
     }
 
     /// The cluster's configuration.
@@ -169,19 +160,6 @@ impl ClusterState {
     pub fn is_unavailable(&self, zone: &Zone) -> bool {
         let is_own = |origin: &Name| origin == zone.origin() || zone.overlay().is_some_and(|it| it.origin() == origin);
         self.expired.contains(zone.origin()) || self.unsigned.iter().any(is_own)
-    }
-
-    /// The same state for a node that cannot sign these zones.
-    pub(super) fn with_unsigned(&self, unsigned: Vec<Name>) -> ClusterState {
-        ClusterState { unsigned, ..self.clone() }
-    }
-
-    /// See [`super::ClusterSnapshot::with_policy_zones`].
-    pub(super) fn with_policy_zones(&self, mut origins: Vec<Name>) -> Option<ClusterState> {
-        origins.retain(|origin| *origin != self.policy_zone().name);
-        let mut next = (origins != self.kinds.policies).then(|| self.clone())?;
-        next.kinds.policies = origins;
-        Some(next)
     }
 
     /// Whether the node lacks its cluster's zones or settings, and so resolves no other names.

@@ -40,7 +40,7 @@ pub struct Schedule<K> {
     added: u64,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct Entry {
     number: u64,
     next: Duration,
@@ -136,12 +136,9 @@ impl<K: Clone + Eq + Hash> Schedule<K> {
     }
 
     fn entry(&mut self, key: &K, next: Duration) -> &mut Entry {
-        if !self.entries.contains_key(key) {
+        self.entries.entry(key.clone()).or_insert_with(|| {
             self.added += 1;
-            let entry =
-                Entry { number: self.added, next, is_owned: false, is_running: false, is_requested: false, tries: 0 };
-            self.entries.insert(key.clone(), entry);
-        }
-        self.entries.get_mut(key).expect("it was just inserted")
+            Entry { number: self.added, next, ..Entry::default() }
+        })
     }
 }

@@ -34,6 +34,7 @@ pub struct WriteFailure {
     pub reason: String,
 }
 
+#[cfg(any(test, feature = "testing"))]
 impl WriteFailure {
     /// A failure because the disk is full.
     pub fn disk_full(reason: &str) -> WriteFailure {
