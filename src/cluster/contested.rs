@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::authorship::by;
 use super::edit_index::EditIndex;
-use crate::cluster::{ContestedReport, StatedValue};
+use crate::cluster::{BlamedRecord, ContestedReport, StatedValue};
 use crate::inquiry::By;
 use crate::master::{rdata_to_text, record_to_text};
 use crate::replica::{LiveStatement, Rival, Standing, StatedRrset};
@@ -62,10 +62,9 @@ pub(crate) fn contested_report(
 ) -> Option<ContestedReport> {
     let first = &statements.first()?.statement;
     let value = |live: &LiveStatement| {
-        let edit = edits.edit_of(&standing(live));
+        let BlamedRecord { edit, written_ms, .. } = edits.blame(&standing(live));
         let keep =
             settle(origin, &live.statement.owner, live.statement.rtype, &records(&live.statement).collect::<Vec<_>>());
-        let written_ms = live.stamps.last().map_or(0, |stamp| stamp.hlc.wall_ms());
         StatedValue { records: lines(&live.statement), written_ms, edit, keep }
     };
     Some(ContestedReport {

@@ -1,14 +1,13 @@
 //! Maps a zone's records to the edits that wrote them. The local history has most of them. A node that joined later
 //! received older edits as a snapshot, so it queries the other members.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::authorship::by;
 use super::handle::{Cluster, STRIDE};
-use super::members::Answers;
 use crate::admin::ApiError;
 use crate::cluster::BlamedRecord;
-use crate::inquiry::{By, EditId, FindEdits, KnownEdit};
+use crate::inquiry::{EditId, FindEdits, KnownEdit};
 use crate::master::record_to_text;
 use crate::replica::{ActorId, Authorship, Cause, Dot, HistoryEntry, Standing};
 use crate::zone::{Name, served_serial};
@@ -33,18 +32,15 @@ struct EditEntry {
     made: Option<Authorship>,
 }
 
-/// Edits with their times, in milliseconds since 1970.
-type EditTimes = BTreeMap<Dot, u64>;
-
 impl EditIndex {
     /// Finds these edits.
-    pub(crate) async fn find(cluster: &Cluster, zone: &Name, mut wanted: EditTimes) -> Result<EditIndex, ApiError> {
+    pub(crate) async fn find(cluster: &Cluster, zone: &Name, mut wanted: BTreeSet<Dot>) -> Result<EditIndex, ApiError> {
         let mut edits = EditIndex::search(cluster, zone, &mut wanted).await?;
-        let missing: Vec<EditId> = wanted.into_keys().map(id_of).take(MAX_ASKED).collect();
+        let missing: Vec<EditId> = wanted.into_iter().map(id_of).take(MAX_ASKED).collect();
         if !missing.is_empty() {
-            let Answers { replies, .. } =
+            let answers =
                 cluster.members.ask_all(&*cluster.node_status().await, FindEdits(zone.clone(), missing)).await;
-            let found = replies.into_iter().flat_map(|(_, found)| found);
+            let found = answers.replies.into_iter().flat_map(|(_, found)| found);
             edits.elsewhere = found.map(|edit| (dot_of(&edit.id), edit)).collect();
         }
         Ok(edits)
@@ -52,7 +48,7 @@ impl EditIndex {
 
     /// Searches the history from the newest entry, until all edits are found or the history ends. Only the others stay
     /// in `wanted`.
-    async fn search(cluster: &Cluster, zone: &Name, wanted: &mut EditTimes) -> Result<EditIndex, ApiError> {
+    async fn search(cluster: &Cluster, zone: &Name, wanted: &mut BTreeSet<Dot>) -> Result<EditIndex, ApiError> {
         let mut edits = EditIndex::default();
         let mut older_than = None;
         while !wanted.is_empty() {
@@ -70,17 +66,16 @@ impl EditIndex {
         Ok(edits)
     }
 
-    fn take_in(&mut self, entry: &HistoryEntry, wanted: &mut EditTimes) {
+    fn take_in(&mut self, entry: &HistoryEntry, wanted: &mut BTreeSet<Dot>) {
         let made = entry.cause.made().cloned();
         let found = EditEntry { what: entry.cause.to_string(), serial: entry.after.map(served_serial), made };
         match (&entry.cause, &found.made) {
-            (Cause::Edit(_), Some(made)) if wanted.contains_key(&made.dot) => {
-                wanted.remove(&made.dot);
+            (Cause::Edit(_), Some(made)) if wanted.remove(&made.dot) => {
                 self.by_dot.insert(made.dot, found);
             }
             (Cause::Created(_) | Cause::Switched(_), _) if self.first.is_none() => {
                 // Otherwise this node received a later version, and another one knows the first serial.
-                if let Some(dot) = entry.first_content().filter(|dot| wanted.remove(dot).is_some()) {
+                if let Some(dot) = entry.first_content().filter(|dot| wanted.remove(dot)) {
                     self.by_dot.insert(dot, found.clone());
                 }
                 self.first = Some(found);
@@ -91,7 +86,8 @@ impl EditIndex {
 
     /// A record with the known details of its edit.
     pub(crate) fn blame(&self, standing: &Standing) -> BlamedRecord {
-        let (dot, written_ms) = newest(standing).expect("a live record has a write");
+        let newest = standing.stamps.last().expect("a live record has a write");
+        let (dot, written_ms) = (newest.dot, newest.hlc.wall_ms());
         let edited = self.by_dot.get(&dot);
         let found = edited.or(self.first.as_ref().filter(|_| written_ms == 0));
         let elsewhere = self.elsewhere.get(&dot);
@@ -109,17 +105,10 @@ impl EditIndex {
     }
 }
 
-impl EditIndex {
-    /// The edit that a record, or what stands for one, comes from.
-    pub(super) fn edit_of(&self, standing: &Standing) -> Option<By> {
-        self.blame(standing).edit
-    }
-}
-
 impl Cluster {
     /// The edits of another member's request that are in this node's history.
     pub(crate) async fn known_edits(&self, zone: &Name, wanted: &[EditId]) -> Vec<KnownEdit> {
-        let mut wanted: EditTimes = wanted.iter().take(MAX_ASKED).map(|id| (dot_of(id), 0)).collect();
+        let mut wanted: BTreeSet<Dot> = wanted.iter().take(MAX_ASKED).map(dot_of).collect();
         // The other member treats an error like an unknown edit.
         let found = EditIndex::search(self, zone, &mut wanted).await.unwrap_or_default();
         let known = |(dot, entry): (Dot, EditEntry)| {
@@ -130,12 +119,8 @@ impl Cluster {
 }
 
 /// The edits that records come from.
-pub(crate) fn edits_of<'a>(standings: impl IntoIterator<Item = &'a Standing>) -> EditTimes {
-    standings.into_iter().filter_map(newest).collect()
-}
-
-fn newest(standing: &Standing) -> Option<(Dot, u64)> {
-    standing.stamps.last().map(|stamp| (stamp.dot, stamp.hlc.wall_ms()))
+pub(crate) fn edits_of<'a>(standings: impl IntoIterator<Item = &'a Standing>) -> BTreeSet<Dot> {
+    standings.into_iter().filter_map(|standing| Some(standing.stamps.last()?.dot)).collect()
 }
 
 pub(crate) fn id_of(dot: Dot) -> EditId {

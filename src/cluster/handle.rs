@@ -47,9 +47,7 @@ pub(crate) enum CommandFailed {
 impl Cluster {
     /// Executes a command of a background job. Unlike a client, it waits without a time limit.
     pub(crate) async fn execute(&self, command: Command) -> Result<Applied, CommandFailed> {
-        let (reply, result) = oneshot::channel();
-        self.commands.send((command, reply)).await.map_err(|_| CommandFailed::Stopping)?;
-        Ok(result.await.map_err(|_| CommandFailed::Stopping)??)
+        Ok(exchange(&self.commands, command).await.ok_or(CommandFailed::Stopping)??)
     }
 
     /// The node's current status. If the node does not answer in time, its last one.
@@ -78,15 +76,13 @@ impl Cluster {
 
     /// Like [`Cluster::submit`], for a caller that handles some refusals.
     pub(crate) async fn result_of(&self, command: Command) -> Result<Result<Applied, CommandError>, ApiError> {
-        let ((reply, result), longer) =
-            (oneshot::channel(), command.wait().map_or(Duration::ZERO, |wait| wait.timeout));
-        ask_within(longer, self.commands.send((command, reply)), result).await
+        let wait = command.wait().map_or(Duration::ZERO, |wait| wait.timeout);
+        ask(&self.commands, command, wait).await
     }
 
     /// Sends an inspection request to the node.
     pub(crate) async fn inspect(&self, question: Inspection) -> Result<InspectionResult, ApiError> {
-        let (reply, answer) = oneshot::channel();
-        Ok(ask(self.questions.send((question, reply)), answer).await??)
+        Ok(ask(&self.questions, question, Duration::ZERO).await??)
     }
 
     /// Whether this node serves a zone as a primary zone. After a merge, it can also be configured as a secondary one.
@@ -103,9 +99,8 @@ impl Cluster {
     ) -> Result<HistoryPage, ApiError> {
         let (limit, mut stride, mut entries) = (limit.max(1), limit, Vec::new());
         loop {
-            let (reply, answer) = oneshot::channel();
             let query = HistoryQuery { set: None, zone: zone.cloned(), older_than, limit: stride };
-            let page = ask(self.history.send((query, reply)), answer).await??;
+            let page = ask(&self.history, query, Duration::ZERO).await??;
             older_than = page.entries.last().map(|(number, _)| *number);
             let has_observations = page.entries.iter().any(|(_, entry)| entry.is_derived());
             entries.extend(page.entries.into_iter().filter(|(_, entry)| !entry.is_derived()));
@@ -127,10 +122,9 @@ impl Cluster {
     ) -> Result<Vec<(u64, HistoryEntry)>, ApiError> {
         let mut entries = Vec::new();
         loop {
-            let (reply, answer) = oneshot::channel();
             let older_than = entries.last().map(|(number, _)| *number);
             let query = HistoryQuery { set: Some(key), zone: zone.cloned(), older_than, limit: STRIDE };
-            let page = ask(self.history.send((query, reply)), answer).await??;
+            let page = ask(&self.history, query, Duration::ZERO).await??;
             entries.extend(page.entries);
             if !page.more {
                 return Ok(entries.into_iter().rev().collect());
@@ -177,32 +171,24 @@ impl Cluster {
 /// How long the node may take for a command. No disk should need as long.
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Sends a request to another task and waits for its answer.
-pub(crate) async fn ask<T, A>(
-    send: impl Future<Output = Result<(), mpsc::error::SendError<T>>>,
-    answer: oneshot::Receiver<A>,
-) -> Result<A, ApiError> {
-    ask_within(Duration::ZERO, send, answer).await
+/// Sends a request to another task and waits for its answer. `None` if that task has stopped.
+pub(super) async fn exchange<Q, A>(task: &mpsc::Sender<(Q, oneshot::Sender<A>)>, request: Q) -> Option<A> {
+    let (reply, answer) = oneshot::channel();
+    task.send((request, reply)).await.ok()?;
+    answer.await.ok()
 }
 
-/// Like [`ask`], with another time limit.
-async fn ask_within<T, A>(
-    longer: Duration,
-    send: impl Future<Output = Result<(), mpsc::error::SendError<T>>>,
-    answer: oneshot::Receiver<A>,
-) -> Result<A, ApiError> {
-    let exchange = async {
-        send.await.map_err(|_| ApiError::stopping())?;
-        answer.await.map_err(|_| ApiError::stopping())
-    };
-    tokio::time::timeout(COMMAND_TIMEOUT + longer, exchange).await.unwrap_or_else(|_| {
+/// Like [`exchange`], for a client. `longer` extends the time limit.
+async fn ask<Q, A>(task: &mpsc::Sender<(Q, oneshot::Sender<A>)>, request: Q, longer: Duration) -> Result<A, ApiError> {
+    let Ok(answer) = tokio::time::timeout(COMMAND_TIMEOUT + longer, exchange(task, request)).await else {
         let message = format!(
             "the edit is not stored yet after {} s, but may be soon: `grapevine change list` then shows it; \
              a large edit can keep the node busy, and `grapevine status` says whether its disk fails",
             COMMAND_TIMEOUT.as_secs()
         );
-        Err(ApiError::new(StatusCode::GATEWAY_TIMEOUT, message))
-    })
+        return Err(ApiError::new(StatusCode::GATEWAY_TIMEOUT, message));
+    };
+    answer.ok_or_else(ApiError::stopping)
 }
 
 /// How many entries of the history are read at once in a search.

@@ -8,6 +8,7 @@ use crate::cluster::status::HealthReport;
 use crate::report::{MemberHealth, NodeDetails, NodeReport};
 
 /// The facts about the live nodes, this one included.
+#[derive(Default)]
 pub(crate) struct ClusterFacts {
     /// By name. Members that may have crashed are missing.
     pub(crate) reports: BTreeMap<String, Arc<NodeReport>>,

@@ -52,12 +52,9 @@ impl Reports {
         let zones = matches!(refresh, Refresh::Differing | Refresh::Live).then_some(node_status);
         join_all(asked.into_iter().map(|member| self.observe(member, true, zones))).await;
 
-        let (reports, health) = Default::default();
-        let mut facts = ClusterFacts { reports, health, silent: Vec::new(), unreachable: Vec::new(), lags: Vec::new() };
-        let own = facts.add(
-            &node_status.name,
-            Arc::new(self.build_report(node_status.problems.clone(), node_status.warnings.clone())),
-        );
+        let mut facts = ClusterFacts::default();
+        let report = self.build_report(node_status.problems.clone(), node_status.warnings.clone());
+        let own = facts.add(&node_status.name, Arc::new(report));
         (own.health.queries, own.measured_ms, own.clock_offset_ms) =
             (self.queries_received(), Some(node_status.at_ms), Some(0));
         let (observations, unknown) = (self.observations.lock(), Observation::default());

@@ -10,7 +10,6 @@ pub(super) mod gauge;
 pub(crate) mod lag;
 pub(crate) mod observation;
 mod observe;
-pub(crate) mod own_report;
 pub(crate) mod publish;
 pub(crate) mod state;
 pub(crate) mod watch;

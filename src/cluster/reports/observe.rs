@@ -28,7 +28,7 @@ impl Reports {
                 false if is_warm => None,
                 false => self.request_sample(member).await.map(|_| None)?,
             };
-            Some((report, Some(self.request_sample(member).await?)))
+            Some((report, self.request_sample(member).await?))
         };
         let lags = async {
             let node_status = zones.filter(|_| !member.in_sync)?;
@@ -41,7 +41,7 @@ impl Reports {
         known.silent_since = known.silent_since.or(known.asked).filter(|_| facts.is_none());
         if let Some((report, sample)) = facts {
             known.report = report.or(known.report.take());
-            known.sample = sample;
+            known.sample = Some(sample);
         }
         if let Some(lags) = lags {
             known.lags = lags;

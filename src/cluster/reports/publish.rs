@@ -3,11 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep, timeout_at};
 
-use super::own_report::LastReport;
-use super::state::Reports;
+use super::state::{LastReport, Reports};
+use crate::cluster::handle::exchange;
 use crate::host::wall_ms;
 use crate::node::{Event, Inspection, InspectionResult};
 use crate::pace::next_poll;
@@ -23,10 +22,7 @@ const JUMP_MS: u64 = 1000;
 /// Publishes this node's report whenever it changes. It never ends.
 pub(crate) async fn publish_reports(reports: Arc<Reports>) {
     loop {
-        if let Some(InspectionResult::Condition { problems, warnings, uses_tcp, members, .. }) =
-            reports.condition().await
-        {
-            reports.publish_report(problems, warnings, uses_tcp).await;
+        if let Some((_, members)) = reports.publish_report().await {
             sleep(PAUSE_PER_MEMBER * members as u32).await;
         }
         let _ = timeout_at(next_poll(POLL), reports.changed.notified()).await;
@@ -34,33 +30,27 @@ pub(crate) async fn publish_reports(reports: Arc<Reports>) {
 }
 
 impl Reports {
-    /// The problems and warnings of the core. `None` if the node is stopping.
-    async fn condition(&self) -> Option<InspectionResult> {
-        self.ask_node(Inspection::Condition).await
-    }
-
     /// Why this node's disk refuses writes. The outer `None` means that the node is stopping.
     pub(crate) async fn disk_fault(&self) -> Option<Option<DiskFault>> {
-        let InspectionResult::Condition { disk_fault, .. } = self.condition().await? else { return None };
+        let InspectionResult::Condition { disk_fault, .. } = self.ask_node(Inspection::Condition).await? else {
+            return None;
+        };
         Some(disk_fault)
     }
 
     pub(super) async fn ask_node(&self, question: Inspection) -> Option<InspectionResult> {
-        let (reply, answer) = oneshot::channel();
-        self.cluster.questions.send((question, reply)).await.ok()?;
-        answer.await.ok()?.ok()
+        exchange(&self.cluster.questions, question).await?.ok()
     }
 
     /// The current report, which is also published. `None` if the node is stopping.
     pub(crate) async fn present_report(&self) -> Option<Arc<NodeReport>> {
-        let InspectionResult::Condition { problems, warnings, uses_tcp, .. } = self.condition().await? else {
-            return None;
-        };
-        Some(self.publish_report(problems, warnings, uses_tcp).await)
+        Some(self.publish_report().await?.0)
     }
 
-    /// Builds the report from the core's problems and warnings, and publishes it if it has changed.
-    async fn publish_report(&self, problems: Vec<String>, warnings: Vec<String>, uses_tcp: bool) -> Arc<NodeReport> {
+    /// Builds the report from the core's problems and warnings, and publishes it if it has changed. Also returns the number of members.
+    async fn publish_report(&self) -> Option<(Arc<NodeReport>, usize)> {
+        let condition = self.ask_node(Inspection::Condition).await?;
+        let InspectionResult::Condition { problems, warnings, uses_tcp, members, .. } = condition else { return None };
         let mut last = self.own_report.last.lock().await;
         let mut report = NodeReport { uses_tcp, ..self.build_report(problems, warnings) };
         let expected_ms = last.clocks.1.saturating_add(last.clocks.0.elapsed().as_millis() as u64);
@@ -73,7 +63,7 @@ impl Reports {
             let clocks = if has_jumped { (Instant::now(), wall_ms()) } else { last.clocks };
             *last = LastReport { report: Arc::new(report), clocks };
         }
-        Arc::clone(&last.report)
+        Some((Arc::clone(&last.report), members))
     }
 
     /// The report without its counters and its transport.

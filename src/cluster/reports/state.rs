@@ -2,19 +2,21 @@
 
 use std::sync::{Arc, OnceLock, Weak};
 
-use tokio::sync::{Notify, watch};
+use tokio::sync::{Mutex, Notify, mpsc, watch};
+use tokio::time::Instant;
 
 use super::cluster_facts::ClusterFacts;
 use super::gauge::Gauge;
 use super::observation::Observations;
-use super::own_report::OwnReport;
 use crate::admin::Caller;
 use crate::cluster::Notice;
 use crate::cluster::handle::Cluster;
 use crate::cluster::parts::{Component, Parts};
 use crate::cluster::status::{Process, Status};
 use crate::cluster::tasks::Tasks;
+use crate::host::wall_ms;
 use crate::metrics::Metrics;
+use crate::node::Event;
 use crate::report::{NodeDetails, NodeReport};
 
 /// A feature that adds to this node's report or to the status of the cluster.
@@ -76,5 +78,28 @@ impl Reports {
         self.sources().for_each(|source| source.notices(status, facts, &mut notices));
         notices.sort_by_key(|notice| notice.audience);
         notices
+    }
+}
+
+/// The last report, and the channel to membership for the next one.
+#[derive(Debug)]
+pub struct OwnReport {
+    pub(super) site: String,
+    pub(super) membership: mpsc::Sender<Event>,
+    pub(super) last: Mutex<LastReport>,
+}
+
+#[derive(Debug)]
+pub(super) struct LastReport {
+    pub(super) report: Arc<NodeReport>,
+    /// Both clocks at the last jump.
+    pub(super) clocks: (Instant, u64),
+}
+
+impl OwnReport {
+    /// `membership` receives each new report.
+    pub fn new(site: String, membership: mpsc::Sender<Event>) -> OwnReport {
+        let last = LastReport { report: Arc::default(), clocks: (Instant::now(), wall_ms()) };
+        OwnReport { site, membership, last: Mutex::new(last) }
     }
 }
