@@ -1,6 +1,6 @@
 //! A wait for all members also covers the saved files of the edited zones.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures_util::{StreamExt, TryStreamExt, stream};
@@ -30,7 +30,7 @@ const BEFORE_DELETION: Duration = Duration::from_secs(1);
 /// The saves of the zones of an edit.
 #[derive(Default)]
 pub(super) struct Saves {
-    /// `None` if a save may still be waiting.
+    /// `None` until the first attempt to apply them.
     zones: BTreeMap<Name, Option<ZoneSaves>>,
     /// When the client's timeout ends.
     deadline: Option<Instant>,
@@ -57,20 +57,27 @@ impl Saves {
     pub(super) async fn apply_before_edit(&mut self, shared: &Transactions) -> Result<(), ApiError> {
         let Some(deadline) = self.deadline else { return Ok(()) };
         let half = Instant::now() + deadline.saturating_duration_since(Instant::now()) / 2;
-        let settled = settle(shared, self.zones.keys().cloned().collect(), half).await?;
-        self.zones.extend(settled.into_iter().map(|(zone, saves)| (zone, saves.unsettled.is_empty().then_some(saves))));
-        Ok(())
+        self.settle(shared, half).await
     }
 
     /// Adds the state of the saves to the results of the edit. Those that were not applied in time get the rest of it.
     pub(super) async fn report(mut self, shared: &Transactions, results: &mut [Edited]) -> Result<(), ApiError> {
         let Some(deadline) = self.deadline else { return Ok(()) };
-        let late = self.zones.iter().filter(|(_, saves)| saves.is_none()).map(|(zone, _)| zone.clone());
-        let again = settle(shared, late.collect(), deadline.max(Instant::now() + MIN_RETRY)).await?;
-        self.zones.extend(again.into_iter().map(|(zone, saves)| (zone, Some(saves))));
+        self.settle(shared, deadline.max(Instant::now() + MIN_RETRY)).await?;
         for edited in results {
             let ZoneSaves { held, unsettled } = self.zones.remove(&edited.origin).flatten().unwrap_or_default();
             (edited.held, edited.unsettled) = (held, unsettled);
+        }
+        Ok(())
+    }
+
+    /// Applies the saves that may still be waiting.
+    async fn settle(&mut self, shared: &Transactions, deadline: Instant) -> Result<(), ApiError> {
+        let waiting = self.zones.iter().filter(|(_, saves)| saves.as_ref().is_none_or(|it| !it.unsettled.is_empty()));
+        let zones = stream::iter(Vec::from_iter(waiting.map(|(zone, _)| zone.clone())));
+        let mut settled = zones.map(|zone| settle_one(shared, zone, deadline)).buffer_unordered(AT_ONCE);
+        while let Some((zone, saves)) = settled.try_next().await.map_err(|Stopped| ApiError::stopping())? {
+            self.zones.insert(zone, Some(saves));
         }
         Ok(())
     }
@@ -127,15 +134,6 @@ impl Transactions {
         }
         Ok(None)
     }
-}
-
-async fn settle(
-    shared: &Transactions,
-    zones: BTreeSet<Name>,
-    deadline: Instant,
-) -> Result<BTreeMap<Name, ZoneSaves>, ApiError> {
-    let settled = stream::iter(zones).map(|zone| settle_one(shared, zone, deadline)).buffer_unordered(AT_ONCE);
-    settled.try_collect().await.map_err(|Stopped| ApiError::stopping())
 }
 
 async fn settle_one(shared: &Transactions, zone: Name, deadline: Instant) -> Result<(Name, ZoneSaves), Stopped> {

@@ -93,10 +93,9 @@ impl UrlSealer {
     fn sealed(&self, zone: &Name, change: &Change) -> Option<Change> {
         let seal = |record: &RecordKey| self.sealer.sealed_list(record);
         match change {
-            Change::Add(Record { owner, rtype, ttl, rdata }) => {
-                let record = RecordKey { owner: owner.clone(), rtype: *rtype, rdata: rdata.clone() };
-                let RecordKey { owner, rtype, rdata } = seal(&record)?;
-                Some(Change::Add(Record { owner, rtype, ttl: *ttl, rdata }))
+            Change::Add(record) => {
+                let RecordKey { owner, rtype, rdata } = seal(&record.key())?;
+                Some(Change::Add(Record { owner, rtype, ttl: record.ttl, rdata }))
             }
             Change::AddDefault(record) => seal(record).map(Change::AddDefault),
             // A user who removes a record knows the URL as it was before.

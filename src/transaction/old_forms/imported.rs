@@ -46,11 +46,10 @@ pub(super) fn deployment(zones: &ClusterSnapshot, declare: &mut Declare) -> Tran
     if zones.get(&imported_zone()).is_none() || declare.is_signed() {
         return Translation::default();
     }
-    let (mut content, mut changes) = (declare.content.to_content(), Vec::new());
-    let rrsets = BTreeSet::from_iter(
-        content.records().filter(|it| !is_rule(&Change::Add(it.clone()))).map(|it| (it.owner, it.rtype)),
-    );
-    changes.extend(rrsets.into_iter().map(|(owner, rtype)| Change::RemoveRrset { owner, rtype }));
+    let mut content = declare.content.to_content();
+    let records = content.records().filter(|it| !is_rule(&Change::Add(it.clone())));
+    let rrsets = BTreeSet::from_iter(records.map(|it| (it.owner, it.rtype)));
+    let mut changes = Vec::from_iter(rrsets.into_iter().map(|(owner, rtype)| Change::RemoveRrset { owner, rtype }));
     changes.extend(content.records().map(Change::Add));
     let translation = edit(zones, &mut changes);
     for change in &translation.written {
