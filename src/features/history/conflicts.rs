@@ -37,9 +37,8 @@ pub(crate) async fn conflicts(State(shared): Ctx, caller: Caller) -> Result<Json
         }
         zones.push(report);
     }
-    let of_rows = shared.table_conflicts.configuration_conflicts(&caller);
     let configuration = [
-        of_rows,
+        shared.settings.configuration_conflicts(&caller),
         shared.kept_edit_conflicts(&caller),
         shared.metadata_conflicts(&caller),
         shared.broken_references(&caller),
@@ -49,6 +48,14 @@ pub(crate) async fn conflicts(State(shared): Ctx, caller: Caller) -> Result<Json
 }
 
 impl HistoryFeature {
+    /// The incarnation of a zone whose id begins like this.
+    pub(super) async fn incarnation(&self, zone: &Name, id: String) -> Result<Incarnation, ApiError> {
+        match self.cluster.inspect(Inspection::Incarnation { zone: zone.clone(), id }).await? {
+            InspectionResult::Incarnation(found) => Ok(found),
+            _ => Err(ApiError::stopping()),
+        }
+    }
+
     /// The zones whose PowerDNS settings or metadata were changed concurrently, each with its notes. The last one applies.
     pub(super) fn contested_notes(&self) -> Vec<(Name, Vec<ZoneNote>)> {
         let zones = self.cluster.zones.load();
@@ -61,27 +68,15 @@ impl HistoryFeature {
     /// Only a merge leaves those in the tables.
     fn broken_references(&self, caller: &Caller) -> Vec<ConfigurationConflict> {
         let zones = self.cluster.zones.load();
-        let conflict =
-            |kind: &str, name: String, why| ConfigurationConflict { kind: kind.to_owned(), name: Some(name), why };
-        let of_blocking = zones
-            .state()
-            .blocking()
-            .ignored
-            .iter()
-            .map(|it| conflict("blocking", policy_zone().to_string(), broken_warning(it)));
+        let ignored = zones.state().blocking().ignored.iter();
+        let of_blocking = ignored.map(|it| ConfigurationConflict::new("blocking", policy_zone(), broken_warning(it)));
         let of_views = zones.views().conflicts().map(|(network, [first, other])| {
-            conflict(
-                "view",
-                other.to_string(),
-                format!("{network} is also in the view {first}, which applies; remove it from one"),
-            )
+            let why = format!("{network} is also in the view {first}, which applies; remove it from one");
+            ConfigurationConflict::new("view", other, why)
         });
         let of_local_names = zones.state().decisions().local().conflicts().map(|name| {
-            conflict(
-                "local name",
-                name.to_string(),
-                "a CNAME beside another record is not answered; remove one".to_owned(),
-            )
+            let why = "a CNAME beside another record is not answered; remove one".to_owned();
+            ConfigurationConflict::new("local name", name, why)
         });
         of_blocking.chain(of_views).chain(of_local_names).filter(|_| caller.may(Needs::PolicyReader, None)).collect()
     }
@@ -94,13 +89,10 @@ impl HistoryFeature {
                 "its PowerDNS settings or metadata were changed concurrently, and one version does not apply{}; set them again",
                 String::from_iter(lost)
             );
-            ConfigurationConflict { kind: "zone".to_owned(), name: Some(origin.to_string()), why }
+            ConfigurationConflict::new("zone", origin, why)
         };
-        self.contested_notes()
-            .into_iter()
-            .filter(|(origin, _)| caller.may_list(&self.cluster.zones.load(), origin))
-            .map(conflict)
-            .collect()
+        let may_list = |it: &Name| caller.may_list(&self.cluster.zones.load(), it);
+        self.contested_notes().into_iter().filter(|(origin, _)| may_list(origin)).map(conflict).collect()
     }
 }
 
@@ -173,16 +165,11 @@ pub(crate) async fn drop_incarnation(
 ) -> Result<Json<Dropped>, ApiError> {
     let origin = parse_origin(&origin)?;
     if let Some(incarnation) = shared.discard_kept_edits(&origin, &query.incarnation).await? {
-        shared
-            .transactions
-            .record_irreversible(&caller, format!("edits of the deleted zone {origin} discarded"))
-            .await?;
+        let what = format!("edits of the deleted zone {origin} discarded");
+        shared.transactions.record_irreversible(&caller, what).await?;
         return Ok(Json(Dropped { origin, incarnation }));
     }
-    let question = Inspection::Incarnation { zone: origin.clone(), id: query.incarnation };
-    let InspectionResult::Incarnation(Incarnation { id, .. }) = shared.cluster.inspect(question).await? else {
-        return Err(ApiError::stopping());
-    };
+    let id = shared.incarnation(&origin, query.incarnation).await?.id;
     let source = EditSource { who: caller.who().to_owned(), ..EditSource::new(EditOrigin::Api) };
     let command = Command::Drop { zone: origin.clone(), incarnation: id, source };
     shared.cluster.submit(command).await?;

@@ -137,7 +137,7 @@ impl HistoryFeature {
                  discards them",
                 if shown.is_empty() { "" } else { ", such as" }
             );
-            ConfigurationConflict { kind: "zone".to_owned(), name: Some(origin.to_string()), why }
+            ConfigurationConflict::new("zone", origin, why)
         };
         let may_list = |it: &Name| caller.may_list(&self.cluster.zones.load(), it);
         self.deletions_with_edits().into_iter().filter(|(row, _)| may_list(&row.origin)).map(conflict).collect()

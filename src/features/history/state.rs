@@ -10,7 +10,7 @@ use crate::features::access::AccessFeature;
 use crate::features::blocking::BlockingFeature;
 use crate::features::devices::DevicesFeature;
 use crate::features::dnssec::DnssecFeature;
-use crate::features::settings::{SettingsFeature, TableConflicts};
+use crate::features::settings::SettingsFeature;
 use crate::features::views::ViewsFeature;
 use crate::transaction::Transactions;
 
@@ -19,7 +19,6 @@ pub(crate) struct HistoryFeature {
     pub(super) transactions: Arc<Transactions>,
     pub(super) sealer: Arc<KeySealer>,
     pub(super) permissions: Arc<Permissions>,
-    pub(super) table_conflicts: Arc<TableConflicts>,
     pub(super) access: Arc<AccessFeature>,
     pub(super) blocking: Arc<BlockingFeature>,
     pub(super) devices: Arc<DevicesFeature>,
@@ -38,7 +37,6 @@ impl Component for HistoryFeature {
             sealer: parts.get(),
 
             permissions: parts.component(),
-            table_conflicts: parts.component(),
             access: parts.component(),
             blocking: parts.component(),
             devices: parts.component(),

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep};
 
 use super::draft::{SettingDraft, unprocessable};
-use super::report::{SettingOnNode, SettingsOfNodes, describe, on_node};
+use super::report::{SettingOnNode, describe, on_node};
 use super::state::{Ctx, SettingsFeature};
 use crate::admin::api_request::{ApiRequest, post_body};
 use crate::admin::{ApiError, Caller, read};
@@ -26,8 +26,8 @@ use crate::settings::{
 use crate::tables::OrderedSet;
 use crate::transaction::{Diagnostic, WarningCode};
 
-/// The status with which a change that takes something from clients is refused until the user confirms it.
-pub(crate) const WOULD_LOSE: u16 = StatusCode::PRECONDITION_REQUIRED.as_u16();
+/// The status with which a change that causes a loss for clients is refused until the user confirms it.
+pub(super) const WOULD_LOSE: StatusCode = StatusCode::PRECONDITION_REQUIRED;
 /// The setting whose new values are tested before they are stored.
 pub(crate) const SERVICE: &str = "dns.service";
 /// The maximum size of a value. Members send their values to each other in one message.
@@ -260,8 +260,7 @@ impl SettingsFeature {
             }
             if !accept_loss && !checked.losses.is_empty() {
                 let message = format!("nothing was changed, because {}", checked.losses.join("; "));
-                let status = StatusCode::from_u16(WOULD_LOSE).expect("a valid status");
-                return Err(ApiError::new(status, message));
+                return Err(ApiError::new(WOULD_LOSE, message));
             }
             losses = checked.losses;
             of_clients = WarningCode::AffectsClients.all(checked.warning.map(str::to_owned)).pop();
@@ -295,20 +294,12 @@ impl SettingsFeature {
     /// Waits for the settings of a change set. Returns a warning for each node that does not use one, or would not after a dry run.
     pub(crate) async fn await_use(&self, changes: Vec<ClusterSetting>, dry_run: bool) -> Vec<String> {
         let (mut warnings, limit) = (Vec::new(), if dry_run { Duration::ZERO } else { SPREAD_TIME });
-        for ChangedSetting { change, others, late, .. } in
-            join_all(changes.into_iter().map(|it| self.spread_within(it, limit))).await
-        {
-            warnings.extend(
-                others
-                    .iter()
-                    .filter(|it| it.value != change.value && !(dry_run && it.problem.is_some()))
-                    .map(|it| describe(&change.key, change.value.as_ref(), it)),
-            );
-            warnings.extend(
-                late.iter()
-                    .filter(|_| !dry_run)
-                    .map(|node| format!("{node} has not confirmed the new value of {} yet", change.key)),
-            );
+        let spreads = join_all(changes.into_iter().map(|it| self.spread_within(it, limit))).await;
+        for ChangedSetting { change: ClusterSetting { key, value, .. }, others, late, .. } in spreads {
+            let differing = others.iter().filter(|it| it.value != value && !(dry_run && it.problem.is_some()));
+            warnings.extend(differing.map(|it| describe(&key, value.as_ref(), it)));
+            let late = late.iter().filter(|_| !dry_run);
+            warnings.extend(late.map(|node| format!("{node} has not confirmed the new value of {key} yet")));
         }
         warnings
     }
@@ -322,7 +313,7 @@ impl SettingsFeature {
         let deadline = Instant::now() + limit;
         loop {
             let node_status = self.cluster.node_status().await;
-            let SettingsOfNodes { nodes, silent } = self.settings_of_nodes(&node_status).await;
+            let (nodes, silent) = self.settings_of_nodes(&node_status).await;
             let (used_by, others, warnings) = Default::default();
             let down = node_status.missing().map(|member| member.name.clone()).collect();
             let mut spread = ChangedSetting { change: change.clone(), used_by, others, late: silent, down, warnings };

@@ -4,9 +4,7 @@ use std::fmt::Write;
 
 use super::change::{CHANGE_SETTING, ChangeSetting, ChangedSetting, UNDO_SETTING, UndoSetting, WOULD_LOSE};
 use super::report::{SETTINGS, SETTINGS_LOG, SettingOnNode, SettingReport, SettingsReport};
-use crate::cli::{
-    CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, ShowArgs, ago, ask, print, print_json, warn,
-};
+use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, ShowArgs, ago, ask, warn};
 use crate::client::{ClientError, ControlClient};
 use crate::config::{is_setting, unknown_setting};
 use crate::encryption::without_secrets;
@@ -137,19 +135,19 @@ pub(crate) fn run(args: &SettingsArgs) -> Result<Exit, CommandFailure> {
             list.change.request(&ChangeSetting { remove: list.elements.clone(), ..ChangeSetting::of(&list.key) })
         }
         Some(SettingsCommand::Reset(reset)) => reset.change.request(&ChangeSetting::of(&reset.key)),
-        Some(SettingsCommand::Undo(undo)) => undo.change.make(async |client, accept_loss| {
-            client.send(UNDO_SETTING.with(&UndoSetting { key: undo.key.clone(), accept_loss })).await
-        }),
+        Some(SettingsCommand::Undo(UndoArgs { key, change })) => {
+            let made = confirmed(&change.control.client()?, &change.confirm, async |client, accept_loss| {
+                client.send(UNDO_SETTING.with(&UndoSetting { key: key.clone(), accept_loss })).await
+            })?;
+            made.warnings.iter().for_each(warn);
+            change.report(&made)
+        }
         Some(SettingsCommand::Log(log)) => {
             let changes = log.control.ask(SETTINGS_LOG)?;
-            match (&changes[..], log.json.json) {
-                (changes, true) => print_json(&changes)?,
-                ([], false) => print("no cluster setting has been changed\n")?,
-                (changes, false) => {
-                    let lines = changes.iter().map(|change| format!("{}  {}\n", told(change), by(change, wall_ms())));
-                    print(&lines.collect::<String>())?
-                }
-            }
+            log.json.print(&changes, || match &changes[..] {
+                [] => "no cluster setting has been changed\n".to_owned(),
+                changes => changes.iter().map(|it| format!("{}  {}\n", told(it), by(it, wall_ms()))).collect(),
+            })?;
             Ok(Exit::Ok)
         }
     }
@@ -163,46 +161,27 @@ fn print_list(args: &ListArgs) -> Result<Exit, CommandFailure> {
 
 impl ChangeArgs {
     fn request(&self, request: &ChangeSetting) -> Result<Exit, CommandFailure> {
-        self.make(async |client, accept_loss| send(client, request, accept_loss).await)
+        self.report(&change_as(&self.control.client()?, &self.confirm, request)?)
     }
 
-    /// Makes a change, and tells which nodes use it.
-    fn make(
-        &self,
-        change: impl AsyncFn(&ControlClient, bool) -> Result<ChangedSetting, ClientError>,
-    ) -> Result<Exit, CommandFailure> {
-        let made = self::change(&self.control.client()?, &self.confirm, change)?;
-        self.json.print(&made, || spread(&made))?;
+    /// Prints which nodes use a change.
+    fn report(&self, made: &ChangedSetting) -> Result<Exit, CommandFailure> {
+        self.json.print(made, || spread(made))?;
         Ok(if self.wait.is_some() && !made.late.is_empty() { Exit::Pending } else { Exit::Ok })
     }
 }
 
-/// Changes a setting, and prints what else a user should know.
-fn change(
-    client: &ControlClient,
-    confirm: &ConfirmArgs,
-    change: impl AsyncFn(&ControlClient, bool) -> Result<ChangedSetting, ClientError>,
-) -> Result<ChangedSetting, CommandFailure> {
-    let made = confirmed(client, confirm, change)?;
-    made.warnings.iter().for_each(warn);
-    Ok(made)
-}
-
-/// Changes a setting as this request says, and prints what else a user should know.
+/// Changes a setting, and prints the warnings.
 pub(crate) fn change_as(
     client: &ControlClient,
     confirm: &ConfirmArgs,
     request: &ChangeSetting,
 ) -> Result<ChangedSetting, CommandFailure> {
-    change(client, confirm, async |client, accept_loss| send(client, request, accept_loss).await)
-}
-
-async fn send(
-    client: &ControlClient,
-    request: &ChangeSetting,
-    accept_loss: bool,
-) -> Result<ChangedSetting, ClientError> {
-    client.send(CHANGE_SETTING.with(&ChangeSetting { accept_loss, ..request.clone() })).await
+    let made = confirmed(client, confirm, async |client, accept_loss| {
+        client.send(CHANGE_SETTING.with(&ChangeSetting { accept_loss, ..request.clone() })).await
+    })?;
+    made.warnings.iter().for_each(warn);
+    Ok(made)
 }
 
 /// Makes a change. If clients would lose something, a user has to accept that first.
@@ -213,7 +192,7 @@ pub(crate) fn confirmed<T>(
 ) -> Result<T, CommandFailure> {
     let send = |accept_loss| ask(async { Ok::<_, ClientError>(change(client, accept_loss).await) });
     let made = match send(confirm.is_given())? {
-        Err(ClientError::Refused { status: WOULD_LOSE, message }) => {
+        Err(ClientError::Refused { status, message }) if status == WOULD_LOSE => {
             if !confirm.asks() {
                 return Err(CommandFailure::say(Exit::Usage, format_args!("{message}; confirm it with --yes")));
             }

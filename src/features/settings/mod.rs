@@ -8,10 +8,8 @@ mod draft;
 mod feature;
 mod hidden_routes;
 pub(crate) mod report;
-mod shared;
 mod state;
 mod table_conflicts;
-mod validator;
 mod without_effect;
 
 pub(crate) use change::{CHANGE_SETTING, SERVICE};
@@ -20,8 +18,6 @@ pub(crate) use commands::{change_as, confirmed};
 
 pub use report::SettingsReport;
 pub(crate) use report::{SETTINGS, SETTINGS_LOG, addresses, service_addresses_wanted};
-pub use shared::SharedSettings;
-pub(crate) use state::SettingsFeature;
+pub use state::SharedSettings;
+pub(crate) use state::{SettingValidator, SettingsFeature};
 pub use table_conflicts::ConfigurationConflict;
-pub(crate) use table_conflicts::TableConflicts;
-pub(crate) use validator::SettingValidator;

@@ -61,19 +61,12 @@ pub struct SettingOnNode {
 /// The settings of each node that are not defaults.
 type ByNode = BTreeMap<String, Vec<NodeSetting>>;
 
-/// The answers of all live nodes.
-pub(super) struct SettingsOfNodes {
-    pub(super) nodes: ByNode,
-    /// The members that did not answer.
-    pub(super) silent: Vec<String>,
-}
-
 pub(crate) const SETTINGS: ApiRequest<(), SettingsReport> =
     get("/v1/settings", "The settings of the cluster, and the nodes that use other values");
 
 pub(crate) async fn settings(State(shared): Ctx, caller: Caller) -> Json<SettingsReport> {
     let node_status = shared.cluster.node_status().await;
-    let SettingsOfNodes { nodes, silent } = shared.settings_of_nodes(&node_status).await;
+    let (nodes, silent) = shared.settings_of_nodes(&node_status).await;
     let decisions = shared.cluster.decisions();
     let log = decisions.settings();
     let own = shared.settings.own();
@@ -118,14 +111,12 @@ impl SettingsFeature {
         let is_chosen = |setting: &&NodeSetting| setting.source != ValueSource::Default || setting.problem.is_some();
         self.settings.own().iter().filter(is_chosen).cloned().collect()
     }
-}
 
-impl SettingsFeature {
-    /// Queries all live nodes for their settings.
-    pub(super) async fn settings_of_nodes(&self, node_status: &NodeStatus) -> SettingsOfNodes {
+    /// Queries all live nodes for their settings. Also returns the members that did not answer.
+    pub(super) async fn settings_of_nodes(&self, node_status: &NodeStatus) -> (ByNode, Vec<String>) {
         let Answers { replies, silent } = self.cluster.members.ask_all(node_status, UsedSettings).await;
         let own = (node_status.name.clone(), self.chosen_settings());
-        SettingsOfNodes { nodes: replies.into_iter().chain([own]).collect(), silent }
+        (replies.into_iter().chain([own]).collect(), silent)
     }
 
     /// Describes the nodes whose settings differ from the cluster's: first the differences that need attention, then
@@ -133,7 +124,7 @@ impl SettingsFeature {
     pub(crate) fn other_settings(&self, facts: &ClusterFacts) -> (Vec<String>, Vec<String>) {
         let nodes: ByNode = facts.details().map(|(node, details)| (node.clone(), details.settings.clone())).collect();
         let keys: BTreeSet<&String> = nodes.values().flatten().map(|setting| &setting.key).collect();
-        let (mut problems, mut meant) = (self.table_conflicts.table_problems(), Vec::new());
+        let (mut problems, mut meant) = (self.table_problems(), Vec::new());
         problems.extend(
             CHECKED_KEYS.iter().flat_map(|key| self.without_effect(key, self.value_of_cluster(key).as_deref(), None)),
         );

@@ -3,13 +3,12 @@
 use std::sync::{Arc, OnceLock, Weak};
 
 use axum::extract::State;
-use tokio::sync::Mutex;
+use futures_util::future::BoxFuture;
+use tokio::sync::{Mutex, watch};
 
-use super::shared::SharedSettings;
-use super::table_conflicts::TableConflicts;
-use super::validator::SettingValidator;
-use crate::cluster::ServedZones;
-use crate::cluster::{Cluster, Component, Parts};
+use crate::cluster::{Cluster, Component, Parts, ServedZones};
+use crate::config::SettingError;
+use crate::settings::{CheckedValue, ClusterSetting, NodeSetting};
 use crate::transaction::{Transactions, UrlSealer};
 
 pub(crate) struct SettingsFeature {
@@ -18,7 +17,6 @@ pub(crate) struct SettingsFeature {
     pub(super) transactions: Arc<Transactions>,
     pub(super) settings: Arc<dyn SharedSettings>,
     pub(super) urls: Arc<UrlSealer>,
-    pub(super) table_conflicts: Arc<TableConflicts>,
     /// It is weak, because that feature holds this state too.
     pub(crate) validator: OnceLock<Weak<dyn SettingValidator>>,
     /// Held from reading a setting until its change is stored, so that concurrent requests build on each other.
@@ -35,9 +33,29 @@ impl Component for SettingsFeature {
             transactions: parts.component(),
             settings: parts.get(),
             urls: parts.component(),
-            table_conflicts: parts.component(),
             validator: OnceLock::new(),
             lock: Mutex::default(),
         }
     }
+}
+
+/// The settings that the cluster can have, on this node.
+pub trait SharedSettings: std::fmt::Debug + Send + Sync {
+    /// The keys of all, with their purposes.
+    fn known(&self) -> Vec<(&'static str, &'static str)>;
+    /// The values that this node uses.
+    fn own(&self) -> Arc<Vec<NodeSetting>>;
+    /// The same, to wait for a change.
+    fn changes(&self) -> watch::Receiver<Arc<Vec<NodeSetting>>>;
+    /// Checks a new value in place of the one before. `None` takes the setting away.
+    fn check(&self, key: &str, words: Option<&[String]>, before: Option<&str>) -> Result<CheckedValue, SettingError>;
+}
+
+/// A feature that checks new values against the state of the members.
+pub(crate) trait SettingValidator: Send + Sync {
+    /// The losses that clients would have with a value, which is in TOML.
+    fn losses<'a>(&'a self, key: &'a str, value: &'a str) -> BoxFuture<'a, Vec<String>>;
+
+    /// The reason why a member cannot use the new value.
+    fn refusal<'a>(&'a self, change: &'a ClusterSetting) -> BoxFuture<'a, Option<String>>;
 }

@@ -1,14 +1,12 @@
 //! Reports the rows of the cluster's tables that need attention.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::shared::SharedSettings;
+use super::state::SettingsFeature;
 use crate::admin::{Caller, Needs};
 use crate::blocking::Subscription;
-use crate::cluster::{Cluster, Component, Parts};
 use crate::dnssec::SigningKeys;
 use crate::encryption::without_secrets;
 use crate::local::LocalStatement;
@@ -28,19 +26,13 @@ pub struct ConfigurationConflict {
     pub why: String,
 }
 
-/// Finds the conflicts and problems in the cluster's configuration.
-pub(crate) struct TableConflicts {
-    cluster: Cluster,
-    settings: Arc<dyn SharedSettings>,
-}
-
-impl Component for TableConflicts {
-    fn new(parts: &mut Parts) -> TableConflicts {
-        TableConflicts { cluster: parts.get(), settings: parts.get() }
+impl ConfigurationConflict {
+    pub(crate) fn new(kind: &str, name: impl ToString, why: String) -> ConfigurationConflict {
+        ConfigurationConflict { kind: kind.to_owned(), name: Some(name.to_string()), why }
     }
 }
 
-impl TableConflicts {
+impl SettingsFeature {
     /// All conflicts in the tables.
     pub(crate) fn configuration_conflicts(&self, caller: &Caller) -> Vec<ConfigurationConflict> {
         let decisions = self.cluster.decisions();
@@ -49,10 +41,10 @@ impl TableConflicts {
             name: caller.has(id.schema().read_by).then(|| id.key.clone()),
             why: conflict_of(trouble, id, decisions.tables()),
         };
-        let of_setting = |(key, why)| {
+        let of_setting = |(key, why): (String, String)| {
             let hidden = || "changed concurrently; a token with the scope `read` shows the values".to_owned();
             let why = if caller.may(Needs::PolicyReader, None) { why } else { hidden() };
-            ConfigurationConflict { kind: "setting".to_owned(), name: Some(key), why }
+            ConfigurationConflict::new("setting", key, why)
         };
         let rows = [Trouble::Conflict, Trouble::Invalid]
             .into_iter()
