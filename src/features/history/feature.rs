@@ -45,16 +45,16 @@ impl Feature for HistoryFeature {
             CommandSpec::noun("conflict", "Lists conflicts between concurrent changes")
                 .group(HelpGroup::History)
                 .leading(),
-            CommandSpec::args("conflict list", commands::conflicts::run),
+            CommandSpec::args("conflict list", commands::conflicts::list),
             CommandSpec::args("undo", commands::undo::run).group(HelpGroup::History).leading(),
             CommandSpec::args("zone blame", commands::blame::run),
-            CommandSpec::args("zone diff", commands::diff::run),
+            CommandSpec::args("zone diff", commands::versions::diff),
             CommandSpec::noun("zone incarnation", "Manages the incarnations of a zone that was created more than once"),
-            CommandSpec::args("zone incarnation remove", commands::drop::run),
+            CommandSpec::args("zone incarnation remove", commands::conflicts::drop_incarnation),
             CommandSpec::args("zone log", commands::log::run),
-            CommandSpec::args("zone rollback", commands::rollback::run),
-            CommandSpec::args("zone show", commands::show::run),
-            CommandSpec::args("zone undo", commands::zone_undo::run),
+            CommandSpec::args("zone rollback", commands::versions::rollback),
+            CommandSpec::args("zone show", commands::versions::show),
+            CommandSpec::args("zone undo", commands::undo::zone_undo),
         ]
     }
 

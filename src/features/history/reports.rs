@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::admin::api_request::{ApiRequest, get};
 use crate::cluster::{BlamedRecord, ContestedReport, LogEntry};
 use crate::features::settings::ConfigurationConflict;
-use crate::zone::{Name, catalog_name};
+use crate::zone::Name;
 
 /// A part of a zone's history, the newest entry first.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
@@ -162,13 +162,6 @@ pub struct ZoneChange {
     /// The change.
     #[serde(flatten)]
     pub entry: LogEntry,
-}
-
-impl ZoneChange {
-    /// Whether the change affects the cluster's configuration, such as a setting.
-    pub fn is_about_cluster(&self) -> bool {
-        self.origin == catalog_name()
-    }
 }
 
 pub(crate) const CHANGES: ApiRequest<(), Vec<ZoneChange>> =

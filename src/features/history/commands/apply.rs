@@ -88,9 +88,7 @@ pub(crate) fn run(args: &ApplyArgs) -> Result<Exit, CommandFailure> {
     let is_single = deployments.len() == 1;
     let client = if is_single { client } else { client.in_one_change() };
     // A wrong serial of a later zone must not leave the earlier ones deployed.
-    for deployment in
-        deployments.iter().filter(|it| !is_single && args.expect.iter().any(|(zone, _)| *zone == it.origin))
-    {
+    for deployment in deployments.iter().filter(|it| !is_single && args.expected_serial(&it.origin).is_some()) {
         if args.deploy(&client, deployment, true)?.created {
             let message =
                 format!("nothing was deployed: --expect is about {}, which does not exist", deployment.origin);
@@ -126,6 +124,10 @@ fn graver(one: Exit, other: Exit) -> Exit {
 }
 
 impl ApplyArgs {
+    fn expected_serial(&self, origin: &Name) -> Option<u32> {
+        self.expect.iter().find(|(zone, _)| zone == origin).map(|(_, serial)| *serial)
+    }
+
     fn deploy_as_set(&self, client: &ControlClient, deployments: Vec<Deployment>) -> Result<Exit, CommandFailure> {
         let count = deployments.len();
         let declare = |Deployment { path, origin, content }| {
@@ -134,7 +136,7 @@ impl ApplyArgs {
                 source: Some(path.display().to_string()),
                 prune: self.prune,
                 may_shrink: self.force,
-                expect: self.expect.iter().find(|(zone, _)| *zone == origin).map(|(_, serial)| *serial),
+                expect: self.expected_serial(&origin),
                 zone: origin,
             })
         };
@@ -165,7 +167,7 @@ impl ApplyArgs {
             prune: self.prune,
             may_shrink: self.force,
             dry_run,
-            expect: self.expect.iter().find(|(origin, _)| *origin == deployment.origin).map(|(_, serial)| *serial),
+            expect: self.expected_serial(&deployment.origin),
             wait: self.waiting.wait,
             timeout: self.waiting.timeout_text(),
             who: os_user(),
@@ -178,10 +180,7 @@ impl ApplyArgs {
 
 impl ApplyReport {
     fn exit(&self) -> Exit {
-        match &self.edited {
-            None => Exit::Refused,
-            Some(edited) => exit_of(edited),
-        }
+        self.edited.as_ref().map_or(Exit::Refused, exit_of)
     }
 
     /// Prints the result for the zone, with errors on standard error.

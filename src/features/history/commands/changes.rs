@@ -1,9 +1,10 @@
 //! `grapevine change list`: the history of all zones and of the cluster's configuration.
 
 use super::log;
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ask, print, print_json};
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ask};
 use crate::client::ControlClient;
 use crate::features::history::{CHANGES, ZoneChange};
+use crate::zone::catalog_name;
 
 /// How many changes are asked for at once.
 const PAGE: usize = 200;
@@ -28,13 +29,8 @@ pub(crate) fn list(args: &ChangesArgs) -> Result<Exit, CommandFailure> {
         changes.len() < args.number
     })?;
     changes.truncate(args.number);
-    if args.json.json {
-        print_json(&changes)?;
-    } else if changes.is_empty() {
-        print("no changes yet\n")?;
-    } else {
-        print(&changes.iter().map(line).collect::<String>())?;
-    }
+    let text = || if changes.is_empty() { "no changes yet\n".to_owned() } else { changes.iter().map(line).collect() };
+    args.json.print(&changes, text)?;
     Ok(Exit::Ok)
 }
 
@@ -57,7 +53,7 @@ pub(super) fn walk(
 }
 
 fn line(change: &ZoneChange) -> String {
-    let of = if change.is_about_cluster() { "the cluster".to_owned() } else { change.origin.display_name() };
+    let of = if change.origin == catalog_name() { "the cluster".to_owned() } else { change.origin.display_name() };
     let (number, time) = (change.entry.number, log::moment(change.entry.time_ms()));
     let set = change.entry.set.as_ref().map(|set| format!(", set {set}")).unwrap_or_default();
     format!("{number}  {time}  {of}  {}{set}\n", log::summary(&change.entry))

@@ -1,12 +1,13 @@
-//! `grapevine conflict list`: lists the conflicts from concurrent edits that a user must resolve.
+//! `grapevine conflict list` lists the conflicts from concurrent edits that a user must resolve. `zone incarnation remove` resolves
+//! one between incarnations of a zone.
 
 use std::fmt::Write;
 
 use super::blame::origin_of;
 use super::log::{by, moment};
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, with_current_name};
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg, with_current_name};
 use crate::cluster::{ContestedReport, StatedValue};
-use crate::features::history::conflicts::CONFLICTS;
+use crate::features::history::conflicts::{CONFLICTS, DROP_INCARNATION};
 use crate::features::history::reports::{ConflictsReport, IncarnationReport, ShadowedReport, ZoneConflictsReport};
 use crate::features::settings::ConfigurationConflict;
 use crate::inquiry::By;
@@ -20,9 +21,32 @@ pub(crate) struct ConflictsArgs {
     json: JsonArgs,
 }
 
-pub(crate) fn run(args: &ConflictsArgs) -> Result<Exit, CommandFailure> {
+pub(crate) fn list(args: &ConflictsArgs) -> Result<Exit, CommandFailure> {
     let report = args.control.ask(CONFLICTS)?;
     args.json.print(&report, || render(&report))?;
+    Ok(Exit::Ok)
+}
+
+/// Removes an incarnation that is not served from every node
+///
+/// First copy the records that you want to keep: `grapevine zone show ORIGIN --incarnation ID` prints them.
+#[derive(clap::Args, Debug)]
+pub(crate) struct ZoneDropArgs {
+    #[command(flatten)]
+    origin: ZoneArg,
+    /// The incarnation's id, or a unique prefix of it; `grapevine conflict list` lists them
+    incarnation: String,
+    #[command(flatten)]
+    control: ControlArgs,
+    #[command(flatten)]
+    json: JsonArgs,
+}
+
+pub(crate) fn drop_incarnation(args: &ZoneDropArgs) -> Result<Exit, CommandFailure> {
+    let dropped = args.control.ask(DROP_INCARNATION.of(&args.origin).query("incarnation", &args.incarnation))?;
+    args.json.print(&dropped, || {
+        format!("incarnation {} of {} is dropped here; the other nodes follow\n", dropped.incarnation, dropped.origin)
+    })?;
     Ok(Exit::Ok)
 }
 
@@ -44,14 +68,14 @@ fn write_zone(zone: &ZoneConflictsReport, text: &mut String) -> std::fmt::Result
     for shadowed in &zone.shadowed {
         write_shadowed(zone, shadowed, text)?;
     }
-    let more = zone.shadowed_count - zone.shadowed.len().min(zone.shadowed_count);
+    let more = zone.shadowed_count.saturating_sub(zone.shadowed.len());
     if more > 0 {
         writeln!(text, "{}: {more} more records are not served", zone.origin)?;
     }
     for contested in &zone.contested {
         write_contested(zone, contested, text)?;
     }
-    let more = zone.contested_count - zone.contested.len().min(zone.contested_count);
+    let more = zone.contested_count.saturating_sub(zone.contested.len());
     if more > 0 {
         writeln!(text, "{}: {more} more names are contested", zone.origin)?;
     }

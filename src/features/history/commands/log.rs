@@ -88,38 +88,30 @@ fn write_entry(entry: &LogEntry, text: &mut String) -> std::fmt::Result {
 
 pub(super) fn summary(entry: &LogEntry) -> String {
     let what = match entry.what.as_str() {
-        "edit" => String::new(),
-        "state" => "the state of a member was received".to_owned(),
-        "created" => "created".to_owned(),
-        "deleted" => "deleted".to_owned(),
-        "switched" => "replaced".to_owned(),
-        "begun" => "the history begins".to_owned(),
-        other => other.to_owned(),
+        "edit" => "",
+        "state" => "the state of a member was received",
+        "switched" => "replaced",
+        "begun" => "the history begins",
+        other => other,
     };
     let by = entry.by.as_ref().map(by).unwrap_or_default();
     let counts = match (entry.removed, entry.added) {
         (0, 0) => String::new(),
         (removed, added) => format!("(-{removed} +{added})"),
     };
-    let parts = [what, by, counts].into_iter().filter(|part| !part.is_empty());
-    parts.collect::<Vec<_>>().join(" ")
+    joined(&[what, &by, &counts], " ")
 }
 
 /// `by alice on ns1, api: why`.
-pub(super) fn by(by: &By) -> String {
-    let mut text = String::new();
-    for (word, value) in [("by", &by.who), ("on", &by.node)] {
-        if !value.is_empty() {
-            text.push_str(&format!("{}{word} {value}", if text.is_empty() { "" } else { " " }));
-        }
-    }
-    if !by.via.is_empty() {
-        text.push_str(&format!("{}{}", if text.is_empty() { "" } else { ", " }, by.via));
-    }
-    if !by.note.is_empty() {
-        text.push_str(&format!(": {}", by.note));
-    }
-    printable(text)
+pub(super) fn by(By { who, node, via, note, .. }: &By) -> String {
+    let after = |prefix: &str, value: &str| if value.is_empty() { String::new() } else { format!("{prefix}{value}") };
+    let author = joined(&[&after("by ", who), &after("on ", node)], " ");
+    printable(joined(&[&author, via], ", ") + &after(": ", note))
+}
+
+/// Joins the parts that are not empty.
+fn joined(parts: &[&str], separator: &str) -> String {
+    Vec::from_iter(parts.iter().copied().filter(|part| !part.is_empty())).join(separator)
 }
 
 /// A time in the format of RFC 3339, in whole seconds.

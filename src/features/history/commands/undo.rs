@@ -1,10 +1,12 @@
-//! `grapevine undo`: reverts a change of any kind, completely or not at all.
+//! `grapevine undo`: reverts a change of any kind, completely or not at all. `zone undo` reverts one edit of a zone.
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::changes::walk;
-use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, ask, print, print_json, summary, warn};
+use crate::cli::{
+    CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, ZoneArg, ask, print, print_json, summary, warn,
+};
 use crate::client::{ClientError, ControlClient};
 use crate::features::access::report_unconfirmed;
 use crate::features::history::ZoneChange;
@@ -43,6 +45,27 @@ pub(crate) struct UndoArgs {
     json: JsonArgs,
 }
 
+/// Undoes one edit of a zone, and keeps later edits
+///
+/// This is a new edit like any other. To restore a whole earlier version, use `grapevine zone rollback`.
+#[derive(clap::Args, Debug)]
+pub(crate) struct ZoneUndoArgs {
+    #[command(flatten)]
+    origin: ZoneArg,
+    /// The serial that the edit produced; `grapevine zone log` lists them
+    serial: u32,
+    /// The node whose log has the serial; needed only if partitioned nodes used it for different edits
+    #[arg(long, value_name = "NODE")]
+    log_of: Option<String>,
+    /// Show the changes without making them
+    #[arg(long)]
+    dry_run: bool,
+    #[command(flatten)]
+    control: ControlArgs,
+    #[command(flatten)]
+    json: JsonArgs,
+}
+
 /// One thing to undo.
 enum Target {
     /// A whole change, by its number or by the arguments.
@@ -65,10 +88,8 @@ pub(crate) fn run(args: &UndoArgs) -> Result<Exit, CommandFailure> {
         };
         match undone {
             Ok((mut undone, confirmation)) if args.json.json => {
-                undone
-                    .result
-                    .warnings
-                    .extend(confirmation.unconfirmed().map(|nodes| format!("not confirmed by {nodes}")));
+                let unconfirmed = confirmation.unconfirmed().map(|nodes| format!("not confirmed by {nodes}"));
+                undone.result.warnings.extend(unconfirmed);
                 results.push(undone);
             }
             Ok((undone, confirmation)) => show(&undone, &confirmation)?,
@@ -80,6 +101,16 @@ pub(crate) fn run(args: &UndoArgs) -> Result<Exit, CommandFailure> {
         print_json(&results)?;
     }
     Ok(exit)
+}
+
+pub(crate) fn zone_undo(args: &ZoneUndoArgs) -> Result<Exit, CommandFailure> {
+    let call = UNDO.of(&args.origin).query("serial", args.serial).maybe("log_of", args.log_of.as_deref());
+    let edited = args.control.ask(call.flag("dry_run", args.dry_run))?;
+    if !args.json.json {
+        edited.warnings.iter().for_each(warn);
+    }
+    args.json.print(&edited, || summary(&edited))?;
+    Ok(Exit::Ok)
 }
 
 fn undo_change(
