@@ -25,14 +25,16 @@ const MAX_UNPACKED_SHARDS: usize = 2000;
 
 /// The versions with these serials, in the same order. `None` stands for the served one. They have only written records,
 /// and those of the catalog lack its internal ones.
-pub(crate) async fn versions(cluster: &Cluster, origin: &Name, wanted: &[Option<u32>]) -> Result<Vec<Zone>, ApiError> {
+pub(crate) async fn versions<const N: usize>(
+    cluster: &Cluster,
+    origin: &Name,
+    wanted: [Option<u32>; N],
+) -> Result<[Zone; N], ApiError> {
     let zones = cluster.zones.load().zones().clone();
     let served = zones.get(origin).cloned();
     let current = served.as_ref().map(|zone| zone.soa().serial);
-    let wanted: Vec<u32> = match wanted.iter().map(|serial| serial.or(current)).collect::<Option<_>>() {
-        Some(wanted) => wanted,
-        None => return Err(CommandError::NoSuchZone(origin.clone()).into()),
-    };
+    let wanted: Option<Vec<u32>> = wanted.iter().map(|serial| serial.or(current)).collect();
+    let wanted = wanted.ok_or_else(|| CommandError::NoSuchZone(origin.clone()))?;
     let (history, origin) = (cluster.history.clone(), origin.clone());
     blocking(move || {
         let back = Back { walk: HistoryWalk::new(served.as_deref()), found: BTreeMap::new(), seen: Vec::new() };
@@ -50,7 +52,7 @@ pub(crate) async fn versions(cluster: &Cluster, origin: &Name, wanted: &[Option<
             zone.set_hidden(true);
             *zone = zone.disclosed();
         }
-        Ok(found)
+        Ok(found.try_into().expect("one version for each serial"))
     })
     .await?
 }
@@ -134,14 +136,12 @@ fn never_served(origin: &Name, missing: u32, seen: &[u32], end: Option<Unreachab
     let below = seen.iter().filter(|serial| **serial < missing).min_by_key(near);
     let above = seen.iter().filter(|serial| **serial > missing).min_by_key(near);
     let nearest: Vec<String> = below.into_iter().chain(above).map(u32::to_string).collect();
-    let mut message = format!("this node has no version of {origin} under serial {missing}");
-    if let Some(end) = end {
-        message.push_str(&format!(": {end}"));
-    }
-    match nearest.is_empty() {
-        true => message.push_str("; `grapevine zone log` lists what it has"),
-        false => message.push_str(&format!("; the nearest that it can show: {}", nearest.join(" and "))),
-    }
+    let cause = end.map(|end| format!(": {end}")).unwrap_or_default();
+    let advice = match nearest.is_empty() {
+        true => "`grapevine zone log` lists what it has".to_owned(),
+        false => format!("the nearest that it can show: {}", nearest.join(" and ")),
+    };
+    let message = format!("this node has no version of {origin} under serial {missing}{cause}; {advice}");
     ApiError::new(StatusCode::NOT_FOUND, message)
 }
 
@@ -180,11 +180,7 @@ pub(crate) fn delta_lines(origin: &Name, delta: &ZoneDelta, most: usize) -> (Vec
     let count = (lines.len() + records.len()) as u64;
     lines.extend(records.into_iter().map(|(record, sign)| (record.clone(), sign)).take(most));
     lines.truncate(most);
-    (lines.iter().map(|(record, sign)| line(*sign, record)).collect(), count)
-}
-
-fn line(sign: char, record: &Record) -> String {
-    format!("{sign}{}", record_to_text(record))
+    (lines.iter().map(|(record, sign)| format!("{sign}{}", record_to_text(record))).collect(), count)
 }
 
 fn soa_record(origin: &Name, soa: &Soa) -> Record {

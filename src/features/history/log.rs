@@ -1,32 +1,33 @@
 //! Handlers for a zone's history: log, older versions, rollback and blame.
 
+use std::sync::Arc;
+
 use axum::Json;
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use axum::response::Response;
 use serde::Deserialize;
 
+use super::reports::{DiffReport, LogReport, RollbackReport, VersionReport};
+use super::state::{Ctx, HistoryFeature};
+use super::undo::zone_undo::ZoneUndo;
+use crate::admin::api_request::{ApiRequest, get, post};
+use crate::admin::{ApiError, Caller, JSON, parse_origin, streamed};
 use crate::blocking::policy_zone;
 use crate::cluster::{
     BlameReport, BlamedRecord, EditIndex, LogEntry, blocking, by, delta_lines, difference, edits_of, versions,
 };
 use crate::features::alias::alias_comments;
-
-use super::reports::{DiffReport, LogReport, RollbackReport, VersionReport};
-use super::undo::zone_undo::ZoneUndo;
-use crate::admin::{ApiError, Caller, JSON, parse_origin, streamed};
 use crate::master::{record_to_text, render, view_comment};
-use crate::node::{CommandError, Inspection, InspectionResult};
+use crate::node::{CommandError, Incarnation, Inspection, InspectionResult};
 use crate::replica::{HistoryEntry, HistoryPage};
 use crate::zone::{Name, NameEntry, Rdata, Record, RecordType, Rrset, Zone, served_serial};
-
-use super::state::{Ctx, HistoryFeature};
-use crate::admin::api_request::{ApiRequest, get, post};
 
 /// The maximum number of entries per response. A client continues from the number of the last one.
 const MAX_LOG: usize = 1000;
 /// The number of entries in a log if the request does not state one.
 const DEFAULT_LOG: usize = 20;
+
 #[derive(Debug, Deserialize, schemars::JsonSchema)]
 pub(crate) struct LogQuery {
     /// The number of changes.
@@ -105,14 +106,11 @@ pub(crate) async fn diff(
     Query(query): Query<DiffQuery>,
 ) -> Result<Json<DiffReport>, ApiError> {
     let origin = parse_origin(&origin)?;
-    let found = versions(&shared.cluster, &origin, &[Some(query.from), query.to]).await?;
-    let rows = shared.row_difference(&origin, [0, 1].map(|index| found[index].soa().serial), &caller).await?;
-    blocking(move || {
-        let [from, to] = &found[..] else { unreachable!("two versions were requested") };
-        let changes = [difference(from, to)?, rows].concat();
-        Ok(Json(DiffReport { origin, from: from.soa().serial, to: to.soa().serial, changes }))
-    })
-    .await?
+    let [old, new] = versions(&shared.cluster, &origin, [Some(query.from), query.to]).await?;
+    let (from, to) = (old.soa().serial, new.soa().serial);
+    let rows = shared.row_difference(&origin, [from, to], &caller).await?;
+    let records = blocking(move || difference(&old, &new)).await??;
+    Ok(Json(DiffReport { origin, from, to, changes: [records, rows].concat() }))
 }
 
 /// The records of a signed zone, one per line. Each signature has the TTL of the RRset it covers.
@@ -160,44 +158,30 @@ pub(crate) async fn show(
         return streamed(JSON, move |out| {
             let lines = signed_lines(&signed);
             let text = origin.view().as_ref().map(view_comment).unwrap_or_default() + &lines.concat();
-            Ok(serde_json::to_writer(
-                out,
-                &VersionReport { origin, serial: signed.soa().serial, records: lines.len(), text, warning: None },
-            )?)
+            let (serial, records) = (signed.soa().serial, lines.len());
+            Ok(serde_json::to_writer(out, &VersionReport { origin, serial, records, text, warning: None })?)
         })
         .await;
     }
     let has_rows = origin == policy_zone() && query.incarnation.is_none();
-    let zone = match query.incarnation {
-        Some(id) => incarnation(&shared, &origin, id).await?,
-        None => versions(&shared.cluster, &origin, &[query.at]).await?.remove(0),
+    let [zone] = match query.incarnation {
+        Some(id) => {
+            let Incarnation { id, zone, .. } = shared.incarnation(&origin, id).await?;
+            let message = format!("incarnation {id} of {origin} has not arrived on this node yet");
+            [Arc::unwrap_or_clone(zone.ok_or_else(|| ApiError::new(StatusCode::NOT_FOUND, message))?)]
+        }
+        None => versions(&shared.cluster, &origin, [query.at]).await?,
     };
-    let rows = if has_rows { shared.policy_lines_at(query.at, &caller).await? } else { Ok(Vec::new()) };
-    let (rows, warning) = rows.map_or_else(|warning| (Vec::new(), Some(warning)), |rows| (rows, None));
+    let (rows, warning) = if has_rows { shared.policy_lines_at(query.at, &caller).await? } else { Default::default() };
     let zones = shared.cluster.zones.load().zones().clone();
     streamed(JSON, move |out| {
         let current = zones.get(&origin).filter(|current| current.serial() == zone.serial());
         let comments = current.map(|current| alias_comments(current)).unwrap_or_default();
         let text = String::from_utf8(render(&zone, None)).map_err(std::io::Error::other)? + &rows.concat() + &comments;
-        Ok(serde_json::to_writer(
-            out,
-            &VersionReport { origin, serial: zone.soa().serial, records: zone.written_count(), text, warning },
-        )?)
+        let (serial, records) = (zone.soa().serial, zone.written_count());
+        Ok(serde_json::to_writer(out, &VersionReport { origin, serial, records, text, warning })?)
     })
     .await
-}
-
-async fn incarnation(shared: &HistoryFeature, origin: &Name, id: String) -> Result<Zone, ApiError> {
-    match shared.cluster.inspect(Inspection::Incarnation { zone: origin.clone(), id }).await? {
-        InspectionResult::Incarnation(found) => match found.zone {
-            Some(zone) => Ok((*zone).clone()),
-            None => {
-                let message = format!("incarnation {} of {origin} has not arrived on this node yet", found.id);
-                Err(ApiError::new(StatusCode::NOT_FOUND, message))
-            }
-        },
-        _ => Err(ApiError::stopping()),
-    }
 }
 
 #[derive(Debug, Deserialize, schemars::JsonSchema)]
@@ -227,12 +211,9 @@ pub(crate) async fn rollback(
         );
         return Err(ApiError::new(StatusCode::NOT_FOUND, message));
     }
-    let found = versions(&shared.cluster, &origin, &[None, Some(query.serial)]).await?;
-    let (from, changes, lines) = blocking(move || {
-        let [now, then] = &found[..] else { unreachable!("two versions were requested") };
-        difference(now, then).map(|lines| (now.soa().serial, now.diff(then), lines))
-    })
-    .await??;
+    let [now, then] = versions(&shared.cluster, &origin, [None, Some(query.serial)]).await?;
+    let from = now.soa().serial;
+    let (changes, lines) = blocking(move || difference(&now, &then).map(|lines| (now.diff(&then), lines))).await??;
     let changes = shared.permissions.permitted(&caller, &origin, changes)?;
     let mut undo = ZoneUndo::new(origin.clone(), changes, format!("rollback to serial {}", query.serial));
     shared.roll_back_rows(&mut undo, &caller, query.serial).await?;

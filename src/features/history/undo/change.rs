@@ -15,7 +15,6 @@ use crate::features::history::state::HistoryFeature;
 use crate::inquiry::{ChangeName, ChangeOutline, OutlineChange};
 use crate::master::printable;
 use crate::node::Part;
-use crate::ports::PublishedZones;
 use crate::replica::{Authorship, Cause, ChangeKind, EditOrigin, HistoryEntry};
 use crate::secondary::{CatalogZone, all_mirrored_zones, member_owner};
 use crate::tables::is_policy_cell;
@@ -68,9 +67,9 @@ impl RecordedChange {
         entry.delta.as_ref().is_some_and(|delta| delta.removed.is_empty() && delta.added.iter().all(is_of_member))
     }
 
-    /// A description of the command.
-    pub(super) fn description(&self) -> String {
-        let (parts, (prefix, _)) = (self.descriptions(), self.made.source.kind.split_note(&self.made.source.note));
+    /// A description of the command, from those of its parts.
+    pub(super) fn description(&self, parts: &[String]) -> String {
+        let (prefix, _) = self.made.source.kind.split_note(&self.made.source.note);
         match parts.len() {
             0..=3 => format!("{prefix}{}", parts.join(", ")),
             count => format!("{prefix}{}, and {} more", parts[..2].join(", "), count - 2),
@@ -78,7 +77,7 @@ impl RecordedChange {
     }
 
     /// The descriptions of its parts, without the prefix of an undo.
-    fn descriptions(&self) -> Vec<String> {
+    pub(super) fn descriptions(&self) -> Vec<String> {
         let kind = self.made.source.kind;
         let describe = |entry: &HistoryEntry| match (&entry.cause, entry.cause.made().map(by), entry.after) {
             (_, Some(by), _) if !by.note.is_empty() => printable(kind.split_note(&by.note).1.to_owned()),
@@ -97,24 +96,16 @@ impl RecordedChange {
         parts
     }
 
-    /// The note of its undo.
-    pub(super) fn undo_note(&self) -> String {
-        self.made.source.kind.undo_note(&self.description())
-    }
-
-    /// The same for the history. Only an entry of the configuration may describe several zones. Without one, the note has no
-    /// description, and each zone's entry gets its own.
-    pub(super) fn stored_undo_note(&self, parts: &[Part]) -> String {
-        let (note, has_rows) = (self.undo_note(), parts.iter().any(|part| part.zone() == catalog_name()));
+    /// The note of its undo for the history. Only an entry of the configuration may describe several zones. Without one, the note
+    /// has no description, and each zone's entry gets its own.
+    pub(super) fn stored_undo_note(&self, note: &str, descriptions: &[String], parts: &[Part]) -> String {
+        let has_rows = parts.iter().any(|part| part.zone() == catalog_name());
         let has_several_zones = self.entries.windows(2).any(|pair| pair[0].zone != pair[1].zone);
         // Earlier releases gave each entry a note that lists all zones.
         let is_in_note = |entry: &HistoryEntry| entry.is_configuration() || note.contains(&entry.zone.to_string());
-        let is_private = self.entries.iter().any(is_in_note) || self.descriptions().len() > 1;
-        if has_several_zones && is_private && !has_rows {
-            ChangeKind::Undo.split_note(&note).0.to_owned()
-        } else {
-            note
-        }
+        let is_private = self.entries.iter().any(is_in_note) || descriptions.len() > 1;
+        let is_hidden = has_several_zones && is_private && !has_rows;
+        if is_hidden { ChangeKind::Undo.split_note(note).0 } else { note }.to_owned()
     }
 
     /// Whether the change is the approved deletion of a zone's file.
@@ -144,37 +135,6 @@ impl RecordedChange {
     }
 }
 
-/// Distinguishes the changes of users from automatic ones.
-struct UserChanges {
-    zones: Arc<PublishedZones>,
-    secondaries: HashSet<Name>,
-}
-
-impl UserChanges {
-    fn new(zones: Arc<PublishedZones>) -> Self {
-        let secondaries = all_mirrored_zones(&zones).iter().map(|mirror| mirror.origin.clone()).collect();
-        Self { zones, secondaries }
-    }
-
-    /// Whether an entry is, or can contain, a change that a user made.
-    fn may_include(&self, entry: &HistoryEntry) -> bool {
-        let (zone, state) = (&entry.zone, self.zones.state());
-        let is_generated = || {
-            ZoneKind::of_name(zone) == ZoneKind::List && state.is_managed(zone)
-                || state.tables().get::<CatalogZone>(&zone.to_string()).is_some()
-                || self.secondaries.contains(zone)
-        };
-        match (&entry.cause, entry.cause.made().map(|made| &made.source)) {
-            (_, None) => !is_generated(),
-            (_, Some(source)) if source.origin == EditOrigin::Transfer => false,
-            (_, Some(source)) if source.kind.is_by_user() => true,
-            // The nodes create zones from the files that they find.
-            (Cause::Created(_), Some(source)) => source.who.is_empty() && !is_generated() && !state.is_managed(zone),
-            _ => false,
-        }
-    }
-}
-
 fn not_found(selector: &Selector) -> ApiError {
     let message = match selector {
         Selector::Deletion(zone) => {
@@ -189,9 +149,31 @@ fn not_found(selector: &Selector) -> ApiError {
 }
 
 impl HistoryFeature {
+    /// The test whether an entry is, or can contain, a change that a user made, and not only automatic ones.
+    fn user_change_test(&self) -> impl Fn(&HistoryEntry) -> bool {
+        let zones = Arc::clone(&self.cluster.zones.load());
+        let secondaries: HashSet<Name> = all_mirrored_zones(&zones).iter().map(|it| it.origin.clone()).collect();
+        move |entry| {
+            let (zone, state) = (&entry.zone, zones.state());
+            let is_generated = || {
+                ZoneKind::of_name(zone) == ZoneKind::List && state.is_managed(zone)
+                    || state.tables().get::<CatalogZone>(&zone.to_string()).is_some()
+                    || secondaries.contains(zone)
+            };
+            match (&entry.cause, entry.cause.made().map(|made| &made.source)) {
+                (_, None) => !is_generated(),
+                (_, Some(source)) if source.origin == EditOrigin::Transfer => false,
+                (_, Some(source)) if source.kind.is_by_user() => true,
+                // The nodes create zones from the files that they find.
+                (Cause::Created(_), Some(it)) => it.who.is_empty() && !is_generated() && !state.is_managed(zone),
+                _ => false,
+            }
+        }
+    }
+
     /// One entry of the selected change.
     async fn find_entry(&self, selector: &Selector) -> Result<HistoryEntry, ApiError> {
-        let (by_users, catalog) = (UserChanges::new(Arc::clone(&self.cluster.zones.load())), catalog_name());
+        let (may_be_by_user, catalog) = (self.user_change_test(), catalog_name());
         let (zone, older_than) = match selector {
             Selector::Number(number) => (None, number.checked_add(1)),
             Selector::CatalogEdit(..) => (Some(&catalog), None),
@@ -199,7 +181,7 @@ impl HistoryFeature {
             Selector::Newest | Selector::Id(_) | Selector::Set(_) => (None, None),
         };
         let found = self.cluster.search_history(zone, older_than, |number, entry| match selector {
-            Selector::Newest => by_users.may_include(&entry).then_some(Some(entry)),
+            Selector::Newest => may_be_by_user(&entry).then_some(Some(entry)),
             Selector::Number(wanted) => Some((number == *wanted).then_some(entry)),
             Selector::Id(id) => (entry.change_id().as_ref() == Some(id)).then_some(Some(entry)),
             Selector::Set(id) => (entry.cause.made()?.source.set() == Some(id)).then_some(Some(entry)),
@@ -232,17 +214,14 @@ impl HistoryFeature {
         let change = RecordedChange { id, made, entries: Vec::new(), is_followed_by_gap: false, fetched: None };
         let Some(key) = entry.set_key() else { return Ok(RecordedChange { entries: vec![entry], ..change }) };
         let entries = self.cluster.entries_of_set(key, None).await?;
-        let (by_users, made_ms) = (UserChanges::new(Arc::clone(&self.cluster.zones.load())), change.made.hlc.wall_ms());
+        let (may_be_by_user, made_ms) = (self.user_change_test(), change.made.hlc.wall_ms());
         let visit = |number, entry: HistoryEntry| match entry.at_ms < made_ms {
             true => entries.first().is_none_or(|(first, _)| number <= *first).then_some(false),
-            false => (entry.cause.made().is_none() && by_users.may_include(&entry)).then_some(true),
+            false => (entry.cause.made().is_none() && may_be_by_user(&entry)).then_some(true),
         };
         let is_followed_by_gap = self.cluster.search_history(None, None, visit).await? == Some(true);
-        Ok(RecordedChange {
-            entries: entries.into_iter().map(|(_, entry)| entry).collect(),
-            is_followed_by_gap,
-            ..change
-        })
+        let entries = entries.into_iter().map(|(_, entry)| entry).collect();
+        Ok(RecordedChange { entries, is_followed_by_gap, ..change })
     }
 
     /// Answers [`OutlineChange`]. The other member treats an error like an unknown change.
@@ -252,22 +231,19 @@ impl HistoryFeature {
         }
         let mut newest = self.find_change(&Selector::Newest).await.ok()?;
         while let Some(number) = self.made_after(&newest).await.ok()? {
-            newest = self
-                .find_change(&Selector::Number(number))
-                .await
-                .ok()
-                .filter(|later| later.made.hlc > newest.made.hlc)?;
+            let later = self.find_change(&Selector::Number(number)).await.ok();
+            newest = later.filter(|later| later.made.hlc > newest.made.hlc)?;
         }
         Some(newest.outline())
     }
 
     /// The number of a change that a user made after this one. After a partition, changes arrive in another order.
     async fn made_after(&self, change: &RecordedChange) -> Result<Option<u64>, ApiError> {
-        let (by_users, made_ms) = (UserChanges::new(Arc::clone(&self.cluster.zones.load())), change.made.hlc.wall_ms());
+        let (may_be_by_user, made_ms) = (self.user_change_test(), change.made.hlc.wall_ms());
         let found = self.cluster.search_history(None, None, |number, entry| {
             let is_later = entry.cause.made().is_some_and(|made| made.hlc.wall_ms() > made_ms)
                 && entry.change_id().as_ref() != Some(&change.id)
-                && by_users.may_include(&entry);
+                && may_be_by_user(&entry);
             (is_later || entry.at_ms < made_ms).then_some(is_later.then_some(number))
         });
         Ok(found.await?.flatten())

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::plan::Planner;
 use crate::access::Rule;
 use crate::admin::{ApiError, not_undone};
-use crate::blocking::{Blocking, ClientGroup, DeviceRule, GroupMember, device_rules, listed_names};
+use crate::blocking::{Blocking, ClientGroup, DeviceRule, GroupMember, listed_names};
 use crate::features::history::state::HistoryFeature;
 use crate::local::{LocalDomain, LocalRecord};
 use crate::node::Part;
@@ -66,10 +66,8 @@ impl Planner<'_> {
         if removed.is_empty() {
             return Ok(());
         }
-        let after = zones
-            .state()
-            .tables_after(&Vec::from_iter(reversals.into_iter().map(|it| it.change)))
-            .map_err(not_undone)?;
+        let changes = Vec::from_iter(reversals.into_iter().map(|it| it.change));
+        let after = zones.state().tables_after(&changes).map_err(not_undone)?;
         let keeps_records = |zone: &&Arc<Zone>| match self.plan.parts.iter().find(|part| part.zone() == *zone.origin())
         {
             Some(Part::Delete(_)) => false,
@@ -95,14 +93,6 @@ impl Planner<'_> {
 }
 
 impl HistoryFeature {
-    /// Refuses to remove the name of a device that a rule or the query log uses. `rules` is the zone `rpz` after the undo.
-    pub(super) fn check_removed_devices(&self, after: &Blocking, rules: &Zone) -> Result<(), ApiError> {
-        match self.lost_device(after, device_rules(rules)) {
-            Some(user) => Err(not_undone(format_args!("{user} by now; undo that change first"))),
-            None => Ok(()),
-        }
-    }
-
     /// Describes how one of these rules, or the query log, uses a device name that an undo removes.
     pub(super) fn lost_device(&self, after: &Blocking, rules: Vec<DeviceRule>) -> Option<String> {
         let zones = self.cluster.zones.load();

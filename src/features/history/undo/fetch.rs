@@ -15,7 +15,7 @@ use crate::inquiry::{ChangeName, FetchChange};
 use crate::membership::LOWEST_LEVEL;
 use crate::node::MemberStatus;
 use crate::replica::{Authorship, Cause, HistoryEntry};
-use crate::zone::{Name, Rdata, Record, RecordType, Zone, ZoneContent, served_serial};
+use crate::zone::{Name, Rdata, Record, RecordType, Rrset, Zone, ZoneContent, served_serial};
 
 /// The maximum size in bytes of a change that is sent to a member. A larger one is undone on a node that has it.
 const MAX_BYTES: usize = 8 << 20;
@@ -33,23 +33,18 @@ struct SentChange {
 }
 
 /// The names of a zone that an entry of another node's history concerns, before and after it.
-pub(super) struct FetchedVersions {
-    pub(super) before: Zone,
-    pub(super) after: Zone,
-}
+pub(super) type FetchedVersions = [Zone; 2];
 
-impl FetchedVersions {
-    fn of(entry: &HistoryEntry, records: Vec<Record>) -> Option<FetchedVersions> {
-        let delta = entry.delta.as_ref().filter(|_| !entry.is_configuration())?;
-        let mut content = ZoneContent::new(entry.zone.clone(), delta.after.clone());
-        for record in records {
-            content.add(record);
-        }
-        let after = Zone::from_content(&content);
-        let mut before = after.clone();
-        delta.undo(&mut before, entry.before?).ok()?;
-        Some(FetchedVersions { before, after })
+fn fetched_versions(entry: &HistoryEntry, records: Vec<Record>) -> Option<FetchedVersions> {
+    let delta = entry.delta.as_ref().filter(|_| !entry.is_configuration())?;
+    let mut content = ZoneContent::new(entry.zone.clone(), delta.after.clone());
+    for record in records {
+        content.add(record);
     }
+    let after = Zone::from_content(&content);
+    let mut before = after.clone();
+    delta.undo(&mut before, entry.before?).ok()?;
+    Some([before, after])
 }
 
 impl HistoryFeature {
@@ -87,17 +82,12 @@ impl HistoryFeature {
         let (Cause::Edit(_), Some(delta), Some(serial)) = (&entry.cause, &entry.delta, entry.after) else {
             return Some(Vec::new());
         };
-        let zone = versions(&self.cluster, &entry.zone, &[Some(served_serial(serial))]).await.ok()?.pop()?;
+        let [zone] = versions(&self.cluster, &entry.zone, [Some(served_serial(serial))]).await.ok()?;
         let owners: BTreeSet<&Name> = delta.removed.iter().chain(&delta.added).map(|record| &record.owner).collect();
         let mut records = Vec::new();
         for owner in owners {
-            for rrset in zone.get(owner.as_wire()).into_iter().flat_map(|entry| entry.rrsets()) {
-                let record = |rdata| Record {
-                    owner: owner.clone(),
-                    rtype: rrset.rtype,
-                    ttl: rrset.ttl,
-                    rdata: Rdata::new(rdata),
-                };
+            for rrset @ Rrset { rtype, ttl, .. } in zone.get(owner.as_wire()).into_iter().flat_map(|it| it.rrsets()) {
+                let record = |rdata| Record { owner: owner.clone(), rtype, ttl, rdata: Rdata::new(rdata) };
                 records.extend(rrset.rdatas().map(record).filter(|record| record.rtype != RecordType::SOA));
             }
         }
@@ -119,11 +109,8 @@ impl HistoryFeature {
                 self.cluster.members.ask(member.gossip, FetchChange(name.clone()), FETCH_TIME).await
                 && let Ok(SentChange { id, made, entries }) = codec::decode(&bytes)
             {
-                let with_versions = |(entry, records)| {
-                    let versions = FetchedVersions::of(&entry, records);
-                    (entry, versions)
-                };
-                let (entries, fetched) = entries.into_iter().map(with_versions).unzip();
+                let (fetched, entries) =
+                    entries.into_iter().map(|(entry, records)| (fetched_versions(&entry, records), entry)).unzip();
                 return Some(RecordedChange { id, made, entries, fetched: Some(fetched), is_followed_by_gap: false });
             }
         }

@@ -50,10 +50,8 @@ impl HistoryFeature {
         change: &HistoryEntry,
     ) -> Result<BTreeSet<RowId>, ApiError> {
         let (later, zones) = (self.later_changes(&catalog_name(), change).await?, self.cluster.zones.load());
-        Ok(later
-            .iter()
-            .flat_map(|it| rows.reverted_by(&rows_of(slice::from_ref(it)), zones.state().tables()))
-            .collect())
+        let reverted = |later| rows.reverted_by(&rows_of(slice::from_ref(later)), zones.state().tables());
+        Ok(later.iter().flat_map(reverted).collect())
     }
 }
 

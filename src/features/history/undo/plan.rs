@@ -6,23 +6,20 @@ use std::slice;
 use super::change::RecordedChange;
 use super::fetch::FetchedVersions;
 use super::later::drop_reverted;
-use super::revert::Revert;
-
 use crate::admin::{ApiError, Caller, Needs, Remedy, not_undone};
 use crate::blocking::{
-    BlockingUndo, ClientGroup, Group, Subscription, group_origin, is_generated, list_origin, policy_zone,
+    BlockingUndo, ClientGroup, Group, Subscription, device_rules, group_origin, is_generated, list_origin, policy_zone,
 };
 use crate::cluster::versions;
 use crate::cluster_state::is_disposable;
-
 use crate::encryption::KeySealer;
 use crate::features::blocking::{broken_warning, stale_warning};
 use crate::features::history::state::HistoryFeature;
 use crate::node::{Part, ZoneStatus};
-use crate::replica::{Cause, EditOrigin, EditTerms, HistoryEntry, change_key, is_note};
+use crate::replica::{Cause, EditOrigin, EditTerms, HistoryEntry, Hlc, change_key, is_note};
 use crate::settings::ClusterSetting;
 use crate::tables::{DeletedZone, Kind, Permission, PolicyRecord, RowDelta, Tables};
-use crate::zone::{Change, Name, RecordType, Zone, ZoneDelta, rdata, served_serial};
+use crate::zone::{Change, Name, RecordType, RevertedEdit, Zone, ZoneDelta, rdata, served_serial};
 
 /// The inverse of a change.
 #[derive(Default)]
@@ -124,6 +121,7 @@ impl Planner<'_> {
         shared: &HistoryFeature,
         caller: &Caller,
         change: &RecordedChange,
+        note: &str,
         accept_loss: bool,
     ) -> Result<Plan, ApiError> {
         if change.entries.iter().any(|entry| entry.is_configuration() && entry.delta.is_none()) {
@@ -141,7 +139,7 @@ impl Planner<'_> {
             blocking_zones: blocking_zones(change, shared.cluster.zones.load().state().tables()),
             fetched: None,
         };
-        let secondaries = planner.rows(rows.clone()).await?;
+        let secondaries = planner.rows(note).await?;
         let downloads = zones_of::<Subscription>(change, shared.cluster.zones.load().state().tables(), list_origin);
         for (index, entry) in change.entries.iter().enumerate().filter(|(_, entry)| !entry.is_configuration()) {
             planner.fetched = change.fetched.as_ref().map(|versions| versions[index].as_ref());
@@ -174,11 +172,7 @@ impl Planner<'_> {
                 "zone {zone} has been replaced by another zone with its name since; `grapevine zone log {zone}` shows the edit"
             ))),
             (Cause::Edit(made), Some(before), Some(after)) => {
-                if made.hlc.is_declaring() {
-                    let warning = self.adopted_records(entry).await?;
-                    self.plan.warnings.extend(warning);
-                }
-                self.edit(entry, [before, after].map(served_serial), made.hlc.is_declaring()).await
+                self.edit(entry, [before, after].map(served_serial), made.hlc).await
             }
             (Cause::Created(Some(made)), ..) if made.source.origin == EditOrigin::Api => {
                 let node_status = self.shared.cluster.node_status().await;
@@ -225,17 +219,16 @@ impl Planner<'_> {
             || since.peek().is_some() && since.all(|deleted| deleted.is_restored)
     }
 
-    async fn edit(
-        &mut self,
-        entry: &HistoryEntry,
-        [before, after]: [u32; 2],
-        is_deployment: bool,
-    ) -> Result<(), ApiError> {
-        let zone = &entry.zone;
+    /// Reverts an edit of records, which was made at `time`.
+    async fn edit(&mut self, entry: &HistoryEntry, [before, after]: [u32; 2], time: Hlc) -> Result<(), ApiError> {
+        let (zone, is_deployment) = (&entry.zone, time.is_declaring());
+        if is_deployment {
+            self.plan.warnings.extend(self.adopted_records(entry).await?);
+        }
         let [before, after_it] = self.versions(zone, [before, after]).await?;
         let (edit, mut inverse) = ((*zone == policy_zone()).then(|| before.diff(&after_it)), after_it.diff(&before));
         let later = self.shared.later_changes(zone, entry).await?;
-        let Revert { changes, stays: mut edited_since, warning } =
+        let (RevertedEdit { changes, stays: mut edited_since }, warning) =
             self.shared.revert([before, after_it], entry, &later, self.caller).await?;
         self.plan.warnings.extend(warning);
         // The repetition of an undo has nothing left to do, so that a client can retry it.
@@ -251,7 +244,6 @@ impl Planner<'_> {
             )));
         }
         if let Some(edit) = edit {
-            self.check_urls(&changes)?;
             self.blocking(&edit, &changes, after)?;
         }
         let is_declaring = is_deployment && self.restores_declaration(zone, &changes, &later).await?;
@@ -261,25 +253,19 @@ impl Planner<'_> {
                  not remove the restored records"
             ));
         }
-        let reverts = entry.cause.made().map(|made| made.hlc);
-        let terms = EditTerms { is_declaring, reverts, ..self.shared.terms_of_undo(zone, &changes) };
+        let terms = EditTerms { is_declaring, reverts: Some(time), ..self.shared.terms_of_undo(zone, &changes) };
         self.plan.parts.push(Part::Records { zone: zone.clone(), changes, serial: None, terms });
         Ok(())
     }
 
-    /// Refuses to restore the URL of a list that the cluster cannot decrypt.
-    fn check_urls(&self, changes: &[Change]) -> Result<(), ApiError> {
-        if changes.iter().any(|change| has_locked_url(change, &self.shared.sealer)) {
+    /// Refuses to restore a URL that the cluster cannot decrypt, or to break later changes of blocking. Deletes the rules of the
+    /// lists that the undo removes. The change has led to `serial` of the zone `rpz`.
+    fn blocking(&mut self, edit: &[Change], revert: &[Change], serial: u32) -> Result<(), ApiError> {
+        if revert.iter().any(|change| has_locked_url(change, &self.shared.sealer)) {
             return Err(not_undone(
                 "the URL of the list is encrypted with a cluster key that has since been rotated; use `grapevine blocklist add`",
             ));
         }
-        Ok(())
-    }
-
-    /// Refuses to break later changes of blocking, and deletes the rules of the lists that the undo removes. The change has led
-    /// to `serial` of the zone `rpz`.
-    fn blocking(&mut self, edit: &[Change], revert: &[Change], serial: u32) -> Result<(), ApiError> {
         let zones = self.shared.cluster.zones.load();
         let Some(zone) = zones.get(&policy_zone()) else { return Ok(()) };
         let (now, undo) = (zones.state().blocking(), BlockingUndo { rows: self.rows, edit, revert });
@@ -299,7 +285,9 @@ impl Planner<'_> {
                 "a later change depends on it, so undo that one first; the result would be {problem}"
             )));
         }
-        self.shared.check_removed_devices(&after, &zone.preview(revert))?;
+        if let Some(user) = self.shared.lost_device(&after, device_rules(&zone.preview(revert))) {
+            return Err(not_undone(format_args!("{user} by now; undo that change first")));
+        }
         self.plan.warnings.extend(after.stale_since(now).map(stale_warning));
         self.removed_groups.extend(now.groups.iter().filter(|group| after.group(&group.name).is_none()).cloned());
         let removed = now.lists.iter().filter(|list| after.list(&list.name).is_none());
@@ -324,12 +312,9 @@ impl Planner<'_> {
     /// The zone before and after the current entry, which has these serials.
     async fn versions(&self, zone: &Name, serials: [u32; 2]) -> Result<[Zone; 2], ApiError> {
         match self.fetched {
-            Some(Some(FetchedVersions { before, after })) => Ok([before.clone(), after.clone()]),
+            Some(Some(fetched)) => Ok(fetched.clone()),
             Some(None) => Err(not_undone(format_args!("the history has only the size of the change of {zone}"))),
-            None => Ok(versions(&self.shared.cluster, zone, &serials.map(Some))
-                .await?
-                .try_into()
-                .expect("two were requested")),
+            None => versions(&self.shared.cluster, zone, serials.map(Some)).await,
         }
     }
 

@@ -1,7 +1,5 @@
 //! The inverse of one edit of records, for `undo` and `zone undo`.
 
-use std::collections::BTreeSet;
-
 use super::later::drop_reverted;
 use crate::admin::{ApiError, Caller, not_undone};
 use crate::cluster::blocking;
@@ -16,23 +14,15 @@ use crate::zone::{Change, Name, Record, RecordKey, RecordType, RevertedEdit, Zon
 /// The most records in a warning.
 const MAX_SHOWN: usize = 10;
 
-/// The inverse of an edit.
-pub(super) struct Revert {
-    pub(super) changes: Vec<Change>,
-    /// The RRsets that stay because they were edited since.
-    pub(super) stays: BTreeSet<(Name, RecordType)>,
-    pub(super) warning: Option<String>,
-}
-
 impl HistoryFeature {
-    /// Reverts the edit from one version of a zone to another.
+    /// Reverts the edit from one version of a zone to another. The second value is a warning.
     pub(super) async fn revert(
         &self,
         [before, after]: [Zone; 2],
         entry: &HistoryEntry,
         later: &[HistoryEntry],
         caller: &Caller,
-    ) -> Result<Revert, ApiError> {
+    ) -> Result<(RevertedEdit, Option<String>), ApiError> {
         let zone = &before.origin().clone();
         if !before.has_same_name_set(&after) {
             return Err(not_undone(format!(
@@ -58,10 +48,10 @@ impl HistoryFeature {
             edit = blocking(move || keep_changed_copies(edit, &source, versions.each_ref().map(AsRef::as_ref), &base))
                 .await?;
         }
-        let RevertedEdit { mut changes, stays } = edit;
-        changes
-            .extend(added.into_iter().filter(|it| !stays.contains(&(it.owner.clone(), it.rtype))).map(Change::Remove));
-        Ok(Revert { changes: self.permissions.permitted(caller, zone, changes)?, stays, warning })
+        let unserved = added.into_iter().filter(|it| !edit.stays.contains(&(it.owner.clone(), it.rtype)));
+        edit.changes.extend(unserved.map(Change::Remove));
+        edit.changes = self.permissions.permitted(caller, zone, edit.changes)?;
+        Ok((edit, warning))
     }
 
     /// The history has only served records, so the others come from the replica.

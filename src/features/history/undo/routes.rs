@@ -191,8 +191,11 @@ impl HistoryFeature {
                 UndoneChange { id: change.id, note: ChangeKind::Dnssec.undo_note(&description), description, result },
             ));
         }
+        let descriptions = change.descriptions();
+        let description = change.description(&descriptions);
+        let note = change.made.source.kind.undo_note(&description);
         let settings_guard = self.settings.lock.lock().await;
-        let mut plan = Planner::plan(self, caller, &change, accept_loss || dry_run).await?;
+        let mut plan = Planner::plan(self, caller, &change, &note, accept_loss || dry_run).await?;
         plan.warnings.extend(unverified);
         let may_restore = change.is_file_deletion() || caller.may(Needs::Admin, None);
         let restored = Vec::from_iter(rules.iter().flatten().filter(|_| may_restore).cloned());
@@ -201,22 +204,22 @@ impl HistoryFeature {
             plan.warnings.push(format!("the zone returns without its access rules that {reason}"));
         }
         plan.parts.extend((!restored.is_empty()).then(|| EntryChange::Rows(restored).into()));
-        match question(&plan, &change, selector) {
+        match question(&plan, &change.made.source, &description, selector) {
             Some(warning) if dry_run || accept_loss => plan.warnings.push(warning),
             Some(question) => return Err(ApiError::new(StatusCode::PRECONDITION_REQUIRED, question)),
             None => {}
         }
         let Plan { parts, settings, warnings, .. } = plan;
         let warnings = WarningCode::UndoConsequence.all(warnings);
-        let (id, description, note) = (change.id.clone(), change.description(), change.undo_note());
+        let id = change.id.clone();
         if parts.is_empty() {
             let mut result = ChangedSet { dry_run, ..ChangedSet::default() };
             result.warn(warnings);
             return Ok((Confirmation::default(), UndoneChange { id, description, note, result }));
         }
         let request = Some(request_of(None, id.as_bytes())?);
-        let source =
-            EditSource { kind: ChangeKind::Undo, note: change.stored_undo_note(&parts), request, ..source_of(caller) };
+        let stored_note = change.stored_undo_note(&note, &descriptions, &parts);
+        let source = EditSource { kind: ChangeKind::Undo, note: stored_note, request, ..source_of(caller) };
         let before = self.cluster.zones.load().state().tables().clone();
         let options =
             CommitOptions { origin: PartsOrigin::Undo, lock: Some(settings_guard), ..CommitOptions::default() };
@@ -269,8 +272,7 @@ fn keep_deletion(
 /// The confirmation prompt before an undo that the user may not intend.
 ///
 /// The unedited zones of an atomic change, such as an import, are deleted without one, unless the change is an undo itself.
-fn question(plan: &Plan, change: &RecordedChange, selector: &Selector) -> Option<String> {
-    let (source, is_newest) = (&change.made.source, matches!(selector, Selector::Newest));
+fn question(plan: &Plan, source: &EditSource, description: &str, selector: &Selector) -> Option<String> {
     let among = match plan.deleted.len() {
         0 | 1 => String::new(),
         count => format!("{count} zones, among them "),
@@ -281,13 +283,13 @@ fn question(plan: &Plan, change: &RecordedChange, selector: &Selector) -> Option
     if plan.removes_caller {
         return Some("this undo removes your own user".to_owned());
     }
-    if is_newest && source.origin == EditOrigin::Update {
-        return Some(format!("the newest change is a dynamic update by {}: {}", source.who, change.description()));
+    if matches!(selector, Selector::Newest) && source.origin == EditOrigin::Update {
+        return Some(format!("the newest change is a dynamic update by {}: {description}", source.who));
     }
     if let Some((zone, _)) = plan.deleted.iter().find(|(_, is_edited)| *is_edited) {
         return Some(format!("this undo deletes {among}zone {zone}, which was edited since"));
     }
     let is_redo = !matches!(selector, Selector::Set(_)) && source.kind == ChangeKind::Undo;
     let (zone, _) = plan.deleted.first().filter(|_| is_redo || !source.is_atomic())?;
-    Some(format!("this undo reverts \"{}\", and deletes {among}zone {zone}", change.description()))
+    Some(format!("this undo reverts \"{description}\", and deletes {among}zone {zone}"))
 }

@@ -10,14 +10,14 @@ use crate::node::Part;
 use crate::replica::{Cause, ChangeKind, EditOrigin, HistoryEntry};
 use crate::secondary::{CatalogZone, MirroredZone};
 use crate::settings::SettingLog;
-use crate::tables::{Irreversible, Kind, Reversal, Role, RowDelta, Tables, Trouble};
+use crate::tables::{Irreversible, Kind, Reversal, Role, Tables, Trouble};
 use crate::users::User;
 use crate::zone::Name;
 
 impl Planner<'_> {
     /// Returns the deleted secondary zones that get their primaries back, and their content by a transfer.
-    pub(super) async fn rows(&mut self, rows: RowDelta) -> Result<Vec<Name>, ApiError> {
-        let tables = self.shared.cluster.zones.load().state().tables().clone();
+    pub(super) async fn rows(&mut self, note: &str) -> Result<Vec<Name>, ApiError> {
+        let (rows, tables) = (self.rows, self.shared.cluster.zones.load().state().tables().clone());
         if rows.writes::<Irreversible>(&tables) {
             return Err(not_undone(
                 "key rotations, adopted zones, forgotten members and dropped incarnations cannot be undone",
@@ -49,7 +49,7 @@ impl Planner<'_> {
             self.plan.warnings.push(format!("this undo restores the earlier access of {}", restored.join(", ")));
         }
         if !reversals.is_empty() {
-            self.plan.parts.push(Part::from(EntryChange::Undo { rows, note: self.change.undo_note() }));
+            self.plan.parts.push(Part::from(EntryChange::Undo { rows: rows.clone(), note: note.to_owned() }));
         }
         Ok(secondaries)
     }

@@ -5,7 +5,6 @@ use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use serde::Deserialize;
 
-use super::revert::Revert;
 use super::zone_undo::ZoneUndo;
 use crate::admin::api_request::{ApiRequest, post};
 use crate::admin::{ApiError, Caller, parse_origin};
@@ -15,7 +14,7 @@ use crate::features::history::state::{Ctx, HistoryFeature};
 use crate::inquiry::{By, EditId, FindSerial, KnownEdit};
 use crate::replica::{Cause, HistoryEntry};
 use crate::transaction::Edited;
-use crate::zone::{Name, served_serial};
+use crate::zone::{Name, RevertedEdit, served_serial};
 
 #[derive(Debug, Deserialize, schemars::JsonSchema)]
 pub(crate) struct UndoQuery {
@@ -40,11 +39,10 @@ pub(crate) async fn undo(
 ) -> Result<Json<Edited>, ApiError> {
     let origin = parse_origin(&origin)?;
     let ([before, after], entry) = shared.find_edit(&origin, query.serial, query.log_of.as_deref()).await?;
-    let mut found = versions(&shared.cluster, &origin, &[Some(before), Some(after)]).await?;
+    let found = versions(&shared.cluster, &origin, [Some(before), Some(after)]).await?;
     let edit = if origin == policy_zone() { found[0].diff(&found[1]) } else { Vec::new() };
     let later = shared.later_changes(&origin, &entry).await?;
-    let Revert { changes, stays, warning } =
-        shared.revert([found.remove(0), found.remove(0)], &entry, &later, &caller).await?;
+    let (RevertedEdit { changes, stays }, warning) = shared.revert(found, &entry, &later, &caller).await?;
     let mut undo = ZoneUndo::new(origin.clone(), changes, format!("undo of serial {after}"));
     undo.undoes = entry.change_id().filter(|_| stays.is_empty());
     undo.reverts = if let Cause::Edit(made) = &entry.cause { Some(made.hlc) } else { None };
@@ -116,21 +114,17 @@ impl HistoryFeature {
             );
             return refuse(StatusCode::CONFLICT, message);
         }
-        match (chosen.before, chosen.after) {
-            (Some(before), Some(after)) => Ok(([before, after].map(served_serial), chosen)),
-            (None, _) => {
-                let message = match elsewhere.first() {
-                    Some((node, _)) => {
-                        format!("this node received {zone} with that edit already in it; run the command on {node}")
-                    }
-                    None => {
-                        format!("the zone {zone} was created with serial {serial}; `grapevine zone remove` deletes it")
-                    }
-                };
-                refuse(StatusCode::CONFLICT, message)
+        let message = match (chosen.before, chosen.after, elsewhere.first()) {
+            (Some(before), Some(after), _) => return Ok(([before, after].map(served_serial), chosen)),
+            (None, _, Some((node, _))) => {
+                format!("this node received {zone} with that edit already in it; run the command on {node}")
             }
-            (_, None) => refuse(StatusCode::CONFLICT, format!("the zone {zone} was deleted with this edit")),
-        }
+            (None, ..) => {
+                format!("the zone {zone} was created with serial {serial}; `grapevine zone remove` deletes it")
+            }
+            (_, None, _) => format!("the zone {zone} was deleted with this edit"),
+        };
+        refuse(StatusCode::CONFLICT, message)
     }
 }
 

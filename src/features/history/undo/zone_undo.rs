@@ -49,16 +49,8 @@ pub(crate) struct RowReport {
 
 impl ZoneUndo {
     pub(crate) fn new(zone: Name, records: Vec<Change>, note: String) -> ZoneUndo {
-        ZoneUndo {
-            zone,
-            records,
-            rows: Vec::new(),
-            left: BTreeSet::new(),
-            note,
-            undoes: None,
-            reverts: None,
-            report: RowReport::default(),
-        }
+        let (rows, left, undoes, reverts, report) = Default::default();
+        ZoneUndo { zone, records, rows, left, note, undoes, reverts, report }
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -131,25 +123,24 @@ impl HistoryFeature {
         self.check_rows(undo, &rows, caller).await
     }
 
-    /// The lines for the rows that a version of `rpz` had. The error is a warning.
+    /// The lines for the rows that a version of `rpz` had, or a warning if the history lacks them.
     pub(crate) async fn policy_lines_at(
         &self,
         serial: Option<u32>,
         caller: &Caller,
-    ) -> Result<Result<Vec<String>, String>, ApiError> {
+    ) -> Result<(Vec<String>, Option<String>), ApiError> {
         let since = match serial {
             Some(serial) => self.rows_since(&policy_zone(), serial).await?,
             None => Some(RowDelta::default()),
         };
-        let zones = self.cluster.zones.load();
-        let reversals =
-            since.map(|rows| rows.rollback(zones.state().tables()).into_values().collect::<Result<Vec<_>, _>>());
-        let rows =
-            reversals.and_then(Result::ok).map(|all| Vec::from_iter(all.into_iter().flatten().map(|it| it.change)));
-        let tables = rows.and_then(|rows| zones.state().tables_after(&rows).ok());
-        let missing =
-            || format!("the text lacks the groups, devices, lists and pauses of that version: {NOT_IN_HISTORY}");
-        Ok(tables.map(|tables| self.transactions.row_lines(caller, &policy_zone(), &tables)).ok_or_else(missing))
+        let state = self.cluster.zones.load().state().clone();
+        let tables = since.and_then(|rows| {
+            let reversals: Result<Vec<_>, _> = rows.rollback(state.tables()).into_values().collect();
+            state.tables_after(&Vec::from_iter(reversals.ok()?.into_iter().flatten().map(|it| it.change))).ok()
+        });
+        let missing = format!("the text lacks the groups, devices, lists and pauses of that version: {NOT_IN_HISTORY}");
+        let lines = |tables| (self.transactions.row_lines(caller, &policy_zone(), &tables), None);
+        Ok(tables.map_or((Vec::new(), Some(missing)), lines))
     }
 
     /// The lines that a difference between two serials of a zone has for its rows.
@@ -209,11 +200,8 @@ impl HistoryFeature {
         let ZoneUndo { zone, records, note, rows, report, undoes, reverts, .. } = undo;
         let caller = &if rows.is_empty() { caller.clone() } else { caller.in_one_change() };
         let terms = EditTerms { reverts, ..self.terms_of_undo(&zone, &records) };
-        let rows = (!rows.is_empty()).then(|| Part::from(EntryChange::Rows(rows)));
-        let parts = [Part::Records { zone: zone.clone(), changes: records, serial: None, terms }]
-            .into_iter()
-            .chain(rows)
-            .collect();
+        let mut parts = vec![Part::Records { zone: zone.clone(), changes: records, serial: None, terms }];
+        parts.extend((!rows.is_empty()).then(|| Part::from(EntryChange::Rows(rows))));
         let mut source = EditSource { kind: ChangeKind::Rollback, note, ..source_of(caller) };
         if let Some(id) = undoes.filter(|_| report.stays.is_empty()) {
             source.request = Some(request_of(None, id.as_bytes())?);
@@ -252,11 +240,18 @@ impl HistoryFeature {
         self.cluster.search_history(Some(zone), None, visit).await?;
         // Other local names are no part of `imported`.
         let start = if *zone == policy_zone() { start } else { u64::MAX };
-        let is_later = |number, entry: &HistoryEntry| match entry.set_key() {
-            Some(id) => later.contains(&id) || number > start && Some(id) != last_kept,
-            None => number > start,
+        let mut entries = Vec::new();
+        let visit = |number, entry: HistoryEntry| {
+            let is_past = entry.at_ms.saturating_add(CLOCK_OFFSET_MS) < from_ms;
+            let is_later = match entry.set_key() {
+                Some(id) => later.contains(&id) || number > start && Some(id) != last_kept,
+                None => number > start,
+            };
+            entries.extend(is_later.then_some(entry));
+            is_past.then_some(())
         };
-        let entries = self.catalog_entries(from_ms, is_later).await?;
+        self.cluster.search_history(Some(&catalog_name()), None, visit).await?;
+        entries.reverse();
         for entry in entries.iter().filter(|entry| entry.delta.is_some()) {
             match entry.cause.made() {
                 Some(_) => drop(entry.set_key().map(|id| missing.remove(&id))),
@@ -265,23 +260,6 @@ impl HistoryFeature {
             }
         }
         Ok(missing.is_empty().then(|| rows_of(&entries).of_zone(zone)))
-    }
-
-    /// The selected entries of the catalog from about this time on, the oldest first.
-    async fn catalog_entries(
-        &self,
-        from_ms: u64,
-        is_selected: impl Fn(u64, &HistoryEntry) -> bool,
-    ) -> Result<Vec<HistoryEntry>, ApiError> {
-        let mut entries = Vec::new();
-        let visit = |number, entry: HistoryEntry| {
-            let is_past = entry.at_ms.saturating_add(CLOCK_OFFSET_MS) < from_ms;
-            entries.extend(Some(entry).filter(|entry| is_selected(number, entry)));
-            is_past.then_some(())
-        };
-        self.cluster.search_history(Some(&catalog_name()), None, visit).await?;
-        entries.reverse();
-        Ok(entries)
     }
 }
 
