@@ -5,7 +5,6 @@
 //! dots. `$$` is a dollar sign.
 
 use std::borrow::Cow;
-use std::fmt::Write;
 
 use super::entry::{EntryKind, GenerateEntry};
 use super::lexer::{Extent, Lexer, Token};
@@ -33,18 +32,16 @@ impl Parser<'_> {
         extent: Extent,
         tokens: &[Token<'_>],
     ) -> Result<(), TextError> {
-        let [keyword, range_token, owner, rest @ ..] = tokens else {
+        let [_, range_token, owner, rest @ ..] = tokens else {
             return Err(TextError::new("$GENERATE takes a range, an owner, a type and data").or_at(tokens[0].end()));
         };
-        debug_assert!(keyword.text.starts_with(b"$"));
         owner.unquoted()?;
         let range = range(range_token.text).map_err(|error| error.or_at(range_token.at))?;
         let header = header(rest, tokens)?;
         if header.rtype == RecordType::SOA {
             return Err(TextError::new("$GENERATE makes no SOA").or_at(rest[header.used - 1].at));
         }
-        let values = rest.get(header.used..).filter(|values| !values.is_empty());
-        let ([first, .., last] | [first @ last]) = values.unwrap_or_default() else {
+        let ([first, .., last] | [first @ last]) = &rest[header.used..] else {
             return Err(TextError::new("the data of the records is missing").or_at(rest[header.used - 1].end()));
         };
         self.generated += ((range.stop - range.start) / range.step) as usize + 1;
@@ -58,7 +55,8 @@ impl Parser<'_> {
         }
         let ttl = self.ttl_of(&header, None, place, extent, rest[header.used - 1].at);
         let values = without_quotes(first);
-        let (owner_parts, value_parts) = (template(owner)?, parts(&values).map_err(|error| error.or_at(first.at))?);
+        let owner_parts = parts(owner.text).map_err(|error| error.or_at(owner.at))?;
+        let value_parts = parts(&values).map_err(|error| error.or_at(first.at))?;
         let (mut records, mut repeats, mut excluded) = (Vec::new(), Vec::new(), Vec::new());
         let (mut name, mut data) = (Vec::new(), Vec::new());
         let mut next = Some(range.start);
@@ -135,10 +133,6 @@ enum Part<'a> {
     Number { offset: i64, width: usize, base: u8 },
 }
 
-fn template<'a>(token: &Token<'a>) -> Result<Vec<Part<'a>>, TextError> {
-    parts(token.text).map_err(|error| error.or_at(token.at))
-}
-
 fn parts(text: &[u8]) -> Result<Vec<Part<'_>>, TextError> {
     let (mut found, mut from, mut at) = (Vec::new(), 0, 0);
     while at < text.len() {
@@ -186,39 +180,34 @@ fn modifiers(text: &[u8]) -> Result<Part<'_>, TextError> {
         Some((b'+', digits)) => (1, digits),
         _ => (1, offset_text),
     };
-    let offset = sign * i64::from(number(digits, "an offset", i32::MAX as u32).map_err(|_| wrong())?);
-    let width = fields.next().map_or(Ok(0), |text| number(text, "a width", MAX_WIDTH as u32).map_err(|_| wrong()))?;
+    let offset = sign * i64::from(number(digits, "an offset", i32::MAX).map_err(|_| wrong())?);
+    let width = fields.next().map_or(Ok(0), |text| number(text, "a width", MAX_WIDTH).map_err(|_| wrong()))?;
     let base = match fields.next() {
         None => b'd',
         Some([base @ (b'd' | b'o' | b'x' | b'X' | b'n' | b'N')]) => *base,
         Some(_) => return Err(wrong()),
     };
-    if fields.next().is_some() { Err(wrong()) } else { Ok(Part::Number { offset, width: width as usize, base }) }
+    if fields.next().is_some() { Err(wrong()) } else { Ok(Part::Number { offset, width, base }) }
 }
 
 fn expand(parts: &[Part<'_>], value: u32) -> Vec<u8> {
-    let mut out = String::new();
     let mut bytes = Vec::new();
     for part in parts {
         match part {
             Part::Text(text) => bytes.extend_from_slice(text),
             &Part::Number { offset, width, base } => {
-                out.clear();
                 let value = i64::from(value) + offset;
                 // Only decimal digits can express negative numbers. BIND prints their two's complement in other bases.
                 let bits = value as u32;
                 let written = match base {
-                    b'd' => write!(out, "{value:0width$}"),
-                    b'o' => write!(out, "{bits:0width$o}"),
-                    b'x' => write!(out, "{bits:0width$x}"),
-                    b'X' => write!(out, "{bits:0width$X}"),
-                    _ => {
-                        nibbles(bits, width, base == b'N', &mut out);
-                        Ok(())
-                    }
+                    b'd' => format!("{value:0width$}"),
+                    b'o' => format!("{bits:0width$o}"),
+                    b'x' => format!("{bits:0width$x}"),
+                    b'X' => format!("{bits:0width$X}"),
+                    b'n' => nibbles(bits, width),
+                    _ => nibbles(bits, width).to_ascii_uppercase(),
                 };
-                written.expect("writing to a String succeeds");
-                bytes.extend_from_slice(out.as_bytes());
+                bytes.extend_from_slice(written.as_bytes());
             }
         }
     }
@@ -226,19 +215,10 @@ fn expand(parts: &[Part<'_>], value: u32) -> Vec<u8> {
 }
 
 /// Hexadecimal digits from the lowest, joined by dots; the width counts digits and dots.
-fn nibbles(mut value: u32, width: usize, upper: bool, out: &mut String) {
-    loop {
-        let digit = char::from_digit(value & 0xf, 16).expect("a nibble is a hexadecimal digit");
-        out.push(if upper { digit.to_ascii_uppercase() } else { digit });
-        value >>= 4;
-        if value == 0 && out.len() >= width {
-            return;
-        }
-        out.push('.');
-        if value == 0 && out.len() >= width {
-            return;
-        }
-    }
+fn nibbles(value: u32, width: usize) -> String {
+    let digits = format!("{value:x}");
+    let padded = digits.chars().rev().chain(std::iter::repeat('0'));
+    padded.flat_map(|digit| [digit, '.']).take(width.max(2 * digits.len() - 1)).collect()
 }
 
 #[cfg(test)]

@@ -1,35 +1,25 @@
 //! Names in text, relative to the origin where possible.
 
-use std::fmt::Write;
-
 use crate::zone::{Name, wire_name_len};
 
 /// Writes a wire-form name, relative to `origin` if it is in it, otherwise absolute. A name whose suffix has another
 /// case than the origin is written absolute too, because reading it back would change it.
 pub(super) fn write_name(wire: &[u8], origin: Option<&Name>, out: &mut String) {
     let prefix = origin.and_then(|origin| prefix_len(wire, origin.as_wire()));
-    match prefix {
-        Some(0) => out.push('@'),
-        Some(length) => {
-            write_labels(&wire[..length], out);
-            out.pop();
-        }
-        None => write_labels(wire, out),
+    if prefix == Some(0) {
+        return out.push('@');
+    }
+    Name::fmt_wire(&wire[..prefix.unwrap_or(wire.len())], out).expect("writing to a String succeeds");
+    if prefix.is_some() {
+        out.pop();
     }
 }
 
 /// A name in text, relative to `origin` if it is in it.
-pub(super) fn name_text(name: &Name, origin: Option<&Name>) -> String {
+pub(super) fn name_text(wire: &[u8], origin: Option<&Name>) -> String {
     let mut out = String::new();
-    write_name(name.as_wire(), origin, &mut out);
+    write_name(wire, origin, &mut out);
     out
-}
-
-fn write_labels(wire: &[u8], out: &mut String) {
-    if Name::fmt_wire(wire, out).is_err() {
-        // Writing to a String cannot fail.
-        let _ = out.write_char('.');
-    }
 }
 
 /// The number of bytes of `wire` before `origin`, if `origin` is a suffix of it.
@@ -59,6 +49,6 @@ mod tests {
         assert_eq!(text(b"\x03www\x04Corp\x07example\0"), "www.Corp.example.");
         assert_eq!(text(b"\x05xcorp\x07example\0"), "xcorp.example.");
         assert_eq!(text(b"\0"), ".");
-        assert_eq!(name_text(&"a.b.".parse().expect("a name"), Some(&Name::root())), "a.b");
+        assert_eq!(name_text(b"\x01a\x01b\0", Some(&Name::root())), "a.b");
     }
 }

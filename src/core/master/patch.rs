@@ -221,7 +221,7 @@ impl<'a> PatchWalk<'a> {
         let text = &self.file.sources[entry.source as usize].text;
         let edits = &mut self.edits[entry.source as usize];
         let Some(line) = RecordLine::of(text, entry.range(), record.owner_stated) else { return };
-        let owner = name_text(&record.owner, Some(&self.origin));
+        let owner = name_text(record.owner.as_wire(), Some(&self.origin));
         if let Action::Replace(new) = action {
             let mut rdata_text = String::new();
             rdata::write(record.rtype, new.as_wire(), Some(&self.origin), &mut rdata_text);
@@ -331,7 +331,7 @@ impl<'a> PatchWalk<'a> {
         }
         let inherits = style.is_some_and(|style| style.owner.is_none()) && self.owner.as_ref() == Some(&record.owner);
         self.owner = Some(record.owner.clone());
-        let owner = (!inherits).then(|| name_text(&record.owner, Some(&self.origin)));
+        let owner = (!inherits).then(|| name_text(record.owner.as_wire(), Some(&self.origin)));
         let (mut rdata_text, rtype) = (String::new(), record.rtype.to_string());
         rdata::write(record.rtype, record.rdata.as_wire(), Some(&self.origin), &mut rdata_text);
         let ttl = state_ttl.then_some(ttl);
@@ -351,9 +351,7 @@ fn edit_soa(line: &RecordLine<'_>, text: &[u8], record: &RecordEntry, new: &Soa,
     let names = [(&old.mname, &new.mname), (&old.rname, &new.rname)];
     for (token, (old, new)) in line.rdata.iter().zip(names) {
         if old != new {
-            let mut name = String::new();
-            super::name_text::write_name(new.as_wire(), Some(origin), &mut name);
-            edits.replace_in_column(text, token, &name);
+            edits.replace_in_column(text, token, &name_text(new.as_wire(), Some(origin)));
         }
     }
     let numbers = |soa: &Soa| [soa.serial, soa.refresh, soa.retry, soa.expire, soa.minimum];

@@ -42,11 +42,11 @@ fn write_zone(zone: &Zone, marker: Option<Marker>, out: &mut String) -> std::fmt
             types = types.max(rrset.rtype.to_string().len());
             any_ttl |= rrset.ttl != default_ttl;
         }
-        let width = if has_records { name_text(&node.name(), Some(origin)).len() } else { 0 };
+        let width = if has_records { name_text(node.owner(), Some(origin)).len() } else { 0 };
         column = column.max(if width <= MAX_OWNER_COLUMN { width } else { 0 });
     }
     for node in nodes {
-        let mut shown = name_text(&node.name(), Some(origin));
+        let mut shown = name_text(node.owner(), Some(origin));
         for rrset in rrsets(node) {
             let ttl = if rrset.ttl == default_ttl { String::new() } else { rrset.ttl.to_string() };
             for wire in rrset.rdatas() {
@@ -90,11 +90,8 @@ fn rrsets(node: NameEntry<'_>) -> impl Iterator<Item = Rrset<'_>> {
 fn write_soa(zone: &Zone, default_ttl: u32, out: &mut String) -> std::fmt::Result {
     let soa = zone.soa();
     let ttl = if soa.ttl == default_ttl { String::new() } else { format!("{} ", soa.ttl) };
-    write!(out, "@ {ttl}IN SOA ")?;
-    write_name(soa.mname.as_wire(), Some(zone.origin()), out);
-    out.push(' ');
-    write_name(soa.rname.as_wire(), Some(zone.origin()), out);
-    out.push_str(" (\n");
+    let [mname, rname] = [&soa.mname, &soa.rname].map(|name| name_text(name.as_wire(), Some(zone.origin())));
+    writeln!(out, "@ {ttl}IN SOA {mname} {rname} (")?;
     let fields = [
         (soa.serial, "serial"),
         (soa.refresh, "refresh"),

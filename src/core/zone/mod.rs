@@ -44,7 +44,7 @@ mod revert;
 mod rrset;
 mod rtype;
 mod serial;
-mod service_params;
+pub(crate) mod service_params;
 mod set_head;
 mod signed;
 mod signer;

@@ -1,39 +1,43 @@
 //! The parameters of SVCB and HTTPS records in wire form (RFC 9460 §2.2): whether their values are those that their keys have.
 
+use super::rdata::strings;
+
 /// The keys whose values have a form.
-mod key {
-    pub(super) const MANDATORY: u16 = 0;
-    pub(super) const ALPN: u16 = 1;
-    pub(super) const NO_DEFAULT_ALPN: u16 = 2;
-    pub(super) const PORT: u16 = 3;
-    pub(super) const IPV4HINT: u16 = 4;
-    pub(super) const ECH: u16 = 5;
-    pub(super) const IPV6HINT: u16 = 6;
-    pub(super) const DOHPATH: u16 = 7;
-    pub(super) const OHTTP: u16 = 8;
+pub(crate) mod key {
+    pub(crate) const MANDATORY: u16 = 0;
+    pub(crate) const ALPN: u16 = 1;
+    pub(crate) const NO_DEFAULT_ALPN: u16 = 2;
+    pub(crate) const PORT: u16 = 3;
+    pub(crate) const IPV4HINT: u16 = 4;
+    pub(crate) const ECH: u16 = 5;
+    pub(crate) const IPV6HINT: u16 = 6;
+    pub(crate) const DOHPATH: u16 = 7;
+    pub(crate) const OHTTP: u16 = 8;
+    pub(crate) const TLS_SUPPORTED_GROUPS: u16 = 9;
+    pub(crate) const DOCPATH: u16 = 10;
 }
 
 /// Why a receiver would refuse these parameters; `None` if none does.
 pub(super) fn refusal(params: &[u8]) -> Option<&'static str> {
-    let all: Vec<(u16, &[u8])> = Params(params).collect();
+    let all: Vec<(u16, &[u8])> = each(params).collect();
     let has = |key: u16| all.iter().any(|param| param.0 == key);
     if has(key::NO_DEFAULT_ALPN) && !has(key::ALPN) {
         return Some("no-default-alpn needs alpn beside it");
     }
     all.iter().find_map(|&(key, value)| match key {
-        key::MANDATORY => mandatory(value, has),
+        key::MANDATORY => match mandatory_keys(value) {
+            None => Some("mandatory lists parameters in order, each once, and not itself"),
+            Some(keys) => (!keys.into_iter().all(has)).then_some("a parameter is mandatory but missing"),
+        },
         _ => of_value(key, value),
     })
 }
 
-/// The listed keys are there, each once and in order (RFC 9460 §8).
-fn mandatory(value: &[u8], has: impl Fn(u16) -> bool) -> Option<&'static str> {
+/// The keys in the value of `mandatory`. `None` unless it lists other keys, each once and in order (RFC 9460 §8).
+pub(crate) fn mandatory_keys(value: &[u8]) -> Option<Vec<u16>> {
     let keys: Vec<u16> = value.as_chunks().0.iter().copied().map(u16::from_be_bytes).collect();
     let is_list = !keys.is_empty() && value.len() == 2 * keys.len() && keys.is_sorted_by(|one, next| one < next);
-    if !is_list || keys[0] == key::MANDATORY {
-        return Some("mandatory lists parameters in order, each once, and not itself");
-    }
-    (!keys.into_iter().all(has)).then_some("a parameter is mandatory but missing")
+    (is_list && keys[0] != key::MANDATORY).then_some(keys)
 }
 
 fn of_value(key: u16, value: &[u8]) -> Option<&'static str> {
@@ -51,17 +55,10 @@ fn of_value(key: u16, value: &[u8]) -> Option<&'static str> {
     (!is_sound).then_some(why)
 }
 
-fn is_list_of_strings(mut value: &[u8]) -> bool {
-    if value.is_empty() {
-        return false;
-    }
-    while let Some((&length, rest)) = value.split_first() {
-        match rest.get(usize::from(length)..) {
-            Some(tail) if length > 0 => value = tail,
-            _ => return false,
-        }
-    }
-    true
+/// Whether a value consists of character strings, none of them empty.
+pub(crate) fn is_list_of_strings(value: &[u8]) -> bool {
+    let lengths = strings(value).map(<[u8]>::len).take_while(|length| *length > 0);
+    !value.is_empty() && lengths.map(|length| 1 + length).sum::<usize>() == value.len()
 }
 
 /// A relative URI template with the variable `dns` (RFC 9461 §5).
@@ -70,17 +67,13 @@ fn is_template(value: &[u8]) -> bool {
 }
 
 /// Keys and values in order.
-struct Params<'a>(&'a [u8]);
-
-impl<'a> Iterator for Params<'a> {
-    type Item = (u16, &'a [u8]);
-
-    fn next(&mut self) -> Option<(u16, &'a [u8])> {
-        let [k0, k1, l0, l1, tail @ ..] = self.0 else { return None };
+pub(crate) fn each(mut params: &[u8]) -> impl Iterator<Item = (u16, &[u8])> {
+    std::iter::from_fn(move || {
+        let [k0, k1, l0, l1, tail @ ..] = params else { return None };
         let (value, rest) = tail.split_at_checked(usize::from(u16::from_be_bytes([*l0, *l1])))?;
-        self.0 = rest;
+        params = rest;
         Some((u16::from_be_bytes([*k0, *k1]), value))
-    }
+    })
 }
 
 #[cfg(test)]

@@ -4,8 +4,7 @@ use std::fmt::Write;
 use std::net::{Ipv4Addr, Ipv6Addr};
 
 use super::TextError;
-use super::reader::{RdataReader, number};
-use super::reader::{ipv4, ipv6, push_u16};
+use super::reader::{RdataReader, ipv4, ipv6, number, push_u16};
 
 /// Reads the remaining items.
 pub(super) fn read(reader: &mut RdataReader<'_, '_>, out: &mut Vec<u8>) -> Result<(), TextError> {
@@ -20,7 +19,7 @@ fn item(text: &[u8], out: &mut Vec<u8>) -> Result<(), TextError> {
     let (negated, rest) = text.strip_prefix(b"!").map_or((0, text), |rest| (0x80, rest));
     let colon = rest.iter().position(|&byte| byte == b':').ok_or_else(wrong)?;
     let slash = rest.iter().rposition(|&byte| byte == b'/').filter(|&slash| slash > colon).ok_or_else(wrong)?;
-    let family = number(&rest[..colon], "an address family", u16::MAX.into())?;
+    let family = number(&rest[..colon], "an address family", u16::MAX)?;
     let address = &rest[colon + 1..slash];
     let (bytes, most) = match family {
         1 => (ipv4(address)?.octets().to_vec(), 32),
@@ -30,8 +29,8 @@ fn item(text: &[u8], out: &mut Vec<u8>) -> Result<(), TextError> {
     let prefix = number(&rest[slash + 1..], "a prefix length", most)?;
     // Trailing zero bytes are omitted (RFC 3123 §4).
     let length = bytes.iter().rposition(|&byte| byte != 0).map_or(0, |last| last + 1);
-    push_u16(out, family as u16);
-    out.extend_from_slice(&[prefix as u8, negated | length as u8]);
+    push_u16(out, family);
+    out.extend_from_slice(&[prefix, negated | length as u8]);
     out.extend_from_slice(&bytes[..length]);
     Ok(())
 }

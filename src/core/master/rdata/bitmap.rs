@@ -1,30 +1,16 @@
 //! Type bitmaps of NSEC, NSEC3 and CSYNC (RFC 4034 §4.1.2).
 
-use std::collections::BTreeSet;
-
 use super::reader::RdataReader;
 use super::{TextError, mnemonic};
-use crate::zone::RecordType;
+use crate::zone::{RecordType, type_bitmap};
 
 /// Reads the remaining types as a bitmap.
 pub(super) fn read(reader: &mut RdataReader<'_, '_>, out: &mut Vec<u8>) -> Result<(), TextError> {
-    let mut types = BTreeSet::new();
+    let mut types = Vec::new();
     while !reader.is_empty() {
-        types.insert(reader.parse("a record type", mnemonic::listed_type)?.0);
+        types.push(reader.parse("a record type", mnemonic::listed_type)?);
     }
-    let mut types = types.into_iter().peekable();
-    while let Some(&first) = types.peek() {
-        let window = first >> 8;
-        let mut bits = [0u8; 32];
-        let mut length = 0;
-        while let Some(rtype) = types.next_if(|rtype| rtype >> 8 == window) {
-            let bit = usize::from(rtype & 0xff);
-            bits[bit / 8] |= 0x80 >> (bit % 8);
-            length = bit / 8 + 1;
-        }
-        out.extend_from_slice(&[window as u8, length as u8]);
-        out.extend_from_slice(&bits[..length]);
-    }
+    out.extend(type_bitmap(types));
     Ok(())
 }
 
@@ -33,12 +19,18 @@ pub(super) fn write(mut rest: &[u8], out: &mut String) -> Option<()> {
     while let [window, length, tail @ ..] = rest {
         let (bits, tail) = tail.split_at_checked(usize::from(*length))?;
         rest = tail;
-        for (index, byte) in bits.iter().enumerate() {
-            for bit in (0..8).filter(|bit| byte & (0x80 >> bit) != 0) {
-                out.push(' ');
-                out.push_str(&RecordType(u16::from(*window) << 8 | (index * 8 + bit) as u16).to_string());
-            }
-        }
+        out.extend(ones(bits).map(|bit| format!(" {}", RecordType(u16::from(*window) << 8 | bit as u16))));
     }
     rest.is_empty().then_some(())
+}
+
+/// Sets a bit, and extends the bitmap up to it. Bit 0 is the highest bit of the first byte.
+pub(super) fn set_bit(bits: &mut Vec<u8>, bit: usize) {
+    bits.resize(bits.len().max(bit / 8 + 1), 0);
+    bits[bit / 8] |= 0x80 >> (bit % 8);
+}
+
+/// The numbers of the bits that are set.
+pub(super) fn ones(bits: &[u8]) -> impl Iterator<Item = usize> {
+    (0..8 * bits.len()).filter(|bit| bits[bit / 8] & (0x80 >> (bit % 8)) != 0)
 }

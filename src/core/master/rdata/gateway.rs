@@ -2,24 +2,23 @@
 
 use std::net::{Ipv4Addr, Ipv6Addr};
 
-use super::reader::RdataReader;
-use super::reader::{ipv4, ipv6, u8_token};
+use super::reader::{RdataReader, base64, ipv4, ipv6};
 use super::{TextError, mnemonic};
-use crate::master::name_text::write_name;
+use crate::master::name_text::name_text;
 use crate::zone::{Name, wire_name_len};
 
 /// Reads gateway type, algorithm, gateway and key.
 pub(super) fn read_ipsec(reader: &mut RdataReader<'_, '_>, out: &mut Vec<u8>) -> Result<(), TextError> {
-    let kind = u8_token(reader, "a gateway type")?;
+    let kind = reader.number("a gateway type", u8::MAX)?;
     out.extend_from_slice(&[kind, reader.parse("an algorithm", mnemonic::algorithm)?]);
     read_gateway(reader, kind, out)?;
-    reader.base64_rest(out)
+    reader.rest(base64).map(|key| out.extend(key))
 }
 
 /// Reads discovery bit, relay type and relay.
 pub(super) fn read_relay(reader: &mut RdataReader<'_, '_>, out: &mut Vec<u8>) -> Result<(), TextError> {
-    let discovery = reader.number("the discovery bit", 1)? as u8;
-    let kind = reader.number("a relay type", 0x7f)? as u8;
+    let discovery = reader.number("the discovery bit", 1_u8)?;
+    let kind = reader.number("a relay type", 0x7f)?;
     out.push(discovery << 7 | kind);
     read_gateway(reader, kind, out)
 }
@@ -58,26 +57,13 @@ pub(super) fn write_relay(rest: &[u8], origin: Option<&Name>, out: &mut String) 
 
 /// Writes a gateway, and returns the number of its bytes.
 fn write_gateway(kind: u8, rest: &[u8], origin: Option<&Name>, out: &mut String) -> Option<usize> {
-    match kind {
-        0 => {
-            out.push('.');
-            Some(0)
-        }
-        1 => {
-            let bytes: [u8; 4] = rest.get(..4)?.try_into().ok()?;
-            out.push_str(&Ipv4Addr::from(bytes).to_string());
-            Some(4)
-        }
-        2 => {
-            let bytes: [u8; 16] = rest.get(..16)?.try_into().ok()?;
-            out.push_str(&Ipv6Addr::from(bytes).to_string());
-            Some(16)
-        }
-        3 => {
-            let length = wire_name_len(rest).ok()?;
-            write_name(&rest[..length], origin, out);
-            Some(length)
-        }
-        _ => None,
-    }
+    let (text, length) = match kind {
+        0 => (".".to_owned(), 0),
+        1 => (Ipv4Addr::from(*rest.first_chunk::<4>()?).to_string(), 4),
+        2 => (Ipv6Addr::from(*rest.first_chunk::<16>()?).to_string(), 16),
+        3 => wire_name_len(rest).ok().map(|length| (name_text(&rest[..length], origin), length))?,
+        _ => return None,
+    };
+    out.push_str(&text);
+    Some(length)
 }

@@ -1,14 +1,13 @@
 //! Host identities (HIP, RFC 8005 §6): algorithm, host identity tag, public key, rendezvous servers.
 
 use super::TextError;
-use super::reader::{RdataReader, base64, hex};
-use super::reader::{push_u16, u8_token};
+use super::reader::{RdataReader, base64, hex, push_u16};
 use crate::master::name_text::write_name;
 use crate::zone::{Name, wire_name_len};
 
 /// Reads all fields.
 pub(super) fn read(reader: &mut RdataReader<'_, '_>, out: &mut Vec<u8>) -> Result<(), TextError> {
-    let algorithm = u8_token(reader, "a public key algorithm")?;
+    let algorithm = reader.number("a public key algorithm", u8::MAX)?;
     let tag = reader.parse("a host identity tag", hex)?;
     let key = reader.parse("a public key", base64)?;
     out.push(u8::try_from(tag.len()).map_err(|_| TextError::new("a host identity tag of more than 255 bytes"))?);

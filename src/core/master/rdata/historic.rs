@@ -1,11 +1,11 @@
 //! Historic types that still appear in files: WKS, NSAP, ATMA, A6, NXT.
 
-use std::collections::BTreeSet;
 use std::net::{Ipv4Addr, Ipv6Addr};
 
-use super::reader::{RdataReader, hex, number};
-use super::reader::{ipv4, ipv6};
-use super::{TextError, mnemonic};
+use super::TextError;
+use super::bitmap::{ones, set_bit};
+use super::mnemonic::{self, named};
+use super::reader::{RdataReader, hex, ipv4, ipv6};
 use crate::master::name_text::write_name;
 use crate::zone::{Name, RecordType, wire_name_len};
 
@@ -38,31 +38,21 @@ const SERVICES: &[(u16, &str)] = &[
 /// Reads address, protocol and services (RFC 1035 §3.4.2).
 pub(super) fn read_wks(reader: &mut RdataReader<'_, '_>, out: &mut Vec<u8>) -> Result<(), TextError> {
     out.extend_from_slice(&reader.parse("an IPv4 address", ipv4)?.octets());
-    out.push(reader.parse("a protocol", |text| named(PROTOCOLS, text, u8::MAX.into()).map(|value| value as u8))?);
+    out.push(reader.parse("a protocol", |text| named(PROTOCOLS, text, "this field", u8::MAX))?);
     let mut bits: Vec<u8> = Vec::new();
     while bits.is_empty() || !reader.is_empty() {
-        let port = reader.parse("a service", |text| named(SERVICES, text, u16::MAX.into()))? as usize;
-        bits.resize(bits.len().max(port / 8 + 1), 0);
-        bits[port / 8] |= 0x80 >> (port % 8);
+        let port = reader.parse("a service", |text| named(SERVICES, text, "this field", u16::MAX))?;
+        set_bit(&mut bits, port.into());
     }
     out.extend_from_slice(&bits);
     Ok(())
-}
-
-fn named<T: Copy + Into<u32>>(table: &[(T, &str)], text: &[u8], most: u32) -> Result<u32, TextError> {
-    let found = table.iter().find(|entry| entry.1.as_bytes().eq_ignore_ascii_case(text));
-    found.map_or_else(|| number(text, "this field", most), |entry| Ok(entry.0.into()))
 }
 
 /// Writes address, protocol and the ports as numbers.
 pub(super) fn write_wks(rest: &[u8], out: &mut String) -> Option<()> {
     let [a, b, c, d, protocol, bits @ ..] = rest else { return None };
     out.push_str(&format!("{} {protocol}", Ipv4Addr::new(*a, *b, *c, *d)));
-    for (index, byte) in bits.iter().enumerate() {
-        for bit in (0..8).filter(|bit| byte & (0x80 >> bit) != 0) {
-            out.push_str(&format!(" {}", index * 8 + bit));
-        }
-    }
+    out.extend(ones(bits).map(|port| format!(" {port}")));
     Some(())
 }
 
@@ -99,7 +89,7 @@ pub(super) fn write_atma(bytes: &[u8], out: &mut String) -> Option<()> {
 
 /// Reads prefix length, address suffix and prefix name (RFC 2874 §3.2).
 pub(super) fn read_a6(reader: &mut RdataReader<'_, '_>, out: &mut Vec<u8>) -> Result<(), TextError> {
-    let prefix = reader.number("a prefix length", 128)? as u8;
+    let prefix = reader.number("a prefix length", 128_u8)?;
     out.push(prefix);
     if prefix < 128 {
         let mut octets = reader.parse("an address suffix", ipv6)?.octets();
@@ -130,18 +120,14 @@ pub(super) fn write_a6(rest: &[u8], origin: Option<&Name>, out: &mut String) -> 
 /// Reads the next name and the types below 128 as a plain bitmap (RFC 2535 §5.2).
 pub(super) fn read_nxt(reader: &mut RdataReader<'_, '_>, out: &mut Vec<u8>) -> Result<(), TextError> {
     reader.name(out)?;
-    let mut types = BTreeSet::new();
+    let mut bits = Vec::new();
     while !reader.is_empty() {
         let rtype = reader.parse("a record type", |text| {
             let below = |rtype: &RecordType| (1..128).contains(&rtype.0);
             let wrong = || TextError::new("NXT lists types below 128 only");
             Some(mnemonic::record_type(text)?).filter(below).ok_or_else(wrong)
         })?;
-        types.insert(usize::from(rtype.0));
-    }
-    let mut bits = vec![0u8; types.last().map_or(0, |last| last / 8 + 1)];
-    for rtype in types {
-        bits[rtype / 8] |= 0x80 >> (rtype % 8);
+        set_bit(&mut bits, rtype.0.into());
     }
     out.extend_from_slice(&bits);
     Ok(())
@@ -151,10 +137,6 @@ pub(super) fn read_nxt(reader: &mut RdataReader<'_, '_>, out: &mut Vec<u8>) -> R
 pub(super) fn write_nxt(rest: &[u8], origin: Option<&Name>, out: &mut String) -> Option<()> {
     let (name, bits) = rest.split_at_checked(wire_name_len(rest).ok()?)?;
     write_name(name, origin, out);
-    for (index, byte) in bits.iter().enumerate().take(16) {
-        for bit in (0..8).filter(|bit| byte & (0x80 >> bit) != 0) {
-            out.push_str(&format!(" {}", RecordType((index * 8 + bit) as u16)));
-        }
-    }
+    out.extend(ones(bits).map(|rtype| format!(" {}", RecordType(rtype as u16))));
     (bits.len() <= 16).then_some(())
 }

@@ -1,8 +1,7 @@
 //! Geographical locations (LOC, RFC 1876).
 
 use super::TextError;
-use super::reader::push_u32;
-use super::reader::{RdataReader, ascii};
+use super::reader::{RdataReader, ascii, push_u32};
 
 /// The equator and the prime meridian, in thousandths of a second of arc.
 const ZERO_ANGLE: i64 = 1 << 31;
@@ -49,8 +48,8 @@ fn angle(reader: &mut RdataReader<'_, '_>, most: i64, positive: u8, negative: u8
     let mut total = 0;
     for (unit, limit, decimals) in [(3_600_000, most, 0), (60_000, 59, 0), (1_000, 59, 3)] {
         if let Some(sign) = reader.peek().and_then(|token| hemisphere(token.text)).filter(|_| unit < 3_600_000) {
-            let at = reader.token("a hemisphere")?.at;
-            return finish_angle(sign * total).map_err(|error| error.or_at(at));
+            reader.token("a hemisphere")?;
+            return Ok((ZERO_ANGLE + sign * total) as u32);
         }
         total += reader.parse("degrees, minutes or seconds", |text| {
             let scale = 10i64.pow(decimals);
@@ -63,11 +62,7 @@ fn angle(reader: &mut RdataReader<'_, '_>, most: i64, positive: u8, negative: u8
     let sign = reader.parse("a hemisphere", |text| {
         hemisphere(text).ok_or_else(|| TextError::new(format!("the hemisphere should be {n} or {s}")))
     })?;
-    finish_angle(sign * total)
-}
-
-fn finish_angle(value: i64) -> Result<u32, TextError> {
-    u32::try_from(ZERO_ANGLE + value).map_err(|_| TextError::new("the angle is out of range"))
+    Ok((ZERO_ANGLE + sign * total) as u32)
 }
 
 /// Reads metres with up to two decimals and an optional `m`, in centimetres.
@@ -77,22 +72,14 @@ fn centimetres(text: &[u8]) -> Option<i64> {
 
 /// A decimal number with at most `decimals` digits after the point, times ten to that power.
 fn fixed_point(text: &[u8], decimals: u32) -> Option<i64> {
-    let (sign, text) = match text.first()? {
-        b'-' => (-1, &text[1..]),
-        _ => (1, text),
-    };
-    let (whole, fraction) = match text.iter().position(|&byte| byte == b'.') {
-        Some(dot) => (&text[..dot], &text[dot + 1..]),
-        None => (text, &[][..]),
-    };
-    let digits = |text: &[u8]| text.iter().all(u8::is_ascii_digit);
+    let (sign, text) = text.strip_prefix(b"-").map_or((1, text), |digits| (-1, digits));
+    let (whole, fraction) = ascii(text).split_once('.').unwrap_or((ascii(text), ""));
+    let digits = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit());
     if whole.is_empty() || whole.len() > 10 || fraction.len() > decimals as usize || !digits(whole) || !digits(fraction)
     {
         return None;
     }
-    let fraction = format!("{:0<width$}", ascii(fraction), width = decimals as usize);
-    let whole: i64 = ascii(whole).parse().ok()?;
-    Some(sign * (whole * 10i64.pow(decimals) + if decimals == 0 { 0 } else { fraction.parse::<i64>().ok()? }))
+    Some(sign * format!("{whole}{fraction:0<width$}", width = decimals as usize).parse::<i64>().ok()?)
 }
 
 /// Centimetres as one digit times a power of ten (RFC 1876 §2).

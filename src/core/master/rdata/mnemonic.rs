@@ -1,7 +1,7 @@
 //! Numbers with names in presentation form: record types, DNSSEC algorithms, certificate types.
 
 use super::TextError;
-use super::reader::{ascii, number};
+use super::reader::{Number, ascii, number};
 use crate::zone::RecordType;
 
 /// DNSSEC algorithm mnemonics: those of the IANA registry and those of BIND.
@@ -44,8 +44,10 @@ const CERT_TYPES: &[(u16, &str)] = &[
     (254, "OID"),
 ];
 
-fn find<T: Copy>(table: &[(T, &str)], text: &[u8]) -> Option<T> {
-    table.iter().find(|entry| entry.1.as_bytes().eq_ignore_ascii_case(text)).map(|entry| entry.0)
+/// A number by its mnemonic in `table`, or in digits up to `most`. `what` describes it in the error.
+pub(super) fn named<T: Number>(table: &[(T, &str)], text: &[u8], what: &str, most: T) -> Result<T, TextError> {
+    let found = table.iter().find(|entry| entry.1.as_bytes().eq_ignore_ascii_case(text));
+    found.map_or_else(|| number(text, what, most), |entry| Ok(entry.0))
 }
 
 pub(super) fn record_type(text: &[u8]) -> Result<RecordType, TextError> {
@@ -53,13 +55,11 @@ pub(super) fn record_type(text: &[u8]) -> Result<RecordType, TextError> {
 }
 
 pub(super) fn algorithm(text: &[u8]) -> Result<u8, TextError> {
-    let numbered = || number(text, "an algorithm", u8::MAX.into()).map(|value| value as u8);
-    find(ALGORITHMS, text).map_or_else(numbered, Ok)
+    named(ALGORITHMS, text, "an algorithm", u8::MAX)
 }
 
 pub(super) fn cert_type(text: &[u8]) -> Result<u16, TextError> {
-    let numbered = || number(text, "a certificate type", u16::MAX.into()).map(|value| value as u16);
-    find(CERT_TYPES, text).map_or_else(numbered, Ok)
+    named(CERT_TYPES, text, "a certificate type", u16::MAX)
 }
 
 /// A type in a bitmap. Types for queries alone can only be given by number.
@@ -73,8 +73,7 @@ pub(super) fn listed_type(text: &[u8]) -> Result<RecordType, TextError> {
 
 /// A scheme of DSYNC (RFC 9859 §2.1).
 pub(super) fn dsync_scheme(text: &[u8]) -> Result<u8, TextError> {
-    let numbered = || number(text, "a scheme", u8::MAX.into()).map(|value| value as u8);
-    find(&[(1, "NOTIFY")], text).map_or_else(numbered, Ok)
+    named(&[(1, "NOTIFY")], text, "a scheme", u8::MAX)
 }
 
 /// The mnemonic of a certificate type.

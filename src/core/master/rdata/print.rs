@@ -2,13 +2,12 @@
 
 use std::fmt::Write;
 use std::net::{Ipv4Addr, Ipv6Addr};
-use std::ops::Range;
 
 use super::{address_prefix, bitmap, gateway, hip, historic, location, mnemonic, read, svcb, timestamp};
 use crate::master::char_string::write_quoted;
 use crate::master::lexer::Lexer;
 use crate::master::name_text::write_name;
-use crate::zone::rdata::{Field, fields};
+use crate::zone::rdata::{Field, fields, strings};
 use crate::zone::{CheckRecord, Name, RecordType, receivable};
 
 /// Appends rdata in presentation form. Names in `origin` are written relative to it.
@@ -57,7 +56,7 @@ fn write_generic(rdata: &[u8], out: &mut String) {
 }
 
 fn write_known(rtype: RecordType, rdata: &[u8], origin: Option<&Name>, out: &mut String) -> Option<()> {
-    let parts: Vec<(Field, Range<usize>)> = fields(rtype, rdata).ok()?;
+    let parts = fields(rtype, rdata).ok()?;
     if rtype == RecordType::NXT {
         return historic::write_nxt(rdata, origin, out);
     }
@@ -90,17 +89,20 @@ fn write_field(field: Field, bytes: &[u8], origin: Option<&Name>, out: &mut Stri
         Field::Timestamp => out.push_str(&timestamp::write(u32::from_be_bytes(bytes.try_into().ok()?))),
         Field::Ipv4 => number(Ipv4Addr::from(<[u8; 4]>::try_from(bytes).ok()?), out),
         Field::Ipv6 => number(Ipv6Addr::from(<[u8; 16]>::try_from(bytes).ok()?), out),
-        Field::CharString | Field::CharStrings | Field::OptionalCharString => char_strings(bytes, out)?,
+        Field::CharString | Field::CharStrings | Field::OptionalCharString => char_strings(bytes, out),
         Field::Text => write_quoted(bytes, out),
         Field::Tag => out.push_str(std::str::from_utf8(bytes.get(1..)?).ok()?),
-        Field::Base64 | Field::Base64OrEmpty => out.push_str(&data_encoding::BASE64.encode(bytes)),
+        Field::Base64OrDash if bytes.is_empty() => out.push('-'),
+        Field::Base64 | Field::Base64OrEmpty | Field::Base64OrDash => {
+            out.push_str(&data_encoding::BASE64.encode(bytes))
+        }
         Field::Hex | Field::HexOrEmpty => out.push_str(&data_encoding::HEXUPPER.encode(bytes)),
         Field::Salt if bytes.len() == 1 => out.push('-'),
         Field::Salt => out.push_str(&data_encoding::HEXUPPER.encode(bytes.get(1..)?)),
         Field::HashedOwner => out.push_str(&data_encoding::BASE32HEX_NOPAD.encode(bytes.get(1..)?)),
         Field::Type => number(RecordType(u16::from_be_bytes(bytes.try_into().ok()?)), out),
         Field::TypeBitmap => bitmap::write(bytes, out)?,
-        Field::SvcParams => svcb::write(bytes, out)?,
+        Field::SvcParams => svcb::write(bytes, out),
         Field::AplItems => address_prefix::write(bytes, out)?,
         Field::Location => location::write(bytes, out)?,
         Field::Eui48 | Field::Eui64 => joined(bytes.iter().map(|byte| format!("{byte:02x}")), "-", out),
@@ -117,8 +119,6 @@ fn write_field(field: Field, bytes: &[u8], origin: Option<&Name>, out: &mut Stri
         Field::IpsecGateway => gateway::write_ipsec(bytes, origin, out)?,
         Field::AmtRelay => gateway::write_relay(bytes, origin, out)?,
         Field::Hip => hip::write(bytes, origin, out)?,
-        Field::Base64OrDash if bytes.is_empty() => out.push('-'),
-        Field::Base64OrDash => out.push_str(&data_encoding::BASE64.encode(bytes)),
         Field::Atma => historic::write_atma(bytes, out)?,
         Field::Nsap => out.push_str(&format!("0x{}", data_encoding::HEXUPPER.encode(bytes))),
         Field::Wks => historic::write_wks(bytes, out)?,
@@ -136,14 +136,11 @@ fn joined(parts: impl Iterator<Item = String>, separator: &str, out: &mut String
     out.push_str(&parts.collect::<Vec<_>>().join(separator));
 }
 
-fn char_strings(mut rest: &[u8], out: &mut String) -> Option<()> {
-    let mut between = "";
-    while let Some((&length, tail)) = rest.split_first() {
-        let (text, tail) = tail.split_at_checked(usize::from(length))?;
-        rest = tail;
-        out.push_str(between);
+fn char_strings(bytes: &[u8], out: &mut String) {
+    for (index, text) in strings(bytes).enumerate() {
+        if index > 0 {
+            out.push(' ');
+        }
         write_quoted(text, out);
-        between = " ";
     }
-    Some(())
 }

@@ -1,6 +1,6 @@
 //! Reads rdata in presentation form, field by field.
 
-use super::reader::{RdataReader, ascii, hex, ipv4, ipv6, push_u16, push_u32};
+use super::reader::{RdataReader, ascii, base64, hex, ipv4, ipv6, number, push_u16, push_u32};
 use super::{TextError, address_prefix, bitmap, gateway, hip, historic, location, mnemonic, svcb, timestamp};
 use crate::master::lexer::Token;
 use crate::master::ttl::parse_ttl;
@@ -80,9 +80,9 @@ fn health_check(reader: &mut RdataReader<'_, '_>, wire: &mut Vec<u8>) -> Result<
 /// `\# length hex` (RFC 3597 §5).
 fn generic(reader: &mut RdataReader<'_, '_>, wire: &mut Vec<u8>) -> Result<(), TextError> {
     let at = reader.peek().map(|token| token.at);
-    let length = reader.number("the length of the data", u16::MAX.into())?;
-    reader.hex_rest(wire)?;
-    if wire.len() != length as usize {
+    let length = reader.number("the length of the data", u16::MAX)?;
+    wire.extend(reader.rest(hex)?);
+    if wire.len() != usize::from(length) {
         let message = format!("the length says {length} bytes, but {} follow", wire.len());
         return Err(TextError { at, message: message.into() });
     }
@@ -98,26 +98,17 @@ fn read_field(
     match field {
         Field::CompressibleName | Field::Name => reader.name(out)?,
         Field::U8 if rtype == RecordType::DSYNC => out.push(reader.parse("a scheme", mnemonic::dsync_scheme)?),
-        Field::U8 => out.push(reader.number("this field", u8::MAX.into())? as u8),
-        Field::U16 => push_u16(out, reader.number("this field", u16::MAX.into())? as u16),
+        Field::U8 => out.push(reader.number("this field", u8::MAX)?),
+        Field::U16 => push_u16(out, reader.number("this field", u16::MAX)?),
         Field::U32 => push_u32(out, reader.number("this field", u32::MAX)?),
-        Field::U64 => {
-            let number = |text: &[u8]| {
-                let number =
-                    std::str::from_utf8(text).ok().filter(|text| text.bytes().all(|byte| byte.is_ascii_digit()));
-                let number = number.and_then(|text| text.parse::<u64>().ok());
-                number.ok_or_else(|| TextError::new(format!("this field should be a number from 0 to {}", u64::MAX)))
-            };
-            out.extend_from_slice(&reader.parse("a number", number)?.to_be_bytes());
-        }
+        Field::U64 => out.extend(reader.parse("a number", |text| number(text, "this field", u64::MAX))?.to_be_bytes()),
         Field::Seconds => push_u32(out, reader.parse("an amount of seconds", seconds)?),
         Field::Timestamp => push_u32(out, reader.parse("a time", timestamp::read)?),
         Field::Ipv4 => out.extend_from_slice(&reader.parse("an IPv4 address", ipv4)?.octets()),
         Field::Ipv6 => out.extend_from_slice(&reader.parse("an IPv6 address", ipv6)?.octets()),
         Field::CharString if rtype == RecordType::X25 => x25(reader, out)?,
-        Field::CharString => reader.char_string(out)?,
         Field::OptionalCharString if reader.is_empty() => {}
-        Field::OptionalCharString => reader.char_string(out)?,
+        Field::CharString | Field::OptionalCharString | Field::Tag => reader.char_string(out)?,
         Field::CharStrings => {
             reader.char_string(out)?;
             while !reader.is_empty() {
@@ -125,14 +116,14 @@ fn read_field(
             }
         }
         Field::Text => out.extend_from_slice(&reader.text("a string")?),
-        Field::Tag => reader.char_string(out)?,
         Field::Base64OrEmpty if reader.is_empty() && rtype == RecordType::SINK => {}
         Field::Base64 | Field::Base64OrEmpty | Field::Base64OrDash if reader.is_empty() => {
             return Err(reader.missing("base64 data"));
         }
-        Field::Base64 | Field::Base64OrEmpty => reader.base64_rest(out)?,
+        Field::Base64OrDash if reader.token_if(|token| token.text == b"-").is_some() => {}
+        Field::Base64 | Field::Base64OrEmpty | Field::Base64OrDash => out.extend(reader.rest(base64)?),
         Field::Hex | Field::HexOrEmpty if reader.is_empty() => return Err(reader.missing("hexadecimal data")),
-        Field::Hex | Field::HexOrEmpty => reader.hex_rest(out)?,
+        Field::Hex | Field::HexOrEmpty => out.extend(reader.rest(hex)?),
         Field::Salt => counted(out, &reader.parse("a salt", salt)?)?,
         Field::HashedOwner => counted(out, &reader.parse("a hashed name", base32hex)?)?,
         Field::Type => push_u16(out, reader.parse("a record type", mnemonic::record_type)?.0),
@@ -148,8 +139,6 @@ fn read_field(
         Field::IpsecGateway => gateway::read_ipsec(reader, out)?,
         Field::AmtRelay => gateway::read_relay(reader, out)?,
         Field::Hip => hip::read(reader, out)?,
-        Field::Base64OrDash if reader.token_if(|token| token.text == b"-").is_some() => {}
-        Field::Base64OrDash => reader.base64_rest(out)?,
         Field::Atma => out.extend_from_slice(&reader.parse("an ATM address", historic::read_atma)?),
         Field::Nsap => out.extend_from_slice(&reader.parse("an NSAP address", historic::read_nsap)?),
         Field::Wks => historic::read_wks(reader, out)?,

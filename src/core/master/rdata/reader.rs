@@ -1,7 +1,9 @@
 //! A cursor over the tokens of one rdata, with functions for plain values.
 
 use std::borrow::Cow;
+use std::fmt::Display;
 use std::net::{Ipv4Addr, Ipv6Addr};
+use std::str::FromStr;
 
 use super::TextError;
 use crate::master::char_string;
@@ -59,7 +61,7 @@ impl<'a, 't> RdataReader<'a, 't> {
     }
 
     /// A decimal number up to `most`.
-    pub(super) fn number(&mut self, what: &str, most: u32) -> Result<u32, TextError> {
+    pub(super) fn number<T: Number>(&mut self, what: &str, most: T) -> Result<T, TextError> {
         self.parse(what, |text| number(text, what, most))
     }
 
@@ -94,26 +96,13 @@ impl<'a, 't> RdataReader<'a, 't> {
         Ok(())
     }
 
-    /// All remaining tokens as one text without blanks, and its position.
-    pub(super) fn rest(&mut self) -> Result<(Vec<u8>, Option<usize>), TextError> {
+    /// Decodes all remaining tokens as one text without blanks, with [`base64`] or [`hex`].
+    pub(super) fn rest(&mut self, decode: fn(&[u8]) -> Result<Vec<u8>, TextError>) -> Result<Vec<u8>, TextError> {
         let rest = &self.tokens[self.next.min(self.tokens.len())..];
         self.next = self.tokens.len();
         rest.iter().try_for_each(Token::unquoted)?;
-        Ok((rest.iter().flat_map(|token| token.text).copied().collect(), rest.first().map(|token| token.at)))
-    }
-
-    /// All remaining tokens as base64.
-    pub(super) fn base64_rest(&mut self, out: &mut Vec<u8>) -> Result<(), TextError> {
-        let (text, at) = self.rest()?;
-        out.extend_from_slice(&base64(&text).map_err(|error| TextError { at, ..error })?);
-        Ok(())
-    }
-
-    /// All remaining tokens as hexadecimal digits.
-    pub(super) fn hex_rest(&mut self, out: &mut Vec<u8>) -> Result<(), TextError> {
-        let (text, at) = self.rest()?;
-        out.extend_from_slice(&hex(&text).map_err(|error| TextError { at, ..error })?);
-        Ok(())
+        let text = Vec::from_iter(rest.iter().flat_map(|token| token.text).copied());
+        decode(&text).map_err(|error| TextError { at: rest.first().map(|token| token.at), ..error })
     }
 
     /// Refuses further tokens.
@@ -128,13 +117,15 @@ impl<'a, 't> RdataReader<'a, 't> {
     }
 }
 
+/// An unsigned integer of any width.
+pub(in crate::master) trait Number: FromStr + PartialOrd + Display + Copy {}
+
+impl<T: FromStr + PartialOrd + Display + Copy> Number for T {}
+
 /// A decimal number up to `most`. `what` describes it in the error.
-pub(in crate::master) fn number(text: &[u8], what: &str, most: u32) -> Result<u32, TextError> {
-    let value = std::str::from_utf8(text)
-        .ok()
-        .filter(|text| text.bytes().all(|byte| byte.is_ascii_digit()))
-        .and_then(|text| text.parse::<u32>().ok())
-        .filter(|&value| value <= most);
+pub(in crate::master) fn number<T: Number>(text: &[u8], what: &str, most: T) -> Result<T, TextError> {
+    let digits = text.iter().all(u8::is_ascii_digit).then(|| ascii(text));
+    let value = digits.and_then(|digits| digits.parse::<T>().ok()).filter(|&value| value <= most);
     value.ok_or_else(|| TextError::new(format!("{what} should be a number from 0 to {most}")))
 }
 
@@ -174,9 +165,4 @@ pub(super) fn ipv4(text: &[u8]) -> Result<Ipv4Addr, TextError> {
 
 pub(super) fn ipv6(text: &[u8]) -> Result<Ipv6Addr, TextError> {
     ascii(text).parse().map_err(|_| TextError::new("this is not an IPv6 address; write it like 2001:db8::1"))
-}
-
-/// Reads an 8-bit number.
-pub(super) fn u8_token(reader: &mut RdataReader<'_, '_>, what: &str) -> Result<u8, TextError> {
-    Ok(reader.parse(what, |text| number(text, what, u8::MAX.into()))? as u8)
 }

@@ -4,21 +4,13 @@
 use std::net::{Ipv4Addr, Ipv6Addr};
 
 use super::TextError;
-use super::reader::{RdataReader, ascii, base64, number};
-use super::reader::{ipv4, ipv6, push_u16};
+use super::reader::{RdataReader, ascii, base64, ipv4, ipv6, number, push_u16};
 use crate::master::char_string::{decode, write_quoted};
-
-const MANDATORY: u16 = 0;
-const ALPN: u16 = 1;
-const NO_DEFAULT_ALPN: u16 = 2;
-const PORT: u16 = 3;
-const IPV4HINT: u16 = 4;
-const ECH: u16 = 5;
-const IPV6HINT: u16 = 6;
-const DOHPATH: u16 = 7;
-const OHTTP: u16 = 8;
-const TLS_SUPPORTED_GROUPS: u16 = 9;
-const DOCPATH: u16 = 10;
+use crate::zone::rdata::strings;
+use crate::zone::service_params::key::{
+    ALPN, DOCPATH, DOHPATH, ECH, IPV4HINT, IPV6HINT, MANDATORY, NO_DEFAULT_ALPN, OHTTP, PORT, TLS_SUPPORTED_GROUPS,
+};
+use crate::zone::service_params::{self, is_list_of_strings, mandatory_keys};
 
 const KEYS: &[(u16, &str)] = &[
     (MANDATORY, "mandatory"),
@@ -75,8 +67,8 @@ fn key_number(text: &[u8]) -> Result<u16, TextError> {
     if let Some(entry) = KEYS.iter().find(|entry| entry.1.as_bytes() == text) {
         return Ok(entry.0);
     }
-    let key = text.strip_prefix(b"key").and_then(|digits| number(digits, "a key", u16::MAX.into()).ok());
-    key.map(|key| key as u16).ok_or_else(|| {
+    let key = text.strip_prefix(b"key").and_then(|digits| number(digits, "a key", u16::MAX).ok());
+    key.ok_or_else(|| {
         TextError::new(format!(
             "unknown parameter {:?}; one without a name is written key<number>=value",
             String::from_utf8_lossy(text)
@@ -87,12 +79,11 @@ fn key_number(text: &[u8]) -> Result<u16, TextError> {
 /// Whether the value is valid for a key that is written by number.
 fn is_sound(key: u16, value: &[u8]) -> bool {
     match key {
-        MANDATORY => !value.is_empty() && value.len().is_multiple_of(2),
+        MANDATORY | TLS_SUPPORTED_GROUPS => !value.is_empty() && value.len().is_multiple_of(2),
         NO_DEFAULT_ALPN => value.is_empty(),
         PORT => value.len() == 2,
         IPV4HINT => !value.is_empty() && value.len().is_multiple_of(4),
         IPV6HINT => !value.is_empty() && value.len().is_multiple_of(16),
-        TLS_SUPPORTED_GROUPS => !value.is_empty() && value.len().is_multiple_of(2),
         _ => true,
     }
 }
@@ -113,14 +104,13 @@ fn value(key: u16, named: bool, text: Option<&[u8]>) -> Result<Vec<u8>, TextErro
     let mut out = Vec::new();
     match key {
         MANDATORY => {
-            let keys: Result<Vec<u16>, TextError> = bytes.split(|&byte| byte == b',').map(key_number).collect();
-            let mut keys = keys?;
+            let mut keys = bytes.split(|&byte| byte == b',').map(key_number).collect::<Result<Vec<_>, _>>()?;
             keys.sort_unstable();
             keys.iter().for_each(|&key| push_u16(&mut out, key));
         }
         TLS_SUPPORTED_GROUPS => {
             for group in bytes.split(|&byte| byte == b',') {
-                let group = number(group, "a group", u16::MAX.into())? as u16;
+                let group = number(group, "a group", u16::MAX)?;
                 if out.as_chunks().0.contains(&group.to_be_bytes()) {
                     return Err(TextError::new(format!("the group {group} appears twice")));
                 }
@@ -135,7 +125,7 @@ fn value(key: u16, named: bool, text: Option<&[u8]>) -> Result<Vec<u8>, TextErro
                 out.extend_from_slice(&id);
             }
         }
-        PORT => push_u16(&mut out, number(&bytes, "a port", u16::MAX.into())? as u16),
+        PORT => push_u16(&mut out, number(&bytes, "a port", u16::MAX)?),
         IPV4HINT => {
             for address in bytes.split(|&byte| byte == b',') {
                 out.extend_from_slice(&ipv4(address)?.octets());
@@ -146,9 +136,7 @@ fn value(key: u16, named: bool, text: Option<&[u8]>) -> Result<Vec<u8>, TextErro
                 out.extend_from_slice(&ipv6(address)?.octets());
             }
         }
-        ECH => {
-            out = base64(&bytes)?;
-        }
+        ECH => out = base64(&bytes)?,
         _ => out = bytes.into_owned(),
     }
     Ok(out)
@@ -176,10 +164,7 @@ fn value_list(bytes: &[u8]) -> Result<Vec<Vec<u8>>, TextError> {
 fn check(params: &[(u16, Vec<u8>)]) -> Result<(), TextError> {
     let has = |key: u16| params.iter().any(|param| param.0 == key);
     let Some((MANDATORY, listed)) = params.first() else { return Ok(()) };
-    let keys: Vec<u16> = listed.as_chunks().0.iter().copied().map(u16::from_be_bytes).collect();
-    if keys.contains(&MANDATORY) || keys.windows(2).any(|pair| pair[0] >= pair[1]) {
-        return Err(TextError::new("mandatory may not list itself, nor a parameter twice"));
-    }
+    let keys = mandatory_keys(listed).ok_or(TextError::new("mandatory may not list itself, nor a parameter twice"))?;
     match keys.iter().find(|&&key| !has(key)) {
         Some(&key) => Err(TextError::new(format!("{} is mandatory but missing", key_name(key)))),
         None => Ok(()),
@@ -190,22 +175,21 @@ fn key_name(key: u16) -> String {
     KEYS.iter().find(|entry| entry.0 == key).map_or_else(|| format!("key{key}"), |entry| entry.1.to_owned())
 }
 
-/// Writes each parameter after a blank; `None` if the bytes end early.
-pub(super) fn write(mut rest: &[u8], out: &mut String) -> Option<()> {
-    while let [k0, k1, l0, l1, tail @ ..] = rest {
-        let (value, tail) = tail.split_at_checked(usize::from(u16::from_be_bytes([*l0, *l1])))?;
-        rest = tail;
-        let key = u16::from_be_bytes([*k0, *k1]);
+/// Writes each parameter after a blank.
+pub(super) fn write(params: &[u8], out: &mut String) {
+    for (key, value) in service_params::each(params) {
         out.push(' ');
         match write_value(key, value) {
             Some(text) => out.push_str(&format!("{}{text}", key_name(key))),
-            None => {
-                out.push_str(&format!("key{key}="));
-                write_quoted(value, out);
-            }
+            None => out.push_str(&format!("key{key}{}", quoted_value(value))),
         }
     }
-    rest.is_empty().then_some(())
+}
+
+fn quoted_value(value: &[u8]) -> String {
+    let mut text = "=".to_owned();
+    write_quoted(value, &mut text);
+    text
 }
 
 /// The value of a key with a name, beginning with `=`; `None` if the key must be written by number.
@@ -215,27 +199,12 @@ fn write_value(key: u16, value: &[u8]) -> Option<String> {
         MANDATORY if value.len().is_multiple_of(2) => {
             list(value.as_chunks().0.iter().map(|&key| key_name(u16::from_be_bytes(key))).collect())
         }
-        DOCPATH if value.is_empty() => Some(String::new()),
-        ALPN | DOCPATH if !value.is_empty() => {
-            let (mut rest, mut bytes) = (value, Vec::new());
-            while let Some((&length, tail)) = rest.split_first() {
-                let (id, tail) = tail.split_at_checked(usize::from(length)).filter(|_| length > 0)?;
-                if !bytes.is_empty() {
-                    bytes.push(b',');
-                }
-                for &byte in id {
-                    if matches!(byte, b',' | b'\\') {
-                        bytes.push(b'\\');
-                    }
-                    bytes.push(byte);
-                }
-                rest = tail;
-            }
-            let mut text = "=".to_owned();
-            write_quoted(&bytes, &mut text);
-            Some(text)
+        ALPN | DOCPATH if is_list_of_strings(value) => {
+            let escaped = |&byte: &u8| matches!(byte, b',' | b'\\').then_some(b'\\').into_iter().chain([byte]);
+            let ids = Vec::from_iter(strings(value).map(|id| Vec::from_iter(id.iter().flat_map(escaped))));
+            Some(quoted_value(&ids.join(&b',')))
         }
-        NO_DEFAULT_ALPN | OHTTP if value.is_empty() => Some(String::new()),
+        NO_DEFAULT_ALPN | OHTTP | DOCPATH if value.is_empty() => Some(String::new()),
         TLS_SUPPORTED_GROUPS if value.len().is_multiple_of(2) => {
             list(value.as_chunks().0.iter().map(|&group| u16::from_be_bytes(group).to_string()).collect())
         }
@@ -247,11 +216,7 @@ fn write_value(key: u16, value: &[u8]) -> Option<String> {
             list(value.as_chunks().0.iter().map(|&octets| Ipv6Addr::from_octets(octets).to_string()).collect())
         }
         ECH => Some(format!("=\"{}\"", data_encoding::BASE64.encode(value))),
-        DOHPATH if !value.is_empty() && ascii(value) != "\u{fffd}" => {
-            let mut text = "=".to_owned();
-            write_quoted(value, &mut text);
-            Some(text)
-        }
+        DOHPATH if !value.is_empty() && ascii(value) != "\u{fffd}" => Some(quoted_value(value)),
         _ => None,
     }
 }

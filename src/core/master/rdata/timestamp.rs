@@ -1,5 +1,7 @@
 //! Times in RRSIG: seconds since 1970 or `YYYYMMDDHHmmSS` in UTC (RFC 4034 §3.2).
 
+use jiff::Timestamp;
+
 use super::TextError;
 use super::reader::{ascii, number};
 
@@ -24,10 +26,7 @@ pub(super) fn read(text: &[u8]) -> Result<u32, TextError> {
 
 /// `YYYYMMDDHHmmSS`.
 pub(super) fn write(value: u32) -> String {
-    let value = i64::from(value);
-    let (year, month, day) = civil_from_days(value / DAY);
-    let seconds = value % DAY;
-    format!("{year:04}{month:02}{day:02}{:02}{:02}{:02}", seconds / 3600, seconds / 60 % 60, seconds % 60)
+    Timestamp::from_second(value.into()).expect("32 bits end in 2106").strftime("%Y%m%d%H%M%S").to_string()
 }
 
 fn days_in_month(year: i64, month: i64) -> i64 {
@@ -41,17 +40,6 @@ fn days_from_civil(year: i64, month: i64, day: i64) -> i64 {
     let (era, of_era) = (year / 400, year % 400);
     let of_year = (153 * ((month + 9) % 12) + 2) / 5 + day - 1;
     era * 146_097 + of_era * 365 + of_era / 4 - of_era / 100 + of_year - 719_468
-}
-
-/// The inverse of [`days_from_civil`].
-fn civil_from_days(days: i64) -> (i64, i64, i64) {
-    let days = days + 719_468;
-    let (era, of_era) = (days / 146_097, days % 146_097);
-    let year_of_era = (of_era - of_era / 1460 + of_era / 36_524 - of_era / 146_096) / 365;
-    let of_year = of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-    let shifted = (5 * of_year + 2) / 153;
-    let (day, month) = (of_year - (153 * shifted + 2) / 5 + 1, (shifted + 2) % 12 + 1);
-    (year_of_era + era * 400 + i64::from(month <= 2), month, day)
 }
 
 #[cfg(test)]
