@@ -147,41 +147,46 @@ impl Checks<'_> {
         Checks { zone, is_overlay: false, found: Vec::new() }
     }
 
-    fn all(self, complete: bool) -> Vec<Finding> {
-        let (zone, mut checks) = (self.zone, self);
+    fn all(mut self, complete: bool) -> Vec<Finding> {
+        let zone = self.zone;
         if complete {
-            checks.soa();
+            self.soa();
         }
-        zone.iter().for_each(|node| checks.types_of(node, complete));
+        zone.iter().for_each(|node| self.types_of(node, complete));
         if zone.has_cuts() && zone.iter().any(|node| node.get(RecordType::DNAME).is_some()) {
-            zone.iter().for_each(|node| checks.below_dname(node));
+            zone.iter().for_each(|node| self.below_dname(node));
         }
         if complete {
             for Unfit { owner, rtype, message } in signatures::of_zone(zone) {
-                checks.find(owner, rtype, None, Level::Warning, message);
+                self.warn(owner, rtype, None, message);
             }
         }
-        checks.found
+        self.found
     }
 
-    fn find(&mut self, owner: Name, rtype: RecordType, rdata: Option<&[u8]>, level: Level, message: String) {
-        self.find_target(owner, rtype, rdata, level, message, String::new());
-    }
-
-    /// Adds a problem with a name that a record refers to.
-    fn find_target(
+    /// Adds a problem, and returns it.
+    fn find(
         &mut self,
         owner: Name,
         rtype: RecordType,
         rdata: Option<&[u8]>,
         level: Level,
         message: String,
-        dot: String,
-    ) {
-        self.found.push(Finding { owner, rtype, rdata: rdata.map(Rdata::new), level, message, dot });
+    ) -> &mut Finding {
+        self.found.push_mut(Finding { owner, rtype, rdata: rdata.map(Rdata::new), level, message, dot: String::new() })
     }
 
-    /// Checks the RRsets of a name whose types have rules.
+    fn warn(
+        &mut self,
+        owner: Name,
+        rtype: RecordType,
+        rdata: Option<&[u8]>,
+        message: impl Into<String>,
+    ) -> &mut Finding {
+        self.find(owner, rtype, rdata, Level::Warning, message.into())
+    }
+
+    /// Checks the RRsets of a name. In an incomplete zone, only conflicts between records are reported.
     fn types_of(&mut self, node: NameEntry<'_>, complete: bool) {
         if complete {
             self.letters(node);
@@ -191,59 +196,51 @@ impl Checks<'_> {
             if complete {
                 self.letters_in_names(node, rrset);
             }
-            match rrset.rtype {
-                RecordType::CNAME => {
-                    self.singleton(node, rrset);
-                    self.cname_beside_others(node);
-                    if complete {
-                        self.alias(node, rrset);
-                    }
-                }
-                RecordType::TXT | RecordType::SPF if complete => self.texts(node, rrset),
-                RecordType::CAA if complete => self.authorizations(node, rrset),
-                RecordType::DNAME => {
-                    self.singleton(node, rrset);
-                    if complete {
-                        self.references(node, rrset);
-                        self.delegated_dname(node);
-                    }
-                }
-                RecordType::SVCB | RecordType::HTTPS | RecordType::NAPTR if complete => {
-                    self.receivable(node, rrset);
-                    self.references(node, rrset);
-                }
-                RecordType::DS if complete => {
-                    self.receivable(node, rrset);
-                    self.own_ds(node);
-                }
-                RecordType::NS if complete => self.targets(node, rrset, 0),
-                RecordType::MX if complete => self.targets(node, rrset, 2),
-                RecordType::PTR if complete && self.is_reverse() => self.reverse_target(node, rrset),
-                RecordType::PTR | RecordType::AFSDB | RecordType::KX if complete => self.references(node, rrset),
-                RecordType::SRV if complete => self.targets(node, rrset, 6),
-                RecordType::ALIAS if complete => {
-                    self.address_alias(node);
-                    self.alias(node, rrset);
-                }
-                RecordType::CHECK if complete => {
-                    for flaw in node.check_flaws() {
-                        self.find(node.name(), rrset.rtype, None, Level::Warning, flaw.to_string());
-                    }
-                }
-                RecordType::HIDE if complete && !self.is_overlay => {
-                    let message = format!("HIDE at {} has no effect outside a view", node.name());
-                    self.find(node.name(), rrset.rtype, None, Level::Warning, message);
-                }
-                RecordType::ZONEMD if complete => {
-                    self.receivable(node, rrset);
-                    self.zone_digest(node, rrset);
-                }
-                RecordType::LUA if complete => {
-                    self.find(node.name(), rrset.rtype, None, Level::Warning, lua_warning(&node.name()))
-                }
-                _ if complete => self.receivable(node, rrset),
-                _ => {}
+            if matches!(rrset.rtype, RecordType::CNAME | RecordType::DNAME) {
+                self.singleton(node, rrset);
             }
+            if rrset.rtype == RecordType::CNAME {
+                self.cname_beside_others(node);
+            }
+            if complete {
+                self.rules_of_type(node, rrset);
+            }
+        }
+    }
+
+    fn rules_of_type(&mut self, node: NameEntry<'_>, rrset: Rrset<'_>) {
+        self.receivable(node, rrset);
+        match rrset.rtype {
+            RecordType::CNAME => self.alias(node, rrset),
+            RecordType::TXT | RecordType::SPF => self.texts(node, rrset),
+            RecordType::CAA => self.authorizations(node, rrset),
+            RecordType::DNAME => {
+                self.references(node, rrset);
+                self.delegated_dname(node);
+            }
+            RecordType::SVCB | RecordType::HTTPS | RecordType::NAPTR => self.references(node, rrset),
+            RecordType::DS => self.own_ds(node),
+            RecordType::NS => self.targets(node, rrset, 0),
+            RecordType::MX => self.targets(node, rrset, 2),
+            RecordType::PTR if self.is_reverse() => self.reverse_target(node, rrset),
+            RecordType::PTR | RecordType::AFSDB | RecordType::KX => self.references(node, rrset),
+            RecordType::SRV => self.targets(node, rrset, 6),
+            RecordType::ALIAS => {
+                self.address_alias(node);
+                self.alias(node, rrset);
+            }
+            RecordType::CHECK => {
+                for flaw in node.check_flaws() {
+                    self.warn(node.name(), rrset.rtype, None, flaw.to_string());
+                }
+            }
+            RecordType::HIDE if !self.is_overlay => {
+                let message = format!("HIDE at {} has no effect outside a view", node.name());
+                self.warn(node.name(), rrset.rtype, None, message);
+            }
+            RecordType::ZONEMD => self.zone_digest(node, rrset),
+            RecordType::LUA => _ = self.warn(node.name(), rrset.rtype, None, lua_warning(&node.name())),
+            _ => {}
         }
     }
 
@@ -254,7 +251,7 @@ impl Checks<'_> {
             let message = format!(
                 "the ZONEMD record is not for serial {serial}, so servers that verify it refuse the zone; compute it again, or remove it"
             );
-            self.find(node.name(), rrset.rtype, None, Level::Warning, message);
+            self.warn(node.name(), rrset.rtype, None, message);
         }
     }
 
@@ -262,22 +259,12 @@ impl Checks<'_> {
     fn address_alias(&mut self, node: NameEntry<'_>) {
         let (owner, rtype) = (node.name(), RecordType::ALIAS);
         let count = node.get(rtype).map_or(0, Rrset::count);
-        match node.alias() {
-            Some(alias) if alias.target == owner => {
-                self.find(
-                    owner,
-                    rtype,
-                    None,
-                    Level::Warning,
-                    "the alias leads to itself, so it has no address".to_owned(),
-                );
-            }
-            Some(alias) if count > 1 => {
-                let message = format!("there are {count} aliases, and only {} counts", alias.target);
-                self.find(owner, rtype, None, Level::Warning, message);
-            }
-            _ => {}
-        }
+        let message = match node.alias() {
+            Some(alias) if alias.target == owner => "the alias leads to itself, so it has no address".to_owned(),
+            Some(alias) if count > 1 => format!("there are {count} aliases, and only {} counts", alias.target),
+            _ => return,
+        };
+        self.warn(owner, rtype, None, message);
     }
 
     /// One CNAME or DNAME a name (RFC 1034 §3.6.2, RFC 6672 §2.4).
@@ -304,7 +291,7 @@ impl Checks<'_> {
                 "the DS records of {owner} belong into its parent zone, and clients do not look for them here: give them to your \
                  registrar, or to those who run that zone; for a zone below {owner}, begin the line with its name"
             );
-            self.find(owner, RecordType::DS, None, Level::Warning, message);
+            self.warn(owner, RecordType::DS, None, message);
         }
     }
 
@@ -338,8 +325,7 @@ impl Checks<'_> {
     fn targets(&mut self, node: NameEntry<'_>, rrset: Rrset<'_>, name_at: usize) {
         let (owner, rtype) = (node.name(), rrset.rtype);
         if rtype == RecordType::NS && owner.is_wildcard() {
-            let message = "a wildcard has NS records, which delegate nothing".to_owned();
-            self.find(owner.clone(), rtype, None, Level::Warning, message);
+            self.warn(owner.clone(), rtype, None, "a wildcard has NS records, which delegate nothing");
         }
         // If no name server of the apex has an address, nobody finds the zone. Elsewhere other targets may still work.
         let is_apex_ns = rtype == RecordType::NS && owner == *self.zone.origin();
@@ -367,7 +353,7 @@ impl Checks<'_> {
             };
             let dot = self.missing_dot(&target);
             let message = format!("{target}, the target of {rtype} at {owner}, {what}");
-            self.find_target(owner.clone(), rtype, Some(rdata), level, message, dot);
+            self.find(owner.clone(), rtype, Some(rdata), level, message).dot = dot;
         }
     }
 
@@ -378,14 +364,12 @@ impl Checks<'_> {
     /// Names in other records. They may be meant for later, unless they look whole and lack their final dot.
     fn references(&mut self, node: NameEntry<'_>, rrset: Rrset<'_>) {
         for rdata in rrset.rdatas() {
-            let is_name = |field: Field| matches!(field, Field::Name | Field::CompressibleName);
-            let found = fields(rrset.rtype, rdata).unwrap_or_default().into_iter().find(|(field, _)| is_name(*field));
-            let Some(target) = found.map(|(_, range)| Name::from_valid_wire(&rdata[range])) else { continue };
+            let Some(target) = names_in(rrset.rtype, rdata).next() else { continue };
             let dot = self.dot_of_missing(&target);
             if !dot.is_empty() {
                 let (owner, rtype) = (node.name(), rrset.rtype);
                 let message = format!("{target}, the target of {rtype} at {owner}, does not exist in this zone");
-                self.find_target(owner, rtype, Some(rdata), Level::Warning, message, dot);
+                self.warn(owner, rtype, Some(rdata), message).dot = dot;
             }
         }
     }
@@ -406,23 +390,18 @@ impl Checks<'_> {
     fn soa(&mut self) {
         let (origin, soa) = (self.zone.origin().clone(), self.zone.soa());
         let (mname, rname) = (Name::from_valid_wire(soa.mname.as_wire()), Name::from_valid_wire(soa.rname.as_wire()));
-        let mut found = Vec::new();
         let dot = self.dot_of_missing(&mname);
         if !dot.is_empty() {
-            found.push((format!("{mname}, the first name in the SOA record, does not exist in this zone"), dot));
+            let message = format!("{mname}, the first name in the SOA record, does not exist in this zone");
+            self.warn(origin.clone(), RecordType::SOA, None, message).dot = dot;
         }
         if let Some(first) = rname.labels().next().filter(|first| first.contains(&b'@')) {
             let written = String::from_utf8_lossy(first);
             let message = format!("the mailbox in the SOA record begins with {written}: write a dot instead of the @");
-            found.push((message, String::new()));
+            self.warn(origin, RecordType::SOA, None, message);
         } else if rname.is_at_or_below(&origin) && self.missing_dot(&rname).ends_with(&format!("{origin}")) {
-            found.push((
-                format!("{rname}, the mailbox in the SOA record, has the name of the zone twice"),
-                self.missing_dot(&rname),
-            ));
-        }
-        for (message, dot) in found {
-            self.find_target(origin.clone(), RecordType::SOA, None, Level::Warning, message, dot);
+            let message = format!("{rname}, the mailbox in the SOA record, has the name of the zone twice");
+            self.warn(origin, RecordType::SOA, None, message).dot = self.missing_dot(&rname);
         }
     }
 
@@ -434,7 +413,7 @@ impl Checks<'_> {
             if target.is_at_or_below(origin) && self.zone.get(rdata).is_none() {
                 let (owner, dot) = (node.name(), self.missing_dot(&target));
                 let message = format!("{target}, the target of PTR at {owner}, is in this reverse zone");
-                self.find_target(owner, RecordType::PTR, Some(rdata), Level::Warning, message, dot);
+                self.warn(owner, RecordType::PTR, Some(rdata), message).dot = dot;
             }
         }
     }
@@ -449,7 +428,7 @@ impl Checks<'_> {
             _ => None,
         };
         if let Some(what) = first {
-            self.find(node.name(), rtype, None, Level::Warning, format!("{} {what}", node.name()));
+            self.warn(node.name(), rtype, None, format!("{} {what}", node.name()));
         }
         let relative = &owner[..owner.len() - origin.len()];
         if relative.ends_with(b"\x01@") {
@@ -457,7 +436,7 @@ impl Checks<'_> {
                 "{} has a literal @ as a label; remove it, because @ means the zone only by itself",
                 node.name()
             );
-            self.find(node.name(), rtype, None, Level::Warning, message);
+            self.warn(node.name(), rtype, None, message);
         }
         if rtype == RecordType::PTR
             && relative.len() > 7
@@ -466,7 +445,7 @@ impl Checks<'_> {
             let [a, b, c, d] = address.octets();
             let message =
                 format!("{} is no name of an address: that of {address} is {d}.{c}.{b}.{a}.in-addr.arpa.", node.name());
-            self.find(node.name(), rtype, None, Level::Warning, message);
+            self.warn(node.name(), rtype, None, message);
         }
         // The root has no name that could be repeated.
         if origin.len() > 1 && relative.ends_with(&origin[..origin.len() - 1]) {
@@ -474,7 +453,7 @@ impl Checks<'_> {
             if whole.is_at_or_below(self.zone.origin()) {
                 let message =
                     format!("{} has the name of the zone twice; if a final dot is missing, write {whole}", node.name());
-                self.find(node.name(), rtype, None, Level::Warning, message);
+                self.warn(node.name(), rtype, None, message);
             }
         }
     }
@@ -487,7 +466,7 @@ impl Checks<'_> {
                 let (owner, dot) = (node.name(), self.missing_dot(&target));
                 let message =
                     format!("{target}, the target of {} at {owner}, does not exist in this zone", rrset.rtype);
-                self.find_target(owner, rrset.rtype, Some(rdata), Level::Warning, message, dot);
+                self.warn(owner, rrset.rtype, Some(rdata), message).dot = dot;
             }
         }
     }
@@ -522,7 +501,7 @@ impl Checks<'_> {
         }
         for rdata in rrset.rdatas().filter(|rdata| value(rdata).is_some_and(has_typographic_quote)) {
             let message = "the value begins with a typographic quote, which becomes a part of it; use straight quotes";
-            self.find(node.name(), rrset.rtype, Some(rdata), Level::Warning, message.to_owned());
+            self.warn(node.name(), rrset.rtype, Some(rdata), message);
         }
     }
 
@@ -530,41 +509,32 @@ impl Checks<'_> {
     fn texts(&mut self, node: NameEntry<'_>, rrset: Rrset<'_>) {
         for rdata in rrset.rdatas() {
             let first = rdata.get(1..=usize::from(rdata[0])).unwrap_or_default();
-            if has_typographic_quote(first) {
-                let message =
-                    "the text begins with a typographic quote, which becomes a part of it, and blanks divide it; use \
-                     straight quotes"
-                        .to_owned();
-                self.find(node.name(), rrset.rtype, Some(rdata), Level::Warning, message);
-                continue;
-            }
-            if has_no_break_space(rdata) {
-                let message =
-                    "the text has a no-break space, as in text from a web page: replace it by an ordinary one";
-                self.find(node.name(), rrset.rtype, Some(rdata), Level::Warning, message.to_owned());
-                continue;
-            }
-            if strings(rdata).skip(1).any(|string| matches!(string, b"#" | b"//")) {
-                let message = "the text has a comment in it: comments begin with `;`";
-                self.find(node.name(), rrset.rtype, Some(rdata), Level::Warning, message.to_owned());
-                continue;
-            }
-            let is_cut = TAGGED.iter().any(|tag| {
-                // Every part but the last of a long text is full, and a tag never ends one.
-                first.len() < 64 && rdata.len() > first.len() + 1 && first.to_ascii_lowercase().starts_with(tag)
-            });
-            // Without quotes, a semicolon begins a comment.
-            if ends_in_comment(rdata) {
-                let message = "the text ends at the semicolon, which begins a comment; put the whole text in quotes";
-                self.find(node.name(), rrset.rtype, Some(rdata), Level::Warning, message.to_owned());
-            } else if is_cut && !first.ends_with(b" ") && !first.ends_with(b";") {
+            // Every part but the last of a long text is full, and a tag never ends one.
+            let is_cut = || {
+                first.len() < 64
+                    && rdata.len() > first.len() + 1
+                    && TAGGED.iter().any(|tag| first.to_ascii_lowercase().starts_with(tag))
+            };
+            let message = if has_typographic_quote(first) {
+                "the text begins with a typographic quote, which becomes a part of it, and blanks divide it; use \
+                 straight quotes"
+            } else if has_no_break_space(rdata) {
+                "the text has a no-break space, as in text from a web page: replace it by an ordinary one"
+            } else if strings(rdata).skip(1).any(|string| matches!(string, b"#" | b"//")) {
+                "the text has a comment in it: comments begin with `;`"
+            } else if ends_in_comment(rdata) {
+                // Without quotes, a semicolon begins a comment.
+                "the text ends at the semicolon, which begins a comment; put the whole text in quotes"
+            } else if is_cut() && !first.ends_with(b" ") && !first.ends_with(b";") {
                 let what = String::from_utf8_lossy(first);
-                let message = format!(
+                &format!(
                     "the text falls into several strings, which are joined without blanks after {what:?}; put the whole text in \
                      quotes"
-                );
-                self.find(node.name(), rrset.rtype, Some(rdata), Level::Warning, message);
-            }
+                )
+            } else {
+                continue;
+            };
+            self.warn(node.name(), rrset.rtype, Some(rdata), message);
         }
     }
 
@@ -574,16 +544,14 @@ impl Checks<'_> {
             return;
         }
         for rdata in rrset.rdatas().filter(|rdata| !rdata.is_ascii()) {
-            for (field, range) in fields(rrset.rtype, rdata).unwrap_or_default() {
-                let is_name =
-                    matches!(field, Field::Name | Field::CompressibleName) && !rdata[range.clone()].is_ascii();
-                if let Some((name, encoded)) = is_name.then(|| Name::from_valid_wire(&rdata[range])).and_then(encoded) {
+            for name in names_in(rrset.rtype, rdata).filter(|name| !name.as_wire().is_ascii()) {
+                if let Ok(Some(encoded)) = encoded(&name) {
                     let (owner, rtype) = (node.name(), rrset.rtype);
                     let message = format!(
                         "{name}, the target of {rtype} at {owner}, has letters outside ASCII, and its servers know it as \
                          {encoded}.; use that name instead"
                     );
-                    self.find(owner, rtype, Some(rdata), Level::Warning, message);
+                    self.warn(owner, rtype, Some(rdata), message);
                 }
             }
         }
@@ -591,26 +559,22 @@ impl Checks<'_> {
 
     /// Letters outside ASCII in a name: clients ask for its encoded form (RFC 5891).
     fn letters(&mut self, node: NameEntry<'_>) {
-        if node.rrsets().next().is_none() || node.owner().is_ascii() {
-            return;
-        }
+        let Some(first) = node.rrsets().next().filter(|_| !node.owner().is_ascii()) else { return };
         let owner = node.name();
-        let labels: Result<Vec<&str>, _> = owner.labels().map(std::str::from_utf8).collect();
-        let message = match labels.map(|labels| idna::domain_to_ascii(&labels.join("."))) {
+        let message = match encoded(&owner) {
             _ if has_no_break_space(node.owner()) => {
                 format!("{owner} has a no-break space, as in text from a web page: write the name again")
             }
-            Ok(Ok(encoded)) => {
+            Ok(Some(encoded)) => {
                 format!("{owner} has letters outside ASCII, and clients ask for {encoded}.; use that name instead")
             }
-            Ok(Err(_)) => return,
+            Ok(None) => return,
             Err(_) => format!(
                 "{owner} has bytes that are no text in UTF-8, so hardly any client finds it; save the file as UTF-8, and use \
                  the name's ASCII form (xn--…)"
             ),
         };
-        let rtype = node.rrsets().next().map_or(RecordType::SOA, |rrset| rrset.rtype);
-        self.find(owner, rtype, None, Level::Warning, message);
+        self.warn(owner, first.rtype, None, message);
     }
 
     fn target(&self, target: &Name) -> TargetStatus {
@@ -655,11 +619,17 @@ impl Checks<'_> {
     }
 }
 
-/// A name with letters outside ASCII, and its encoded form.
-fn encoded(name: Name) -> Option<(Name, String)> {
-    let labels: Vec<&str> = name.labels().map(std::str::from_utf8).collect::<Result<_, _>>().ok()?;
-    let encoded = idna::domain_to_ascii(&labels.join(".")).ok()?;
-    Some((name, encoded))
+/// The names in the data of a record.
+fn names_in(rtype: RecordType, rdata: &[u8]) -> impl Iterator<Item = Name> {
+    let fields = fields(rtype, rdata).unwrap_or_default().into_iter();
+    let names = fields.filter(|(field, _)| matches!(field, Field::Name | Field::CompressibleName));
+    names.map(|(_, range)| Name::from_valid_wire(&rdata[range]))
+}
+
+/// The encoded form of a name with letters outside ASCII, if it has one.
+fn encoded(name: &Name) -> Result<Option<String>, std::str::Utf8Error> {
+    let labels: Vec<&str> = name.labels().map(std::str::from_utf8).collect::<Result<_, _>>()?;
+    Ok(idna::domain_to_ascii(&labels.join(".")).ok())
 }
 
 /// Reports each finding at the first entry of its RRset.
