@@ -122,7 +122,7 @@ const SHOWN_AFTER: usize = 90;
 /// The part of a line around byte `at`, and the number of its characters before that.
 fn excerpt(line: &[u8], at: usize) -> (String, usize) {
     let (before, after) = line.split_at(at.min(line.len()));
-    let (mut shown, mut caret) = (String::new(), 0);
+    let mut shown = String::new();
     let count = characters(before).count();
     if count > SHOWN_BEFORE {
         shown.push('…');
@@ -130,7 +130,7 @@ fn excerpt(line: &[u8], at: usize) -> (String, usize) {
     for character in characters(before).skip(count.saturating_sub(SHOWN_BEFORE)) {
         show(character, &mut shown);
     }
-    caret += shown.chars().count();
+    let caret = shown.chars().count();
     let mut rest = characters(after);
     for character in rest.by_ref().take(SHOWN_AFTER) {
         show(character, &mut shown);

@@ -26,15 +26,13 @@ impl Parser<'_> {
         let (keyword, arguments) = (&tokens[0], &tokens[1..]);
         match keyword.text.to_ascii_uppercase().as_slice() {
             b"$ORIGIN" => {
-                let [argument] = exactly::<1>(keyword, arguments, "$ORIGIN takes one name")?;
-                argument.unquoted()?;
+                let argument = only_argument(keyword, arguments, "$ORIGIN takes one name")?;
                 place.origin = name(&argument, &place.origin)?;
                 self.push(place, extent, || EntryKind::Origin(place.origin.clone()));
                 Ok(())
             }
             b"$TTL" => {
-                let [argument] = exactly::<1>(keyword, arguments, "$TTL takes one TTL")?;
-                argument.unquoted()?;
+                let argument = only_argument(keyword, arguments, "$TTL takes one TTL")?;
                 let wrong = || format!("a TTL is a number of seconds up to {MAX_TTL}, or like 1h30m");
                 let ttl = parse_ttl(argument.text).ok_or_else(|| TextError::new(wrong()).or_at(argument.at))?;
                 let ttl = self.legal_ttl(ttl, place, extent, argument.at);
@@ -104,13 +102,11 @@ impl Parser<'_> {
     }
 }
 
-fn exactly<'a, const N: usize>(
-    keyword: &Token<'a>,
-    arguments: &[Token<'a>],
-    usage: &'static str,
-) -> Result<[Token<'a>; N], TextError> {
-    let at = arguments.get(N).map_or_else(|| arguments.last().unwrap_or(keyword).end(), |more| more.at);
-    arguments.try_into().map_err(|_| TextError::new(usage).or_at(at))
+fn only_argument<'a>(keyword: &Token<'_>, rest: &[Token<'a>], usage: &'static str) -> Result<Token<'a>, TextError> {
+    match rest {
+        [argument] => argument.unquoted().map(|()| *argument),
+        _ => Err(TextError::new(usage).or_at(rest.get(1).map_or(keyword.end(), |more| more.at))),
+    }
 }
 
 /// Resolves a path against the directory of the file that names it.

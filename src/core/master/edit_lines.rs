@@ -120,7 +120,7 @@ impl EditLineReader<'_> {
         let (owner, rest) = match (rest.split_first(), &self.owner) {
             (_, Some(owner)) if extent.indented && self.verb.is_some() => (owner.clone(), rest),
             (Some((first, rest)), _) => (self.in_zone(first)?, rest),
-            (None, _) => return Err(at_end(tokens, "the owner is missing")),
+            (None, _) => return Err(TextError::new("the owner is missing").or_at(tokens[0].end())),
         };
         self.owner = Some(owner.clone());
         if verb == Verb::Delete && rest.is_empty() {
@@ -130,27 +130,19 @@ impl EditLineReader<'_> {
         let header = header(rest, tokens)?;
         let type_at = rest[header.used - 1].at;
         let data = &rest[header.used..];
-        match (verb, header.rtype) {
+        let change = match (verb, header.rtype) {
             (Verb::Replace, RecordType::SOA) if !data.is_empty() => {
-                self.soa(&owner, &header, data).map_err(|error| error.or_at(type_at))
+                self.soa(&owner, &header, data).map_err(|error| error.or_at(type_at))?
             }
             (Verb::Delete, RecordType::SOA) if self.view.is_some() && owner.without_view() == *self.zone => {
-                self.edit.changes.push(Change::Soa(Soa::inherited()));
-                Ok(())
+                Change::Soa(Soa::inherited())
             }
             (_, RecordType::SOA) => {
                 let message = "a zone has one SOA: `replace` changes its fields, nothing adds or deletes it";
-                Err(TextError::new(message).or_at(type_at))
+                return Err(TextError::new(message).or_at(type_at));
             }
-            (Verb::Delete, rtype) if data.is_empty() => {
-                self.edit.changes.push(Change::RemoveRrset { owner, rtype });
-                Ok(())
-            }
-            (Verb::Delete, rtype) => {
-                let key = self.record(owner, rtype, data, type_at)?;
-                self.edit.changes.push(Change::Remove(key));
-                Ok(())
-            }
+            (Verb::Delete, rtype) if data.is_empty() => Change::RemoveRrset { owner, rtype },
+            (Verb::Delete, rtype) => Change::Remove(self.record(owner, rtype, data, type_at)?),
             (Verb::Add | Verb::Replace, rtype) => {
                 let key = self.record(owner, rtype, data, type_at)?;
                 if let Some(why) = receivable::refusal(rtype, key.rdata.as_wire()) {
@@ -160,23 +152,20 @@ impl EditLineReader<'_> {
                 if verb == Verb::Replace && self.edit.replaced.insert((key.owner.clone(), rtype)) {
                     self.edit.changes.push(Change::RemoveRrset { owner: key.owner.clone(), rtype });
                 }
-                let ttl = self.stated(&header, type_at)?;
-                self.edit.changes.push(match ttl {
+                match self.stated(&header, type_at)? {
                     Some(ttl) => Change::Add(Record { owner: key.owner, rtype, ttl, rdata: key.rdata }),
                     None => Change::AddDefault(key),
-                });
-                Ok(())
+                }
             }
-        }
+        };
+        self.edit.changes.push(change);
+        Ok(())
     }
 
     fn directive(&mut self, tokens: &[Token<'_>]) -> Result<(), TextError> {
-        let [directive, value] = tokens else {
-            return Err(TextError::new("an edit takes $ORIGIN NAME and $TTL TIME, and no other directive"));
-        };
-        match directive.text.to_ascii_uppercase().as_slice() {
-            b"$ORIGIN" => self.origin = name(value, &self.origin)?,
-            b"$TTL" => {
+        match (tokens[0].text.to_ascii_uppercase().as_slice(), &tokens[1..]) {
+            (b"$ORIGIN", [value]) => self.origin = name(value, &self.origin)?,
+            (b"$TTL", [value]) => {
                 let ttl = parse_ttl(value.text).filter(|ttl| *ttl <= MAX_TTL);
                 let wrong = || TextError::new("a TTL is a number of seconds, or like 1h30m").or_at(value.at);
                 self.ttl = Some(ttl.ok_or_else(wrong)?);
@@ -233,7 +222,7 @@ impl EditLineReader<'_> {
     }
 
     /// The whole SOA is replaced. Its serial counts if it is newer than the zone's, as in a zone file.
-    fn soa(&mut self, owner: &Name, header: &RecordHeader, data: &[Token<'_>]) -> Result<(), TextError> {
+    fn soa(&mut self, owner: &Name, header: &RecordHeader, data: &[Token<'_>]) -> Result<Change, TextError> {
         if owner.without_view() != *self.zone {
             let message = format!("the SOA is at {owner}, not at the zone's apex {}", self.zone);
             return Err(TextError::new(message));
@@ -244,8 +233,7 @@ impl EditLineReader<'_> {
         let rdata = rdata::read(RecordType::SOA, data, &self.origin)?;
         let soa = Soa::from_rdata(ttl, rdata.as_wire()).ok_or_else(|| TextError::new("malformed SOA data"))?;
         self.edit.serial = Some(soa.serial);
-        self.edit.changes.push(Change::Soa(soa));
-        Ok(())
+        Ok(Change::Soa(soa))
     }
 }
 
@@ -280,10 +268,6 @@ fn verb_of(token: &Token<'_>) -> Result<Verb, TextError> {
         b"remove" | b"delete" | b"del" => Ok(Verb::Delete),
         _ => Err(TextError::new("a line of a batch begins with add, set or remove").or_at(token.at)),
     }
-}
-
-fn at_end(tokens: &[Token<'_>], message: &'static str) -> TextError {
-    TextError::new(message).or_at(tokens.last().map_or(0, Token::end))
 }
 
 #[cfg(test)]

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::net::IpAddr;
 use std::ops::Range;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use super::entry::{Entry, EntryKind, RecordEntry, SourceText};
 use super::exclusion::{EXCLUDES, Exclusions, exclusions, record_text, rrset_text};
@@ -12,7 +12,6 @@ use super::lexer::{BOM, Extent, Lexer, Token};
 use super::rdata::{self, TextError};
 use super::ttl::{MAX_TTL, TtlState, parse_ttl};
 use super::view_comment::misplaced_overlay;
-use super::zone_file::TextForm;
 use super::{Diagnostic, Level, Marker, ZoneFile, check};
 use crate::zone::{Name, Rdata, RecordType, Soa, ViewName, Zone, ZoneBuilder, is_wire_at_or_below, serial_gt};
 
@@ -170,7 +169,7 @@ impl<'i> Parser<'i> {
             let message = format!("{name} is too long for this view; with the view's name, it may have 255 bytes");
             vec![Diagnostic::new(path, &self.sources[0].text, (0, 1), 0, Level::Error, message)]
         });
-        Some(overlay.map(|overlay| self.finish(zone, diagnostics).with_overlay(overlay)))
+        Some(overlay.map(|overlay| ZoneFile { overlay: overlay.map(Box::new), ..self.finish(zone, diagnostics) }))
     }
 
     /// The file with its texts, its zone and the warnings.
@@ -184,8 +183,19 @@ impl<'i> Parser<'i> {
             .or_else(|| (self.sources.len() > 1).then(|| exclusions(&self.sources[0].text)))
             .unwrap_or_default();
         let unused_exclusions = exclusions.keys().filter(|text| !self.excluded.contains(*text)).cloned().collect();
-        let form = TextForm { soa_repeats: self.soa_repeats, plain_from, exclusions, unused_exclusions };
-        ZoneFile::new(marker, self.sources, zone, form, warnings)
+        ZoneFile {
+            sources: self.sources,
+            entries: OnceLock::new(),
+            zone,
+            overlay: None,
+            content: OnceLock::new(),
+            warnings,
+            marker,
+            soa_repeats: self.soa_repeats,
+            plain_from,
+            exclusions,
+            unused_exclusions,
+        }
     }
 
     /// Whether every line after [`Parser::plain_from`] is one record, and its meaning depends on no other line except
@@ -662,8 +672,7 @@ fn class_number(text: &[u8]) -> Option<u16> {
     let known: [(&[u8], u16); 6] = [(b"IN", 1), (b"CS", 2), (b"CH", 3), (b"CHAOS", 3), (b"HS", 4), (b"HESIOD", 4)];
     let named = known.iter().find(|entry| entry.0.eq_ignore_ascii_case(text)).map(|entry| entry.1);
     let numbered = || {
-        let (prefix, digits) = text.split_at_checked(5).filter(|(prefix, _)| prefix.eq_ignore_ascii_case(b"CLASS"))?;
-        debug_assert_eq!(prefix.len(), 5);
+        let (_, digits) = text.split_at_checked(5).filter(|(prefix, _)| prefix.eq_ignore_ascii_case(b"CLASS"))?;
         std::str::from_utf8(digits).ok()?.parse().ok()
     };
     named.or_else(numbered)

@@ -11,7 +11,7 @@ mod shared;
 
 use std::collections::{BTreeSet, HashSet};
 
-use plan::{Action, NewRecord, Plan};
+use plan::{Action, Plan};
 
 use super::entry::{Entry, EntryKind, GenerateEntry, RecordEntry};
 use super::exclusion::{EXCLUDES, rrset_text};
@@ -20,7 +20,7 @@ use super::name_text::name_text;
 use super::splice::{RecordLine, TextEdits};
 use super::ttl::{MAX_TTL, TtlState};
 use super::{Marker, ZoneFile, rdata};
-use crate::zone::{Name, Rdata, RecordType, Soa, Zone};
+use crate::zone::{Name, Rdata, Record, RecordType, Soa, Zone};
 
 pub(super) fn patch(
     file: &ZoneFile,
@@ -35,8 +35,7 @@ pub(super) fn patch(
     plan.drop_duplicates(file, target, saved);
     let same_but_serial = file.zone.soa().is_same_but_serial(target.soa());
     // In most cases only the serial differs. Then no entry after the SOA changes.
-    let only_soa =
-        plan.changes.is_empty() && file.form.exclusions.is_empty() && same_but_serial && !file.form.soa_repeats;
+    let only_soa = plan.changes.is_empty() && file.exclusions.is_empty() && same_but_serial && !file.soa_repeats;
     let to_soa = only_soa.then(|| file.entries_to_soa());
     let entries = to_soa.as_deref().unwrap_or_else(|| file.entries());
     let mut inlined = HashSet::new();
@@ -88,7 +87,7 @@ struct PatchWalk<'a> {
     /// The exclusions that the main file needs.
     excluded: BTreeSet<String>,
     /// The excluded records that the zone has in another form.
-    moved: Vec<NewRecord>,
+    moved: Vec<Record>,
     /// The changed RRsets that already have an entry in the new text, which decides their TTL.
     begun: HashSet<(Name, RecordType)>,
 }
@@ -225,13 +224,12 @@ impl<'a> PatchWalk<'a> {
         if let Action::Replace(new) = action {
             let mut rdata_text = String::new();
             rdata::write(record.rtype, new.as_wire(), Some(&self.origin), &mut rdata_text);
-            let mut of_line = TextEdits::default();
             let done = match (record.rtype, Soa::from_rdata(0, new.as_wire())) {
                 (RecordType::SOA, Some(soa)) if line.rdata.len() == 7 => {
-                    edit_soa(&line, text, record, &soa, &self.origin, &mut of_line);
+                    edit_soa(&line, text, record, &soa, &self.origin, edits);
                     true
                 }
-                _ => line.set_rdata(&rdata_text, &mut of_line),
+                _ => line.set_rdata(&rdata_text, edits),
             };
             if !done {
                 let stated = ttl.or(record.ttl_stated.then_some(record.ttl));
@@ -241,7 +239,6 @@ impl<'a> PatchWalk<'a> {
                 edits.replace(entry.range(), format!("{new}{end}"));
                 return;
             }
-            edits.append(of_line);
         }
         if state_owner {
             line.set_owner(&owner, edits);
@@ -271,14 +268,14 @@ impl<'a> PatchWalk<'a> {
         let end = line_end(text);
         let mut lines = String::new();
         for ((owner, rdata), ttl) in kept.into_iter().zip(wanted) {
-            let new = NewRecord { owner: owner.clone(), rtype: generate.rtype, ttl, rdata: rdata.clone() };
+            let new = Record { owner: owner.clone(), rtype: generate.rtype, ttl, rdata: rdata.clone() };
             lines.push_str(&self.line(None, &new));
             lines.push_str(end);
         }
         self.edits[entry.source as usize].replace(entry.range(), lines);
     }
 
-    fn insert_after(&mut self, entry: &Entry, records: &[NewRecord]) {
+    fn insert_after(&mut self, entry: &Entry, records: &[Record]) {
         let text = &self.file.sources[entry.source as usize].text;
         let style = match &entry.kind {
             EntryKind::Record(record) => RecordLine::of(text, entry.range(), record.owner_stated),
@@ -288,16 +285,13 @@ impl<'a> PatchWalk<'a> {
         let at_end = entry.end as usize == text.len();
         let broken = at_end && !self.edits[entry.source as usize].end_with_line(text);
         let mut lines = if broken { end.to_owned() } else { String::new() };
-        for record in records {
-            lines.push_str(&self.line(style.as_ref(), record));
-            lines.push_str(end);
-        }
+        lines.extend(records.iter().map(|record| self.line(style.as_ref(), record) + end));
         self.edits[entry.source as usize].insert(entry.end as usize, lines);
     }
 
     /// Removes the exclusions that have ended. Appends the new ones, and the records without a related entry, to the main file.
     fn append(&mut self) {
-        for (_, line) in self.file.form.exclusions.iter().filter(|(text, _)| !self.excluded.remove(*text)) {
+        for (_, line) in self.file.exclusions.iter().filter(|(text, _)| !self.excluded.remove(*text)) {
             self.edits[0].replace(line.clone(), "");
         }
         if self.plan.at_end.is_empty() && self.excluded.is_empty() && self.moved.is_empty() {
@@ -323,7 +317,7 @@ impl<'a> PatchWalk<'a> {
     }
 
     /// A line for a new record in the layout of `style`, correct for the origin, owner and TTL that apply here.
-    fn line(&mut self, style: Option<&RecordLine<'_>>, record: &NewRecord) -> String {
+    fn line(&mut self, style: Option<&RecordLine<'_>>, record: &Record) -> String {
         let ttl = record.ttl.min(MAX_TTL);
         let state_ttl = self.ttl.implied(None) != ttl || style.is_some_and(|style| style.ttl.is_some());
         if state_ttl {

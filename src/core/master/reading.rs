@@ -106,7 +106,7 @@ impl ZoneFile {
 
     /// The records that the main file excludes, and that no included text has any more.
     pub fn unused_exclusions(&self) -> Vec<RecordKey> {
-        self.form.unused_exclusions.iter().filter_map(|text| excluded_record(text, self.zone().origin())).collect()
+        self.unused_exclusions.iter().filter_map(|text| excluded_record(text, self.zone().origin())).collect()
     }
 
     /// The records that the main file has in the place of [unused exclusions](Self::unused_exclusions).

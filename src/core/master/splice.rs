@@ -19,11 +19,6 @@ impl TextEdits {
         self.replace(at..at, text);
     }
 
-    /// Adds all replacements of `other`.
-    pub(super) fn append(&mut self, mut other: TextEdits) {
-        self.0.append(&mut other.0);
-    }
-
     /// Replaces a token. The blanks after it shrink or grow, so that the next value or comment stays in its column.
     pub(super) fn replace_in_column(&mut self, text: &[u8], token: &Token<'_>, new: &str) {
         let (start, end) = (token.at, token.end());

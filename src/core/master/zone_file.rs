@@ -14,20 +14,14 @@ pub struct ZoneFile {
     pub(super) sources: Vec<SourceText>,
     /// All entries, read when they are first needed.
     pub(super) entries: OnceLock<Vec<Entry>>,
-    pub(super) form: TextForm,
     /// The records under the names in the text.
     pub(super) zone: Zone,
     /// The same under qualified names, if the file belongs to a view.
-    overlay: Option<Box<Zone>>,
-    content: OnceLock<ZoneContent>,
-    warnings: Vec<Diagnostic>,
+    pub(super) overlay: Option<Box<Zone>>,
+    pub(super) content: OnceLock<ZoneContent>,
+    pub(super) warnings: Vec<Diagnostic>,
     /// The marker and the position of its line in the main file.
     pub(super) marker: Option<(Marker, Range<usize>)>,
-}
-
-/// Properties of a file's text besides its content.
-#[derive(Clone, Debug)]
-pub(super) struct TextForm {
     /// Whether the SOA appears more than once.
     pub(super) soa_repeats: bool,
     /// See [`ZoneFile::plain_from`].
@@ -47,32 +41,9 @@ pub struct Hunk {
 }
 
 impl ZoneFile {
-    pub(super) fn new(
-        marker: Option<(Marker, Range<usize>)>,
-        sources: Vec<SourceText>,
-        zone: Zone,
-        form: TextForm,
-        warnings: Vec<Diagnostic>,
-    ) -> ZoneFile {
-        ZoneFile {
-            sources,
-            entries: OnceLock::new(),
-            form,
-            zone,
-            overlay: None,
-            content: OnceLock::new(),
-            warnings,
-            marker,
-        }
-    }
-
     /// The zone in the file.
     pub fn zone(&self) -> &Zone {
         self.overlay.as_deref().unwrap_or(&self.zone)
-    }
-
-    pub(super) fn with_overlay(self, overlay: Option<Zone>) -> ZoneFile {
-        ZoneFile { overlay: overlay.map(Box::new), ..self }
     }
 
     /// The zone in the file as a value. For a large zone it takes far more time and memory than the zone.
@@ -88,7 +59,7 @@ impl ZoneFile {
     /// The byte from which the text is plain: each line is at most one record, and only its owner may come from
     /// previous lines. `None` if the zone has several texts, or if there was something to report.
     pub fn plain_from(&self) -> Option<usize> {
-        self.form.plain_from
+        self.plain_from
     }
 
     /// The version named in the file's marker.

@@ -6,7 +6,7 @@ use crate::master::ZoneFile;
 use crate::master::entry::{EntryKind, GenerateEntry, RecordEntry};
 use crate::master::exclusion::concerns;
 use crate::master::ttl::MAX_TTL;
-use crate::zone::{Change, Name, Rdata, RecordType, Soa, Zone};
+use crate::zone::{Change, Name, Rdata, Record, RecordType, Soa, Zone};
 
 /// The action for one record's entry.
 #[derive(Clone)]
@@ -15,14 +15,6 @@ pub(super) enum Action {
     Remove,
     /// Replace its rdata.
     Replace(Rdata),
-}
-
-/// A record that the file does not have.
-pub(super) struct NewRecord {
-    pub(super) owner: Name,
-    pub(super) rtype: RecordType,
-    pub(super) ttl: u32,
-    pub(super) rdata: Rdata,
 }
 
 /// The change of an RRset.
@@ -41,8 +33,8 @@ pub(super) struct RrsetChange {
 pub(super) struct Plan {
     pub(super) changes: HashMap<(Name, RecordType), RrsetChange>,
     pub(super) actions: HashMap<usize, Action>,
-    pub(super) after: HashMap<usize, Vec<NewRecord>>,
-    pub(super) at_end: Vec<NewRecord>,
+    pub(super) after: HashMap<usize, Vec<Record>>,
+    pub(super) at_end: Vec<Record>,
     /// The excluded records that the zone has again.
     pub(super) restored: HashMap<(Name, RecordType), BTreeSet<Rdata>>,
     /// Whether the target is an overlay without an SOA record.
@@ -57,7 +49,7 @@ impl Plan {
         plan.drops_soa = file.zone().is_overlay() && target.soa().is_inherited();
         if file.zone().inherits_soa() && !plan.drops_soa {
             let (owner, soa) = (target.origin().clone(), target.soa());
-            plan.at_end.push(NewRecord { owner, rtype: RecordType::SOA, ttl: soa.ttl, rdata: soa.to_rdata() });
+            plan.at_end.push(Record { owner, rtype: RecordType::SOA, ttl: soa.ttl, rdata: soa.to_rdata() });
         }
         if !plan.changes.is_empty() {
             plan.place(file, shared);
@@ -72,14 +64,7 @@ impl Plan {
                 Change::Remove(key) => (key.owner, key.rtype, None, Some(key.rdata)),
                 Change::Ttl { owner, rtype, .. } => (owner, rtype, None, None),
                 // The difference of two zones consists of records.
-                Change::Soa(_)
-                | Change::AddDefault(_)
-                | Change::RemoveRrset { .. }
-                | Change::RemoveOwner { .. }
-                | Change::SignBy(_)
-                | Change::Observe(_)
-                | Change::Contest(_)
-                | Change::Disinherit(_) => continue,
+                _ => continue,
             };
             let key = (owner, rtype);
             let ttl_in = |zone: &Zone| Some(zone.get(key.0.as_wire())?.get(key.1)?.ttl);
@@ -137,7 +122,7 @@ impl Plan {
                 Some(index) if !change.added.is_empty() => self.after.entry(index).or_default(),
                 _ => &mut self.at_end,
             };
-            list.extend(change.added.iter().map(|rdata| NewRecord {
+            list.extend(change.added.iter().map(|rdata| Record {
                 owner: key.0.clone(),
                 rtype: key.1,
                 ttl: change.ttl,
@@ -161,7 +146,7 @@ impl Plan {
     /// Removes the main file's replacements of excluded records if one of the `saved` included texts has them too. If a common file
     /// is distributed to all nodes, most of them get its changes by replication first. Other duplicates may be deliberate.
     pub(super) fn drop_duplicates(&mut self, file: &ZoneFile, target: &Zone, saved: &BTreeSet<String>) {
-        if saved.is_empty() || file.form.exclusions.is_empty() {
+        if saved.is_empty() || file.exclusions.is_empty() {
             return;
         }
         let key = |record: &RecordEntry| {
@@ -176,9 +161,8 @@ impl Plan {
             EntryKind::Record(record) | EntryKind::Excluded(record) => Some((index, entry.source as usize, record)),
             _ => None,
         });
-        let main = records
-            .clone()
-            .filter(|(_, source, it)| *source == 0 && concerns(&file.form.exclusions, &it.owner, it.rtype));
+        let main =
+            records.clone().filter(|(_, source, it)| *source == 0 && concerns(&file.exclusions, &it.owner, it.rtype));
         let mut main: HashMap<_, usize> = main.filter_map(|(index, _, record)| Some((key(record)?, index))).collect();
         for (_, _, record) in records.filter(|(_, source, _)| saved.contains(&file.sources[*source].path)) {
             if let Some(duplicate) = key(record).and_then(|key| main.remove(&key)) {

@@ -6,11 +6,11 @@
 use std::ops::Range;
 
 use super::PatchWalk;
-use super::plan::{Action, NewRecord};
+use super::plan::Action;
 use crate::master::entry::{EntryKind, GenerateEntry, RecordEntry};
 use crate::master::exclusion::{record_text, rrset_text};
 use crate::master::lexer::line_end;
-use crate::zone::{Name, Rdata, RecordType, Soa};
+use crate::zone::{Name, Rdata, Record, RecordType, Soa};
 
 impl PatchWalk<'_> {
     pub(super) fn shared_record(&mut self, record: &RecordEntry, action: Action) {
@@ -61,7 +61,7 @@ impl PatchWalk<'_> {
     pub(super) fn inline(&mut self, range: Range<usize>) {
         let (include, mut records) = (&self.entries[range.start], Vec::new());
         let mut keep =
-            |owner: &Name, rtype, (ttl, rdata)| records.push(NewRecord { owner: owner.clone(), rtype, ttl, rdata });
+            |owner: &Name, rtype, (ttl, rdata)| records.push(Record { owner: owner.clone(), rtype, ttl, rdata });
         for (index, entry) in range.clone().zip(&self.entries[range]) {
             match &entry.kind {
                 EntryKind::Excluded(it) if !self.plan.restores(&it.owner, it.rtype, &it.rdata) => {}
@@ -96,7 +96,7 @@ impl PatchWalk<'_> {
             record_text(owner, rtype, rdata.as_wire())
         };
         if self.excluded.insert(text) {
-            self.moved.extend(new.map(|(ttl, rdata)| NewRecord { owner: owner.clone(), rtype, ttl, rdata }));
+            self.moved.extend(new.map(|(ttl, rdata)| Record { owner: owner.clone(), rtype, ttl, rdata }));
         }
     }
 
@@ -110,7 +110,7 @@ impl PatchWalk<'_> {
 
     /// The exclusion of an RRset lasts until the zone has one of its included records again.
     pub(super) fn keeps_rrset_excluded(&self, owner: &Name, rtype: RecordType) -> bool {
-        let exclusions = &self.file.form.exclusions;
+        let exclusions = &self.file.exclusions;
         !exclusions.is_empty()
             && exclusions.contains_key(&rrset_text(owner, rtype))
             && !self.plan.restored.contains_key(&(owner.clone(), rtype))

@@ -6,7 +6,6 @@ use proptest::prelude::*;
 
 use super::*;
 use crate::master::{parse_rdata, render};
-use crate::zone::Record;
 use crate::zone::ZoneContent;
 
 const MAIN: &str = "zones/example.zone";
