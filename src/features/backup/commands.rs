@@ -1,6 +1,5 @@
 //! `grapevine backup` and `grapevine restore`: saves a node's zones to one file, and restores them.
 
-use std::fmt::Write as _;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, BufWriter, Write};
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt, chown};
@@ -12,6 +11,7 @@ use serde::Serialize;
 use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ask, print, print_json};
 use crate::host::wall_ms;
 use crate::store::{Backup, BackupError, BackupHead, BackupZone, StoreSnapshot};
+use crate::text::plural;
 
 /// How many zones are listed; JSON has them all.
 const SHOWN: usize = 20;
@@ -62,7 +62,8 @@ struct Shown<'b> {
 }
 
 pub(crate) fn back_up(args: &BackupArgs) -> Result<Exit, CommandFailure> {
-    let part = with_suffix(&args.file, ".part");
+    let mut part = args.file.clone();
+    part.as_mut_os_string().push(".part");
     let written = write(args, &part).and_then(|()| Ok(Backup::read(&part)?));
     let backup = written.inspect_err(|_| {
         // The new file is useless. An earlier backup stays as it is.
@@ -111,12 +112,6 @@ fn cannot_write(path: &Path, error: &io::Error) -> CommandFailure {
     CommandFailure::say(Exit::No, format_args!("cannot write {}: {error}", path.display()))
 }
 
-fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
-    let mut name = path.as_os_str().to_owned();
-    name.push(suffix);
-    name.into()
-}
-
 fn show(file: &Path, backup: &Backup, json: bool, done: &str) -> Result<Exit, CommandFailure> {
     let bytes = fs::metadata(file).map_or(0, |metadata| metadata.len());
     let Backup { head: BackupHead { taken_ms, node, cluster, .. }, zones, .. } = backup;
@@ -126,16 +121,12 @@ fn show(file: &Path, backup: &Backup, json: bool, done: &str) -> Result<Exit, Co
     }
     let moment = humantime::format_rfc3339_seconds(UNIX_EPOCH + Duration::from_millis(*taken_ms));
     let whose = if node.is_empty() { "a stopped node".to_owned() } else { format!("{node} of cluster {cluster}") };
-    let mut text = String::new();
-    for zone in zones.iter().take(SHOWN) {
-        writeln!(text, "{} serial {}, {} records", zone.origin, zone.serial, zone.records)
-            .expect("writing to a string does not fail");
-    }
+    let line = |zone: &BackupZone| format!("{} serial {}, {} records\n", zone.origin, zone.serial, zone.records);
+    let mut text: String = zones.iter().take(SHOWN).map(line).collect();
     if zones.len() > SHOWN {
-        writeln!(text, "… and {} more zones", zones.len() - SHOWN).expect("writing to a string does not fail");
+        text += &format!("… and {} more zones\n", zones.len() - SHOWN);
     }
-    let count = if zones.len() == 1 { "1 zone".to_owned() } else { format!("{} zones", zones.len()) };
-    let file = file.display();
+    let (file, count) = (file.display(), plural(zones.len(), "zone"));
     print(&format!("{text}{file}: {count}, {bytes} bytes, {done}\ntaken {moment} from {whose}\n"))?;
     Ok(Exit::Ok)
 }

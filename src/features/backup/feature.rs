@@ -1,16 +1,45 @@
-//! Registers backups.
+//! Registers backups, and streams one while it is written.
 
-use super::state::BackupFeature;
-use super::{commands, handlers};
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::body::Body;
+use axum::extract::State;
+use axum::http::{StatusCode, header};
+use axum::response::{IntoResponse, Response};
+use futures_util::stream;
+use tokio::sync::mpsc;
+use tokio::time::timeout;
+
+use super::commands;
+use crate::admin::ApiError;
 use crate::admin::Needs::Admin;
 use crate::admin::routes::{ApiRoute, get};
 use crate::cli::{CommandSpec, HelpGroup};
+use crate::cluster::{Cluster, Component, Parts};
 use crate::features::Feature;
+use crate::ports::BackupRequest;
+
+/// The maximum number of backup chunks buffered for a slow reader.
+const WAITING: usize = 4;
+/// How long a backup waits for a node that is starting.
+const START_TIME: Duration = Duration::from_secs(3);
+
+pub(crate) struct BackupFeature {
+    cluster: Cluster,
+    backups: mpsc::Sender<BackupRequest>,
+}
+
+impl Component for BackupFeature {
+    fn new(parts: &mut Parts) -> BackupFeature {
+        BackupFeature { cluster: parts.get(), backups: parts.get() }
+    }
+}
 
 impl Feature for BackupFeature {
     fn routes() -> Vec<ApiRoute> {
         vec![
-            get("/v1/backup", Admin, handlers::backup)
+            get("/v1/backup", Admin, backup)
                 .about("The content of the store, for `grapevine restore`")
                 .sends("application/octet-stream"),
         ]
@@ -22,4 +51,19 @@ impl Feature for BackupFeature {
             CommandSpec::args("restore", commands::restore).group(HelpGroup::History),
         ]
     }
+}
+
+async fn backup(State(shared): State<Arc<BackupFeature>>) -> Result<Response, ApiError> {
+    // An empty backup could replace the last good one.
+    if timeout(START_TIME, shared.cluster.status_handle.wait_for(|node_status| node_status.initialised)).await.is_err()
+        && !shared.cluster.node_status().await.initialised
+    {
+        let message =
+            "this node has not received its cluster's zones yet, so the backup would be empty; use another node";
+        return Err(ApiError::new(StatusCode::SERVICE_UNAVAILABLE, message));
+    }
+    let (pieces, mut body) = mpsc::channel(WAITING);
+    shared.backups.send(pieces).await.map_err(|_| ApiError::stopping())?;
+    let content_type = (header::CONTENT_TYPE, "application/octet-stream");
+    Ok(([content_type], Body::from_stream(stream::poll_fn(move |context| body.poll_recv(context)))).into_response())
 }

@@ -2,7 +2,5 @@
 
 pub(crate) mod commands;
 mod feature;
-pub(crate) mod handlers;
-mod state;
 
-pub(crate) use state::BackupFeature;
+pub(crate) use feature::BackupFeature;
