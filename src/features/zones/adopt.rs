@@ -14,9 +14,9 @@ use crate::features::secondary::Adopted;
 /// The options for adopting a zone.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(default)]
-pub struct AdoptZone {
+pub(crate) struct AdoptZone {
     /// Change nothing unless the zone's signatures can be removed safely now.
-    pub only_if_safe: bool,
+    pub(super) only_if_safe: bool,
 }
 
 pub(crate) const ADOPT_ZONE: ApiRequest<Option<AdoptZone>, Adopted> =

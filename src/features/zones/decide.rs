@@ -10,8 +10,8 @@ use serde::Deserialize;
 use super::state::{Ctx, ZonesFeature};
 use crate::admin::api_request::{ApiRequest, post};
 use crate::admin::{ApiCall, ApiError, Caller, parse_origin};
-use crate::cluster::{DecisionReport, others};
-use crate::inquiry::{ApproveFile, DecisionOutcome, RejectFile};
+use crate::cluster::{Answers, DecisionReport, others};
+use crate::inquiry::{ApproveFile, DecisionOutcome, ListHeldFiles, RejectFile};
 use crate::node::{NodeStatus, REQUEST_TIMEOUT};
 use crate::transaction::ALL_MEMBERS;
 use crate::working_copy::Decision;
@@ -95,26 +95,18 @@ impl ZonesFeature {
 
     /// The only other member that holds a file of this zone.
     async fn holder(&self, origin: &Name, node_status: &NodeStatus) -> Result<String, ApiError> {
-        let (held, silent) = self.held_elsewhere(node_status).await;
-        let mut nodes: Vec<String> =
-            held.into_iter().filter(|file| file.held.origin == *origin).map(|file| file.node).collect();
-        match nodes.len() {
-            1 => Ok(nodes.remove(0)),
+        let Answers { replies, silent } = self.cluster.members.ask_all(node_status, ListHeldFiles).await;
+        let held = replies.iter().flat_map(|(node, files)| files.iter().map(move |file| (node, file)));
+        let mut nodes = Vec::from_iter(held.filter(|(_, file)| file.origin == *origin).map(|(node, _)| node.clone()));
+        let message = match nodes.len() {
+            1 => return Ok(nodes.remove(0)),
             0 if silent.is_empty() => {
-                let message = format!("no file of zone {origin} is held; `grapevine status` lists those that are");
-                Err(ApiError::new(StatusCode::NOT_FOUND, message))
+                format!("no file of zone {origin} is held; `grapevine status` lists those that are")
             }
-            0 => {
-                let message =
-                    format!("no file of zone {origin} is known to be held, but {} did not answer", silent.join(", "));
-                Err(ApiError::new(StatusCode::NOT_FOUND, message))
-            }
-            _ => {
-                let message =
-                    format!("files of zone {origin} are held on {}: choose one with --node", nodes.join(", "));
-                Err(ApiError::new(StatusCode::CONFLICT, message))
-            }
-        }
+            0 => format!("no file of zone {origin} is known to be held, but {} did not answer", silent.join(", ")),
+            _ => format!("files of zone {origin} are held on {}: choose one with --node", nodes.join(", ")),
+        };
+        Err(ApiError::new(if nodes.is_empty() { StatusCode::NOT_FOUND } else { StatusCode::CONFLICT }, message))
     }
 
     async fn decide_at(

@@ -16,8 +16,9 @@ use crate::admin::{ApiError, Caller, parse_origin, read};
 use crate::cluster::blocking;
 use crate::master::{ZoneFile, record_to_text, signature_warnings};
 use crate::node::{Declare, Part, Transaction, WaitFor};
-use crate::transaction::refuse_packed;
-use crate::transaction::{Diagnostic, Edited, EditedResponse, WarningCode, authored, parse_wait, respond};
+use crate::transaction::{
+    Diagnostic, Edited, EditedResponse, WarningCode, authored, parse_wait, refuse_packed, respond,
+};
 use crate::zone::{Name, ViewName, Zone};
 
 /// The maximum size of a request: the text of a zone with a few million records.
@@ -85,7 +86,11 @@ pub(crate) async fn declare(
     }
     refuse_packed(&shared.cluster.zones.load(), &origin, "a deployment")?;
     let zone = origin.clone();
-    let (request, content, unfit) = blocking(move || parse_request(&zone, &body)).await??;
+    let parse = move || {
+        let request: DeclareRequest = read(&body)?;
+        parse_zone(&zone, request.source.as_deref().unwrap_or("content"), &request.content).map(|it| (request, it))
+    };
+    let (request, (content, unfit)) = blocking(parse).await??;
     let DeclareRequest { only_create, prune, may_shrink, dry_run, expect, .. } = request;
     let wait = parse_wait(request.wait, request.timeout.as_deref())?;
     let preview = (only_create && dry_run).then(|| {
@@ -129,13 +134,6 @@ impl ZonesFeature {
             tracing::warn!(zone = %origin, "the task of the zone files is busy: a new file has no comments");
         }
     }
-}
-
-/// The request, the zone in it, and the warnings about its text.
-fn parse_request(origin: &Name, body: &[u8]) -> Result<(DeclareRequest, Zone, Vec<Diagnostic>), ApiError> {
-    let request: DeclareRequest = read(body)?;
-    let (content, unfit) = parse_zone(origin, request.source.as_deref().unwrap_or("content"), &request.content)?;
-    Ok((request, content, unfit))
 }
 
 /// Parses a zone. The warnings name skipped records, and those that do not match its signatures.

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::held_report::{cut, reported};
 use super::state::ZonesFeature;
 use super::{adopt, commands, decide, declare, handlers, record_pages, records, template, text_edit, wait, warnings};
 use crate::admin::Needs::{Admin, Editor, Reader, RecordEditor};
@@ -14,10 +13,18 @@ use crate::cluster::{ClusterFacts, DELETE_ZONE, Notice, Parts, Responders, Statu
 use crate::config::Config;
 use crate::features::Feature;
 use crate::inquiry::{ApproveFile, ListHeldFiles, RejectFile, ServedZone, SettleFile};
+use crate::ports::FilesHandle;
 use crate::report::{NodeDetails, NodeReport};
 use crate::transaction::{ALL_MEMBERS, Diagnostic, Effect, FollowUp};
-use crate::working_copy::Decision;
+use crate::working_copy::{Decision, HeldFile};
 use crate::zone::catalog_name;
+
+/// The maximum number of held files reported to another node. They are enough to show that something is wrong with a
+/// whole directory.
+const MAX_FILES_TOLD: usize = 1000;
+
+/// The maximum number of findings reported per file.
+const MAX_FINDINGS_TOLD: usize = 20;
 
 impl Feature for ZonesFeature {
     fn routes() -> Vec<ApiRoute> {
@@ -122,4 +129,15 @@ impl Feature for ZonesFeature {
         notices.extend(self.without_servers());
         notices.extend(self.expiring_signatures());
     }
+}
+
+/// The file with a limited number of findings.
+fn cut(mut held: HeldFile) -> HeldFile {
+    held.diagnostics.truncate(MAX_FINDINGS_TOLD);
+    held
+}
+
+/// The held files, within the limits for reports.
+fn reported(files: &FilesHandle) -> Vec<HeldFile> {
+    files.held.borrow().iter().take(MAX_FILES_TOLD).cloned().map(cut).collect()
 }

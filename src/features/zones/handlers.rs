@@ -20,17 +20,8 @@ use crate::working_copy::HeldOn;
 use crate::zone::{NameEntry, RecordType};
 
 pub(crate) async fn zones(State(shared): Ctx, caller: Caller) -> Json<Vec<ZoneStatus>> {
-    Json(
-        shared
-            .cluster
-            .node_status()
-            .await
-            .zones
-            .iter()
-            .filter(|zone| caller.may_list(&shared.cluster.zones.load(), &zone.origin))
-            .cloned()
-            .collect(),
-    )
+    let (status, zones) = (shared.cluster.node_status().await, shared.cluster.zones.load());
+    Json(status.zones.iter().filter(|zone| caller.may_list(&zones, &zone.origin)).cloned().collect())
 }
 
 /// One zone.

@@ -1,8 +1,7 @@
 //! Lists the records of a zone with their authors, paginated.
 
 use std::borrow::Cow;
-use std::cmp::Ordering;
-use std::collections::{BinaryHeap, HashMap, HashSet};
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -46,36 +45,36 @@ pub(crate) struct RecordsQuery {
 
 /// A page of a zone's records, in the order of their names.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
-pub struct RecordsPage {
+pub(crate) struct RecordsPage {
     /// The zone.
-    pub origin: Name,
+    origin: Name,
     /// Its serial. With `expect`, an edit is refused if there is another one.
-    pub serial: u32,
+    serial: u32,
     /// The number of all its records.
-    pub records: usize,
+    records: usize,
     /// The number of matching records.
-    pub found: usize,
+    found: usize,
     /// The records of this page.
-    pub rows: Vec<RecordRow>,
+    rows: Vec<RecordRow>,
     /// `after` for the next page. `null` on the last one.
-    pub after: Option<Name>,
+    after: Option<Name>,
 }
 
 /// One record.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
-pub struct RecordRow {
+struct RecordRow {
     /// Its name.
-    pub name: Name,
+    name: Name,
     /// Its TTL in seconds.
-    pub ttl: u32,
+    ttl: u32,
     /// Its type.
-    pub rtype: String,
+    rtype: String,
     /// Its data, with absolute names.
-    pub data: String,
+    data: String,
     /// Its author, if this node finds it in time.
-    pub by: Option<By>,
+    by: Option<By>,
     /// When, in milliseconds since 1970. 0 for the first content of the zone.
-    pub written_ms: u64,
+    written_ms: u64,
 }
 
 /// A parsed record filter.
@@ -95,29 +94,6 @@ struct Selected {
     found: usize,
     keys: Vec<(RecordKey, u32)>,
     after: Option<Name>,
-}
-
-/// A name in the order of the zone.
-struct InOrder<'z>(Cow<'z, Block>);
-
-impl PartialEq for InOrder<'_> {
-    fn eq(&self, other: &Self) -> bool {
-        self.cmp(other).is_eq()
-    }
-}
-
-impl Eq for InOrder<'_> {}
-
-impl PartialOrd for InOrder<'_> {
-    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
-        Some(self.cmp(other))
-    }
-}
-
-impl Ord for InOrder<'_> {
-    fn cmp(&self, other: &Self) -> Ordering {
-        canonical_cmp(self.0.owner(), other.0.owner())
-    }
 }
 
 impl Wanted {
@@ -141,7 +117,7 @@ impl Wanted {
 
     /// The first matching records after the last page. A large zone is not sorted for that.
     fn select(&self, zone: &Zone) -> Selected {
-        let (mut found, mut is_more, mut next) = (0, false, BinaryHeap::new());
+        let (mut found, mut is_more, mut next) = (0, false, Vec::<Cow<'_, Block>>::new());
         for block in zone.unpacked_blocks().filter(|block| !zone.is_internal(block.owner())) {
             let entry = block.entry();
             let count =
@@ -151,19 +127,16 @@ impl Wanted {
             if count == 0 || self.after.as_ref().is_some_and(is_before) {
                 continue;
             }
-            if next.len() < self.limit {
-                next.push(InOrder(block));
-                continue;
-            }
+            let precedes = |other: &Cow<'_, Block>| canonical_cmp(other.owner(), block.owner()).is_le();
+            is_more |= next.len() == self.limit;
             // Most names are beyond the page, and cost one comparison.
-            is_more = true;
-            let candidate = InOrder(block);
-            if let Some(mut last) = next.peek_mut().filter(|last| candidate < **last) {
-                *last = candidate;
+            if !(is_more && next.last().is_some_and(precedes)) {
+                next.insert(next.partition_point(precedes), block);
+                next.truncate(self.limit);
             }
         }
         let (mut keys, mut last) = (Vec::new(), None);
-        for InOrder(block) in next.into_sorted_vec() {
+        for block in next {
             let entry = block.entry();
             if keys.len() >= self.limit {
                 is_more = true;

@@ -75,9 +75,8 @@ pub(crate) async fn edit(
     body: Bytes,
 ) -> EditedResponse {
     let origin = parse_origin(&origin)?;
-    let bad = |message: String| ApiError::new(StatusCode::BAD_REQUEST, message);
-    let request: RecordsRequest =
-        serde_json::from_slice(&body).map_err(|error| bad(format!("invalid request: {error}")))?;
+    let invalid = |error| ApiError::new(StatusCode::BAD_REQUEST, format!("invalid request: {error}"));
+    let request: RecordsRequest = serde_json::from_slice(&body).map_err(invalid)?;
     let wait = parse_wait(request.wait, request.timeout.as_deref())?;
     let part = request.part(&origin).map_err(|error| no_zone(&shared, &origin).unwrap_or(error))?;
     let transaction = Transaction { parts: vec![part], dry_run: request.dry_run, source: request.source_for(&caller)? };
@@ -98,16 +97,10 @@ fn no_zone(shared: &ZonesFeature, origin: &Name) -> Option<ApiError> {
         nearest => nearest,
     };
     let missing = ApiError::from(CommandError::NoSuchZone(origin.clone()));
-    Some(match nearest {
-        None => missing,
-        Some(zone) => {
-            let message = format!(
-                "this node has no zone {origin}, but the name belongs to {zone}: name the zone first, and then the record",
-                zone = zone.origin()
-            );
-            missing.saying(message)
-        }
-    })
+    let Some(zone) = nearest.map(|zone| zone.origin()) else { return Some(missing) };
+    Some(missing.saying(format!(
+        "this node has no zone {origin}, but the name belongs to {zone}: name the zone first, and then the record"
+    )))
 }
 
 impl RecordsRequest {

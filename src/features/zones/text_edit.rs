@@ -15,8 +15,7 @@ use crate::admin::{ApiError, Caller, parse_origin, read};
 use crate::blocking::{policy_zone, row_of};
 use crate::cluster::{blocking, source_of};
 use crate::node::{CommandError, Part, Transaction, WaitFor};
-use crate::transaction::refuse_packed;
-use crate::transaction::{Edited, EditedResponse, WarningCode, parse_wait, respond};
+use crate::transaction::{Edited, EditedResponse, WarningCode, parse_wait, refuse_packed, respond};
 use crate::zone::{Change, Name, RecordType};
 
 /// The most RRsets that a refusal names.

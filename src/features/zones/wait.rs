@@ -16,7 +16,7 @@ use super::state::{Ctx, ZonesFeature};
 use crate::admin::api_request::{ApiRequest, get};
 use crate::admin::{ApiCall, ApiError, Caller, parse_origin};
 use crate::cluster::{WaitReport, shown_held};
-use crate::node::{NodeStatus, ZoneStatus};
+use crate::node::NodeStatus;
 use crate::ports::Stopped;
 use crate::transaction::MAX_WAIT;
 use crate::working_copy::HeldOn;
@@ -41,16 +41,16 @@ pub struct Condition {
 }
 
 impl Condition {
-    /// Whether the condition holds, as far as this node knows. A missing zone may still arrive.
-    fn holds(self, node_status: &NodeStatus, origin: &Name) -> bool {
-        node_status
-            .zones
-            .iter()
-            .find(|zone| zone.origin == *origin)
-            .is_some_and(|zone| self.holds_for(node_status, zone))
+    /// The request to wait until a zone meets it.
+    pub fn request(self, origin: &Name, timeout: Duration) -> ApiCall<WaitReport> {
+        let request = WAIT.of(origin).query("timeout", format!("{}ms", timeout.as_millis()));
+        let request = request.flag("converged", self.converged).maybe("live", self.live).maybe("serial", self.serial);
+        request.longer_by(timeout)
     }
 
-    fn holds_for(self, node_status: &NodeStatus, zone: &ZoneStatus) -> bool {
+    /// Whether the condition holds, as far as this node knows. A missing zone may still arrive.
+    fn holds(self, node_status: &NodeStatus, origin: &Name) -> bool {
+        let Some(zone) = node_status.zones.iter().find(|zone| zone.origin == *origin) else { return false };
         let converged = node_status.initialised && !zone.provisional && zone.same_on == zone.live;
         (converged || !self.converged)
             && self.live.is_none_or(|least| zone.live >= least)
@@ -143,14 +143,5 @@ async fn until(
         }
         sleep(pause).await;
         pause = LONGEST_PAUSE.min(pause * 2);
-    }
-}
-
-impl Condition {
-    /// The request to wait until a zone meets it.
-    pub fn request(self, origin: &Name, timeout: Duration) -> ApiCall<WaitReport> {
-        let request = WAIT.of(origin).query("timeout", format!("{}ms", timeout.as_millis()));
-        let request = request.flag("converged", self.converged).maybe("live", self.live).maybe("serial", self.serial);
-        request.longer_by(timeout)
     }
 }

@@ -1,6 +1,6 @@
 //! `grapevine zone adopt`: turns a zone that was made elsewhere into one that is edited here.
 
-use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, print, print_json, warn, wrap};
+use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, warn, wrap};
 use crate::features::secondary::Adopted;
 use crate::features::zones::adopt::{ADOPT_ZONE, AdoptZone};
 use crate::zone::Name;
@@ -25,10 +25,8 @@ pub(crate) struct ZoneAdoptArgs {
 pub(crate) fn run(args: &ZoneAdoptArgs) -> Result<Exit, CommandFailure> {
     let request = AdoptZone { only_if_safe: !args.confirm.is_given() };
     let adopted = args.control.ask(ADOPT_ZONE.with(&Some(request)).of(&args.origin))?;
-    if args.json.json {
-        print_json(&adopted)?
-    } else {
-        print(&render(&adopted))?;
+    args.json.print(&adopted, || render(&adopted))?;
+    if !args.json.json {
         adopted.record_warnings.iter().for_each(warn);
     }
     Ok(Exit::Ok)

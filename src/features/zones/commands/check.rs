@@ -1,6 +1,5 @@
 //! `grapevine zone check`: reads master files as a daemon would and reports all errors in them.
 
-use std::fmt::Write;
 use std::path::{Path, PathBuf};
 
 use serde::Serialize;
@@ -21,7 +20,7 @@ pub(crate) struct ZoneCheckArgs {
 }
 
 /// The result for one file.
-#[derive(Serialize)]
+#[derive(Default, Serialize)]
 struct Checked {
     path: PathBuf,
     ok: bool,
@@ -41,15 +40,7 @@ pub(crate) fn run(args: &ZoneCheckArgs) -> Result<Exit, CommandFailure> {
 }
 
 fn check(path: &Path, origin: anyhow::Result<Name>) -> Checked {
-    let mut checked = Checked {
-        path: path.to_owned(),
-        ok: false,
-        origin: None,
-        serial: None,
-        records: None,
-        unreadable: None,
-        diagnostics: Vec::new(),
-    };
+    let mut checked = Checked { path: path.to_owned(), ..Checked::default() };
     let origin = match origin {
         Ok(origin) => origin,
         Err(reason) => return Checked { unreadable: Some(reason.to_string()), ..checked },
@@ -74,7 +65,7 @@ fn check(path: &Path, origin: anyhow::Result<Name>) -> Checked {
 }
 
 fn render(file: &Checked) -> String {
-    let mut text: String = file.diagnostics.iter().map(|found| format!("{}\n", found.with_source())).collect();
+    let text: String = file.diagnostics.iter().map(|found| format!("{}\n", found.with_source())).collect();
     let count = |level| file.diagnostics.iter().filter(|found| found.level == level).count();
     let (errors, warnings) = (count(Level::Error) + count(Level::Fault), count(Level::Warning));
     let path = file.path.display();
@@ -87,6 +78,5 @@ fn render(file: &Checked) -> String {
         _ if warnings > 0 => format!("{path}: {}, {}", plural(errors, "error"), plural(warnings, "warning")),
         _ => format!("{path}: {}", plural(errors, "error")),
     };
-    writeln!(text, "{line}").expect("writing to a string does not fail");
-    text
+    format!("{text}{line}\n")
 }

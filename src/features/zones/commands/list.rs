@@ -1,10 +1,6 @@
 //! `grapevine zone list`: lists the zones that a node serves, or shows one of them in detail.
 
-use std::fmt::Write;
-
-use crate::cli::{
-    Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, ask, held, print, print_json, wrap,
-};
+use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, held, wrap};
 use crate::cluster::{ZONES, ZoneReport};
 use crate::features::zones::handlers::ZONE;
 use crate::host::wall_ms;
@@ -27,15 +23,14 @@ pub(crate) struct ZonesArgs {
 }
 
 pub(crate) fn run(args: &ZonesArgs) -> Result<Exit, CommandFailure> {
-    let client = args.control.client()?;
     match &args.origin {
         Some(origin) => {
-            let zone = ask(client.send(ZONE.of(origin)))?;
-            if args.json.json { print_json(&zone)? } else { print(&render_one(&zone, wall_ms()))? }
+            let zone = args.control.ask(ZONE.of(origin))?;
+            args.json.print(&zone, || render_one(&zone, wall_ms()))?;
         }
         None => {
-            let zones = ask(client.send(ZONES))?;
-            if args.json.json { print_json(&zones)? } else { print(&render(&zones))? }
+            let zones = args.control.ask(ZONES)?;
+            args.json.print(&zones, || render(&zones))?;
         }
     }
     Ok(Exit::Ok)
@@ -71,38 +66,22 @@ pub(super) fn same_on(zone: &ZoneStatus) -> String {
 
 /// Remarks about a zone.
 fn notes(zone: &ZoneStatus) -> String {
-    let mut notes = Vec::new();
-    if zone.signed {
-        notes.push("signed".to_owned());
-    }
-    if zone.mirrored {
-        notes.push("mirrored".to_owned());
-    }
-    if zone.provisional {
-        notes.push("provisional: from this node's file, not replicated".to_owned());
-    }
-    if zone.stale {
-        notes.push("stale: no member was reachable for longer than its EXPIRE".to_owned());
-    }
-    if zone.quarantined > 0 {
-        notes.push(format!(
-            "not current: {} edits of other nodes cannot be applied here, see the log",
-            zone.quarantined
-        ));
-    }
-    if zone.shadowed > 0 {
-        notes.push(format!("{} shadowed", zone.shadowed));
-    }
-    if zone.contested > 0 {
-        notes.push(format!("{} contested", zone.contested));
-    }
-    if zone.drift > 0 {
-        notes.push(format!("lacks {}", plural(zone.drift, "declared record")));
-    }
-    if zone.conflicts > 0 {
-        notes.push(format!("{} conflicting", zone.conflicts));
-    }
-    notes.join(", ")
+    let ZoneStatus { quarantined, shadowed, contested, drift, conflicts, .. } = *zone;
+    let notes: [(bool, &str); _] = [
+        (zone.signed, "signed"),
+        (zone.mirrored, "mirrored"),
+        (zone.provisional, "provisional: from this node's file, not replicated"),
+        (zone.stale, "stale: no member was reachable for longer than its EXPIRE"),
+        (
+            quarantined > 0,
+            &format!("not current: {quarantined} edits of other nodes cannot be applied here, see the log"),
+        ),
+        (shadowed > 0, &format!("{shadowed} shadowed")),
+        (contested > 0, &format!("{contested} contested")),
+        (drift > 0, &format!("lacks {}", plural(drift, "declared record"))),
+        (conflicts > 0, &format!("{conflicts} conflicting")),
+    ];
+    Vec::from_iter(notes.into_iter().filter_map(|(applies, note)| applies.then_some(note))).join(", ")
 }
 
 /// The width of the labels of one zone's properties.
@@ -135,7 +114,7 @@ fn render_one(report: &ZoneReport, now_ms: u64) -> String {
     let mut text = String::new();
     for (label, value) in lines {
         let lines = wrap(&value, &" ".repeat(LABEL));
-        write!(text, "{label:<LABEL$}{}", &lines[LABEL..]).expect("writing to a string does not fail");
+        text += &format!("{label:<LABEL$}{}", &lines[LABEL..]);
     }
     if let Some(file) = &report.held {
         text.push_str(&held::render(std::slice::from_ref(file), now_ms));

@@ -130,10 +130,8 @@ impl RecordArgs {
     fn lines(&self, verb: RecordVerb) -> Result<(String, String), CommandFailure> {
         if let Some(path) = &self.file {
             let failed = |error| CommandFailure::say(Exit::No, format_args!("cannot read {}: {error}", path.display()));
-            let text = lines_of(&named_file::read(path, MAX_LINES).map_err(failed)?);
-            return text
-                .map(|text| (path.display().to_string(), text))
-                .map_err(|why| failed(std::io::Error::other(why)));
+            let text = named_file::read(path, MAX_LINES).and_then(|it| lines_of(&it).map_err(std::io::Error::other));
+            return Ok((path.display().to_string(), text.map_err(failed)?));
         }
         match &self.record[..] {
             [only] if only == "-" => standard_input(),
