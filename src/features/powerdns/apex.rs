@@ -20,6 +20,7 @@ pub(super) fn is_shown(zone: &Zone, owner: &[u8], rtype: RecordType, rdata: &[u8
 /// Adds the placeholder name server to changes that remove the last one.
 pub(super) fn keep_server(zone: &Zone, changes: &mut Vec<Change>) {
     let apex = zone.origin();
+    let server = |rdata: &[u8]| canonical(RecordType::NS, rdata);
     let present = zone.apex().get(RecordType::NS);
     let mut servers: BTreeSet<Vec<u8>> = present.into_iter().flat_map(|rrset| rrset.rdatas().map(server)).collect();
     for change in &*changes {
@@ -38,10 +39,6 @@ pub(super) fn keep_server(zone: &Zone, changes: &mut Vec<Change>) {
         let (owner, rtype) = (apex.clone(), RecordType::NS);
         changes.push(Change::Add(Record { owner, rtype, ttl: NO_SERVER_TTL, rdata: no_server() }));
     }
-}
-
-fn server(rdata: &[u8]) -> Vec<u8> {
-    canonical(RecordType::NS, rdata)
 }
 
 #[cfg(test)]

@@ -52,12 +52,8 @@ pub(crate) async fn list(
         caller.may_read(&zones, zone.origin()) && wanted.as_ref().is_none_or(|wanted| wanted == zone.origin())
     };
     let mirrors = mirrors(&zones);
-    let described = zones.allowing(ZoneOperation::PowerDns).filter(|zone| is_wanted(zone)).map(|zone| {
-        let mut described = describe(zone, &zones, &mirrors);
-        described["dnssec"] = json!(shared.dnssec.has_signatures(zone.origin()));
-        described
-    });
-    Ok(Json(described.collect()))
+    let listed = zones.allowing(ZoneOperation::PowerDns).filter(|zone| is_wanted(zone));
+    Ok(Json(listed.map(|zone| describe(&shared, zone, &zones, &mirrors)).collect()))
 }
 
 pub(crate) async fn zone(
@@ -108,7 +104,7 @@ pub(super) fn mirrors(zones: &ClusterSnapshot) -> BTreeMap<Name, MirroredZone> {
 }
 
 /// The description of a zone without its records.
-fn describe(zone: &Zone, zones: &ZoneSet, mirrors: &BTreeMap<Name, MirroredZone>) -> Value {
+fn describe(shared: &PowerDnsFeature, zone: &Zone, zones: &ZoneSet, mirrors: &BTreeMap<Name, MirroredZone>) -> Value {
     let name = zone.origin().to_string();
     let (id, kept, mirror) = (id_of(&name), KeptSettings::read(zones, zone.origin()), mirrors.get(zone.origin()));
     let kind = match mirror {
@@ -118,8 +114,9 @@ fn describe(zone: &Zone, zones: &ZoneSet, mirrors: &BTreeMap<Name, MirroredZone>
     json!({
         "id": id, "name": name, "url": format!("/api/v1/servers/localhost/zones/{id}"), "kind": kind,
         "masters": mirror.map(primaries).unwrap_or_default(), "serial": zone.soa().serial,
-        "notified_serial": zone.soa().serial, "edited_serial": zone.soa().serial, "dnssec": zone.is_signed(),
-        "account": kept.account.unwrap_or_default(), "catalog": "", "last_check": 0,
+        "notified_serial": zone.soa().serial, "edited_serial": zone.soa().serial,
+        "dnssec": shared.dnssec.has_signatures(zone.origin()), "account": kept.account.unwrap_or_default(),
+        "catalog": "", "last_check": 0,
     })
 }
 
@@ -132,8 +129,8 @@ pub(super) fn id_of(name: &str) -> String {
 }
 
 /// The description of a zone with its settings.
-fn with_settings(zone: &Zone, zones: &ClusterSnapshot, caller: &Caller) -> Value {
-    let mut described = describe(zone, zones, &mirrors(zones));
+fn with_settings(shared: &PowerDnsFeature, zone: &Zone, zones: &ClusterSnapshot, caller: &Caller) -> Value {
+    let mut described = describe(shared, zone, zones, &mirrors(zones));
     let kept = KeptSettings::read(zones, zone.origin());
     described["soa_edit"] = json!(kept.soa_edit.unwrap_or_default());
     described["soa_edit_api"] = json!(kept.soa_edit_api.unwrap_or_else(|| "DEFAULT".to_owned()));
@@ -207,8 +204,7 @@ impl PowerDnsFeature {
         wanted: ZoneQuery,
     ) -> Result<Response, ApiError> {
         let (zone, zones) = (self.power_zone(id)?, Arc::clone(&self.cluster.zones.load()));
-        let mut described = with_settings(&zone, &zones, caller);
-        described["dnssec"] = json!(self.dnssec.has_signatures(zone.origin()));
+        let described = with_settings(self, &zone, &zones, caller);
         let rrsets = (wanted.rrsets != Some(false)).then(|| Rrsets {
             comments: Comments::read(&zones, zone.origin()),
             zone,

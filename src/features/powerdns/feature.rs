@@ -2,7 +2,7 @@
 
 use super::rules::orphaned_rules;
 use super::state::PowerDnsFeature;
-use super::{metadata, tsig_keys};
+use super::{change, describe, keys, metadata, search, server_info, tsig_keys, zones};
 use crate::admin::Needs::{Admin, Editor, Reader, RecordEditor};
 use crate::admin::routes::{ApiRoute, delete, get, patch, post, put};
 use crate::admin::{Caller, Needs};
@@ -23,21 +23,21 @@ impl Feature for PowerDnsFeature {
 
     fn routes() -> Vec<ApiRoute> {
         let routes = [
-            get("/api", Reader, super::versions),
-            get("/api/v1/servers", Reader, super::servers),
-            get("/api/v1/servers/localhost", Reader, super::server),
-            get("/api/v1/servers/localhost/config", Reader, super::config),
-            get("/api/v1/servers/localhost/statistics", Reader, super::statistics),
-            get("/api/v1/servers/localhost/search-data", Reader, super::search),
-            get("/api/v1/servers/localhost/zones", Reader, super::list),
-            post("/api/v1/servers/localhost/zones", Editor, super::create),
-            get("/api/v1/servers/localhost/zones/{id}", Reader, super::zone),
-            patch("/api/v1/servers/localhost/zones/{id}", RecordEditor, super::patch),
-            put("/api/v1/servers/localhost/zones/{id}", Editor, super::configure),
-            delete("/api/v1/servers/localhost/zones/{id}", Editor, super::delete),
-            put("/api/v1/servers/localhost/zones/{id}/notify", RecordEditor, super::notify),
-            put("/api/v1/servers/localhost/zones/{id}/rectify", RecordEditor, super::rectify),
-            get("/api/v1/servers/localhost/zones/{id}/export", Reader, super::export),
+            get("/api", Reader, server_info::versions),
+            get("/api/v1/servers", Reader, server_info::servers),
+            get("/api/v1/servers/localhost", Reader, server_info::server),
+            get("/api/v1/servers/localhost/config", Reader, server_info::config),
+            get("/api/v1/servers/localhost/statistics", Reader, server_info::statistics),
+            get("/api/v1/servers/localhost/search-data", Reader, search::search),
+            get("/api/v1/servers/localhost/zones", Reader, describe::list),
+            post("/api/v1/servers/localhost/zones", Editor, zones::create),
+            get("/api/v1/servers/localhost/zones/{id}", Reader, describe::zone),
+            patch("/api/v1/servers/localhost/zones/{id}", RecordEditor, change::patch),
+            put("/api/v1/servers/localhost/zones/{id}", Editor, zones::configure),
+            delete("/api/v1/servers/localhost/zones/{id}", Editor, zones::delete),
+            put("/api/v1/servers/localhost/zones/{id}/notify", RecordEditor, zones::notify),
+            put("/api/v1/servers/localhost/zones/{id}/rectify", RecordEditor, zones::rectify),
+            get("/api/v1/servers/localhost/zones/{id}/export", Reader, describe::export),
             get("/api/v1/servers/localhost/zones/{id}/metadata", Reader, metadata::list),
             post("/api/v1/servers/localhost/zones/{id}/metadata", Editor, metadata::append),
             get("/api/v1/servers/localhost/zones/{id}/metadata/{kind}", Reader, metadata::show),
@@ -48,9 +48,9 @@ impl Feature for PowerDnsFeature {
             get("/api/v1/servers/localhost/tsigkeys/{id}", Admin, tsig_keys::show),
             put("/api/v1/servers/localhost/tsigkeys/{id}", Admin, tsig_keys::change),
             delete("/api/v1/servers/localhost/tsigkeys/{id}", Admin, tsig_keys::remove),
-            get("/api/v1/servers/localhost/zones/{id}/cryptokeys", Reader, super::keys),
-            post("/api/v1/servers/localhost/zones/{id}/cryptokeys", Editor, super::add_key),
-            put("/api/v1/servers/localhost/cache/flush", RecordEditor, super::flush),
+            get("/api/v1/servers/localhost/zones/{id}/cryptokeys", Reader, keys::keys),
+            post("/api/v1/servers/localhost/zones/{id}/cryptokeys", Editor, keys::add_key),
+            put("/api/v1/servers/localhost/cache/flush", RecordEditor, server_info::flush),
         ];
         routes.map(ApiRoute::with_plain_errors).into()
     }

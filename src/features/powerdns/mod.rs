@@ -22,10 +22,4 @@ mod state;
 mod tsig_keys;
 mod zones;
 
-pub(crate) use change::patch;
-pub(crate) use describe::{export, list, zone};
-pub(crate) use keys::{add_key, keys};
-pub(crate) use search::search;
-pub(crate) use server_info::{config, flush, server, servers, statistics, versions};
 pub(crate) use state::PowerDnsFeature;
-pub(crate) use zones::{configure, create, delete, notify, rectify};

@@ -1,7 +1,5 @@
 //! The endpoints that describe the server itself.
 
-use std::collections::BTreeMap;
-
 use axum::Json;
 use axum::extract::State;
 use serde_json::{Value, json};
@@ -41,14 +39,7 @@ pub(crate) async fn config() -> Json<Value> {
     Json(json!([]))
 }
 
-pub(crate) async fn statistics(State(shared): Ctx) -> Json<Vec<BTreeMap<&'static str, String>>> {
-    let metrics = shared.metrics.read().into_iter();
-    let item = |(name, _, value): (&str, &str, u64)| {
-        BTreeMap::from([
-            ("name", name.replace('_', "-")),
-            ("type", "StatisticItem".to_owned()),
-            ("value", value.to_string()),
-        ])
-    };
-    Json(metrics.map(item).collect())
+pub(crate) async fn statistics(State(shared): Ctx) -> Json<Value> {
+    let item = |(name, _, value): (&str, &str, u64)| json!({ "name": name.replace('_', "-"), "type": "StatisticItem", "value": value.to_string() });
+    Json(shared.metrics.read().into_iter().map(item).collect())
 }
