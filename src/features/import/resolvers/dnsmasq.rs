@@ -95,20 +95,16 @@ pub(super) fn import(lines: &Lines, hosts: &[(String, OptionId)], includes: &mut
                 .note("domain-needed disables this server for addresses; set resolver.single-label to use it");
         }
     }
-    if let Some((_, option)) = imported.settings.values.get("resolver.no-ipv6")
-        && imported.names.values().flatten().any(|data| data.starts_with("AAAA"))
-    {
-        imported
-            .report
-            .at(*option)
-            .note("local AAAA records are still answered; `grapevine local remove` removes them");
+    if imported.names.values().flatten().any(|data| data.starts_with("AAAA")) {
+        imported.note_setting(
+            "resolver.no-ipv6",
+            "local AAAA records are still answered; `grapevine local remove` removes them",
+        );
     }
-    if let Some((_, option)) = imported.settings.values.get("resolver.no-ipv6") {
-        imported
-            .report
-            .at(*option)
-            .note("AAAA queries get NODATA even for names that do not exist; clients need no change");
-    }
+    imported.note_setting(
+        "resolver.no-ipv6",
+        "AAAA queries get NODATA even for names that do not exist; clients need no change",
+    );
     if !lines.has("bogus-priv") {
         imported.report.begin_key("no bogus-priv");
         imported.report.note(

@@ -9,8 +9,7 @@ use icu_normalizer::DecomposingNormalizerBorrowed;
 use super::report::{LOCAL_FILE, OptionId, Report};
 use super::rules::{Rule, Scope};
 use super::settings::WantedSettings;
-use crate::blocking::IMPORTED_ZONE;
-use crate::blocking::new_policy_zone;
+use crate::blocking::{IMPORTED_ZONE, new_policy_zone};
 use crate::features::blocking::{FilterRequest, GroupRequest, ListRequest};
 use crate::features::devices::NameDevice;
 use crate::features::history::{DeclareOne, EditOne, OneChange};
@@ -114,15 +113,15 @@ impl Imported {
 
     /// The answers of a name, or those of the closest wildcard above it.
     pub(super) fn answers_of(&self, name: &Name) -> Option<&Vec<String>> {
-        let domains = successors(Some(name.clone()), Name::parent).take_while(|it| !self.forwarded.contains(it));
+        let domains = at_or_above(name).take_while(|it| !self.forwarded.contains(it));
         let mut wildcards =
             domains.skip(1).flat_map(|domain| domain.child(b"*")).filter(|_| !self.excepted.contains(name));
         self.names.get(name).or_else(|| wildcards.find_map(|it| self.names.get(&it)))
     }
 
-    pub(super) fn is_below_wildcard(&self, name: &Name) -> bool {
-        successors(name.parent(), Name::parent)
-            .any(|domain| domain.child(b"*").is_ok_and(|it| self.names.contains_key(&it)))
+    /// Whether a name has a CNAME, or data that begins with this type and a space.
+    pub(super) fn has_answer(&self, name: &Name, rtype: &str) -> bool {
+        self.names.get(name).into_iter().flatten().any(|data| data.starts_with(rtype) || data.starts_with("CNAME"))
     }
 
     /// Adds a host: address records for its names, and a PTR record to the first name.
@@ -236,6 +235,21 @@ impl Imported {
         };
         (!edit.lines.is_empty()).then_some(OneChange::Records(edit))
     }
+}
+
+/// A name and the domains above it, the closest first.
+pub(super) fn at_or_above(name: &Name) -> impl Iterator<Item = Name> + use<> {
+    successors(Some(name.clone()), Name::parent)
+}
+
+/// The domains above a name, the closest first.
+pub(super) fn above(name: &Name) -> impl Iterator<Item = Name> + use<> {
+    successors(name.parent(), Name::parent)
+}
+
+/// The wildcards of those domains.
+pub(super) fn wildcards_above(name: &Name) -> impl Iterator<Item = Name> + use<> {
+    above(name).flat_map(|domain| domain.child(b"*"))
 }
 
 /// The type and data of an address record.

@@ -2,10 +2,9 @@
 
 use std::cmp::min_by_key;
 use std::collections::{BTreeMap, BTreeSet};
-use std::iter::successors;
 use std::net::IpAddr;
 
-use super::imported::{BLOCKED, Imported, NO_DATA, REAL_ANSWER};
+use super::imported::{BLOCKED, Imported, NO_DATA, REAL_ANSWER, above, at_or_above, wildcards_above};
 use super::report::OptionId;
 use crate::features::local::{LocalRequest, MAX_RECORDS};
 use crate::local::{DomainMode, LocalDomain, LocalRecord};
@@ -31,7 +30,7 @@ impl Imported {
         for (name, answers) in self.names.iter().filter(|(name, _)| !names.contains(name) && !generated.contains(name))
         {
             let (is_null, is_covered) = (!answers[0].starts_with("CNAME"), is_below_wildcard(name, &all_names));
-            if is_null && (is_covered || only.contains(name) || above(name).any(|it| only.contains(&it))) {
+            if is_null && (is_covered || at_or_above(name).any(|it| only.contains(&it))) {
                 nulls.push(name.clone());
             } else if is_covered && !name.is_wildcard() && answers[0] != REAL_ANSWER {
                 exceptions.push(name.clone());
@@ -153,13 +152,13 @@ impl Imported {
     }
 
     pub(super) fn has_names_in(&self, domain: &Name) -> bool {
-        has_names_in(&self.names, domain)
+        self.names.range(domain..).next().is_some_and(|(name, _)| name.is_at_or_below(domain))
     }
 
     /// Whether the closest rule for a name keeps it from the upstreams.
     pub(super) fn is_closed(&self, name: &Name) -> bool {
         let is_open = |it: &Name| self.forwarded.contains(it) || self.settings.routes.contains_key(&it.to_string());
-        [name.clone()].into_iter().chain(above(name)).take_while(|it| !is_open(it)).any(|it| self.closed.contains(&it))
+        at_or_above(name).take_while(|it| !is_open(it)).any(|it| self.closed.contains(&it))
     }
 
     /// Reports where local names differ from those of both dnsmasq and Unbound.
@@ -182,7 +181,7 @@ impl Imported {
                 report.note("the address also gets a PTR record; `grapevine local add` can set another one");
             }
         }
-        for domain in self.local_only.iter().filter(|it| !has_names_in(&self.names, it)) {
+        for domain in Vec::from_iter(self.local_only.iter().filter(|it| !self.has_names_in(it))) {
             self.report
                 .at(self.origins[domain])
                 .note("the domain itself gets NODATA instead of NXDOMAIN, as every local-only domain does");
@@ -192,10 +191,8 @@ impl Imported {
     /// Allows the forwarded and the routed domains below a blocked one: the closest rule wins in dnsmasq and Unbound.
     pub(super) fn open_forwarded_domains(&mut self) {
         let routed = self.settings.routes.keys().filter_map(|domain| domain.parse().ok());
-        let has_rule = |domain: Name| {
-            domain.child(b"*").is_ok_and(|wildcard| self.names.get(&wildcard).is_some_and(|it| !it.is_empty()))
-        };
-        let open = self.forwarded.iter().cloned().chain(routed).filter(|domain| above(domain).any(has_rule));
+        let has_rule = |wildcard: Name| self.names.get(&wildcard).is_some_and(|it| !it.is_empty());
+        let open = self.forwarded.iter().cloned().chain(routed).filter(|domain| wildcards_above(domain).any(has_rule));
         let owners: Vec<Name> = open.flat_map(|domain| domain.child(b"*").into_iter().chain([domain])).collect();
         for owner in owners {
             // A local name has no answers left here, and needs the rule for its other record types.
@@ -213,13 +210,5 @@ fn address(data: &str) -> Option<IpAddr> {
 }
 
 fn is_below_wildcard(name: &Name, names: &BTreeSet<Name>) -> bool {
-    above(name).any(|domain| domain.child(b"*").is_ok_and(|wildcard| wildcard != *name && names.contains(&wildcard)))
-}
-
-fn above(name: &Name) -> impl Iterator<Item = Name> + use<> {
-    successors(name.parent(), Name::parent)
-}
-
-fn has_names_in(names: &BTreeMap<Name, Vec<String>>, domain: &Name) -> bool {
-    names.range(domain..).next().is_some_and(|(name, _)| name.is_at_or_below(domain))
+    wildcards_above(name).any(|wildcard| wildcard != *name && names.contains(&wildcard))
 }

@@ -1,7 +1,7 @@
 //! `grapevine resolver import`: imports the configuration of another product, as one change.
 //!
 //! `detect` chooses a reader. The reader fills an `imported` value, and accounts for every option in its `report`. `plan` fits
-//! that value into the cluster's configuration, `salvage` leaves out what the cluster refuses, and `command` or
+//! that value into the cluster's configuration, `prepare` leaves out what the cluster refuses, and `command` or
 //! `upload` applies the rest.
 
 mod adguard;
@@ -20,7 +20,6 @@ mod plan;
 mod prepare;
 mod report;
 mod rules;
-mod salvage;
 mod settings;
 mod technitium;
 mod unbound;

@@ -115,19 +115,15 @@ impl Imported {
     }
 
     fn fit_routes(&mut self, existing: &Existing) {
-        if let Some((_, option)) =
-            self.settings.values.get("resolver.no-rebinding").filter(|_| !self.settings.routes.is_empty())
-        {
-            self.report.at(*option).note(
+        if !self.settings.routes.is_empty() {
+            self.note_setting(
+                "resolver.no-rebinding",
                 "rebinding protection does not apply to routed domains; remove routes to servers that you do not trust",
             );
-        }
-        if let Some((_, option)) =
-            self.settings.values.get("resolver.validate").filter(|_| !self.settings.routes.is_empty())
-        {
-            self.report
-                .at(*option)
-                .note("answers for routed domains are not validated; remove routes to servers that you do not trust");
+            self.note_setting(
+                "resolver.validate",
+                "answers for routed domains are not validated; remove routes to servers that you do not trust",
+            );
         }
         let routes = existing.list("resolver.routes");
         let known = BTreeMap::from_iter(

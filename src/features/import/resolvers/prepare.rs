@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use super::existing_rules::ExistingRules;
 use super::imported::{Imported, ZONE};
-use super::plan::Existing;
-use super::salvage;
+use super::plan::{Existing, Piece};
+use super::report::Report;
 use crate::client::{ClientError, ControlClient};
 use crate::cluster::ZONES;
 use crate::features::blocking::report::BLOCKING;
@@ -41,7 +41,7 @@ impl Prepared {
     ) -> Result<Prepared, ClientError> {
         let existing = existing(client, imported).await?;
         let pieces = imported.take_pieces(existing);
-        let changes = salvage::accepted(&pieces, &mut imported.report, async |it| refusal(client, it).await).await?;
+        let changes = accepted(client, &pieces, &mut imported.report).await?;
         let is_refused = changes.is_empty() && !pieces.is_empty();
         let (timeout, note) = (Some(format!("{}s", SPREAD_TIME.as_secs())), Some(format!("imported from {file}")));
         let request = ChangeSet { changes, wait: WaitFor::All, timeout, dry_run, note, ..ChangeSet::default() };
@@ -58,6 +58,49 @@ impl Prepared {
 pub(super) async fn silent_upstreams(client: &ControlClient) -> Result<Vec<String>, ClientError> {
     let silent = client.send(SILENT_UPSTREAMS).await?;
     Ok(silent.iter().map(|it| format!("no answer from the upstream {it}")).collect())
+}
+
+/// Leaves out the pieces that the cluster refuses, so that one odd line does not fail an import.
+///
+/// The node is the only judge of a change. So dry runs find the refused pieces by bisection.
+async fn accepted(
+    client: &ControlClient,
+    pieces: &[Piece],
+    report: &mut Report,
+) -> Result<Vec<OneChange>, ClientError> {
+    let (mut accepted, mut open) = (Vec::new(), vec![pieces]);
+    while let Some(batch) = open.pop().filter(|batch| !batch.is_empty()) {
+        let mut trial = accepted.clone();
+        batch.iter().for_each(|(change, _)| append(&mut trial, change.clone()));
+        match (refusal(client, &trial).await?, batch) {
+            (None, _) => accepted = trial,
+            (Some(reason), [(_, option)]) => report.at(*option).note(reason),
+            (Some(_), _) => {
+                let (first, second) = batch.split_at(batch.len() / 2);
+                open.extend([second, first]);
+            }
+        }
+    }
+    Ok(accepted)
+}
+
+/// Adds a piece, as a part of the last change if both have the same target.
+fn append(changes: &mut Vec<OneChange>, piece: OneChange) {
+    use OneChange::{Allow, Block, Group, Local, Setting};
+    match (changes.last_mut(), piece) {
+        (Some(Setting(last)), Setting(new)) if last.key == new.key => last.add.extend(new.add),
+        (Some(Group(last)), Group(new)) if last.name == new.name => last.add.extend(new.add),
+        (Some(Block(last)), Block(new)) | (Some(Allow(last)), Allow(new))
+            if (&last.group, &last.device) == (&new.group, &new.device) =>
+        {
+            last.names.extend(new.names)
+        }
+        (Some(Local(last)), Local(new)) => {
+            last.lines += &new.lines;
+            last.domains.extend(new.domains);
+        }
+        (_, piece) => changes.push(piece),
+    }
 }
 
 /// Why the cluster refuses the content of these changes. A missing permission or a failure of the node is an error.

@@ -11,7 +11,7 @@ use regex::bytes::RegexSet;
 
 use ipnet::IpNet;
 
-use super::imported::{BLOCKED, Imported, REAL_ANSWER};
+use super::imported::{BLOCKED, Imported, REAL_ANSWER, above, wildcards_above};
 use super::report::OptionId;
 use crate::blocking::{NamePattern, Subject};
 use crate::features::history::{NamesFor, OneChange};
@@ -161,7 +161,7 @@ impl<'r> RuleIndex<'r> {
 
     fn overlapping(&self, pattern: &Pattern) -> Vec<&'r Rule> {
         let name = pattern.name().cloned().unwrap_or_else(Name::root);
-        let above = successors(name.parent(), Name::parent).filter_map(|domain| self.by_name.get(&domain));
+        let above = above(&name).filter_map(|domain| self.by_name.get(&domain));
         let below = self
             .by_name
             .range::<Name, _>(&name..)
@@ -324,7 +324,9 @@ impl Imported {
             self.report.note("an allow rule that matches the same name wins here; narrow that rule");
         }
         let action = if rule.rank.allows() { REAL_ANSWER } else { BLOCKED };
-        let is_free = |name: &Name| !self.names.contains_key(name) && !self.is_below_wildcard(name);
+        let is_free = |name: &Name| {
+            !self.names.contains_key(name) && !wildcards_above(name).any(|it| self.names.contains_key(&it))
+        };
         match &rule.pattern {
             Pattern::Exact(name) if may_use_zone && !beats_some && is_free(name) => {
                 self.answer(&name.to_string(), action)

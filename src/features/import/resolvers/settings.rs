@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use ipnet::IpNet;
 
-use super::imported::Imported;
+use super::imported::{Imported, at_or_above};
 use super::report::OptionId;
 use crate::net::{Nat64Prefix, network, reverse_zones, unmapped};
 use crate::resolver::UpstreamAddress;
@@ -55,6 +55,18 @@ pub(super) fn route_key(part: &str) -> String {
 impl Imported {
     pub(super) fn set(&mut self, key: &'static str, value: impl ToString) {
         self.settings.values.insert(key, (value.to_string(), self.report.current));
+    }
+
+    /// Reports a difference at the option that a setting comes from, if the import has that setting.
+    pub(super) fn note_setting(&mut self, key: &str, reason: &str) {
+        if let Some((_, option)) = self.settings.values.get(key) {
+            self.report.at(*option).note(reason);
+        }
+    }
+
+    /// Whether a name or a domain above it has a route.
+    pub(super) fn is_routed(&self, name: &Name) -> bool {
+        at_or_above(name).any(|domain| self.settings.routes.contains_key(&domain.to_string()))
     }
 
     /// Turns a setting on if the option is on.

@@ -5,7 +5,6 @@ mod options;
 mod syntax;
 
 use std::collections::BTreeMap;
-use std::iter::successors;
 
 use self::options::{OTHERS, VIEWS};
 use self::syntax::{CLAUSES, Clause, Clauses, Statement};
@@ -59,23 +58,24 @@ pub(super) fn read(file: &ConfigFile, includes: &mut Includes) -> Imported {
             imported.report.classify(&OTHERS, &statement.key, statement.value(0));
         }
     }
-    if let Some((_, option)) = imported.settings.values.get("resolver.no-rebinding") {
-        imported.report.at(*option).note(
-            "an answer with a private address, even an IPv4-mapped one, loses its public ones too; \
-             resolver.private-domains exempts a domain",
-        );
-    }
-    if let Some((_, option)) =
-        imported.settings.values.get("resolver.no-rebinding").filter(|_| modules.dns64_prefix.is_some())
-    {
-        imported.report.at(*option).note(
+    imported.note_setting(
+        "resolver.no-rebinding",
+        "an answer with a private address, even an IPv4-mapped one, loses its public ones too; \
+         resolver.private-domains exempts a domain",
+    );
+    if modules.dns64_prefix.is_some() {
+        imported.note_setting(
+            "resolver.no-rebinding",
             "DNS64 does not replace a private AAAA record here; add its network to resolver.dns64-exclude for that",
         );
     }
     access(server, &mut imported);
     local_zones::import(server, &mut imported);
-    if let Some((_, option)) = imported.settings.values.get("resolver.dns64").filter(|_| !imported.names.is_empty()) {
-        imported.report.at(*option).note("DNS64 applies to local names too; resolver.dns64-exclude exempts a domain");
+    if !imported.names.is_empty() {
+        imported.note_setting(
+            "resolver.dns64",
+            "DNS64 applies to local names too; resolver.dns64-exclude exempts a domain",
+        );
     }
     if !has_forwarders && (uses_tls || !is_complete) {
         imported.report.begin_key("the default upstream");
@@ -157,26 +157,18 @@ fn setting(statement: &Statement, modules: &Modules<'_>, imported: &mut Imported
         ("trust-anchor", _) if !is_public_root_key(value) => imported.report.note(ONLY_ROOT_ANCHOR),
         ("trust-anchor", _) => imported.enable("resolver.validate", Some(modules.validates)),
         ("domain-insecure", _) => {
-            let is_routed = successors(value.parse().ok(), Name::parent)
-                .any(|it| imported.settings.routes.contains_key(&it.to_string()));
-            if modules.validates && !is_routed {
+            if modules.validates && !value.parse().is_ok_and(|name| imported.is_routed(&name)) {
                 imported.report.note(
                     "only local names and routed domains are exempt from validation; add a route to resolver.routes",
                 );
             }
         }
         // Other functions look for these.
-        (key, _) => {
-            return matches!(
-                key,
-                "access-control"
-                    | "local-zone"
-                    | "local-data"
-                    | "local-data-ptr"
-                    | "tls-upstream"
-                    | "val-permissive-mode"
-            );
-        }
+        (
+            "access-control" | "local-zone" | "local-data" | "local-data-ptr" | "tls-upstream" | "val-permissive-mode",
+            _,
+        ) => {}
+        _ => return false,
     }
     true
 }

@@ -1,11 +1,10 @@
 //! AdGuard Home's custom filtering rules, as its library urlfilter reads them.
 
 use std::collections::BTreeSet;
-use std::iter::successors;
 use std::net::IpAddr;
 
 use super::clients::Client;
-use crate::features::import::resolvers::imported::{Imported, NO_DATA, address_data};
+use crate::features::import::resolvers::imported::{Imported, NO_DATA, address_data, wildcards_above};
 use crate::features::import::resolvers::report::OptionId;
 use crate::features::import::resolvers::rules::{Pattern, Rank, Scope};
 use crate::net::network;
@@ -48,8 +47,7 @@ pub(super) fn import(lines: &[String], clients: &[Client], imported: &mut Import
 
 /// Whether a DNS rewrite has a name. Those come before all rules.
 fn is_rewritten(name: &Name, rewritten: &BTreeSet<Name>) -> bool {
-    let mut wildcards = successors(name.parent(), Name::parent).flat_map(|domain| domain.child(b"*"));
-    rewritten.contains(name) || wildcards.any(|it| rewritten.contains(&it))
+    rewritten.contains(name) || wildcards_above(name).any(|it| rewritten.contains(&it))
 }
 
 /// Adds the lines in the format of a hosts file. All other rules come before them.

@@ -1,10 +1,7 @@
 //! AdGuard Home's DNS rewrites. They come before all rules, as local names do.
 
-use std::iter::successors;
-
-use crate::features::import::resolvers::imported::{Imported, address_data};
+use crate::features::import::resolvers::imported::{Imported, address_data, wildcards_above};
 use crate::features::import::resolvers::option_tree::OptionTree;
-use crate::zone::Name;
 
 pub(super) fn import(tree: &mut OptionTree, imported: &mut Imported) {
     let is_on = tree.switch("filtering.rewrites_enabled", &mut imported.report) != Some(false);
@@ -34,8 +31,8 @@ pub(super) fn import(tree: &mut OptionTree, imported: &mut Imported) {
 }
 
 fn is_below_alias(name: &str, imported: &Imported) -> bool {
-    let domains = successors(name.trim_start_matches("*.").parse().ok(), Name::parent).skip(1);
-    let mut wildcards = domains.filter_map(|domain| imported.names.get(&domain.child(b"*").ok()?));
+    let Ok(name) = name.trim_start_matches("*.").parse() else { return false };
+    let mut wildcards = wildcards_above(&name).filter_map(|wildcard| imported.names.get(&wildcard));
     wildcards.any(|answers| answers.iter().any(|data| data.starts_with("CNAME")))
 }
 

@@ -3,11 +3,10 @@
 //! The longest domain applies. For one domain, an address comes first, then `#`, then a server, and then `local`.
 
 use std::collections::BTreeMap;
-use std::iter::successors;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use super::syntax::Line;
-use crate::features::import::resolvers::imported::{BLOCKED, Imported, address_data};
+use crate::features::import::resolvers::imported::{BLOCKED, Imported, above, address_data, at_or_above};
 use crate::features::import::resolvers::report::OptionId;
 use crate::features::import::resolvers::settings::{DEFAULT_UPSTREAMS, endpoint};
 use crate::net::{network, reverse_zones};
@@ -110,7 +109,7 @@ impl Domains {
                 imported.report.at(*option);
                 match action {
                     Action::Server(upstream)
-                        if upstream != DEFAULT_UPSTREAMS || is_routed(domain, imported) || actions.len() > 1 =>
+                        if upstream != DEFAULT_UPSTREAMS || imported.is_routed(domain) || actions.len() > 1 =>
                     {
                         imported.route(domain, [upstream.clone()])
                     }
@@ -148,8 +147,7 @@ impl Domains {
             let rules = domain.child(b"*").ok().and_then(|wildcard| self.0.get(&wildcard));
             imported.closed.contains(&domain) || rules.into_iter().flatten().any(|(it, _)| *it == Action::Denied)
         };
-        for (_, actions) in self.0.iter().filter(|(it, _)| successors(it.parent(), Name::parent).any(denies_subdomains))
-        {
+        for (_, actions) in self.0.iter().filter(|(it, _)| above(it).any(denies_subdomains)) {
             for (_, option) in actions.iter().filter(|(it, _)| matches!(it, Action::Address(_) | Action::Null)) {
                 imported.report.at(*option).note(
                     "other record types and the names above it get NODATA instead of NXDOMAIN, as RFC 8020 requires",
@@ -162,8 +160,7 @@ impl Domains {
     fn widen_nested_denials(&mut self, imported: &mut Imported) {
         for wildcard in Vec::from_iter(self.0.keys().filter(|it| it.is_wildcard()).cloned()) {
             let Some(domain) = wildcard.parent() else { continue };
-            let mut above =
-                successors(Some(domain.clone()), Name::parent).flat_map(|it| it.child(b"*").into_iter().chain([it]));
+            let mut above = at_or_above(&domain).flat_map(|it| it.child(b"*").into_iter().chain([it]));
             let has_others = self.0[&wildcard].iter().any(|(it, _)| *it != Action::Denied);
             if !has_others
                 && !above.any(|it| it != wildcard && self.0.contains_key(&it))
@@ -184,15 +181,10 @@ impl Domains {
     /// Adds the addresses that the rules give a name, in the families in which it has none.
     fn add_addresses(&self, name: &Name, ttl: Option<u32>, imported: &mut Imported) {
         for (null, rtype) in NULL.into_iter().zip(["A ", "AAAA "]) {
-            if imported
-                .names
-                .get(name)
-                .is_some_and(|all| all.iter().any(|it| it.starts_with(rtype) || it.starts_with("CNAME")))
-            {
+            if imported.has_answer(name, rtype) {
                 continue;
             }
-            let above = successors(name.parent(), Name::parent)
-                .flat_map(|domain| domain.child(b"*").into_iter().chain([domain]));
+            let above = above(name).flat_map(|domain| domain.child(b"*").into_iter().chain([domain]));
             let mut rules = [name.clone()].into_iter().chain(above).filter_map(|domain| self.0.get(&domain));
             let applies =
                 |(action, _): &(Action, _)| !matches!(action, Action::Address(it) if it.is_ipv4() != null.is_ipv4());
@@ -209,11 +201,6 @@ impl Domains {
             }
         }
     }
-}
-
-fn is_routed(domain: &Name, imported: &Imported) -> bool {
-    successors(Some(domain.clone()), Name::parent)
-        .any(|domain| imported.settings.routes.contains_key(&domain.to_string()))
 }
 
 /// `ADDRESS#PORT@SOURCE`, `#` for the default servers, or nothing for none.

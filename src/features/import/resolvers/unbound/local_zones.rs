@@ -5,7 +5,7 @@ use std::iter::successors;
 use std::net::IpAddr;
 
 use super::syntax::{Clause, Statement};
-use crate::features::import::resolvers::imported::{Imported, NO_DATA};
+use crate::features::import::resolvers::imported::{Imported, NO_DATA, at_or_above};
 use crate::net::reverse_zones;
 use crate::resolver::is_special_use;
 use crate::zone::Name;
@@ -16,9 +16,7 @@ struct LocalZones<'c>(BTreeMap<Name, &'c Statement>);
 impl LocalZones<'_> {
     /// The type of the closest zone.
     fn kind_at(&self, name: &Name) -> &str {
-        successors(Some(name.clone()), Name::parent)
-            .find_map(|zone| self.0.get(&zone))
-            .map_or("transparent", |it| it.value(1))
+        at_or_above(name).find_map(|zone| self.0.get(&zone)).map_or("transparent", |it| it.value(1))
     }
 
     fn forwards(&self, name: &Name) -> bool {
@@ -152,13 +150,7 @@ fn add_zone(name: &Name, kind: &str, imported: &mut Imported) {
 /// Gives a name the null address in each family in which it has none.
 fn add_null(name: &Name, imported: &mut Imported) {
     for (rtype, null) in [("A ", "A 0.0.0.0"), ("AAAA ", "AAAA ::")] {
-        if !imported
-            .names
-            .get(name)
-            .into_iter()
-            .flatten()
-            .any(|data| data.starts_with(rtype) || data.starts_with("CNAME"))
-        {
+        if !imported.has_answer(name, rtype) {
             imported.answer(&name.to_string(), null);
         }
     }
@@ -175,8 +167,7 @@ fn hide_routes(zones: &LocalZones<'_>, imported: &mut Imported) {
             .note("a local zone hides this forward zone in Unbound; add it to resolver.routes if you need it");
     }
     for name in zones.0.keys().filter(|name| zones.forwards(name)) {
-        let closest =
-            successors(Some(name.clone()), Name::parent).find_map(|domain| routes.get_key_value(&domain.to_string()));
+        let closest = at_or_above(name).find_map(|domain| routes.get_key_value(&domain.to_string()));
         if let Some((_, route)) = closest.filter(|(domain, _)| !imported.settings.routes.contains_key(*domain)) {
             imported.route(name, route.upstreams.clone());
         }
