@@ -90,11 +90,8 @@ pub(super) fn network(word: &str) -> Option<IpNet> {
     }
     let (address, length) = word.split_once('/')?;
     let parts = address.split('.').count();
-    let padded = if address.contains(':') {
-        address.to_owned()
-    } else {
-        address.to_owned() + &".0".repeat(4usize.checked_sub(parts)?)
-    };
+    let missing = if address.contains(':') { 0 } else { 4usize.checked_sub(parts)? };
+    let padded = address.to_owned() + &".0".repeat(missing);
     let network = IpNet::new(padded.parse().ok()?, length.parse().ok()?).ok()?;
     Some(network.trunc())
 }

@@ -18,9 +18,9 @@ pub struct KeyFile {
 /// Reads all keys in a configuration or key file. `file` is the name of the file, which some formats need.
 pub fn read_keys(file: &str, text: &str) -> Result<KeyFile, SyntaxError> {
     let name = file.rsplit('/').next().unwrap_or(file);
-    if let Some(key) = private_key(name, text).or_else(|| public_key(text)) {
+    if let Some((name, algorithm, secret)) = private_key(name, text).or_else(|| public_key(text)) {
         let mut found = KeyFile::default();
-        found.add(&key.0, &key.1, &key.2);
+        found.add(&name, &algorithm, &secret);
         return Ok(found);
     }
     parse(file, text).map(|statements| KeyFile::of(&statements))
@@ -91,7 +91,7 @@ fn is_key(statement: &Statement) -> bool {
 
 /// Whether a statement has this word, apart from the definitions of keys in it.
 fn mentions(statement: &Statement, name: &str) -> bool {
-    let mut inner = statement.inner().filter(|inner| !is_key(inner));
+    let mut inner = statement.blocks().flatten().filter(|inner| !is_key(inner));
     statement.words().any(|word| word == name) || inner.any(|inner| mentions(inner, name))
 }
 

@@ -6,7 +6,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use ipnet::IpNet;
 
-use super::syntax::{Place, Statement, last};
+use super::syntax::{Place, Statement, value};
 use crate::access::RuleError;
 use crate::zone::{Name, NameError};
 
@@ -181,12 +181,8 @@ fn setting(statement: &Statement) -> Option<(&'static str, Vec<String>)> {
         statement.block().iter().map(address).collect::<Option<_>>().unwrap_or_default()
     };
     let networks = || -> Vec<String> {
-        let known = statement
-            .block()
-            .iter()
-            .map(Statement::name)
-            .map(|name| name.parse::<IpNet>().is_ok().then(|| name.to_owned()));
-        known.collect::<Option<_>>().unwrap_or_default()
+        let network = |element: &Statement| element.name().parse::<IpNet>().is_ok().then(|| element.name().to_owned());
+        statement.block().iter().map(network).collect::<Option<_>>().unwrap_or_default()
     };
     let is_on = |word: &str| matches!(word, "yes" | "true" | "1" | "auto" | "no-auth" | "no-auth-recursive");
     let switch = || statement.word(1).map(|word| is_on(word).to_string()).into_iter().collect();
@@ -204,7 +200,7 @@ fn setting(statement: &Statement) -> Option<(&'static str, Vec<String>)> {
             ("dns.notify", vec![mode.to_owned()])
         }
         "rate-limit" => {
-            let rate = last(statement.block(), &["responses-per-second"]).and_then(|rate| rate.word(1));
+            let rate = value(statement.block(), "responses-per-second");
             ("dns.rrl.rate", rate.map(str::to_owned).into_iter().collect())
         }
         "response-policy" => {

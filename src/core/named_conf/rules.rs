@@ -39,43 +39,33 @@ pub(super) fn rules(
             let reason = LeftOutReason::LocalPolicy;
             left_out.add(&policy.place, "update-policy local", Some(origin), reason);
         }
-        for (at, grant) in policy.block().iter().enumerate() {
-            match granted(grant, origin) {
+        let mut follows_denial = false;
+        for grant in policy.block() {
+            let words: Vec<&str> = grant.words().collect();
+            // The first line that fits counts, so those after a denial allow less than they say.
+            let texts = if follows_denial { Err(LeftOutReason::AfterDenial) } else { granted(&words, origin) };
+            match texts {
                 Ok(texts) => texts.into_iter().for_each(|text| add(text, grant, left_out)),
-                Err(why) => {
-                    let words: Vec<&str> = grant.words().collect();
-                    left_out.add(&grant.place, format!("`{}`", words.join(" ")), Some(origin), why);
-                }
+                Err(why) => left_out.add(&grant.place, format!("`{}`", words.join(" ")), Some(origin), why),
             }
-            if grant.name() == "deny" {
-                // The first line that fits counts, so later ones allow less than they say.
-                for later in &policy.block()[at + 1..] {
-                    let words: Vec<&str> = later.words().collect();
-                    let reason = LeftOutReason::AfterDenial;
-                    left_out.add(&later.place, format!("`{}`", words.join(" ")), Some(origin), reason);
-                }
-                break;
-            }
+            follows_denial |= grant.name() == "deny";
         }
     }
     found
 }
 
 /// The rules for one line of an `update-policy`: `grant KEY KIND [NAME] [TYPES]`.
-fn granted(grant: &Statement, origin: &Name) -> Result<Vec<String>, LeftOutReason> {
-    let words: Vec<&str> = grant.words().collect();
-    let ["grant", key, kind, rest @ ..] = &words[..] else {
+fn granted(words: &[&str], origin: &Name) -> Result<Vec<String>, LeftOutReason> {
+    let ["grant", key, kind, rest @ ..] = words else {
         return Err(LeftOutReason::Denial);
     };
     if key.contains('*') {
         return Err(LeftOutReason::KeyWildcard);
     }
     let key = format!("{}.", key.trim_end_matches('.'));
-    let has_name = !matches!(*kind, "zonesub");
-    let (name, types) = if has_name {
-        (rest.first().copied().unwrap_or_default(), rest.get(1..).unwrap_or_default())
-    } else {
-        ("", rest)
+    let (name, types) = match rest {
+        [name, types @ ..] if *kind != "zonesub" => (*name, types),
+        types => ("", types),
     };
     // Each type can have a limit on the number of records, as in `TXT(5)`.
     let types: Vec<&str> =
@@ -91,10 +81,9 @@ fn granted(grant: &Statement, origin: &Name) -> Result<Vec<String>, LeftOutReaso
     let below = |name: &str| format!("*.{name}");
     let names = match *kind {
         "zonesub" => vec!["all".to_owned()],
-        "name" => vec![name],
+        "name" | "wildcard" => vec![name],
         "subdomain" if name == origin.to_string() => vec!["all".to_owned()],
         "subdomain" => vec![below(&name), name],
-        "wildcard" => vec![name],
         "self" => vec!["self".to_owned()],
         "selfsub" => vec!["self".to_owned(), below(&key)],
         "selfwild" => vec![below(&key)],

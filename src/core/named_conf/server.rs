@@ -7,7 +7,7 @@ use super::key::KeyFile;
 use super::left_out::{LeftOut, LeftOutReason, LeftOuts};
 use super::match_clients::MatchClients;
 use super::rules::rules;
-use super::syntax::{Statement, last};
+use super::syntax::{Statement, last, value};
 use super::zones::{BindZone, Remote, Remotes, ZoneSource, source};
 use crate::access::AccessRule;
 use crate::zone::Name;
@@ -64,12 +64,8 @@ impl BindServer {
         BindServer::read_with(statements, view, shortened)
     }
 
-    /// The same without rules for all zones.
-    pub(super) fn read_zone_by_zone(statements: &[Statement], view: Option<&str>) -> Result<BindServer, Choice> {
-        BindServer::read_with(statements, view, |rules| rules.concat())
-    }
-
-    fn read_with(
+    /// The same with a function that joins the rules of all zones.
+    pub(super) fn read_with(
         statements: &[Statement],
         view: Option<&str>,
         join_rules: fn(Vec<Vec<AccessRule>>) -> Vec<AccessRule>,
@@ -99,7 +95,7 @@ impl BindServer {
                     continue;
                 }
             };
-            let shared = last(zone.block(), &["in-view"]).and_then(|other| other.word(1));
+            let shared = value(zone.block(), "in-view");
             let zone = shared.and_then(|view| in_view(statements, view, &origin)).unwrap_or(zone);
             let settings = [zone.block(), of_view, options];
             let source = source(&origin, zone, &settings, &remotes, &mut left_out);
@@ -112,7 +108,7 @@ impl BindServer {
                     left_out.add(&list.place, "also-notify", Some(&origin), reason);
                 }
             }
-            let template = last(zone.block(), &["template"]).and_then(|it| it.word(1));
+            let template = value(zone.block(), "template");
             let template =
                 statements.iter().find(|it| template.is_some() && it.name() == "template" && it.word(1) == template);
             let settings = [zone.block(), template.map(Statement::block).unwrap_or_default(), of_view, options];
@@ -150,7 +146,7 @@ impl BindServer {
         }
         let keys = KeyFile::of(statements).without_control(statements, &mut left_out);
         Ok(BindServer {
-            directory: last(options, &["directory"]).and_then(|found| found.word(1)).map(str::to_owned),
+            directory: value(options, "directory").map(str::to_owned),
             keys,
             rules: join_rules(found),
             zones,

@@ -19,6 +19,12 @@ pub struct Place {
     pub line: usize,
 }
 
+impl Place {
+    fn error(self, what: &str) -> SyntaxError {
+        SyntaxError { place: self, what: what.to_owned() }
+    }
+}
+
 impl fmt::Display for Place {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}:{}", self.file, self.line)
@@ -75,30 +81,31 @@ impl Statement {
 
     /// The statements in its first block.
     pub fn block(&self) -> &[Statement] {
-        self.parts
-            .iter()
-            .find_map(|part| if let StatementPart::Block(block) = part { Some(&block[..]) } else { None })
-            .unwrap_or(&[])
+        self.blocks().next().unwrap_or_default()
     }
 
-    /// The statements in all its blocks.
-    pub(super) fn inner(&self) -> impl Iterator<Item = &Statement> {
-        let blocks = self
-            .parts
-            .iter()
-            .filter_map(|part| if let StatementPart::Block(block) = part { Some(block) } else { None });
-        blocks.flatten()
+    /// All its blocks.
+    pub(super) fn blocks(&self) -> impl Iterator<Item = &[Statement]> {
+        self.parts.iter().filter_map(|part| match part {
+            StatementPart::Block(block) => Some(&block[..]),
+            StatementPart::Word(_) => None,
+        })
     }
 
     /// Whether the statement has a block.
     pub fn has_block(&self) -> bool {
-        self.parts.iter().any(|part| matches!(part, StatementPart::Block(_)))
+        self.blocks().next().is_some()
     }
 }
 
 /// The last statement with one of these names. BIND has older names for some.
 pub(super) fn last<'s>(statements: &'s [Statement], names: &[&str]) -> Option<&'s Statement> {
     statements.iter().rev().find(|statement| names.iter().any(|name| name.eq_ignore_ascii_case(statement.name())))
+}
+
+/// The word after the name of the last statement with this name.
+pub(super) fn value<'s>(statements: &'s [Statement], name: &str) -> Option<&'s str> {
+    last(statements, &[name])?.word(1)
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -127,26 +134,23 @@ fn block(lexer: &mut ConfigLexer<'_>, depth: usize) -> Result<Vec<Statement>, Sy
         match token {
             Some(ConfigToken::Word(word)) => parts.push(StatementPart::Word(word)),
             Some(ConfigToken::Open) if depth == MAX_DEPTH => {
-                return Err(lexer.error("the blocks are nested too deeply"));
+                return Err(lexer.place().error("the blocks are nested too deeply"));
             }
             Some(ConfigToken::Open) => parts.push(StatementPart::Block(block(lexer, depth + 1)?)),
             Some(ConfigToken::End) if parts.is_empty() => {}
             Some(ConfigToken::End) => {
                 statements.push(Statement { place: begin.clone(), parts: std::mem::take(&mut parts) })
             }
-            Some(ConfigToken::Close) if depth == 0 => return Err(lexer.error("a closing brace without an opening one")),
+            Some(ConfigToken::Close) if depth == 0 => {
+                return Err(lexer.place().error("a closing brace without an opening one"));
+            }
             Some(ConfigToken::Close) if parts.is_empty() => return Ok(statements),
-            Some(ConfigToken::Close) => return Err(lexer.error("a semicolon is missing before the closing brace")),
-            None if depth > 0 => {
-                return Err(SyntaxError { place: opened, what: "a brace is opened here and never closed".to_owned() });
+            Some(ConfigToken::Close) => {
+                return Err(lexer.place().error("a semicolon is missing before the closing brace"));
             }
+            None if depth > 0 => return Err(opened.error("a brace is opened here and never closed")),
             None if parts.is_empty() => return Ok(statements),
-            None => {
-                return Err(SyntaxError {
-                    place: begin,
-                    what: "a semicolon is missing after this statement".to_owned(),
-                });
-            }
+            None => return Err(begin.error("a semicolon is missing after this statement")),
         }
     }
 }
@@ -160,10 +164,6 @@ struct ConfigLexer<'t> {
 impl ConfigLexer<'_> {
     fn place(&self) -> Place {
         Place { file: Arc::clone(&self.file), line: self.line }
-    }
-
-    fn error(&self, what: &str) -> SyntaxError {
-        SyntaxError { place: self.place(), what: what.to_owned() }
     }
 
     /// Moves on by this many bytes.
@@ -180,7 +180,7 @@ impl ConfigLexer<'_> {
             let length = if rest.starts_with('#') || rest.starts_with("//") {
                 rest.find('\n').unwrap_or(rest.len())
             } else if let Some(comment) = rest.strip_prefix("/*") {
-                comment.find("*/").ok_or_else(|| self.error("a comment is opened here and never closed"))? + 4
+                comment.find("*/").ok_or_else(|| self.place().error("a comment is opened here and never closed"))? + 4
             } else {
                 rest.len() - rest.trim_start().len()
             };
@@ -215,14 +215,10 @@ impl ConfigLexer<'_> {
 
     /// A string in quotation marks. A backslash keeps the next character.
     fn quoted(&mut self) -> Result<ConfigToken, SyntaxError> {
-        let (mut word, mut is_escaped) = (String::new(), false);
-        for (at, c) in self.rest.char_indices().skip(1) {
+        let (mut word, mut letters) = (String::new(), self.rest.char_indices().skip(1));
+        while let Some((at, c)) = letters.next() {
             match c {
-                _ if is_escaped => {
-                    word.push(c);
-                    is_escaped = false;
-                }
-                '\\' => is_escaped = true,
+                '\\' => word.extend(letters.next().map(|(_, escaped)| escaped)),
                 '"' => {
                     self.skip(at + 1);
                     return Ok(ConfigToken::Word(word));
@@ -230,7 +226,7 @@ impl ConfigLexer<'_> {
                 _ => word.push(c),
             }
         }
-        Err(self.error("a quotation mark is opened here and never closed"))
+        Err(self.place().error("a quotation mark is opened here and never closed"))
     }
 }
 
@@ -259,8 +255,7 @@ impl Includes<'_, '_> {
             {
                 self.count += 1;
                 if depth == MAX_INCLUDE_DEPTH || self.count > MAX_INCLUDED {
-                    let what = "too many files are included: does one include itself?".to_owned();
-                    return Err(SyntaxError { place: statement.place, what });
+                    return Err(statement.place.error("too many files are included: does one include itself?"));
                 }
                 match (self.load)(&name, self.directory.as_deref()) {
                     Ok(files) => {
@@ -281,7 +276,7 @@ impl Includes<'_, '_> {
                 }
             }
             if statement.name() == "options"
-                && let Some(directory) = last(statement.block(), &["directory"]).and_then(|found| found.word(1))
+                && let Some(directory) = value(statement.block(), "directory")
             {
                 self.directory = Some(directory.to_owned());
             }

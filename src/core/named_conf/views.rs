@@ -79,7 +79,7 @@ impl BindView {
         let acls: Acls<'_> = lists.filter_map(|list| Some((list.word(1)?, list.block()))).collect();
         let clients = MatchClients::of_view(view.block(), &acls).map_err(unsupported)?;
         let name = written.replace(['.', ' '], "-").parse().map_err(|_| unsupported("an unusual name".to_owned()))?;
-        let mut server = BindServer::read_zone_by_zone(statements, Some(written))?;
+        let mut server = BindServer::read_with(statements, Some(written), |of_zones| of_zones.concat())?;
         server
             .left_out
             .retain(|it| !matches!(it.reason, LeftOutReason::OtherView(_)) && !it.what.starts_with("match-"));

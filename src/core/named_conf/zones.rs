@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 
 use super::left_out::{LeftOutReason, LeftOuts};
-use super::syntax::{Place, Statement, last};
+use super::syntax::{Place, Statement, last, value};
 use crate::zone::Name;
 
 /// The port of DNS.
@@ -143,13 +143,13 @@ pub(super) fn source(
     left_out: &mut LeftOuts,
 ) -> ZoneSource {
     let own = zone.block();
-    let value = |names: &[&str]| settings.iter().find_map(|of| last(of, names)).and_then(|found| found.word(1));
-    match last(own, &["type"]).and_then(|kind| kind.word(1)) {
+    match value(own, "type") {
         Some("primary" | "master") => {
-            if let Some(format) = value(&["masterfile-format"]).filter(|format| *format != "text") {
+            let format = settings.iter().find_map(|of| last(of, &["masterfile-format"]));
+            if let Some(format) = format.and_then(|it| it.word(1)).filter(|format| *format != "text") {
                 return ZoneSource::Nothing(NoContent::BinaryFile(format.to_owned()));
             }
-            match last(own, &["file"]).and_then(|file| file.word(1)) {
+            match value(own, "file") {
                 Some(file) => ZoneSource::File(file.to_owned()),
                 None => ZoneSource::Nothing(NoContent::NoFile),
             }
@@ -181,7 +181,7 @@ pub(super) fn source(
             ZoneSource::Nothing(NoContent::Forwarded { kind: kind.to_owned(), servers })
         }
         Some(kind) => ZoneSource::Nothing(NoContent::OtherType(kind.to_owned())),
-        None => match last(own, &["in-view"]).and_then(|other| other.word(1)) {
+        None => match value(own, "in-view") {
             Some(view) => ZoneSource::Nothing(NoContent::NotInView(view.to_owned())),
             None => ZoneSource::Nothing(NoContent::NoType),
         },

@@ -8,8 +8,6 @@ mod span;
 
 pub use encoding::{has_only_returns, into_text, is_utf16, legible, packed_with, text_of};
 pub use pasted_name::{QueryNameError, asked_name, expression_within, name_within};
-pub use shell_words::shell_word;
-pub use span::span;
-
 pub use plural::plural;
-pub use shell_words::shell_words;
+pub use shell_words::{shell_word, shell_words};
+pub use span::span;

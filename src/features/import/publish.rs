@@ -90,14 +90,12 @@ pub(crate) fn publish(args: &ZonePublishArgs) -> Result<Exit, CommandFailure> {
     })?;
     let client = args.control.client()?.in_one_change();
     let rules = args.zones.iter().map(|zone| rule(&client, &name, zone)).collect::<Result<Vec<String>, _>>()?;
-    if args.remove && !rules.is_empty() {
-        let confirmation = remove_rules(&client, &rules)?;
-        print(&format!("{} gets no more changes of {}\n", args.name, args.zones.join(", ")))?;
-        return report_unconfirmed(&confirmation).map(|()| Exit::Ok);
-    }
     if args.remove {
-        let confirmation = remove(&client, &name, &args.confirm)?;
-        print(&format!("{} gets no more changes\n", args.name))?;
+        let (confirmation, zones) = match rules.is_empty() {
+            true => (remove(&client, &name, &args.confirm)?, String::new()),
+            false => (remove_rules(&client, &rules)?, format!(" of {}", args.zones.join(", "))),
+        };
+        print(&format!("{} gets no more changes{zones}\n", args.name))?;
         return report_unconfirmed(&confirmation).map(|()| Exit::Ok);
     }
     let notified = args.notify.iter().map(|node| format!("{node}#{name}")).collect();
