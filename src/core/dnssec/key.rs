@@ -22,8 +22,6 @@ const UNNAMED: u16 = 256;
 const PROTOCOL: u8 = 3;
 /// SHA-256 as the digest of a DS record (RFC 4509).
 const DIGEST: u8 = 2;
-/// The longest exponent whose length has one byte (RFC 3110 §2).
-const SHORT_EXPONENT: usize = 255;
 
 /// An algorithm, with its number for DNSSEC.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
@@ -204,12 +202,8 @@ pub(super) fn ds(origin: &Name, dnskey: &[u8]) -> Vec<u8> {
 /// The public key in a DNSKEY record (RFC 3110 §2).
 fn rsa_public(key: &RsaKeyPair) -> Vec<u8> {
     let RsaPublicKeyComponents { n: modulus, e: exponent } = RsaPublicKeyComponents::<Vec<u8>>::from(key.public());
-    let length = exponent.len();
-    let mut public = if length <= SHORT_EXPONENT { Vec::new() } else { vec![0, (length >> 8) as u8] };
-    public.push(length as u8);
-    public.extend(exponent);
-    public.extend(modulus);
-    public
+    // ring accepts exponents of at most 33 bits, so the length has the one-byte form.
+    [vec![exponent.len() as u8], exponent, modulus].concat()
 }
 
 impl PartialEq for ZoneKey {

@@ -4,20 +4,12 @@
 
 use super::key::ds;
 use super::key_stage::is_revoked;
-use super::plan::{PlannedKey, SigningPlan, fingerprint};
+use super::plan::{SigningPlan, fingerprint};
 use crate::zone::{Name, Rdata, RecordType, Zone};
 
 /// The Zone Key and SEP flags (RFC 4034 §2.1.1).
 const ZONE_KEY: u8 = 1;
 const NAMED: u8 = 1;
-
-/// The keys of the cluster for a zone.
-#[derive(Clone, Copy)]
-pub(super) struct OwnKeys<'p> {
-    pub(super) keys: &'p [PlannedKey],
-    /// The fingerprints of removed keys.
-    pub(super) gone: &'p [String],
-}
 
 /// Why a DNSSEC record in the zone is not served.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -41,7 +33,7 @@ pub(super) struct OtherRecords {
 }
 
 impl OtherRecords {
-    pub(super) fn of(zone: &Zone, own: OwnKeys<'_>) -> OtherRecords {
+    pub(super) fn of(zone: &Zone, own: &SigningPlan) -> OtherRecords {
         let served = |rtype| -> Vec<Rdata> {
             let rrset = zone.apex().get(rtype);
             let rdatas = rrset.iter().flat_map(|rrset| rrset.rdatas());
@@ -75,16 +67,16 @@ impl SigningPlan {
         if owner != zone.origin() {
             return Some(Unserved::OwnWork);
         }
-        unserved(zone, OwnKeys { keys: &self.keys, gone: &self.gone }, rtype, rdata)
+        unserved(zone, self, rtype, rdata)
     }
 
     /// The DNSKEY records of other providers that the zone is served with.
     pub fn other_keys(&self, zone: &Zone) -> Vec<Rdata> {
-        OtherRecords::of(zone, OwnKeys { keys: &self.keys, gone: &self.gone }).dnskeys
+        OtherRecords::of(zone, self).dnskeys
     }
 }
 
-fn unserved(zone: &Zone, own: OwnKeys<'_>, rtype: RecordType, rdata: &[u8]) -> Option<Unserved> {
+fn unserved(zone: &Zone, own: &SigningPlan, rtype: RecordType, rdata: &[u8]) -> Option<Unserved> {
     let algorithm = match (rtype, rdata) {
         (RecordType::DNSKEY | RecordType::CDNSKEY, [flags, _, 3, algorithm, _, ..])
             if flags & ZONE_KEY != 0 && !is_revoked(rdata) =>

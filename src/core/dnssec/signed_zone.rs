@@ -21,7 +21,7 @@ const REMOVE_KEY: [u8; 5] = [0, 0, 3, 0, 0];
 
 /// Builds the signed version of a whole zone.
 pub(super) fn build(zone: &Zone, signer: Arc<ZoneSigner>) -> Zone {
-    let (denial, origin) = (signer.denial, zone.origin().as_wire());
+    let (denial, origin) = (signer.plan.denial, zone.origin().as_wire());
     let mut sorted = zone.sorted();
     sorted.retain(|entry| own(*entry).next().is_some());
     let (mut cut, mut blocks) = (None::<&[u8]>, Vec::with_capacity(sorted.len()));
@@ -116,7 +116,7 @@ fn finish(signed_zone: &mut Zone, zone: &Zone, signer: Arc<ZoneSigner>) {
 
 /// Replaces the data of a name, and keeps the chain closed.
 fn set_name(signed_zone: &mut Zone, zone: &Zone, owner: &Name, entry: Option<NameEntry<'_>>, signer: &ZoneSigner) {
-    let denial = signer.denial;
+    let denial = signer.plan.denial;
     let mut rrsets = entry.map(|entry| content(zone, entry, signer)).unwrap_or_default();
     let types = types(&rrsets);
     let in_chain = signed_zone.get(owner.as_wire()).and_then(|entry| entry.get(denial.rtype()).map(RrsetBuf::from));
@@ -195,7 +195,7 @@ fn own(entry: NameEntry<'_>) -> impl Iterator<Item = Rrset<'_>> {
 pub(crate) fn content(zone: &Zone, entry: NameEntry<'_>, signer: &ZoneSigner) -> Vec<RrsetBuf> {
     let mut rrsets: Vec<RrsetBuf> = own(entry).map(RrsetBuf::from).collect();
     if entry.owner() == zone.origin().as_wire() {
-        let (keys, others) = (&signer.keys, OtherRecords::of(zone, signer.own_keys()));
+        let (keys, others) = (&signer.plan.keys, OtherRecords::of(zone, &signer.plan));
         let is_ending = keys.iter().all(|planned| planned.is_for == KeyUse::Past);
         let is_alone = others.dnskeys.is_empty();
         let mut add = |rtype, rdatas: Vec<Rdata>| {
@@ -217,7 +217,7 @@ pub(crate) fn content(zone: &Zone, entry: NameEntry<'_>, signer: &ZoneSigner) ->
         add(RecordType::DNSKEY, own.chain(others.dnskeys).collect());
         add(RecordType::CDNSKEY, named(&|key| key.dnskey().to_vec(), &others.cdnskeys, REMOVE_KEY));
         add(RecordType::CDS, named(&|key| key.ds(zone.origin()), &others.cds, REMOVE_DS));
-        rrsets.extend(signer.denial.parameters());
+        rrsets.extend(signer.plan.denial.parameters());
     }
     rrsets
 }

@@ -180,12 +180,7 @@ impl Signer {
 
     /// The version of a zone without signatures, if this signed version of it is the newest one.
     pub fn plain(&self, signed_zone: &Zone) -> Option<Arc<Zone>> {
-        let state = self.state.lock();
-        let version = state
-            .signed_zones
-            .get(signed_zone.origin())
-            .filter(|version| version.plain.serial() == signed_zone.serial())?;
-        Some(Arc::clone(&version.plain))
+        self.version(signed_zone.origin()).map(|version| version.plain).filter(|it| it.serial() == signed_zone.serial())
     }
 
     /// An earlier version as it was served, for a secondary that has it. `None` if it had no signatures and `served`,
@@ -199,11 +194,8 @@ impl Signer {
         let newest = state.signed_zones.get(earlier.origin())?;
         // Only if serials tell which plan counted.
         state.plan_for_serial(&newest.plain).filter(|plan| newest.signer.is_for(plan))?;
-        let signer = signer(0, plan?, Some(newest));
-        newest
-            .signer
-            .is_like(&signer)
-            .then(|| signed_zone::update(&newest.signed_zone, &newest.plain, &earlier, signer))
+        let signer = signer(0, plan.filter(|plan| newest.signer.is_like(plan))?, Some(newest));
+        Some(signed_zone::update(&newest.signed_zone, &newest.plain, &earlier, signer))
     }
 
     /// The next zone whose signatures have changed.
@@ -236,7 +228,7 @@ impl SignedVersion {
     /// which saves work.
     pub fn variant(&self, plain: &Arc<Zone>, earlier: Option<&SignedVersion>) -> SignedVersion {
         let from = earlier
-            .filter(|it| it.signer.is_like(&self.signer) && nsec_ttl(&it.plain) == nsec_ttl(plain))
+            .filter(|it| it.signer.is_like(&self.signer.plan) && nsec_ttl(&it.plain) == nsec_ttl(plain))
             .unwrap_or(self);
         let signed_zone = signed_zone::update(&from.signed_zone.fork(), &from.plain, plain, Arc::clone(&self.signer));
         SignedVersion { plain: Arc::clone(plain), signed_zone: Arc::new(signed_zone), ..self.clone() }
@@ -335,7 +327,7 @@ impl SignerState {
                 return SignedVersion { generation, ..known };
             }
             // Other keys have other records at the apex.
-            Some(known) if known.signer.is_like(&signer) => {
+            Some(known) if known.signer.is_like(&signer.plan) => {
                 signed_zone::update(&known.signed_zone, &known.plain, zone, Arc::clone(&signer))
             }
             _ => signed_zone::build(zone, Arc::clone(&signer)),

@@ -7,11 +7,9 @@ use std::sync::atomic::AtomicBool;
 use arc_swap::ArcSwapOption;
 use siphasher::sip128::{Hasher128, SipHasher13};
 
-use super::chain::Denial;
 use super::key::ZoneKey;
-use super::period::{PARTS, Period, part_of};
-use super::plan::{PlannedKey, SigningPlan};
-use super::providers::OwnKeys;
+use super::period::{Period, part_of};
+use super::plan::SigningPlan;
 use crate::zone::{Labels, Name, RecordType, Rrset, RrsetSigner, Signatures, WILDCARD, signed_bytes};
 
 /// The maximum number of cached signatures per zone. Each takes about 200 bytes.
@@ -83,15 +81,12 @@ impl std::fmt::Debug for SignatureTable {
 /// Signs the RRsets of one zone.
 #[derive(Debug)]
 pub(crate) struct ZoneSigner {
+    /// The signer's name in signatures: the origin without a view.
     origin: Name,
-    pub(super) keys: Vec<PlannedKey>,
-    /// The hash of their public parts.
+    pub(super) plan: SigningPlan,
+    /// The hash of the public keys.
     keys_hash: u64,
-    /// The fingerprints of removed keys.
-    gone: Vec<String>,
-    pub(super) periods: [Period; PARTS],
     expiration_s: u32,
-    pub(super) denial: Denial,
     pub(super) table: Arc<SignatureTable>,
     /// Whether the signatures are generated ahead of demand.
     pub(super) is_prepared: AtomicBool,
@@ -99,28 +94,21 @@ pub(crate) struct ZoneSigner {
 
 impl ZoneSigner {
     pub(super) fn new(plan: SigningPlan, table: Arc<SignatureTable>) -> ZoneSigner {
-        let expiration_s = plan.expiration_s();
-        let SigningPlan { origin, keys, gone, periods, denial, .. } = plan;
+        let (origin, expiration_s) = (plan.origin.without_view(), plan.expiration_s());
         let mut hasher = SipHasher13::new();
-        keys.iter().for_each(|planned| planned.key.dnskey().hash(&mut hasher));
+        plan.keys.iter().for_each(|planned| planned.key.dnskey().hash(&mut hasher));
         let (keys_hash, is_prepared) = (hasher.finish128().h1, AtomicBool::new(false));
-        let origin = origin.without_view();
-        ZoneSigner { origin, keys, gone, keys_hash, periods, expiration_s, denial, table, is_prepared }
+        ZoneSigner { origin, plan, keys_hash, expiration_s, table, is_prepared }
     }
 
     /// Whether this is the signer for a plan.
     pub(super) fn is_for(&self, plan: &SigningPlan) -> bool {
-        self.keys == plan.keys && self.gone == plan.gone && self.periods == plan.periods && self.denial == plan.denial
+        self.is_like(plan) && self.plan.periods == plan.periods
     }
 
-    /// Whether the zone has the same records with both, apart from their signatures.
-    pub(super) fn is_like(&self, other: &ZoneSigner) -> bool {
-        self.keys == other.keys && self.gone == other.gone && self.denial == other.denial
-    }
-
-    /// The keys of the cluster, as opposed to those of other providers.
-    pub(super) fn own_keys(&self) -> OwnKeys<'_> {
-        OwnKeys { keys: &self.keys, gone: &self.gone }
+    /// Whether the zone has the same records with this plan, apart from their signatures.
+    pub(super) fn is_like(&self, plan: &SigningPlan) -> bool {
+        self.plan.keys == plan.keys && self.plan.gone == plan.gone && self.plan.denial == plan.denial
     }
 
     /// The keys that sign records of this type. KSKs sign only the key records if ZSKs of their algorithm sign the
@@ -128,16 +116,16 @@ impl ZoneSigner {
     pub(super) fn keys_for(&self, rtype: RecordType) -> impl Iterator<Item = &ZoneKey> {
         let is_about_keys = matches!(rtype, RecordType::DNSKEY | RecordType::CDNSKEY | RecordType::CDS);
         let has_help = |named: &ZoneKey| {
-            let mut others = self.keys.iter().map(|planned| &planned.key);
+            let mut others = self.plan.keys.iter().map(|planned| &planned.key);
             others.any(|other| !other.is_named() && other.algorithm() == named.algorithm())
         };
         let signs = move |key: &&ZoneKey| !key.is_named() || is_about_keys || !has_help(key);
-        self.keys.iter().map(|planned| &planned.key).filter(signs)
+        self.plan.keys.iter().map(|planned| &planned.key).filter(signs)
     }
 
     /// The rdata of an RRSIG record.
     fn signature(&self, key: &ZoneKey, owner: &[u8], rrset: Rrset<'_>) -> Vec<u8> {
-        let Period { inception, expiration } = self.periods[part_of(owner)];
+        let Period { inception, expiration } = self.plan.periods[part_of(owner)];
         // A wildcard does not count (RFC 4034 §3.1.3).
         let labels = Labels::of(owner).count() - usize::from(owner.starts_with(WILDCARD));
         let mut rrsig = rrset.rtype.0.to_be_bytes().to_vec();
@@ -157,14 +145,14 @@ impl RrsetSigner for ZoneSigner {
     fn sign(&self, owner: &[u8], rrset: Rrset<'_>) -> Signatures {
         let mut hasher = SipHasher13::new();
         (owner, rrset.rtype.0, rrset.ttl, rrset.as_wire()).hash(&mut hasher);
-        (self.periods[part_of(owner)], self.keys_hash).hash(&mut hasher);
+        (self.plan.periods[part_of(owner)], self.keys_hash).hash(&mut hasher);
         let make = || self.keys_for(rrset.rtype).map(|key| self.signature(key, owner, rrset).into()).collect();
         self.table.get(hasher.finish128().as_u128(), make)
     }
 
     fn mark(&self, owner: &[u8]) -> u64 {
         let mut hasher = SipHasher13::new();
-        (self.periods[part_of(owner)], self.keys_hash).hash(&mut hasher);
+        (self.plan.periods[part_of(owner)], self.keys_hash).hash(&mut hasher);
         hasher.finish128().h1
     }
 
