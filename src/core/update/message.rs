@@ -71,18 +71,16 @@ impl ZoneUpdate {
         let (rtype, ttl) = (RecordType(record.rtype().to_int()), record.ttl().as_secs());
         let is_empty = ttl == 0 && record.rdlen() == 0;
         match record.class() {
-            Class::ANY if !is_empty || is_query_type(rtype) && rtype != RecordType::ANY => {
+            Class::ANY if !is_empty || rtype.is_meta() && rtype != RecordType::ANY => {
                 refuse(Rcode::FORMERR, "a deletion of records has no TTL and no data")
             }
             Class::ANY if rtype == RecordType::ANY => Ok(Some(Change::RemoveOwner { owner })),
             Class::ANY => Ok(Some(Change::RemoveRrset { owner, rtype })),
-            Class::NONE if ttl != 0 || is_query_type(rtype) => {
-                refuse(Rcode::FORMERR, "a deletion of one record has no TTL")
-            }
+            Class::NONE if ttl != 0 || rtype.is_meta() => refuse(Rcode::FORMERR, "a deletion of one record has no TTL"),
             // The SOA cannot be deleted (§3.4.2.4).
             Class::NONE if rtype == RecordType::SOA => Ok(None),
             Class::NONE => Ok(Some(Change::Remove(RecordKey { owner, rtype, rdata: rdata(record)? }))),
-            Class::IN if is_query_type(rtype) => refuse(Rcode::FORMERR, "this type cannot be added"),
+            Class::IN if rtype.is_meta() => refuse(Rcode::FORMERR, "this type cannot be added"),
             Class::IN if rtype == RecordType::SOA => {
                 let data = rdata(record)?;
                 let soa = Soa::from_rdata(ttl, data.as_wire()).filter(|_| owner == self.zone);
@@ -125,11 +123,6 @@ fn read_prerequisites(zone: &Name, section: RecordSection<'_, [u8]>) -> Result<V
     Ok(all)
 }
 
-/// Whether a type only exists in queries or describes the message (RFC 6895 §3.1).
-fn is_query_type(rtype: RecordType) -> bool {
-    matches!(rtype.0, 0 | 41 | 128..=255)
-}
-
 fn owner_in(zone: &Name, record: &ParsedRecord<'_, [u8]>) -> Result<Name, ZoneUpdateError> {
     let owner = to_name(&record.owner())?;
     if owner.is_at_or_below(zone) { Ok(owner) } else { refuse(Rcode::NOTZONE, "a name is not in the zone") }
@@ -141,13 +134,8 @@ fn to_name(name: &impl ToName) -> Result<Name, ZoneUpdateError> {
 
 /// A record of a message. `None` if it is malformed.
 pub fn read_record(record: &ParsedRecord<'_, [u8]>) -> Option<Record> {
-    let rtype = RecordType(record.rtype().to_int());
-    Some(Record {
-        owner: to_name(&record.owner()).ok()?,
-        rtype,
-        ttl: record.ttl().as_secs(),
-        rdata: rdata(record).ok()?,
-    })
+    let (rtype, ttl) = (RecordType(record.rtype().to_int()), record.ttl().as_secs());
+    Some(Record { owner: to_name(&record.owner()).ok()?, rtype, ttl, rdata: rdata(record).ok()? })
 }
 
 /// The data of a record with uncompressed names.

@@ -2,7 +2,6 @@
 //!
 //! Like BIND, Knot and NSD, it skips records that no zone can hold, such as out-of-zone glue, and accepts the rest.
 
-use std::collections::btree_map::Entry;
 use std::fmt;
 
 use crate::zone::{Name, Record, RecordType, Soa, Zone, ZoneContent, serial_gt};
@@ -44,7 +43,7 @@ pub(super) enum IncomingError {
 }
 
 /// The stage of a transfer.
-#[derive(Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Stage {
     /// Nothing was received.
     Begin,
@@ -57,6 +56,8 @@ enum Stage {
     /// The records that the IXFR step to this serial adds.
     Added(u32),
     End,
+    /// The primary has nothing newer.
+    Unchanged,
 }
 
 /// A zone that is being transferred.
@@ -65,7 +66,7 @@ pub(super) struct IncomingZone<'z> {
     origin: Name,
     served: Option<&'z Zone>,
     stage: Stage,
-    soa: Option<Soa>,
+    /// The records so far, with the first SOA of the transfer.
     content: Option<ZoneContent>,
     /// The number of further records that are accepted.
     left: usize,
@@ -97,21 +98,13 @@ pub(super) struct Received {
 impl<'z> IncomingZone<'z> {
     /// `served` is the version that this node already has.
     pub(super) fn new(origin: Name, served: Option<&'z Zone>) -> IncomingZone<'z> {
-        let left = most_records(served);
-        IncomingZone {
-            origin,
-            served,
-            stage: Stage::Begin,
-            soa: None,
-            content: None,
-            left,
-            left_out: SkippedRecords::default(),
-        }
+        let (left, left_out) = (most_records(served), SkippedRecords::default());
+        IncomingZone { origin, served, stage: Stage::Begin, content: None, left, left_out }
     }
 
     /// Whether the last record was received.
     pub(super) fn is_complete(&self) -> bool {
-        matches!(self.stage, Stage::End)
+        matches!(self.stage, Stage::End | Stage::Unchanged)
     }
 
     /// Whether nothing but a newer SOA was received.
@@ -123,18 +116,18 @@ impl<'z> IncomingZone<'z> {
     /// PowerDNS also sends a newer SOA alone, and then the zone.
     pub(super) fn end_of_first_message(&mut self) {
         let served = self.served.map(|zone| zone.soa().serial);
-        if matches!(self.stage, Stage::Second) && self.soa.as_ref().map(|soa| soa.serial) == served {
-            self.stage = Stage::End;
+        if self.has_only_soa() && self.content.as_ref().map(|content| content.soa.serial) == served {
+            self.stage = Stage::Unchanged;
         }
     }
 
     /// The transferred version. `None` if there is nothing newer.
     pub(super) fn finish(self) -> Result<Option<Received>, IncomingError> {
-        let Some((content, soa)) = self.content.zip(self.soa) else { return Ok(None) };
+        let Some(content) = self.content.filter(|_| self.stage != Stage::Unchanged) else { return Ok(None) };
         if !content.rrsets.contains_key(&(self.origin, RecordType::NS)) {
             return Err(IncomingError::NoServer);
         }
-        let zone = Zone::from_content(&ZoneContent { soa, ..content });
+        let zone = Zone::from_content(&content);
         Ok(Some(Received { zone, left_out: Some(self.left_out).filter(|left_out| left_out.count > 0) }))
     }
 
@@ -166,62 +159,37 @@ impl<'z> IncomingZone<'z> {
         let soa = (record.rtype == RecordType::SOA && record.owner == self.origin)
             .then(|| Soa::from_rdata(record.ttl, record.rdata.as_wire()).ok_or(IncomingError::NoSoa))
             .transpose()?;
-        let last = self.soa.as_ref().map(|soa| soa.serial);
-        match (&self.stage, soa) {
-            (Stage::Begin, None) => return Err(IncomingError::NoSoa),
-            (Stage::Begin, Some(soa)) => {
-                let served = self.served.map(|zone| zone.soa().serial);
-                if let Some(served) = served.filter(|&served| serial_gt(served, soa.serial)) {
-                    return Err(IncomingError::Older { given: soa.serial, served });
-                }
-                (self.soa, self.stage) = (Some(soa), Stage::Second);
-            }
+        let Some(content) = &mut self.content else { return self.begin(soa.ok_or(IncomingError::NoSoa)?) };
+        match (self.stage, soa.map(|soa| soa.serial)) {
             // The difference begins with the version that is here.
-            (Stage::Second, Some(soa)) if Some(soa.serial) != last => {
-                let served = self.served.filter(|zone| zone.soa().serial == soa.serial);
-                self.content = Some(served.ok_or(IncomingError::Unfit)?.to_content());
+            (Stage::Second, Some(serial)) if serial != content.soa.serial => {
+                let served = self.served.filter(|zone| zone.soa().serial == serial).ok_or(IncomingError::Unfit)?;
+                *content = ZoneContent { soa: content.soa.clone(), ..served.to_content() };
                 self.stage = Stage::Removed;
             }
-            (Stage::Second, Some(soa)) => {
-                // A zone with nothing but its SOA.
-                self.content = Some(ZoneContent::new(self.origin.clone(), soa));
-                self.stage = Stage::End;
-            }
-            (Stage::Second, None) => {
-                let soa = self.soa.clone().ok_or(IncomingError::NoSoa)?;
-                let mut content = ZoneContent::new(self.origin.clone(), soa);
-                content.add(record);
-                (self.content, self.stage) = (Some(content), Stage::Whole);
-            }
-            (Stage::Whole, Some(_)) => self.stage = Stage::End,
-            (Stage::Removed, Some(soa)) => self.stage = Stage::Added(soa.serial),
+            (Stage::Second | Stage::Whole, Some(_)) => self.stage = Stage::End,
+            (Stage::Removed, Some(serial)) => self.stage = Stage::Added(serial),
             // Each difference begins with the version that the one before it ends with.
-            (Stage::Added(reached), Some(soa)) if soa.serial != *reached => return Err(IncomingError::Unfit),
-            (Stage::Added(_), Some(soa)) => {
-                self.stage = if Some(soa.serial) == last { Stage::End } else { Stage::Removed };
+            (Stage::Added(reached), Some(serial)) if serial != reached => return Err(IncomingError::Unfit),
+            (Stage::Added(_), Some(serial)) if serial == content.soa.serial => self.stage = Stage::End,
+            (Stage::Added(_), Some(_)) => self.stage = Stage::Removed,
+            (Stage::Second | Stage::Whole, None) => {
+                content.add(record);
+                self.stage = Stage::Whole;
             }
-            (Stage::Whole | Stage::Added(_), None) => {
-                if let Some(content) = &mut self.content {
-                    content.add(record);
-                }
-            }
-            (Stage::Removed, None) => self.remove(&record)?,
-            (Stage::End, _) => {}
+            (Stage::Added(_), None) => _ = content.add(record),
+            (Stage::Removed, None) => content.remove(record.key()).then_some(()).ok_or(IncomingError::Unfit)?,
+            (Stage::Begin | Stage::End | Stage::Unchanged, _) => {}
         }
         Ok(())
     }
 
-    fn remove(&mut self, record: &Record) -> Result<(), IncomingError> {
-        let content = self.content.as_mut().ok_or(IncomingError::Unfit)?;
-        let Entry::Occupied(mut rrset) = content.rrsets.entry((record.owner.clone(), record.rtype)) else {
-            return Err(IncomingError::Unfit);
-        };
-        if !rrset.get_mut().rdatas.remove(&record.rdata) {
-            return Err(IncomingError::Unfit);
+    fn begin(&mut self, soa: Soa) -> Result<(), IncomingError> {
+        let served = self.served.map(|zone| zone.soa().serial);
+        if let Some(served) = served.filter(|&served| serial_gt(served, soa.serial)) {
+            return Err(IncomingError::Older { given: soa.serial, served });
         }
-        if rrset.get().rdatas.is_empty() {
-            rrset.remove();
-        }
+        (self.content, self.stage) = (Some(ZoneContent::new(self.origin.clone(), soa)), Stage::Second);
         Ok(())
     }
 }
