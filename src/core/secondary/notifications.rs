@@ -96,20 +96,16 @@ impl Notifications {
 
     /// Records that a zone has changed. Returns `false` if there are too many changes.
     pub fn note(&mut self, recipient: Recipient, now: Duration) -> bool {
-        let first = now + SETTLE;
-        let new = PendingChange { changed: now, due: first, sent: None, attempts: 0, is_answered: false };
-        if self.pending.contains_key(&recipient) {
-            self.plan(recipient, |change| {
-                let due = change.sent.map_or(first, |sent| first.max(sent + COLLAPSE));
-                *change = PendingChange { due, sent: change.sent, ..new };
-            });
-            return true;
-        }
-        if self.pending.len() >= MAX_PENDING {
+        if self.pending.len() >= MAX_PENDING && !self.pending.contains_key(&recipient) {
             return false;
         }
-        self.queue.insert((new.due, recipient.clone()));
-        self.pending.insert(recipient, new);
+        let first = now + SETTLE;
+        let new = PendingChange { changed: now, due: first, sent: None, attempts: 0, is_answered: false };
+        self.pending.entry(recipient.clone()).or_insert(new);
+        self.plan(recipient, |change| {
+            let due = change.sent.map_or(first, |sent| first.max(sent + COLLAPSE));
+            *change = PendingChange { due, sent: change.sent, ..new };
+        });
         true
     }
 
@@ -183,13 +179,9 @@ impl Notifications {
     /// Changes an entry and its place in the queue.
     fn plan(&mut self, recipient: Recipient, update: impl FnOnce(&mut PendingChange)) {
         let Some(change) = self.pending.get_mut(&recipient) else { return };
-        let before = change.due;
+        self.queue.remove(&(change.due, recipient.clone()));
         update(change);
-        let due = change.due;
-        let mut entry = (before, recipient);
-        self.queue.remove(&entry);
-        entry.0 = due;
-        self.queue.insert(entry);
+        self.queue.insert((change.due, recipient));
     }
 }
 

@@ -1,7 +1,7 @@
 //! The NOTIFY settings, and the addresses that count as secondaries.
 
 use std::fmt;
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::net::{IpAddr, SocketAddr};
 use std::str::FromStr;
 
 use crate::zone::Name;
@@ -104,9 +104,8 @@ impl SecondarySettings {
 
     /// Whether a name server's address is a node of this cluster. `members` are the other nodes.
     pub fn is_own(&self, server: IpAddr, mut members: impl Iterator<Item = IpAddr>) -> bool {
-        let unspecified = [IpAddr::V4(Ipv4Addr::UNSPECIFIED), IpAddr::V6(Ipv6Addr::UNSPECIFIED)];
         let mut own = self.own.iter().chain(&self.shared).map(SocketAddr::ip);
-        unspecified.contains(&server) || own.any(|own| own == server) || members.any(|member| member == server)
+        server.is_unspecified() || own.any(|own| own == server) || members.any(|member| member == server)
     }
 }
 

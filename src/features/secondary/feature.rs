@@ -12,7 +12,7 @@ use super::{catalog_request, commands, handlers, warnings};
 use crate::admin::Needs::{Admin, Reader};
 use crate::admin::routes::{ApiRoute, on};
 use crate::cli::CommandSpec;
-use crate::cluster::{ClusterFacts, Notice, Parts, Problem, Reports, Responders, ServedZones, Status, Tasks};
+use crate::cluster::{ClusterFacts, Notice, Parts, Problem, Reports, Responders, Status, Tasks};
 use crate::config::Config;
 use crate::features::Feature;
 use crate::host::unix_time;
@@ -44,16 +44,7 @@ impl Feature for SecondaryFeature {
 
     fn start(self: Arc<Self>, config: &Config, parts: &mut Parts, tasks: &mut Tasks) {
         self.reconfigure(config);
-        let notifier = Notifier {
-            zones: parts.get(),
-            status_handle: self.cluster.status_handle.clone(),
-            resolver: parts.get(),
-            settings: self.settings.subscribe(),
-            served: parts.get::<ServedZones>().0,
-            metrics: parts.get(),
-            audit: parts.get(),
-        };
-        tasks.spawn_named("the NOTIFY sender", notifier.run(tasks.stop()));
+        tasks.spawn_until_stop("the NOTIFY sender", Notifier::new(&self, parts).run());
         let NotifiedZones(notified) = parts.take();
         let (refresh, late) =
             RefreshJob::new(self.cluster.clone(), (parts.get(), parts.get()), notified, self.mirrors.clone());

@@ -25,6 +25,6 @@ pub use adoption::Adopted;
 pub(crate) use catalog_request::KEEP_CATALOG;
 pub(crate) use handlers::{MIRROR, follow_command};
 pub use handlers::{MirrorReport, MirrorRequest};
-pub use notifier::Notifier;
+
 pub(crate) use properties::removed_properties;
 pub(crate) use state::{NotifiedZones, SecondaryFeature};

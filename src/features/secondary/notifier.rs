@@ -10,19 +10,18 @@ use domain::base::iana::Rcode;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
-use tokio_util::sync::CancellationToken;
 
 use super::name_servers::{self, NameServers};
 use super::notify_message::{code_of, exchange, notify_message, serial_in, soa_query};
+use super::state::SecondaryFeature;
 use crate::access::{ClientAction, CredentialKind, Requester};
 use crate::audit::AuditJournal;
+use crate::cluster::{Parts, ServedZones};
 use crate::cluster_state::ZoneKind;
 use crate::host::random;
 use crate::metrics::Metrics;
-use crate::node::NodeStatus;
 use crate::pace::pause_after;
 use crate::ports::{Published, StatusHandle};
-use crate::resolver::ResolverSlot;
 use crate::secondary::{Notifications, NotifyMode, Recipient, SecondarySettings};
 use crate::zone::{Name, ZoneSet, serial_gt};
 
@@ -36,22 +35,31 @@ const MEMBERS_AGE: Duration = Duration::from_secs(1);
 const MAX_TROUBLED: usize = 1000;
 
 /// The task that notifies secondaries.
-#[derive(Debug)]
-pub struct Notifier {
+pub(super) struct Notifier {
     /// The written zones.
-    pub zones: watch::Receiver<Arc<ZoneSet>>,
+    zones: watch::Receiver<Arc<ZoneSet>>,
     /// The members.
-    pub status_handle: StatusHandle,
-    /// Resolves the names of name servers.
-    pub resolver: Arc<ResolverSlot>,
+    status_handle: StatusHandle,
     /// The settings, which may change.
-    pub settings: watch::Receiver<SecondarySettings>,
+    settings: watch::Receiver<SecondarySettings>,
     /// The zones of the base and of each view, with the TSIG keys and the access rules.
-    pub served: Arc<Published>,
+    served: Arc<Published>,
     /// Counts messages.
-    pub metrics: Arc<Metrics>,
+    metrics: Arc<Metrics>,
     /// Records the use of keys.
-    pub audit: Arc<AuditJournal>,
+    audit: Arc<AuditJournal>,
+    began: Instant,
+    name_servers: NameServers,
+    notifications: Notifications,
+    /// The serials by origin. Here and in each recipient, the origin of a view's zone is qualified.
+    serials: HashMap<Name, u64>,
+    /// Changed zones whose name servers are not looked up yet.
+    unresolved: BTreeSet<Name>,
+    lookups: JoinSet<FoundServers>,
+    exchanges: JoinSet<Exchanged>,
+    next_status: Instant,
+    /// The last problem with each secondary.
+    troubled: BTreeMap<SocketAddr, String>,
 }
 
 /// The addresses of a zone's name servers.
@@ -66,55 +74,32 @@ struct Exchanged {
     answer: std::io::Result<Vec<u8>>,
 }
 
-/// The task's state.
-struct Work {
-    began: Instant,
-    notifier: Notifier,
-    name_servers: NameServers,
-    notifications: Notifications,
-    /// The serials by origin. Here and in each recipient, the origin of a view's zone is qualified.
-    serials: HashMap<Name, u64>,
-    /// Changed zones whose name servers are not looked up yet.
-    unresolved: BTreeSet<Name>,
-    lookups: JoinSet<FoundServers>,
-    exchanges: JoinSet<Exchanged>,
-    node_status: Arc<NodeStatus>,
-    next_status: Instant,
-    /// The last problem with each secondary.
-    troubled: BTreeMap<SocketAddr, String>,
-}
-
 impl Notifier {
-    /// Runs until `stop`. All zones count as changed when the node has joined its cluster: if it was responsible for a
-    /// secondary before a short stop, no other node has notified it of the last changes.
-    pub async fn run(self, stop: CancellationToken) {
-        if stop
-            .run_until_cancelled(self.status_handle.wait_for(|status| status.readiness.state.runs_jobs()))
-            .await
-            .is_none()
-        {
-            return;
-        }
-        let mut work = Work {
+    pub(super) fn new(feature: &SecondaryFeature, parts: &Parts) -> Notifier {
+        Notifier {
+            zones: parts.get(),
+            status_handle: feature.cluster.status_handle.clone(),
+            settings: feature.settings.subscribe(),
+            served: parts.get::<ServedZones>().0,
+            metrics: parts.get(),
+            audit: parts.get(),
             began: Instant::now(),
-            name_servers: NameServers::new(self.resolver.clone()),
+            name_servers: NameServers::new(parts.get()),
             notifications: Notifications::default(),
             serials: HashMap::new(),
             unresolved: BTreeSet::new(),
             lookups: JoinSet::new(),
             exchanges: JoinSet::new(),
-            node_status: self.status_handle.last_members(),
             next_status: Instant::now(),
             troubled: BTreeMap::new(),
-            notifier: self,
-        };
-        work.note_changes();
-        stop.run_until_cancelled(work.run()).await;
+        }
     }
-}
 
-impl Work {
-    async fn run(&mut self) {
+    /// Runs until the node ends. All zones count as changed when the node has joined its cluster: if it was responsible for a
+    /// secondary before a short stop, no other node has notified it of the last changes.
+    pub(super) async fn run(mut self) {
+        self.status_handle.wait_for(|status| status.readiness.state.runs_jobs()).await;
+        self.note_changes();
         let mut next_scan = Instant::now();
         loop {
             let due = self.next_action();
@@ -129,7 +114,7 @@ impl Work {
                         self.note_result(exchanged);
                     }
                 }
-                changed = changed_after(&mut self.notifier.zones, next_scan) => {
+                changed = changed_after(&mut self.zones, next_scan) => {
                     if changed.is_err() {
                         // The node has ended.
                         return;
@@ -159,8 +144,8 @@ impl Work {
 
     /// The zones whose serials have changed since the last call.
     fn changed_zones(&mut self) -> Vec<Name> {
-        self.notifier.zones.mark_unchanged();
-        let served = self.notifier.served.load();
+        self.zones.mark_unchanged();
+        let served = self.served.load();
         let snapshots = std::iter::once(&***served).chain(served.of_views());
         let zones = snapshots.flat_map(|it| it.of_kinds(ZoneKind::is_zone));
         let serials = zones.map(|zone| (zone.overlay().unwrap_or(zone).origin().clone(), zone.serial()));
@@ -174,7 +159,7 @@ impl Work {
 
     /// Whether a recipient's transfer rule selects this view's zone.
     fn gets_zone(&self, Recipient { zone, secondary, key }: &Recipient) -> bool {
-        let (served, origin) = (self.notifier.served.load(), zone.without_view());
+        let (served, origin) = (self.served.load(), zone.without_view());
         let requester = Requester { key: key.clone(), address: secondary.ip() };
         let rule = served.state().decisions().access().rule_for(&requester, ClientAction::Transfer, &origin);
         let own = served.of_view(rule.and_then(|rule| rule.view())).and_then(|zones| zones.get(&origin));
@@ -182,7 +167,7 @@ impl Work {
     }
 
     fn note_changes(&mut self) {
-        let settings = self.notifier.settings.borrow().clone();
+        let settings = self.settings.borrow().clone();
         for zone in self.changed_zones() {
             if settings.notify != NotifyMode::No {
                 settings.also_notify.iter().for_each(|secondary| self.note(&zone, secondary.address));
@@ -194,10 +179,10 @@ impl Work {
     }
 
     fn note(&mut self, zone: &Name, secondary: SocketAddr) {
-        let (keys, now) = (self.notifier.settings.borrow().keys_for(secondary), self.now());
+        let (keys, now) = (self.settings.borrow().keys_for(secondary), self.now());
         for recipient in keys.into_iter().map(|key| Recipient { zone: zone.clone(), secondary, key }) {
             if self.gets_zone(&recipient) && !self.notifications.note(recipient, now) {
-                self.notifier.metrics.notifies_unanswered.inc();
+                self.metrics.notifies_unanswered.inc();
             }
         }
     }
@@ -207,8 +192,8 @@ impl Work {
         while self.lookups.len() < MAX_LOOKUPS
             && let Some(origin) = self.unresolved.pop_first()
         {
-            let zones = self.notifier.zones.borrow().clone();
-            let served = self.notifier.served.load();
+            let zones = self.zones.borrow().clone();
+            let served = self.served.load();
             let Some(names) = served.served_zone(&origin).map(|zone| name_servers::names(zone)) else { continue };
             let zones = origin.view().and_then(|view| served.of_view(Some(&view))).map_or(&zones, |view| view.zones());
             let (mut found, mut outside) = (Vec::new(), Vec::new());
@@ -218,7 +203,7 @@ impl Work {
                     own => found.extend(own),
                 }
             }
-            if outside.is_empty() || !self.notifier.settings.borrow().is_reachable() {
+            if outside.is_empty() || !self.settings.borrow().is_reachable() {
                 self.note_servers(&origin, &found);
                 continue;
             }
@@ -234,8 +219,8 @@ impl Work {
 
     /// Records a change for the name servers of a zone that are not nodes of this cluster.
     fn note_servers(&mut self, zone: &Name, servers: &[IpAddr]) {
-        let settings = self.notifier.settings.borrow().clone();
-        let node_status = self.notifier.status_handle.last_members();
+        let settings = self.settings.borrow().clone();
+        let node_status = self.status_handle.last_members();
         for &server in servers {
             let members = node_status.members.iter().map(|member| member.gossip.ip());
             if settings.source_for(server).is_some() && !settings.is_own(server, members) {
@@ -250,12 +235,12 @@ impl Work {
             return;
         }
         let began = Instant::now();
-        self.node_status = self.notifier.status_handle.members().await;
+        let node_status = self.status_handle.members().await;
         self.next_status = Instant::now() + pause_after(began.elapsed(), MEMBERS_AGE);
-        let live = self.node_status.members.iter().filter(|member| member.this_node || member.state.is_active());
+        let live = node_status.members.iter().filter(|member| member.this_node || member.state.is_active());
         let live = live.map(|member| member.name.clone()).collect();
         let now = self.now();
-        self.notifications.set_members(&self.node_status.name, live, now);
+        self.notifications.set_members(&node_status.name, live, now);
     }
 
     fn send(&mut self) {
@@ -264,11 +249,11 @@ impl Work {
         }
         let now = self.now();
         let due = self.notifications.take_due(now);
-        let served = self.notifier.served.load();
+        let served = self.served.load();
         for recipient in due.notify {
             if let Some(zone) = served.served_zone(&recipient.zone) {
                 let message = notify_message(random(), zone);
-                self.notifier.metrics.notifies_sent.inc();
+                self.metrics.notifies_sent.inc();
                 self.exchange(recipient, message, now, false);
             }
         }
@@ -277,20 +262,20 @@ impl Work {
             self.exchange(recipient, message, now, true);
         }
         for Recipient { zone, secondary, .. } in due.given_up {
-            self.notifier.metrics.notifies_unanswered.inc();
+            self.metrics.notifies_unanswered.inc();
             tracing::info!(%zone, %secondary, "the secondary does not have the zone's changes; it will refresh by itself");
         }
     }
 
     fn exchange(&mut self, recipient: Recipient, message: Vec<u8>, sent: Duration, is_check: bool) {
-        let settings = self.notifier.settings.borrow().clone();
+        let settings = self.settings.borrow().clone();
         let Some(source) = settings.source_for(recipient.secondary.ip()) else { return };
         let message = match &recipient.key {
             // `status` reports a missing key.
             Some(key) => {
-                let signed = self.notifier.served.load().state().decisions().access().sign(key, &message);
+                let signed = self.served.load().state().decisions().access().sign(key, &message);
                 if signed.is_some() {
-                    self.notifier.audit.used(CredentialKind::Key, &key.to_string(), recipient.secondary.ip());
+                    self.audit.used(CredentialKind::Key, &key.to_string(), recipient.secondary.ip());
                 }
                 signed.unwrap_or(message)
             }
@@ -304,7 +289,7 @@ impl Work {
 
     fn note_result(&mut self, Exchanged { recipient, sent, is_check, answer }: Exchanged) {
         if is_check {
-            let served = self.notifier.served.load().served_zone(&recipient.zone).map(|zone| zone.soa().serial);
+            let served = self.served.load().served_zone(&recipient.zone).map(|zone| zone.soa().serial);
             let has = answer.ok().and_then(|answer| serial_in(&answer));
             // A secondary that does not answer queries of this node was notified, and that has to be enough.
             let is_behind = served.zip(has).is_some_and(|(served, has)| serial_gt(served, has));
@@ -313,7 +298,7 @@ impl Work {
         let (zone, secondary) = (recipient.zone.clone(), recipient.secondary);
         let problem = match answer {
             Ok(answer) => {
-                self.notifier.metrics.notifies_answered.inc();
+                self.metrics.notifies_answered.inc();
                 self.notifications.note_answer(recipient, sent);
                 let code = code_of(&answer);
                 (code != 0).then(|| {
