@@ -50,6 +50,15 @@ pub(crate) struct JsonArgs {
     pub(crate) json: bool,
 }
 
+/// The options of a command that has none of its own.
+#[derive(Args, Debug)]
+pub(crate) struct OutputArgs {
+    #[command(flatten)]
+    pub(crate) control: ControlArgs,
+    #[command(flatten)]
+    pub(crate) json: JsonArgs,
+}
+
 impl JsonArgs {
     /// Prints a result as JSON or as text.
     pub(crate) fn print(&self, value: &impl Serialize, text: impl FnOnce() -> String) -> Result<(), CommandFailure> {

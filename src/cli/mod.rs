@@ -20,7 +20,7 @@ mod zone_arg;
 pub(crate) use age::{ago, span};
 pub(crate) use changes::{WaitArgs, ask_policy, change_policy, change_set, os_user, parse_timeout};
 pub(crate) use confirm::ConfirmArgs;
-pub(crate) use control::{ControlArgs, JsonArgs, ask};
+pub(crate) use control::{ControlArgs, JsonArgs, OutputArgs, ask};
 pub use exit::Exit;
 pub(crate) use exit::{CommandFailure, OrExit};
 pub(crate) use former_names::with_current_name;

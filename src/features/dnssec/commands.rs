@@ -7,7 +7,7 @@ use anyhow::{anyhow, ensure};
 use super::handlers::{ROLL_KEY, RollKey, SIGN, SIGNED_ZONES, SignZone, UNSIGN, UnsignZone};
 use super::key_files::KeyFiles;
 use super::report::SignedZone;
-use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, ZoneArg, print, print_json, span, wrap};
+use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, OutputArgs, ZoneArg, print, span, wrap};
 use crate::host::wall_ms;
 
 /// The shortest time between changes of a key, in days. A change takes some days.
@@ -19,7 +19,7 @@ pub(crate) enum DnssecCommand {
     /// Signs a zone, and prints the DS record for its parent zone
     Sign(SignArgs),
     /// Lists the signed zones, their next step, and any action that you must take
-    List(SignedArgs),
+    List(OutputArgs),
     /// Shows a signed zone with its DS records and its next step
     Show(ZoneArgs),
     /// Starts or schedules a key rollover; the old key stays until it has expired from caches
@@ -91,14 +91,6 @@ pub(crate) struct ZoneArgs {
 }
 
 #[derive(clap::Args, Debug)]
-pub(crate) struct SignedArgs {
-    #[command(flatten)]
-    control: ControlArgs,
-    #[command(flatten)]
-    json: JsonArgs,
-}
-
-#[derive(clap::Args, Debug)]
 pub(crate) struct UnsignArgs {
     #[command(flatten)]
     zone: ZoneArg,
@@ -131,14 +123,11 @@ pub(crate) fn run(command: &DnssecCommand) -> Result<Exit, CommandFailure> {
         }
         DnssecCommand::List(args) => {
             let signed = args.control.ask(SIGNED_ZONES)?;
-            if args.json.json {
-                print_json(&signed)?;
-            } else if signed.is_empty() {
-                print("the cluster signs no zone; `grapevine dnssec sign ORIGIN` signs one\n")?;
-            } else {
-                let now_s = wall_ms() / 1000;
-                print(&signed.iter().map(|zone| describe(zone, now_s)).collect::<Vec<_>>().join("\n"))?;
-            }
+            let now_s = wall_ms() / 1000;
+            args.json.print(&signed, || match signed.is_empty() {
+                true => "the cluster signs no zone; `grapevine dnssec sign ORIGIN` signs one\n".to_owned(),
+                false => signed.iter().map(|zone| describe(zone, now_s)).collect::<Vec<_>>().join("\n"),
+            })?;
         }
         DnssecCommand::Show(ZoneArgs { zone, control, json }) => {
             // An earlier release ignores the filter.
@@ -165,7 +154,7 @@ pub(crate) fn run(command: &DnssecCommand) -> Result<Exit, CommandFailure> {
 }
 
 fn show(signed: &SignedZone, json: &JsonArgs) -> Result<(), CommandFailure> {
-    if json.json { print_json(signed) } else { print(&describe(signed, wall_ms() / 1000)) }
+    json.print(signed, || describe(signed, wall_ms() / 1000))
 }
 
 fn describe(signed: &SignedZone, now_s: u64) -> String {

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use serde::Serialize;
 
 use super::rotation::ROTATE_KEY;
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, OrExit, print, print_json};
+use crate::cli::{CommandFailure, Exit, JsonArgs, OrExit, OutputArgs};
 use crate::gossip::{ClusterKey, Keyring};
 
 /// Generates a cluster key
@@ -27,15 +27,7 @@ pub(crate) enum KeysCommand {
     /// Rotates the cluster key on all nodes, and removes the old key
     ///
     /// Service is not interrupted. All nodes must be running and able to write their key files.
-    Rotate(KeysRotateArgs),
-}
-
-#[derive(clap::Args, Debug)]
-pub(crate) struct KeysRotateArgs {
-    #[command(flatten)]
-    control: ControlArgs,
-    #[command(flatten)]
-    json: JsonArgs,
+    Rotate(OutputArgs),
 }
 
 /// The result. The key itself is only included if it is in no file.
@@ -66,14 +58,10 @@ pub(crate) fn run(args: &KeygenArgs) -> Result<Exit, CommandFailure> {
         Keyring::save_new(path, &key).or_exit(Exit::No)?;
     }
     let id = key.id().to_string();
-    match (&args.file, args.json.json) {
-        (Some(path), true) => print_json(&NewKey { id, file: Some(path.clone()), key: None })?,
-        (None, true) => print_json(&NewKey { id, file: None, key: Some(key.to_base64()) })?,
-        (Some(path), false) => {
-            let path = path.display();
-            print(&format!("key {id} is in {path}; copy it to every node and start each with --key-file {path}\n"))?;
-        }
-        (None, false) => print(&format!("{}\n", key.to_base64()))?,
-    }
+    let new = NewKey { id: id.clone(), file: args.file.clone(), key: args.file.is_none().then(|| key.to_base64()) };
+    args.json.print(&new, || match args.file.as_ref().map(|path| path.display()) {
+        Some(path) => format!("key {id} is in {path}; copy it to every node and start each with --key-file {path}\n"),
+        None => format!("{}\n", key.to_base64()),
+    })?;
     Ok(Exit::Ok)
 }

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use super::handlers::{LIST_VIEWS, ViewReport, ViewRequest, ViewVerb};
 use crate::cli::{
-    Alignment, CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, TextTable, ask, change_set, print, print_json,
-    print_set, warn,
+    Alignment, CommandFailure, ConfirmArgs, Exit, OutputArgs, TextTable, ask, change_set, print, print_json, print_set,
+    warn,
 };
 use crate::client::{ClientError, ControlClient};
 use crate::cluster::ZONES;
@@ -42,14 +42,6 @@ pub(crate) enum ViewCommand {
         #[command(flatten)]
         confirm: ConfirmArgs,
     },
-}
-
-#[derive(clap::Args, Debug)]
-pub(crate) struct OutputArgs {
-    #[command(flatten)]
-    control: ControlArgs,
-    #[command(flatten)]
-    json: JsonArgs,
 }
 
 #[derive(clap::Args, Debug)]

@@ -7,6 +7,14 @@ use crate::features::access::credentials::{
 };
 use crate::host::wall_ms;
 
+#[derive(clap::Args, Debug)]
+pub(crate) struct ListArgs {
+    #[command(flatten)]
+    pub(super) control: ControlArgs,
+    #[command(flatten)]
+    pub(super) output: LongArgs,
+}
+
 /// The flags of a list whose JSON is older than authors and last uses.
 #[derive(clap::Args, Debug)]
 pub(super) struct LongArgs {
@@ -25,13 +33,13 @@ pub(crate) fn find(args: &ControlArgs, kind: CredentialKind) -> Result<Credentia
     Ok(report)
 }
 
-impl LongArgs {
+impl ListArgs {
     /// Prints the long JSON if that is wanted. Returns whether it was.
-    pub(super) fn print_long(&self, args: &ControlArgs, kind: CredentialKind) -> Result<bool, CommandFailure> {
-        if self.long {
-            print_json(&find(args, kind)?)?;
+    pub(super) fn print_long(&self, kind: CredentialKind) -> Result<bool, CommandFailure> {
+        if self.output.long {
+            print_json(&find(&self.control, kind)?)?;
         }
-        Ok(self.long)
+        Ok(self.output.long)
     }
 }
 

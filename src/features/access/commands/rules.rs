@@ -1,9 +1,9 @@
 //! `grapevine access`: what clients may do with the zones.
 
-use super::credentials::{self, LongArgs, unknown};
+use super::credentials::{self, ListArgs, unknown};
 use super::revocation::revoke;
 use crate::access::{CredentialKind, RefusalReason, RefusedAttempts};
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ago, ask, print, print_json, warn, warn_of_missing};
+use crate::cli::{CommandFailure, ControlArgs, Exit, OutputArgs, ago, ask, print, print_json, warn, warn_of_missing};
 use crate::features::access::credentials::{REFUSED, RefusedOn};
 use crate::features::access::handlers::{ADD_RULE, AddedRule, REMOVE_RULE, RULES};
 use crate::host::wall_ms;
@@ -18,9 +18,9 @@ pub(crate) enum AccessCommand {
     /// Removes a rule
     Remove(RuleArgs),
     /// Lists the rules, with their creator and last use
-    List(AccessListArgs),
+    List(ListArgs),
     /// Lists refused clients, each with the command that would allow it
-    Refused(AccessRefusedArgs),
+    Refused(OutputArgs),
 }
 
 const EXAMPLES: &str = "\
@@ -43,22 +43,6 @@ pub(crate) struct RuleArgs {
     view: Option<ViewName>,
     #[command(flatten)]
     control: ControlArgs,
-}
-
-#[derive(clap::Args, Debug)]
-pub(crate) struct AccessListArgs {
-    #[command(flatten)]
-    control: ControlArgs,
-    #[command(flatten)]
-    output: LongArgs,
-}
-
-#[derive(clap::Args, Debug)]
-pub(crate) struct AccessRefusedArgs {
-    #[command(flatten)]
-    control: ControlArgs,
-    #[command(flatten)]
-    json: JsonArgs,
 }
 
 impl RuleArgs {
@@ -89,8 +73,8 @@ pub(crate) fn run(command: &AccessCommand) -> Result<Exit, CommandFailure> {
     Ok(Exit::Ok)
 }
 
-fn list(args: &AccessListArgs) -> Result<(), CommandFailure> {
-    if args.output.print_long(&args.control, CredentialKind::Rule)? {
+fn list(args: &ListArgs) -> Result<(), CommandFailure> {
+    if args.print_long(CredentialKind::Rule)? {
         return Ok(());
     }
     let rules = args.control.ask(RULES)?;
@@ -104,7 +88,7 @@ fn list(args: &AccessListArgs) -> Result<(), CommandFailure> {
     print(&credentials::table(["RULE"], rules.into_iter().map(|rule| [rule]).collect(), &known))
 }
 
-fn refused(args: &AccessRefusedArgs) -> Result<(), CommandFailure> {
+fn refused(args: &OutputArgs) -> Result<(), CommandFailure> {
     let report = args.control.ask(REFUSED)?;
     if args.json.json {
         return print_json(&report);

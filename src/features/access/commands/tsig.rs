@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use super::credentials::{self, LongArgs};
+use super::credentials::{self, ListArgs};
 use super::revocation::revoke;
 use crate::access::CredentialKind;
 use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ask, print, print_json, warn_of_missing};
@@ -19,7 +19,7 @@ pub(crate) enum TsigCommand {
     /// Generates a key, or imports existing keys
     Add(TsigAddArgs),
     /// Lists the keys with their creator and last use, without secrets
-    List(TsigListArgs),
+    List(ListArgs),
     /// Prints a key with its secret, for use in other programs
     Show(TsigShowArgs),
     /// Removes a key; its access rules stay, and apply to a new key of that name
@@ -42,14 +42,6 @@ pub(crate) struct TsigAddArgs {
     from: Option<PathBuf>,
     #[command(flatten)]
     control: ControlArgs,
-}
-
-#[derive(clap::Args, Debug)]
-pub(crate) struct TsigListArgs {
-    #[command(flatten)]
-    control: ControlArgs,
-    #[command(flatten)]
-    output: LongArgs,
 }
 
 #[derive(clap::Args, Debug)]
@@ -116,8 +108,8 @@ fn add(args: &TsigAddArgs) -> Result<Exit, CommandFailure> {
     Ok(exit)
 }
 
-fn list(args: &TsigListArgs) -> Result<Exit, CommandFailure> {
-    if args.output.print_long(&args.control, CredentialKind::Key)? {
+fn list(args: &ListArgs) -> Result<Exit, CommandFailure> {
+    if args.print_long(CredentialKind::Key)? {
         return Ok(Exit::Ok);
     }
     let keys = args.control.ask(TSIG_KEYS)?;

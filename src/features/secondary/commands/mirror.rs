@@ -1,7 +1,8 @@
 //! `grapevine zone mirror`: serves a zone whose primary is outside the cluster.
 
-use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, ask, print, print_json};
-use crate::features::secondary::handlers::{MIRROR, MIRRORS, MirrorRequest};
+use crate::cli::Alignment::{Left, Right};
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, ask, print};
+use crate::features::secondary::handlers::{MIRROR, MIRRORS, MirrorReport, MirrorRequest};
 use crate::zone::Name;
 
 /// Adds a secondary zone; without arguments, lists the secondary zones
@@ -37,29 +38,19 @@ pub(crate) fn run(args: &ZoneMirrorArgs) -> Result<Exit, CommandFailure> {
         return Ok(Exit::Ok);
     }
     let mirrors = ask(client.send(MIRRORS))?;
-    if args.json.json {
-        print_json(&mirrors)?;
-    } else if mirrors.is_empty() {
-        print("no secondary zones; add one with `grapevine zone mirror ZONE ADDRESS`\n")?;
-    } else {
-        let titles = [
-            ("ZONE", Alignment::Left),
-            ("SERIAL", Alignment::Right),
-            ("PRIMARIES", Alignment::Left),
-            ("PROBLEM", Alignment::Left),
-        ];
-        let mut table = TextTable::new(&titles);
-        for mirror in mirrors {
-            let serial = mirror.serial.map_or("not yet".to_owned(), |serial| serial.to_string());
-            let primaries = mirror.primaries.join(" ");
-            table.row([
-                mirror.origin.to_string(),
-                serial,
-                primaries,
-                mirror.problem.or(mirror.remark).unwrap_or_default(),
-            ]);
-        }
-        print(&table.render())?;
-    }
+    args.json.print(&mirrors, || render(&mirrors))?;
     Ok(Exit::Ok)
+}
+
+fn render(mirrors: &[MirrorReport]) -> String {
+    if mirrors.is_empty() {
+        return "no secondary zones; add one with `grapevine zone mirror ZONE ADDRESS`\n".to_owned();
+    }
+    let mut table = TextTable::new(&[("ZONE", Left), ("SERIAL", Right), ("PRIMARIES", Left), ("PROBLEM", Left)]);
+    for MirrorReport { origin, primaries, serial, problem, remark } in mirrors {
+        let serial = serial.map_or("not yet".to_owned(), |serial| serial.to_string());
+        let problem = problem.as_ref().or(remark.as_ref()).cloned().unwrap_or_default();
+        table.row([origin.to_string(), serial, primaries.join(" "), problem]);
+    }
+    table.render()
 }

@@ -1,6 +1,6 @@
 //! `grapevine ca`: the certificate authority of the web console.
 
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, warn};
+use crate::cli::{CommandFailure, Exit, OutputArgs, warn};
 use crate::cluster::STATUS;
 use crate::features::users::certificate::CERTIFICATE;
 
@@ -11,15 +11,7 @@ pub(crate) enum CaCommand {
     ///
     /// It is constrained to the consoles' current names and addresses. Export it again after you add one, and after `key rotate`.
     /// Nodes with their own certificate do not need it.
-    Show(CaShowArgs),
-}
-
-#[derive(clap::Args, Debug)]
-pub(crate) struct CaShowArgs {
-    #[command(flatten)]
-    control: ControlArgs,
-    #[command(flatten)]
-    json: JsonArgs,
+    Show(OutputArgs),
 }
 
 pub(crate) fn run(CaCommand::Show(args): &CaCommand) -> Result<Exit, CommandFailure> {

@@ -1,7 +1,7 @@
 //! `grapevine token`: tokens for the HTTP interface.
 
 use crate::access::CredentialKind;
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ShowArgs, print, print_json, warn};
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, OutputArgs, ShowArgs, print, print_json, warn};
 use crate::features::access::commands::credentials;
 use crate::features::access::revoke;
 use crate::features::users::token::{ADD_TOKEN, AddToken, REMOVE_TOKEN, TOKENS};
@@ -14,7 +14,7 @@ pub(crate) enum TokenCommand {
     #[command(after_help = EXAMPLES)]
     Add(TokenAddArgs),
     /// Lists the tokens with their creator and last use, without secrets
-    List(TokenListArgs),
+    List(OutputArgs),
     /// Shows a token's scope
     Show(ShowArgs),
     /// Revokes a token on all nodes
@@ -42,14 +42,6 @@ pub(crate) struct TokenAddArgs {
     /// The token's scope: read, records:ZONE, edit:ZONE, admin, …
     #[arg(long, default_value = "read")]
     scope: TokenScope,
-    #[command(flatten)]
-    control: ControlArgs,
-    #[command(flatten)]
-    json: JsonArgs,
-}
-
-#[derive(clap::Args, Debug)]
-pub(crate) struct TokenListArgs {
     #[command(flatten)]
     control: ControlArgs,
     #[command(flatten)]

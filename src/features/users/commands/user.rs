@@ -3,9 +3,7 @@
 use std::net::SocketAddr;
 
 use super::password::{ask_new, hashed};
-use crate::cli::{
-    Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, ShowArgs, TextTable, ago, print, print_json, warn,
-};
+use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, OutputArgs, ShowArgs, TextTable, ago, print, warn};
 use crate::cluster::STATUS;
 use crate::features::access::revoke;
 use crate::features::users::handlers::{ADD_USER, CHANGE_USER, REMOVE_USER, SetUser, USERS, UserReport};
@@ -16,7 +14,7 @@ use crate::users::UserScope;
 #[derive(clap::Subcommand, Debug)]
 pub(crate) enum UserCommand {
     /// Lists the users with their scopes and last logins
-    List(UserListArgs),
+    List(OutputArgs),
     /// Shows a user's scope and last login
     Show(ShowArgs),
     /// Adds a user. Prompts for the password, or reads it from standard input
@@ -72,14 +70,6 @@ pub(crate) struct UserArgs {
     control: ControlArgs,
 }
 
-#[derive(clap::Args, Debug)]
-pub(crate) struct UserListArgs {
-    #[command(flatten)]
-    control: ControlArgs,
-    #[command(flatten)]
-    json: JsonArgs,
-}
-
 pub(crate) fn run(command: &UserCommand) -> Result<Exit, CommandFailure> {
     match command {
         UserCommand::Add(UserAddArgs { name, rights, control }) => {
@@ -100,10 +90,13 @@ pub(crate) fn run(command: &UserCommand) -> Result<Exit, CommandFailure> {
             let exit = revoke(control, CHANGE_USER.with(&change), |(), _| format!("{name} has scope {rights}"))?;
             return warn_of_scope(control, name).map(|()| exit);
         }
-        UserCommand::List(args) => list(args)?,
+        UserCommand::List(args) => {
+            let users = args.control.ask(USERS)?;
+            args.json.print(&users, || render(&users))?;
+        }
         UserCommand::Show(args) => {
             let user = args.select(args.control.ask(USERS)?, |user| Some(&user.name));
-            return args.print("user", user, |user| render(vec![user]));
+            return args.print("user", user, |user| render(&[user]));
         }
         UserCommand::Remove(UserArgs { name, control }) => {
             return revoke(control, REMOVE_USER.with(name), |(), _| format!("{name} was removed"));
@@ -118,26 +111,22 @@ fn warn_of_scope(control: &ControlArgs, name: &str) -> Result<(), CommandFailure
     Ok(())
 }
 
-fn list(args: &UserListArgs) -> Result<(), CommandFailure> {
-    let users = args.control.ask(USERS)?;
-    if args.json.json {
-        return print_json(&users);
-    }
+fn render(users: &[UserReport]) -> String {
     if users.is_empty() {
-        return print("no users yet; `grapevine user add NAME` creates one\n");
+        return "no users yet; `grapevine user add NAME` creates one\n".to_owned();
     }
-    print(&render(users))
-}
-
-fn render(users: Vec<UserReport>) -> String {
     let columns = [("USER", Alignment::Left), ("SCOPE", Alignment::Left), ("LAST LOGIN", Alignment::Left)];
     let mut table = TextTable::new(&columns);
     for UserReport { name, rights, last_use, has_conflict, .. } in users {
-        let last = last_use.map_or_else(
+        let last = last_use.as_ref().map_or_else(
             || "never".to_owned(),
             |last| format!("{} from {} at {}", ago(last.at_ms, wall_ms()), last.client, last.node),
         );
-        table.row([name, if has_conflict { format!("{rights} (conflict)") } else { rights.to_string() }, last]);
+        table.row([
+            name.clone(),
+            if *has_conflict { format!("{rights} (conflict)") } else { rights.to_string() },
+            last,
+        ]);
     }
     table.render()
 }
