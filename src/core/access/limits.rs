@@ -1,6 +1,7 @@
 //! The records that a client may change: some names and some types. Update rules have such limits, and so do API
 //! tokens.
 
+use std::collections::BTreeSet;
 use std::fmt;
 
 use super::rule::RuleError;
@@ -56,21 +57,13 @@ impl RecordLimits {
 
     /// Reads the words `NAMES` and `TYPES`. If they are missing, everything is covered.
     pub(super) fn of_rule(names: Option<&str>, types: Option<&str>) -> Result<RecordLimits, RuleError> {
-        Ok(RecordLimits {
-            names: read_names(names)?,
-            types: types.filter(|it| *it != "all").map_or(Ok(TypeLimit::All), read_types)?,
-        })
+        Ok(RecordLimits { names: read_names(names)?, types: types.map_or(Ok(TypeLimit::All), read_types)? })
     }
 
     /// Reads the same words for a token. Without types, the records that configure the whole zone are not covered.
     /// `all` stands for every type.
     pub fn of_token(names: Option<&str>, types: Option<&str>) -> Result<RecordLimits, RuleError> {
-        let types = match types {
-            None => Ok(TypeLimit::Ordinary),
-            Some("all") => Ok(TypeLimit::All),
-            Some(types) => read_types(types),
-        };
-        Ok(RecordLimits { names: read_names(names)?, types: types? })
+        Ok(RecordLimits { names: read_names(names)?, types: types.map_or(Ok(TypeLimit::Ordinary), read_types)? })
     }
 
     /// Why the names match nothing in these zones, and what was probably meant. Names in limits are absolute.
@@ -106,13 +99,7 @@ impl RecordLimits {
 
     /// The words of a token's scope. `escape` prints a name.
     pub fn words(&self, escape: impl Fn(&Name) -> String) -> Vec<String> {
-        let names = match &self.names {
-            NameLimit::All => "all".to_owned(),
-            NameLimit::Exactly(name) => escape(name),
-            NameLimit::Below(name) => format!("*.{}", escape(name)),
-            NameLimit::Label { text, .. } => format!("{text}.*"),
-            NameLimit::Own => "self".to_owned(),
-        };
+        let names = self.names.text(escape);
         match &self.types {
             TypeLimit::Ordinary if self.names == NameLimit::All => Vec::new(),
             TypeLimit::Ordinary => vec![names],
@@ -161,18 +148,28 @@ impl RecordLimits {
     }
 }
 
+impl NameLimit {
+    /// Its word in a rule or a scope. `escape` prints a name.
+    fn text(&self, escape: impl Fn(&Name) -> String) -> String {
+        match self {
+            NameLimit::All => "all".to_owned(),
+            NameLimit::Exactly(name) => escape(name),
+            NameLimit::Below(name) => format!("*.{}", escape(name)),
+            NameLimit::Label { text, .. } => format!("{text}.*"),
+            NameLimit::Own => "self".to_owned(),
+        }
+    }
+}
+
 /// As at the end of a rule: a space before each word, and nothing if all is covered.
 impl fmt::Display for RecordLimits {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match &self.names {
-            NameLimit::All if !matches!(self.types, TypeLimit::Only(_)) => {}
-            NameLimit::All => f.write_str(" all")?,
-            NameLimit::Exactly(name) => write!(f, " {name}")?,
-            NameLimit::Below(name) => write!(f, " *.{name}")?,
-            NameLimit::Label { text, .. } => write!(f, " {text}.*")?,
-            NameLimit::Own => f.write_str(" self")?,
+        let names = self.names.text(Name::to_string);
+        match &self.types {
+            TypeLimit::Only(types) => write!(f, " {names} {}", joined(types)),
+            _ if self.names == NameLimit::All => Ok(()),
+            _ => write!(f, " {names}"),
         }
-        if let TypeLimit::Only(types) = &self.types { write!(f, " {}", joined(types)) } else { Ok(()) }
     }
 }
 
@@ -213,20 +210,13 @@ pub fn within(
             permitted.push(change);
             continue;
         };
-        let only = |limits: &&&RecordLimits| match &limits.types {
-            TypeLimit::Only(types) => Some(types.clone()),
-            TypeLimit::All | TypeLimit::Ordinary => None,
+        let listed = at_owner.iter().map(|it| if let TypeLimit::Only(types) = &it.types { Some(types) } else { None });
+        let Some(listed) = listed.collect::<Option<Vec<_>>>() else {
+            permitted.push(change);
+            continue;
         };
-        match at_owner.iter().map(only).collect::<Option<Vec<_>>>() {
-            None => permitted.push(change),
-            Some(types) => {
-                let mut types: Vec<RecordType> = types.concat();
-                types.sort_unstable();
-                types.dedup();
-                let remove = |rtype| Change::RemoveRrset { owner: owner.clone(), rtype };
-                permitted.extend(types.into_iter().filter(|rtype| !stays(*rtype)).map(remove));
-            }
-        }
+        let types = BTreeSet::from_iter(listed.into_iter().flatten().copied().filter(|rtype| !stays(*rtype)));
+        permitted.extend(types.into_iter().map(|rtype| Change::RemoveRrset { owner: owner.clone(), rtype }));
     }
     Ok(permitted)
 }
@@ -256,6 +246,9 @@ fn read_names(text: Option<&str>) -> Result<NameLimit, RuleError> {
 }
 
 fn read_types(text: &str) -> Result<TypeLimit, RuleError> {
+    if text == "all" {
+        return Ok(TypeLimit::All);
+    }
     let types = text.split(',').map(|text| text.parse().map_err(|_| RuleError(format!("{text} is not a type"))));
     types.collect::<Result<_, _>>().map(TypeLimit::Only)
 }

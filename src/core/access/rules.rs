@@ -57,9 +57,10 @@ impl Access {
         from.take_while(move |((own, _), _)| *own == key).map(|(_, rule)| rule)
     }
 
-    /// The rules that can apply to a client.
-    fn candidates(&self, requester: &Requester) -> impl Iterator<Item = &AccessRule> + use<'_> {
-        requester.key.as_ref().map(|key| self.rules_of(Some(key))).into_iter().flatten().chain(self.rules_of(None))
+    /// The rules that allow a client an action in a zone, for at least some names.
+    fn covering(&self, requester: &Requester, action: ClientAction, zone: &Name) -> impl Iterator<Item = &AccessRule> {
+        let of_key = requester.key.as_ref().map(|key| self.rules_of(Some(key))).into_iter().flatten();
+        of_key.chain(self.rules_of(None)).filter(move |rule| rule.covers(requester, action, zone))
     }
 
     /// A message of this node, signed with a key. `None` if there is no such key.
@@ -79,19 +80,14 @@ impl Access {
 
     /// The rule that allows it, and selects the view.
     pub fn rule_for(&self, requester: &Requester, action: ClientAction, zone: &Name) -> Option<&AccessRule> {
-        self.candidates(requester)
-            .filter(|rule| rule.covers(requester, action, zone))
-            .min_by_key(|rule| Reverse(rule.precedence()))
+        self.covering(requester, action, zone).min_by_key(|rule| Reverse(rule.precedence()))
     }
 
     /// The view that an update changes: that of the highest rule for one of its records, or else for its zone.
     pub fn view_for_update(&self, requester: &Requester, zone: &Name, changes: &[Change]) -> Option<&ViewName> {
-        let rules = self.candidates(requester).filter(|rule| rule.covers(requester, ClientAction::Update, zone));
-        rules
-            .min_by_key(|rule| {
-                Reverse((rule.records().covers_any(requester.key.as_ref(), zone, changes), rule.precedence()))
-            })?
-            .view()
+        let is_concerned = |rule: &AccessRule| rule.records().covers_any(requester.key.as_ref(), zone, changes);
+        let rules = self.covering(requester, ClientAction::Update, zone);
+        rules.min_by_key(|rule| Reverse((is_concerned(rule), rule.precedence())))?.view()
     }
 
     /// Checks the changes of an update, see [`within`]. Returns the changes to apply, or the rule that is missing.
@@ -102,10 +98,8 @@ impl Access {
         changes: Vec<Change>,
     ) -> Result<PermittedUpdate, MissingRule> {
         let (zone, view, own) = (&served.origin().without_view(), served.origin().view(), requester.key.as_ref());
-        let rules: Vec<&AccessRule> = self
-            .candidates(requester)
-            .filter(|rule| rule.covers(requester, ClientAction::Update, zone) && rule.view() == view.as_ref())
-            .collect();
+        let rules = self.covering(requester, ClientAction::Update, zone);
+        let rules = Vec::from_iter(rules.filter(|rule| rule.view() == view.as_ref()));
         let view = view.map(|view| format!(" view={view}")).unwrap_or_default();
         let missing = |detail: String| MissingRule(format!("{requester} update {zone}{detail}{view}"));
         if rules.is_empty() {

@@ -94,7 +94,8 @@ pub struct RefusedReport {
 /// The last uses that the members know.
 pub(crate) struct KnownUses {
     last: BTreeMap<Credential, LastUse>,
-    silent: Vec<SilentMember>,
+    /// The members that did not answer.
+    pub(crate) silent: Vec<SilentMember>,
 }
 
 pub(crate) const CREDENTIALS: ApiRequest<(), CredentialsReport> =
@@ -142,11 +143,6 @@ impl KnownUses {
         let last = self.last.get(&Credential { kind, name: name.to_owned() })?;
         let is_of_former = made.is_some_and(|made| last.at_ms + CLOCKS_DIFFER_MS < made.at_ms);
         (!is_of_former).then(|| last.clone())
-    }
-
-    /// The members that did not answer.
-    pub(crate) fn unknown_on(&self) -> Vec<SilentMember> {
-        self.silent.clone()
     }
 }
 

@@ -99,10 +99,8 @@ pub(crate) async fn remove_key(
     caller: Caller,
     body: Bytes,
 ) -> Result<(Confirmation, Json<()>), ApiError> {
-    Ok((
-        shared.revoke(RowChange::remove::<TsigKey>(&read::<Name>(&body)?.to_string()).into(), &caller).await?,
-        Json(()),
-    ))
+    let removal = RowChange::remove::<TsigKey>(&read::<Name>(&body)?.to_string());
+    Ok((shared.revoke(removal.into(), &caller).await?, Json(())))
 }
 
 pub(crate) const RULES: ApiRequest<(), Vec<String>> = get("/v1/access", "The access rules for DNS clients");

@@ -133,24 +133,20 @@ impl AccessFeature {
             .unwrap_or_else(|_| self.cluster.status_handle.last_members())
     }
 
-    /// Makes several attempts that overlap, because a long step can begin on either node while a request is under way.
+    /// Repeats the request until the member confirms. The attempts overlap, because a long step can begin on either node
+    /// while a request is under way.
     async fn confirmed_in_time(&self, member: &MemberStatus, revocations: &Revocations) {
         let attempt = |number: u32| async move {
             sleep(CONFIRM_TIME / 3 * number).await;
-            self.confirmed_by(member, revocations).await
+            let request = ApplyRevocations(revocations.clone());
+            while self.cluster.members.ask_urgently(member.gossip, request.clone(), CONFIRM_TIME).await.is_err() {
+                sleep(10 * AGAIN).await;
+            }
         };
         tokio::select! {
             () = attempt(0) => {}
             () = attempt(1) => {}
             () = attempt(2) => {}
-        }
-    }
-
-    /// Repeats the request until the member confirms.
-    async fn confirmed_by(&self, member: &MemberStatus, revocations: &Revocations) {
-        let request = ApplyRevocations(revocations.clone());
-        while self.cluster.members.ask_urgently(member.gossip, request.clone(), CONFIRM_TIME).await.is_err() {
-            sleep(10 * AGAIN).await;
         }
     }
 

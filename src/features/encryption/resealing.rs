@@ -106,7 +106,8 @@ impl Job for SealUrlsJob {
                 let (zones, zone) = (Arc::clone(&cluster.zones.load()), policy_zone());
                 let changes = zones.get(&zone).map(|policy| sealer.seal_lists(policy, false));
                 let changes = changes.filter(|changes| !changes.is_empty());
-                changes.map(|changes| Command::Edit(Edit { zone, changes, serial: None, source: source(NOTE) }))
+                let source = EditSource::system(NOTE);
+                changes.map(|changes| Command::Edit(Edit { zone, changes, serial: None, source }))
             }
         };
         if let Some(command) = command {
@@ -119,8 +120,4 @@ impl Job for SealUrlsJob {
 
 fn reseal(trouble: Trouble, note: &str) -> Command {
     Command::system(EntryChange::Reseal(trouble), note.to_owned())
-}
-
-fn source(note: &str) -> EditSource {
-    EditSource::system(note)
 }

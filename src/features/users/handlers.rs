@@ -70,7 +70,7 @@ pub(crate) async fn list(State(shared): Ctx) -> Json<Vec<UserReport>> {
         let (name, rights) = (user.name.clone(), user.rights.clone());
         let has_conflict = decisions.tables().has_trouble::<User>(&user.key(), Trouble::Conflict);
         let warning = rights.scope.warning(&origins);
-        UserReport { name, rights, made, last_use, unknown_on: uses.unknown_on(), has_conflict, warning }
+        UserReport { name, rights, made, last_use, unknown_on: uses.silent.clone(), has_conflict, warning }
     };
     let mut users: Vec<UserReport> = decisions.tables().all().map(report).collect();
     users.sort_by(|a, b| a.name.cmp(&b.name));
@@ -102,10 +102,8 @@ pub(crate) async fn remove(
     caller: Caller,
     body: Bytes,
 ) -> Result<(Confirmation, Json<()>), ApiError> {
-    Ok((
-        shared.access.revoke(RowChange::remove::<User>(&User::key_of(&read::<String>(&body)?)).into(), &caller).await?,
-        Json(()),
-    ))
+    let removal = RowChange::remove::<User>(&User::key_of(&read::<String>(&body)?));
+    Ok((shared.access.revoke(removal.into(), &caller).await?, Json(())))
 }
 
 impl UsersFeature {

@@ -170,20 +170,13 @@ pub(crate) async fn session(State(shared): Ctx, caller: Caller) -> Response {
 pub(crate) const LOG_IN: ApiRequest<LogIn, SessionReport> =
     post_body("/v1/session", "Log in; the response sets a cookie that all nodes accept");
 
-pub(crate) async fn log_in(State(shared): Ctx, caller: Caller, body: Bytes) -> Response {
-    let LogIn { name, password } = match read(&body) {
-        Ok(request) => request,
-        Err(refusal) => return refusal.into_response(),
-    };
-    match shared.check_password(&caller, name.trim(), password).await {
-        Ok(user) => {
-            if let Some(client) = caller.address() {
-                shared.audit.used(CredentialKind::Person, &user.name, client);
-            }
-            shared.begin_session(&user, &caller, None)
-        }
-        Err(refusal) => refusal,
+pub(crate) async fn log_in(State(shared): Ctx, caller: Caller, body: Bytes) -> Result<Response, Response> {
+    let LogIn { name, password } = read(&body).map_err(IntoResponse::into_response)?;
+    let user = shared.check_password(&caller, name.trim(), password).await?;
+    if let Some(client) = caller.address() {
+        shared.audit.used(CredentialKind::Person, &user.name, client);
     }
+    Ok(shared.begin_session(&user, &caller, None))
 }
 
 pub(crate) const LOG_OUT: ApiRequest<(), SessionReport> = post("/v1/session/end", "Log out");

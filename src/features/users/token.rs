@@ -57,20 +57,15 @@ pub(crate) const ADD_TOKEN: ApiRequest<AddToken, TokenReport> = post_body("/v1/t
 
 pub(crate) async fn add(State(shared): Ctx, caller: Caller, body: Bytes) -> Result<Json<TokenReport>, ApiError> {
     let AddToken { name, scope } = read(&body)?;
-    let refuse = |status, message: String| Err(ApiError::new(status, message));
-    let scope: TokenScope = match scope.parse() {
-        Ok(scope) => scope,
-        Err(error) => return refuse(StatusCode::UNPROCESSABLE_ENTITY, error.to_string()),
-    };
-    if name.is_empty()
-        || name.len() > 63
-        || !name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte))
-    {
+    let refuse = |message: String| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message);
+    let scope = scope.parse::<TokenScope>().map_err(|error| refuse(error.to_string()))?;
+    let is_usual = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte);
+    if name.is_empty() || name.len() > 63 || !name.bytes().all(is_usual) {
         let message = format!("{name:?} is not a token's name: it has letters, digits, dots, hyphens and underscores");
-        return refuse(StatusCode::UNPROCESSABLE_ENTITY, message);
+        return Err(refuse(message));
     }
     if let Some(message) = scope.misfit(&name) {
-        return refuse(StatusCode::UNPROCESSABLE_ENTITY, message);
+        return Err(refuse(message));
     }
     let secret = PREFIX.to_owned() + &BASE64URL_NOPAD.encode(&random::<[u8; 32]>());
     let token = Token::new(name, scope, &secret);
@@ -89,15 +84,8 @@ pub(crate) async fn list(State(shared): Ctx) -> Json<Vec<TokenReport>> {
         let made = MadeBy::of(&stored);
         let last_use = uses.last(CredentialKind::Token, &stored.name, made.as_ref());
         let (name, scope) = (stored.name.clone(), stored.scope.clone());
-        TokenReport {
-            warning: scope.warning(&[]),
-            name,
-            scope,
-            token: None,
-            made,
-            last_use,
-            unknown_on: uses.unknown_on(),
-        }
+        let warning = scope.warning(&[]);
+        TokenReport { name, scope, token: None, made, last_use, unknown_on: uses.silent.clone(), warning }
     };
     Json(shared.cluster.decisions().tables().all().map(report).collect())
 }
