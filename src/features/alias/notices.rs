@@ -111,11 +111,10 @@ impl AliasFeature {
         let with = zones
             .of_kinds(ZoneKind::is_zone)
             .filter(|zone| zone.has_aliases() && anonymous.may_read(&zones, zone.origin()) == is_public);
-        with.flat_map(|zone| {
-            let of = |alias: Alias| self.alias_problem(&zones, zone, &alias, &zone.alias_observation(&alias)?);
-            zone.aliases().filter_map(of).take(MAX_TOLD).collect::<Vec<_>>()
-        })
-        .collect()
+        let of_zone = |zone: &Zone| {
+            Vec::from_iter(zone.aliases().filter_map(|alias| self.alias_problem(&zones, zone, &alias)).take(MAX_TOLD))
+        };
+        with.flat_map(|zone| of_zone(zone)).collect()
     }
 
     /// Whether the target of each alias that the caller may read resolves.
@@ -124,9 +123,8 @@ impl AliasFeature {
             Gauge::new("alias_up", "0 if the alias's target cannot be resolved or has no address, otherwise 1.");
         let zones = self.cluster.zones.load();
         for zone in caller.readable(&zones).filter(|zone| zone.has_aliases()) {
-            for (state, alias) in
-                zone.aliases().filter_map(|alias| Some((zone.alias_observation(&alias)?.state, alias)))
-            {
+            for alias in zone.aliases() {
+                let Some(AliasObservation { state, .. }) = zone.alias_observation(&alias) else { continue };
                 let labels = [("zone", zone.origin().to_string()), ("name", alias.owner.to_string())];
                 up.add(&labels, u64::from(state == AliasTarget::Answers));
             }
@@ -135,8 +133,8 @@ impl AliasFeature {
     }
 
     /// The problem with an alias's target, and the reason if it is not resolved externally.
-    fn alias_problem(&self, zones: &ZoneSet, zone: &Zone, alias: &Alias, note: &AliasObservation) -> Option<String> {
-        let problem = problem(zone, alias, note, unix_time())?;
+    fn alias_problem(&self, zones: &ZoneSet, zone: &Zone, alias: &Alias) -> Option<String> {
+        let problem = problem(zone, alias, &zone.alias_observation(alias)?, unix_time())?;
         let resolver = self.resolver.get().filter(|_| zones.find(alias.target.as_wire()).is_none());
         let why = resolver.and_then(|resolver| resolver.reason_for_own_answer(&alias.target, RecordType::A));
         Some(match why {
@@ -167,8 +165,7 @@ impl AliasFeature {
                 continue;
             }
             let told = added.iter().filter(|owner| !has_address(zone, owner)).map(|owner| {
-                let problem =
-                    alias_at(owner).and_then(|it| self.alias_problem(&zones, zone, &it, &zone.alias_observation(&it)?));
+                let problem = alias_at(owner).and_then(|it| self.alias_problem(&zones, zone, &it));
                 problem.unwrap_or_else(|| format!("{owner} has no address yet; `grapevine status` warns if that lasts"))
             });
             return WarningCode::UnresolvedAlias.about(origin, told.take(MAX_TOLD));

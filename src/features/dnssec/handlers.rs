@@ -246,10 +246,8 @@ pub(crate) async fn unsign(
     }
     if reason.is_some() && !request.now {
         let ending = plan.with_keys(end(&plan), now_s());
-        return dnssec
-            .change(Some(&plan), ending, "end of signing requested", &caller)
-            .await
-            .map(|Json(report)| Json(Some(report)));
+        let Json(report) = dnssec.change(Some(&plan), ending, "end of signing requested", &caller).await?;
+        return Ok(Json(Some(report)));
     }
     let ended =
         dnssec.put_plan((!is_closed).then_some(&plan), plan.with_keys(Vec::new(), now_s()), "", &caller).await?;

@@ -1,11 +1,10 @@
 //! Queries the parent zone for a zone's DS records, and records for all members when they changed.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use super::state::{DnssecFeature, now_s};
-use crate::cluster_state::ZoneKind;
 use crate::dnssec::{Departure, ParentAnswer, ParentNote, ParentRecords};
 use crate::node::Command;
 use crate::replica::{NoteKind, catalog_notes};
@@ -37,29 +36,6 @@ impl DnssecFeature {
         zone.and_then(|zone| Some(zone.apex().get(RecordType::DNSKEY)?.ttl)).unwrap_or_default()
     }
 
-    /// The externally signed zones.
-    pub(super) fn zones_signed_elsewhere(&self) -> Vec<Name> {
-        let zones = self.cluster.zones.load();
-        zones.of_kinds(ZoneKind::is_zone).filter(|zone| zone.is_signed()).map(|zone| zone.origin().clone()).collect()
-    }
-
-    /// The unsigned zones for which validators expect signatures.
-    pub(super) fn zones_without_expected_signatures(&self) -> BTreeSet<Name> {
-        let notes = self.parent_notes().into_values();
-        let is_expected = |note: &ParentNote| !note.ds.is_empty() && !self.has_signatures(&note.origin);
-        notes.filter(is_expected).map(|note| note.origin).collect()
-    }
-}
-
-/// The advice for a zone that lost its signatures too early.
-pub(crate) fn missing_signatures(origin: &Name) -> String {
-    format!(
-        "the parent zone has a DS record for {origin}, which is not signed here any more: validating resolvers reject \
-         its answers until the record is removed there"
-    )
-}
-
-impl DnssecFeature {
     /// The DS records of a zone at its parent now. `None` if they cannot be determined.
     pub(super) async fn parent_records(&self, origin: &Name) -> Option<ParentRecords> {
         let known = self.parent_notes().remove(origin);

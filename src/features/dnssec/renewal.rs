@@ -13,7 +13,7 @@ use super::state::{DnssecFeature, now_s};
 use crate::admin::ApiError;
 use crate::clock::Now;
 use crate::cluster::jobs::Job;
-use crate::cluster_state::ClusterSnapshot;
+use crate::cluster_state::{ClusterSnapshot, ZoneKind};
 use crate::dnssec::{
     ChangeTimer, KeyUse, Memory, ParentNote, ParentRecords, SigningPlan, Situation, next_plan, next_step,
 };
@@ -160,8 +160,10 @@ impl DnssecFeature {
         let unsettled = notes.values().filter(|note| note.settled_s > now_s || note.unsigned_s.is_some());
         let urgent: HashSet<&Name> =
             changing.map(|plan| &plan.origin).chain(unsettled.map(|note| &note.origin)).collect();
-        let own = plans.iter().map(|plan| plan.origin.clone());
-        let all: BTreeSet<Name> = self.zones_signed_elsewhere().into_iter().chain(own).collect();
+        let mut all = BTreeSet::from_iter(plans.iter().map(|plan| plan.origin.clone()));
+        for zone in self.cluster.zones.load().of_kinds(ZoneKind::is_zone).filter(|zone| zone.is_signed()) {
+            all.insert(zone.origin().clone());
+        }
         observed.retain(|zone, _| all.contains(zone) || notes.contains_key(zone));
         let is_due = |zone: &Name| observed.get(zone).is_none_or(|observed| observed.is_due(urgent.contains(zone)));
         let due = all.iter().chain(notes.keys()).filter(|zone| is_mine(zone) && is_due(zone));

@@ -1,10 +1,11 @@
 //! Reports on signed zones: their keys, the next step, and any action that the operator must take.
 
+use std::collections::BTreeSet;
+
 use data_encoding::HEXUPPER;
 use futures_util::{StreamExt, stream};
 use serde::{Deserialize, Serialize};
 
-use super::parent::missing_signatures;
 use super::signed_zones;
 use super::state::{DnssecFeature, now_s};
 use super::step::SigningStep;
@@ -163,9 +164,14 @@ impl DnssecFeature {
                 "the program fails to sign {zone}, which is a bug: `grapevine dnssec unsign {zone} --now --yes` ends the attempts"
             )).about(&zone)
         });
-        let unsigned = self.zones_without_expected_signatures().into_iter();
-        let unsigned = unsigned.map(|zone| Problem::Zones.says(missing_signatures(&zone)).about(&zone));
         let notes = self.parent_notes();
+        let unsigned = notes.values().filter(|note| !note.ds.is_empty() && !self.has_signatures(&note.origin));
+        let unsigned = BTreeSet::from_iter(unsigned.map(|note| &note.origin)).into_iter().map(|zone| {
+            Problem::Zones.says(format!(
+                "the parent zone has a DS record for {zone}, which is not signed here any more: validating resolvers \
+                 reject its answers until the record is removed there"
+            )).about(zone)
+        });
         let has_wrong_ds = |plan: &SigningPlan| {
             let parent = notes.get(&plan.origin).map(|note| note.records(true, 0));
             SigningStep::of(plan, parent.as_ref()) == SigningStep::WrongDs

@@ -9,7 +9,7 @@ use super::catalogs::remove_deleted;
 use super::incoming_zone::{Received, SkippedRecords};
 use super::primary::Primary;
 use super::timeouts::Timeouts;
-use crate::access::{CredentialKind, TsigKey};
+use crate::access::CredentialKind;
 use crate::audit::AuditJournal;
 use crate::cluster::{Cluster, CommandFailed};
 use crate::metrics::Metrics;
@@ -59,7 +59,7 @@ impl Refresher {
             return Err(RefreshError::Displaced);
         }
         // Like BIND, the cluster takes any version of a zone that has expired.
-        let is_expired = self.cluster.zones.load().state().decisions().expired().contains(&mirror.origin);
+        let is_expired = self.cluster.decisions().expired().contains(&mirror.origin);
         let begins_anew = begins_anew || is_expired;
         let Some((Received { zone, left_out }, from)) = self.newest(mirror, begins_anew).await? else {
             return Ok(Refreshed::default());
@@ -80,7 +80,9 @@ impl Refresher {
         mirror: &MirroredZone,
         begins_anew: bool,
     ) -> Result<Option<(Received, SocketAddr)>, RefreshError> {
-        let (origin, key) = (&mirror.origin, self.key(mirror)?);
+        let key =
+            |name: &Name| self.cluster.decisions().key(name).cloned().ok_or(RefreshError::UnknownKey(name.clone()));
+        let (origin, key) = (&mirror.origin, mirror.key.as_ref().map(key).transpose()?);
         let served = self.cluster.zones.load().get(origin).filter(|_| !begins_anew).cloned();
         let (mut newest, mut has_answer, mut problems) = (None::<(Received, SocketAddr)>, false, Vec::new());
         for &address in &mirror.primaries {
@@ -109,12 +111,6 @@ impl Refresher {
             }
         }
         if has_answer { Ok(newest) } else { Err(RefreshError::Primaries(problems)) }
-    }
-
-    fn key(&self, mirror: &MirroredZone) -> Result<Option<TsigKey>, RefreshError> {
-        let Some(name) = &mirror.key else { return Ok(None) };
-        let key = self.cluster.zones.load().state().decisions().key(name).cloned();
-        key.map(Some).ok_or_else(|| RefreshError::UnknownKey(name.clone()))
     }
 
     /// Deletes the zones that have left the consumed catalogs (RFC 9432 §5.4). This comes before the new version of the
@@ -155,7 +151,7 @@ impl Refresher {
 
     /// Keeps the zones that another consumed catalog lists by now. The order in which catalogs arrive does not matter.
     async fn find_elsewhere(&self, update: &mut CatalogUpdate, left: &Name, look_at: &mut Vec<(Name, bool)>) {
-        let decisions = Arc::clone(self.cluster.zones.load().state().decisions());
+        let decisions = self.cluster.decisions();
         for other in decisions.mirrors().filter(|other| other.is_catalog && other.origin != *left) {
             // A broken catalog is not served, but shows which zones its primary wants to keep.
             match self.newest(&MirroredZone { is_catalog: false, ..other.clone() }, false).await {

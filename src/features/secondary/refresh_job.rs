@@ -134,7 +134,7 @@ impl RefreshJob {
     /// Records for all nodes how long no primary of a zone has answered, and whether the zone has expired as a result
     /// (RFC 1034 §4.3.5).
     fn note_silence(&self, zone: &Name, silence: Option<Duration>, is_expired: bool) {
-        let decisions = Arc::clone(self.refresher.cluster.zones.load().state().decisions());
+        let decisions = self.refresher.cluster.decisions();
         let noted = decisions.silent().get(zone).into_iter().flatten();
         let noted: Vec<String> = noted.map(|since| format!("{zone} {since}")).collect();
         match silence {
