@@ -106,7 +106,7 @@ impl Membership {
                     format!("the node at {} was stopped, or has withdrawn as a duplicate", identity.addr),
                 ),
             };
-            self.log(identity.addr, kind, reason, &[], now).is_removal = since_ms == FORGOTTEN;
+            self.log(identity.addr, kind, reason, now).is_removal = since_ms == FORGOTTEN;
         }
     }
 
@@ -120,7 +120,7 @@ impl Membership {
         }
         let update = foca::Member::new(identity.clone(), member.incarnation, foca::State::Down);
         Arc::make_mut(&mut self.roster).put(member);
-        self.suspicions.end(addr);
+        self.suspicions.remove(&addr);
         self.saved_peers.retain(|&saved| saved != addr);
         if known.as_ref().is_some_and(|known| known.state.is_active()) {
             self.apply(update, true, now, out);
@@ -131,9 +131,6 @@ impl Membership {
     }
 
     fn spread_goodbye(&mut self, identity: &Identity, now: Now, out: &mut Vec<Output>) {
-        let payload = Notice::Goodbye(identity.clone()).payload();
-        for to in self.roster.sample(&mut self.rng, GOODBYE_FANOUT) {
-            self.send(to, payload.clone(), now, out);
-        }
+        self.send_to_some(GOODBYE_FANOUT, &Notice::Goodbye(identity.clone()), now, out);
     }
 }

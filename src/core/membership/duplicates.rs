@@ -104,7 +104,7 @@ impl Membership {
         let payload = Notice::Identify { question: self.duplicates.questions[1] }.payload();
         // This node's own address is not in the roster, and no address is after it has withdrawn.
         if self.roster.get(to).is_none() && self.stream_demand(to).is_some() {
-            self.send_by_stream(to, payload.clone(), out);
+            out.push(Output::Stream { to, payload: payload.clone() });
         }
         self.send(to, payload, now, out);
     }
@@ -162,7 +162,7 @@ impl Membership {
         self.saved_peers = known.chain(self.saved_peers.iter().copied()).collect();
         self.roster = Arc::default();
         self.suspicions.clear();
-        self.probes.cancel();
+        self.probes.current = None;
         self.incarnation = 0;
         self.foca_count += 1;
         let me = foca::Identity::renew(self.me()).unwrap_or_else(|| self.me().clone());

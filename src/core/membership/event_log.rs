@@ -1,28 +1,45 @@
 //! The latest events about members, as this node saw them. They are kept in memory only.
 
-use std::collections::VecDeque;
+use std::net::SocketAddr;
 
-use super::member_event::MemberEvent;
+use super::{MemberEvent, MemberEventKind, Membership, Output};
+use crate::clock::Now;
 
 /// The number of events that are kept: more than the joins of the largest cluster, in about a megabyte.
 const MAX_EVENTS: usize = 4096;
 
-/// Events, the oldest first.
-#[derive(Debug, Default)]
-pub(super) struct EventLog(VecDeque<MemberEvent>);
-
-impl EventLog {
-    /// Adds an event, and gives it its number.
-    pub(super) fn push(&mut self, event: MemberEvent) -> &mut MemberEvent {
-        let number = self.0.back().map_or(1, |last| last.number + 1);
-        if self.0.len() == MAX_EVENTS {
-            self.0.pop_front();
-        }
-        self.0.push_back(MemberEvent { number, ..event });
-        self.0.back_mut().expect("an event was just added")
+impl Membership {
+    /// The member event log, the oldest event first.
+    pub fn events(&self) -> impl Iterator<Item = &MemberEvent> {
+        self.events.iter()
     }
 
-    pub(super) fn iter(&self) -> impl Iterator<Item = &MemberEvent> {
-        self.0.iter()
+    /// Adds an event about the member at an address.
+    pub(super) fn log(
+        &mut self,
+        gossip: SocketAddr,
+        kind: MemberEventKind,
+        reason: String,
+        now: Now,
+    ) -> &mut MemberEvent {
+        let number = self.events.back().map_or(1, |last| last.number + 1);
+        if self.events.len() == MAX_EVENTS {
+            self.events.pop_front();
+        }
+        let (at_ms, member, witnesses) = (now.wall_ms, self.name_of(gossip), Vec::new());
+        let event =
+            MemberEvent { number, at_ms, member, gossip, kind, reason, witnesses, address: None, is_removal: false };
+        self.events.push_back_mut(event)
+    }
+
+    /// The same for an event that the operator should find in the node's log too.
+    pub(super) fn log_notable(
+        &mut self,
+        gossip: SocketAddr,
+        kind: MemberEventKind,
+        reason: String,
+        now: Now,
+    ) -> Output {
+        Output::Notable(Box::new(self.log(gossip, kind, reason, now).clone()))
     }
 }

@@ -48,13 +48,9 @@ impl Membership {
     /// Sends a datagram, and a copy over a stream if the path needs it. A stream stalls on a lossy path, and probes must not.
     pub(super) fn send(&self, to: SocketAddr, payload: Vec<u8>, now: Now, out: &mut Vec<Output>) {
         if self.paths.stream_from == Some(to) || self.uses_stream(to, now) {
-            self.send_by_stream(to, payload.clone(), out);
+            out.push(Output::Stream { to, payload: payload.clone() });
         }
         out.push(Output::Send { to, payload });
-    }
-
-    pub(super) fn send_by_stream(&self, to: SocketAddr, payload: Vec<u8>, out: &mut Vec<Output>) {
-        out.push(Output::Stream { to, payload });
     }
 
     /// Notes the demand in a message that came over a stream.
@@ -146,10 +142,8 @@ impl Membership {
             _ => {
                 (self.paths.faults_in_a_row, self.paths.is_own_fault) = (0, false);
                 if self.paths.end_test(member).is_some_and(|test| test.is_reported) {
-                    out.push(Output::Notable(Box::new(
-                        self.log(member, MemberEventKind::UdpRestored, "datagrams arrive again".to_owned(), &[], now)
-                            .clone(),
-                    )));
+                    let reason = "datagrams arrive again".to_owned();
+                    out.push(self.log_notable(member, MemberEventKind::UdpRestored, reason, now));
                 }
             }
         }
@@ -172,16 +166,8 @@ impl Membership {
                 test.fault.filter(|(fault, _)| *fault == found).map_or(1, |(_, repeats)| repeats.saturating_add(1));
             test.fault = Some((found, repeats));
             if repeats >= REPEATS && !std::mem::replace(&mut test.is_reported, true) {
-                out.push(Output::Notable(Box::new(
-                    self.log(
-                        member,
-                        MemberEventKind::TcpFallback,
-                        format!("{} are dropped", found.datagrams()),
-                        &[],
-                        now,
-                    )
-                    .clone(),
-                )));
+                let reason = format!("{} are dropped", found.datagrams());
+                out.push(self.log_notable(member, MemberEventKind::TcpFallback, reason, now));
             }
         }
         let time = match test.is_reported {

@@ -31,17 +31,8 @@ impl Health {
         (0..missing_nacks).for_each(|_| self.worsen());
     }
 
-    /// Others suspected this node although it is alive.
-    pub(super) fn suspected(&mut self) {
-        self.worsen();
-    }
-
-    /// A timer fired much too late.
-    pub(super) fn timer_late(&mut self) {
-        self.worsen();
-    }
-
-    fn worsen(&mut self) {
+    /// Others suspected this node although it is alive, or a timer fired much too late.
+    pub(super) fn worsen(&mut self) {
         self.score = self.worst.min(self.score + 1);
     }
 
@@ -68,8 +59,8 @@ mod tests {
         health.probe_missed(0);
         assert_eq!(health.score(), 0, "all helpers have answered");
         health.probe_missed(1);
-        health.suspected();
-        health.timer_late();
+        health.worsen();
+        health.worsen();
         assert_eq!(health.stretch(second), second * 4);
         for _ in 0..100 {
             health.probe_missed(3);

@@ -23,7 +23,7 @@ impl Membership {
         }
         let moved = Identity { addr, generation: next_generation(me.generation, now.wall_ms), ..me.clone() };
         self.change_identity(moved, now, out);
-        self.log(addr, MemberEventKind::Moved, format!("from {} to {addr}", me.addr), &[], now);
+        self.log(addr, MemberEventKind::Moved, format!("from {} to {addr}", me.addr), now);
         if let Some(report) = self.report.clone() {
             self.publish_report(report.body.clone(), 0, now, out);
         }
@@ -47,7 +47,7 @@ impl Membership {
     /// Forgets the former run of a member that is at another address now.
     pub(super) fn retire(&mut self, former: &Identity, moved_to: SocketAddr, now: Now, out: &mut Vec<Output>) {
         self.end_run(former, FORGOTTEN, now, out);
-        self.log(moved_to, MemberEventKind::Moved, format!("from {} to {moved_to}", former.addr), &[], now);
+        self.log(moved_to, MemberEventKind::Moved, format!("from {} to {moved_to}", former.addr), now);
     }
 
     /// The same for the members that had returned at another address before they were declared down at the former one.

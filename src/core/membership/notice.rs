@@ -7,7 +7,7 @@ use foca::Header;
 use serde::{Deserialize, Serialize};
 
 use super::{Identity, Malformed, VersionedReport};
-use crate::codec::{decode_datagram_prefix, encode};
+use crate::codec::{decode_datagram_prefix, encode, encode_after};
 
 /// First byte of a payload that contains a packet of foca's.
 const SWIM: u8 = 0;
@@ -98,10 +98,7 @@ impl<'a> Payload<'a> {
 
 /// A packet of foca's as a payload.
 pub(super) fn swim_payload(packet: &[u8]) -> Vec<u8> {
-    let mut payload = Vec::with_capacity(1 + packet.len());
-    payload.push(SWIM);
-    payload.extend_from_slice(packet);
-    payload
+    [&[SWIM], packet].concat()
 }
 
 /// A payload in foca's format: the header, and two bytes of count before any updates.
@@ -116,8 +113,6 @@ pub(super) fn packet_payload(header: &Header<Identity>, updates: &[foca::Member<
 
 impl Notice {
     pub(super) fn payload(&self) -> Vec<u8> {
-        let mut payload = vec![NOTICE];
-        payload.extend(encode(self));
-        payload
+        encode_after(vec![NOTICE], self)
     }
 }

@@ -39,11 +39,6 @@ pub(super) struct Probe {
 }
 
 impl Probes {
-    /// Forgets the present probe, as foca has.
-    pub(super) fn cancel(&mut self) {
-        self.current = None;
-    }
-
     /// A member has answered this node.
     pub(super) fn note_answer(&mut self, now: Now) {
         self.answers = Some((self.connected_since().unwrap_or(now.mono), now.mono));

@@ -61,7 +61,7 @@ impl Membership {
         }
         let (target, number) = (probe.target.clone(), probe.number);
         if !self.uses_stream(target.addr, now) {
-            self.send_by_stream(target.addr, self.packet(&target, Message::Ping(number), &[]), out);
+            out.push(Output::Stream { to: target.addr, payload: self.packet(&target, Message::Ping(number), &[]) });
         }
     }
 
@@ -132,11 +132,9 @@ impl Membership {
     fn on_failed_probe(&mut self, probe: &Probe, now: Now, out: &mut Vec<Output>) {
         // A nack proves that this node was connected. Plain SWIM does not ask for that.
         let is_credible = probe.nacks > 0 || !self.settings.lifeguard;
-        self.health.probe_missed(if probe.expected_nacks == 0 {
-            1
-        } else {
-            probe.expected_nacks.saturating_sub(probe.nacks)
-        });
+        let missing_nacks =
+            if probe.expected_nacks == 0 { 1 } else { probe.expected_nacks.saturating_sub(probe.nacks) };
+        self.health.probe_missed(missing_nacks);
         let addr = probe.target.addr;
         let incarnation = self.roster.get(addr).map_or(0, |known| known.incarnation);
         self.suspect(addr, incarnation, Grounds::FailedProbe, now, out);
@@ -160,7 +158,7 @@ impl Membership {
         match &timer.kind {
             TimerKind::Foca { timer: Timer::SendIndirectProbe { .. }, .. } => Some(self.settings.probe_rtt),
             TimerKind::Foca { timer: Timer::ProbeRandomMember(_), .. } => {
-                self.health.timer_late();
+                self.health.worsen();
                 Some(self.settings.probe_period)
             }
             TimerKind::PathTest { .. } => Some(self.settings.probe_period),

@@ -74,7 +74,7 @@ impl Membership {
         let takes_stream = |to: &&SocketAddr| tries_seeds || self.roster.get(**to).is_some();
         let by_stream = missing.iter().filter(takes_stream).map(|&to| (to, announcement(to))).collect::<Vec<_>>();
         if let Some((to, payload)) = by_stream.into_iter().choose(&mut self.rng) {
-            self.send_by_stream(to, payload, out);
+            out.push(Output::Stream { to, payload });
         }
         let period = if alone { self.settings.announce_period_alone } else { self.settings.announce_period };
         self.arm_announce(now, period, out);
@@ -177,7 +177,7 @@ impl Membership {
             let Some(known) = self.roster.get(addr).filter(|known| known.state == MemberState::Down) else { continue };
             let ping = self.packet(&known.identity, Message::Ping(0), &[]);
             if is_by_stream {
-                self.send_by_stream(addr, ping.clone(), out);
+                out.push(Output::Stream { to: addr, payload: ping.clone() });
             }
             self.send(addr, ping, now, out);
         }

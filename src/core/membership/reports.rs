@@ -98,13 +98,12 @@ impl Membership {
     fn log_changes(&mut self, before: Option<&VersionedReport>, after: &VersionedReport, now: Now) {
         let uses_tcp =
             |report: Option<&VersionedReport>| report.and_then(VersionedReport::content).is_some_and(|it| it.uses_tcp);
-        let change = match (uses_tcp(before), uses_tcp(Some(after))) {
-            (false, true) => Some((MemberEventKind::TcpFallback, "it reports that datagrams are dropped")),
-            (true, false) => Some((MemberEventKind::UdpRestored, "it reports that datagrams arrive again")),
-            _ => None,
-        };
-        if let Some((kind, reason)) = change {
-            self.log(after.addr, kind, reason.to_owned(), &[], now);
+        if uses_tcp(before) != uses_tcp(Some(after)) {
+            let (kind, reason) = match uses_tcp(before) {
+                false => (MemberEventKind::TcpFallback, "it reports that datagrams are dropped"),
+                true => (MemberEventKind::UdpRestored, "it reports that datagrams arrive again"),
+            };
+            self.log(after.addr, kind, reason.to_owned(), now);
         }
         let addresses = |report: Option<&VersionedReport>| {
             let report = report.and_then(VersionedReport::content);
@@ -121,7 +120,7 @@ impl Membership {
             for address in these.iter().filter(|address| !without.contains(address)) {
                 let cause = after.content().and_then(|report| report.address_problem(*address));
                 let cause = cause.map(|cause| format!(": {cause}")).unwrap_or_default();
-                self.log(after.addr, kind, format!("{verb} {address}{cause}"), &[], now).address = Some(*address);
+                self.log(after.addr, kind, format!("{verb} {address}{cause}"), now).address = Some(*address);
             }
         }
     }

@@ -1,6 +1,6 @@
 //! [`Membership`] itself: its state, its inputs, and its calls into foca.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,15 +11,14 @@ use rand::{RngExt, SeedableRng};
 
 use super::codec::{Packet, PacketCodec};
 use super::duplicates::Duplicates;
-use super::event_log::EventLog;
-use super::member_event::{MemberEvent, MemberEventKind};
+use super::member_event::MemberEvent;
 use super::member_state::MemberState;
 use super::notice::{Notice, Payload, packet_payload};
 use super::paths::Paths;
 use super::probes::Probes;
 use super::runtime::{Collector, FocaRequests, TimerKind};
 use super::source::Source;
-use super::suspicions::Suspicions;
+use super::suspicions::Suspicion;
 use super::{
     Health, Identity, LOWEST_LEVEL, Malformed, Member, Output, ProtocolTimer, Roster, Settings, VersionedReport,
 };
@@ -51,10 +50,13 @@ pub struct Membership {
     pub(super) report: Option<Arc<VersionedReport>>,
     pub(super) health: Health,
     pub(super) probes: Probes,
-    pub(super) suspicions: Suspicions,
+    /// The suspicions of this node, by the member's address.
+    pub(super) suspicions: BTreeMap<SocketAddr, Suspicion>,
+    pub(super) is_check_timer_armed: bool,
     pub(super) paths: Paths,
     pub(super) duplicates: Duplicates,
-    pub(super) events: EventLog,
+    /// The member event log, the oldest event first.
+    pub(super) events: VecDeque<MemberEvent>,
     pub(super) seeds: Vec<SocketAddr>,
     /// Addresses of members in an earlier run, until the roster has newer information.
     pub(super) saved_peers: Vec<SocketAddr>,
@@ -95,10 +97,11 @@ impl Membership {
             incarnation: 0,
             report: None,
             probes: Probes::default(),
-            suspicions: Suspicions::default(),
+            suspicions: BTreeMap::new(),
+            is_check_timer_armed: false,
             paths: Paths::default(),
             duplicates: Duplicates::default(),
-            events: EventLog::default(),
+            events: VecDeque::new(),
             seeds,
             saved_peers,
             refused: BTreeMap::new(),
@@ -182,34 +185,6 @@ impl Membership {
     /// This node's own health.
     pub fn health(&self) -> Health {
         self.health
-    }
-
-    /// The member event log, the oldest event first.
-    pub fn events(&self) -> impl Iterator<Item = &MemberEvent> {
-        self.events.iter()
-    }
-
-    /// Adds an event about the member at an address.
-    pub(super) fn log(
-        &mut self,
-        gossip: SocketAddr,
-        kind: MemberEventKind,
-        reason: String,
-        witnesses: &[SocketAddr],
-        now: Now,
-    ) -> &mut MemberEvent {
-        let (member, witnesses) = (self.name_of(gossip), witnesses.iter().map(|addr| self.name_of(*addr)).collect());
-        self.events.push(MemberEvent {
-            number: 0,
-            at_ms: now.wall_ms,
-            member,
-            gossip,
-            kind,
-            reason,
-            witnesses,
-            address: None,
-            is_removal: false,
-        })
     }
 
     /// Applies the updates of a packet to the roster, and passes its message to foca.
@@ -330,7 +305,7 @@ impl Membership {
         }
     }
 
-    fn send_to_some(&mut self, count: usize, notice: &Notice, now: Now, out: &mut Vec<Output>) {
+    pub(super) fn send_to_some(&mut self, count: usize, notice: &Notice, now: Now, out: &mut Vec<Output>) {
         let payload = notice.payload();
         for to in self.roster.sample(&mut self.rng, count) {
             self.send(to, payload.clone(), now, out);
@@ -367,7 +342,7 @@ impl Membership {
         }
         if self.me().generation != generation {
             self.incarnation = 0;
-            self.probes.cancel();
+            self.probes.current = None;
             out.push(Output::Renewed(self.me().clone()));
         }
         (result, requests)
@@ -382,7 +357,7 @@ impl Membership {
         }
         if alive == 0 {
             out.push(Output::Idle);
-            self.probes.cancel();
+            self.probes.current = None;
             // Only probes lower the score, and there are none now.
             self.health = Health::new(self.settings.lifeguard);
             // The present timer is set for longer than a node that is alone should wait.

@@ -10,6 +10,7 @@ use foca::{Header, Message, State};
 use super::member_event::MemberEventKind;
 use super::member_state::MemberState;
 use super::source::{Grounds, Source};
+use super::suspicions::{Check, TICK};
 use super::{Identity, Member, Membership, Output};
 use crate::clock::Now;
 
@@ -67,12 +68,8 @@ impl Membership {
 
     /// Applies what a packet proves about its sender.
     pub(super) fn learn_from_header(&mut self, header: &Header<Identity>, now: Now, out: &mut Vec<Output>) {
-        self.learn(
-            &foca::Member::new(header.src.clone(), header.src_incarnation, State::Alive),
-            Source::Itself,
-            now,
-            out,
-        );
+        let alive = foca::Member::new(header.src.clone(), header.src_incarnation, State::Alive);
+        self.learn(&alive, Source::Itself, now, out);
         if matches!(header.message, Message::Ack(_) | Message::Feed) {
             self.on_answer(&header.src, now, out);
         }
@@ -84,7 +81,10 @@ impl Membership {
         let Some(known) = self.roster.get(identity.addr).filter(|known| known.identity == *identity) else { return };
         let (incarnation, is_private) = (known.incarnation, known.is_private);
         match known.state {
-            MemberState::Suspect if !is_private => self.suspicions.restart_check(identity.addr, now),
+            // The suspect has answered without a refutation, so the pings so far prove nothing.
+            MemberState::Suspect if !is_private => {
+                self.set_check(identity.addr, Check::Waiting { until: now.mono + TICK })
+            }
             MemberState::Suspect => self.set_alive(identity, incarnation, Source::Itself, now, out),
             MemberState::Down => {
                 self.set_alive(identity, incarnation, Source::Itself, now, out);
@@ -114,7 +114,7 @@ impl Membership {
         let same_run = known.as_ref().filter(|known| known.identity == *identity);
         let same_process = known.as_ref().filter(|known| known.identity.id == identity.id);
         if known.as_ref().is_some_and(|known| known.identity.name != identity.name && !known.is_forgotten()) {
-            self.log(addr, MemberEventKind::Forgotten, format!("{} has its address now", identity.name), &[], now);
+            self.log(addr, MemberEventKind::Forgotten, format!("{} has its address now", identity.name), now);
         }
         let mut member = Member::new(identity.clone(), incarnation, MemberState::Alive, now);
         member.report = same_process.and_then(|known| known.report.clone());
@@ -122,7 +122,7 @@ impl Membership {
             (member.since, member.since_ms) = (known.since, known.since_ms);
         }
         Arc::make_mut(&mut self.roster).put(member);
-        self.suspicions.end(addr);
+        self.suspicions.remove(&addr);
         self.rechecks.remove(&addr);
         let is_news = same_run.is_none_or(|known| incarnation > known.incarnation);
         let update = foca::Member::new(identity.clone(), incarnation, State::Alive);
@@ -153,7 +153,7 @@ impl Membership {
             (None, _) => Some((MemberEventKind::Joined, reason)),
         };
         if let Some((kind, reason)) = event {
-            self.log(addr, kind, reason, &[], now);
+            self.log(addr, kind, reason, now);
         }
         if same_run.is_none_or(|known| !known.state.is_active()) {
             self.saved_peers.retain(|&saved| saved != addr);
@@ -169,12 +169,12 @@ impl Membership {
             return;
         }
         if update.incarnation() >= self.incarnation {
-            self.health.suspected();
+            self.health.worsen();
             // After the highest incarnation foca begins a new generation.
             self.incarnation = update.incarnation().saturating_add(1);
             self.apply(foca::Member::new(self.me().clone(), update.incarnation(), State::Suspect), true, now, out);
             let reason = format!("this node was suspected, as reported by {}", self.name_of(from));
-            self.log(self.me().addr, MemberEventKind::Refuted, reason, &[], now);
+            self.log(self.me().addr, MemberEventKind::Refuted, reason, now);
         }
     }
 

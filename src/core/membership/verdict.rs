@@ -49,7 +49,7 @@ impl Membership {
             self.begin_suspicion(addr, incarnation, grounds, now);
             self.arm_checks(now, out);
         }
-        match (grounds, self.suspicions.all.get_mut(&addr)) {
+        match (grounds, self.suspicions.get_mut(&addr)) {
             (Grounds::Suspicion(source), _) => self.publish_suspicion(addr, source.is_spread(), now, out),
             (Grounds::Verdict(_), Some(suspicion)) => suspicion.has_verdict = true,
             _ => {}
@@ -67,20 +67,18 @@ impl Membership {
         let delay =
             if matches!(grounds, Grounds::Suspicion(_)) { slack.saturating_sub(jitter) } else { Duration::ZERO };
         let check = Check::Waiting { until: now.mono + delay };
-        self.suspicions
-            .all
-            .insert(addr, Suspicion { began: now.mono, witnesses: Vec::new(), has_verdict: false, check });
+        self.suspicions.insert(addr, Suspicion { began: now.mono, witnesses: Vec::new(), has_verdict: false, check });
         let reporter = |source| match source {
             Source::Gossip(from) | Source::List(from) => self.name_of(from),
             Source::Itself => self.name_of(addr),
         };
         let (reason, witnesses) = match grounds {
             Grounds::Isolation => return,
-            Grounds::FailedProbe => ("no answer to a probe of this node".to_owned(), vec![self.me().addr]),
+            Grounds::FailedProbe => ("no answer to a probe of this node".to_owned(), vec![self.me().name.clone()]),
             Grounds::Suspicion(source) => (format!("reported by {}", reporter(source)), Vec::new()),
             Grounds::Verdict(source) => (format!("{} lists it as down", reporter(source)), Vec::new()),
         };
-        self.log(addr, MemberEventKind::Suspected, reason, &witnesses, now);
+        self.log(addr, MemberEventKind::Suspected, reason, now).witnesses = witnesses;
     }
 
     /// Suspects all members, because none of them answers.
@@ -89,9 +87,7 @@ impl Membership {
         let alive: Vec<_> = alive.map(|member| (member.identity.addr, member.incarnation)).collect();
         if !std::mem::replace(&mut self.probes.is_isolated, true) {
             let reason = "no member answers this node, so it suspects all of them".to_owned();
-            out.push(Output::Notable(Box::new(
-                self.log(self.me().addr, MemberEventKind::Isolated, reason, &[], now).clone(),
-            )));
+            out.push(self.log_notable(self.me().addr, MemberEventKind::Isolated, reason, now));
         }
         for (addr, incarnation) in alive {
             self.suspect(addr, incarnation, Grounds::Isolation, now, out);
@@ -136,14 +132,14 @@ impl Membership {
 
     /// Returns whether the witness is new and still needed.
     fn add_witness(&mut self, suspect: SocketAddr, witness: SocketAddr) -> bool {
-        let Some(Suspicion { witnesses, .. }) = self.suspicions.all.get_mut(&suspect) else { return false };
+        let Some(Suspicion { witnesses, .. }) = self.suspicions.get_mut(&suspect) else { return false };
         let is_needed = witnesses.len() <= CONFIRMATIONS && !witnesses.contains(&witness);
         witnesses.extend(is_needed.then_some(witness));
         is_needed
     }
 
     pub(super) fn arm_checks(&mut self, now: Now, out: &mut Vec<Output>) {
-        if !std::mem::replace(&mut self.suspicions.is_timer_armed, true) {
+        if !std::mem::replace(&mut self.is_check_timer_armed, true) {
             after(out, now, Duration::ZERO, TimerKind::Checks);
         }
     }
@@ -151,7 +147,7 @@ impl Membership {
     /// Advances the checks of suspects and the rechecks of members that are down.
     pub(super) fn on_checks_timer(&mut self, lateness: Duration, now: Now, out: &mut Vec<Output>) {
         let (mut running, mut due) = (Vec::new(), Vec::new());
-        for (&addr, suspicion) in &self.suspicions.all {
+        for (&addr, suspicion) in &self.suspicions {
             match suspicion.check {
                 Check::Running { .. } => running.push(addr),
                 Check::Waiting { until } if until <= now.mono => due.push((until, addr)),
@@ -165,14 +161,14 @@ impl Membership {
             self.advance_check(addr, lateness > PING_PERIOD, is_crowded, now, out);
         }
         self.send_rechecks(now, out);
-        self.suspicions.is_timer_armed = !self.suspicions.all.is_empty() || !self.rechecks.is_empty();
-        if self.suspicions.is_timer_armed {
+        self.is_check_timer_armed = !self.suspicions.is_empty() || !self.rechecks.is_empty();
+        if self.is_check_timer_armed {
             after(out, now, TICK, TimerKind::Checks);
         }
     }
 
     fn advance_check(&mut self, addr: SocketAddr, is_late: bool, is_crowded: bool, now: Now, out: &mut Vec<Output>) {
-        let Some(suspicion) = self.suspicions.all.get(&addr) else { return };
+        let Some(suspicion) = self.suspicions.get(&addr) else { return };
         // Pings from before a pause or an isolation of this node prove nothing.
         let counts = |began| !is_late && self.probes.connected_since().is_none_or(|since| since <= began);
         let (began, pings) = match suspicion.check {
@@ -193,7 +189,11 @@ impl Membership {
             self.ping_suspect(addr, pings % PINGS == 1, now, out);
             check = Check::Running { began, pings: pings + 1 };
         }
-        if let Some(suspicion) = self.suspicions.all.get_mut(&addr) {
+        self.set_check(addr, check);
+    }
+
+    pub(super) fn set_check(&mut self, addr: SocketAddr, check: Check) {
+        if let Some(suspicion) = self.suspicions.get_mut(&addr) {
             suspicion.check = check;
         }
     }
@@ -201,20 +201,20 @@ impl Membership {
     fn ping_suspect(&mut self, addr: SocketAddr, is_by_stream: bool, now: Now, out: &mut Vec<Output>) {
         let Some(known) = self.roster.get(addr) else { return };
         // The node with the verdict may not reach the member. A refutation gets there through others.
-        let is_told = !known.is_private || self.suspicions.all.get(&addr).is_some_and(|it| it.has_verdict);
+        let is_told = !known.is_private || self.suspicions.get(&addr).is_some_and(|it| it.has_verdict);
         let suspicion = is_told.then(|| foca::Member::new(known.identity.clone(), known.incarnation, State::Suspect));
         let ping = self.packet(&known.identity, Message::Ping(0), suspicion.as_slice());
         if is_by_stream && !self.uses_stream(addr, now) {
-            self.send_by_stream(addr, ping.clone(), out);
+            out.push(Output::Stream { to: addr, payload: ping.clone() });
         }
         self.send(addr, ping, now, out);
     }
 
     /// The end of a suspicion with its present witnesses.
     fn deadline(&self, addr: SocketAddr) -> Option<Duration> {
-        let (suspicion, alive) = (self.suspicions.all.get(&addr)?, self.alive_count());
+        let (suspicion, alive) = (self.suspicions.get(&addr)?, self.alive_count());
         // Suspects cannot testify. If all members are suspects, this node is the likely cause, and waits longest.
-        let possible = match alive.saturating_sub(self.suspicions.all.len()) {
+        let possible = match alive.saturating_sub(self.suspicions.len()) {
             0 => alive.saturating_sub(1),
             unsuspected => unsuspected,
         };
@@ -224,7 +224,7 @@ impl Membership {
     }
 
     fn declare_down(&mut self, addr: SocketAddr, now: Now, out: &mut Vec<Output>) {
-        let Some(Suspicion { began, mut witnesses, .. }) = self.suspicions.all.remove(&addr) else { return };
+        let Some(Suspicion { began, mut witnesses, .. }) = self.suspicions.remove(&addr) else { return };
         let Some(known) = self.roster.get(addr) else { return };
         let (identity, incarnation) = (known.identity.clone(), known.incarnation);
         let addresses = known.report().into_iter().flat_map(|report| report.held.iter().chain(&report.announced));
@@ -245,7 +245,9 @@ impl Membership {
         if !witnesses.contains(&self.me().addr) {
             witnesses.push(self.me().addr);
         }
-        let event = self.log(addr, MemberEventKind::Failed, reason, &witnesses, now);
+        let witnesses = witnesses.into_iter().map(|witness| self.name_of(witness)).collect();
+        let event = self.log(addr, MemberEventKind::Failed, reason, now);
+        event.witnesses = witnesses;
         out.push(Output::Down { member: identity, reason: event.to_string() });
     }
 }
