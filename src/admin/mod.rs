@@ -18,7 +18,6 @@ mod needs;
 mod path_names;
 mod remedy;
 pub(crate) mod routes;
-mod scope;
 mod server;
 mod streamed;
 
@@ -30,8 +29,8 @@ pub(crate) use caller::{CHANGE_HEADER, Caller, RecordAccess};
 pub(crate) use document::openapi_route;
 pub(crate) use error::{ApiError, ErrorBody, UNKNOWN_ROUTE, not_undone};
 pub(crate) use error_code::ErrorCode;
+pub use login::Logins;
 pub(crate) use login::sessions::Sessions;
-pub use login::{Logins, misnamed};
 pub(crate) use needs::Needs;
 pub(crate) use path_names::{parse_base_origin, parse_origin, parse_question};
 pub(crate) use remedy::Remedy;

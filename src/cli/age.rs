@@ -11,15 +11,9 @@ pub(crate) fn ago(since_ms: u64, now_ms: u64) -> String {
 /// `3m 12s`: the two largest units.
 pub(crate) fn span(seconds: u64) -> String {
     let units = [("d", seconds / 86_400), ("h", seconds / 3600 % 24), ("m", seconds / 60 % 60), ("s", seconds % 60)];
-    let first = units.iter().position(|(_, count)| *count > 0).unwrap_or(units.len() - 1);
-    let shown: Vec<String> = units[first..]
-        .iter()
-        .take(2)
-        .enumerate()
-        .filter(|(index, (_, count))| *index == 0 || *count > 0)
-        .map(|(_, (unit, count))| format!("{count}{unit}"))
-        .collect();
-    shown.join(" ")
+    let largest = units.into_iter().skip_while(|(_, count)| *count == 0).take(2).filter(|(_, count)| *count > 0);
+    let shown = Vec::from_iter(largest.map(|(unit, count)| format!("{count}{unit}")));
+    if shown.is_empty() { "0s".to_owned() } else { shown.join(" ") }
 }
 
 #[cfg(test)]

@@ -12,12 +12,7 @@ pub(crate) fn render(files: &[HeldOn], now_ms: u64) -> String {
     if files.is_empty() {
         return String::new();
     }
-    let mut table = TextTable::new(&[
-        ("NODE", Alignment::Left),
-        ("HELD ZONE", Alignment::Left),
-        ("SINCE", Alignment::Left),
-        ("FILE", Alignment::Left),
-    ]);
+    let mut table = TextTable::new(&["NODE", "HELD ZONE", "SINCE", "FILE"].map(|title| (title, Alignment::Left)));
     for HeldOn { node, held } in files {
         // The directory itself, or a file whose name contains no zone's name.
         let names_none = held.origin.is_root() && held.path.file_stem().is_none_or(|stem| stem != "root");

@@ -9,13 +9,8 @@ use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
 use crate::encryption::KeySealer;
-use crate::users::{FailedLogins, InvalidUserName, User, WrongPasswords};
+use crate::users::{FailedLogins, WrongPasswords};
 pub(super) use sessions::Sessions;
-
-/// The reason why a user name is invalid, if it is.
-pub fn misnamed(name: &str) -> Option<InvalidUserName> {
-    User::misnamed(name)
-}
 
 /// The maximum number of concurrent password checks. Each takes one core and 19 MiB.
 const MAX_CHECKS: usize = 2;

@@ -29,21 +29,18 @@ use crate::admission::Admitted;
 const DRAIN_TIME: Duration = Duration::from_secs(5);
 
 /// Serves a connection until the client closes it, the server evicts it, or `stop`. Then the running request is
-/// finished. `caller` is the client, if that is known before the request. `head_time` is how long the client may take
-/// to send the request headers.
+/// finished. `head_time` is how long the client may take to send the request headers.
 pub(crate) async fn converse(
     stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
     router: Router,
-    caller: Option<Caller>,
+    caller: Caller,
     admitted: Admitted,
     head_time: Option<Duration>,
     stop: CancellationToken,
 ) {
     let (admitted, router) = (Arc::new(admitted), TowerToHyperService::new(router));
     let service = service_fn(|mut request: Request<Incoming>| {
-        if let Some(caller) = &caller {
-            request.extensions_mut().insert(ConnectInfo(caller.clone()));
-        }
+        request.extensions_mut().insert(ConnectInfo(caller.clone()));
         let (answering, admitted) = (admitted.answering(), Arc::clone(&admitted));
         let response = router.call(request);
         async move {

@@ -71,7 +71,7 @@ pub async fn serve(
             }
         };
         let (task, caller) = (admitted.task(), Caller::of(peer.as_ref()));
-        let served = converse(stream, router.clone(), Some(caller), admitted, None, stop.clone());
+        let served = converse(stream, router.clone(), caller, admitted, None, stop.clone());
         task.run(connections.track_future(served));
     }
     connections.close();

@@ -1,6 +1,5 @@
 //! Authentication and authorisation of HTTP requests, by token or session cookie.
 
-use std::convert::Infallible;
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 
@@ -28,17 +27,6 @@ use crate::text::shell_words;
 use crate::users::{Token, TokenScope, User};
 use crate::zone::Name;
 
-/// The permission that a request needs.
-struct RouteAccess {
-    method: Method,
-    path: &'static str,
-    needs: Needs,
-}
-
-fn access_of(routes: Vec<ApiRoute>) -> Vec<RouteAccess> {
-    routes.into_iter().map(|route| RouteAccess { method: route.method, path: route.path, needs: route.needs }).collect()
-}
-
 /// The access policy of the HTTP server.
 pub(super) struct Gate {
     cluster: Cluster,
@@ -46,7 +34,7 @@ pub(super) struct Gate {
     keys: Arc<dyn ClusterKeys>,
     audit: Arc<AuditJournal>,
     metrics: Arc<Metrics>,
-    rights: Vec<RouteAccess>,
+    routes: Vec<ApiRoute>,
     /// The host names at which browsers may open the web console.
     hosts: Vec<String>,
     /// Whether clients without a token may read.
@@ -79,11 +67,7 @@ struct Refused {
 }
 
 /// Authorises a request, or reports the missing permission.
-pub(super) async fn admit(
-    State(gate): State<Arc<Gate>>,
-    mut request: Request,
-    next: Next,
-) -> Result<Response, Infallible> {
+pub(super) async fn admit(State(gate): State<Arc<Gate>>, mut request: Request, next: Next) -> Response {
     let peer =
         request.extensions().get::<ConnectInfo<Caller>>().map_or_else(Caller::public_reader, |info| info.0.clone());
     let identity = gate.identify(&request, &peer);
@@ -112,14 +96,14 @@ pub(super) async fn admit(
     if response.status() == StatusCode::UNAUTHORIZED {
         response.headers_mut().insert(header::WWW_AUTHENTICATE, header::HeaderValue::from_static("Bearer"));
     }
-    Ok(response)
+    response
 }
 
 impl Gate {
     pub(super) fn new(registry: &Registry, hosts: Vec<String>, anonymous: bool) -> Gate {
-        let rights = access_of(registry.get::<RouteTable>().routes());
+        let routes = registry.get::<RouteTable>().routes();
         let (cluster, logins, keys) = (registry.get(), registry.get(), registry.get());
-        Gate { cluster, logins, keys, audit: registry.get(), metrics: registry.get(), rights, hosts, anonymous }
+        Gate { cluster, logins, keys, audit: registry.get(), metrics: registry.get(), routes, hosts, anonymous }
     }
 
     fn identify(&self, request: &Request, peer: &Caller) -> Identity {
@@ -178,7 +162,7 @@ impl Gate {
             }
             Identity::Nobody => peer.clone().reading(self.anonymous),
         };
-        let (needs, zone) = needed(&self.rights, request.method(), request.uri().path());
+        let (needs, zone) = needed(&self.routes, request.method(), request.uri().path());
         let may_see = || self.may_read(&caller, &self.cluster.zones.load(), request.uri().path());
         let may_see = match needs {
             Needs::Reader => may_see(),
@@ -195,17 +179,14 @@ impl Gate {
         }
         let least = needs.least_scope(zone.as_ref()).to_string();
         let advice = format!("`grapevine token add NAME --scope {}` on any node creates one", shell_words(&least));
-        let (reason, status, message) = match caller.has_scope() {
-            true if !has_token => {
-                let message = format!("{} may not do that: it requires the scope `{least}`", caller.who());
-                (RefusalReason::TokenScope, StatusCode::FORBIDDEN, message)
-            }
-            false => {
-                (RefusalReason::NoToken, StatusCode::UNAUTHORIZED, format!("this request needs a token: {advice}"))
-            }
-            true => {
-                (RefusalReason::TokenScope, StatusCode::FORBIDDEN, format!("this token does not permit it: {advice}"))
-            }
+        let (reason, status) = match caller.has_scope() {
+            true => (RefusalReason::TokenScope, StatusCode::FORBIDDEN),
+            false => (RefusalReason::NoToken, StatusCode::UNAUTHORIZED),
+        };
+        let message = match caller.has_scope() {
+            true if has_token => format!("this token does not permit it: {advice}"),
+            true => format!("{} may not do that: it requires the scope `{least}`", caller.who()),
+            false => format!("this request needs a token: {advice}"),
         };
         Err(Refused { reason, status, message, least: Some(least) })
     }
@@ -227,7 +208,7 @@ impl Gate {
 
     /// Whether a client may read what a path names: a zone, or a name that can be in one.
     fn may_read(&self, caller: &Caller, zones: &ClusterSnapshot, path: &str) -> bool {
-        names_in(&self.rights, path).iter().all(|name| {
+        names_in(&self.routes, path).iter().all(|name| {
             let zone = zones.find(name.as_wire()).map(|zone| zone.origin());
             [Some(name), zone].into_iter().flatten().all(|zone| caller.may_read(zones, zone))
         })
@@ -278,10 +259,10 @@ fn host_name(host: &str) -> &str {
 }
 
 /// The permission that a request needs, and the zone that it is about. An unknown request needs the highest.
-fn needed(rights: &[RouteAccess], method: &Method, path: &str) -> (Needs, Option<Name>) {
+fn needed(routes: &[ApiRoute], method: &Method, path: &str) -> (Needs, Option<Name>) {
     let wanted = if *method == Method::HEAD { &Method::GET } else { method };
-    let of_route = |right: &RouteAccess| (right.method == *wanted).then_some((right.needs, name_in(path, right.path)?));
-    let (needs, name) = match rights.iter().find_map(of_route) {
+    let of_route = |route: &ApiRoute| (route.method == *wanted).then_some((route.needs, name_in(path, route.path)?));
+    let (needs, name) = match routes.iter().find_map(of_route) {
         Some(found) => found,
         // The answer only says that there is no such request.
         None if *wanted == Method::GET => return (Needs::Reader, None),
@@ -303,9 +284,9 @@ fn needed(rights: &[RouteAccess], method: &Method, path: &str) -> (Needs, Option
 }
 
 /// The zone or the name that the path of a read request is about, in each way that its handler could parse it.
-fn names_in(rights: &[RouteAccess], path: &str) -> Vec<Name> {
-    let reading = rights.iter().filter(|right| right.method == Method::GET);
-    let text = reading.filter_map(|right| name_in(path, right.path)).find(|text| !text.is_empty());
+fn names_in(routes: &[ApiRoute], path: &str) -> Vec<Name> {
+    let reading = routes.iter().filter(|route| route.method == Method::GET);
+    let text = reading.filter_map(|route| name_in(path, route.path)).find(|text| !text.is_empty());
     let Some(text) = text.and_then(unescaped) else { return Vec::new() };
     // PowerDNS has `=` in its ids for the `%` of an escaped name.
     let of_id = unescaped(&text.replace('=', "%")).filter(|_| path.starts_with("/api/"));
@@ -349,8 +330,8 @@ pub(crate) fn unescaped(part: &str) -> Option<String> {
 mod tests {
     use super::*;
 
-    fn rights() -> Vec<RouteAccess> {
-        access_of(crate::features::routes())
+    fn rights() -> Vec<ApiRoute> {
+        crate::features::routes()
     }
 
     #[test]

@@ -82,13 +82,9 @@ fn port_of_service(own: &[SocketAddr]) -> Option<u16> {
 
 /// Opens the sockets. They can be served on another runtime.
 pub fn bind_http(addresses: &[SocketAddr]) -> io::Result<Vec<TcpListener>> {
-    let mut listeners = Vec::new();
-    for address in addresses {
-        let failed =
-            |error: io::Error| io::Error::new(error.kind(), format!("the HTTP interface on {address}: {error}"));
-        listeners.push(late_address::listen_tcp(*address).map_err(failed)?);
-    }
-    Ok(listeners)
+    let failed =
+        |address, error: io::Error| io::Error::new(error.kind(), format!("the HTTP interface on {address}: {error}"));
+    addresses.iter().map(|&address| late_address::listen_tcp(address).map_err(|error| failed(address, error))).collect()
 }
 
 /// Accepts the connections of a socket.
@@ -128,13 +124,7 @@ impl HttpListener {
         let mut listening = JoinSet::new();
         loop {
             let wanted = addresses.borrow_and_update().clone();
-            open.retain(|address, stop| {
-                let is_wanted = wanted.contains(address);
-                if !is_wanted {
-                    stop.cancel();
-                }
-                is_wanted
-            });
+            open.extract_if(|address, _| !wanted.contains(address)).for_each(|(_, stop)| stop.cancel());
             for address in wanted.into_iter().filter(|address| !open.contains_key(address)).collect::<Vec<_>>() {
                 match late_address::listen_tcp((address, port).into()) {
                     Ok(socket) => {
@@ -165,13 +155,11 @@ impl HttpListener {
         };
         let caller = Caller::at(client).exposed(tls.is_none() && !client.to_canonical().is_loopback());
         let Some(tls) = tls else {
-            return converse(stream, self.router, Some(caller), admitted, Some(HEAD_TIME), self.stop).await;
+            return converse(stream, self.router, caller, admitted, Some(HEAD_TIME), self.stop).await;
         };
         let greeted = admitted.stop().run_until_cancelled(timeout(HEAD_TIME, tls.accept(stream))).await;
         match greeted {
-            Some(Ok(Ok(stream))) => {
-                converse(stream, self.router, Some(caller), admitted, Some(HEAD_TIME), self.stop).await
-            }
+            Some(Ok(Ok(stream))) => converse(stream, self.router, caller, admitted, Some(HEAD_TIME), self.stop).await,
             Some(Ok(Err(error))) if self.tls.is_none() => self.certificates.note_failure(address, &error),
             _ => {}
         }

@@ -62,13 +62,8 @@ pub enum ControlSocketError {
 #[derive(Debug)]
 pub struct ControlSocket {
     listener: UnixListener,
-    file: SocketFile,
-}
-
-/// The path of the socket, and its inode to check that the file is still this one.
-#[derive(Debug)]
-struct SocketFile {
     path: PathBuf,
+    /// To check that the file is still this one.
     inode: u64,
 }
 
@@ -95,7 +90,7 @@ impl ControlSocket {
             fs::symlink_metadata(path).map(|metadata| metadata.ino())
         };
         let inode = finish().map_err(failed)?;
-        Ok(ControlSocket { listener, file: SocketFile { path: path.to_owned(), inode } })
+        Ok(ControlSocket { listener, path: path.to_owned(), inode })
     }
 
     /// The next connection.
@@ -114,7 +109,7 @@ impl ControlSocket {
 
     /// Creates the socket again if its file is gone, because nobody could reach the node without it.
     async fn keep(&mut self) {
-        let path = self.file.path.clone();
+        let path = self.path.clone();
         let is_gone = fs::symlink_metadata(&path).is_err_and(|error| error.kind() == ErrorKind::NotFound);
         let Some(directory) = path.parent().filter(|_| is_gone) else { return };
         // A client that looks for the socket reports the error. The bind is retried.
@@ -126,7 +121,7 @@ impl ControlSocket {
     }
 }
 
-impl Drop for SocketFile {
+impl Drop for ControlSocket {
     fn drop(&mut self) {
         // If the file is gone or belongs to another process by now, there is nothing to remove.
         if fs::symlink_metadata(&self.path).is_ok_and(|metadata| metadata.ino() == self.inode) {

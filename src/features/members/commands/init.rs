@@ -12,7 +12,6 @@ use ipnet::IpNet;
 use super::local_network::{free_address, private_networks};
 use super::suggestions::{Suggestion, confirm};
 use crate::account::ids_of;
-use crate::admin::misnamed;
 use crate::blocking::TimeZone;
 use crate::cli::{CommandFailure, ControlArgs, Exit, OrExit, ask, parse_timeout, print};
 use crate::config::{Config, FIRST_SETTINGS, FIRST_USER, GOSSIP_PORT, Overrides, query_age};
@@ -20,6 +19,8 @@ use crate::features::encryption::INVITE;
 use crate::features::service_address::{allow_service, has_service};
 use crate::features::users::{ask_new, hashed, page_url};
 use crate::gossip::{AddressChoice, ClusterKey, InheritedSettings, Keyring, OwnAddress, accept_invitation};
+use crate::net::network;
+use crate::users::User;
 
 /// The user of the package's service.
 const SERVICE_USER: &str = "grapevine";
@@ -243,10 +244,8 @@ impl FirstNode {
     fn read(lines: &[Suggestion]) -> anyhow::Result<FirstNode> {
         let value = |key: &str| lines.iter().find(|line| line.key == key).map_or("", |line| line.value.trim());
         let words = |key: &str| value(key).split([' ', ',']).filter(|word| !word.is_empty()).map(str::to_owned);
-        let network = |text: String| {
-            let network = text.parse::<IpNet>().or_else(|_| text.parse::<IpAddr>().map(IpNet::from));
-            network.map_err(|_| anyhow!("{text:?} is not a network, such as 192.168.1.0/24"))
-        };
+        let network =
+            |text: String| network(&text).ok_or_else(|| anyhow!("{text:?} is not a network, such as 192.168.1.0/24"));
         for key in ["name", "cluster"] {
             ensure!(!value(key).is_empty(), "{key} must not be empty");
         }
@@ -266,7 +265,7 @@ impl FirstNode {
             has_page: !matches!(value("console"), "" | "no"),
             user: match value("user") {
                 "" | "no" => None,
-                name => match misnamed(name) {
+                name => match User::misnamed(name) {
                     Some(problem) => bail!(problem),
                     None => Some(name.to_owned()),
                 },
