@@ -29,6 +29,8 @@ const MAX_LIMIT: usize = 1000;
 const CHANGES_READ: usize = 2000;
 /// The number of names, devices and nodes that a search finds.
 const FOUND: usize = 10;
+/// How long a status is used for pages that users look through, unless the zones change. With many zones, a new one takes long.
+const RECENT: Duration = Duration::from_secs(3);
 
 /// The filter and order of a zone listing.
 #[derive(Clone, Debug, Default, Deserialize, schemars::JsonSchema)]
@@ -105,12 +107,13 @@ pub(crate) async fn zones(
 ) -> Result<Json<ZonesPage>, ApiError> {
     let node_status = shared.recent_status().await;
     let text = TextSearch::new(&query.text.unwrap_or_default());
+    let has_signatures = |zone: &ZoneStatus| zone.signed || shared.dnssec.has_signatures(&zone.origin);
     let needs_attention = |zone: &ZoneStatus| {
         zone.same_on < zone.live || zone.conflicts + zone.shadowed + zone.contested > 0 || zone.stale
     };
     let is_wanted: Box<dyn Fn(&ZoneStatus) -> bool + Send> = match query.kind.as_deref().unwrap_or_default() {
         "" | "all" => Box::new(|_| true),
-        "signed" => Box::new(|zone| zone.signed || shared.dnssec.has_signatures(&zone.origin)),
+        "signed" => Box::new(has_signatures),
         "mirrored" => Box::new(|zone| zone.mirrored),
         "reverse" => Box::new(|zone| zone.origin.without_view().labels().last() == Some(b"arpa")),
         "attention" => Box::new(needs_attention),
@@ -148,32 +151,16 @@ pub(crate) async fn zones(
     for zone in found.into_iter().skip(query.skip.unwrap_or(0)).take(limit) {
         let last = match last.remove(&zone.origin) {
             Some(last) => Some(last),
-            None => shared
-                .history
-                .read_changes(Some(&zone.origin), None, 1)
-                .await?
-                .entries
-                .first()
-                .map(|(_, it)| LastChange::of(it)),
+            None => {
+                let page = shared.history.read_changes(Some(&zone.origin), None, 1).await?;
+                page.entries.first().map(|(_, entry)| LastChange::of(entry))
+            }
         };
         let may_read = caller.may_read(&shared.cluster.zones.load(), &zone.origin);
         let last = last.map(|last| if may_read { last } else { LastChange { note: String::new(), ..last } });
-        let has_signatures = zone.signed || shared.dnssec.has_signatures(&zone.origin);
-        rows.push(ZoneRow { zone: zone.clone(), has_signatures, last });
+        rows.push(ZoneRow { zone: zone.clone(), has_signatures: has_signatures(zone), last });
     }
     Ok(Json(ZonesPage { zones: rows, found: count, total }))
-}
-
-impl ConsoleFeature {
-    /// The last change of each recently changed zone.
-    async fn last_changes(&self) -> Result<HashMap<Name, LastChange>, ApiError> {
-        let page = self.history.read_changes(None, None, CHANGES_READ).await?;
-        let mut last = HashMap::new();
-        for (_, entry) in page.entries.iter().filter(|(_, entry)| !entry.is_configuration()) {
-            last.entry(entry.zone.clone()).or_insert_with(|| LastChange::of(entry));
-        }
-        Ok(last)
-    }
 }
 
 /// A search query.
@@ -297,6 +284,16 @@ pub(crate) async fn find(
 }
 
 impl ConsoleFeature {
+    /// The last change of each recently changed zone.
+    async fn last_changes(&self) -> Result<HashMap<Name, LastChange>, ApiError> {
+        let page = self.history.read_changes(None, None, CHANGES_READ).await?;
+        let mut last = HashMap::new();
+        for (_, entry) in page.entries.iter().filter(|(_, entry)| !entry.is_configuration()) {
+            last.entry(entry.zone.clone()).or_insert_with(|| LastChange::of(entry));
+        }
+        Ok(last)
+    }
+
     fn found_devices(&self, has_text: impl Fn(&str) -> bool) -> Vec<FoundDevice> {
         let all = self.devices.known_devices().into_iter().filter(|device| {
             device.name.as_deref().is_some_and(&has_text)
@@ -304,12 +301,7 @@ impl ConsoleFeature {
         });
         all.map(|device| FoundDevice { name: device.name, addresses: device.addresses }).collect()
     }
-}
 
-/// How long a status is used for pages that users look through, unless the zones change. With many zones, a new one takes long.
-const RECENT: Duration = Duration::from_secs(3);
-
-impl ConsoleFeature {
     /// A status with the present zones. Its member data can be some moments old.
     async fn recent_status(&self) -> Arc<NodeStatus> {
         let generation = self.cluster.zones.load().generation();

@@ -15,9 +15,8 @@ use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep};
 use tokio_util::task::AbortOnDropHandle;
 
-use super::cached::CachedStatusJson;
 use super::overview::is_own_zone;
-use super::state::{Ctx, StatusFeature};
+use super::state::{CachedStatusJson, Ctx, StatusFeature};
 use crate::admin::{ApiError, Caller};
 use crate::blocking::{group_of, list_of};
 use crate::cluster::{Overview, Refresh, shown_held};

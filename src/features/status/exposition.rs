@@ -5,6 +5,7 @@ use std::fmt::{Display, Write};
 
 use crate::cluster::{Gauge, LagReport, Status, label};
 use crate::dnssec::SigningPlan;
+use crate::features::members::word;
 use crate::membership::MemberState;
 use crate::metrics::{AnswerCounts, Metrics};
 use crate::node::ZoneStatus;
@@ -42,7 +43,7 @@ pub(crate) fn render(
     let mut page = String::new();
     counters(&mut page, metrics);
     answers(&mut page, &metrics.answers);
-    let mut blocked = std::collections::BTreeMap::<String, u64>::new();
+    let mut blocked = BTreeMap::<String, u64>::new();
     for (zone, count) in metrics.blocked.by_zone() {
         // A caller that may not know the lists and groups gets their sums, under `list.` and `group.`.
         let parent = zone.parse::<Name>().ok().filter(|zone| !may_list(zone)).and_then(|zone| zone.parent());
@@ -54,78 +55,55 @@ pub(crate) fn render(
             write(&mut page, format_args!("grapevine_blocked_total{{zone={}}} {count}\n", label(&zone)));
         }
     }
-    let version = label(&status.process.version);
-    gauge(
-        &mut page,
-        "build_info",
-        "Always 1. The label contains the \
-        version.",
-        [(format!("{{version={version}}}"), 1)],
-    );
+    let version = labels("version", &status.process.version);
+    gauge(&mut page, "build_info", "Always 1. The label contains the version.", [(version, 1)]);
     gauge(&mut page, "cluster_level", "The cluster level.", [(String::new(), status.node_status.level)]);
     gauge(&mut page, "uptime_seconds", "The uptime of the process.", [(String::new(), status.uptime_ms / 1000)]);
     let initialised = u64::from(status.node_status.initialised);
     gauge(&mut page, "initialised", "1 once the node has a cluster's zones.", [(String::new(), initialised)]);
-    let states = [
-        ("alive", MemberState::Alive),
-        ("suspect", MemberState::Suspect),
-        ("down", MemberState::Down),
-        ("left", MemberState::Left),
-    ];
-    let members = states.map(|(word, state)| {
+    let members = [MemberState::Alive, MemberState::Suspect, MemberState::Down, MemberState::Left].map(|state| {
         let count = status.node_status.members.iter().filter(|member| member.state == state).count();
-        (format!("{{state=\"{word}\"}}"), count as u64)
+        (labels("state", word(state)), count)
     });
     gauge(&mut page, "members", "Known members by state, including this node.", members);
     let live = status.node_status.members.iter().filter(|member| member.state.is_active());
     let up = live
         .chain(status.node_status.missing())
-        .map(|member| (format!("{{member={}}}", label(&member.name)), u64::from(member.state.is_active())));
+        .map(|member| (labels("member", &member.name), u64::from(member.state.is_active())));
     gauge(&mut page, "member_up", "1 if this node finds the member alive, 0 if it is down or stopped.", up);
     let help = "Lifeguard's local health score, from 0 to 8. Above 0 this node has missed answers of members.";
     gauge(&mut page, "local_health_score", help, [(String::new(), status.node_status.health_score)]);
-    let offsets = status.overview.health.iter().filter_map(|(node, report)| {
-        Some((format!("{{member={}}}", label(node)), report.clock_offset_ms? as f64 / 1000.0))
-    });
+    let health = status.overview.health.iter();
+    let offsets = health.filter_map(|(node, it)| Some((labels("member", node), it.clock_offset_ms? as f64 / 1000.0)));
     gauge(&mut page, "member_clock_offset_seconds", "How far the member's clock is ahead of this node's.", offsets);
     gauge(&mut page, "files_held_now", "Zone files held at the moment.", [(String::new(), status.held.len() as u64)]);
     for (name, help, value) in ZONE_GAUGES {
         let zones = status.node_status.zones.iter();
-        gauge(
-            &mut page,
-            name,
-            help,
-            zones.map(|zone| (format!("{{zone={}}}", label(&zone.origin.to_string())), value(zone))),
-        );
+        gauge(&mut page, name, help, zones.map(|zone| (labels("zone", &zone.origin), value(zone))));
     }
-    let signed =
-        signed.iter().map(|plan| (format!("{{zone={}}}", label(&plan.origin.to_string())), plan.expiration_s()));
+    let signed = signed.iter().map(|plan| (labels("zone", &plan.origin), plan.expiration_s()));
     let help = "The earliest signature expiry of a zone that the cluster signs, as Unix time.";
     gauge(&mut page, "zone_signatures_expire_timestamp_seconds", help, signed);
     lags(&mut page, status);
     let held = status.overview.service.iter().map(|address| {
         let is_here = address.holders.iter().any(|holder| holder.node == status.node_status.name);
-        (format!("{{address=\"{}\"}}", address.address), u64::from(is_here))
+        (labels("address", address.address), u64::from(is_here))
     });
     gauge(&mut page, "service_address_held", "1 if this node holds the service address.", held);
     let others = status.overview.service.iter();
-    let others = others.map(|it| (format!("{{address=\"{}\"}}", it.address), it.others.len() as u64));
+    let others = others.map(|it| (labels("address", it.address), it.others.len() as u64));
     let help = "Machines outside the cluster that have the service address too.";
     gauge(&mut page, "service_address_other_machines", help, others);
     // The sessions are the same for each address.
     let sessions = status.overview.service.first().into_iter().flat_map(|address| &address.routers);
     let own = sessions.filter(|it| it.node == status.node_status.name);
-    let of = |it: &NodeSession| format!("{{router={}}}", label(&it.router()));
+    let of = |it: &NodeSession| labels("router", it.router());
     let established = own.clone().map(|it| (of(it), u64::from(it.session.since_ms.is_some())));
     gauge(&mut page, "router_session_established", "1 if the BGP session with the router is established.", established);
     let announced = own.clone().map(|it| (of(it), it.session.announced.len() as u64));
     gauge(&mut page, "router_session_announced", "Service addresses announced to the router.", announced);
-    gauge(
-        &mut page,
-        "router_bfd_up",
-        "1 if the BFD session with the router is up.",
-        own.map(|it| (of(it), u64::from(it.session.has_bfd))),
-    );
+    let has_bfd = own.map(|it| (of(it), u64::from(it.session.has_bfd)));
+    gauge(&mut page, "router_bfd_up", "1 if the BFD session with the router is up.", has_bfd);
     if let Some(resolver) = resolver {
         resolver_gauges(&mut page, resolver);
     }
@@ -229,7 +207,7 @@ fn lags(page: &mut String, status: &Status) {
         overview.lags.iter().filter(|lag| lag.node == *node).map(value).max().unwrap_or(0)
     };
     let each = |value: fn(&LagReport) -> u64| {
-        overview.health.keys().map(move |node| (format!("{{member={}}}", label(node)), most(node, value)))
+        overview.health.keys().map(move |node| (labels("member", node), most(node, value)))
     };
     gauge(page, "member_lag_edits", "Edits of one zone that a live member lacks.", each(|lag| lag.edits.into()));
     gauge(page, "member_lag_seconds", "The age of the first edit that a live member lacks.", each(|lag| lag.seconds));
@@ -251,6 +229,11 @@ fn resolver_gauges(page: &mut String, resolver: &ResolverReport) {
     gauge(page, "upstream_latency_seconds", "The average latency of each upstream.", latency);
     gauge(page, "upstream_asked", "Queries to each upstream resolver since the start.", each(|up| up.asked as f64));
     gauge(page, "upstream_failed", "Upstream queries that failed.", each(|up| up.failed as f64));
+}
+
+/// The label set of a sample that has one label.
+fn labels(name: &str, value: impl Display) -> String {
+    format!("{{{name}={}}}", label(&value.to_string()))
 }
 
 fn gauge<T: Display>(page: &mut String, name: &str, help: &str, samples: impl IntoIterator<Item = (String, T)>) {

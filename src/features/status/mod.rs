@@ -1,12 +1,10 @@
 //! The status of the cluster: its summary and notices, Prometheus metrics, health probes, and the event stream for the console.
 
-mod cached;
 pub(crate) mod commands;
 pub(crate) mod events;
 mod exposition;
 mod feature;
 pub(crate) mod handlers;
-mod health;
 mod overview;
 mod state;
 

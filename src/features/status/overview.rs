@@ -66,14 +66,12 @@ impl StatusFeature {
             upgrade_waits_for,
             summary,
             is_well,
-            notices: Vec::new(),
             problems: notices,
-            ranked: Vec::new(),
-            remarks: Vec::new(),
             settings,
             health,
             lags,
             service,
+            ..Overview::default()
         };
         let public = for_reader(whole.clone(), of_texts, &zones, reader);
         (self.completed(whole, &Caller::default()), self.completed(public, &Caller::public_reader()))

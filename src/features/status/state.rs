@@ -8,7 +8,7 @@ use tokio::sync::Mutex;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use super::cached::CachedStatusJson;
+use crate::admin::Caller;
 use crate::cluster::{Cluster, Component, Parts, Process, Reports};
 use crate::features::dnssec::DnssecFeature;
 use crate::features::history::HistoryFeature;
@@ -59,6 +59,27 @@ impl Component for StatusFeature {
             cached_status: Mutex::default(),
             started: start_of(&parts.get()),
         }
+    }
+}
+
+/// The status in JSON that all open consoles share.
+pub(super) struct CachedStatusJson {
+    /// When the next one may be made.
+    pub(super) until: Instant,
+    pub(super) text: Arc<str>,
+    /// The same without what only clients with a token may read.
+    pub(super) for_public_readers: Arc<str>,
+    /// Without the changes of users, tokens and keys.
+    pub(super) for_readers: Arc<str>,
+}
+
+impl CachedStatusJson {
+    pub(super) fn text_for(&self, caller: &Caller) -> Arc<str> {
+        Arc::clone(match (caller.is_public_reader(), caller.sees_secrets()) {
+            (true, _) => &self.for_public_readers,
+            (false, false) => &self.for_readers,
+            (false, true) => &self.text,
+        })
     }
 }
 

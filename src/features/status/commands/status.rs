@@ -130,29 +130,27 @@ fn service_holder(address: &ServiceAddress, now_ms: u64) -> String {
 /// The problems that need attention.
 fn attention(status: &Status, now_ms: u64, all: bool) -> String {
     let (overview, mut text) = (&status.overview, String::new());
-    let shown = if all { usize::MAX } else { MAX_NOTICES };
+    let mut hidden = 0;
+    let mut shown = |count: usize, most: usize| {
+        let shown = if all { count } else { count.min(most) };
+        hidden += count - shown;
+        ..shown
+    };
     if !overview.notices.is_empty() {
         text.push('\n');
     }
-    for notice in overview.notices.iter().take(shown) {
+    for notice in &overview.notices[shown(overview.notices.len(), MAX_NOTICES)] {
         text.push_str(&wrap(notice, "  ").replacen("  ", "- ", 1));
     }
     let files: Vec<HeldOn> = status.held.iter().chain(&status.held_elsewhere).cloned().collect();
-    let files_shown = if all { files.len() } else { files.len().min(MAX_HELD) };
-    text.push_str(&held::render(&files[..files_shown], now_ms));
-    let remarks_shown = if all { overview.remarks.len() } else { overview.remarks.len().min(MAX_REMARKS) };
-    if remarks_shown > 0 {
-        text.push_str("\nserved, but probably unintended:\n");
-    }
-    for remark in &overview.remarks[..remarks_shown] {
-        text.push_str(&wrap(remark, "  "));
-    }
-    let settings_shown = if all { overview.settings.len() } else { overview.settings.len().min(MAX_SETTINGS) };
-    if settings_shown > 0 {
-        text.push_str("\nsettings that differ between nodes:\n");
-    }
-    for setting in &overview.settings[..settings_shown] {
-        text.push_str(&wrap(setting, "  "));
+    text.push_str(&held::render(&files[shown(files.len(), MAX_HELD)], now_ms));
+    let sections = [
+        ("\nserved, but probably unintended:\n", &overview.remarks, MAX_REMARKS),
+        ("\nsettings that differ between nodes:\n", &overview.settings, MAX_SETTINGS),
+    ];
+    for (title, lines, most) in sections.into_iter().filter(|(_, lines, _)| !lines.is_empty()) {
+        text.push_str(title);
+        text.extend(lines[shown(lines.len(), most)].iter().map(|line| wrap(line, "  ")));
     }
     if !overview.upgrade_waits_for.is_empty() {
         let members = overview.upgrade_waits_for.join(", ");
@@ -163,10 +161,6 @@ fn attention(status: &Status, now_ms: u64, all: bool) -> String {
             "",
         ));
     }
-    let hidden = overview.notices.len().saturating_sub(shown) + files.len() - files_shown + overview.remarks.len()
-        - remarks_shown
-        + overview.settings.len()
-        - settings_shown;
     if hidden > 0 {
         writeln!(text, "\n{hidden} more: `grapevine status --all` shows everything").expect("a string takes all");
     }
