@@ -30,7 +30,6 @@ use anyhow::Context;
 
 use self::bind::Daemon;
 pub use self::embedded::{EmbeddedNode, embed};
-use self::huge_pages::HugePages;
 pub use self::huge_pages::defer_huge_pages;
 use self::log::LogLevel;
 pub use self::start::NodePorts;
@@ -48,7 +47,7 @@ pub fn run(config: Config, overrides: Overrides) -> anyhow::Result<()> {
     // Before there is any other thread.
     let permission = AddressPermission::take();
     tune_allocator();
-    let huge_pages = HugePages::start(&config);
+    let may_use_huge_pages = huge_pages::start(&config);
     let (log, _last_lines) = LogLevel::start(&config.log)?;
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .enable_all()
@@ -60,8 +59,8 @@ pub fn run(config: Config, overrides: Overrides) -> anyhow::Result<()> {
     let directories = [&config.zones].into_iter().chain(&config.declared).cloned().collect();
     let result = runtime.block_on(async {
         let daemon = Daemon::bind(config, overrides, threads).await?;
-        if let Some(huge_pages) = huge_pages {
-            tokio::spawn(huge_pages.follow(directories, daemon.instance.parts.get()));
+        if may_use_huge_pages {
+            tokio::spawn(huge_pages::follow(directories, daemon.instance.parts.get()));
         }
         tokio::spawn(async {
             loop {

@@ -35,45 +35,39 @@ static IS_ALLOWED: AtomicBool = AtomicBool::new(false);
 /// Disables huge pages until a node needs them. It must precede the first allocations, which would fill three of them.
 pub fn defer_huge_pages() {
     IS_ALLOWED.store(transparent_huge_pages_are_disabled() == Ok(false), Ordering::Relaxed);
-    HugePages(()).set(false);
+    set_enabled(false);
 }
 
-/// Permission to switch huge pages on and off.
-pub(super) struct HugePages(());
-
-impl HugePages {
-    /// Enables huge pages if the store is large. `None` if they must stay disabled.
-    pub(super) fn start(config: &Config) -> Option<HugePages> {
-        if !IS_ALLOWED.load(Ordering::Relaxed) {
-            return None;
-        }
-        let pages = HugePages(());
-        let has_room = memory_limit(|path| fs::read_to_string(path).ok()).is_none_or(|limit| limit >= MIN_MEMORY);
-        pages.set(has_room && size_of_file(&Store::path_in(&config.data)) >= MIN_STORE_BYTES);
-        has_room.then_some(pages)
+/// Enables huge pages if the store is large. Returns `false` if they must stay disabled.
+pub(super) fn start(config: &Config) -> bool {
+    if !IS_ALLOWED.load(Ordering::Relaxed) {
+        return false;
     }
+    let has_room = memory_limit(|path| fs::read_to_string(path).ok()).is_none_or(|limit| limit >= MIN_MEMORY);
+    set_enabled(has_room && size_of_file(&Store::path_in(&config.data)) >= MIN_STORE_BYTES);
+    has_room
+}
 
-    /// Enables them if these directories have a large zone file, and then follows the size of the zones.
-    pub(super) async fn follow(self, directories: Vec<PathBuf>, zones: Arc<Published>) {
-        // A directory may not answer.
-        let search = spawn_blocking(move || directories.iter().any(|path| has_large_file(path)));
-        if let Ok(Ok(true)) = tokio::time::timeout(PERIOD, search).await {
-            self.set(true);
-        }
-        let mut counted = None;
-        loop {
-            sleep(PERIOD).await;
-            let zones = zones.load();
-            if counted.replace(zones.generation()) != Some(zones.generation()) {
-                self.set(zones.of_kinds(|_| true).map(|zone| zone.record_count()).sum::<usize>() >= MIN_RECORDS);
-            }
+/// Enables them if these directories have a large zone file, and then follows the size of the zones.
+pub(super) async fn follow(directories: Vec<PathBuf>, zones: Arc<Published>) {
+    // A directory may not answer.
+    let search = spawn_blocking(move || directories.iter().any(|path| has_large_file(path)));
+    if let Ok(Ok(true)) = tokio::time::timeout(PERIOD, search).await {
+        set_enabled(true);
+    }
+    let mut counted = None;
+    loop {
+        sleep(PERIOD).await;
+        let zones = zones.load();
+        if counted.replace(zones.generation()) != Some(zones.generation()) {
+            set_enabled(zones.of_kinds(|_| true).map(|zone| zone.record_count()).sum::<usize>() >= MIN_RECORDS);
         }
     }
+}
 
-    fn set(&self, is_enabled: bool) {
-        // A refusal only costs memory or speed.
-        let _ = disable_transparent_huge_pages(!is_enabled);
-    }
+fn set_enabled(is_enabled: bool) {
+    // A refusal only costs memory or speed.
+    let _ = disable_transparent_huge_pages(!is_enabled);
 }
 
 fn has_large_file(directory: &Path) -> bool {

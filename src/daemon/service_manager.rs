@@ -23,11 +23,7 @@ pub(super) async fn keep_reporting(status_handle: StatusHandle, stop: Cancellati
     let Some(limit) = sd_notify::watchdog_enabled() else { return stop.cancelled().await };
     let part: Duration = limit / 3;
     let mut last: Option<JoinHandle<()>> = None;
-    loop {
-        tokio::select! {
-            () = stop.cancelled() => return,
-            () = sleep(part) => {}
-        }
+    while stop.run_until_cancelled(sleep(part)).await.is_some() {
         if timeout(part, status_handle.members()).await.is_ok() && last.as_ref().is_none_or(JoinHandle::is_finished) {
             last = tell(NotifyState::Watchdog);
         }

@@ -12,7 +12,7 @@ use super::dns;
 use super::instance::{Instance, LoadedNode};
 use super::log::LogLevel;
 use super::reload::{self, Reload};
-use super::settings::{SettingsFollower, SettingsInUse, ValuesToUse};
+use super::settings::{SettingsFollower, SettingsInUse};
 use super::zone_files::{FilesStart, FilesTask, ToNode};
 use crate::address_holder::AddressPermission;
 use crate::audit::{self, AuditJournal};
@@ -76,7 +76,10 @@ impl Instance {
         let live = servers.settings();
         let updates = dns::accept_updates(&config, &live, &mut parts);
         tasks.spawn_named("the reverse names", servers.settings().follow_reverse_names(parts.get(), tasks.stop()));
-        let to_use = follow_settings(cluster_values.clone(), &parts, &mut tasks);
+        let ((values, to_use), used) = (mpsc::channel(1), cluster_values.clone());
+        let follower =
+            SettingsFollower { published: parts.get(), zones: parts.get(), in_use: parts.get(), used, to_use: values };
+        tasks.spawn(follower.run(tasks.stop()));
         let (later, later_listeners) = mpsc::channel::<LaterListeners>(1);
         parts.provide(later).provide(permission);
 
@@ -159,14 +162,6 @@ fn start_node(loaded: LoadedNode, network: Network, config: &Config, parts: &mut
         inquiries: ports.asked,
         offered: is_offer_wanted.then_some(offered),
     }
-}
-
-/// Follows the cluster's settings. The receiver gets the values to use.
-fn follow_settings(used: ValuesToUse, parts: &Parts, tasks: &mut Tasks) -> mpsc::Receiver<ValuesToUse> {
-    let (to_use, values) = mpsc::channel(1);
-    let follower = SettingsFollower { published: parts.get(), zones: parts.get(), in_use: parts.get(), used, to_use };
-    tasks.spawn(follower.run(tasks.stop()));
-    values
 }
 
 /// Waits until a new node serves its zone files. Without any, it gives its cluster a moment.

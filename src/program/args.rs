@@ -8,7 +8,7 @@ use clap::Command;
 use clap::error::ErrorKind;
 
 use super::help::grouped;
-use super::{config, manual, serve, version};
+use super::{manual, serve, version};
 use crate::cli::spec::{CommandSet, CommandSpec, HelpGroup, require_verb};
 use crate::cli::{Exit, former_names};
 
@@ -67,7 +67,7 @@ fn commands() -> CommandSet {
         CommandSpec::args("serve", serve::run).group(HelpGroup::Cluster).leading(),
         CommandSpec::noun("local-config", "Shows this machine's configuration; see `settings` for cluster-wide values")
             .group(HelpGroup::Cluster),
-        CommandSpec::args("local-config show", config::run),
+        CommandSpec::args("local-config show", serve::show_config),
         CommandSpec::args("completions", manual::completions).group(HelpGroup::Other),
         CommandSpec::args("man", manual::manual).group(HelpGroup::Other),
         CommandSpec::args("version", version::run).group(HelpGroup::Other),

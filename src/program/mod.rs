@@ -1,7 +1,6 @@
 //! The program's entry point: it collects the commands of all features, parses the arguments, and runs one.
 
 mod args;
-mod config;
 mod help;
 mod manual;
 mod serve;

@@ -1,6 +1,6 @@
-//! `grapevine serve`: runs a node until it is told to stop.
+//! `grapevine serve`: runs a node until it is told to stop. `grapevine local-config show` prints its configuration.
 
-use crate::cli::{CommandFailure, Exit, settings};
+use crate::cli::{CommandFailure, Exit, JsonArgs, OrExit, print, print_json, settings};
 use crate::config::Overrides;
 
 /// Runs a node
@@ -18,4 +18,23 @@ pub(super) fn run(args: &ServeArgs) -> Result<Exit, CommandFailure> {
     crate::daemon::run(config, args.settings.clone())
         .map(|()| Exit::Ok)
         .map_err(|error| CommandFailure::new(Exit::No, error))
+}
+
+/// Shows the configuration that `serve` would use, with the source of each value
+#[derive(clap::Args, Debug)]
+pub(super) struct ConfigArgs {
+    #[command(flatten)]
+    settings: Overrides,
+    #[command(flatten)]
+    json: JsonArgs,
+}
+
+pub(super) fn show_config(args: &ConfigArgs) -> Result<Exit, CommandFailure> {
+    let text = settings::load(&args.settings)?.effective_toml();
+    if args.json.json {
+        print_json(&toml::from_str::<serde_json::Value>(&text).or_exit(Exit::Internal)?)?;
+    } else {
+        print(&text)?;
+    }
+    Ok(Exit::Ok)
 }
