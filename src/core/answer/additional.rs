@@ -2,9 +2,9 @@
 
 use super::lookup::{self, Found};
 use super::message::{FoundRrset, Full, Message, Placed, Section};
-use super::name_buf::{NameBuf, is_at_or_below};
+use super::name_buf::NameBuf;
 use crate::zone::rdata::is_compressible;
-use crate::zone::{NameEntry, RecordType, Zone, wire_name_len};
+use crate::zone::{NameEntry, RecordType, Zone, is_wire_at_or_below, wire_name_len};
 
 /// The types added for most names.
 const ADDRESSES: &[RecordType] = &[RecordType::A, RecordType::AAAA];
@@ -83,7 +83,7 @@ pub(super) fn add_glue<'z: 'q, 'q>(message: &mut Message<'z, 'q>) -> Result<(), 
         for rdata in message.in_order(placed.rrset) {
             let place = message.rdata_of(record);
             let name = NameBuf::new(rdata, place);
-            if is_at_or_below(name.lower(), cut.lower()) {
+            if is_wire_at_or_below(name.lower(), cut.lower()) {
                 add_rrsets(message, placed.zone, &name, ADDRESSES, true)?;
             }
             record = place.map_or(record, |place| message.after_rdata(place));
@@ -109,7 +109,7 @@ fn add_rrsets<'z>(
 
 /// The data of a name in rdata, if the name is in the zone.
 fn node_of<'z>(zone: &'z Zone, name: &NameBuf<'_>, glue: bool) -> Option<NameEntry<'z>> {
-    if !is_at_or_below(name.lower(), zone.origin().as_wire()) {
+    if !is_wire_at_or_below(name.lower(), zone.origin().as_wire()) {
         return None;
     }
     match lookup::find(zone, name, RecordType::A) {

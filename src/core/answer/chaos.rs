@@ -1,11 +1,12 @@
 //! Class CH: queries about the server itself (RFC 4892).
 
+use domain::base::iana::OptRcode;
+
 use super::edns::ExtendedError;
 use super::interface::Server;
 use super::message::{Message, Section};
 use super::name_buf::OwnerName;
 use super::query::Question;
-use super::rcode::Rcode;
 use crate::zone::{Class, RecordType};
 
 const ID_NAMES: [&[u8]; 2] = [b"\x02id\x06server\x00", b"\x08hostname\x04bind\x00"];
@@ -25,7 +26,7 @@ pub(super) fn respond(server: &Server, question: Question<'_>, message: &mut Mes
         ""
     };
     if text.is_empty() || !matches!(question.rtype, RecordType::TXT | RecordType::ANY) {
-        return message.set_error(Rcode::REFUSED, ExtendedError::NotSupported);
+        return message.set_error(OptRcode::REFUSED, ExtendedError::NotSupported);
     }
     let text = &text.as_bytes()[..text.len().min(MAX_STRING)];
     let mut rdata = [0; 1 + MAX_STRING];

@@ -1,5 +1,6 @@
 //! Routes a query: errors, class CH, transfers, and ordinary queries.
 
+use domain::base::iana::OptRcode;
 use smallvec::SmallVec;
 
 use super::client::PolicyClient;
@@ -8,7 +9,6 @@ use super::interface::{Context, Limited, Resolves, Transport};
 use super::message::Message;
 use super::outcome::{Deferred, Outcome};
 use super::query::{Query, Rejected};
-use super::rcode::Rcode;
 use super::resolve::{Remaining, Resolution, Stage};
 use super::{chaos, transfer, view};
 use crate::cluster_state::ClusterSnapshot;
@@ -141,7 +141,7 @@ fn respond<'z: 'q, 'q>(
             return Remaining::Nothing;
         }
         _ => {
-            message.set_error(Rcode::REFUSED, ExtendedError::NotSupported);
+            message.set_error(OptRcode::REFUSED, ExtendedError::NotSupported);
             return Remaining::Nothing;
         }
     }
@@ -174,7 +174,7 @@ fn respond<'z: 'q, 'q>(
         Remaining::Resolve { name, .. }
             if zones.state().is_joining() && !context.server.is_seed(&name, context.client) =>
         {
-            message.set_error(Rcode::SERVFAIL, ExtendedError::NotReady);
+            message.set_error(OptRcode::SERVFAIL, ExtendedError::NotReady);
             Remaining::Nothing
         }
         remaining => remaining,
@@ -184,9 +184,9 @@ fn respond<'z: 'q, 'q>(
 /// Sets an error if the query gets no answer, whatever its question is. Returns whether it did.
 fn refuse<'q>(query: &Query<'q>, context: &Context<'_>, message: &mut Message<'_, 'q>) -> bool {
     if query.edns.as_ref().is_some_and(|edns| !edns.version_is_known()) {
-        message.set_rcode(Rcode::BADVERS);
+        message.set_rcode(OptRcode::BADVERS);
     } else if lacks_cookie(query.edns.as_ref(), context) {
-        message.set_rcode(Rcode::BADCOOKIE);
+        message.set_rcode(OptRcode::BADCOOKIE);
     } else if let Some(signature) = query.signature {
         message.set_unknown_key(signature, context.now_s);
     } else {

@@ -2,10 +2,11 @@
 
 use std::net::IpAddr;
 
+use domain::base::iana::OptRcode;
+
 use super::client_option::{ClientSubnet, NamedClient, OPTION_CLIENT_SUBNET, OPTION_HARDWARE, OPTION_HARDWARE_TEXT};
 use super::cookie::{CookieOption, ResponseCookie};
 use super::interface::{Context, Server, Transport};
-use super::rcode::Rcode;
 use crate::cluster_state::ClusterState;
 use crate::view::Views;
 use crate::zone::{Name, RecordType, Zone};
@@ -279,11 +280,11 @@ impl<'q> OptRecord<'q> {
     }
 
     /// Writes the record. `limit` is the most bytes of the message.
-    pub(super) fn write(&self, message: &mut Vec<u8>, rcode: Rcode, limit: usize) {
+    pub(super) fn write(&self, message: &mut Vec<u8>, rcode: OptRcode, limit: usize) {
         let [t0, t1] = RecordType::OPT.0.to_be_bytes();
         let [s0, s1] = self.server.max_udp_payload.max(MIN_UDP_PAYLOAD).to_be_bytes();
         let [f0, f1] = (if self.edns.dnssec { FLAG_DO } else { 0 }).to_be_bytes();
-        message.extend_from_slice(&[0, t0, t1, s0, s1, (rcode.0 >> 4) as u8, VERSION, f0, f1, 0, 0]);
+        message.extend_from_slice(&[0, t0, t1, s0, s1, (rcode.to_int() >> 4) as u8, VERSION, f0, f1, 0, 0]);
         let options_at = message.len();
         if let Some(nsid) = self.nsid() {
             write_option(message, OPTION_NSID, nsid);

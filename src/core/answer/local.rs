@@ -1,12 +1,12 @@
 //! Answers from local names. [`crate::local`] finds their rules.
 
+use domain::base::iana::OptRcode;
 use smallvec::SmallVec;
 
 use super::interface::Server;
 use super::message::{Full, Section};
 use super::name_buf::NameBuf;
 use super::policy::{self, PolicyAction};
-use super::rcode::Rcode;
 use super::resolve::{MAX_HOPS, Resolution, beside_cname};
 use super::trace::{Match, StepSource, ZoneMatch};
 use crate::cluster_state::{ClusterSnapshot, ClusterState};
@@ -113,7 +113,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
                 break;
             }
             if aliases.len() == MAX_HOPS || aliases.iter().any(|at| self.message.has_name_at(*at, name.lower())) {
-                self.message.set_rcode(Rcode::SERVFAIL);
+                self.message.set_rcode(OptRcode::SERVFAIL);
                 return Ok(true);
             }
             self.note(name, || StepSource::of_local(&found, name.lower()));
@@ -131,7 +131,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
             *name = NameBuf::copied(target);
             match self.zone_of_question(name) {
                 Some(zone) if self.state.is_unavailable(zone) => {
-                    self.message.set_rcode(Rcode::SERVFAIL);
+                    self.message.set_rcode(OptRcode::SERVFAIL);
                     return Ok(true);
                 }
                 Some(zone) if self.policy_zone_of(name).is_some() || self.fill(zone, name)? => return Ok(true),
@@ -170,7 +170,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
 
     fn deny_locally(&mut self, found: &LocalMatch<'_>, name: &NameBuf<'q>) -> Result<(), Full> {
         if !found.exists {
-            self.message.set_rcode(Rcode::NXDOMAIN);
+            self.message.set_rcode(OptRcode::NXDOMAIN);
         }
         let soa: SmallVec<u8, 64> = SOA_START.iter().copied().chain(DEFAULT_TTL.to_be_bytes()).collect();
         let owner = &name.lower()[found.only_from.unwrap_or(0)..];

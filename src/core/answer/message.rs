@@ -1,5 +1,6 @@
 //! Writes a response: sections, whole RRsets, compression and truncation (RFC 1035 §4.1, RFC 2181 §9).
 
+use domain::base::iana::OptRcode;
 use smallvec::SmallVec;
 
 use super::compression::{Case, Compression, labels_at, name_at_equals, pointer_to};
@@ -7,7 +8,6 @@ use super::edns::{ExtendedError, MIN_UDP_PAYLOAD, OptRecord};
 use super::name_buf::HEADER_LEN;
 use super::name_buf::{NameBuf, OwnerName};
 use super::query::{QueryHeader, Question, TsigRecord};
-use super::rcode::Rcode;
 use crate::zone::rdata::{Field, is_compressible, shape};
 use crate::zone::{Class, MAX_NAME, Name, NameEntry, RecordType, Rrset, Rrsets, Zone, wire_name_len};
 
@@ -83,7 +83,7 @@ pub(super) struct Message<'z, 'q> {
     names: Compression<'q>,
     counts: [u16; 3],
     placed: SmallVec<Placed<'z>, USUAL_RRSETS>,
-    rcode: Rcode,
+    rcode: OptRcode,
     unknown_key: Option<(TsigRecord<'q>, u64)>,
     authoritative: bool,
     truncated: bool,
@@ -120,7 +120,7 @@ impl<'z, 'q> Message<'z, 'q> {
             names: Compression::default(),
             counts: [0; 3],
             placed: SmallVec::new(),
-            rcode: Rcode::NOERROR,
+            rcode: OptRcode::NOERROR,
             unknown_key: None,
             authoritative: false,
             truncated: false,
@@ -131,7 +131,7 @@ impl<'z, 'q> Message<'z, 'q> {
         }
     }
 
-    pub(super) fn set_rcode(&mut self, rcode: Rcode) {
+    pub(super) fn set_rcode(&mut self, rcode: OptRcode) {
         self.rcode = rcode;
     }
 
@@ -187,7 +187,7 @@ impl<'z, 'q> Message<'z, 'q> {
     }
 
     /// Sets an error and its reason (RFC 8914).
-    pub(super) fn set_error(&mut self, rcode: Rcode, error: ExtendedError) {
+    pub(super) fn set_error(&mut self, rcode: OptRcode, error: ExtendedError) {
         self.rcode = rcode;
         if let Some(opt) = &mut self.opt {
             opt.set_error(error);
@@ -202,7 +202,7 @@ impl<'z, 'q> Message<'z, 'q> {
     }
 
     /// The name is blocked by this policy zone.
-    pub(super) fn set_blocked(&mut self, rcode: Rcode, zone: &'q Name) {
+    pub(super) fn set_blocked(&mut self, rcode: OptRcode, zone: &'q Name) {
         self.rcode = rcode;
         if let Some(opt) = &mut self.opt {
             opt.set_blocked_by(zone);
@@ -211,7 +211,7 @@ impl<'z, 'q> Message<'z, 'q> {
 
     /// Refuses a query with a signature, because no keys are known here (RFC 8945 §5.2.1).
     pub(super) fn set_unknown_key(&mut self, signature: TsigRecord<'q>, now_s: u64) {
-        self.rcode = Rcode::NOTAUTH;
+        self.rcode = OptRcode::NOTAUTH;
         self.unknown_key = Some((signature, now_s));
     }
 
@@ -368,7 +368,8 @@ impl<'z, 'q> Message<'z, 'q> {
                 self.truncated = true;
             }
         }
-        let mut flags = FLAG_QR | u16::from(self.header.opcode) << 11 | self.header.copied_flags | self.rcode.0 & 0xf;
+        let mut flags =
+            FLAG_QR | u16::from(self.header.opcode) << 11 | self.header.copied_flags | self.rcode.to_int() & 0xf;
         if self.authoritative {
             flags |= FLAG_AA;
         }

@@ -44,7 +44,6 @@ mod policies;
 mod policy;
 mod policy_rule;
 mod query;
-mod rcode;
 mod resolve;
 mod reverse_names;
 mod rewrite;

@@ -2,9 +2,9 @@
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
+use domain::base::iana::OptRcode;
 use smallvec::SmallVec;
 
-use super::rcode::Rcode;
 use crate::blocking::{CompiledRules, DeviceRule, Hours, LocalMinute, PolicyZone, RulesOfGroup, TimeZone};
 use crate::cluster_state::ClusterState;
 use crate::devices::ClientDevice;
@@ -212,11 +212,11 @@ impl BlockedReply {
     pub const MAX_TTL: u32 = 10;
 
     /// The response code.
-    pub(super) fn rcode(self) -> Rcode {
+    pub(super) fn rcode(self) -> OptRcode {
         match self {
-            BlockedReply::NoName => Rcode::NXDOMAIN,
-            BlockedReply::Refused => Rcode::REFUSED,
-            BlockedReply::NoData | BlockedReply::Addresses { .. } => Rcode::NOERROR,
+            BlockedReply::NoName => OptRcode::NXDOMAIN,
+            BlockedReply::Refused => OptRcode::REFUSED,
+            BlockedReply::NoData | BlockedReply::Addresses { .. } => OptRcode::NOERROR,
         }
     }
 

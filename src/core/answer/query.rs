@@ -1,8 +1,9 @@
 //! Reads a query (RFC 1035 §4.1) from the borrowed bytes of a message.
 
+use domain::base::iana::OptRcode;
+
 use super::edns::Edns;
 use super::name_buf::HEADER_LEN;
-use super::rcode::Rcode;
 use crate::zone::{Class, RecordType, wire_name_len};
 
 const FLAG_QR: u16 = 0x8000;
@@ -132,7 +133,7 @@ pub(super) enum Rejected<'a> {
     /// It is not a query and gets no response.
     Silently,
     /// It gets an error. The question is repeated if it could be read.
-    With { header: QueryHeader, question: Option<Question<'a>>, edns: Option<Edns<'a>>, rcode: Rcode },
+    With { header: QueryHeader, question: Option<Question<'a>>, edns: Option<Edns<'a>>, rcode: OptRcode },
 }
 
 impl Rejected<'_> {
@@ -166,7 +167,7 @@ impl<'a> Query<'a> {
         // The format of questions under other opcodes is unknown, but an OPT record requires one in the response (RFC
         // 6891 §7).
         if header.opcode != OPCODE_QUERY {
-            return Err(reject(None, Query::edns_alone(header, message, counts), Rcode::NOTIMP));
+            return Err(reject(None, Query::edns_alone(header, message, counts), OptRcode::NOTIMP));
         }
         let mut reader = MessageReader { message, at: HEADER_LEN };
         let question = if counts[0] == 1 { reader.question() } else { None };
@@ -174,17 +175,17 @@ impl<'a> Query<'a> {
             // A message without a question is a query only if it asks for a server cookie (RFC 7873 §5.4).
             let edns = Query::edns_alone(header, message, counts);
             let rcode = if counts[0] == 0 && edns.is_some_and(|edns| edns.has_cookie() && !edns.malformed) {
-                Rcode::NOERROR
+                OptRcode::NOERROR
             } else {
-                Rcode::FORMERR
+                OptRcode::FORMERR
             };
             return Err(reject(None, edns, rcode));
         };
         let mut query = Query { header, question, edns: None, known_serial: None, signature: None };
         // Bytes after the last record are ignored, as in BIND and NSD.
-        query.read_records(&mut reader, counts).ok_or_else(|| reject(Some(question), None, Rcode::FORMERR))?;
+        query.read_records(&mut reader, counts).ok_or_else(|| reject(Some(question), None, OptRcode::FORMERR))?;
         match query.edns {
-            Some(edns) if edns.malformed => Err(reject(Some(question), Some(edns), Rcode::FORMERR)),
+            Some(edns) if edns.malformed => Err(reject(Some(question), Some(edns), OptRcode::FORMERR)),
             _ => Ok(query),
         }
     }

@@ -6,6 +6,7 @@
 
 use std::sync::Arc;
 
+use domain::base::iana::OptRcode;
 use smallvec::SmallVec;
 
 use super::additional;
@@ -16,18 +17,19 @@ use super::interface::{Context, Resolves, TransferAcl, Transport};
 use super::local::local_match;
 use super::lookup::{self, Found};
 use super::message::{FoundRrset, Full, Message, Section};
-use super::name_buf::{NameBuf, is_at_or_below};
+use super::name_buf::NameBuf;
 use super::policies::BlockedReply;
 use super::policy::{self, NamedRule, PolicyAction};
 use super::query::Question;
-use super::rcode::Rcode;
 use super::reverse_names::{self, visible_target};
 use super::trace::{Match, StepSource, ZoneMatch};
 use crate::cluster_state::{ClusterState, ZoneOperation};
 use crate::encryption::without_secrets;
 use crate::local::LocalSource;
 use crate::querylog::Modification;
-use crate::zone::{MAX_NAME, NO_NAME, Name, NameEntry, RecordType, Zone, ZoneSet, rdata, serial_gt};
+use crate::zone::{
+    MAX_NAME, NO_NAME, Name, NameEntry, RecordType, Zone, ZoneSet, is_wire_at_or_below, rdata, serial_gt,
+};
 
 /// The most CNAMEs and DNAMEs followed for one query. It is above the limits of Knot (5) and BIND (11), and low enough
 /// that a chain cannot make one query expensive.
@@ -151,7 +153,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
         let filled = match self.zone_of_question(&name) {
             // A public name can be in a domain that has the name of a policy zone.
             _ if closed.is_some() && self.stage != Stage::Question => Ok(false),
-            Some(zone) if closed.is_some() => self.fail(zone, &name, Rcode::REFUSED, ExtendedError::Prohibited),
+            Some(zone) if closed.is_some() => self.fail(zone, &name, OptRcode::REFUSED, ExtendedError::Prohibited),
             Some(zone) if self.is_about_parent(zone, &name) => {
                 self.note(&name, || StepSource::Resolver { is_paused: false });
                 return Remaining::Resolve {
@@ -162,11 +164,11 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
                 };
             }
             Some(zone) if self.state.is_unavailable(zone) => {
-                self.fail(zone, &name, Rcode::SERVFAIL, ExtendedError::of_unavailable(self.state, zone.origin()))
+                self.fail(zone, &name, OptRcode::SERVFAIL, ExtendedError::of_unavailable(self.state, zone.origin()))
             }
             // A client that validates can ask another server then.
             Some(zone) if self.message.signatures() && has_expired_signatures(zone, self.context.now_s) => {
-                self.fail(zone, &name, Rcode::SERVFAIL, ExtendedError::SignatureExpired)
+                self.fail(zone, &name, OptRcode::SERVFAIL, ExtendedError::SignatureExpired)
             }
             Some(zone) if zone.has_name_set() => self.answer_from_list(zone, &mut name),
             Some(zone) => {
@@ -184,7 +186,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
                 None => self.answer_locally(&mut name).map(|is_local| {
                     if !is_local {
                         self.note(&name, || StepSource::Refused);
-                        self.message.set_error(Rcode::REFUSED, self.refusal);
+                        self.message.set_error(OptRcode::REFUSED, self.refusal);
                     }
                     true
                 }),
@@ -212,7 +214,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
 
     /// Answers with an error about a zone.
     #[cold]
-    fn fail(&mut self, zone: &Zone, name: &NameBuf<'q>, rcode: Rcode, error: ExtendedError) -> Result<bool, Full> {
+    fn fail(&mut self, zone: &Zone, name: &NameBuf<'q>, rcode: OptRcode, error: ExtendedError) -> Result<bool, Full> {
         self.note(name, || StepSource::ClosedZone(zone.origin().clone()));
         self.message.set_error(rcode, error);
         Ok(true)
@@ -423,7 +425,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
                     let ending = if has_type { Ending::Answer(zone) } else { Ending::NoData { zone, encloser: None } };
                     return Ok(NextStep::End(ending));
                 }
-                self.message.set_rcode(Rcode::NXDOMAIN);
+                self.message.set_rcode(OptRcode::NXDOMAIN);
                 Ok(NextStep::End(Ending::NoName { zone, encloser }))
             }
         }
@@ -542,7 +544,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
         self.message.remember_target(dname_at, target);
         let alias = *name;
         if name.replace_suffix(owner, target).is_err() {
-            self.message.set_rcode(Rcode::YXDOMAIN);
+            self.message.set_rcode(OptRcode::YXDOMAIN);
             return Ok(NextStep::End(Ending::Alias));
         }
         let alias_at = self.message.len();
@@ -553,7 +555,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
         }
         // If the target is below the owner, each substitution makes the name longer. The end of the chain is useful to
         // a client only if it is near: BIND and Knot follow to it, and NSD does not follow at all.
-        let grows = is_at_or_below(&name.lower()[owner..], &alias.lower()[owner..]);
+        let grows = is_wire_at_or_below(&name.lower()[owner..], &alias.lower()[owner..]);
         let growth = name.lower().len().saturating_sub(alias.lower().len());
         let endless = grows && name.lower().len() + GROWTH_HOPS.saturating_sub(hop) * growth <= MAX_NAME;
         Ok(NextStep::Follow { alias_at, endless })

@@ -3,12 +3,14 @@
 //! An edit changes as many of them as it changes addresses, because versions of a zone share what is equal.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+use std::net::IpAddr;
 use std::sync::Arc;
 
-use crate::cluster_state::ClusterSnapshot;
-use crate::cluster_state::ZoneOperation;
-use crate::zone::{Name, NameEntry, Rdata, RecordType, RrsetBuf, Soa, WILDCARD, Zone, ZoneSet};
+use crate::cluster_state::{ClusterSnapshot, ZoneOperation};
+use crate::net::reverse_zones;
+use crate::zone::{
+    ADDRESS_TYPES, Name, NameEntry, Rdata, RecordType, RrsetBuf, Soa, WILDCARD, Zone, ZoneSet, address_in,
+};
 
 /// The TTL of the records. It is the same on all nodes, whatever the TTLs of the addresses are.
 pub(super) const TTL: u32 = 300;
@@ -120,25 +122,13 @@ fn touch(node: NameEntry<'_>, touched: &mut Touched) {
 
 /// The addresses of a name.
 pub(super) fn addresses(node: NameEntry<'_>) -> impl Iterator<Item = IpAddr> {
-    let rdatas = |rtype| node.get(rtype).into_iter().flat_map(|rrset| rrset.rdatas());
-    let v4 = rdatas(RecordType::A).filter_map(|rdata| <[u8; 4]>::try_from(rdata).ok());
-    let v6 = rdatas(RecordType::AAAA).filter_map(|rdata| <[u8; 16]>::try_from(rdata).ok());
-    v4.map(|bytes| Ipv4Addr::from(bytes).into()).chain(v6.map(|bytes| Ipv6Addr::from(bytes).into()))
+    let rrsets = ADDRESS_TYPES.into_iter().filter_map(move |rtype| node.get(rtype));
+    rrsets.flat_map(|rrset| rrset.rdatas().filter_map(move |rdata| address_in(rrset.rtype, rdata)))
 }
 
 /// The reverse name of an address (RFC 1035 §3.5, RFC 3596 §2.5).
 fn reverse(address: IpAddr) -> Name {
-    let text = match address {
-        IpAddr::V4(address) => {
-            let [a, b, c, d] = address.octets();
-            format!("{d}.{c}.{b}.{a}.in-addr.arpa.")
-        }
-        IpAddr::V6(address) => {
-            let digits = address.octets().into_iter().rev().map(|byte| format!("{:x}.{:x}.", byte & 0xf, byte >> 4));
-            format!("{}ip6.arpa.", digits.collect::<String>())
-        }
-    };
-    text.parse().expect("the reverse name of an address is short")
+    reverse_zones(address.into()).pop().expect("a single address has one")
 }
 
 #[cfg(test)]

@@ -1,10 +1,11 @@
 //! Writes the answer that a policy gives in place of the real one.
 
+use domain::base::iana::OptRcode;
+
 use super::local::local_match;
 use super::message::{Full, Section};
 use super::name_buf::NameBuf;
 use super::policies::BlockedReply;
-use super::rcode::Rcode;
 use super::resolve::{Ending, NextStep, Remaining, Resolution, beside_cname};
 use super::trace::StepSource;
 use crate::querylog::Modification;
@@ -58,7 +59,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
         let Some((ttl, garden)) = target else { return Ok(None) };
         let alias = *name;
         if name.replace_suffix(alias.lower().len() - 1, garden).is_err() {
-            self.message.set_rcode(Rcode::YXDOMAIN);
+            self.message.set_rcode(OptRcode::YXDOMAIN);
             return Ok(Some(NextStep::End(Ending::Alias)));
         }
         let alias_at = self.message.len();

@@ -6,13 +6,14 @@
 use std::iter::successors;
 use std::sync::Arc;
 
+use domain::base::iana::OptRcode;
+
 use super::cookie::ResponseCookie;
 use super::difference::difference;
 use super::edns::{Edns, ExtendedError, OptRecord, size_limit};
 use super::interface::{Context, Server, Transport};
 use super::message::{FoundRrset, Full, Message, Section, ttl_of};
 use super::query::{Query, QueryHeader, Question};
-use super::rcode::Rcode;
 use super::resolve::Remaining;
 use crate::cluster_state::ClusterSnapshot;
 use crate::zone::{Block, Class, NameEntry, Record, RecordType, Zone, serial_gt, wire_parent};
@@ -86,15 +87,15 @@ fn zone_for<'z>(
     zones: &'z ClusterSnapshot,
     query: &Query<'_>,
     context: &Context<'_>,
-) -> Result<&'z Arc<Zone>, (Rcode, ExtendedError)> {
+) -> Result<&'z Arc<Zone>, (OptRcode, ExtendedError)> {
     if !context.may_transfer {
-        return Err((Rcode::REFUSED, ExtendedError::Prohibited));
+        return Err((OptRcode::REFUSED, ExtendedError::Prohibited));
     }
     let name = super::name_buf::NameBuf::new(query.question.name, None);
     match zones.find(name.lower()).filter(|zone| zone.origin().as_wire() == name.lower()) {
-        None => Err((Rcode::NOTAUTH, ExtendedError::NotAuthoritative)),
+        None => Err((OptRcode::NOTAUTH, ExtendedError::NotAuthoritative)),
         Some(zone) if zones.state().is_unavailable(zone) => {
-            Err((Rcode::SERVFAIL, ExtendedError::of_unavailable(zones.state(), zone.origin())))
+            Err((OptRcode::SERVFAIL, ExtendedError::of_unavailable(zones.state(), zone.origin())))
         }
         Some(zone) => Ok(zone),
     }
@@ -142,7 +143,7 @@ pub(super) fn respond<'z>(
     let zone = match (zone_for(zones, query, context), query.known_serial) {
         // AXFR needs a stream (RFC 5936 §4.2). Over UDP the type is unknown, as in NSD and Knot.
         _ if query.question.rtype == RecordType::AXFR && is_datagram => {
-            message.set_error(Rcode::NOTIMP, ExtendedError::NotSupported);
+            message.set_error(OptRcode::NOTIMP, ExtendedError::NotSupported);
             return Remaining::Nothing;
         }
         (Err((rcode, error)), _) => {
@@ -151,7 +152,7 @@ pub(super) fn respond<'z>(
         }
         // An IXFR query has the client's version (RFC 1995 §3).
         (_, None) => {
-            message.set_rcode(Rcode::FORMERR);
+            message.set_rcode(OptRcode::FORMERR);
             return Remaining::Nothing;
         }
         (Ok(zone), Some(_)) => zone,

@@ -6,6 +6,8 @@ use std::str::FromStr;
 
 use ipnet::Ipv6Net;
 
+use super::public::is_private;
+
 /// The well-known prefix (RFC 6052 §2.1).
 const WELL_KNOWN: Ipv6Addr = Ipv6Addr::new(0x64, 0xff9b, 0, 0, 0, 0, 0, 0);
 /// The lengths of prefixes (RFC 6052 §2.2).
@@ -27,9 +29,7 @@ impl Nat64Prefix {
     /// The IPv6 address that stands for an IPv4 address. Translators drop packets to private addresses behind the well-known prefix
     /// (RFC 6052 §3.1), so `None` for those.
     pub fn embed(self, address: Ipv4Addr) -> Option<Ipv6Addr> {
-        let is_shared = address.octets()[0] == 100 && address.octets()[1] >> 6 == 1;
-        let is_private = address.is_private() || address.is_loopback() || address.is_link_local() || is_shared;
-        if address.is_unspecified() || self.0.addr() == WELL_KNOWN && is_private {
+        if address.is_unspecified() || self.0.addr() == WELL_KNOWN && is_private(address.into()) {
             return None;
         }
         let mut bytes = self.0.addr().octets();

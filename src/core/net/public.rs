@@ -14,16 +14,24 @@ pub(crate) fn reached_by(address: IpAddr) -> IpAddr {
     }
 }
 
+/// Whether an address belongs to a private network, such as that of a home, or to the machine itself.
+pub fn is_private(address: IpAddr) -> bool {
+    match address.to_canonical() {
+        // The last one is for networks behind a provider's NAT (RFC 6598).
+        IpAddr::V4(ip) => {
+            ip.is_private() || ip.is_loopback() || ip.is_link_local() || matches!(ip.octets(), [100, 64..=127, ..])
+        }
+        IpAddr::V6(ip) => ip.is_loopback() || ip.is_unique_local() || ip.is_unicast_link_local(),
+    }
+}
+
 /// Whether an address can be reached from the Internet.
 pub fn is_public(address: IpAddr) -> bool {
     match reached_by(address) {
         IpAddr::V4(v4) => {
-            // Shared address space (RFC 6598), protocol assignments (RFC 6890), benchmarking (RFC 2544) and class E.
-            let is_special = matches!(
-                v4.octets(),
-                [0, ..] | [100, 64..=127, ..] | [192, 0, 0, _] | [198, 18..=19, ..] | [240..=255, ..]
-            );
-            !(v4.is_private() || v4.is_loopback() || v4.is_link_local() || is_special)
+            // Protocol assignments (RFC 6890), benchmarking (RFC 2544) and class E.
+            let is_special = matches!(v4.octets(), [0, ..] | [192, 0, 0, _] | [198, 18..=19, ..] | [240..=255, ..]);
+            !is_private(v4.into()) && !is_special
         }
         IpAddr::V6(v6) => is_global_unicast(v6),
     }

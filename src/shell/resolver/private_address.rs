@@ -9,25 +9,12 @@ use domain::rdata::AllRecordData;
 use super::message_records::records;
 use super::settings::ResolverSettings;
 use super::without_ipv6::parameters;
+use crate::net::is_private;
 
 /// IPv4 addresses after this prefix are translated (RFC 6052 §2.1).
 const NAT64: [u16; 6] = [0x64, 0xff9b, 0, 0, 0, 0];
 /// The keys of the parameters with addresses (RFC 9460 §14.3.2).
 const HINTS: [u16; 2] = [4, 6];
-
-/// Whether an address belongs to a network of its own, such as that of a home, or to the machine itself.
-pub(super) fn is_private(address: IpAddr) -> bool {
-    match address.to_canonical() {
-        // The last one is for networks behind a provider's NAT (RFC 6598).
-        IpAddr::V4(ip) => {
-            ip.is_private()
-                || ip.is_loopback()
-                || ip.is_link_local()
-                || ip.octets()[0] == 100 && ip.octets()[1] >> 6 == 1
-        }
-        IpAddr::V6(ip) => ip.is_loopback() || ip.is_unique_local() || ip.is_unicast_link_local(),
-    }
-}
 
 /// Whether an address leads to a machine of the client's network, in whatever form it is written.
 fn is_internal(address: IpAddr) -> bool {

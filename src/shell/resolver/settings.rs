@@ -11,8 +11,7 @@ use ipnet::IpNet;
 use rustls::pki_types::ServerName;
 
 use super::anchors::Anchors;
-use super::private_address::is_private;
-use crate::net::Dns64;
+use crate::net::{Dns64, is_private};
 use crate::zone::Name;
 
 /// The port of DNS (RFC 1035 §4.2).
