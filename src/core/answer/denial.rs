@@ -22,28 +22,9 @@ fn chain(message: &Message<'_, '_>, zone: &Zone) -> Chain {
     }
 }
 
-/// Proves that the name does not exist, and neither does a wildcard at `encloser`, its closest existing ancestor.
-pub(super) fn of_name<'z>(
-    message: &mut Message<'z, '_>,
-    zone: &'z Zone,
-    name: &[u8],
-    encloser: usize,
-) -> Result<(), Full> {
-    match chain(message, zone) {
-        Chain::None => Ok(()),
-        Chain::Nsec => {
-            push_nsec(message, zone, name)?;
-            with_wildcard(&name[encloser..], |wildcard| push_nsec(message, zone, wildcard))
-        }
-        Chain::Nsec3 => {
-            let encloser = nsec3::push_closest_encloser(message, zone, name, encloser)?;
-            with_wildcard(&name[encloser..], |wildcard| nsec3::push(message, zone, wildcard))
-        }
-    }
-}
-
-/// Proves that the name, or the wildcard below `encloser`, exists without this type.
-pub(super) fn of_type<'z>(
+/// Proves that the name has no records of this type. With `encloser`, its closest existing ancestor, the name does not exist, and
+/// the wildcard there is missing or lacks the type.
+pub(super) fn of_data<'z>(
     message: &mut Message<'z, '_>,
     zone: &'z Zone,
     name: &[u8],
@@ -79,11 +60,6 @@ pub(super) fn of_closer_name<'z>(
         Chain::Nsec => push_nsec(message, zone, name),
         Chain::Nsec3 => nsec3::push(message, zone, nsec3::next_closer(name, encloser)),
     }
-}
-
-/// Proves that the delegation at `cut` has no DS.
-pub(super) fn of_ds<'z>(message: &mut Message<'z, '_>, zone: &'z Zone, cut: &[u8]) -> Result<(), Full> {
-    of_type(message, zone, cut, None)
 }
 
 /// Adds the NSEC that matches or covers a name.

@@ -97,10 +97,9 @@ pub(super) enum Ending<'z> {
     Answer(&'z Zone),
     /// The name is in a delegated zone. The name of the delegation begins at `cut`.
     Referral { zone: &'z Zone, node: NameEntry<'z>, cut: usize },
-    /// The name, or the wildcard below `encloser`, exists without records of the type.
-    NoData { zone: &'z Zone, encloser: Option<usize> },
-    /// The name does not exist. The closest existing name above it begins at `encloser`.
-    NoName { zone: &'z Zone, encloser: usize },
+    /// There are no records of the type (NODATA or NXDOMAIN). If the name does not exist, the closest existing name above it
+    /// begins at `encloser`.
+    Denial { zone: &'z Zone, encloser: Option<usize> },
     /// The last alias leads to a name outside the node's zones.
     Outside,
     /// There is a loop of aliases, or a name became too long.
@@ -422,11 +421,11 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
                 if (name.lower().ends_with(b"\x04arpa\0") || self.context.server.local.devices.is_some())
                     && let Some(has_type) = self.answer_generated(zone, name)?
                 {
-                    let ending = if has_type { Ending::Answer(zone) } else { Ending::NoData { zone, encloser: None } };
+                    let ending = if has_type { Ending::Answer(zone) } else { Ending::Denial { zone, encloser: None } };
                     return Ok(NextStep::End(ending));
                 }
                 self.message.set_rcode(OptRcode::NXDOMAIN);
-                Ok(NextStep::End(Ending::NoName { zone, encloser }))
+                Ok(NextStep::End(Ending::Denial { zone, encloser: Some(encloser) }))
             }
         }
     }
@@ -478,7 +477,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
         if self.translated(Some(zone), node, name)? {
             return Ok(NextStep::End(Ending::Answer(zone)));
         }
-        Ok(NextStep::End(Ending::NoData { zone, encloser }))
+        Ok(NextStep::End(Ending::Denial { zone, encloser }))
     }
 
     /// Answers with translated IPv4 addresses, if a name has no others and the client may need them (RFC 6147). Returns whether
@@ -566,13 +565,9 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
         match ending {
             Ending::Answer(_) | Ending::Outside | Ending::Alias => {}
             Ending::Referral { zone, node, cut } => self.refer(zone, node, &name.lower()[cut..])?,
-            Ending::NoData { zone, encloser } => {
+            Ending::Denial { zone, encloser } => {
                 self.deny(zone)?;
-                denial::of_type(self.message, zone, name.lower(), encloser)?;
-            }
-            Ending::NoName { zone, encloser } => {
-                self.deny(zone)?;
-                denial::of_name(self.message, zone, name.lower(), encloser)?;
+                denial::of_data(self.message, zone, name.lower(), encloser)?;
             }
         }
         self.prove_wildcards()?;
@@ -615,7 +610,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
                 }
                 // An unsigned DS proves nothing (RFC 4035 §3.1.4 is about signed zones).
                 Some(_) => {}
-                None => denial::of_ds(self.message, zone, cut)?,
+                None => denial::of_data(self.message, zone, cut, None)?,
             }
         }
         Ok(())
