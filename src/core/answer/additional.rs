@@ -12,17 +12,17 @@ const ADDRESSES: &[RecordType] = &[RecordType::A, RecordType::AAAA];
 /// Adds the records that the RRsets of the response refer to, as long as there is room. They are optional, so the
 /// response is not marked as truncated without them (RFC 2181 §9).
 pub(super) fn add<'z: 'q, 'q>(message: &mut Message<'z, 'q>) {
-    if message.is_minimal() && !message.has_authority() {
+    if message.minimal && !message.has_authority() {
         return;
     }
     let mut index = 0;
-    while index < message.placed_count() {
-        let placed = message.placed(index);
+    while index < message.placed.len() {
+        let placed = message.placed[index];
         // Records in this section are not followed, except SRV, which a NAPTR led to.
         let points_on = placed.section != Section::Additional || placed.rrset.rtype == RecordType::SRV;
         // A minimal response has addresses only for the name servers of a referral.
         if points_on
-            && (!message.is_minimal() || placed.section == Section::Authority)
+            && (!message.minimal || placed.section == Section::Authority)
             && add_all_pointed(message, placed).is_err()
         {
             return;
@@ -70,8 +70,8 @@ pub(super) fn add_glue<'z: 'q, 'q>(message: &mut Message<'z, 'q>) -> Result<(), 
     if !message.has_authority() {
         return Ok(());
     }
-    for index in 0..message.placed_count() {
-        let placed = message.placed(index);
+    for index in 0..message.placed.len() {
+        let placed = message.placed[index];
         if placed.section != Section::Authority || placed.rrset.rtype != RecordType::NS {
             continue;
         }

@@ -32,10 +32,10 @@ pub(super) fn respond(server: &Server, question: Question<'_>, message: &mut Mes
     let mut rdata = [0; 1 + MAX_STRING];
     rdata[0] = text.len() as u8;
     rdata[1..=text.len()].copy_from_slice(text);
-    message.set_class(Class::CH);
+    message.class = Class::CH;
     // Caches should not keep a server's own name, so its TTL is 0.
     let record = (RecordType::TXT, 0, &rdata[..=text.len()]);
     if message.push_records(Section::Answer, OwnerName::of_question(question.name), [record]).is_err() {
-        message.set_truncated();
+        message.truncated = true;
     }
 }

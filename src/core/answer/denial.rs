@@ -15,7 +15,7 @@ enum Chain {
 
 /// The zone's chain for this client.
 fn chain(message: &Message<'_, '_>, zone: &Zone) -> Chain {
-    match message.signatures() {
+    match message.signatures {
         true if zone.has_nsec3() => Chain::Nsec3,
         true if zone.has_nsec() => Chain::Nsec,
         _ => Chain::None,

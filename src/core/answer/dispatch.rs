@@ -49,10 +49,10 @@ pub fn answer(zones: &ClusterSnapshot, query: &[u8], context: &Context<'_>, resp
     }
     let limit = size_limit(edns, context.transport, context.server);
     let header = if context.may_resolve { query.header.with_recursion_available() } else { query.header };
-    let mut message = Message::new(response, header, Some(query.question), opt, limit);
+    let mut message = Message::new(response, header, query.question.wire, opt, limit);
     let (mut remaining, mut client) = (Remaining::Nothing, None);
     if limited == Some(Limited::Slip) {
-        message.set_truncated();
+        message.truncated = true;
     } else {
         remaining = respond(zones, &query, context, &mut client, &mut message);
     }
@@ -98,8 +98,8 @@ fn reject(rejected: &Rejected<'_>, context: &Context<'_>, response: &mut Vec<u8>
         return Outcome::Drop;
     }
     let opt = edns.as_ref().map(|edns| OptRecord::new(edns, context));
-    let mut message = Message::new(response, *header, *question, opt, ERROR_LIMIT);
-    message.set_rcode(*rcode);
+    let mut message = Message::new(response, *header, question, opt, ERROR_LIMIT);
+    message.rcode = *rcode;
     message.finish();
     Outcome::Respond
 }
@@ -149,8 +149,8 @@ fn respond<'z: 'q, 'q>(
         return transfer::respond(zones, query, context, message);
     }
     let dnssec = query.edns.as_ref().is_some_and(|edns| edns.dnssec);
-    message.set_signatures(dnssec);
-    message.set_style(context.server.minimal_responses, context.server.rotate);
+    message.signatures = dnssec;
+    (message.minimal, message.rotate) = (context.server.minimal_responses, context.server.rotate);
     let any_class = question.class == Class::ANY;
     let wants_recursion = query.header.wants_recursion();
     let is_prohibited = wants_recursion && !context.may_resolve && context.server.resolves != Resolves::Nothing;
@@ -170,7 +170,7 @@ fn respond<'z: 'q, 'q>(
         is_synthetic: false,
         message,
     };
-    match resolution.run(question) {
+    match resolution.run(question.name) {
         Remaining::Resolve { name, .. }
             if zones.state().is_joining() && !context.server.is_seed(&name, context.client) =>
         {
@@ -184,9 +184,9 @@ fn respond<'z: 'q, 'q>(
 /// Sets an error if the query gets no answer, whatever its question is. Returns whether it did.
 fn refuse<'q>(query: &Query<'q>, context: &Context<'_>, message: &mut Message<'_, 'q>) -> bool {
     if query.edns.as_ref().is_some_and(|edns| !edns.version_is_known()) {
-        message.set_rcode(OptRcode::BADVERS);
+        message.rcode = OptRcode::BADVERS;
     } else if lacks_cookie(query.edns.as_ref(), context) {
-        message.set_rcode(OptRcode::BADCOOKIE);
+        message.rcode = OptRcode::BADCOOKIE;
     } else if let Some(signature) = query.signature {
         message.set_unknown_key(signature, context.now_s);
     } else {

@@ -197,13 +197,14 @@ pub(super) struct OptRecord<'q> {
     transport: Transport,
     cookie: Option<ResponseCookie>,
     zone_version: Option<(u8, u32)>,
-    error: Option<ExtendedError>,
+    /// The reason for an error.
+    pub(super) error: Option<ExtendedError>,
     /// The policy zone that blocks the name.
-    blocked_by: Option<&'q Name>,
+    pub(super) blocked_by: Option<&'q Name>,
     /// The client for whom a forwarder asks.
     subnet: Option<ClientSubnet>,
     /// Whether other clients can get another answer.
-    is_tailored: bool,
+    pub(super) is_tailored: bool,
     /// The length of the prefix of `subnet` that decides its view.
     view_scope: u8,
     pub(super) is_padded: bool,
@@ -251,21 +252,6 @@ impl<'q> OptRecord<'q> {
     /// Limits the answer to the clients with the same view.
     pub(super) fn limit_to_view(&mut self, views: &Views) {
         self.view_scope = self.subnet.map_or(0, |subnet| views.scope(subnet.address));
-    }
-
-    /// Says that the answer is for this client.
-    pub(super) fn set_tailored(&mut self) {
-        self.is_tailored = true;
-    }
-
-    /// Sets the reason for an error.
-    pub(super) fn set_error(&mut self, error: ExtendedError) {
-        self.error = Some(error);
-    }
-
-    /// Names the policy zone that blocks the name.
-    pub(super) fn set_blocked_by(&mut self, zone: &'q Name) {
-        (self.error, self.blocked_by) = (Some(ExtendedError::Blocked), Some(zone));
     }
 
     /// The bytes to reserve for the record. Padding fills the remaining space, and only responses without records have

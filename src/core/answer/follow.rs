@@ -8,7 +8,7 @@ use super::interface::{Context, Server, Transport};
 use super::message::Message;
 use super::outcome::Deferred;
 use super::policy::Blocked;
-use super::query::{QueryHeader, Question};
+use super::query::QueryHeader;
 use super::resolve::{Remaining, Resolution, Stage};
 use super::trace::Trace;
 use crate::cluster_state::ClusterSnapshot;
@@ -63,13 +63,12 @@ pub fn follow<'z>(
     let context = Context { now_s: question.now_s, trace, ..Context::new(server, Transport::Tcp, question.client) };
     let mut wire = SmallVec::<u8, 128>::from(target);
     wire.extend_from_slice_copy([question.rtype.0, Class::IN.0].map(u16::to_be_bytes).as_flattened());
-    let asked = Question { wire: &wire, name: target, rtype: question.rtype, class: Class::IN };
     let mut bytes = Vec::with_capacity(128);
     let remaining = {
-        let mut message = Message::new(&mut bytes, QueryHeader::plain(question.id), Some(asked), None, u16::MAX.into());
-        message.set_signatures(question.dnssec);
+        let mut message = Message::new(&mut bytes, QueryHeader::plain(question.id), &wire, None, u16::MAX.into());
+        message.signatures = question.dnssec;
         // Optional records would be lost when the parts of the answer are joined.
-        message.set_style(true, server.rotate);
+        (message.minimal, message.rotate) = (true, server.rotate);
         let mut resolution = Resolution {
             zones,
             state: zones.state(),
@@ -86,7 +85,7 @@ pub fn follow<'z>(
             any_class: false,
             is_synthetic: false,
         };
-        let remaining = resolution.run(asked);
+        let remaining = resolution.run(target);
         message.finish();
         remaining
     };

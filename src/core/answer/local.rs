@@ -113,11 +113,11 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
                 break;
             }
             if aliases.len() == MAX_HOPS || aliases.iter().any(|at| self.message.has_name_at(*at, name.lower())) {
-                self.message.set_rcode(OptRcode::SERVFAIL);
+                self.message.rcode = OptRcode::SERVFAIL;
                 return Ok(true);
             }
             self.note(name, || StepSource::of_local(&found, name.lower()));
-            self.message.set_authoritative();
+            self.message.authoritative = true;
             let entry = found.records.map(|(_, entry)| entry);
             if entry.map_or(Ok(false), |entry| self.local_records(entry, name))? {
                 return Ok(true);
@@ -131,7 +131,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
             *name = NameBuf::copied(target);
             match self.zone_of_question(name) {
                 Some(zone) if self.state.is_unavailable(zone) => {
-                    self.message.set_rcode(OptRcode::SERVFAIL);
+                    self.message.rcode = OptRcode::SERVFAIL;
                     return Ok(true);
                 }
                 Some(zone) if self.policy_zone_of(name).is_some() || self.fill(zone, name)? => return Ok(true),
@@ -170,7 +170,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
 
     fn deny_locally(&mut self, found: &LocalMatch<'_>, name: &NameBuf<'q>) -> Result<(), Full> {
         if !found.exists {
-            self.message.set_rcode(OptRcode::NXDOMAIN);
+            self.message.rcode = OptRcode::NXDOMAIN;
         }
         let soa: SmallVec<u8, 64> = SOA_START.iter().copied().chain(DEFAULT_TTL.to_be_bytes()).collect();
         let owner = &name.lower()[found.only_from.unwrap_or(0)..];

@@ -5,9 +5,8 @@ use smallvec::SmallVec;
 
 use super::compression::{Case, Compression, labels_at, name_at_equals, pointer_to};
 use super::edns::{ExtendedError, MIN_UDP_PAYLOAD, OptRecord};
-use super::name_buf::HEADER_LEN;
-use super::name_buf::{NameBuf, OwnerName};
-use super::query::{QueryHeader, Question, TsigRecord};
+use super::name_buf::{HEADER_LEN, NameBuf, OwnerName};
+use super::query::{QueryHeader, TsigRecord};
 use crate::zone::rdata::{Field, is_compressible, shape};
 use crate::zone::{Class, MAX_NAME, Name, NameEntry, RecordType, Rrset, Rrsets, Zone, wire_name_len};
 
@@ -15,6 +14,8 @@ const FLAG_QR: u16 = 0x8000;
 const FLAG_AA: u16 = 0x0400;
 const FLAG_TC: u16 = 0x0200;
 
+/// The bytes of a question after its name.
+const TYPE_AND_CLASS: usize = 4;
 /// The bytes of a record between its owner and its data.
 const RECORD_HEAD: usize = 10;
 
@@ -82,38 +83,40 @@ pub(super) struct Message<'z, 'q> {
     opt: Option<OptRecord<'q>>,
     names: Compression<'q>,
     counts: [u16; 3],
-    placed: SmallVec<Placed<'z>, USUAL_RRSETS>,
-    rcode: OptRcode,
+    /// The RRsets in the response.
+    pub(super) placed: SmallVec<Placed<'z>, USUAL_RRSETS>,
+    pub(super) rcode: OptRcode,
     unknown_key: Option<(TsigRecord<'q>, u64)>,
-    authoritative: bool,
-    truncated: bool,
-    class: Class,
+    pub(super) authoritative: bool,
+    pub(super) truncated: bool,
+    /// The class of the following records. The default is IN.
+    pub(super) class: Class,
     /// Whether RRSIGs accompany the RRsets they cover (RFC 4035 §3.1.1).
-    signatures: bool,
+    pub(super) signatures: bool,
     /// Whether to leave out optional records.
-    minimal: bool,
+    pub(super) minimal: bool,
     /// Whether to begin RRsets with a record chosen by the query's id, which clients choose at random.
-    rotate: bool,
+    pub(super) rotate: bool,
 }
 
 impl<'z, 'q> Message<'z, 'q> {
-    /// Begins a response of at most `limit` bytes with header and question.
+    /// Begins a response of at most `limit` bytes with header and question, which is in wire form and can be empty.
     #[inline(always)]
     pub(super) fn new(
         bytes: &'q mut Vec<u8>,
         header: QueryHeader,
-        question: Option<Question<'q>>,
+        question: &'q [u8],
         opt: Option<OptRecord<'q>>,
         limit: usize,
     ) -> Message<'z, 'q> {
         let opt_len = opt.as_ref().map_or(0, OptRecord::reserved_len);
         bytes.clear();
         bytes.extend_from_slice(&[0; HEADER_LEN]);
-        bytes.extend_from_slice(question.map_or(&[], |question| question.wire));
+        bytes.extend_from_slice(question);
         Message {
             bytes,
             header,
-            question_name: question.map_or(&[], |question| question.name),
+            question_name: &question[..question.len().saturating_sub(TYPE_AND_CLASS)],
             limit: limit - opt_len,
             opt_len,
             opt,
@@ -131,40 +134,9 @@ impl<'z, 'q> Message<'z, 'q> {
         }
     }
 
-    pub(super) fn set_rcode(&mut self, rcode: OptRcode) {
-        self.rcode = rcode;
-    }
-
-    pub(super) fn set_authoritative(&mut self) {
-        self.authoritative = true;
-    }
-
-    pub(super) fn set_truncated(&mut self) {
-        self.truncated = true;
-    }
-
-    pub(super) fn set_signatures(&mut self, signatures: bool) {
-        self.signatures = signatures;
-    }
-
-    /// Applies the server's settings.
-    pub(super) fn set_style(&mut self, minimal: bool, rotate: bool) {
-        (self.minimal, self.rotate) = (minimal, rotate);
-    }
-
     /// Whether the client accepts no more than the minimum size. It gets no optional records.
     pub(super) fn is_small(&self) -> bool {
         self.opt.is_some() && self.limit + self.opt_len <= usize::from(MIN_UDP_PAYLOAD)
-    }
-
-    /// Whether optional records are left out.
-    pub(super) fn is_minimal(&self) -> bool {
-        self.minimal
-    }
-
-    /// Sets the class of the following records. The default is IN.
-    pub(super) fn set_class(&mut self, class: Class) {
-        self.class = class;
     }
 
     /// The number of bytes so far.
@@ -190,14 +162,14 @@ impl<'z, 'q> Message<'z, 'q> {
     pub(super) fn set_error(&mut self, rcode: OptRcode, error: ExtendedError) {
         self.rcode = rcode;
         if let Some(opt) = &mut self.opt {
-            opt.set_error(error);
+            opt.error = Some(error);
         }
     }
 
     /// Says that other clients can get another answer.
     pub(super) fn set_tailored(&mut self) {
         if let Some(opt) = &mut self.opt {
-            opt.set_tailored();
+            opt.is_tailored = true;
         }
     }
 
@@ -205,7 +177,7 @@ impl<'z, 'q> Message<'z, 'q> {
     pub(super) fn set_blocked(&mut self, rcode: OptRcode, zone: &'q Name) {
         self.rcode = rcode;
         if let Some(opt) = &mut self.opt {
-            opt.set_blocked_by(zone);
+            (opt.error, opt.blocked_by) = (Some(ExtendedError::Blocked), Some(zone));
         }
     }
 
@@ -215,24 +187,9 @@ impl<'z, 'q> Message<'z, 'q> {
         self.unknown_key = Some((signature, now_s));
     }
 
-    /// Whether RRSIGs accompany the RRsets they cover.
-    pub(super) fn signatures(&self) -> bool {
-        self.signatures
-    }
-
     /// Whether the authority section has records.
     pub(super) fn has_authority(&self) -> bool {
         self.counts[Section::Authority as usize] > 0
-    }
-
-    /// The number of RRsets in the response; see [`Message::placed`].
-    pub(super) fn placed_count(&self) -> usize {
-        self.placed.len()
-    }
-
-    /// The RRset with this index.
-    pub(super) fn placed(&self, index: usize) -> Placed<'z> {
-        self.placed[index]
     }
 
     /// The owner of an RRset in the response.

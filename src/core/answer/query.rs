@@ -132,8 +132,8 @@ impl<'a> TsigRecord<'a> {
 pub(super) enum Rejected<'a> {
     /// It is not a query and gets no response.
     Silently,
-    /// It gets an error. The question is repeated if it could be read.
-    With { header: QueryHeader, question: Option<Question<'a>>, edns: Option<Edns<'a>>, rcode: OptRcode },
+    /// It gets an error. The question is repeated in wire form. It is empty if it could not be read.
+    With { header: QueryHeader, question: &'a [u8], edns: Option<Edns<'a>>, rcode: OptRcode },
 }
 
 impl Rejected<'_> {
@@ -167,7 +167,7 @@ impl<'a> Query<'a> {
         // The format of questions under other opcodes is unknown, but an OPT record requires one in the response (RFC
         // 6891 §7).
         if header.opcode != OPCODE_QUERY {
-            return Err(reject(None, Query::edns_alone(header, message, counts), OptRcode::NOTIMP));
+            return Err(reject(&[][..], Query::edns_alone(header, message, counts), OptRcode::NOTIMP));
         }
         let mut reader = MessageReader { message, at: HEADER_LEN };
         let question = if counts[0] == 1 { reader.question() } else { None };
@@ -179,13 +179,13 @@ impl<'a> Query<'a> {
             } else {
                 OptRcode::FORMERR
             };
-            return Err(reject(None, edns, rcode));
+            return Err(reject(&[][..], edns, rcode));
         };
         let mut query = Query { header, question, edns: None, known_serial: None, signature: None };
         // Bytes after the last record are ignored, as in BIND and NSD.
-        query.read_records(&mut reader, counts).ok_or_else(|| reject(Some(question), None, OptRcode::FORMERR))?;
+        query.read_records(&mut reader, counts).ok_or_else(|| reject(question.wire, None, OptRcode::FORMERR))?;
         match query.edns {
-            Some(edns) if edns.malformed => Err(reject(Some(question), Some(edns), OptRcode::FORMERR)),
+            Some(edns) if edns.malformed => Err(reject(question.wire, Some(edns), OptRcode::FORMERR)),
             _ => Ok(query),
         }
     }

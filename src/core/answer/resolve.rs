@@ -20,7 +20,6 @@ use super::message::{FoundRrset, Full, Message, Section};
 use super::name_buf::NameBuf;
 use super::policies::BlockedReply;
 use super::policy::{self, NamedRule, PolicyAction};
-use super::query::Question;
 use super::reverse_names::{self, visible_target};
 use super::trace::{Match, StepSource, ZoneMatch};
 use crate::cluster_state::{ClusterState, ZoneOperation};
@@ -146,8 +145,8 @@ pub(super) enum Remaining {
 
 impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
     /// Fills the response.
-    pub(super) fn run(&mut self, question: Question<'q>) -> Remaining {
-        let mut name = NameBuf::of_question(question.name);
+    pub(super) fn run(&mut self, qname: &'q [u8]) -> Remaining {
+        let mut name = NameBuf::of_question(qname);
         let closed = self.policy_zone_of(&name).filter(|zone| !self.may_query(zone, &name));
         let filled = match self.zone_of_question(&name) {
             // A public name can be in a domain that has the name of a policy zone.
@@ -166,7 +165,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
                 self.fail(zone, &name, OptRcode::SERVFAIL, ExtendedError::of_unavailable(self.state, zone.origin()))
             }
             // A client that validates can ask another server then.
-            Some(zone) if self.message.signatures() && has_expired_signatures(zone, self.context.now_s) => {
+            Some(zone) if self.message.signatures && has_expired_signatures(zone, self.context.now_s) => {
                 self.fail(zone, &name, OptRcode::SERVFAIL, ExtendedError::SignatureExpired)
             }
             Some(zone) if zone.has_name_set() => self.answer_from_list(zone, &mut name),
@@ -178,7 +177,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
                 Some(targets) => {
                     self.note(&name, || StepSource::ZoneAddress);
                     let records = targets.iter().map(|it| (RecordType::PTR, reverse_names::TTL, it.as_wire()));
-                    self.message.set_authoritative();
+                    self.message.authoritative = true;
                     self.message.push_records(Section::Answer, name.owner(), records).map(|()| true)
                 }
                 None if self.may_leave => Ok(false),
@@ -192,13 +191,13 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
             },
         };
         let remaining = match filled {
-            Ok(false) => self.leave(&mut name, question.name),
+            Ok(false) => self.leave(&mut name, qname),
             Ok(_) if self.is_synthetic => Ok(Remaining::Modified(Modification::Dns64)),
             Ok(_) => Ok(Remaining::Nothing),
             Err(full) => Err(full),
         };
         remaining.unwrap_or_else(|Full| {
-            self.message.set_truncated();
+            self.message.truncated = true;
             Remaining::Nothing
         })
     }
@@ -253,7 +252,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
         }
         let (found, alias) = (Match::Exact, is_packed.then(Name::root));
         self.note(name, || StepSource::Zone(ZoneMatch { zone: zone.origin().clone(), found, has_type: false, alias }));
-        self.message.set_authoritative();
+        self.message.authoritative = true;
         let cname = [(RecordType::CNAME, zone.packed_ttl(), NO_NAME)];
         if is_packed { self.message.push_records(Section::Answer, name.owner(), cname) } else { self.deny(zone) }
             .map(|()| true)
@@ -410,7 +409,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
         self.note(name, || StepSource::Zone(ZoneMatch::new(zone, name, self.rtype)));
         let found = lookup::find(zone, name, self.rtype);
         if hop == 0 && !self.any_class && !matches!(found, Found::Delegation { .. }) {
-            self.message.set_authoritative();
+            self.message.authoritative = true;
         }
         match found {
             Found::Exact(node) => self.at_node(zone, node, name, None),
@@ -424,7 +423,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
                     let ending = if has_type { Ending::Answer(zone) } else { Ending::Denial { zone, encloser: None } };
                     return Ok(NextStep::End(ending));
                 }
-                self.message.set_rcode(OptRcode::NXDOMAIN);
+                self.message.rcode = OptRcode::NXDOMAIN;
                 Ok(NextStep::End(Ending::Denial { zone, encloser: Some(encloser) }))
             }
         }
@@ -496,7 +495,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
         let Some(ipv4) = node.get(RecordType::A) else { return Ok(false) };
         let is_signed =
             zone.is_some_and(|zone| zone.signer().is_some()) || node.signatures(RecordType::A).next().is_some();
-        if self.message.signatures() && is_signed {
+        if self.message.signatures && is_signed {
             return Ok(false);
         }
         let octets = ipv4.rdatas().filter_map(|rdata| <[u8; 4]>::try_from(rdata).ok());
@@ -521,7 +520,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
 
     /// Notes that an answer was made from the wildcard below `encloser`, if any.
     fn note_wildcard(&mut self, zone: &'z Zone, name: &NameBuf<'q>, encloser: Option<usize>) {
-        if let Some(encloser) = encloser.filter(|_| self.message.signatures()) {
+        if let Some(encloser) = encloser.filter(|_| self.message.signatures) {
             self.wildcards.push((zone, *name, encloser));
         }
     }
@@ -543,7 +542,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
         self.message.remember_target(dname_at, target);
         let alias = *name;
         if name.replace_suffix(owner, target).is_err() {
-            self.message.set_rcode(OptRcode::YXDOMAIN);
+            self.message.rcode = OptRcode::YXDOMAIN;
             return Ok(NextStep::End(Ending::Alias));
         }
         let alias_at = self.message.len();
@@ -591,7 +590,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
     /// large, responses to ANY stay small, and DS is about another zone.
     fn add_name_servers(&mut self, zone: &'z Zone) {
         let useless = matches!(self.rtype, RecordType::DNSKEY | RecordType::ANY | RecordType::DS) || self.any_class;
-        if useless || self.message.is_minimal() || self.message.is_small() {
+        if useless || self.message.minimal || self.message.is_small() {
             return;
         }
         if let Some(ns) = zone.apex().get(RecordType::NS) {
@@ -604,7 +603,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
     fn refer(&mut self, zone: &'z Zone, node: NameEntry<'z>, cut: &[u8]) -> Result<(), Full> {
         if let Some(ns) = node.get(RecordType::NS) {
             self.message.push(Section::Authority, cut.into(), FoundRrset::new(zone, node, ns))?;
-            match node.get(RecordType::DS).filter(|_| self.message.signatures()) {
+            match node.get(RecordType::DS).filter(|_| self.message.signatures) {
                 Some(ds) if zone.signer().is_some() || node.signatures(RecordType::DS).next().is_some() => {
                     self.message.push(Section::Authority, cut.into(), FoundRrset::new(zone, node, ds))?;
                 }

@@ -59,7 +59,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
         let Some((ttl, garden)) = target else { return Ok(None) };
         let alias = *name;
         if name.replace_suffix(alias.lower().len() - 1, garden).is_err() {
-            self.message.set_rcode(OptRcode::YXDOMAIN);
+            self.message.rcode = OptRcode::YXDOMAIN;
             return Ok(Some(NextStep::End(Ending::Alias)));
         }
         let alias_at = self.message.len();

@@ -13,10 +13,10 @@ use super::difference::difference;
 use super::edns::{Edns, ExtendedError, OptRecord, size_limit};
 use super::interface::{Context, Server, Transport};
 use super::message::{FoundRrset, Full, Message, Section, ttl_of};
-use super::query::{Query, QueryHeader, Question};
+use super::query::{Query, QueryHeader};
 use super::resolve::Remaining;
 use crate::cluster_state::ClusterSnapshot;
-use crate::zone::{Block, Class, NameEntry, Record, RecordType, Zone, serial_gt, wire_parent};
+use crate::zone::{Block, NameEntry, Record, RecordType, Zone, serial_gt, wire_parent};
 
 /// The length at which a message is sent. Compression pointers cannot reach beyond 16 KiB (RFC 1035 §4.1.4).
 const MESSAGE_TARGET: usize = 16 * 1024;
@@ -32,7 +32,8 @@ const SHORT_DIFFERENCE: usize = 50;
 pub struct Transfer {
     zone: Arc<Zone>,
     header: QueryHeader,
-    question: OwnedQuestion,
+    /// In wire form. Empty after the first message.
+    question: Vec<u8>,
     edns: Option<Edns<'static>>,
     server: Server,
     cookie: Option<ResponseCookie>,
@@ -46,7 +47,6 @@ pub struct Transfer {
     /// The shards of the name set that are not unpacked into the content yet.
     shards: Vec<Block>,
     next: Position,
-    first_message: bool,
 }
 
 /// The records between the first and the last SOA.
@@ -56,14 +56,6 @@ enum TransferContent {
     Whole(Vec<Block>),
     /// The difference to an older version.
     Difference(Vec<Record>),
-}
-
-/// A question that does not borrow from its message.
-#[derive(Debug)]
-struct OwnedQuestion {
-    wire: Vec<u8>,
-    name_len: usize,
-    rtype: RecordType,
 }
 
 /// The next record to send.
@@ -116,7 +108,7 @@ pub(super) fn begin(zones: &ClusterSnapshot, query: &Query<'_>, context: &Contex
     Some(Transfer {
         zone: if zone.is_hidden() { Arc::new(zones.exported_catalog(zone)) } else { zone.clone() },
         header: query.header,
-        question: OwnedQuestion::of(query.question),
+        question: query.question.wire.to_vec(),
         edns: query.edns.map(Edns::detached),
         server: context.server.clone(),
         cookie: query.edns.as_ref().and_then(|edns| edns.response_cookie(context)),
@@ -128,7 +120,6 @@ pub(super) fn begin(zones: &ClusterSnapshot, query: &Query<'_>, context: &Contex
         content: None,
         shards: zone.set_shards().cloned().collect(),
         next: Position::FirstSoa,
-        first_message: true,
     })
 }
 
@@ -152,20 +143,20 @@ pub(super) fn respond<'z>(
         }
         // An IXFR query has the client's version (RFC 1995 §3).
         (_, None) => {
-            message.set_rcode(OptRcode::FORMERR);
+            message.rcode = OptRcode::FORMERR;
             return Remaining::Nothing;
         }
         (Ok(zone), Some(_)) => zone,
     };
     // The client is up to date. Over UDP, the SOA alone tells the client to ask over a stream (RFC 1995 §2, §4).
     if !is_datagram {
-        message.set_authoritative();
+        message.authoritative = true;
     }
     let apex = zone.apex();
     if let Some(soa) = apex.get(RecordType::SOA)
         && message.push(Section::Answer, zone.origin().as_wire().into(), FoundRrset::new(zone, apex, soa)).is_err()
     {
-        message.set_truncated();
+        message.truncated = true;
     }
     if is_datagram { Remaining::Difference } else { Remaining::Nothing }
 }
@@ -209,9 +200,9 @@ impl Transfer {
         let opt =
             self.edns.as_ref().map(|edns| OptRecord::with_cookie(edns, &self.server, self.transport, self.cookie));
         // Only the first message has the question (RFC 5936 §2.2.1).
-        let question = self.first_message.then(|| self.question.borrow());
-        let mut message = Message::new(response, self.header, question, opt, self.limit);
-        message.set_authoritative();
+        let question = std::mem::take(&mut self.question);
+        let mut message = Message::new(response, self.header, &question, opt, self.limit);
+        message.authoritative = true;
         let start = message.len();
         let mut next = self.next;
         let content = self.content.get_or_insert_with(|| whole(&self.zone));
@@ -237,7 +228,6 @@ impl Transfer {
         }
         message.finish();
         self.next = next;
-        self.first_message = false;
         true
     }
 }
@@ -310,14 +300,4 @@ fn send_soa(zone: &Zone, message: &mut Message<'_, '_>) -> Result<(), Full> {
     let soa = zone.soa().to_rdata();
     let record = (RecordType::SOA, zone.soa().ttl, soa.as_wire());
     message.push_records(Section::Answer, zone.origin().as_wire().into(), [record])
-}
-
-impl OwnedQuestion {
-    fn of(question: Question<'_>) -> OwnedQuestion {
-        OwnedQuestion { wire: question.wire.to_vec(), name_len: question.name.len(), rtype: question.rtype }
-    }
-
-    fn borrow(&self) -> Question<'_> {
-        Question { wire: &self.wire, name: &self.wire[..self.name_len], rtype: self.rtype, class: Class::IN }
-    }
 }
