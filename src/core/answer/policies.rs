@@ -81,11 +81,6 @@ impl<'a> ClientZones<'a> {
         self.rules.lists.iter().filter(move |list| list.has_targets || !is_target)
     }
 
-    /// The same zones for a CNAME target, or for the queried name.
-    pub(super) fn for_target(self, is_target: bool) -> ClientZones<'a> {
-        ClientZones { is_target, ..self }
-    }
-
     /// Those with a schedule.
     pub(super) fn scheduled(&self) -> impl Iterator<Item = (Consulted<'a>, Hours)> + use<'a> {
         self.edited().chain(self.subscribed().map(Consulted::from)).filter_map(|zone| Some((zone, zone.hours?)))
@@ -121,7 +116,7 @@ impl<'a> ClientZones<'a> {
             return Vec::new();
         }
         let mut rules = self.device_rules(name);
-        rules.retain(|rule| rule.hours.is_none_or(|hours| self.is_active(hours)));
+        rules.retain(|rule| counts(rule.hours, self.now));
         rules
     }
 }
@@ -142,28 +137,21 @@ impl Policies {
         Policies { time_zone, ..self }
     }
 
-    /// The policy zones for a client at this time.
+    /// The policy zones for a client at this time, for a CNAME target or for the queried name.
     pub(super) fn of<'a>(
         &'a self,
         state: &'a ClusterState,
         client: IpAddr,
         device: Option<&'a ClientDevice>,
         now_s: u64,
+        is_target: bool,
     ) -> ClientZones<'a> {
         let rules = state.clients().of(client, device);
         let configured = if rules.is_exempt { &[][..] } else { &self.configured[..] };
         let has_hours = state.clients().has_hours || state.policy_parts().len() > 1;
         let now = if has_hours { Some(self.time_zone.minute_at(now_s)) } else { None };
-        ClientZones {
-            state,
-            configured,
-            rules,
-            client,
-            device,
-            now,
-            is_paused: now_s < rules.paused_until_s,
-            is_target: false,
-        }
+        let is_paused = now_s < rules.paused_until_s;
+        ClientZones { state, configured, rules, client, device, now, is_paused, is_target }
     }
 
     /// The seconds until these hours begin.
@@ -250,7 +238,7 @@ mod tests {
         let shown = |records: &str, client: &str, now_s| {
             let zones = zones([content("rpz.", records)]);
             let policies = Policies::new(vec!["rpz.".parse().expect("a name")]);
-            let zones = policies.of(zones.state(), client.parse().expect("an address"), None, now_s);
+            let zones = policies.of(zones.state(), client.parse().expect("an address"), None, now_s, false);
             if zones.is_paused {
                 return "paused".to_owned();
             }

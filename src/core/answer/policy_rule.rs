@@ -67,7 +67,7 @@ impl Policies {
         device: Option<&ClientDevice>,
         now_s: u64,
     ) -> Option<PolicyRule> {
-        let policies = self.of(zones.state(), client, device, now_s).for_target(is_target);
+        let policies = self.of(zones.state(), client, device, now_s, is_target);
         find(zones, policies, name.as_wire()).map(|decision| decision.describe(name.as_wire()))
     }
 }

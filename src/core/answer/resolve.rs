@@ -152,15 +152,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
             // A public name can be in a domain that has the name of a policy zone.
             _ if closed.is_some() && self.stage != Stage::Question => Ok(false),
             Some(zone) if closed.is_some() => self.fail(zone, &name, OptRcode::REFUSED, ExtendedError::Prohibited),
-            Some(zone) if self.is_about_parent(zone, &name) => {
-                self.note(&name, || StepSource::Resolver { is_paused: false });
-                return Remaining::Resolve {
-                    name: name.written().into(),
-                    is_allowed: true,
-                    max_ttl: u32::MAX,
-                    modification: None,
-                };
-            }
+            Some(zone) if self.is_about_parent(zone, &name) => return self.forward(&name, true, None),
             Some(zone) if self.state.is_unavailable(zone) => {
                 self.fail(zone, &name, OptRcode::SERVFAIL, ExtendedError::of_unavailable(self.state, zone.origin()))
             }
@@ -208,6 +200,17 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
         if let Some(trace) = self.context.trace {
             trace.note(name, source());
         }
+    }
+
+    /// Leaves a name to the resolver without consulting the policy zones.
+    pub(super) fn forward(
+        &self,
+        name: &NameBuf<'_>,
+        is_allowed: bool,
+        modification: Option<Modification>,
+    ) -> Remaining {
+        self.note(name, || StepSource::Resolver { is_paused: false });
+        Remaining::Resolve { name: name.written().into(), is_allowed, max_ttl: u32::MAX, modification }
     }
 
     /// Answers with an error about a zone.
@@ -284,9 +287,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
             return Ok(if is_local { Remaining::Modified(cause) } else { Remaining::Nothing });
         }
         if has_local_cname || self.stage == Stage::AllowedTarget {
-            self.note(name, || StepSource::Resolver { is_paused: false });
-            let (name, modification) = (name.written().into(), has_local_cname.then_some(Modification::LocalName));
-            return Ok(Remaining::Resolve { name, is_allowed: true, max_ttl: u32::MAX, modification });
+            return Ok(self.forward(name, true, has_local_cname.then_some(Modification::LocalName)));
         }
         let (context, now_s, blocked) = (self.context, self.context.now_s, self.context.server.blocked);
         let client = self.client.get_or_insert_with(|| PolicyClient::new(self.edns, context));
@@ -297,8 +298,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
         self.message.set_tailored();
         let (client, device) = (client.address, client.device.as_deref());
         let (policies, is_question) = (&context.server.policies, self.stage == Stage::Question);
-        let of_client =
-            policies.of(self.state, client, device, now_s).for_target(!is_question || name.written() != qname);
+        let of_client = policies.of(self.state, client, device, now_s, !is_question || name.written() != qname);
         let found = policy::find(self.zones, of_client, name.lower());
         if let Some(trace) = context.trace {
             let rule = found.map(|it| StepSource::Rule(it.describe(name.lower())));

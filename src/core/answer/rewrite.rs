@@ -7,7 +7,6 @@ use super::message::{Full, Section};
 use super::name_buf::NameBuf;
 use super::policies::BlockedReply;
 use super::resolve::{Ending, NextStep, Remaining, Resolution, beside_cname};
-use super::trace::StepSource;
 use crate::querylog::Modification;
 use crate::zone::{NameEntry, RecordType, Zone};
 
@@ -35,12 +34,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
                 let is_own = zone.map_or(Ok(false), |zone| self.fill(zone, name))?;
                 let is_complete = is_own || self.answer_locally(name)?;
                 self.prove_wildcards()?;
-                if is_complete {
-                    return Ok(Remaining::Modified(rewrite));
-                }
-                self.note(name, || StepSource::Resolver { is_paused: false });
-                let (name, modification) = (name.written().into(), Some(rewrite));
-                Ok(Remaining::Resolve { name, is_allowed: false, max_ttl: u32::MAX, modification })
+                Ok(if is_complete { Remaining::Modified(rewrite) } else { self.forward(name, false, Some(rewrite)) })
             }
         }
     }
