@@ -38,6 +38,7 @@ pub(super) trait Connect: Send + Sync + 'static {
     fn connect(&self) -> impl Future<Output = Result<Self::Connection, Fault>> + Send;
 
     fn ask(
+        &self,
         connection: Self::Connection,
         query: UpstreamQuery,
     ) -> impl Future<Output = Result<Message<Bytes>, Fault>> + Send;
@@ -72,12 +73,9 @@ impl<C: Connect> fmt::Debug for SharedConnection<C> {
 
 impl<C: Connect> SharedConnection<C> {
     /// Must be called on the runtime that the connection belongs to.
-    pub(super) fn new(connect: C) -> SharedConnection<C> {
-        SharedConnection {
-            runtime: Handle::current(),
-            connect,
-            state: Mutex::new(State { present: None, failed: None }),
-        }
+    pub(super) fn new(connect: C) -> Arc<SharedConnection<C>> {
+        let state = Mutex::new(State { present: None, failed: None });
+        Arc::new(SharedConnection { runtime: Handle::current(), connect, state })
     }
 
     /// Sends a query and waits for the response.
@@ -90,27 +88,34 @@ impl<C: Connect> SharedConnection<C> {
 
     async fn ask_anyhow(&self, query: UpstreamQuery) -> Result<Message<Bytes>, Fault> {
         let present = self.state.lock().await.present.clone();
-        let Some(old) = present else {
-            let new = self.other_than(None).await?;
-            return new.ask::<C>(query).await;
-        };
+        let Some(old) = present else { return self.ask_over(&*self.other_than(None).await?, query).await };
         let before = old.answers.load(Ordering::Relaxed);
-        let mut over_old = pin!(old.ask::<C>(query.clone()));
+        let mut over_old = pin!(self.ask_over(&old, query.clone()));
         match timeout(STALL_TIME, &mut over_old).await {
             Ok(Ok(response)) => return Ok(response),
             Ok(Err(fault)) if !matches!(fault, Fault::Closed | Fault::Silent | Fault::Unreachable(_)) => {
                 return Err(fault);
             }
             // Most upstreams close a connection after a while.
-            Ok(Err(_)) => return self.other_than(Some(&old)).await?.ask::<C>(query).await,
+            Ok(Err(_)) => return self.ask_over(&*self.other_than(Some(&old)).await?, query).await,
             Err(_) if old.answers.load(Ordering::Relaxed) > before => return over_old.await,
             Err(_) => {}
         }
-        let mut over_new = pin!(async { self.other_than(Some(&old)).await?.ask::<C>(query).await });
+        let mut over_new = pin!(async { self.ask_over(&*self.other_than(Some(&old)).await?, query).await });
         tokio::select! {
             Ok(response) = &mut over_old => Ok(response),
             answered = &mut over_new => answered,
         }
+    }
+
+    async fn ask_over(
+        &self,
+        open: &OpenConnection<C::Connection>,
+        query: UpstreamQuery,
+    ) -> Result<Message<Bytes>, Fault> {
+        let response = self.connect.ask(open.connection.clone(), query).await?;
+        open.answers.fetch_add(1, Ordering::Relaxed);
+        Ok(response)
     }
 
     /// The present connection, unless it is this one, or else a new one.
@@ -140,14 +145,6 @@ impl<C: Connect> SharedConnection<C> {
                 Err(fault)
             }
         }
-    }
-}
-
-impl<T: Clone> OpenConnection<T> {
-    async fn ask<C: Connect<Connection = T>>(&self, query: UpstreamQuery) -> Result<Message<Bytes>, Fault> {
-        let response = C::ask(self.connection.clone(), query).await?;
-        self.answers.fetch_add(1, Ordering::Relaxed);
-        Ok(response)
     }
 }
 

@@ -9,7 +9,7 @@
 //!  ├─ route     the upstreams that `route_table` finds for a name: which is queried first, and fail-over
 //!  │   └─ upstream  one upstream resolver, its `latency`, its `health` and its validated answers
 //!  │       ├─ transport  queries over UDP (`plain`, `datagram`), TCP and TLS (`streams`), HTTPS (`requests`), or full
-//!  │       │   │           recursion (`full_recursion`)
+//!  │       │   │           recursion (`crate::recursion`)
 //!  │       │   ├─ named_upstream  the addresses of a host name
 //!  │       │   ├─ quirks      workarounds for old servers and broken paths
 //!  │       │   ├─ sockets     a random port for each query
@@ -37,7 +37,6 @@ mod datagram;
 mod discovery;
 mod dns64;
 mod fault;
-mod full_recursion;
 mod health;
 mod latency;
 mod local;

@@ -16,7 +16,7 @@ use super::message_records::records;
 use super::resolver::Resolver;
 use super::settings::{UpstreamAddress, UpstreamProtocol};
 use super::sockets::UpstreamSockets;
-use super::streams::StreamTransport;
+use super::streams::stream_transport;
 use super::upstream_query::{UDP_PAYLOAD, UpstreamQuery};
 use crate::dnssec::ParentAnswer;
 use crate::host::random;
@@ -97,7 +97,7 @@ async fn ask(server: SocketAddr, zone: &Name) -> Option<ParentAnswer> {
             return Some(response);
         }
         let address = UpstreamAddress { host: None, socket: server, protocol: UpstreamProtocol::Plain };
-        StreamTransport::new(&address, None).ask(query.clone()).await.ok()
+        stream_transport(&address, None).ask(query.clone()).await.ok()
     };
     let response: Message<Bytes> = timeout(ANSWER_TIME, exchange).await.ok()??;
     let header = response.header();

@@ -24,7 +24,7 @@ use super::fault::Fault;
 use super::quirks::{QueryMode, UpstreamQuirks};
 use super::settings::UpstreamAddress;
 use super::sockets::UpstreamSockets;
-use super::streams::StreamTransport;
+use super::streams::{StreamTransport, stream_transport};
 use super::upstream_query::{UDP_PAYLOAD, UpstreamQuery};
 use crate::host::random;
 
@@ -50,7 +50,7 @@ impl PlainTransport {
     pub(super) fn new(upstream: &UpstreamAddress, sockets: usize) -> PlainTransport {
         PlainTransport {
             sockets: UpstreamSockets::new(upstream.socket, sockets),
-            streams: StreamTransport::new(upstream, None),
+            streams: stream_transport(upstream, None),
             quirks: Mutex::default(),
         }
     }

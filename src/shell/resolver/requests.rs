@@ -25,70 +25,55 @@ const MESSAGE: &str = "application/dns-message";
 const MAX_RESPONSE: usize = u16::MAX as usize;
 
 /// An upstream over HTTPS.
-#[derive(Clone, Debug)]
-pub(super) struct HttpsTransport(Arc<SharedConnection<ConnectHttps>>);
+pub(super) type HttpsTransport = Arc<SharedConnection<ConnectHttps>>;
 
 /// How to connect to it.
 pub(super) struct ConnectHttps {
     upstream: UpstreamAddress,
     name: ServerName<'static>,
-    url: Arc<str>,
+    url: String,
     tls: Arc<ClientConfig>,
 }
 
-impl HttpsTransport {
-    /// `tls` must offer HTTP/2.
-    pub(super) fn new(
-        upstream: &UpstreamAddress,
-        name: &ServerName<'static>,
-        path: &str,
-        tls: Arc<ClientConfig>,
-    ) -> HttpsTransport {
-        let host = match name {
-            ServerName::DnsName(name) if upstream.socket.port() == 443 => name.as_ref().to_owned(),
-            ServerName::DnsName(name) => format!("{}:{}", name.as_ref(), upstream.socket.port()),
-            _ => upstream.socket.to_string(),
-        };
-        let url = format!("https://{host}{path}").into();
-        let (upstream, name) = (upstream.clone(), name.clone());
-        HttpsTransport(Arc::new(SharedConnection::new(ConnectHttps { upstream, name, url, tls })))
-    }
-
-    pub(super) async fn ask(&self, query: UpstreamQuery) -> Result<Message<Bytes>, Fault> {
-        self.0.ask(query).await
-    }
-}
-
-/// A connection, and the URL for requests on it.
-#[derive(Clone)]
-pub(super) struct HttpsConnection {
-    requests: http2::SendRequest<Full<Bytes>>,
-    url: Arc<str>,
+/// The transport to an upstream. `tls` must offer HTTP/2.
+pub(super) fn https_transport(
+    upstream: &UpstreamAddress,
+    name: &ServerName<'static>,
+    path: &str,
+    tls: Arc<ClientConfig>,
+) -> HttpsTransport {
+    let host = match name {
+        ServerName::DnsName(name) if upstream.socket.port() == 443 => name.as_ref().to_owned(),
+        ServerName::DnsName(name) => format!("{}:{}", name.as_ref(), upstream.socket.port()),
+        _ => upstream.socket.to_string(),
+    };
+    let url = format!("https://{host}{path}");
+    SharedConnection::new(ConnectHttps { upstream: upstream.clone(), name: name.clone(), url, tls })
 }
 
 impl Connect for ConnectHttps {
-    type Connection = HttpsConnection;
+    type Connection = http2::SendRequest<Full<Bytes>>;
 
-    async fn connect(&self) -> Result<HttpsConnection, Fault> {
+    async fn connect(&self) -> Result<Self::Connection, Fault> {
         let tls = connect_tls(&self.upstream, &self.name, &self.tls).await?;
         let (requests, running) =
             http2::handshake(TokioExecutor::new(), TokioIo::new(tls)).await.map_err(|error| fault_of(&error))?;
         // It ends with the last reference to the connection, or when the upstream closes it.
         tokio::spawn(running);
-        Ok(HttpsConnection { requests, url: Arc::clone(&self.url) })
+        Ok(requests)
     }
 
-    async fn ask(mut connection: HttpsConnection, query: UpstreamQuery) -> Result<Message<Bytes>, Fault> {
+    async fn ask(&self, mut connection: Self::Connection, query: UpstreamQuery) -> Result<Message<Bytes>, Fault> {
         // The id is 0, so that HTTP caches recognise equal queries (RFC 8484 §4.1).
         let query = SentQuery::new(&query, 0, Some(UDP_PAYLOAD));
         let request = Request::builder()
             .method(Method::POST)
-            .uri(&*connection.url)
+            .uri(&self.url)
             .header(CONTENT_TYPE, MESSAGE)
             .header(ACCEPT, MESSAGE)
             .body(Full::from(query.message.clone()))
             .map_err(|_| Fault::Malformed)?;
-        let response = connection.requests.send_request(request).await.map_err(|error| fault_of(&error))?;
+        let response = connection.send_request(request).await.map_err(|error| fault_of(&error))?;
         if response.status() != StatusCode::OK {
             return Err(Fault::HttpStatus(response.status().as_u16()));
         }

@@ -19,8 +19,7 @@ use super::upstream_query::{STREAM_TIMEOUT, UpstreamQuery};
 const IDLE_TIME: Duration = Duration::from_secs(30);
 
 /// An upstream over TCP or TLS.
-#[derive(Clone, Debug)]
-pub(super) struct StreamTransport(Arc<SharedConnection<ConnectStream>>);
+pub(super) type StreamTransport = Arc<SharedConnection<ConnectStream>>;
 
 /// How to connect to it.
 pub(super) struct ConnectStream {
@@ -29,18 +28,12 @@ pub(super) struct ConnectStream {
     tls: Option<(ServerName<'static>, Arc<ClientConfig>)>,
 }
 
-impl StreamTransport {
-    pub(super) fn new(
-        upstream: &UpstreamAddress,
-        tls: Option<(ServerName<'static>, Arc<ClientConfig>)>,
-    ) -> StreamTransport {
-        let upstream = upstream.clone();
-        StreamTransport(Arc::new(SharedConnection::new(ConnectStream { upstream, tls })))
-    }
-
-    pub(super) async fn ask(&self, query: UpstreamQuery) -> Result<Message<Bytes>, Fault> {
-        self.0.ask(query).await
-    }
+/// The transport to an upstream, over TLS if there is a name for its certificate.
+pub(super) fn stream_transport(
+    upstream: &UpstreamAddress,
+    tls: Option<(ServerName<'static>, Arc<ClientConfig>)>,
+) -> StreamTransport {
+    SharedConnection::new(ConnectStream { upstream: upstream.clone(), tls })
 }
 
 impl Connect for ConnectStream {
@@ -50,23 +43,17 @@ impl Connect for ConnectStream {
         let mut config = stream::Config::new();
         config.set_response_timeout(STREAM_TIMEOUT);
         config.set_idle_timeout(IDLE_TIME);
-        // Either task ends with the last reference to the connection, or when the upstream closes it.
-        Ok(match &self.tls {
-            None => {
-                let (connection, running) = stream::Connection::with_config(connect_tcp(&self.upstream).await?, config);
-                tokio::spawn(running.run());
-                connection
-            }
-            Some((name, tls)) => {
-                let stream = connect_tls(&self.upstream, name, tls).await?;
-                let (connection, running) = stream::Connection::with_config(stream, config);
-                tokio::spawn(running.run());
-                connection
-            }
-        })
+        let stream = match &self.tls {
+            None => connect_tcp(&self.upstream).await?,
+            Some((name, tls)) => Box::new(connect_tls(&self.upstream, name, tls).await?),
+        };
+        let (connection, running) = stream::Connection::with_config(stream, config);
+        // It ends with the last reference to the connection, or when the upstream closes it.
+        tokio::spawn(running.run());
+        Ok(connection)
     }
 
-    async fn ask(connection: Self::Connection, query: UpstreamQuery) -> Result<Message<Bytes>, Fault> {
+    async fn ask(&self, connection: Self::Connection, query: UpstreamQuery) -> Result<Message<Bytes>, Fault> {
         connection.get_request(query.request()?).get_response().await.map_err(|error| Fault::from(&error))
     }
 }

@@ -13,13 +13,12 @@ use rustls::{ClientConfig, RootCertStore};
 
 use super::anchors::Anchors;
 use super::fault::Fault;
-use super::full_recursion;
 use super::named_upstream::NamedTransport;
 use super::plain::PlainTransport;
-use super::requests::HttpsTransport;
+use super::requests::{HttpsTransport, https_transport};
 use super::settings::{ResolverSettings, UpstreamAddress, UpstreamOrder, UpstreamProtocol};
-use super::streams::StreamTransport;
-use super::upstream_query::UpstreamQuery;
+use super::streams::{StreamTransport, stream_transport};
+use super::upstream_query::{UDP_PAYLOAD, UpstreamQuery};
 use crate::metrics::Metrics;
 use crate::recursion::{EngineSettings, RootEngine};
 
@@ -102,10 +101,10 @@ impl TransportFactory {
             UpstreamProtocol::Root => UpstreamTransport::Root(Arc::clone(&self.root)),
             UpstreamProtocol::Plain => UpstreamTransport::Plain(PlainTransport::new(upstream, self.sockets).into()),
             UpstreamProtocol::Tls { name } => {
-                UpstreamTransport::Tls(StreamTransport::new(upstream, Some((name.clone(), client_config(DNS_ALPN)))))
+                UpstreamTransport::Tls(stream_transport(upstream, Some((name.clone(), client_config(DNS_ALPN)))))
             }
             UpstreamProtocol::Https { name, path } => {
-                UpstreamTransport::Https(HttpsTransport::new(upstream, name, path, client_config(HTTP_ALPN)))
+                UpstreamTransport::Https(https_transport(upstream, name, path, client_config(HTTP_ALPN)))
             }
         }
     }
@@ -115,7 +114,10 @@ impl UpstreamTransport {
     /// Sends a query and waits for the response.
     pub(super) async fn ask(&self, query: &UpstreamQuery) -> Result<Message<Bytes>, Fault> {
         match self {
-            UpstreamTransport::Root(engine) => full_recursion::ask(engine, query).await,
+            UpstreamTransport::Root(engine) => {
+                let response = engine.ask(&query.message(Some(UDP_PAYLOAD))).await.map_err(Fault::Engine)?;
+                Message::from_octets(response.into()).map_err(|_| Fault::Malformed)
+            }
             UpstreamTransport::Named(named) => named.ask(query).await,
             UpstreamTransport::Plain(plain) => plain.ask(query).await,
             UpstreamTransport::Tls(streams) => streams.ask(query.clone()).await,
