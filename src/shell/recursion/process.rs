@@ -298,15 +298,8 @@ fn explain(reason: &str) -> ExtendedError<Vec<u8>> {
 fn failure(query: &Message<Vec<u8>>, reason: &ExtendedError<Vec<u8>>) -> Vec<u8> {
     let mut response = MessageBuilder::new_vec();
     *response.header_mut() = query.header();
-    response.header_mut().set_qr(true);
     response.header_mut().set_ad(false);
-    response.header_mut().set_rcode(Rcode::SERVFAIL);
-    let mut response = response.question();
-    for question in query.question().flatten() {
-        // It was in a message of the same length.
-        let _ = response.push(question);
-    }
-    let mut response = response.additional();
+    let mut response = response.start_error(query, Rcode::SERVFAIL).additional();
     // There is room for an OPT record with one option.
     let _ = response.opt(|opt| opt.push(reason));
     response.finish()

@@ -4,11 +4,12 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use domain::base::iana::Rcode;
-use domain::base::{Message, MessageBuilder, Name as WireName};
+use domain::base::iana::Rtype;
+use domain::base::{Message, Name as WireName};
 use domain::rdata::{A, Aaaa};
 use tokio::time::timeout;
 
+use super::message_records::{answer_to, is_answer};
 use super::resolver::Resolver;
 use super::response::Answer;
 use crate::answer::Deferred;
@@ -57,12 +58,10 @@ fn deferred(name: &Name, rtype: RecordType) -> Deferred {
 }
 
 fn addresses_in(answer: &Answer, name: &Name, rtype: RecordType) -> Option<FoundAddresses> {
-    let mut question = MessageBuilder::new_vec().question();
-    question.push((WireName::from_octets(name.as_wire()).ok()?, domain::base::iana::Rtype::from_int(rtype.0))).ok()?;
-    let mut response = question.finish();
+    let mut response = answer_to((WireName::from_octets(name.as_wire()).ok()?, Rtype::from_int(rtype.0)))?.finish();
     answer.complete(&mut response, &deferred(name, rtype));
     let response = Message::from_octets(response).ok()?;
-    if !matches!(response.header().rcode(), Rcode::NOERROR | Rcode::NXDOMAIN) {
+    if !is_answer(response.header().rcode()) {
         return None;
     }
     let answers = response.answer().ok()?;

@@ -123,9 +123,8 @@ mod tests {
             let response = response(addresses, has_opt);
             let addresses = Addresses::read(&response, NAME).expect("it has only addresses");
             let message = Message::from_slice(&response).expect("a message");
-            let read = AliasChain::read(message, NAME).ok().and_then(|chain| chain.message(|_| true).ok());
             let read =
-                read.and_then(|read| WireAnswer::new(read.message, read.before_targets)).expect("it is well-formed");
+                AliasChain::read(message, NAME).and_then(|chain| chain.message(|_| true)).expect("it is well-formed");
             assert_eq!((addresses.answer(NAME), addresses.ttl().as_secs()), (read, ttl));
         }
     }

@@ -5,7 +5,8 @@ use domain::base::name::ToName;
 use domain::base::{Message, MessageBuilder, Name, StaticCompressor};
 use domain::rdata::AllRecordData;
 
-use super::message_records::{AnyRecord, PushOrParse, records};
+use super::message_records::{AnyRecord, records};
+use super::wire_answer::WireAnswer;
 use crate::answer::MAX_HOPS;
 
 /// The records of a message that answer its question. An upstream could add records of other names.
@@ -19,19 +20,12 @@ pub(super) struct AliasChain<'a> {
     pub(super) is_complete: bool,
 }
 
-/// A message made of records of a chain.
-pub(super) struct ChainMessage {
-    pub(super) message: Message<Vec<u8>>,
-    /// For each alias, the number of records in the answer section before those of its target.
-    pub(super) before_targets: Vec<u16>,
-}
-
 impl<'a> AliasChain<'a> {
-    /// Reads the chain that begins at the name, which is the question's in wire form.
-    pub(super) fn read(message: &'a Message<[u8]>, name: &[u8]) -> Result<AliasChain<'a>, PushOrParse> {
-        let asked = message.sole_question()?.qtype();
-        let all = records(message.answer()?).collect::<Result<Vec<_>, _>>()?;
-        let (names, leads_on) = follow(&all, Name::from_octets(name.to_vec()).map_err(|_| PushOrParse)?);
+    /// Reads the chain that begins at the name, which is the question's in wire form. `None` if the message is malformed.
+    pub(super) fn read(message: &'a Message<[u8]>, name: &[u8]) -> Option<AliasChain<'a>> {
+        let asked = message.sole_question().ok()?.qtype();
+        let all = records(message.answer().ok()?).collect::<Result<Vec<_>, _>>().ok()?;
+        let (names, leads_on) = follow(&all, Name::from_octets(name.to_vec()).ok()?);
         let place = |record: &AnyRecord<'_>| {
             let covers = covers_names_below(record);
             names.iter().position(|name| name.name_eq(record.owner()) || covers && name.ends_with(record.owner()))
@@ -39,7 +33,7 @@ impl<'a> AliasChain<'a> {
         let mut answers: Vec<_> = all.into_iter().filter_map(|record| Some((place(&record)?, record))).collect();
         // Some clients read the records once, and need each alias before its target.
         answers.sort_by_key(|(place, _)| *place);
-        let end = names.last().ok_or(PushOrParse)?;
+        let end = names.last()?;
         let has_type = || answers.iter().any(|(place, record)| place + 1 == names.len() && record.rtype() == asked);
         // A server that does not know the target gives no SOA record, or that of another zone.
         let is_denied = || {
@@ -48,7 +42,7 @@ impl<'a> AliasChain<'a> {
                 || authority.any(|record| record.rtype() == Rtype::SOA && end.ends_with(record.owner()))
         };
         let is_complete = !leads_on && (names.len() == 1 || has_type() || is_denied());
-        Ok(AliasChain { message, names, answers, is_complete })
+        Some(AliasChain { message, names, answers, is_complete })
     }
 
     /// The targets of the aliases.
@@ -62,33 +56,32 @@ impl<'a> AliasChain<'a> {
         self.answers.iter().map(|(_, record)| record.rtype()).chain(authority.map(|record| record.rtype()))
     }
 
-    /// A message with the records of some types.
-    pub(super) fn message(&self, is_wanted: impl Fn(Rtype) -> bool) -> Result<ChainMessage, PushOrParse> {
-        let mut clean = MessageBuilder::from_target(StaticCompressor::new(Vec::new())).map_err(|_| PushOrParse)?;
+    /// A message with the records of some types. `None` if one of them is malformed or does not fit.
+    pub(super) fn message(&self, is_wanted: impl Fn(Rtype) -> bool) -> Option<WireAnswer> {
+        let mut clean = MessageBuilder::from_target(StaticCompressor::new(Vec::new())).ok()?;
         *clean.header_mut() = self.message.header();
         let mut clean = clean.question();
-        clean.push((&self.names[0], self.message.sole_question()?.qtype()))?;
+        clean.push((&self.names[0], self.message.sole_question().ok()?.qtype())).ok()?;
         let mut clean = clean.answer();
         let mut before_targets = vec![0; self.names.len() - 1];
         for (place, record) in self.answers.iter().filter(|(_, record)| is_wanted(record.rtype())) {
-            clean.push(record)?;
+            clean.push(record).ok()?;
             before_targets[*place..].iter_mut().for_each(|count| *count += 1);
         }
         let mut clean = clean.authority();
         // A negative answer lasts no longer than the MINIMUM of its SOA record (RFC 2308 §3), and neither do its proofs (RFC 9077).
-        let minimum = records(self.message.authority()?).flatten().find_map(|record| match record.data() {
+        let minimum = records(self.message.authority().ok()?).flatten().find_map(|record| match record.data() {
             AllRecordData::Soa(soa) => Some(soa.minimum()),
             _ => None,
         });
-        for record in records(self.message.authority()?) {
-            let mut record = record?;
+        for record in records(self.message.authority().ok()?) {
+            let mut record = record.ok()?;
             record.set_ttl(minimum.map_or(record.ttl(), |minimum| minimum.min(record.ttl())));
             if is_wanted(record.rtype()) {
-                clean.push(record)?;
+                clean.push(record).ok()?;
             }
         }
-        let message = Message::from_octets(clean.finish().into_target()).map_err(|_| PushOrParse)?;
-        Ok(ChainMessage { message, before_targets })
+        WireAnswer::new(Message::from_octets(clean.finish().into_target()).ok()?, before_targets)
     }
 }
 

@@ -5,10 +5,11 @@ use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use domain::base::iana::{Class, Rtype};
-use domain::base::{Message, MessageBuilder, Name, Ttl};
+use domain::base::{Message, Name, Ttl};
 use domain::rdata::svcb::{SvcParams, Svcb};
 use domain::rdata::{A, Aaaa};
 
+use super::message_records::answer_to;
 use super::settings::EncryptedService;
 use crate::netlink::{gateways, links};
 
@@ -46,14 +47,12 @@ pub(super) fn answer(
     }
     let owner = Name::from_octets(NAME.to_vec()).ok()?;
     let target: Name<Vec<u8>> = format!("{}.", service.name.trim_end_matches('.')).parse().ok()?;
-    let mut answer = MessageBuilder::new_vec().question();
-    answer.push((&owner, Rtype::SVCB)).ok()?;
-    let mut answer = answer.answer();
+    let mut answer = answer_to((&owner, Rtype::SVCB))?;
     let path = format!("{}{{?dns}}", service.https_path);
     let protocols =
         [(&service.https, "h2", Some(path.as_str())), (&service.quic, "doq", None), (&service.tls, "dot", None)];
     for (priority, (addresses, protocol, path)) in (1..).zip(protocols) {
-        for port in ports(addresses) {
+        for port in BTreeSet::from_iter(addresses.iter().map(SocketAddr::port)) {
             let (v4, v6) = reachable(addresses.iter().filter(|address| address.port() == port), at);
             let params: SvcParams<Vec<u8>> = SvcParams::from_values(|params| {
                 // No value is too long, which is the other possible error.
@@ -119,14 +118,6 @@ fn reachable<'a>(
         }
     }
     (v4, v6)
-}
-
-/// The different ports of some addresses.
-fn ports(addresses: &[SocketAddr]) -> Vec<u16> {
-    let mut ports: Vec<u16> = addresses.iter().map(SocketAddr::port).collect();
-    ports.sort_unstable();
-    ports.dedup();
-    ports
 }
 
 #[cfg(test)]

@@ -3,15 +3,14 @@
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use domain::base::iana::{Class, Rcode, Rtype};
-use domain::base::{Message, MessageBuilder, Name, Ttl};
+use domain::base::{Message, Name, Ttl};
 use domain::rdata::{A, Aaaa, AllRecordData, Cname, Ptr};
 
 use super::local::deny;
-use super::message_records::{push_all, records};
+use super::message_records::{answer_to, push_all, records};
 use crate::answer::address_of;
 use crate::net::{Dns64, Nat64Prefix};
-use crate::zone::Name as ZoneName;
-use crate::zone::is_wire_at_or_below;
+use crate::zone::{Name as ZoneName, is_wire_at_or_below};
 
 /// How long clients remember which IPv4 address an IPv6 address stands for. That never changes.
 const TTL: Ttl = Ttl::DAY;
@@ -29,11 +28,8 @@ pub(super) fn ipv6_addresses(message: &Message<[u8]>) -> impl Iterator<Item = Ip
 
 /// An answer as one for AAAA: A records are translated, and excluded addresses are removed.
 pub(super) fn translated(message: &Message<[u8]>, dns64: &Dns64) -> Option<Message<Vec<u8>>> {
-    let mut new = MessageBuilder::new_vec();
+    let mut new = answer_to((message.sole_question().ok()?.qname(), Rtype::AAAA))?;
     *new.header_mut() = message.header();
-    let mut new = new.question();
-    new.push((message.sole_question().ok()?.qname(), Rtype::AAAA)).ok()?;
-    let mut new = new.answer();
     for record in records(message.answer().ok()?) {
         let record = record.ok()?;
         match record.data() {
@@ -61,9 +57,8 @@ pub(super) fn ipv4only(name: &[u8], rtype: u16, prefix: Nat64Prefix) -> Option<M
     if !is_reverse && (!is_wire_at_or_below(name, IPV4ONLY) || (name, rtype) == (IPV4ONLY, Rtype::DS)) {
         return None;
     }
-    let (owner, mut new) = (Name::from_octets(name).ok()?, MessageBuilder::new_vec().question());
-    new.push((&owner, rtype)).ok()?;
-    let (mut new, mut addresses) = (new.answer(), IPV4ONLY_ADDRESSES.into_iter());
+    let owner = Name::from_octets(name).ok()?;
+    let (mut new, mut addresses) = (answer_to((&owner, rtype))?, IPV4ONLY_ADDRESSES.into_iter());
     let pushed = match rtype {
         _ if is_reverse => new.push((&owner, IPV4ONLY_TTL, Ptr::new(Name::from_octets(IPV4ONLY).ok()?))),
         _ if name != IPV4ONLY => return deny(new, IPV4ONLY, Rcode::NXDOMAIN, IPV4ONLY_TTL),
@@ -80,15 +75,15 @@ pub(super) fn ipv4only(name: &[u8], rtype: u16, prefix: Nat64Prefix) -> Option<M
 pub(super) fn reverse(name: &[u8], prefix: Nat64Prefix) -> Option<Message<Vec<u8>>> {
     let address = prefix.extract(address_of(&ZoneName::from_wire(name).ok()?)?)?;
     let target: Name<Vec<u8>> = Name::reverse_from_addr(IpAddr::V4(address)).ok()?;
-    let (owner, mut new) = (Name::from_octets(name).ok()?, MessageBuilder::new_vec().question());
-    new.push((&owner, Rtype::PTR)).ok()?;
-    let mut new = new.answer();
+    let owner = Name::from_octets(name).ok()?;
+    let mut new = answer_to((&owner, Rtype::PTR))?;
     new.push((owner, Class::IN, TTL, Cname::new(target))).ok()?;
     Some(new.into_message())
 }
 
 #[cfg(test)]
 mod tests {
+    use domain::base::MessageBuilder;
     use domain::rdata::A;
 
     use super::*;

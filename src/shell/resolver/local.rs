@@ -6,10 +6,11 @@ use std::sync::LazyLock;
 
 use domain::base::iana::{Class, Rcode, Rtype};
 use domain::base::message_builder::AnswerBuilder;
-use domain::base::{Message, MessageBuilder, Name, Serial, Ttl};
+use domain::base::{Message, Name, Serial, Ttl};
 use domain::rdata::{A, Aaaa, Ptr, Soa};
 use hashbrown::HashSet;
 
+use super::message_records::answer_to;
 use crate::zone::{Name as ZoneName, wire_parent};
 
 /// The domains without any data. Those for private addresses are in RFC 6303 §4 and RFC 7793.
@@ -41,7 +42,7 @@ static DOMAINS: LazyLock<HashSet<Vec<u8>>> = LazyLock::new(|| {
     let wire = |text: String| text.parse::<ZoneName>().expect("a name").as_wire().to_vec();
     names.chain(by_address).map(wire).collect()
 });
-static LOCALHOST: LazyLock<Vec<u8>> = LazyLock::new(|| b"\x09localhost\0".to_vec());
+const LOCALHOST: &[u8] = b"\x09localhost\0";
 static LOOPBACK: LazyLock<[Name<Vec<u8>>; 2]> =
     LazyLock::new(|| [Ipv4Addr::LOCALHOST.into(), Ipv6Addr::LOCALHOST.into()].map(reverse));
 
@@ -51,7 +52,7 @@ fn reverse(address: IpAddr) -> Name<Vec<u8>> {
 
 /// Whether one of the domains has this name, in wire form and lower case.
 pub(super) fn is_domain(name: &[u8]) -> bool {
-    *name == **LOCALHOST || DOMAINS.contains(name)
+    name == LOCALHOST || DOMAINS.contains(name)
 }
 
 /// Whether nodes answer a name themselves unless it has a route.
@@ -64,18 +65,13 @@ pub(super) fn answer(name: &[u8], rtype: u16) -> Option<Message<Vec<u8>>> {
     let apex = std::iter::successors(Some(name), |name| wire_parent(name)).find(|domain| is_domain(domain))?;
     let owner = Name::from_octets(name.to_vec()).ok()?;
     let rtype = Rtype::from_int(rtype);
-    let mut answer = MessageBuilder::new_vec().question();
-    answer.push((&owner, rtype)).ok()?;
-    let mut answer = answer.answer();
-    let is_localhost = *apex == **LOCALHOST;
+    let mut answer = answer_to((&owner, rtype))?;
+    let is_localhost = apex == LOCALHOST;
     let is_loopback = LOOPBACK.contains(&owner);
     match rtype {
         Rtype::A if is_localhost => answer.push((&owner, Class::IN, TTL, A::new(Ipv4Addr::LOCALHOST))).ok()?,
         Rtype::AAAA if is_localhost => answer.push((&owner, Class::IN, TTL, Aaaa::new(Ipv6Addr::LOCALHOST))).ok()?,
-        Rtype::PTR if is_loopback => {
-            let localhost = Name::from_octets(LOCALHOST.clone()).ok()?;
-            answer.push((&owner, Class::IN, TTL, Ptr::new(localhost))).ok()?;
-        }
+        Rtype::PTR if is_loopback => answer.push((&owner, TTL, Ptr::new(Name::from_octets(LOCALHOST).ok()?))).ok()?,
         _ => {
             let exists = is_localhost || is_loopback || name == apex || apex == RESOLVER;
             return deny(answer, apex, if exists { Rcode::NOERROR } else { Rcode::NXDOMAIN }, TTL);
@@ -84,16 +80,9 @@ pub(super) fn answer(name: &[u8], rtype: u16) -> Option<Message<Vec<u8>>> {
     Message::from_octets(answer.finish()).ok()
 }
 
-/// The answer that a name has no data of this type. `name` is in wire form.
-pub(super) fn no_data(name: &[u8], rtype: u16, ttl: Ttl) -> Option<Message<Vec<u8>>> {
-    denial(name, rtype, Rcode::NOERROR, ttl)
-}
-
-/// A negative answer with this response code.
+/// A negative answer with this response code. `name` is in wire form.
 pub(super) fn denial(name: &[u8], rtype: u16, rcode: Rcode, ttl: Ttl) -> Option<Message<Vec<u8>>> {
-    let mut answer = MessageBuilder::new_vec().question();
-    answer.push((Name::from_octets(name).ok()?, Rtype::from_int(rtype))).ok()?;
-    deny(answer.answer(), name, rcode, ttl)
+    deny(answer_to((Name::from_octets(name).ok()?, Rtype::from_int(rtype)))?, name, rcode, ttl)
 }
 
 /// Denies a name or its data, with the SOA record by which clients remember that (RFC 2308 §3).

@@ -1,11 +1,14 @@
-//! Reads the records of messages, and says what a message is.
+//! Reads and copies the records of messages, and classifies messages.
+
+use std::net::IpAddr;
 
 use bytes::Bytes;
 use domain::base::iana::{Rcode, Rtype};
 use domain::base::message::RecordSection;
-use domain::base::message_builder::{PushError, RecordSectionBuilder};
+use domain::base::message_builder::{AnswerBuilder, RecordSectionBuilder};
+use domain::base::question::ComposeQuestion;
 use domain::base::wire::ParseError;
-use domain::base::{Message, ParsedName, Record};
+use domain::base::{Message, MessageBuilder, ParsedName, Record};
 use domain::rdata::AllRecordData;
 
 pub(super) type AnyRecord<'a> = Record<ParsedName<&'a [u8]>, AllRecordData<&'a [u8], ParsedName<&'a [u8]>>>;
@@ -28,7 +31,23 @@ pub(super) fn is_complete(message: &Message<Bytes>) -> bool {
 }
 
 pub(super) fn records<'a>(section: RecordSection<'a, [u8]>) -> impl Iterator<Item = Result<AnyRecord<'a>, ParseError>> {
-    section.filter_map(|record| record.and_then(|record| record.into_any_record()).map(Some).transpose())
+    section.into_records()
+}
+
+/// The addresses in the A and AAAA records of a section.
+pub(super) fn addresses(section: RecordSection<'_, [u8]>) -> impl Iterator<Item = IpAddr> {
+    records(section).flatten().filter_map(|record| match record.data() {
+        AllRecordData::A(data) => Some(data.addr().into()),
+        AllRecordData::Aaaa(data) => Some(data.addr().into()),
+        _ => None,
+    })
+}
+
+/// Begins a message with this question.
+pub(super) fn answer_to(question: impl ComposeQuestion) -> Option<AnswerBuilder<Vec<u8>>> {
+    let mut message = MessageBuilder::new_vec().question();
+    message.push(question).ok()?;
+    Some(message.answer())
 }
 
 /// Copies the records of a section. `None` if one of them is malformed.
@@ -37,20 +56,4 @@ pub(super) fn push_all(section: RecordSection<'_, [u8]>, to: &mut impl RecordSec
         to.push(record.ok()?).ok()?;
     }
     Some(())
-}
-
-/// There is no room for a record, or a message is malformed.
-#[derive(Debug)]
-pub(super) struct PushOrParse;
-
-impl From<PushError> for PushOrParse {
-    fn from(_: PushError) -> PushOrParse {
-        PushOrParse
-    }
-}
-
-impl From<ParseError> for PushOrParse {
-    fn from(_: ParseError) -> PushOrParse {
-        PushOrParse
-    }
 }

@@ -11,14 +11,13 @@ use arc_swap::ArcSwap;
 use bytes::Bytes;
 use domain::base::Message;
 use domain::base::iana::Rcode;
-use domain::rdata::AllRecordData;
 use futures_util::future::{join_all, select_ok};
 use tokio::runtime::Handle;
 use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout};
 
 use super::fault::Fault;
-use super::message_records::records;
+use super::message_records::addresses;
 use super::settings::UpstreamAddress;
 use super::transport::{TransportFactory, UpstreamTransport};
 use super::upstream_query::UpstreamQuery;
@@ -176,11 +175,6 @@ impl NamedTransport {
         let responses =
             join_all([timeout(LOOKUP_TIME, transport.ask(&v4)), timeout(LOOKUP_TIME, transport.ask(&v6))]).await;
         let answers = responses.iter().flatten().flatten().flat_map(|response| response.for_slice().answer());
-        let found = answers.flat_map(records).flatten().filter_map(|record| match record.data() {
-            AllRecordData::A(data) => Some(data.addr().into()),
-            AllRecordData::Aaaa(data) => Some(data.addr().into()),
-            _ => None,
-        });
-        Some(Vec::from_iter(found)).filter(|found| !found.is_empty()).ok_or(Fault::NoAddress)
+        Some(Vec::from_iter(answers.flat_map(addresses))).filter(|found| !found.is_empty()).ok_or(Fault::NoAddress)
     }
 }

@@ -1,18 +1,17 @@
 //! Looks up a zone's DS records in its parent zone. Caches can be stale for as long as a TTL, so the parent's own
 //! servers are queried. All of them count, because some get a new version later than others.
 
-use std::net::{IpAddr, SocketAddr};
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use bytes::Bytes;
-use domain::base::iana::Rcode;
-use domain::base::{Message, ParsedName, ToName};
+use domain::base::{Message, ToName};
 use domain::rdata::AllRecordData;
 use futures_util::future::join_all;
 use tokio::time::timeout;
 
 use super::datagram::SentQuery;
-use super::message_records::records;
+use super::message_records::{addresses, is_answer, records};
 use super::resolver::Resolver;
 use super::settings::{UpstreamAddress, UpstreamProtocol};
 use super::sockets::UpstreamSockets;
@@ -22,8 +21,6 @@ use crate::dnssec::ParentAnswer;
 use crate::host::random;
 use crate::resolution::OutsideQuestion;
 use crate::zone::{Name, RecordType};
-
-type AnyData<'a> = AllRecordData<&'a [u8], ParsedName<&'a [u8]>>;
 
 /// The port of DNS.
 const PORT: u16 = 53;
@@ -45,7 +42,7 @@ impl Resolver {
             return joined;
         }
         let answer = self.look_up(zone, RecordType::DS).await?;
-        Some(ParentAnswer { ttl: None, is_direct: false, ..ds_in(&answer)? })
+        Some(ParentAnswer { ttl: None, is_direct: false, ..ds_in(answer.for_slice())? })
     }
 
     /// The addresses of the servers for the zone above another one.
@@ -53,10 +50,11 @@ impl Resolver {
         let mut names = Vec::new();
         for above in std::iter::successors(zone.parent(), Name::parent) {
             let Some(answer) = self.look_up(&above, RecordType::NS).await else { break };
-            names = all_in(&answer, |data| match data {
+            let found = answer.for_slice().answer().into_iter().flat_map(records).flatten();
+            names.extend(found.filter_map(|record| match record.data() {
                 AllRecordData::Ns(server) => Name::from_wire(server.nsdname().to_vec().as_slice()).ok(),
                 _ => None,
-            });
+            }));
             if !names.is_empty() {
                 break;
             }
@@ -64,13 +62,7 @@ impl Resolver {
         names.truncate(MAX_SERVERS);
         let questions = names.iter().flat_map(|name| [(name, RecordType::A), (name, RecordType::AAAA)]);
         let answers = join_all(questions.map(|(name, rtype)| self.look_up(name, rtype))).await;
-        let addresses = answers.iter().flatten().flat_map(|answer| {
-            all_in(answer, |data| match data {
-                AllRecordData::A(address) => Some(IpAddr::V4(address.addr())),
-                AllRecordData::Aaaa(address) => Some(IpAddr::V6(address.addr())),
-                _ => None,
-            })
-        });
+        let addresses = answers.iter().flatten().flat_map(|answer| answer.for_slice().answer()).flat_map(addresses);
         let usable = addresses.filter(|address| !address.is_unspecified() && !address.is_multicast());
         usable.take(MAX_ADDRESSES).map(|address| (address, PORT).into()).collect()
     }
@@ -101,13 +93,12 @@ async fn ask(server: SocketAddr, zone: &Name) -> Option<ParentAnswer> {
     };
     let response: Message<Bytes> = timeout(ANSWER_TIME, exchange).await.ok()??;
     let header = response.header();
-    let is_own = header.aa() && matches!(header.rcode(), Rcode::NOERROR | Rcode::NXDOMAIN);
-    if is_own { ds_in(&Message::from_octets(response.as_slice().to_vec()).ok()?) } else { None }
+    if header.aa() && is_answer(header.rcode()) { ds_in(response.for_slice()) } else { None }
 }
 
 /// The DS records in an answer. `None` if it is malformed.
-fn ds_in(message: &Message<Vec<u8>>) -> Option<ParentAnswer> {
-    let (message, mut found) = (message.for_slice(), ParentAnswer { is_direct: true, ..ParentAnswer::default() });
+fn ds_in(message: &Message<[u8]>) -> Option<ParentAnswer> {
+    let mut found = ParentAnswer { is_direct: true, ..ParentAnswer::default() };
     for record in records(message.answer().ok()?) {
         let record = record.ok()?;
         if let AllRecordData::Ds(ds) = record.data() {
@@ -117,10 +108,4 @@ fn ds_in(message: &Message<Vec<u8>>) -> Option<ParentAnswer> {
         }
     }
     Some(found)
-}
-
-/// The values that `read` finds in the answers of a message.
-fn all_in<T>(message: &Message<Vec<u8>>, read: impl Fn(&AnyData<'_>) -> Option<T>) -> Vec<T> {
-    let Ok(section) = message.for_slice().answer() else { return Vec::new() };
-    records(section).filter_map(|record| read(record.ok()?.data())).collect()
 }

@@ -277,7 +277,7 @@ impl Resolver {
             return Some(Answer::local(message)?.modified_by(Modification::Discovery));
         }
         let message = if self.is_local(key) { local::answer(&key.name, key.rtype) } else { None };
-        let no_data = || local::no_data(&key.name, key.rtype, local::TTL);
+        let no_data = || local::denial(&key.name, key.rtype, Rcode::NOERROR, local::TTL);
         let (message, cause) = match message {
             Some(message) => (message, Modification::SpecialUse),
             None if self.lacks_domain(key) => (no_data()?, Modification::SingleLabel),

@@ -13,11 +13,11 @@ use domain::rdata::AllRecordData;
 use tokio::time::Instant;
 
 use super::addresses::Addresses;
-use super::chain::{AliasChain, ChainMessage};
+use super::chain::AliasChain;
 use super::settings::ResolverSettings;
 
-use super::local::{denial, no_data};
-use super::message_records::{is_answer, records};
+use super::local::denial;
+use super::message_records::{addresses, is_answer, records};
 use super::private_address::private_address;
 use super::reason::Reason;
 use super::upstream_reply::UpstreamReply;
@@ -49,6 +49,8 @@ const STALE_TTL: u32 = 30;
 
 /// How long clients remember that a name has no address because it has a private one. A user may be about to permit it.
 const PRIVATE_TTL: Ttl = Ttl::from_secs(60);
+/// The TTL of negative answers about local names.
+const LOCAL_TTL: Ttl = Ttl::from_secs(crate::local::DEFAULT_TTL);
 
 /// The length of an extended error without text (RFC 8914 §2).
 const ERROR_OPTION: usize = OPTION_HEADER + 2;
@@ -134,22 +136,17 @@ impl Answer {
         Arc::new(Answer::read(message, name).expect("it is well-formed").until(is_elsewhere))
     }
 
-    fn read(message: &Message<[u8]>, name: &[u8]) -> Option<Answer> {
+    /// The answer in a message about this name. `None` if that is malformed.
+    pub(super) fn read(message: &Message<[u8]>, name: &[u8]) -> Option<Answer> {
         let asked = message.sole_question().ok()?.qtype();
         let is_extra = |rtype: Rtype| is_for_dnssec(rtype) && !matches!(asked, Rtype::ANY) && rtype != asked;
-        let chain = AliasChain::read(message, name).ok()?;
-        let plain =
-            if chain.rtypes().any(is_extra) { Some(chain.message(|rtype| !is_extra(rtype)).ok()?) } else { None };
-        let full = chain.message(|_| true).ok()?;
-        let lifetime = lifetime(&full.message)?;
+        let chain = AliasChain::read(message, name)?;
+        let plain = if chain.rtypes().any(is_extra) { Some(chain.message(|rtype| !is_extra(rtype))?) } else { None };
+        let full = chain.message(|_| true)?;
+        let lifetime = lifetime(full.parsed()?)?;
         let targets: Vec<Box<[u8]>> = chain.targets().map(|target| target.to_ascii_lowercase().into()).collect();
         let next = targets.len().checked_sub(1).filter(|_| !chain.is_complete);
-        let wire = |ChainMessage { message, before_targets }| WireAnswer::new(message, before_targets);
-        let plain = match plain {
-            Some(plain) => Some(wire(plain)?),
-            None => None,
-        };
-        Some(Answer { plain, targets, next, ..Answer::made_here(wire(full)?, lifetime) })
+        Some(Answer { plain, targets, next, ..Answer::made_here(full, lifetime) })
     }
 
     /// Where the answer to a query that came at `asked` is from. Without a time, it was in the cache.
@@ -192,7 +189,7 @@ impl Answer {
 
     /// An answer that was made here.
     pub(super) fn local(message: Message<Vec<u8>>) -> Option<Answer> {
-        let lifetime = lifetime(&message)?;
+        let lifetime = lifetime(message.for_slice())?;
         Some(Answer::made_here(WireAnswer::new(message, Vec::new())?, lifetime))
     }
 
@@ -223,26 +220,27 @@ impl Answer {
 
     /// No data for a while, because clients must not get this address.
     pub(super) fn without_private(name: &ZoneName, rtype: u16, address: IpAddr) -> Answer {
-        let message = no_data(name.as_wire(), rtype, PRIVATE_TTL).and_then(Answer::local);
+        let answer = Answer::negative(name.as_wire(), rtype, Rcode::NOERROR, PRIVATE_TTL);
         let text = format!(
             "{name} has the private address {address}, and resolver.no-rebinding is set; `grapevine settings add \
              resolver.private-domains {name}` permits it"
         );
         let error = Some(Reason::new(ExtendedErrorCode::FILTERED, text));
-        Answer { error, modification: Some(Modification::Rebinding), ..message.unwrap_or_else(Answer::unreachable) }
+        Answer { error, modification: Some(Modification::Rebinding), ..answer }
     }
 
     /// NODATA for a local name in wire form.
     pub fn local_without_type(name: &[u8], rtype: RecordType) -> Answer {
-        let message = no_data(name, rtype.0, Ttl::from_secs(crate::local::DEFAULT_TTL));
-        message.and_then(Answer::local).unwrap_or_else(Answer::unreachable).modified_by(Modification::LocalName)
+        Answer::negative(name, rtype.0, Rcode::NOERROR, LOCAL_TTL).modified_by(Modification::LocalName)
     }
 
     /// NXDOMAIN for the name of a question.
     pub fn no_name(question: &Deferred) -> Answer {
-        let ttl = Ttl::from_secs(crate::local::DEFAULT_TTL);
-        let message = denial(&question.name, question.rtype.0, Rcode::NXDOMAIN, ttl);
-        message.and_then(Answer::local).unwrap_or_else(Answer::unreachable)
+        Answer::negative(&question.name, question.rtype.0, Rcode::NXDOMAIN, LOCAL_TTL)
+    }
+
+    fn negative(name: &[u8], rtype: u16, rcode: Rcode, ttl: Ttl) -> Answer {
+        denial(name, rtype, rcode, ttl).and_then(Answer::local).unwrap_or_else(Answer::unreachable)
     }
 
     /// Whether the answer is NXDOMAIN, or REFUSED for lack of an upstream.
@@ -252,20 +250,12 @@ impl Answer {
 
     /// Whether the answer's additional section has an address.
     pub(super) fn has_address(&self, address: IpAddr) -> bool {
-        let section = Message::from_slice(&self.full.message).ok().and_then(|message| message.additional().ok());
-        section.into_iter().flat_map(records).flatten().any(|record| match record.data() {
-            AllRecordData::A(data) => address == data.addr(),
-            AllRecordData::Aaaa(data) => address == data.addr(),
-            _ => false,
-        })
+        self.full.parsed().and_then(|it| it.additional().ok()).into_iter().flat_map(addresses).any(|it| it == address)
     }
 
     /// The first private address in it, if the whole answer counts.
     pub(super) fn private_address(&self, settings: &ResolverSettings) -> Option<IpAddr> {
-        Message::from_slice(&self.full.message)
-            .ok()
-            .filter(|_| self.next.is_none())
-            .and_then(|it| private_address(it, settings))
+        private_address(self.full.parsed().filter(|_| self.next.is_none())?, settings)
     }
 
     /// No upstream has answered.
@@ -324,7 +314,7 @@ impl Answer {
             let parts: Vec<_> = parts
                 .map(|(message, answers)| MessagePart { message: message.for_slice(), answers: *answers })
                 .collect();
-            Answer::local(join((name, Rtype::from_int(question.rtype.0)), &parts).ok()?)
+            Answer::local(join((name, Rtype::from_int(question.rtype.0)), &parts)?)
         });
         Answer {
             is_authentic: parts.iter().all(|part| part.answer.is_authentic),
@@ -347,11 +337,6 @@ impl Answer {
     pub(super) fn until(self, is_elsewhere: impl Fn(&[u8]) -> bool) -> Answer {
         let next = self.targets().position(is_elsewhere).or(self.next);
         Answer { next, ..self }
-    }
-
-    /// An alias that was made here. Its target is another query.
-    pub(super) fn alias(message: &Message<[u8]>, name: &[u8]) -> Option<Answer> {
-        Answer::read(message, name)
     }
 
     /// The same answer for use beyond its lifetime.
@@ -452,7 +437,7 @@ impl Answer {
     fn after(&self, response: &[u8], question: &Deferred, now: Instant) -> Option<Vec<u8>> {
         let (own, found) = (Message::from_slice(response).ok()?, self.present(question, now)?);
         let parts = [own, found.for_slice()].map(|message| MessagePart { message, answers: usize::MAX });
-        Some(join(own.sole_question().ok()?, &parts).ok()?.into_octets())
+        Some(join(own.sole_question().ok()?, &parts)?.into_octets())
     }
 
     /// The TTL of a record at this moment.
@@ -503,8 +488,7 @@ fn is_for_dnssec(rtype: Rtype) -> bool {
 }
 
 /// How long an answer may be used: the shortest TTL, for a negative answer at most the minimum of the SOA (RFC 2308 §5).
-fn lifetime(message: &Message<Vec<u8>>) -> Option<Duration> {
-    let message = message.for_slice();
+fn lifetime(message: &Message<[u8]>) -> Option<Duration> {
     if !is_answer(message.header().rcode()) {
         return Some(FAILURE_TTL);
     }

@@ -8,7 +8,7 @@ use arc_swap::ArcSwap;
 use bytes::Bytes;
 use domain::base::iana::{Class, Rtype};
 use domain::base::name::ToName;
-use domain::base::{Message, MessageBuilder, Name, Serial, Ttl};
+use domain::base::{Message, Name, Serial, Ttl};
 use domain::dnssec::validator::anchor::TrustAnchors;
 use domain::dnssec::validator::context::{Config, ValidationContext, ValidationState};
 use domain::rdata::{Cname, Soa};
@@ -142,11 +142,8 @@ fn with_soa(message: &Message<Bytes>) -> Option<Message<Bytes>> {
     if message.authority().ok()?.flatten().any(|record| record.rtype() == Rtype::SOA) {
         return None;
     }
-    let mut complete = MessageBuilder::new_vec();
+    let mut complete = message_records::answer_to(question)?;
     *complete.header_mut() = message.header();
-    let mut complete = complete.question();
-    complete.push(question).ok()?;
-    let mut complete = complete.answer();
     message_records::push_all(message.for_slice().answer().ok()?, &mut complete)?;
     let mut complete = complete.authority();
     message_records::push_all(message.for_slice().authority().ok()?, &mut complete)?;

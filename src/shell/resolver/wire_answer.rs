@@ -5,7 +5,7 @@ use domain::base::question::ComposeQuestion;
 use domain::base::{Message, MessageBuilder, StaticCompressor};
 use domain::rdata::AllRecordData;
 
-use super::message_records::{AnyRecord, PushOrParse, records};
+use super::message_records::{AnyRecord, records};
 
 /// The length of a message's header.
 pub(super) const HEADER: usize = 12;
@@ -53,6 +53,10 @@ impl WireAnswer {
         Some(WireAnswer { message, records, ttls, before_targets })
     }
 
+    pub(super) fn parsed(&self) -> Option<&Message<[u8]>> {
+        Message::from_slice(&self.message).ok()
+    }
+
     pub(super) fn has_answers(&self) -> bool {
         self.message[ANSWERS..AUTHORITIES] != [0, 0]
     }
@@ -79,31 +83,31 @@ impl WireAnswer {
 
 /// One message with the answers of all parts. The rest is from the last part: the response code, and the authority
 /// section. The other parts add only their proofs that a wildcard was to be used (RFC 4035 §3.1.3.3).
-pub(super) fn join(question: impl ComposeQuestion, parts: &[MessagePart<'_>]) -> Result<Message<Vec<u8>>, PushOrParse> {
-    let (last, others) = parts.split_last().ok_or(PushOrParse)?;
-    let mut joined = MessageBuilder::from_target(StaticCompressor::new(Vec::new())).map_err(|_| PushOrParse)?;
+pub(super) fn join(question: impl ComposeQuestion, parts: &[MessagePart<'_>]) -> Option<Message<Vec<u8>>> {
+    let (last, others) = parts.split_last()?;
+    let mut joined = MessageBuilder::from_target(StaticCompressor::new(Vec::new())).ok()?;
     *joined.header_mut() = last.message.header();
     let mut joined = joined.question();
-    joined.push(question)?;
+    joined.push(question).ok()?;
     let mut joined = joined.answer();
     for part in parts {
-        for record in records(part.message.answer()?).take(part.answers) {
-            joined.push(record?)?;
+        for record in records(part.message.answer().ok()?).take(part.answers) {
+            joined.push(record.ok()?).ok()?;
         }
     }
     let mut joined = joined.authority();
     for part in others {
-        for record in records(part.message.authority()?) {
-            let record = record?;
+        for record in records(part.message.authority().ok()?) {
+            let record = record.ok()?;
             if is_proof(&record) {
-                joined.push(record)?;
+                joined.push(record).ok()?;
             }
         }
     }
-    for record in records(last.message.authority()?) {
-        joined.push(record?)?;
+    for record in records(last.message.authority().ok()?) {
+        joined.push(record.ok()?).ok()?;
     }
-    Message::from_octets(joined.finish().into_target()).map_err(|_| PushOrParse)
+    Message::from_octets(joined.finish().into_target()).ok()
 }
 
 /// The end of a name that can be compressed.

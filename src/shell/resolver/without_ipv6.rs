@@ -4,10 +4,10 @@
 use domain::base::iana::{Class, Rtype};
 use domain::base::name::ToName;
 use domain::base::rdata::UnknownRecordData;
-use domain::base::{Message, MessageBuilder, Name, Ttl};
+use domain::base::{Message, Name, Ttl};
 use domain::rdata::AllRecordData;
 
-use super::message_records::{push_all, records};
+use super::message_records::{answer_to, push_all, records};
 
 /// The keys of the parameters that name the mandatory ones, and that have IPv6 addresses (RFC 9460 §14.3.2).
 const MANDATORY: u16 = 0;
@@ -20,11 +20,8 @@ pub(super) fn is_concerned(rtype: u16) -> bool {
 
 /// The message without IPv6 addresses. `None` if it has none. The changed records have no signatures any more.
 pub(super) fn without_ipv6(message: &Message<[u8]>) -> Option<Message<Vec<u8>>> {
-    let mut new = MessageBuilder::new_vec();
+    let (mut new, mut has_changed) = (answer_to(message.sole_question().ok()?)?, false);
     *new.header_mut() = message.header();
-    let mut new = new.question();
-    new.push(message.sole_question().ok()?).ok()?;
-    let (mut new, mut has_changed) = (new.answer(), false);
     for record in records(message.answer().ok()?) {
         let record = record.ok()?;
         let (owner, ttl) = (record.owner(), record.ttl());
@@ -94,6 +91,8 @@ pub(super) fn parameters(mut rest: &[u8]) -> impl Iterator<Item = (u16, &[u8])> 
 
 #[cfg(test)]
 mod tests {
+    use domain::base::MessageBuilder;
+
     use super::*;
 
     /// A message with an HTTPS record that has these parameters.

@@ -47,6 +47,6 @@ impl Resolver {
             return Answer::local(message);
         }
         let alias = (key.rtype == RecordType::PTR.0).then(|| dns64::reverse(&key.name, prefix))??;
-        Answer::alias(alias.for_slice(), &key.name)
+        Answer::read(alias.for_slice(), &key.name)
     }
 }

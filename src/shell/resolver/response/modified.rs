@@ -84,20 +84,17 @@ impl Answer {
 
     /// The answer with a converted message, whose signatures are no longer valid.
     fn converted(&self, name: &[u8], convert: impl Fn(&Message<[u8]>) -> Option<Message<Vec<u8>>>) -> Option<Answer> {
-        let Answer { full, plain, .. } = Answer::read(convert(self.message()?)?.for_slice(), name)?;
+        let Answer { full, plain, .. } = Answer::read(convert(self.full.parsed()?)?.for_slice(), name)?;
         Some(Answer { full, plain, is_authentic: false, ..self.clone() })
     }
 
     fn has_ipv6(&self) -> bool {
-        self.message().is_some_and(|message| ipv6_addresses(message).next().is_some())
+        self.full.parsed().is_some_and(|message| ipv6_addresses(message).next().is_some())
     }
 
     fn has_soa(&self) -> bool {
-        let mut authority = self.message().and_then(|message| message.authority().ok()).into_iter().flatten().flatten();
+        let mut authority =
+            self.full.parsed().and_then(|message| message.authority().ok()).into_iter().flatten().flatten();
         authority.any(|record| record.rtype() == domain::base::Rtype::SOA)
-    }
-
-    fn message(&self) -> Option<&Message<[u8]>> {
-        Message::from_slice(&self.full.message).ok()
     }
 }
