@@ -9,11 +9,10 @@ use quick_cache::{Equivalent, Weighter};
 use super::response::Answer;
 use crate::answer::Deferred;
 use crate::resolution::OutsideQuestion;
+use crate::zone::MAX_NAME;
 
 /// About the size of an answer with its question.
 const USUAL_BYTES: u64 = 512;
-/// The longest name (RFC 1035 §3.1).
-const MAX_NAME: usize = 255;
 
 /// The answers by their questions.
 #[derive(Debug)]

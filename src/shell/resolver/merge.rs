@@ -1,31 +1,31 @@
 //! Coalesces identical concurrent queries: only the first is sent, and all share its answer.
 
-use std::hash::Hash;
 use std::sync::Arc;
 
 use hashbrown::HashMap;
 use parking_lot::Mutex;
 use tokio::sync::OnceCell;
 
+use super::response::Answer;
+use crate::resolution::OutsideQuestion;
+
 /// The queries in flight.
-#[derive(Debug)]
-pub(super) struct InFlightQueries<K, V>(Mutex<HashMap<K, Arc<OnceCell<V>>>>);
+#[derive(Debug, Default)]
+pub(super) struct InFlightQueries(Mutex<HashMap<OutsideQuestion, Arc<OnceCell<Arc<Answer>>>>>);
 
-impl<K, V> Default for InFlightQueries<K, V> {
-    fn default() -> Self {
-        InFlightQueries(Mutex::default())
-    }
-}
-
-impl<K: Clone + Eq + Hash, V: Clone> InFlightQueries<K, V> {
+impl InFlightQueries {
     /// Whether a query is in flight.
-    pub(super) fn is_asked(&self, key: &K) -> bool {
+    pub(super) fn is_asked(&self, key: &OutsideQuestion) -> bool {
         self.0.lock().contains_key(key)
     }
 
     /// Waits for the answer to a query. Only the first caller runs `ask`. If it stops waiting, the next one
     /// does.
-    pub(super) async fn ask<F: Future<Output = V>>(&self, key: &K, ask: impl FnOnce() -> F) -> V {
+    pub(super) async fn ask<F: Future<Output = Arc<Answer>>>(
+        &self,
+        key: &OutsideQuestion,
+        ask: impl FnOnce() -> F,
+    ) -> Arc<Answer> {
         let cell = Arc::clone(self.0.lock().entry(key.clone()).or_default());
         let waiting = WaitingForAnswer { questions: self, key, cell };
         waiting.cell.get_or_init(ask).await.clone()
@@ -33,13 +33,13 @@ impl<K: Clone + Eq + Hash, V: Clone> InFlightQueries<K, V> {
 }
 
 /// A waiter. The last one removes the query.
-struct WaitingForAnswer<'a, K: Eq + Hash, V> {
-    questions: &'a InFlightQueries<K, V>,
-    key: &'a K,
-    cell: Arc<OnceCell<V>>,
+struct WaitingForAnswer<'a> {
+    questions: &'a InFlightQueries,
+    key: &'a OutsideQuestion,
+    cell: Arc<OnceCell<Arc<Answer>>>,
 }
 
-impl<K: Eq + Hash, V> Drop for WaitingForAnswer<'_, K, V> {
+impl Drop for WaitingForAnswer<'_> {
     fn drop(&mut self) {
         let mut questions = self.questions.0.lock();
         // Another query can have replaced it since it was answered.

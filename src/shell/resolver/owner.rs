@@ -44,47 +44,44 @@ pub struct SharingMembers {
 
 /// Finds out which queries are this node's own, and passes the others on.
 #[derive(Clone, Debug)]
-pub struct QueryOwners(Arc<Owners>);
-
-#[derive(Debug)]
-struct Owners {
+pub struct QueryOwners {
     requests: mpsc::Sender<OwnerRequest>,
-    members: ArcSwapOption<SharingMembers>,
+    members: Arc<ArcSwapOption<SharingMembers>>,
 }
 
 impl From<mpsc::Sender<OwnerRequest>> for QueryOwners {
     /// Until the members are known, all queries are passed on.
     fn from(requests: mpsc::Sender<OwnerRequest>) -> QueryOwners {
-        QueryOwners(Arc::new(Owners { requests, members: ArcSwapOption::empty() }))
+        QueryOwners { requests, members: Arc::default() }
     }
 }
 
 impl QueryOwners {
     /// These members share the queries from now on.
     pub fn know(&self, members: SharingMembers) {
-        self.0.members.store(Some(Arc::new(members)));
+        self.members.store(Some(Arc::new(members)));
     }
 
     /// Whether this node certainly owns a query. If nobody has looked for a while, that is unknown.
     pub(super) fn is_own(&self, question: &OutsideQuestion) -> bool {
-        let members = self.0.members.load();
+        let members = self.members.load();
         let Some(members) = members.as_ref().filter(|members| members.at.elapsed() < KNOWN_FOR) else { return false };
         choose_member(question, members.alive.iter().map(String::as_str)) == Some(&members.own)
     }
 
     /// Whether certainly no other member can resolve for this node.
     pub(super) fn is_alone(&self) -> bool {
-        let members = self.0.members.load();
+        let members = self.members.load();
         members.as_ref().is_some_and(|it| it.at.elapsed() < KNOWN_FOR && it.alive.iter().all(|name| *name == it.own))
     }
 
     /// Whether another member could resolve for this node when that was last checked.
     pub(super) fn has_others(&self) -> bool {
-        self.0.members.load().as_ref().is_some_and(|it| it.alive.iter().any(|name| *name != it.own))
+        self.members.load().as_ref().is_some_and(|it| it.alive.iter().any(|name| *name != it.own))
     }
 
     /// Forwards a query. Fails if too many wait.
     pub(super) fn pass_on(&self, request: OwnerRequest) -> bool {
-        self.0.requests.try_send(request).is_ok()
+        self.requests.try_send(request).is_ok()
     }
 }

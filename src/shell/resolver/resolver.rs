@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
+use domain::base::Message;
 use domain::base::iana::Rcode;
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
@@ -47,9 +48,9 @@ pub struct Resolver {
     routes: RouteTable,
     cache: AnswerCache,
     /// The queries in flight to other members or upstreams.
-    running: InFlightQueries<OutsideQuestion, Arc<Answer>>,
+    running: InFlightQueries,
     /// The queries of other members in flight to upstreams.
-    owned: InFlightQueries<OutsideQuestion, Arc<Answer>>,
+    owned: InFlightQueries,
     /// Passes queries to the members that own them.
     owners: QueryOwners,
     /// Whether a member has ever resolved in place of the default upstreams.
@@ -118,21 +119,19 @@ impl Resolver {
 
     /// The answer to a query, from the cache or from the upstreams.
     pub async fn resolve(self: &Arc<Self>, question: &Deferred) -> Arc<Answer> {
-        match self.find_cached(question) {
-            Some(answer) => answer,
-            None => {
-                let (key, mut is_asked) = (self.outside(question), false);
-                let find = || {
-                    is_asked = true;
-                    self.find(&key)
-                };
-                let answer = self.running.ask(&key, find).await;
-                if !is_asked {
-                    self.metrics.resolved_together.inc();
-                }
-                answer
-            }
+        if let Some(answer) = self.find_cached(question) {
+            return answer;
         }
+        let (key, mut is_asked) = (self.outside(question), false);
+        let find = || {
+            is_asked = true;
+            self.find(&key)
+        };
+        let answer = self.running.ask(&key, find).await;
+        if !is_asked {
+            self.metrics.resolved_together.inc();
+        }
+        answer
     }
 
     /// Replaces an answer that has just expired.
@@ -276,9 +275,8 @@ impl Resolver {
         if let Some(message) = service.and_then(|service| discovery::answer(service, &key.name, key.rtype, None)) {
             return Some(Answer::local(message)?.modified_by(Modification::Discovery));
         }
-        let message = if self.is_local(key) { local::answer(&key.name, key.rtype) } else { None };
         let no_data = || local::denial(&key.name, key.rtype, Rcode::NOERROR, local::TTL);
-        let (message, cause) = match message {
+        let (message, cause) = match self.special_use(key) {
             Some(message) => (message, Modification::SpecialUse),
             None if self.lacks_domain(key) => (no_data()?, Modification::SingleLabel),
             None if self.is_ipv6(key) => (no_data()?, Modification::NoIpv6),
@@ -287,11 +285,11 @@ impl Resolver {
         Some(Answer::local(message)?.modified_by(cause))
     }
 
-    /// Whether a name that only has a meaning here is answered here. It can have a route of its own. Clients that validate
+    /// The answer about a special-use name, unless the name has a route of its own. Clients that validate
     /// need the proof of the public tree that such a domain is not signed (RFC 8375 §4).
-    fn is_local(&self, key: &OutsideQuestion) -> bool {
+    fn special_use(&self, key: &OutsideQuestion) -> Option<Message<Vec<u8>>> {
         let is_proof = || key.rtype == RecordType::DS.0 && local::is_domain(&key.name) && !self.route(key).1.is_empty();
-        !self.is_routed(key) && !is_proof()
+        if self.is_routed(key) || is_proof() { None } else { local::answer(&key.name, key.rtype) }
     }
 
     /// Whether a query is about an IPv6 address that no client could reach. Clients that validate get the real answer,
@@ -315,7 +313,7 @@ impl Resolver {
     /// Why this node answers a query itself, if no upstream is queried.
     pub fn reason_for_own_answer(&self, name: &ZoneName, rtype: RecordType) -> Option<&'static str> {
         let key = self.outside(&Deferred::local(name.as_wire(), rtype, 0));
-        if self.is_local(&key) && local::answer(&key.name, key.rtype).is_some() {
+        if self.special_use(&key).is_some() {
             return Some(
                 "it only has a meaning in this network, so the node answers it itself; `resolver.routes` can name \
                  a resolver that knows it",
@@ -361,7 +359,7 @@ impl Resolver {
 
     /// The default upstreams, if the fallback upstreams answer in their place.
     pub fn replaced_by_fallback(&self) -> Vec<UpstreamReport> {
-        self.routes.find(&[0]).1.replaced().iter().map(|upstream| upstream.report(".")).collect()
+        self.default_upstreams().replaced().iter().map(|upstream| upstream.report(".")).collect()
     }
 
     /// The upstreams of the wanted routes, in the order of the settings.

@@ -181,7 +181,7 @@ impl Resolver {
         roots.fold(upstreams.fingerprint ^ machine, |sum, server| sum.wrapping_add(weight(&server.to_string(), "")))
     }
 
-    fn default_upstreams(&self) -> &Upstreams {
+    pub(super) fn default_upstreams(&self) -> &Upstreams {
         self.routes.find(&[0]).1
     }
 

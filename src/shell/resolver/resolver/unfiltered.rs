@@ -6,7 +6,6 @@ use tokio::time::Instant;
 
 use super::{BUDGET, Resolver};
 use crate::answer::Deferred;
-use crate::resolver::local;
 use crate::resolver::response::Answer;
 
 impl Resolver {
@@ -15,7 +14,7 @@ impl Resolver {
         let key = self.outside(question);
         let (domain, upstreams) = self.route(&key);
         let has_filters = self.settings.dns64.is_some() || self.settings.no_rebinding || self.settings.no_ipv6;
-        let is_local = self.is_local(&key) && local::answer(&key.name, key.rtype).is_some() || self.lacks_domain(&key);
+        let is_local = self.special_use(&key).is_some() || self.lacks_domain(&key);
         if !has_filters || is_local || upstreams.is_empty() {
             return self.resolve(question).await;
         }
