@@ -20,8 +20,8 @@ use tokio::time::{Instant, sleep_until};
 use super::TcpLimits;
 use super::clients::Clients;
 use super::frames::{self, Frames, HEADER, MessageTooLong};
-use super::origin::{AnswerOrigin, modified};
-use super::outside::blocked_by;
+use super::origin::AnswerOrigin;
+use super::query_log::wire_question;
 use super::responder::{Client, ClientAccess, Panicked, Responder};
 use super::stream::ClientStream;
 use crate::admission::{Admitted, Answering, charge};
@@ -29,7 +29,7 @@ use crate::answer::{Deferred, Outcome, Transfer};
 use crate::host::spawn_blocking;
 use crate::metrics::Metrics;
 use crate::update::ResponseSigner;
-use crate::zone::{RecordType, wire_name_len};
+use crate::zone::RecordType;
 
 /// With this much unwritten output, no further query is answered. One response may exceed it, so at most twice as much
 /// is held.
@@ -263,12 +263,8 @@ impl<S: ClientStream> Connection<S> {
             }
             match self.responder.respond(&now, query, client, &mut self.response) {
                 outcome @ (Outcome::Respond | Outcome::Blocked(_) | Outcome::Modified(_)) => {
-                    let mut origin = AnswerOrigin::new(&now, query, client.address, began);
-                    if let Outcome::Blocked(zone) = outcome {
-                        origin.source = blocked_by(&zone);
-                    } else if let Outcome::Modified(modification) = outcome {
-                        origin.source = modified(&modification, origin.source);
-                    }
+                    let source = now.source_of(&outcome, query, client.address);
+                    let origin = AnswerOrigin::new(&now, query, client.address, source, Some(began));
                     self.responder.note_answer(S::TRANSPORT, self.client, &self.response, origin);
                     frames::push(&mut self.output, &self.response);
                 }
@@ -455,7 +451,5 @@ impl StreamTally {
 
 /// Whether the first question is for AXFR or IXFR.
 pub(super) fn asks_for_transfer(query: &[u8]) -> bool {
-    let question = query.get(HEADER..).unwrap_or_default();
-    let rtype = wire_name_len(question).ok().and_then(|length| question.get(length..length + 2));
-    rtype.is_some_and(|rtype| [RecordType::AXFR, RecordType::IXFR].iter().any(|xfr| rtype == xfr.0.to_be_bytes()))
+    matches!(wire_question(query), Some((_, RecordType::AXFR | RecordType::IXFR)))
 }

@@ -6,29 +6,35 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::frames::HEADER;
+use super::query_log::wire_question;
 use super::responder::AnswerData;
 use crate::answer::Deferred;
 use crate::host::unix_time;
 use crate::net::HardwareAddress;
 use crate::query_store::{NotedAnswer, NotedBatch};
-use crate::querylog::{AnswerSource, Modification, addresses_in};
-use crate::zone::{RecordType, wire_name_len};
+use crate::querylog::{AnswerSource, addresses_in};
 
 /// The client and the time of a query, and the source of its answer.
 pub(super) struct AnswerOrigin {
-    pub(super) client: IpAddr,
-    pub(super) hardware: Option<HardwareAddress>,
+    client: IpAddr,
+    hardware: Option<HardwareAddress>,
     pub(super) source: AnswerSource,
-    pub(super) at_ms: u64,
+    at_ms: u64,
     /// `None` if the whole batch is measured.
-    pub(super) asked: Option<Instant>,
+    asked: Option<Instant>,
 }
 
 impl AnswerOrigin {
-    /// An answer from the node itself.
-    pub(super) fn new(now: &AnswerData, query: &[u8], sender: IpAddr, asked: Instant) -> AnswerOrigin {
+    /// The answer to a query in wire form.
+    pub(super) fn new(
+        now: &AnswerData,
+        query: &[u8],
+        sender: IpAddr,
+        source: AnswerSource,
+        asked: Option<Instant>,
+    ) -> AnswerOrigin {
         let (client, hardware) = now.asking_client(query, sender);
-        AnswerOrigin { client, hardware, source: now.own_source(query, sender), at_ms: now.unix_ms, asked: Some(asked) }
+        AnswerOrigin { client, hardware, source, at_ms: now.unix_ms, asked }
     }
 
     /// The answer to a query about a name outside the node's zones.
@@ -47,30 +53,18 @@ impl AnswerOrigin {
 
     /// Passes the answer to the store. The question stands in the response.
     pub(super) fn note(self, response: &[u8], batch: &mut NotedBatch<'_>) {
-        let question = response.get(HEADER..).unwrap_or_default();
-        let Ok(length) = wire_name_len(question) else { return };
-        let Some(rtype) = question.get(length..length + 2).and_then(|rtype| rtype.first_chunk()) else { return };
-        let rtype = RecordType(u16::from_be_bytes(*rtype));
+        let Some((name, rtype)) = wire_question(response) else { return };
         let took = self.asked.map_or(Duration::ZERO, |asked| asked.elapsed());
         batch.note(NotedAnswer {
             at_ms: self.at_ms,
             client: self.client,
             hardware: self.hardware,
-            name: question[..length].into(),
+            name: name.into(),
             rtype,
-            addresses: addresses_in(response, HEADER + length + 4, rtype),
+            addresses: addresses_in(response, HEADER + name.len() + 4, rtype),
             rcode: response[3] & 0x0f,
             source: self.source,
             took_us: took.as_micros().try_into().unwrap_or(u32::MAX),
         });
-    }
-}
-
-/// The source of a modified answer. A local name in a view is logged as that view's.
-pub(super) fn modified(modification: &Modification, own: AnswerSource) -> AnswerSource {
-    if matches!((modification, &own), (Modification::LocalName, AnswerSource::View(_))) {
-        own
-    } else {
-        modification.source()
     }
 }

@@ -117,12 +117,16 @@ impl QueryLog {
     }
 }
 
-/// The name and the type in the question of a response.
-pub(super) fn question(response: &[u8]) -> Option<(Name, RecordType)> {
-    let question = response.get(HEADER..)?;
-    let length = wire_name_len(question).ok()?;
-    let rtype = question.get(length..length + 2)?.first_chunk()?;
-    Some((Name::from_valid_wire(&question[..length]), RecordType(u16::from_be_bytes(*rtype))))
+/// The qname in wire form and the type in the first question of a message.
+pub(super) fn wire_question(message: &[u8]) -> Option<(&[u8], RecordType)> {
+    let question = message.get(HEADER..)?;
+    let (name, rest) = question.split_at(wire_name_len(question).ok()?);
+    Some((name, RecordType(u16::from_be_bytes(*rest.first_chunk()?))))
+}
+
+/// The same with a copy of the name.
+pub(super) fn question(message: &[u8]) -> Option<(Name, RecordType)> {
+    wire_question(message).map(|(name, rtype)| (Name::from_valid_wire(name), rtype))
 }
 
 /// The policy zone that blocks the name, from the extended error or the SOA record.

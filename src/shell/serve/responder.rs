@@ -15,7 +15,7 @@ use tokio::time::{Instant, timeout_at};
 use super::ServeConfig;
 use super::cookies::{CookieRoots, Current};
 use super::networks::Networks;
-use super::origin::{AnswerOrigin, modified};
+use super::origin::AnswerOrigin;
 use super::outside::{OutsidePath, OwnSources, blocked_by};
 use super::query_log::{QueryLog, question};
 use super::rate_limit::RateLimiter;
@@ -34,7 +34,7 @@ use crate::metrics::{AnswerTable, Metrics};
 use crate::net::HardwareAddress;
 use crate::ports::{DeviceLookup, DevicesAtRest, Published, PublishedZones};
 use crate::query_store::{QueryStore, QueryTap};
-use crate::querylog::AnswerSource;
+use crate::querylog::{AnswerSource, Modification};
 use crate::resolver::{Answer, Resolver};
 use crate::zone::{Name, Zone};
 
@@ -159,8 +159,21 @@ impl AnswerData {
         (address.unwrap_or(sender), hardware)
     }
 
+    /// The source of an answer with this outcome.
+    pub(super) fn source_of(&self, outcome: &Outcome, query: &[u8], sender: IpAddr) -> AnswerSource {
+        match outcome {
+            Outcome::Blocked(zone) => blocked_by(zone),
+            Outcome::Modified(modification) => match (modification, self.own_source(query, sender)) {
+                // A local name in a view is logged as that view's.
+                (Modification::LocalName, view @ AnswerSource::View(_)) => view,
+                _ => modification.source(),
+            },
+            _ => self.own_source(query, sender),
+        }
+    }
+
     /// The source of an answer from the node's own data.
-    pub(super) fn own_source(&self, query: &[u8], sender: IpAddr) -> AnswerSource {
+    fn own_source(&self, query: &[u8], sender: IpAddr) -> AnswerSource {
         if self.zones.of_views().is_empty() {
             return AnswerSource::Own;
         }
@@ -359,13 +372,12 @@ impl Responder {
     pub(super) async fn answer_alone(&self, transport: Transport, query: &[u8], source: SocketAddr) -> Option<Vec<u8>> {
         let client = self.stream_client(transport, source.ip());
         let (mut response, now, asked) = (Vec::new(), self.now(), Instant::now());
-        let mut origin = AnswerOrigin::new(&now, query, source.ip(), asked);
         let outcome = self.respond(&now, query, client, &mut response);
+        let own_source = now.source_of(&outcome, query, client.address);
+        let mut origin = AnswerOrigin::new(&now, query, client.address, own_source, Some(asked));
         drop(now);
         match outcome {
-            Outcome::Respond => {}
-            Outcome::Modified(modification) => origin.source = modified(&modification, origin.source),
-            Outcome::Blocked(zone) => origin.source = blocked_by(&zone),
+            Outcome::Respond | Outcome::Blocked(_) | Outcome::Modified(_) => {}
             Outcome::Deferred(question) => origin.source = self.complete(&mut response, &question, asked).await,
             Outcome::Message => return self.answer_message(query, source, transport).await,
             Outcome::Drop | Outcome::Transfer(_) | Outcome::Unidentified => {

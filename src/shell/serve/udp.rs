@@ -26,8 +26,8 @@ use tokio::time::{Instant, interval_at};
 use super::ServeError;
 use super::deferred::{DeferredQuery, DeferredWork, ReplyPath};
 use super::frames::HEADER;
-use super::origin::{AnswerOrigin, modified};
-use super::outside::blocked_by;
+use super::origin::AnswerOrigin;
+use super::query_log::wire_question;
 use super::resolving::{OutsideQuery, ResolvingHere};
 use super::responder::{AnswerPolicy, Client, Responder};
 use super::sys::{BATCH, PacketBatch, ReceiveMode, ReceivedPacket};
@@ -37,7 +37,6 @@ use crate::query_store::QueryTap;
 use crate::querylog::AnswerSource;
 use crate::resolver::Answer;
 use crate::watched::watch_to_read;
-use crate::zone::wire_name_len;
 
 /// The most batches that a worker answers after it was told to stop: twice the capacity of a socket's buffer.
 const MAX_DRAIN_BATCHES: usize = 4096 / BATCH;
@@ -263,16 +262,10 @@ impl Worker {
                         log.note(Transport::Udp, datagram.source, response, |zone| now.is_policy_zone(zone));
                     }
                     if let Some((batch, _)) = &mut noted {
-                        if let Outcome::Blocked(zone) = &outcome {
-                            source = blocked_by(zone);
-                        } else if let Outcome::Modified(modification) = &outcome {
-                            source = modified(modification, now.own_source(datagram.bytes, address));
-                        } else if matches!(source, AnswerSource::Own) {
-                            source = now.own_source(datagram.bytes, address);
+                        if !matches!(outcome, Outcome::Respond) || matches!(source, AnswerSource::Own) {
+                            source = now.source_of(&outcome, datagram.bytes, address);
                         }
-                        let (client, hardware) = now.asking_client(datagram.bytes, address);
-                        AnswerOrigin { client, hardware, source, at_ms: now.unix_ms, asked: None }
-                            .note(response, batch);
+                        AnswerOrigin::new(&now, datagram.bytes, address, source, None).note(response, batch);
                     }
                     true
                 }
@@ -357,9 +350,7 @@ impl Worker {
 
 /// The name and type of the question in an answered query.
 fn question(query: &[u8]) -> &[u8] {
-    let question = query.get(HEADER..).unwrap_or_default();
-    let length = wire_name_len(question).map_or(0, |length| length + 2);
-    question.get(..length).unwrap_or_default()
+    wire_question(query).map_or(&[], |(name, _)| &query[HEADER..][..name.len() + 2])
 }
 
 /// Whether a response is useful. It is not sent to port 0, to a broadcast address, or to the socket that received the
