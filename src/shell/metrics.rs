@@ -22,9 +22,12 @@ impl Counter {
         self.add(1);
     }
 
-    /// Counts `n`.
+    /// Counts `n`. It is often zero, and a write would share the memory between the cores.
+    #[inline]
     pub fn add(&self, n: u64) {
-        self.0.fetch_add(n, Ordering::Relaxed);
+        if n > 0 {
+            self.0.fetch_add(n, Ordering::Relaxed);
+        }
     }
 
     /// The count so far.

@@ -25,9 +25,8 @@ use super::query_log::wire_question;
 use super::responder::{Client, ClientAccess, Panicked, Responder};
 use super::stream::ClientStream;
 use crate::admission::{Admitted, Answering, charge};
-use crate::answer::{Deferred, Outcome, Transfer};
+use crate::answer::{Deferred, Outcome, Transfer, Transport};
 use crate::host::spawn_blocking;
-use crate::metrics::Metrics;
 use crate::update::ResponseSigner;
 use crate::zone::RecordType;
 
@@ -77,13 +76,6 @@ enum Unanswered {
     Message(Vec<u8>),
 }
 
-/// Whether the client accepted all output at once.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum WriteSpeed {
-    AtOnce,
-    Slowly,
-}
-
 /// The reason why this side ended a connection.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum End {
@@ -97,12 +89,6 @@ pub(super) enum End {
     BrokenTransfer,
     #[error(transparent)]
     Io(#[from] io::Error),
-}
-
-impl From<MessageTooLong> for End {
-    fn from(_: MessageTooLong) -> End {
-        End::NotDns
-    }
 }
 
 impl<S: ClientStream> Connection<S> {
@@ -196,13 +182,7 @@ impl<S: ClientStream> Connection<S> {
             }
             self.continue_transfer()?;
             if !self.output.is_empty() {
-                // The client's waiting time begins with its answers, even if this task continues later.
-                let mut answered = Instant::now();
-                admitted.set_idle(answered);
-                if self.write(admitted).await? == WriteSpeed::Slowly {
-                    answered = Instant::now();
-                }
-                deadline = answered + idle_timeout;
+                deadline = self.write(admitted).await? + idle_timeout;
                 self.cost += ROUND_COST;
                 self.end_turn_if_due().await;
                 if !self.transfers.is_empty() {
@@ -248,15 +228,14 @@ impl<S: ClientStream> Connection<S> {
     fn answer_received(&mut self) -> Result<Option<Unanswered>, End> {
         let (now, began) = (self.responder.now(), Instant::now());
         let client = self.responder.stream_client(S::TRANSPORT, self.client.ip());
-        let mut tally = StreamTally::default();
-        let mut unanswered = None;
+        let (mut queries, mut dropped, mut unanswered) = (0, 0, None);
         while self.output.len() < OUTPUT_BYTES
-            && let Some(query) = self.input.next()?
+            && let Some(query) = self.input.next().map_err(|MessageTooLong| End::NotDns)?
         {
             if query.len() < HEADER {
                 return Err(End::NotDns);
             }
-            tally.queries += 1;
+            queries += 1;
             if asks_for_transfer(query) {
                 unanswered = Some(Unanswered::Transfer(query.to_vec()));
                 break;
@@ -277,15 +256,18 @@ impl<S: ClientStream> Connection<S> {
                     unanswered = Some(Unanswered::Message(query.to_vec()));
                     break;
                 }
-                Outcome::Unidentified | Outcome::Drop | Outcome::Transfer(_) => tally.dropped += 1,
+                Outcome::Unidentified | Outcome::Drop | Outcome::Transfer(_) => dropped += 1,
             }
-            if tally.queries == ANSWERS_AT_ONCE {
+            if queries == ANSWERS_AT_ONCE {
                 unanswered = Some(Unanswered::Paused);
                 break;
             }
         }
-        self.cost += tally.queries as usize;
-        tally.count::<S>(&self.responder.metrics);
+        self.cost += queries as usize;
+        let metrics = &self.responder.metrics;
+        let received = if S::TRANSPORT == Transport::Tls { &metrics.queries_tls } else { &metrics.queries_tcp };
+        received.add(queries);
+        metrics.queries_dropped.add(dropped);
         Ok(unanswered)
     }
 
@@ -362,8 +344,12 @@ impl<S: ClientStream> Connection<S> {
         Ok(())
     }
 
-    /// Writes all output. If the client does not read, its connection can be closed to make room.
-    async fn write(&mut self, admitted: &Admitted) -> Result<WriteSpeed, End> {
+    /// Writes all output. If the client does not read, its connection can be closed to make room. Returns the time since
+    /// which the client is idle.
+    async fn write(&mut self, admitted: &Admitted) -> Result<Instant, End> {
+        // The client's waiting time begins with its answers, even if this task continues later.
+        let answered = Instant::now();
+        admitted.set_idle(answered);
         let mut written = 0;
         while written < self.output.len() {
             // Most clients have room for all of it.
@@ -376,7 +362,7 @@ impl<S: ClientStream> Connection<S> {
         {
             flushed?;
             self.output.clear();
-            return Ok(WriteSpeed::AtOnce);
+            return Ok(answered);
         }
         let end = Instant::now() + self.limits.write_timeout;
         loop {
@@ -398,7 +384,7 @@ impl<S: ClientStream> Connection<S> {
             }
         }
         self.output.clear();
-        Ok(WriteSpeed::Slowly)
+        Ok(Instant::now())
     }
 
     /// Reads the data that has arrived without waiting. Returns whether there was any.
@@ -429,24 +415,6 @@ impl<S: ClientStream> Connection<S> {
 /// The number of bytes that a stream took.
 fn taken(count: usize) -> io::Result<usize> {
     if count == 0 { Err(io::ErrorKind::WriteZero.into()) } else { Ok(count) }
-}
-
-/// The changes of the counters in one round.
-#[derive(Default)]
-struct StreamTally {
-    queries: u64,
-    dropped: u64,
-}
-
-impl StreamTally {
-    fn count<S: ClientStream>(&self, metrics: &Metrics) {
-        if self.queries > 0 {
-            S::queries(metrics).add(self.queries);
-        }
-        if self.dropped > 0 {
-            metrics.queries_dropped.add(self.dropped);
-        }
-    }
 }
 
 /// Whether the first question is for AXFR or IXFR.

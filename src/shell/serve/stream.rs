@@ -11,15 +11,11 @@ use tokio::net::TcpStream;
 use tokio_rustls::server::TlsStream;
 
 use crate::answer::Transport;
-use crate::metrics::{Counter, Metrics};
 
 /// A stream from one client.
 pub(super) trait ClientStream: AsyncRead + AsyncWrite + Unpin + Send {
     /// The transport for answers on it.
     const TRANSPORT: Transport;
-
-    /// The counter for its queries.
-    fn queries(metrics: &Metrics) -> &Counter;
 
     /// The TCP connection.
     fn socket(&self) -> Option<&TcpStream>;
@@ -32,10 +28,6 @@ pub(super) trait ClientStream: AsyncRead + AsyncWrite + Unpin + Send {
 impl ClientStream for TcpStream {
     const TRANSPORT: Transport = Transport::Tcp;
 
-    fn queries(metrics: &Metrics) -> &Counter {
-        &metrics.queries_tcp
-    }
-
     fn socket(&self) -> Option<&TcpStream> {
         Some(self)
     }
@@ -47,10 +39,6 @@ impl ClientStream for TcpStream {
 
 impl ClientStream for TlsStream<TcpStream> {
     const TRANSPORT: Transport = Transport::Tls;
-
-    fn queries(metrics: &Metrics) -> &Counter {
-        &metrics.queries_tls
-    }
 
     fn socket(&self) -> Option<&TcpStream> {
         Some(self.get_ref().0)
@@ -72,10 +60,6 @@ impl ClientStream for TlsStream<TcpStream> {
 
 impl ClientStream for DuplexStream {
     const TRANSPORT: Transport = Transport::Tcp;
-
-    fn queries(metrics: &Metrics) -> &Counter {
-        &metrics.queries_tcp
-    }
 
     fn socket(&self) -> Option<&TcpStream> {
         None

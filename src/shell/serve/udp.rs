@@ -296,8 +296,13 @@ impl Worker {
                 }
             }
         });
-        let dropped = received - (sent.sent + sent.failed) as u64 - tally.withheld - tally.deferred;
-        self.count(received, &tally, dropped, sent.failed as u64);
+        let metrics = &self.responder.metrics;
+        metrics.queries_udp.add(received - tally.own);
+        metrics.queries_dropped.add(received - (sent.sent + sent.failed) as u64 - tally.withheld - tally.deferred);
+        metrics.responses_withheld.add(tally.withheld);
+        metrics.responses_slipped.add(tally.slipped);
+        metrics.responses_truncated.add(tally.truncated);
+        metrics.responses_unsent.add(sent.failed as u64);
         if let Some((batch, began)) = noted {
             batch.took((began.elapsed() / received.max(1) as u32).as_micros() as u32);
         }
@@ -328,23 +333,6 @@ impl Worker {
     fn reply_path(&self, datagram: &ReceivedPacket<'_>) -> ReplyPath {
         let socket = Arc::clone(&self.socket);
         ReplyPath { socket, client: datagram.source, destination: datagram.destination }
-    }
-
-    fn count(&self, received: u64, tally: &UdpTally, dropped: u64, failed: u64) {
-        let metrics = &self.responder.metrics;
-        metrics.queries_udp.add(received - tally.own);
-        // Most of them are zero, and a write would share the memory between the cores.
-        for (counter, n) in [
-            (&metrics.queries_dropped, dropped),
-            (&metrics.responses_withheld, tally.withheld),
-            (&metrics.responses_slipped, tally.slipped),
-            (&metrics.responses_truncated, tally.truncated),
-            (&metrics.responses_unsent, failed),
-        ] {
-            if n > 0 {
-                counter.add(n);
-            }
-        }
     }
 }
 
