@@ -106,8 +106,7 @@ impl Daemon {
                 service_manager::tell(sd_notify::NotifyState::Ready);
             });
             let begin = async { tokio::join!(ready, dns::serve_anycast(config, status_handle, registry.get())) };
-            let (served, _) =
-                tokio::join!(servers.run_adding(later_listeners, stop.clone()), stop.run_until_cancelled(begin));
+            let (served, _) = tokio::join!(servers.run(later_listeners, stop.clone()), stop.run_until_cancelled(begin));
             Ok(served.map(|()| "the DNS server")?)
         };
         Supervisor::new(tasks, server, stop_serving, &streams).run(signals, &mut reload).await

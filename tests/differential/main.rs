@@ -34,6 +34,7 @@ use grapevine::ports::Published;
 use grapevine::serve::{Listener, ServeConfig, Servers};
 use grapevine::zone::{Name, RecordType, Zone, ZoneSet};
 use tokio::runtime::Runtime;
+use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
 use client::{ask, ask_all};
@@ -271,7 +272,7 @@ impl Ours {
         let servers = servers.expect("a port is free");
         let (address, stop) = (servers.addresses()[0], CancellationToken::new());
         let runtime = Runtime::new().expect("a runtime");
-        runtime.spawn(servers.run(stop.clone()));
+        runtime.spawn(servers.run(mpsc::channel(1).1, stop.clone()));
         Ours { address, stop, runtime: Some(runtime) }
     }
 }

@@ -444,7 +444,7 @@ fn what_was_queued_before_shutdown_is_answered() {
     let stop = CancellationToken::new();
     stop.cancel();
     let closing = nothing_starts();
-    runtime.block_on(servers.run(stop)).unwrap();
+    runtime.block_on(servers.run(mpsc::channel(1).1, stop)).unwrap();
     drop(closing);
     for (id, client) in clients.iter().enumerate() {
         assert_eq!(id_of(&receive(client)), id as u16);
@@ -464,7 +464,7 @@ fn an_address_that_comes_later_is_open_before_another_node_can_hand_it_over() {
     drop(closing);
     let (runtime, stop, (sender, later)) = (Runtime::new().unwrap(), CancellationToken::new(), mpsc::channel(1));
     let (servers, ..) = bind(local(false)).unwrap();
-    let running = runtime.spawn(servers.run_adding(later, stop.clone()));
+    let running = runtime.spawn(servers.run(later, stop.clone()));
     runtime.block_on(LaterListeners::open(&sender, vec![Listener { address: at, shared: false }], true));
     assert_eq!(UdpSocket::bind(at).err().map(|error| error.kind()), Some(ErrorKind::AddrInUse));
     stop.cancel();
@@ -524,7 +524,7 @@ impl Running {
         let (servers, zones, metrics) = bind_with_nsid(config, nsid).unwrap();
         let (addresses, [tls, https, quic]) = (servers.addresses(), servers.encrypted_addresses());
         let stop = CancellationToken::new();
-        let task = Some(runtime.spawn(servers.run(stop.clone())));
+        let task = Some(runtime.spawn(servers.run(mpsc::channel(1).1, stop.clone())));
         Running { addresses, tls, https, quic, metrics, zones, stop, task, runtime }
     }
 

@@ -79,7 +79,7 @@ impl ClientAnswers {
     }
 
     fn look_up(&self, query: &[u8], client: Option<IpAddr>, trace: &Trace, response: &mut Vec<u8>) -> Outcome {
-        let may_resolve = client.is_none() && self.0.has_resolver();
+        let may_resolve = client.is_none() && self.0.policy.load().resolver.is_some();
         let mut client = self.0.stream_client(Transport::Tcp, client.unwrap_or(Ipv4Addr::LOCALHOST.into()));
         client.rights.may_resolve |= may_resolve;
         self.0.look_up(&self.0.now(), query, Client { is_trial: true, trace: Some(trace), ..client }, response)
@@ -87,7 +87,7 @@ impl ClientAnswers {
 
     /// Uses these records of devices in all answers.
     pub fn use_device_names(&self, names: Option<Arc<DeviceRecords>>) {
-        self.0.use_device_names(names);
+        self.0.change_server(|server| server.local.devices.clone_from(&names));
     }
 
     /// Whether a name is in a local-only domain for the clients of a view, or for the others.
@@ -106,7 +106,7 @@ impl ClientAnswers {
 
     /// Whether the policy zones of the configuration have this one.
     pub fn is_configured_policy(&self, zone: &Name) -> bool {
-        self.0.policies().is_configured(zone)
+        self.0.policy.load().server.policies.is_configured(zone)
     }
 
     /// The rule of a policy zone that decides about such a name for this client, as a CNAME target or as the queried name.

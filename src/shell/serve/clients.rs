@@ -36,12 +36,8 @@ impl Clients {
 
     /// Admits a connection. If there are too many, it replaces one that waits for a query.
     pub(super) async fn admit(&self, client: IpAddr, stop: &CancellationToken) -> Option<Admitted> {
-        self.connections.admit_in_time(client, self.connection_limits(), stop).await
-    }
-
-    fn connection_limits(&self) -> Limits {
-        let limits = self.limits.load();
-        Limits { total: limits.max_connections, per_client: limits.max_connections_per_client }
+        let TcpLimits { max_connections: total, max_connections_per_client: per_client, .. } = **self.limits.load();
+        self.connections.admit_in_time(client, Limits { total, per_client }, stop).await
     }
 
     /// The task for the work of a client that has no connection yet.

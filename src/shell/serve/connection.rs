@@ -22,7 +22,7 @@ use super::clients::Clients;
 use super::frames::{self, Frames, HEADER, MessageTooLong};
 use super::origin::AnswerOrigin;
 use super::query_log::wire_question;
-use super::responder::{Client, ClientAccess, Panicked, Responder};
+use super::responder::{Client, ClientAccess, Responder};
 use super::stream::ClientStream;
 use crate::admission::{Admitted, Answering, charge};
 use crate::answer::{Deferred, Outcome, Transfer, Transport};
@@ -331,15 +331,15 @@ impl<S: ClientStream> Connection<S> {
         let Some(mut active) = self.transfers.pop_front() else { return Ok(()) };
         self.cost += MESSAGE_COST;
         match self.responder.next_message(&mut active.transfer, &mut self.response) {
-            Ok(true) => {
+            Some(true) => {
                 if let Some(signer) = &mut active.signer {
                     signer.sign(&mut self.response, self.responder.now().unix_s);
                 }
                 frames::push(&mut self.output, &self.response);
                 self.transfers.push_back(active);
             }
-            Ok(false) => self.responder.metrics.transfers.inc(),
-            Err(Panicked) => return Err(End::BrokenTransfer),
+            Some(false) => self.responder.metrics.transfers.inc(),
+            None => return Err(End::BrokenTransfer),
         }
         Ok(())
     }

@@ -42,12 +42,9 @@ const REQUEST_COST: usize = 8;
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Runs the requests of a connection in turn with the client's other work.
-#[derive(Clone)]
-struct RequestExecutor(ClientTask);
-
-impl<F: Future<Output = ()> + Send + 'static> Executor<F> for RequestExecutor {
+impl<F: Future<Output = ()> + Send + 'static> Executor<F> for ClientTask {
     fn execute(&self, request: F) {
-        self.0.run(request);
+        self.run(request);
     }
 }
 
@@ -78,7 +75,7 @@ pub(super) async fn serve(
         let client = Arc::clone(&answers);
         async move { Ok::<_, Infallible>(client.handle(request).await) }
     });
-    let mut builder = auto::Builder::new(RequestExecutor(task));
+    let mut builder = auto::Builder::new(task);
     builder.http2().max_concurrent_streams(MAX_STREAMS);
     let mut connection = pin!(builder.serve_connection(TokioIo::new(stream), service));
     loop {

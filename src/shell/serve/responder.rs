@@ -24,12 +24,10 @@ use super::served_versions::ServedVersions;
 use super::updates::Updates;
 use crate::access::{ClientAction, Requester};
 use crate::answer::{
-    Context, Cookies, Deferred, FindsDevices, Limited, Outcome, Policies, PolicyRule, Server, Trace, Transfer,
-    TransferAcl, Transport, answer, client_behind, client_view,
+    Context, Cookies, Deferred, FindsDevices, Limited, Outcome, PolicyRule, Server, Trace, Transfer, TransferAcl,
+    Transport, answer, client_behind, client_view,
 };
-use crate::devices::ClientDevice;
 use crate::host::{random, spawn_blocking, unix_time};
-use crate::local::DeviceRecords;
 use crate::metrics::{AnswerTable, Metrics};
 use crate::net::HardwareAddress;
 use crate::ports::{DeviceLookup, DevicesAtRest, Published, PublishedZones};
@@ -61,7 +59,7 @@ pub(super) struct Responder {
 /// The settings for answers. They are replaced as a whole when the configuration changes.
 #[derive(Clone, Debug)]
 pub(super) struct AnswerPolicy {
-    server: Arc<Server>,
+    pub(super) server: Arc<Server>,
     allow_transfer: Networks,
     versions: Option<ServedVersions>,
     /// Executes updates, and knows the keys and rules.
@@ -105,11 +103,6 @@ impl AnswerPolicy {
             counts_answers: config.counts_answers,
             query_log,
         }
-    }
-
-    /// The policy zones of the configuration.
-    pub(super) fn policies(&self) -> &Policies {
-        &self.server.policies
     }
 
     /// The permissions of a client.
@@ -177,30 +170,19 @@ impl AnswerData {
         if self.zones.of_views().is_empty() {
             return AnswerSource::Own;
         }
-        client_view(&self.zones, query, &self.policy.server, sender)
-            .view()
-            .cloned()
-            .map_or(AnswerSource::Own, AnswerSource::View)
+        let zones = client_view(&self.zones, query, &self.policy.server, sender);
+        zones.view().cloned().map_or(AnswerSource::Own, AnswerSource::View)
     }
 
     /// The rule of a policy zone that decides about a name outside the node's zones for a client.
     pub(super) fn policy_rule(&self, name: (&Name, bool), client: IpAddr) -> Option<PolicyRule> {
-        self.policy.policies().rule(
-            self.zones.of_client(client),
-            name,
-            client,
-            self.device_of(client).as_deref(),
-            self.unix_s,
-        )
+        let device = self.policy.devices.as_ref().and_then(|devices| devices.known(client));
+        self.policy.server.policies.rule(self.zones.of_client(client), name, client, device.as_deref(), self.unix_s)
     }
 
     /// Whether a zone can block names for some client.
     pub(super) fn is_policy_zone(&self, zone: &Name) -> bool {
-        self.policy.policies().has(self.zones.state(), zone)
-    }
-
-    fn device_of(&self, client: IpAddr) -> Option<Arc<ClientDevice>> {
-        self.policy.devices.as_ref()?.known(client)
+        self.policy.server.policies.has(self.zones.state(), zone)
     }
 
     /// The sources that come before the resolver.
@@ -242,10 +224,6 @@ impl Client<'_> {
     }
 }
 
-/// The lookup panicked. It was counted and logged.
-#[derive(Debug)]
-pub(super) struct Panicked;
-
 impl Responder {
     pub(super) fn new(
         zones: Arc<Published>,
@@ -276,26 +254,13 @@ impl Responder {
         self.policy.rcu(|policy| AnswerPolicy { updates: Some(updates.clone()), ..AnswerPolicy::clone(policy) });
     }
 
-    /// Uses these PTR records for addresses without a reverse zone.
-    pub(super) fn use_reverse_names(&self, names: Option<Arc<Zone>>) {
-        self.policy.rcu(|policy| {
-            let server = Server { reverse_names: names.clone(), ..Server::clone(&policy.server) };
-            AnswerPolicy { server: Arc::new(server), ..AnswerPolicy::clone(policy) }
-        });
-    }
-
-    /// Uses these records of devices.
-    pub(super) fn use_device_names(&self, names: Option<Arc<DeviceRecords>>) {
+    /// Changes a part of the server's description, such as its generated names.
+    pub(super) fn change_server(&self, change: impl Fn(&mut Server)) {
         self.policy.rcu(|policy| {
             let mut policy = AnswerPolicy::clone(policy);
-            Arc::make_mut(&mut policy.server).local.devices.clone_from(&names);
+            change(Arc::make_mut(&mut policy.server));
             policy
         });
-    }
-
-    /// The policy zones in use.
-    pub(super) fn policies(&self) -> Policies {
-        self.policy.load().server.policies.clone()
     }
 
     /// Executes updates, and knows the keys and rules.
@@ -339,7 +304,7 @@ impl Responder {
         }
         if let Some(log) = &policy.query_log {
             let zones = self.zones.load();
-            log.note(transport, client, response, |zone| policy.policies().has(zones.state(), zone));
+            log.note(transport, client, response, |zone| policy.server.policies.has(zones.state(), zone));
         }
     }
 
@@ -355,11 +320,6 @@ impl Responder {
     /// The permissions of a client.
     pub(super) fn rights(&self, client: IpAddr) -> ClientAccess {
         self.policy.load().rights(client)
-    }
-
-    /// Whether names outside the node's zones are resolved for some clients.
-    pub(super) fn has_resolver(&self) -> bool {
-        self.policy.load().resolver.is_some()
     }
 
     /// A client on a stream. It may resolve other names if its address allows that. Transfers are admitted separately.
@@ -478,16 +438,7 @@ impl Responder {
         client: Client<'_>,
         response: &mut Vec<u8>,
     ) -> Outcome {
-        let Client {
-            transport,
-            address,
-            key,
-            rights: ClientAccess { may_transfer, may_resolve },
-            limited,
-            is_trial,
-            trace,
-            may_wait,
-        } = client;
+        let Client { transport, address, key, rights, limited, is_trial, trace, may_wait } = client;
         let devices = now.policy.devices.as_deref();
         let at_rest = devices.map(DevicesAtRest);
         let devices = devices.map(|devices| devices as &dyn FindsDevices).filter(|_| !is_trial);
@@ -499,11 +450,11 @@ impl Responder {
             transport,
             client: address,
             key,
-            may_transfer,
+            may_transfer: rights.may_transfer,
             transfer_acl: Some(&**now.policy),
             devices: devices.or(at_rest.as_ref().map(|devices| devices as &dyn FindsDevices)),
             may_wait,
-            may_resolve,
+            may_resolve: rights.may_resolve,
             takes_messages: now.policy.updates.is_some(),
             now_s,
             cookies,
@@ -551,13 +502,10 @@ impl Responder {
         versions.with_serial(zone, serial)
     }
 
-    /// The next message of a transfer, see [`Transfer::next_message`].
-    pub(super) fn next_message(&self, transfer: &mut Transfer, response: &mut Vec<u8>) -> Result<bool, Panicked> {
+    /// The next message of a transfer, see [`Transfer::next_message`]. `None` after a panic, which is counted and logged.
+    pub(super) fn next_message(&self, transfer: &mut Transfer, response: &mut Vec<u8>) -> Option<bool> {
         // Unwind safety: neither is used again after a panic.
-        catch_unwind(AssertUnwindSafe(|| transfer.next_message(response))).map_err(|_| {
-            self.count_panic(&[]);
-            Panicked
-        })
+        catch_unwind(AssertUnwindSafe(|| transfer.next_message(response))).inspect_err(|_| self.count_panic(&[])).ok()
     }
 
     /// Counts a panic. Only the first, second, fourth, eighth, … panic is logged, so that a client with a fatal query

@@ -8,7 +8,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use tokio::io::DuplexStream;
-use tokio::sync::{mpsc, oneshot, watch};
+use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
@@ -24,11 +24,10 @@ use super::tickets::SharedTickets;
 use super::tls::{self, BoundTls, Certificate, TlsProtocol};
 use super::udp::UdpWorkers;
 use super::updates::Updates;
-use super::{EncryptedConfig, ListenError, Listener, ServeConfig, deferred, reverse_names};
+use super::{EncryptedConfig, ListenError, Listener, ServeConfig, deferred};
 use crate::answer::Server;
 use crate::metrics::Metrics;
 use crate::ports::Published;
-use crate::zone::ZoneSet;
 
 /// Servers with open sockets that do not serve yet. Dropping them closes the sockets.
 pub struct Servers {
@@ -63,7 +62,7 @@ impl LaterListeners {
 /// The settings that can change while the servers run.
 #[derive(Clone)]
 pub struct LiveSettings {
-    responder: Arc<Responder>,
+    pub(super) responder: Arc<Responder>,
     clients: Arc<Clients>,
     certificate: Option<Arc<Certificate>>,
 }
@@ -82,12 +81,6 @@ impl LiveSettings {
     /// Accepts dynamic updates and signed messages from now on.
     pub fn take_updates(&self, updates: Arc<Updates>) {
         self.responder.take_updates(updates);
-    }
-
-    /// Follows the published zones until `stop`, and gives addresses without a reverse zone their names if the
-    /// configuration says so.
-    pub async fn follow_reverse_names(self, published: watch::Receiver<Arc<ZoneSet>>, stop: CancellationToken) {
-        reverse_names::follow(self.responder, published, stop).await;
     }
 
     /// Serves a client on a pipe as if it had connected over TCP.
@@ -163,14 +156,8 @@ impl Servers {
 
     /// Serves until `stop`, then answers the queries that have arrived, closes all sockets and returns. If a server
     /// fails, all are stopped in the same way and its error is returned.
-    pub async fn run(self, stop: CancellationToken) -> Result<(), ServeError> {
-        let (_none, later) = mpsc::channel(1);
-        self.run_adding(later, stop).await
-    }
-
-    /// Like [`Servers::run`]. It also opens and serves the addresses that come through `later`, with the same protocols as on
-    /// the others.
-    pub async fn run_adding(
+    /// It also opens and serves the addresses that come through `later`, with the same protocols as on the others.
+    pub async fn run(
         self,
         mut later: mpsc::Receiver<LaterListeners>,
         stop: CancellationToken,

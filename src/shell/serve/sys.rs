@@ -205,21 +205,11 @@ unsafe fn datagram<'a>(slots: NonNull<Slots>, i: usize) -> Option<ReceivedPacket
             return None;
         }
         let source = socket_address(&(*all).addresses[i], message.msg_hdr.msg_namelen)?;
-        let destination = packet_info(&message.msg_hdr).and_then(|info| info.destination());
-        Some(ReceivedPacket { bytes: bytes(slots, i), source, destination })
-    }
-}
-
-/// The bytes of the datagram in slot `i`.
-///
-/// # Safety
-/// As for [`datagram`].
-unsafe fn bytes<'a>(slots: NonNull<Slots>, i: usize) -> &'a [u8] {
-    let all = slots.as_ptr();
-    // SAFETY: as in `datagram`; the kernel says how much it wrote, or would have written.
-    unsafe {
-        let bytes = (&raw const (*all).datagrams[i]).cast::<u8>();
-        std::slice::from_raw_parts(bytes, ((*all).inbound[i].msg_len as usize).min(MAX_DATAGRAM))
+        let destination = packet_info(&message.msg_hdr).map(|info| info.destination());
+        // The kernel reports how much it wrote, or would have written.
+        let length = (message.msg_len as usize).min(MAX_DATAGRAM);
+        let bytes = std::slice::from_raw_parts((&raw const (*all).datagrams[i]).cast::<u8>(), length);
+        Some(ReceivedPacket { bytes, source, destination })
     }
 }
 
@@ -273,14 +263,12 @@ unsafe fn packet_info(header: &libc::msghdr) -> Option<PacketInfo> {
 }
 
 impl PacketInfo {
-    fn destination(&self) -> Option<IpAddr> {
+    fn destination(&self) -> IpAddr {
         // SAFETY: `packet_info` pointed into a whole control message; reads are unaligned.
         unsafe {
             match *self {
-                PacketInfo::V4(info) => {
-                    Some(Ipv4Addr::from(u32::from_be(info.read_unaligned().ipi_spec_dst.s_addr)).into())
-                }
-                PacketInfo::V6(info) => Some(Ipv6Addr::from(info.read_unaligned().ipi6_addr.s6_addr).into()),
+                PacketInfo::V4(info) => Ipv4Addr::from(u32::from_be(info.read_unaligned().ipi_spec_dst.s_addr)).into(),
+                PacketInfo::V6(info) => Ipv6Addr::from(info.read_unaligned().ipi6_addr.s6_addr).into(),
             }
         }
     }
