@@ -42,16 +42,6 @@ pub(super) fn blocked_by(zone: &Name) -> AnswerSource {
     AnswerSource::Blocked(zone.to_string().into())
 }
 
-/// The first alias in an answer whose target is not answered there.
-enum Turn<'z> {
-    /// A policy zone blocks the target.
-    Blocked(Blocked<'z>),
-    /// The node has data for it.
-    Own(usize, OwnPart),
-    /// It is another query for the resolver.
-    Ask(usize, Box<[u8]>),
-}
-
 impl<'q> OutsidePath<'q> {
     pub(super) fn new(question: &'q Deferred, trace: Option<&'q Trace>) -> OutsidePath<'q> {
         OutsidePath {
@@ -73,22 +63,29 @@ impl<'q> OutsidePath<'q> {
             ..*sources
         };
         let answer = self.without_overridden_cname(sources, answer);
-        let Some(turn) = self.turn(sources, &answer) else {
-            let answer = self.without_false_denial(sources, answer);
-            self.parts.push(AnswerPart { answer, until: None });
-            return None;
-        };
-        match turn {
-            Turn::Blocked(blocked) => self.block(blocked),
-            Turn::Ask(alias, name) => {
-                self.leave(answer, alias);
-                self.ask(name)
+        let (question, follows) = (self.question, self.question.follows_aliases());
+        // Some upstreams follow CNAMEs for ANY too, which would lead around a local name.
+        let is_local =
+            |part: &OwnPart| question.rtype == RecordType::ANY && part.modification == Some(Modification::LocalName);
+        // The answer counts up to the first alias whose target has another source.
+        for (alias, target) in answer.targets().enumerate() {
+            match follow((sources.zones, sources.server, self.trace), question, target, self.onward.is_allowed) {
+                TargetAnswer::Blocked(blocked) => return self.block(blocked),
+                TargetAnswer::Own(part) if follows || is_local(&part) => {
+                    self.leave(Arc::clone(&answer), alias);
+                    return self.add_own(part).and_then(|name| self.ask(name));
+                }
+                TargetAnswer::Own(_) => {}
+                TargetAnswer::Outside(onward) => self.accept(onward),
             }
-            Turn::Own(alias, part) => {
-                self.leave(answer, alias);
-                self.add_own(part).and_then(|name| self.ask(name))
+            if follows && answer.next() == Some(alias) {
+                self.leave(Arc::clone(&answer), alias);
+                return self.ask(target.into());
             }
         }
+        let answer = self.without_false_denial(sources, answer);
+        self.parts.push(AnswerPart { answer, until: None });
+        None
     }
 
     /// Replaces the public CNAME of a name with local addresses by NODATA. Caches would follow it for addresses too.
@@ -97,11 +94,11 @@ impl<'q> OutsidePath<'q> {
             return answer;
         }
         let name = self.asked.last().unwrap_or(&self.question.name).to_ascii_lowercase();
-        match local_match(sources.zones, sources.zones.state(), sources.server, &name, RecordType::A)
-            .decides(RecordType::A)
-        {
-            true => Arc::new(Answer::local_without_type(&name, self.question.rtype)),
-            false => answer,
+        let found = local_match(sources.zones, sources.zones.state(), sources.server, &name, RecordType::A);
+        if found.decides(RecordType::A) {
+            Arc::new(Answer::local_without_type(&name, self.question.rtype))
+        } else {
+            answer
         }
     }
 
@@ -145,7 +142,7 @@ impl<'q> OutsidePath<'q> {
             && first.answer.source(None) == Modification::Dns64.source()
             && last.answer.denies_name()
         {
-            self.parts = SmallVec::from([AnswerPart { answer: Arc::new(Answer::no_name(self.question)), until: None }]);
+            self.end(Answer::no_name(self.question));
         }
         let max_ttl = self.onward.max_ttl;
         let limited =
@@ -160,25 +157,6 @@ impl<'q> OutsidePath<'q> {
             other => question.modification.as_ref().or(self.modification.as_ref()).map_or(other, Modification::source),
         };
         self.blocked_by.as_ref().map_or_else(source, blocked_by)
-    }
-
-    fn turn<'z>(&mut self, sources: &OwnSources<'z>, answer: &Answer) -> Option<Turn<'z>> {
-        let (question, follows) = (self.question, self.question.follows_aliases());
-        // Some upstreams follow CNAMEs for ANY too, which would lead around a local name.
-        let is_local =
-            |part: &OwnPart| question.rtype == RecordType::ANY && part.modification == Some(Modification::LocalName);
-        for (alias, target) in answer.targets().enumerate() {
-            match follow((sources.zones, sources.server, self.trace), question, target, self.onward.is_allowed) {
-                TargetAnswer::Blocked(blocked) => return Some(Turn::Blocked(blocked)),
-                TargetAnswer::Own(part) if follows || is_local(&part) => return Some(Turn::Own(alias, part)),
-                TargetAnswer::Own(_) => {}
-                TargetAnswer::Outside(onward) => self.accept(onward),
-            }
-            if follows && answer.next() == Some(alias) {
-                return Some(Turn::Ask(alias, target.into()));
-            }
-        }
-        None
     }
 
     /// Adds an answer up to one of its aliases.
