@@ -325,12 +325,8 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
     /// node's zones.
     pub(super) fn fill(&mut self, zone: &'z Zone, name: &mut NameBuf<'q>) -> Result<bool, Full> {
         let ending = self.answer(zone, name)?;
-        let ending = match ending {
-            // Clients that want recursion cannot follow a referral. They get the answer of the delegated zone.
-            Ending::Referral { .. } if self.may_leave => Ending::Outside,
-            ending => ending,
-        };
-        if matches!(ending, Ending::Outside) {
+        // Clients that want recursion cannot follow a referral. They get the answer of the delegated zone.
+        if matches!(ending, Ending::Outside) || self.may_leave && matches!(ending, Ending::Referral { .. }) {
             // Local names may continue the answer section, so the caller adds the proofs for wildcards.
             return Ok(false);
         }

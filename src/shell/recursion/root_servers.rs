@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use domain::base::iana::Rtype;
 use domain::base::{Message, MessageBuilder, Name};
+use futures_util::future::select_ok;
 use tokio::net::UdpSocket;
 use tokio::sync::Mutex;
-use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
 
 use super::engine_error::EngineError;
@@ -50,21 +50,11 @@ impl RootServers {
             return known.clone();
         }
         let is_public = self.private.is_empty();
-        let mut answers = JoinSet::new();
-        for server in if is_public { &PUBLIC[..] } else { &self.private } {
-            answers.spawn(ask(*server));
-        }
-        let first = async {
-            while let Some(answer) = answers.join_next().await {
-                if let Ok(Some(answer)) = answer {
-                    return Some(answer);
-                }
-            }
-            None
-        };
-        let problem = match timeout(ANSWER_TIME, first).await.ok().flatten() {
-            None => Some(EngineError::Unanswered),
-            Some(answer) => (!is_genuine(&answer, is_public)).then_some(EngineError::Intercepted),
+        let servers = if is_public { &PUBLIC[..] } else { &self.private };
+        let first = select_ok(servers.iter().map(|&server| Box::pin(async move { ask(server).await.ok_or(()) })));
+        let problem = match timeout(ANSWER_TIME, first).await {
+            Ok(Ok((answer, _))) => (!is_genuine(&answer, is_public)).then_some(EngineError::Intercepted),
+            _ => Some(EngineError::Unanswered),
         };
         *last = Some((Instant::now(), problem.clone()));
         problem

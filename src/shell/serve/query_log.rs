@@ -42,7 +42,7 @@ pub struct QueryLogSettings {
 /// Passes answers to the thread that logs them. The thread ends with it.
 #[derive(Debug)]
 pub(super) struct QueryLog {
-    settings: QueryLogSettings,
+    pub(super) settings: QueryLogSettings,
     from: Networks,
     seen: AtomicU64,
     answers: SyncSender<LoggedAnswer>,
@@ -80,10 +80,6 @@ impl QueryLog {
         let shared = Arc::clone(&backlog);
         std::thread::Builder::new().name("query log".to_owned()).spawn(move || write(&waiting, &shared, collector))?;
         Ok(QueryLog { from: Networks::new(&settings.from), settings, seen: AtomicU64::new(0), answers, backlog })
-    }
-
-    pub(super) fn settings(&self) -> &QueryLogSettings {
-        &self.settings
     }
 
     /// Logs a response, if it is one of those that are wanted. `is_policy` knows the zones that can have blocked the name.

@@ -58,7 +58,7 @@ pub struct RateLimit {
 /// The accounts of all networks. The UDP threads share it.
 #[derive(Debug)]
 pub(super) struct RateLimiter {
-    limit: RateLimit,
+    pub(super) limit: RateLimit,
     lines: Box<[CacheLine]>,
     /// With a random key, so that nobody can choose networks that share a line.
     hash: SipHasher13,
@@ -86,11 +86,6 @@ impl RateLimiter {
             withheld: AtomicU64::new(0),
             limit,
         }
-    }
-
-    /// Its limits.
-    pub(super) fn limit(&self) -> &RateLimit {
-        &self.limit
     }
 
     /// The time for [`RateLimiter::charge`]. One value is enough for a batch.

@@ -82,11 +82,11 @@ impl AnswerPolicy {
     fn new(config: &ServeConfig, server: Arc<Server>, before: Option<&AnswerPolicy>) -> AnswerPolicy {
         let limiter = before.and_then(|policy| policy.rate_limiter.clone());
         let rate_limiter = config.rate_limit.as_ref().map(|limit| {
-            let unchanged = limiter.filter(|limiter| limiter.limit() == limit);
+            let unchanged = limiter.filter(|limiter| limiter.limit == *limit);
             unchanged.unwrap_or_else(|| Arc::new(RateLimiter::new(limit.clone(), &random())))
         });
         let query_log = config.query_log.clone().and_then(|settings| {
-            let log = before.and_then(|policy| policy.query_log.clone()).filter(|log| *log.settings() == settings);
+            let log = before.and_then(|policy| policy.query_log.clone()).filter(|log| log.settings == settings);
             let started = log.map_or_else(|| QueryLog::start(settings, &server.nsid).map(Arc::new), Ok);
             started.inspect_err(|error| tracing::error!(%error, "queries are not logged")).ok()
         });
