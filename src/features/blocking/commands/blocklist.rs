@@ -14,11 +14,10 @@ use crate::cluster::STATUS;
 use crate::encryption::without_secrets;
 use crate::features::blocking::change::{ListRequest, REFRESH_LISTS, REMOVE_LIST, SET_LIST, SWITCH_LIST, SwitchList};
 use crate::features::blocking::list_states::LIST_URL;
-use crate::features::blocking::lists::trial::{ListTrial, try_list};
+use crate::features::blocking::lists::trial::try_list;
 use crate::features::blocking::report::{BlockingReport, ListReport};
 use crate::host::wall_ms;
 use crate::tables::IgnoredRecord;
-use crate::text::plural;
 
 /// Manages blocklist subscriptions; one node refreshes each list daily for the cluster
 #[derive(clap::Subcommand, Debug)]
@@ -156,14 +155,9 @@ fn remove(args: &NameArgs) -> Result<Exit, CommandFailure> {
 fn check(args: &CheckArgs) -> Result<Exit, CommandFailure> {
     let is_source = args.list.contains("://") || Path::new(&args.list).exists();
     let source = if is_source { args.list.clone() } else { subscribed_source(args)? };
-    let ListTrial { rules, read, left_out, untold } = try_list(&source).map_err(|problem| {
+    let text = try_list(&source).map_err(|problem| {
         CommandFailure::say(Exit::No, format!("{} cannot be read as a list: {problem}", without_secrets(&source)))
     })?;
-    let mut text = format!("{}: {read}\n", plural(rules, "rule"));
-    left_out.iter().for_each(|line| text.push_str(&format!("  {line}\n")));
-    if untold > 0 {
-        text.push_str(&format!("and {untold} more\n"));
-    }
     print(&text)?;
     Ok(Exit::Ok)
 }

@@ -7,7 +7,7 @@ use super::convert::ConvertError;
 use super::disabled::{DisabledRules, disables};
 use super::omitted::LineResult;
 use super::rules::Rules;
-use super::server_line::{self, ListServer};
+use super::server_line;
 
 /// The number of lines inspected to detect a list's format.
 pub(super) const LOOKED_AT: usize = 1000;
@@ -62,7 +62,7 @@ pub(super) fn read(text: &str, disabling: &[String]) -> Result<Rules, ConvertErr
         () if is_for_browsers => "rules of an ad blocker",
         () if rules.names.is_empty() => "regular expressions",
         () if is_hosts_file() => "a hosts file",
-        () => text.lines().take(LOOKED_AT).find_map(server_line::server_of).map_or("names", ListServer::form),
+        () => text.lines().take(LOOKED_AT).find_map(server_line::server_of).map_or("names", |server| server.form),
     };
     Ok(rules)
 }

@@ -1,17 +1,15 @@
-//! Reads one list and declares its zone.
+//! The parts of a refresh: its limits and errors, reading a file, and declaring the zone.
 
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 
 use tokio::sync::{Semaphore, SemaphorePermit};
-use ureq::http::HeaderValue;
 
-use super::convert::{ConvertError, ConvertedList, convert};
-use super::download::{DownloadError, Downloaded, MAX_BYTES, download};
-use super::services::{RegistryError, selected};
+use super::convert::ConvertError;
+use super::download::{DownloadError, MAX_BYTES};
+use super::services::RegistryError;
 use crate::admin::Remedy;
-use crate::blocking::{Blocklist, without_quote};
+use crate::blocking::Blocklist;
 use crate::cluster::{Cluster, CommandFailed};
 use crate::encryption::LockedUrl;
 use crate::host::spawn_blocking;
@@ -25,10 +23,9 @@ use crate::zone::Zone;
 const MAX_DOWNLOADS: usize = 16;
 
 /// Bounds the memory for long lists: one is converted at a time.
-#[derive(Clone)]
 pub(super) struct ReadingLimits {
-    downloads: Arc<Semaphore>,
-    conversions: Arc<Semaphore>,
+    pub(super) downloads: Semaphore,
+    conversions: Semaphore,
 }
 
 /// Why a list was not refreshed. Its zone stays as it is.
@@ -68,14 +65,13 @@ pub(crate) enum RefreshError {
 
 impl Default for ReadingLimits {
     fn default() -> ReadingLimits {
-        let limit = |most| Arc::new(Semaphore::new(most));
-        ReadingLimits { downloads: limit(MAX_DOWNLOADS), conversions: limit(1) }
+        ReadingLimits { downloads: Semaphore::new(MAX_DOWNLOADS), conversions: Semaphore::new(1) }
     }
 }
 
 impl ReadingLimits {
     /// Waits until a text may be converted. It is compressed in the meantime.
-    async fn conversion_of(&self, text: Vec<u8>) -> Result<(Vec<u8>, SemaphorePermit<'_>), RefreshError> {
+    pub(super) async fn conversion_of(&self, text: Vec<u8>) -> Result<(Vec<u8>, SemaphorePermit<'_>), RefreshError> {
         if let Ok(permit) = self.conversions.try_acquire() {
             return Ok((text, permit));
         }
@@ -83,72 +79,6 @@ impl ReadingLimits {
         let permit = self.conversions.acquire().await.map_err(|_| RefreshError::Stopping)?;
         let restore = move || lz4_flex::block::decompress_size_prepended(&compressed).expect("it was just compressed");
         Ok((spawn_blocking(restore).await?, permit))
-    }
-}
-
-/// The inputs for reading a list.
-pub(super) struct ListReading {
-    pub(super) list: Blocklist,
-    /// Its file, if it is on this node.
-    pub(super) file: Option<PathBuf>,
-    pub(super) secrets: SecretFiles,
-    /// Whether the list's server must have public addresses.
-    pub(super) is_restricted: bool,
-    /// The ETag of the known version.
-    pub(super) tag: Option<HeaderValue>,
-    /// The lines of all lists that disable rules.
-    pub(super) disabling: Arc<[String]>,
-    /// Whether the list may have a name set.
-    pub(super) may_pack: bool,
-    /// Whether the check for a truncated list is skipped.
-    pub(super) may_shrink: bool,
-    pub(super) cluster: Cluster,
-    pub(super) limits: ReadingLimits,
-}
-
-/// A list that was read.
-pub(super) enum ReadList {
-    /// It is still the known version.
-    Same,
-    /// Its zone is declared.
-    New { tag: Option<HeaderValue>, rules: usize, read: String },
-}
-
-impl ListReading {
-    /// Reads the list. On an error it stays unchanged.
-    pub(super) async fn run(self) -> Result<ReadList, RefreshError> {
-        let ListReading { list, file, secrets, is_restricted, tag, disabling, may_pack, may_shrink, cluster, limits } =
-            self;
-
-        let origin = list.zone.clone();
-        if list.is_sealed() {
-            return Err(RefreshError::Locked(LockedUrl { list: list.name.clone() }));
-        }
-        let download_permit = limits.downloads.acquire().await.map_err(|_| RefreshError::Stopping)?;
-        let source = list.source.clone();
-        let get = move || match file {
-            Some(file) => {
-                let text = read_file(&file, &secrets).map_err(|error| RefreshError::File { path: file, error })?;
-                Ok(Some(Downloaded { text, tag: None }))
-            }
-            None => download(&source, tag.as_ref(), is_restricted).map_err(RefreshError::Download),
-        };
-        let found = spawn_blocking(get).await??;
-        drop(download_permit);
-        let Some(Downloaded { text, tag }) = found else { return Ok(ReadList::Same) };
-        let (text, _permit) = limits.conversion_of(text).await?;
-        let (zone, purpose, source) = (origin.clone(), list.purpose, list.source.clone());
-        let converted =
-            move || Ok::<_, RefreshError>(convert(&zone, selected(&source, text)?, purpose, &disabling, may_pack)?);
-        let converted = spawn_blocking(converted).await;
-        let ConvertedList { zone: content, rules, read, .. } = converted??;
-        let records = content.written_count();
-        let note = format!("{}: {}", list.shown_source(), without_quote(&read));
-        let applied = declare(&cluster, &list, content, may_shrink, note).await?;
-        if applied.changed {
-            tracing::info!(list = list.name, records, read = without_quote(&read), "blocklist refreshed");
-        }
-        Ok(ReadList::New { tag, rules, read })
     }
 }
 
@@ -168,7 +98,7 @@ pub(super) async fn declare(
     })
 }
 
-fn read_file(path: &Path, secrets: &SecretFiles) -> io::Result<Vec<u8>> {
+pub(super) fn read_file(path: &Path, secrets: &SecretFiles) -> io::Result<Vec<u8>> {
     let file = open_at_once(path)?;
     secrets.check(path, file_id(&file.metadata()?))?;
     read_opened(&file, MAX_BYTES)

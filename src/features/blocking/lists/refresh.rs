@@ -10,16 +10,19 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 use ureq::http::HeaderValue;
 
+use super::convert::{ConvertedList, convert};
+use super::download::{Downloaded, download};
 use super::downloads::LastDownload;
 use super::packing::{RECHECK_AFTER, is_packed, may_pack};
-use super::reading::{ListReading, ReadList, ReadingLimits, RefreshError};
+use super::reading::{ReadingLimits, RefreshError, declare, read_file};
+use super::services::selected;
 use crate::blocking::{Blocklist, ListFile, ListState, RestrictedList, file_of, filter_url, without_quote};
 use crate::cluster::jobs::{Job, Owner};
 use crate::cluster::{Cluster, CommandFailed};
 use crate::cluster_state::{ClusterSnapshot, EntryChange};
-use crate::encryption::KeySealer;
+use crate::encryption::{KeySealer, LockedUrl};
 use crate::features::blocking::state::BlockingFeature;
-use crate::host::wall_ms;
+use crate::host::{spawn_blocking, wall_ms};
 use crate::jobs::{Backoff, Limits};
 use crate::node::Part;
 use crate::replica::{EditOrigin, EditSource};
@@ -56,6 +59,7 @@ pub(crate) struct ListJob {
 #[derive(Clone, Default)]
 pub(crate) struct RefreshState {
     input: ListInput,
+    /// The ETag of the known version.
     tag: Option<HeaderValue>,
     /// When the source was last read, in milliseconds since 1970.
     read_ms: Option<u64>,
@@ -69,10 +73,12 @@ pub(crate) struct RefreshState {
 /// The inputs of a list besides its source. It is read again when they change.
 #[derive(Clone, Default, PartialEq)]
 struct ListInput {
+    /// The lines of all lists that disable rules.
     disabling: Arc<[String]>,
     /// When its file was last modified.
     modified: Option<SystemTime>,
     lacks_approval: bool,
+    /// Whether the list's server must have public addresses.
     is_restricted: bool,
     /// The present URL of a content filter.
     filter_url: Option<String>,
@@ -104,6 +110,42 @@ impl ListJob {
         let is_restricted = filter_url.is_none()
             && restriction.is_none_or(|it| zones.state().tables().get::<RestrictedList>(&it.key()).is_some());
         ListInput { disabling, modified, lacks_approval, is_restricted, filter_url, may_pack, has_zone }
+    }
+
+    /// Reads a list and declares its zone, unless its ETag is still the known one. `may_shrink` skips the check for a
+    /// truncated list. On an error the list stays unchanged.
+    async fn read(&self, list: &Blocklist, state: &mut RefreshState, may_shrink: bool) -> Result<(), RefreshError> {
+        let ListInput { disabling, is_restricted, filter_url, may_pack, .. } = state.input.clone();
+        let (file, secrets) = (file_of(&list.source).map(|(_, path)| PathBuf::from(path)), self.secrets.clone());
+        let list = Blocklist { source: filter_url.unwrap_or_else(|| list.source.clone()), ..list.clone() };
+        if list.is_sealed() {
+            return Err(RefreshError::Locked(LockedUrl { list: list.name.clone() }));
+        }
+        let download_permit = self.limits.downloads.acquire().await.map_err(|_| RefreshError::Stopping)?;
+        let (source, tag) = (list.source.clone(), state.tag.clone());
+        let get = move || match file {
+            Some(file) => {
+                let text = read_file(&file, &secrets).map_err(|error| RefreshError::File { path: file, error })?;
+                Ok(Some(Downloaded { text, tag: None }))
+            }
+            None => download(&source, tag.as_ref(), is_restricted).map_err(RefreshError::Download),
+        };
+        let found = spawn_blocking(get).await??;
+        drop(download_permit);
+        let Some(Downloaded { text, tag }) = found else { return Ok(()) };
+        let (text, _permit) = self.limits.conversion_of(text).await?;
+        let (zone, purpose, source) = (list.zone.clone(), list.purpose, list.source.clone());
+        let converted =
+            move || Ok::<_, RefreshError>(convert(&zone, selected(&source, text)?, purpose, &disabling, may_pack)?);
+        let ConvertedList { zone: content, rules, read, .. } = spawn_blocking(converted).await??;
+        let records = content.written_count();
+        let note = format!("{}: {}", list.shown_source(), without_quote(&read));
+        let applied = declare(&self.cluster, &list, content, may_shrink, note).await?;
+        if applied.changed {
+            tracing::info!(list = list.name, records, read = without_quote(&read), "blocklist refreshed");
+        }
+        (state.tag, state.rules, state.read) = (tag, Some(rules), Some(read));
+        Ok(())
     }
 }
 
@@ -175,30 +217,15 @@ impl Job for ListJob {
         if may_shrink {
             last.store(list, &self.cluster).await;
         }
-        let reading = ListReading {
-            list: Blocklist { source: state.input.filter_url.as_ref().unwrap_or(&list.source).clone(), ..list.clone() },
-            is_restricted: state.input.is_restricted,
-            file: file_of(&list.source).map(|(_, path)| PathBuf::from(path)),
-            secrets: self.secrets.clone(),
-            tag: state.tag.clone(),
-            disabling: Arc::clone(&state.input.disabling),
-            may_pack: state.input.may_pack,
-            may_shrink,
-            cluster: self.cluster.clone(),
-            limits: self.limits.clone(),
-        };
-        let result = reading.run().await;
+        let result = self.read(list, state, may_shrink).await;
         state.problem = result.as_ref().err().map(ToString::to_string);
-        let read = result.inspect_err(|error| {
+        result.inspect_err(|error| {
             let message = error.to_string();
             let (name, source, problem) = (&list.name, list.shown_source(), without_quote(&message));
             tracing::warn!(list = name, source, problem, "a blocklist was not refreshed and stays as it is");
         })?;
         (state.read_ms, state.input.has_zone) = (Some(wall_ms()), true);
         LastDownload { read_ms: wall_ms(), ..last }.store(list, &self.cluster).await;
-        if let ReadList::New { tag, rules, read } = read {
-            (state.tag, state.rules, state.read) = (tag, Some(rules), Some(read));
-        }
         Ok(REFRESH_EVERY)
     }
 }

@@ -37,11 +37,7 @@ pub(super) fn add(line: &str, rules: &mut Rules) -> LineResult {
     let line = comment.map_or(line, |at| &line[..at]).trim_end();
     // Most lines are a name or an address with a name.
     if let Some(server) = server_of(line) {
-        return match server {
-            ListServer::Unbound => add_of_unbound(line, rules),
-            ListServer::Dnsmasq => add_of_dnsmasq(line, rules),
-            ListServer::Bind => add_of_bind(line, rules),
-        };
+        return (server.add)(line, rules);
     }
     let mut words = line.split_ascii_whitespace();
     let first = words.next().unwrap_or_default();
@@ -81,43 +77,33 @@ pub(super) fn add_expression(line: &str, rules: &mut Rules) -> LineResult {
 }
 
 /// A name server whose configuration can be a list.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum ListServer {
-    Unbound,
-    Dnsmasq,
-    Bind,
+pub(super) struct ListServer {
+    /// The format of a list for this server, for users.
+    pub(super) form: &'static str,
+    /// The line prefixes that identify it.
+    prefixes: &'static [&'static str],
+    add: fn(&str, &mut Rules) -> LineResult,
 }
 
-/// The line prefixes that identify the server a list is written for.
-const SERVERS: [(&str, ListServer); 7] = [
-    ("local-zone:", ListServer::Unbound),
-    ("local-data:", ListServer::Unbound),
-    ("address=/", ListServer::Dnsmasq),
-    ("server=/", ListServer::Dnsmasq),
-    ("local=/", ListServer::Dnsmasq),
-    ("cname=", ListServer::Dnsmasq),
-    ("zone ", ListServer::Bind),
+const SERVERS: &[ListServer] = &[
+    ListServer { form: "a configuration of Unbound", prefixes: &["local-zone:", "local-data:"], add: add_of_unbound },
+    ListServer {
+        form: "a configuration of dnsmasq",
+        prefixes: &["address=/", "server=/", "local=/", "cname="],
+        add: add_of_dnsmasq,
+    },
+    ListServer { form: "a configuration of BIND", prefixes: &["zone "], add: add_of_bind },
 ];
 
 /// The server that a line is for, if it shows that.
-pub(super) fn server_of(line: &str) -> Option<ListServer> {
-    SERVERS.iter().find(|(start, _)| line.trim_start().starts_with(start)).map(|(_, server)| *server)
-}
-
-impl ListServer {
-    /// The format of a list for this server, for users.
-    pub(super) fn form(self) -> &'static str {
-        match self {
-            ListServer::Unbound => "a configuration of Unbound",
-            ListServer::Dnsmasq => "a configuration of dnsmasq",
-            ListServer::Bind => "a configuration of BIND",
-        }
-    }
+pub(super) fn server_of(line: &str) -> Option<&'static ListServer> {
+    let line = line.trim_start();
+    SERVERS.iter().find(|server| server.prefixes.iter().any(|prefix| line.starts_with(prefix)))
 }
 
 /// Strips BIND's multi-line comments.
 pub(super) fn without_comments(text: &str) -> Cow<'_, str> {
-    if !text.contains("/*") || !text.lines().any(|line| server_of(line) == Some(ListServer::Bind)) {
+    if !text.contains("/*") || !text.lines().any(|line| line.trim_start().starts_with("zone ")) {
         return Cow::Borrowed(text);
     }
     let (mut kept, mut rest) = (String::with_capacity(text.len()), text);
