@@ -192,7 +192,7 @@ pub(crate) async fn answer_all(mut inquiries: mpsc::Receiver<OutgoingInquiry>, h
                 let (queries, until_ms, kept) = (Vec::new(), search.until_ms, KeptSpan::default());
                 Reply::Queries(FoundQueries { queries, until_ms, kept })
             }
-            Inquiry::Figures(_) => Reply::Figures(NodeFigures::default().encode()),
+            Inquiry::Figures(_) => Reply::Figures(grapevine::codec::encode(&NodeFigures::default())),
             Inquiry::FailedLogins { .. } => Reply::FailedLogins(FailedLogins::default()),
             Inquiry::Drain(_) | Inquiry::DrainWith(_) => Reply::Drained(Ok(())),
             Inquiry::ConsoleHosts => Reply::ConsoleHosts(Default::default()),

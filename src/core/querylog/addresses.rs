@@ -68,16 +68,6 @@ pub fn unpack_addresses(packed: &[u8], rtype: RecordType) -> Vec<IpAddr> {
     }
 }
 
-/// The entries of a block's addresses, each of which follows its length.
-pub(super) fn each_entry(mut all: &[u8]) -> impl Iterator<Item = &[u8]> {
-    std::iter::from_fn(move || {
-        let (length, rest) = all.split_first()?;
-        let (entry, rest) = rest.split_at_checked(usize::from(*length))?;
-        all = rest;
-        Some(entry)
-    })
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -12,7 +12,6 @@ use super::durations::DurationSketch;
 use super::query::{AnswerSource, AskingClient, KeptSpan, QuerySearch};
 use super::search::{Selection, each_name, is_error};
 use super::top_counts::TopCounts;
-use crate::codec::{self, DecodeError};
 use crate::zone::{Name, RecordType};
 
 const MINUTE_MS: u64 = 60_000;
@@ -123,18 +122,6 @@ pub struct NodeFigures {
     pub kept: KeptSpan,
 }
 
-impl NodeFigures {
-    /// Encodes them for another member.
-    pub fn encode(&self) -> Vec<u8> {
-        codec::encode(self)
-    }
-
-    /// Decodes them.
-    pub fn decode(bytes: &[u8]) -> Result<NodeFigures, DecodeError> {
-        codec::decode(bytes)
-    }
-}
-
 impl FigureSum {
     /// Adds the statistics of another period or node.
     pub fn merge(&mut self, other: &FigureSum) {
@@ -159,11 +146,6 @@ impl FigureSum {
     fn upstream(&mut self, address: &Arc<str>) -> Option<&mut UpstreamFigures> {
         let has_room = self.upstreams.len() < MAX_UPSTREAMS || self.upstreams.contains_key(address);
         has_room.then(|| self.upstreams.entry(Arc::clone(address)).or_default())
-    }
-
-    /// Drops the names and clients, and keeps only the counts.
-    fn forget_details(&mut self) {
-        (self.names, self.blocked_names, self.clients) = Default::default();
     }
 
     /// The totals of some rows of a block. `None` if it cannot be read.
@@ -251,7 +233,7 @@ impl Figures {
         // Minutes of a whole month would take long, and nobody looks at them.
         let since = search.until_ms.min(block.span().last_ms).saturating_sub(search.from_ms);
         let length = LENGTHS.iter().position(|(_, until_ms)| since <= *until_ms).unwrap_or(LENGTHS.len() - 1);
-        self.add_rows(block, length, selection.rows(), |row| selection.has(*row))
+        self.add_rows(block, length, selection.rows.clone(), |row| selection.has(*row))
     }
 
     /// Adds rows to the sums of one length.
@@ -317,7 +299,9 @@ impl Figures {
     /// Removes the names and clients from the sums that end before this time.
     pub fn forget_details(&mut self, oldest: u64) {
         for (sums, (length, _)) in self.sums.iter_mut().zip(LENGTHS) {
-            sums.iter_mut().take_while(|(from, _)| from + length <= oldest).for_each(|(_, sum)| sum.forget_details());
+            for (_, sum) in sums.iter_mut().take_while(|(from, _)| from + length <= oldest) {
+                (sum.names, sum.blocked_names, sum.clients) = Default::default();
+            }
         }
     }
 

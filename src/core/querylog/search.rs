@@ -6,11 +6,10 @@ use std::ops::Range;
 
 use memchr::memmem::Finder;
 
-use super::addresses::each_entry;
 use super::block::{AnswerKind, BlockContent, Column, MAX_ROWS, Numbers, Times};
 use super::durations::{shown_us, step_of};
 use super::query::{AnswerSource, KeptQuery, QuerySearch, WantedAnswers, WantedNames};
-use crate::zone::{Name, wire_name_len};
+use crate::zone::{Name, is_wire_at_or_below, rdata, wire_name_len};
 
 /// An answer that took this long is slow.
 const SLOW_US: u64 = 100_000;
@@ -51,7 +50,8 @@ impl Among {
 
 /// The rows of a block that match a search.
 pub(super) struct Selection<'b> {
-    rows: Range<usize>,
+    /// The rows within the time of the search.
+    pub(super) rows: Range<usize>,
     of_names: Among,
     of_clients: Among,
     of_kinds: Among,
@@ -98,11 +98,6 @@ impl<'b> Selection<'b> {
         }))
     }
 
-    /// The rows within the time of the search.
-    pub(super) fn rows(&self) -> Range<usize> {
-        self.rows.clone()
-    }
-
     #[inline]
     pub(super) fn has(&self, row: usize) -> bool {
         self.of_names.has(self.name.get(row))
@@ -116,7 +111,7 @@ impl<'b> Selection<'b> {
 pub fn search(block: &impl BlockContent, search: &QuerySearch) -> Option<Vec<KeptQuery>> {
     let Some(selection) = Selection::of(block, search)? else { return Some(Vec::new()) };
     let (at, mut rows) = (Times::read(block)?, Vec::new());
-    for row in selection.rows().rev().filter(|row| selection.has(*row)) {
+    for row in selection.rows.clone().rev().filter(|row| selection.has(*row)) {
         if rows.len() >= search.limit as usize && rows.last().is_none_or(|last| at.get(*last) != at.get(row)) {
             break;
         }
@@ -126,18 +121,16 @@ pub fn search(block: &impl BlockContent, search: &QuerySearch) -> Option<Vec<Kep
         return Some(Vec::new());
     }
     let (names, clients, kinds) = (block.column(Column::Names)?, block.clients()?, block.kinds()?);
-    let (count, starts) = (Numbers::read(block, Column::Count0, Column::Count1)?, starts(&names));
-    let addresses = block.addresses()?;
-    let addresses = Vec::from_iter(each_entry(&addresses));
+    let (count, addresses) = (Numbers::read(block, Column::Count0, Column::Count1)?, block.addresses()?);
+    // Each entry follows its length, like a character string.
+    let (names, addresses) = (Vec::from_iter(each_name(&names)), Vec::from_iter(rdata::strings(&addresses)));
     let query = |row: usize| {
-        let start = *starts.get(selection.name.get(row))?;
-        let length = wire_name_len(&names[start..]).ok()?;
         let AnswerKind { rtype, rcode, source } = kinds.get(selection.kind.get(row))?.clone();
         Some(KeptQuery {
             at_ms: at.get(row),
             count: count.get(row) as u32,
             client: *clients.get(selection.client.get(row))?,
-            name: Name::from_valid_wire(&names[start..start + length]),
+            name: Name::from_valid_wire(names.get(selection.name.get(row))?),
             rtype,
             rcode,
             source,
@@ -174,13 +167,7 @@ fn wanted_names(names: &[u8], wanted: &WantedNames) -> Option<Among> {
     // Most blocks do not have a rare name at all, which is seen much faster than its names one by one.
     finder.find(names)?;
     let is_wanted = |name: &[u8]| match wanted {
-        WantedNames::Below(domain) => {
-            let mut rest = name;
-            while rest.len() > domain.as_wire().len() {
-                rest = &rest[usize::from(rest[0]) + 1..];
-            }
-            rest == domain.as_wire()
-        }
+        WantedNames::Below(domain) => is_wire_at_or_below(name, domain.as_wire()),
         WantedNames::With(_) => labels(name).any(|label| finder.find(label).is_some()),
     };
     Among::new(each_name(names).map(is_wanted))
@@ -196,19 +183,6 @@ pub(super) fn each_name(mut names: &[u8]) -> impl Iterator<Item = &[u8]> {
     })
 }
 
-fn starts(names: &[u8]) -> Vec<usize> {
-    let ends = each_name(names).scan(0, |end, name| {
-        *end += name.len();
-        Some(*end)
-    });
-    std::iter::once(0).chain(ends).collect()
-}
-
-fn labels(mut name: &[u8]) -> impl Iterator<Item = &[u8]> {
-    std::iter::from_fn(move || {
-        let (length, rest) = name.split_first().filter(|(length, _)| **length > 0)?;
-        let (label, rest) = rest.split_at(usize::from(*length));
-        name = rest;
-        Some(label)
-    })
+fn labels(name: &[u8]) -> impl Iterator<Item = &[u8]> {
+    rdata::strings(name).take_while(|label| !label.is_empty())
 }

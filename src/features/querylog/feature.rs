@@ -11,6 +11,7 @@ use crate::admin::routes::{ApiRoute, on};
 use crate::admin::{ConsoleFile, console_file};
 use crate::cli::{CommandSpec, HelpGroup};
 use crate::cluster::{Parts, Responders, Tasks};
+use crate::codec;
 use crate::config::Config;
 use crate::features::Feature;
 use crate::inquiry::{QueryStatistics, SearchQueries};
@@ -46,7 +47,9 @@ impl Feature for QueryLogFeature {
         on.later(|log, SearchQueries(search)| async move { log.search_queries(search).await.ok() });
         on.later(|log, SearchWithAddresses(search)| async move { log.search_with_addresses(search).await });
         on.later(|log, DetailedStatistics(search)| async move { log.detailed_stats(search).await });
-        on.later(|log, QueryStatistics(search)| async move { Some(log.query_stats(search).await.ok()?.encode()) });
+        on.later(|log, QueryStatistics(search)| async move {
+            log.query_stats(search).await.ok().map(|it| codec::encode(&it))
+        });
     }
 
     fn start(self: Arc<Self>, _: &Config, _: &mut Parts, tasks: &mut Tasks) {

@@ -23,8 +23,8 @@ use crate::host::wall_ms;
 use crate::membership::MemberState;
 use crate::node::{MemberStatus, NodeStatus};
 use crate::querylog::{
-    AnswerSource, AskingClient, CacheCounts, DurationSketch, FoundQueries, GapCause, KeptQuery, KeptSpan, Modification,
-    NodeFigures, QueryGap, QuerySearch, WantedAnswers, WantedNames, unpack_addresses,
+    AnswerSource, AskingClient, CacheCounts, FoundQueries, GapCause, KeptQuery, KeptSpan, Modification, NodeFigures,
+    QueryGap, QuerySearch, WantedAnswers, WantedNames, unpack_addresses,
 };
 use crate::text::{QueryNameError, asked_name};
 use crate::zone::{Name, ViewName};
@@ -249,15 +249,14 @@ pub(crate) async fn queries(
     let mut nodes = absent(&node_status);
     // A node that does not respond keeps its position.
     let (mut found, mut newest) = (Vec::new(), after.clone().unwrap_or_default());
-    let mut add = |node: String, answer: FoundQueries, took: Duration, nodes: &mut Vec<KeptOnNode>| {
-        newest.insert(node.clone(), answer.until_ms);
-        nodes.push(kept_on(&node, answer.kept, took));
-        found.extend(answer.queries.into_iter().map(|query| (query, node.clone())));
-    };
-    add(node_status.name.clone(), own?, Duration::ZERO, &mut nodes);
-    for MemberReply { node, reply, took } in others {
+    let own = MemberReply { node: node_status.name.clone(), reply: Ok(own?), took: Duration::ZERO };
+    for MemberReply { node, reply, took } in [own].into_iter().chain(others) {
         match reply {
-            Ok(answer) => add(node, answer, took, &mut nodes),
+            Ok(FoundQueries { queries, until_ms, kept }) => {
+                newest.insert(node.clone(), until_ms);
+                nodes.push(kept_on(&node, kept, took));
+                found.extend(queries.into_iter().map(|query| (query, node.clone())));
+            }
             Err(error) => nodes.push(unheard(node, error.to_string())),
         }
     }
@@ -311,45 +310,30 @@ pub(crate) async fn figures(
         device: names.of(client).map(str::to_owned),
         queries: *queries,
     };
-    let (half_us, most_us) = shares(&sum.took);
-    let mut upstreams: Vec<UpstreamCount> = sum
-        .upstreams
-        .iter()
-        .map(|(address, figures)| {
-            let (half_us, most_us) = shares(&figures.took);
-            UpstreamCount {
-                address: address.to_string(),
-                asked: figures.asked,
-                failed: figures.failed,
-                half_us,
-                most_us,
-            }
-        })
-        .collect();
+    let mut upstreams = Vec::from_iter(sum.upstreams.iter().map(|(address, figures)| UpstreamCount {
+        address: address.to_string(),
+        asked: figures.asked,
+        failed: figures.failed,
+        half_us: figures.took.within(0.5),
+        most_us: figures.took.within(0.99),
+    }));
+    let types = sum.types.iter().map(|(rtype, queries)| NameCount { name: rtype.to_string(), queries: *queries });
     upstreams.sort_by_key(|upstream| std::cmp::Reverse(upstream.asked));
     Ok(Json(FiguresReport {
         queries: sum.queries,
         blocked: sum.blocked,
         errors: sum.errors,
-        half_us,
-        most_us,
+        half_us: sum.took.within(0.5),
+        most_us: sum.took.within(0.99),
         names: sum.names.iter().take(TOP).map(name_count).collect(),
         blocked_names: sum.blocked_names.iter().take(TOP).map(name_count).collect(),
-        types: sum
-            .types
-            .iter()
-            .map(|(rtype, queries)| NameCount { name: rtype.to_string(), queries: *queries })
-            .collect(),
+        types: types.collect(),
         clients: together_by_device(sum.clients.iter().map(client_count)),
         upstreams,
         cache: has_details.then_some(sum.cache),
         traffic: intervals(&traffic, query.interval.unwrap_or_default(), has_details),
         nodes,
     }))
-}
-
-fn shares(took: &DurationSketch) -> (Option<u64>, Option<u64>) {
-    (took.within(0.5), took.within(0.99))
 }
 
 /// The busiest clients. A device with several addresses counts as one.
@@ -543,9 +527,7 @@ impl QueryLogFeature {
             _ => why,
         }
     }
-}
 
-impl QueryLogFeature {
     pub(crate) async fn search_queries(&self, search: QuerySearch) -> Result<FoundQueries, ApiError> {
         let store = self.queries.clone();
         blocking(move || store.search(&search)).await

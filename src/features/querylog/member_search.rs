@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::state::QueryLogFeature;
 use crate::cluster::MemberReply;
-use crate::codec::DecodeError;
+use crate::codec::{self, DecodeError};
 use crate::inquiry::{NamedRequest, QueryStatistics};
 use crate::node::NodeStatus;
 use crate::querylog::{FoundQueries, NodeFigures, QuerySearch, TrafficDetails};
@@ -44,7 +44,7 @@ impl QueryLogFeature {
         let members = &self.cluster.members;
         if status.level < DETAILS_LEVEL {
             let replies = members.ask_each(status, |_| QueryStatistics(search.clone()), SEARCH_TIME).await;
-            return map_replies(replies, |bytes| NodeFigures::decode(&bytes));
+            return map_replies(replies, |bytes| codec::decode(&bytes));
         }
         let replies = members.ask_each(status, |_| DetailedStatistics(search.clone()), SEARCH_TIME).await;
         map_replies(replies, |(mut figures, details)| {

@@ -1,12 +1,13 @@
 //! Blocks of queries on disk: a file for each, and one for the block that still grows. They are replaced as a whole, so a node that
 //! loses its power has the last whole one.
 
-use std::fs::{self, File, OpenOptions};
-use std::io::{self, Read, Write};
-use std::os::unix::fs::{DirBuilderExt, FileExt, OpenOptionsExt};
-use std::path::{Path, PathBuf};
+use std::fs::{self, OpenOptions};
+use std::io::{self, Write};
+use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::path::PathBuf;
+use std::sync::Arc;
 
-use crate::querylog::{MAX_HEAD, SealedHead};
+use super::log_block::{LogBlock, remove};
 
 /// The ending of a block's file. Its name is its number.
 const ENDING: &str = "queries";
@@ -22,15 +23,6 @@ const CLOCK: &str = "clock";
 /// A directory with blocks.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct BlockFiles(pub(super) PathBuf);
-
-/// A block that was found in a file.
-pub(super) struct StoredBlock {
-    pub(super) number: u64,
-    pub(super) head: SealedHead,
-    pub(super) path: PathBuf,
-    pub(super) content_at: u64,
-    pub(super) bytes: u64,
-}
 
 impl BlockFiles {
     fn path(&self, name: &str) -> PathBuf {
@@ -51,35 +43,9 @@ impl BlockFiles {
         written.map(|()| path)
     }
 
-    /// Writes a whole block.
-    pub(super) fn keep(&self, number: u64, bytes: &[u8]) -> io::Result<PathBuf> {
-        self.write(&format!("{number:012}"), bytes)
-    }
-
-    /// Writes the block that still grows.
-    pub(super) fn keep_open(&self, bytes: &[u8]) -> io::Result<()> {
-        self.write(OPEN, bytes).map(drop)
-    }
-
-    /// The block that still grew is in another file now, or empty.
-    pub(super) fn forget_open(&self) {
-        // It may never have been written.
-        let _ = fs::remove_file(self.path(OPEN));
-    }
-
-    /// Writes the statistics.
-    pub(super) fn keep_figures(&self, bytes: &[u8]) -> io::Result<()> {
-        self.write(FIGURES, bytes).map(drop)
-    }
-
     /// The statistics as they were written, if there are any.
     pub(super) fn figures(&self) -> Option<Vec<u8>> {
         fs::read(self.path(FIGURES)).ok()
-    }
-
-    /// Writes the time of the expiry clock.
-    pub(super) fn keep_clock(&self, trusted_ms: u64) -> io::Result<()> {
-        self.write(CLOCK, trusted_ms.to_string().as_bytes()).map(drop)
     }
 
     /// The time of the expiry clock. Earlier releases did not write it.
@@ -88,7 +54,7 @@ impl BlockFiles {
     }
 
     /// The stored blocks, the oldest first. The one that still grew becomes a whole one. Files that were cut off are removed.
-    pub(super) fn read(&self) -> Vec<StoredBlock> {
+    pub(super) fn read(&self) -> Vec<LogBlock> {
         let entries = fs::read_dir(&self.0).into_iter().flatten().flatten();
         let names = entries.filter_map(|entry| entry.file_name().into_string().ok());
         let mut numbers: Vec<u64> =
@@ -101,20 +67,9 @@ impl BlockFiles {
         numbers.into_iter().filter_map(|number| self.read_head(number)).collect()
     }
 
-    fn read_head(&self, number: u64) -> Option<StoredBlock> {
+    fn read_head(&self, number: u64) -> Option<LogBlock> {
         let path = self.path(&format!("{number:012}"));
-        let read = || -> Result<StoredBlock, Box<dyn std::error::Error>> {
-            let (file, mut first) = (File::open(&path)?, Vec::with_capacity(MAX_HEAD));
-            let bytes = file.metadata()?.len();
-            file.take(MAX_HEAD as u64).read_to_end(&mut first)?;
-            let (head, content_at) = SealedHead::read(&first)?;
-            let content_at = content_at as u64;
-            if content_at + head.content_len() != bytes {
-                return Err("it was cut off".into());
-            }
-            Ok(StoredBlock { number, head, path: path.clone(), content_at, bytes })
-        };
-        let block = read();
+        let block = LogBlock::of_file(number, &path);
         if let Err(error) = &block {
             tracing::warn!(file = %path.display(), %error, "a query log file cannot be read, and is removed");
             let _ = fs::remove_file(&path);
@@ -135,16 +90,39 @@ impl BlockFiles {
     }
 }
 
-/// A part of a file.
-pub(super) fn read_part(file: &File, start: u64, length: u64) -> Option<Vec<u8>> {
-    let mut bytes = vec![0; usize::try_from(length).ok()?];
-    file.read_exact_at(&mut bytes, start).ok()?;
-    Some(bytes)
+/// The data that is not yet on disk.
+pub(super) struct Unwritten {
+    pub(super) files: BlockFiles,
+    pub(super) blocks: Vec<Arc<LogBlock>>,
+    /// The block that grows, if it is not empty.
+    pub(super) open: Option<Vec<u8>>,
+    /// The statistics, if it is time to write them.
+    pub(super) figures: Option<Vec<u8>>,
+    /// The time of the expiry clock.
+    pub(super) trusted_ms: u64,
 }
 
-/// Removes the file of a block.
-pub(super) fn remove(path: &Path) {
-    if let Err(error) = fs::remove_file(path) {
-        tracing::warn!(file = %path.display(), %error, "queries that should go cannot be removed");
+impl Unwritten {
+    /// Writes everything, the oldest first. Returns the blocks that are on the disk.
+    pub(super) fn write(self) -> (Vec<(Arc<LogBlock>, PathBuf)>, io::Result<()>) {
+        let (files, mut written) = (self.files, Vec::new());
+        let write_all = || {
+            for block in self.blocks {
+                let Some(bytes) = block.in_memory() else { continue };
+                let path = files.write(&format!("{:012}", block.number), bytes)?;
+                written.push((block, path));
+            }
+            match self.open {
+                Some(open) => drop(files.write(OPEN, &open)?),
+                // Its queries are in another file now. It may never have been written.
+                None => drop(fs::remove_file(files.path(OPEN))),
+            }
+            if let Some(figures) = self.figures {
+                files.write(FIGURES, &figures)?;
+            }
+            files.write(CLOCK, self.trusted_ms.to_string().as_bytes()).map(drop)
+        };
+        let result = write_all();
+        (written, result)
     }
 }

@@ -11,8 +11,8 @@ use hashbrown::HashMap;
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
-use super::block_files::{BlockFiles, remove};
-use super::log_block::LogBlock;
+use super::block_files::{BlockFiles, Unwritten};
+use super::log_block::{LogBlock, remove};
 use super::settings::{ClientDetail, QuerySettings};
 use super::tap::NotedAnswer;
 use crate::codec;
@@ -22,7 +22,7 @@ use crate::metrics::UpstreamTime;
 use crate::ports::DeviceLookup;
 use crate::querylog::{
     AskingClient, BlockContent, CacheCounts, Figures, FoundQueries, GapCause, KeptQuery, KeptSpan, NewQuery, OpenBlock,
-    PolicyHits, QueryGap, QuerySearch, add_policy_hits, rows_before, seal, search, sort_addresses,
+    QueryGap, QuerySearch, rows_before, seal, search, sort_addresses,
 };
 
 /// The most bytes of sealed blocks that wait for the disk.
@@ -70,9 +70,9 @@ impl StoredStats {
 #[derive(Debug, Default)]
 pub(super) struct Journal {
     pub(super) settings: QuerySettings,
-    open: OpenBlock,
+    pub(super) open: OpenBlock,
     /// The oldest first.
-    sealed: VecDeque<Arc<LogBlock>>,
+    pub(super) sealed: VecDeque<Arc<LogBlock>>,
     /// Since when all queries are there, in milliseconds since 1970, but for gaps.
     since_ms: u64,
     figures: Figures,
@@ -84,18 +84,6 @@ pub(super) struct Journal {
     /// The logged form of recent clients.
     clients: HashMap<IpAddr, AskingClient>,
     clock: ExpiryClock,
-}
-
-/// The data that is not yet on disk.
-pub(super) struct Unwritten {
-    pub(super) files: BlockFiles,
-    pub(super) blocks: Vec<Arc<LogBlock>>,
-    /// The block that grows, if it is not empty.
-    pub(super) open: Option<Vec<u8>>,
-    /// The statistics, if it is time to write them.
-    pub(super) figures: Option<Vec<u8>>,
-    /// The time of the expiry clock.
-    pub(super) trusted_ms: u64,
 }
 
 impl Journal {
@@ -131,8 +119,7 @@ impl Journal {
                  corrected. Check the system time"
             );
         }
-        for stored in blocks {
-            let block = LogBlock::of_file(stored);
+        for block in blocks {
             let rows = match block.number.cmp(&counted.0) {
                 Ordering::Less => usize::MAX,
                 Ordering::Equal => counted.1,
@@ -382,29 +369,6 @@ impl Journal {
         let found = search(&self.open, wanted).expect("a block in memory can be read");
         (found, self.sealed.iter().cloned().collect())
     }
-
-    /// The hits in the block that grows, and the other blocks with queries since that time.
-    pub(super) fn begin_hits(&self, from_ms: u64) -> (PolicyHits, Vec<Arc<LogBlock>>) {
-        let mut hits = PolicyHits::new();
-        add_policy_hits(&mut hits, &self.open, from_ms).expect("a block in memory can be read");
-        (hits, self.sealed.iter().filter(|block| block.head.span.last_ms >= from_ms).cloned().collect())
-    }
-
-    /// The statistics of a search about the block that grows, and the other blocks, for [`count`].
-    pub(super) fn begin_figures(&self, wanted: &QuerySearch) -> (Figures, Vec<Arc<LogBlock>>) {
-        let mut figures = Figures::default();
-        figures.add_found(&self.open, wanted).expect("a block in memory can be read");
-        (figures, self.sealed.iter().cloned().collect())
-    }
-}
-
-/// Completes the statistics of a search.
-pub(super) fn count((mut figures, blocks): (Figures, Vec<Arc<LogBlock>>), wanted: &QuerySearch) -> Figures {
-    for content in blocks.iter().filter_map(|block| block.content()) {
-        // An unreadable block is missing from searches too.
-        let _ = figures.add_found(&content, wanted);
-    }
-    figures
 }
 
 /// Completes a search with the blocks that do not grow any more.

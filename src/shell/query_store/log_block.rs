@@ -1,14 +1,14 @@
 //! A block that takes no further queries, in memory or in a file.
 
-use std::fs::File;
-use std::io;
+use std::error::Error;
+use std::fs::{self, File};
+use std::io::Read;
 use std::ops::Range;
-use std::path::PathBuf;
-use std::sync::Arc;
+use std::os::unix::fs::FileExt;
+use std::path::{Path, PathBuf};
 
-use super::block_files::{BlockFiles, StoredBlock, read_part, remove};
 use crate::querylog::{
-    AskingClient, KeptQuery, NewQuery, OpenBlock, QuerySearch, SealedBlock, SealedHead, seal, search,
+    AskingClient, KeptQuery, MAX_HEAD, NewQuery, OpenBlock, QuerySearch, SealedBlock, SealedHead, seal, search,
 };
 
 /// The block.
@@ -17,13 +17,15 @@ pub(super) struct LogBlock {
     pub(super) number: u64,
     pub(super) head: SealedHead,
     pub(super) bytes: u64,
+    /// The length of its header.
+    content_at: usize,
     place: BlockPlace,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Debug)]
 enum BlockPlace {
-    Memory { block: Arc<[u8]>, content_at: usize },
-    File { path: PathBuf, content_at: u64 },
+    Memory(Box<[u8]>),
+    File(PathBuf),
 }
 
 /// Reads a part of a block's content.
@@ -34,39 +36,38 @@ impl LogBlock {
     pub(super) fn new(open: &OpenBlock, number: u64) -> LogBlock {
         let bytes = seal(open).expect("a block in memory can be read");
         let (head, content_at) = SealedHead::read(&bytes).expect("it was just written");
-        let length = bytes.len() as u64;
-        LogBlock { number, head, bytes: length, place: BlockPlace::Memory { block: bytes.into(), content_at } }
+        LogBlock { number, head, bytes: bytes.len() as u64, content_at, place: BlockPlace::Memory(bytes.into()) }
     }
 
-    /// A block that was found on disk.
-    pub(super) fn of_file(stored: StoredBlock) -> LogBlock {
-        let StoredBlock { number, head, path, content_at, bytes } = stored;
-        LogBlock { number, head, bytes, place: BlockPlace::File { path, content_at } }
+    /// Reads the header of a block on disk.
+    pub(super) fn of_file(number: u64, path: &Path) -> Result<LogBlock, Box<dyn Error>> {
+        let (file, mut first) = (File::open(path)?, Vec::with_capacity(MAX_HEAD));
+        let bytes = file.metadata()?.len();
+        file.take(MAX_HEAD as u64).read_to_end(&mut first)?;
+        let (head, content_at) = SealedHead::read(&first)?;
+        if content_at as u64 + head.content_len() != bytes {
+            return Err("it was cut off".into());
+        }
+        Ok(LogBlock { number, head, bytes, content_at, place: BlockPlace::File(path.to_owned()) })
     }
 
     /// The same block after it was written to this file.
     pub(super) fn in_file(&self, path: PathBuf) -> LogBlock {
-        let content_at = match self.place {
-            BlockPlace::Memory { content_at, .. } => content_at as u64,
-            BlockPlace::File { content_at, .. } => content_at,
-        };
-        let place = BlockPlace::File { path, content_at };
-        LogBlock { number: self.number, head: self.head.clone(), bytes: self.bytes, place }
+        LogBlock { head: self.head.clone(), place: BlockPlace::File(path), ..*self }
+    }
+
+    /// Its bytes, unless it is on disk.
+    pub(super) fn in_memory(&self) -> Option<&[u8]> {
+        if let BlockPlace::Memory(bytes) = &self.place { Some(bytes) } else { None }
     }
 
     pub(super) fn is_in_memory(&self) -> bool {
-        matches!(self.place, BlockPlace::Memory { .. })
-    }
-
-    /// Writes the block if it is not on the disk. Returns its file.
-    pub(super) fn write(&self, files: &BlockFiles) -> io::Result<Option<PathBuf>> {
-        let BlockPlace::Memory { block, .. } = &self.place else { return Ok(None) };
-        files.keep(self.number, block).map(Some)
+        self.in_memory().is_some()
     }
 
     /// Removes its file, if it has one.
     pub(super) fn remove_file(&self) {
-        if let BlockPlace::File { path, .. } = &self.place {
+        if let BlockPlace::File(path) = &self.place {
             remove(path);
         }
     }
@@ -74,12 +75,15 @@ impl LogBlock {
     /// The block's content. `None` if it is not there any more.
     pub(super) fn content(&self) -> Option<SealedBlock<'_, ReadPart<'_>>> {
         let read: ReadPart<'_> = match &self.place {
-            BlockPlace::Memory { block, content_at } => Box::new(move |range| {
-                Some(block[*content_at..].get(range.start as usize..range.end as usize)?.to_vec())
+            BlockPlace::Memory(block) => Box::new(move |range| {
+                Some(block[self.content_at..].get(range.start as usize..range.end as usize)?.to_vec())
             }),
-            BlockPlace::File { path, content_at } => {
+            BlockPlace::File(path) => {
                 let file = File::open(path).ok()?;
-                Box::new(move |range| read_part(&file, content_at + range.start, range.end - range.start))
+                Box::new(move |range| {
+                    let mut bytes = vec![0; usize::try_from(range.end - range.start).ok()?];
+                    file.read_exact_at(&mut bytes, self.content_at as u64 + range.start).ok().map(|()| bytes)
+                })
             }
         };
         Some(SealedBlock { head: &self.head, read })
@@ -99,5 +103,12 @@ impl LogBlock {
             }
         }
         (!others.is_empty()).then(|| LogBlock::new(&others, self.number))
+    }
+}
+
+/// Removes the file of a block.
+pub(super) fn remove(path: &Path) {
+    if let Err(error) = fs::remove_file(path) {
+        tracing::warn!(file = %path.display(), %error, "queries that should go cannot be removed");
     }
 }

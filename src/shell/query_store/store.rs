@@ -1,26 +1,24 @@
 //! The thread that takes the answers, and the requests of users.
 
 use std::collections::HashMap;
-use std::path::PathBuf;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 use std::{io, thread};
 
-use parking_lot::Mutex;
+use parking_lot::{Mutex, MutexGuard};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use super::block_files::BlockFiles;
-use super::journal::{Journal, SETTLED_MS, Unwritten, count, find};
-use super::log_block::LogBlock;
+use super::journal::{Journal, SETTLED_MS, find};
 use super::settings::QuerySettings;
 use super::tap::{Consumer, NotedAnswer, QueryTap};
 use crate::host::{spawn_blocking, wall_ms};
 use crate::metrics::Metrics;
 use crate::ports::{DeviceLookup, Published};
 use crate::querylog::{
-    Exclusions, FoundQueries, GapCause, KeptSpan, NodeFigures, PolicyHits, QuerySearch, add_policy_hits,
+    Exclusions, Figures, FoundQueries, GapCause, KeptSpan, NodeFigures, PolicyHits, QuerySearch, add_policy_hits,
 };
 
 /// How long answers wait, so that many are taken at once.
@@ -75,8 +73,7 @@ impl QueryStore {
         let exclusions = Exclusions::new(&settings.ignored_clients, &settings.ignored_names);
         // A write that is under way would bring back what is removed here.
         let _writing = self.writing.lock();
-        let mut journal = self.journal.lock();
-        self.collect(&mut journal);
+        let mut journal = self.collect();
         *self.exclusions.lock() = exclusions;
         let (before, is_on) = (&journal.settings, settings.is_on());
         self.taker.is_on.store(is_on, Ordering::Relaxed);
@@ -106,8 +103,9 @@ impl QueryStore {
         tap
     }
 
-    /// Takes the answers that wait.
-    fn collect(&self, journal: &mut Journal) {
+    /// Locks the journal, and adds the answers that wait.
+    fn collect(&self) -> MutexGuard<'_, Journal> {
+        let mut journal = self.journal.lock();
         let taps = self.taps.lock().clone();
         // Each tap continues with the memory of the one before.
         let (now_ms, mut answers) = (wall_ms(), std::mem::take(&mut journal.spare));
@@ -123,6 +121,7 @@ impl QueryStore {
         answers.shrink_to(KEPT_CAPACITY);
         journal.spare = answers;
         journal.add_upstreams(self.metrics.upstream_times.take());
+        journal
     }
 
     /// Resolves the device names among the ignored clients with these zones.
@@ -158,19 +157,17 @@ impl QueryStore {
 
     /// Finds queries. This reads files, and blocks the thread.
     pub fn search(&self, wanted: &QuerySearch) -> FoundQueries {
-        let (begun, span, wanted) = {
-            let mut journal = self.journal.lock();
-            self.collect(&mut journal);
-            let span = self.span(&journal);
-            let until_ms = if wanted.is_settled { span.now_ms.saturating_sub(SETTLED_MS) } else { span.now_ms + 1 };
-            let wanted = QuerySearch {
-                from_ms: wanted.from_ms.max(journal.oldest_ms(span.now_ms)),
-                // A caller that polls again at once already has everything up to the start.
-                until_ms: wanted.until_ms.min(until_ms).max(wanted.from_ms),
-                ..wanted.clone()
-            };
-            (journal.begin_search(&wanted), span, wanted)
+        let journal = self.collect();
+        let span = self.span(&journal);
+        let until_ms = if wanted.is_settled { span.now_ms.saturating_sub(SETTLED_MS) } else { span.now_ms + 1 };
+        let wanted = QuerySearch {
+            from_ms: wanted.from_ms.max(journal.oldest_ms(span.now_ms)),
+            // A caller that polls again at once already has everything up to the start.
+            until_ms: wanted.until_ms.min(until_ms).max(wanted.from_ms),
+            ..wanted.clone()
         };
+        let begun = journal.begin_search(&wanted);
+        drop(journal);
         find(begun, &wanted, span)
     }
 
@@ -182,28 +179,33 @@ impl QueryStore {
 
     /// Statistics of the queries that a search would find. Unless that is all of its time, this reads files and blocks the thread.
     pub fn figures(&self, wanted: &QuerySearch) -> NodeFigures {
-        let mut journal = self.journal.lock();
-        self.collect(&mut journal);
+        let mut journal = self.collect();
         let kept = self.span(&journal);
         // Queries from when the clock was ahead do not count yet.
         let (from_ms, until_ms) = (wanted.from_ms, wanted.until_ms.min(wall_ms() + 1));
         let (sum, traffic) = if wanted.is_about_all() {
             journal.figures(wall_ms()).between(from_ms, until_ms)
         } else {
-            let begun = journal.begin_figures(wanted);
+            let (mut figures, blocks) = (Figures::default(), journal.sealed.clone());
+            figures.add_found(&journal.open, wanted).expect("a block in memory can be read");
             drop(journal);
-            count(begun, wanted).between(from_ms, until_ms)
+            for content in blocks.iter().filter_map(|block| block.content()) {
+                // Searches omit an unreadable block too.
+                let _ = figures.add_found(&content, wanted);
+            }
+            figures.between(from_ms, until_ms)
         };
         NodeFigures { sum, traffic, kept }
     }
 
     /// The queries since a time that each policy zone has blocked or rewritten. This reads files and blocks the thread.
     pub fn policy_hits(&self, from_ms: u64) -> PolicyHits {
-        let mut journal = self.journal.lock();
-        self.collect(&mut journal);
-        let (mut hits, blocks) = journal.begin_hits(from_ms);
+        let journal = self.collect();
+        let (mut hits, blocks) = (PolicyHits::new(), journal.sealed.clone());
+        add_policy_hits(&mut hits, &journal.open, from_ms).expect("a block in memory can be read");
         drop(journal);
-        for content in blocks.iter().filter_map(|block| block.content()) {
+        let recent = blocks.iter().filter(|block| block.head.span.last_ms >= from_ms);
+        for content in recent.filter_map(|block| block.content()) {
             // Searches omit an unreadable block too.
             let _ = add_policy_hits(&mut hits, &content, from_ms);
         }
@@ -217,11 +219,7 @@ impl QueryStore {
 
     fn write_new(&self, with_stats: bool) {
         let _writing = self.writing.lock();
-        let unwritten = {
-            let mut journal = self.journal.lock();
-            self.collect(&mut journal);
-            journal.tidy(wall_ms(), Instant::now(), with_stats)
-        };
+        let unwritten = self.collect().tidy(wall_ms(), Instant::now(), with_stats);
         let Some(unwritten) = unwritten else { return };
         let (written, result) = unwritten.write();
         let mut journal = self.journal.lock();
@@ -261,11 +259,7 @@ fn keep(taker: &Consumer, store: &Weak<QueryStore>) {
         // It ends earlier if many have come.
         thread::park_timeout(COLLECT_EVERY);
         let Some(store) = store.upgrade() else { return };
-        let has_block = {
-            let mut journal = store.journal.lock();
-            store.collect(&mut journal);
-            journal.has_unwritten_block()
-        };
+        let has_block = store.collect().has_unwritten_block();
         let now_ms = wall_ms();
         let pause = match has_block {
             true if store.problem.lock().is_none() => Duration::ZERO,
@@ -282,27 +276,5 @@ fn keep(taker: &Consumer, store: &Weak<QueryStore>) {
 impl Drop for QueryStore {
     fn drop(&mut self) {
         self.taker.wake();
-    }
-}
-
-impl Unwritten {
-    /// Writes everything, the oldest first. Returns the blocks that are on the disk.
-    pub(super) fn write(self) -> (Vec<(Arc<LogBlock>, PathBuf)>, io::Result<()>) {
-        let mut written = Vec::new();
-        for block in &self.blocks {
-            match block.write(&self.files) {
-                Ok(path) => written.extend(path.map(|path| (Arc::clone(block), path))),
-                Err(error) => return (written, Err(error)),
-            }
-        }
-        let open = self.open.map_or_else(
-            || {
-                self.files.forget_open();
-                Ok(())
-            },
-            |open| self.files.keep_open(&open),
-        );
-        let figures = || self.figures.map_or(Ok(()), |figures| self.files.keep_figures(&figures));
-        (written, open.and_then(|()| figures()).and_then(|()| self.files.keep_clock(self.trusted_ms)))
     }
 }
