@@ -42,7 +42,7 @@ pub struct AskReport {
 }
 
 /// The answer of one member.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct MemberAnswer {
     /// The member's name.
     pub node: String,
@@ -120,14 +120,8 @@ pub(crate) async fn ask(
     answers.sort_by(|a, b| a.node.cmp(&b.node));
     let is_same = answers.windows(2).all(|pair| pair[0].is_like(&pair[1]));
     let down = node_status.missing().map(|member| member.name.clone()).collect();
-    Ok(Json(AskReport {
-        name,
-        rtype: rtype.to_string(),
-        answers,
-        is_same,
-        down,
-        view: shared.zones_for(client).view().cloned(),
-    }))
+    let view = shared.zones_for(client).view().cloned();
+    Ok(Json(AskReport { name, rtype: rtype.to_string(), answers, is_same, down, view }))
 }
 
 impl MemberAnswer {
@@ -149,16 +143,7 @@ impl MemberAnswer {
 
 pub(super) fn read(node: String, answer: OwnAnswer) -> MemberAnswer {
     let took_us = answer.took_us;
-    let failed = |error: String| MemberAnswer {
-        node: node.clone(),
-        rcode: None,
-        authoritative: false,
-        records: Vec::new(),
-        took_us,
-        error: Some(error),
-        blocked_by: None,
-        reason: None,
-    };
+    let failed = |error| MemberAnswer { node: node.clone(), took_us, error: Some(error), ..MemberAnswer::default() };
     let message = match answer.message {
         Ok(message) => message,
         Err(reason) => return failed(reason),

@@ -1,9 +1,11 @@
 //! `grapevine ask` and `grapevine explain`: how a name is answered, on every node, and why.
 
+use serde::de::DeserializeOwned;
+
 use super::ask::{ASK, AskReport, MemberAnswer};
 use super::steps::{EXPLAIN, ExplainReport};
+use crate::admin::ApiRequest;
 use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, WIDTH, ask, wrap};
-use crate::client::ControlClient;
 use crate::features::blocking::client_of_group;
 use crate::features::checks::render_check;
 use crate::features::history::origin_of;
@@ -35,18 +37,15 @@ pub(crate) struct AskArgs {
     json: JsonArgs,
 }
 
-/// Explains a response: the zone, wildcard or delegation, the authors of the records, and whether they were cached
-#[derive(clap::Args, Debug)]
-pub(crate) struct ExplainArgs {
-    #[command(flatten)]
-    question: AskArgs,
-}
-
 impl AskArgs {
-    /// The client whose answer is wanted. Without one it is this machine.
-    fn client(&self, control: &ControlClient) -> Result<Option<String>, CommandFailure> {
-        let of_group = |group: &str| client_of_group(control, group).map(|client| Some(client.to_string()));
-        self.group.as_deref().map_or_else(|| Ok(self.client.clone()), of_group)
+    /// Sends a request about the query. Without a client or a group, the client is this machine.
+    fn send<A: DeserializeOwned>(&self, request: ApiRequest<(), A>) -> Result<A, CommandFailure> {
+        let control = self.control.client()?;
+        let client = match &self.group {
+            Some(group) => Some(client_of_group(&control, group)?.to_string()),
+            None => self.client.clone(),
+        };
+        ask(control.send(request.of(&self.name).query("type", self.rtype).maybe("client", client)))
     }
 
     /// The command that explains the answer.
@@ -58,19 +57,13 @@ impl AskArgs {
 }
 
 pub(crate) fn run(args: &AskArgs) -> Result<Exit, CommandFailure> {
-    let control = args.control.client()?;
-    let report =
-        ask(control
-            .send(ASK.of(&args.name).query("type", args.rtype).maybe("client", args.client(&control)?.as_deref())))?;
+    let report = args.send(ASK)?;
     args.json.print(&report, || render(&report, &args.explaining()))?;
     Ok(if report.is_same { Exit::Ok } else { Exit::No })
 }
 
-pub(crate) fn explain(args: &ExplainArgs) -> Result<Exit, CommandFailure> {
-    let args = &args.question;
-    let control = args.control.client()?;
-    let report = ask(control
-        .send(EXPLAIN.of(&args.name).query("type", args.rtype).maybe("client", args.client(&control)?.as_deref())))?;
+pub(crate) fn explain(args: &AskArgs) -> Result<Exit, CommandFailure> {
+    let report = args.send(EXPLAIN)?;
     args.json.print(&report, || render_steps(&report, args.rtype))?;
     Ok(Exit::Ok)
 }

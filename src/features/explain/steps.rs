@@ -25,8 +25,6 @@ use crate::resolution::CachedAnswer;
 use crate::serve::ClientAnswers;
 use crate::zone::{Name, RecordType, ViewName, ZoneSet, service_target};
 
-/// The effect of a rule after which clients get the real answer.
-const ALLOWED: &str = "allowed";
 /// The reason for a caller without the permission to read settings and blocking.
 const WITHHELD: &str =
     "no public zone of this cluster has it; a token with the scope `read` shows how it is resolved or blocked";
@@ -93,13 +91,6 @@ pub struct StepRule {
     pub schedule: Option<Schedule>,
 }
 
-impl StepRule {
-    /// Whether clients do not get the real answer.
-    pub fn blocks(&self) -> bool {
-        self.effect != ALLOWED
-    }
-}
-
 pub(crate) const EXPLAIN: ApiRequest<(), ExplainReport> = get("/v1/explain/{name}", "Explain the answer for a name");
 
 /// Explains the answer of this node.
@@ -128,14 +119,15 @@ pub(crate) async fn explain(
                     format!("the zone does not have the name, but {}", local_reason(&source).unwrap_or_default());
             }
             _ if is_withheld => {
-                steps.push(OutsideStep { name, why: WITHHELD.to_owned(), rule: None }.into());
+                steps.push(outside_step(name, WITHHELD.to_owned(), None));
                 break;
             }
             (StepSource::Zone(found), _) => steps.push(shared.own_step(&caller, &served, name, found, rtype).await?),
             (source, _) => {
                 let is_first = first_outside.is_none();
                 first_outside.get_or_insert_with(|| name.clone());
-                steps.push(shared.outside_step(name, source, rtype, client, is_first).into());
+                let (why, rule) = shared.outside_reason(&name, source, rtype, client, is_first);
+                steps.push(outside_step(name, why, rule));
             }
         }
     }
@@ -150,25 +142,17 @@ pub(crate) async fn explain(
 }
 
 /// A step to a name that no zone of the cluster has.
-struct OutsideStep {
-    name: Name,
-    why: String,
-    rule: Option<PolicyRule>,
-}
-
-impl From<OutsideStep> for ExplainStep {
-    fn from(OutsideStep { name, why, rule }: OutsideStep) -> ExplainStep {
-        let rule = rule.map(|PolicyRule { zone, rule, effect, hours, device }| {
-            let effect = match effect {
-                PolicyEffect::Allowed => ALLOWED,
-                PolicyEffect::Blocked | PolicyEffect::Canary => "blocked",
-                PolicyEffect::Replaced => "replaced",
-            };
-            let (list, group, schedule) = (list_of(&zone), group_of(&zone), hours.map(Hours::to_schedule));
-            StepRule { zone, rule, effect: effect.to_owned(), list, group, device, schedule }
-        });
-        ExplainStep { name, zone: None, serial: None, why, records: Vec::new(), rule, checks: Vec::new() }
-    }
+fn outside_step(name: Name, why: String, rule: Option<PolicyRule>) -> ExplainStep {
+    let rule = rule.map(|PolicyRule { zone, rule, effect, hours, device }| {
+        let effect = match effect {
+            PolicyEffect::Allowed => "allowed",
+            PolicyEffect::Blocked | PolicyEffect::Canary => "blocked",
+            PolicyEffect::Replaced => "replaced",
+        };
+        let (list, group, schedule) = (list_of(&zone), group_of(&zone), hours.map(Hours::to_schedule));
+        StepRule { zone, rule, effect: effect.to_owned(), list, group, device, schedule }
+    });
+    ExplainStep { name, zone: None, serial: None, why, records: Vec::new(), rule, checks: Vec::new() }
 }
 
 /// The local rule that answers a query, if one does.
@@ -205,7 +189,7 @@ impl ExplainFeature {
             source => {
                 let is_own = || self.resolver.get().is_some_and(|it| it.reason_for_own_answer(name, rtype).is_some());
                 let is_resolved = matches!(source, StepSource::Resolver { .. }) && !is_own();
-                let OutsideStep { why, rule, .. } = self.outside_step(name.clone(), source, rtype, client, true);
+                let (why, rule) = self.outside_reason(name, source, rtype, client, true);
                 PresentReason { why, rule, is_resolved }
             }
         }
@@ -285,22 +269,22 @@ impl ExplainFeature {
         (!alias_addresses(zone, &alias).is_empty()).then_some(alias.target)
     }
 
-    /// A step that no records of the cluster's zones decide. All but the first are CNAME targets.
-    fn outside_step(
+    /// The reason and the rule for a step that no records of the cluster's zones decide. All but the first are CNAME targets.
+    fn outside_reason(
         &self,
-        name: Name,
+        name: &Name,
         source: StepSource,
         rtype: RecordType,
         client: Option<IpAddr>,
         is_first: bool,
-    ) -> OutsideStep {
+    ) -> (String, Option<PolicyRule>) {
         let place = if is_first { "no zone of this cluster has it" } else { "an alias leads here" };
         let resolver = self.resolver.get();
-        let own = || resolver.as_ref()?.reason_for_own_answer(&name, rtype).filter(|_| is_first).map(str::to_owned);
+        let own = || resolver.as_ref()?.reason_for_own_answer(name, rtype).filter(|_| is_first).map(str::to_owned);
         let why = match (&source, local_reason(&source)) {
             (_, Some(local)) => format!("{place}, and {local}"),
             (StepSource::ClosedZone(zone), _) => format!("it is in the zone {zone}, which gives this client no answer"),
-            (StepSource::Rule(rule), _) => format!("{place}, and {}", reason(&name, rule)),
+            (StepSource::Rule(rule), _) => format!("{place}, and {}", reason(name, rule)),
             (StepSource::Resolver { is_paused }, _) => match own() {
                 Some(own) => format!("{place}, and {own}"),
                 None if !is_first => place.to_owned(),
@@ -316,7 +300,7 @@ impl ExplainFeature {
                 None => format!("{place}, and no upstream resolver is configured"),
             },
         };
-        OutsideStep { name, why, rule: if let StepSource::Rule(rule) = source { Some(rule) } else { None } }
+        (why, if let StepSource::Rule(rule) = source { Some(rule) } else { None })
     }
 
     /// The served records of an RRset with the edits that they come from.
