@@ -12,10 +12,10 @@ use serde::{Deserialize, Serialize};
 use super::messages::reason;
 use super::state::{BlockingFeature, Ctx};
 use crate::admin::api_request::{ApiRequest, post_body};
-use crate::admin::{ApiError, ErrorCode, Remedy, parse_origin, read};
+use crate::admin::{ApiError, ErrorCode, parse_origin, read};
 use crate::blocking::{
-    BlockingChange, BlockingRefusal, GroupClients, Hours, ListPurpose, POLICY_ZONE, RuleScope, Schedule, Subject,
-    checked_source, group_of, group_origin, is_generated,
+    BlockingChange, GroupClients, Hours, ListPurpose, POLICY_ZONE, RuleScope, Schedule, Subject, checked_source,
+    group_of, group_origin, is_generated,
 };
 use crate::cluster::blocking;
 use crate::devices::DeviceIndex;
@@ -237,34 +237,7 @@ impl BlockingFeature {
         };
         Ok(BlockingChange::SetGroup { name, clients, exempt, moves_clients })
     }
-}
 
-impl ListRequest {
-    pub(crate) fn change(self) -> Result<BlockingChange, ApiError> {
-        let ListRequest { name, source, allow, groups, hours } = self;
-        let hours = hours.as_ref().map(Schedule::read).transpose().map_err(bad)?;
-        let purpose = if allow { ListPurpose::Allow } else { ListPurpose::Block };
-        Ok(BlockingChange::SetList { name, source: checked_source(&source).map_err(bad)?, purpose, groups, hours })
-    }
-}
-
-impl NamesRequest {
-    pub(crate) fn hours(&self) -> Result<Option<Hours>, ApiError> {
-        self.hours.as_ref().map(Schedule::read).transpose().map_err(bad)
-    }
-
-    pub(crate) async fn subjects(self) -> Result<Vec<Subject>, ApiError> {
-        let read = |text: &String| Subject::read(text).map_err(|advice| bad(format!("{text:?}: {advice}")));
-        // Each expression takes time.
-        blocking(move || self.names.iter().map(read).collect()).await?
-    }
-}
-
-pub(super) fn bad(reason: impl std::fmt::Display) -> ApiError {
-    ApiError::new(StatusCode::BAD_REQUEST, reason.to_string())
-}
-
-impl BlockingFeature {
     /// The clients that a policy zone applies to.
     pub(super) fn place(&self, origin: Name) -> RuleScope {
         if origin.to_string() == POLICY_ZONE {
@@ -286,18 +259,6 @@ impl BlockingFeature {
             return Err(bad("a rule for a device cannot also have a group or another policy zone"));
         }
         self.devices.rule_client(device).map(RuleScope::Device)
-    }
-
-    /// The policy zone for these clients. A group must exist.
-    pub(super) fn zone_at(&self, place: &RuleScope) -> Result<Name, ApiError> {
-        let change = BlockingChange::Names { place: place.clone(), names: Vec::new(), action: None, hours: None };
-        if let RuleScope::Group(group) = place
-            && self.cluster.zones.load().state().blocking().group(group).is_none()
-        {
-            let message = BlockingRefusal::NoGroup(group.clone()).with_remedy();
-            return Err(ApiError::new(StatusCode::CONFLICT, message));
-        }
-        Ok(change.zone())
     }
 
     async fn change_names(
@@ -335,4 +296,29 @@ impl BlockingFeature {
     async fn change_blocking(&self, change: BlockingChange, by: Requester) -> EditedResponse {
         respond(self.transactions.commit_blocking(by, change, Vec::new()).await?)
     }
+}
+
+impl ListRequest {
+    pub(crate) fn change(self) -> Result<BlockingChange, ApiError> {
+        let ListRequest { name, source, allow, groups, hours } = self;
+        let hours = hours.as_ref().map(Schedule::read).transpose().map_err(bad)?;
+        let purpose = if allow { ListPurpose::Allow } else { ListPurpose::Block };
+        Ok(BlockingChange::SetList { name, source: checked_source(&source).map_err(bad)?, purpose, groups, hours })
+    }
+}
+
+impl NamesRequest {
+    pub(crate) fn hours(&self) -> Result<Option<Hours>, ApiError> {
+        self.hours.as_ref().map(Schedule::read).transpose().map_err(bad)
+    }
+
+    pub(crate) async fn subjects(self) -> Result<Vec<Subject>, ApiError> {
+        let read = |text: &String| Subject::read(text).map_err(|advice| bad(format!("{text:?}: {advice}")));
+        // Each expression takes time.
+        blocking(move || self.names.iter().map(read).collect()).await?
+    }
+}
+
+pub(super) fn bad(reason: impl std::fmt::Display) -> ApiError {
+    ApiError::new(StatusCode::BAD_REQUEST, reason.to_string())
 }

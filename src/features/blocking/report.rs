@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::{Path, State};
+use axum::http::StatusCode;
 use axum::response::Response;
 use ipnet::IpNet;
 use serde::{Deserialize, Serialize, Serializer};
@@ -13,19 +14,17 @@ use serde::{Deserialize, Serialize, Serializer};
 use super::messages::with_remedy;
 use super::state::{BlockingFeature, Ctx};
 use crate::admin::api_request::{ApiRequest, get};
-use crate::admin::{ApiError, Caller, JSON, Needs, parse_origin, streamed};
-use crate::blocking::filter_url;
+use crate::admin::{ApiError, Caller, JSON, Needs, Remedy, parse_origin, streamed};
 use crate::blocking::{
-    Blocking, GroupMember, Hours, ListPurpose, ListState, ListedName, RuleEffect, Schedule, Subject, device_rules,
-    filter_of, listed_names, policy_zone, rule_count,
+    Blocking, BlockingRefusal, GroupMember, Hours, ListPurpose, ListState, ListedName, RuleEffect, RuleScope, Schedule,
+    Subject, device_rules, filter_of, filter_url, listed_names, policy_zone, rule_count,
 };
 use crate::cluster::versions;
 use crate::encryption::without_secrets;
 use crate::features::local::answered_owner;
-use crate::transaction::pauses_message;
-
 use crate::host::wall_ms;
 use crate::tables::IgnoredRecord;
+use crate::transaction::pauses_message;
 use crate::zone::Name;
 
 /// The blocking configuration, without the names.
@@ -252,8 +251,12 @@ pub(crate) async fn names(
     caller: Caller,
     Path(origin): Path<String>,
 ) -> Result<Response, ApiError> {
-    let place = shared.place(parse_origin(&origin)?);
-    let (origin, zones) = (shared.zone_at(&place)?, Arc::clone(&shared.cluster.zones.load()));
+    let (origin, zones) = (parse_origin(&origin)?, Arc::clone(&shared.cluster.zones.load()));
+    if let RuleScope::Group(group) = shared.place(origin.clone())
+        && zones.state().blocking().group(&group).is_none()
+    {
+        return Err(ApiError::new(StatusCode::CONFLICT, BlockingRefusal::NoGroup(group).with_remedy()));
+    }
     let local = caller.may(Needs::PolicyReader, None).then(|| shared.answers.server_without_devices().local);
     streamed(JSON, move |out| {
         let reports = zones.get(&origin).into_iter().flat_map(|zone| listed_names(zone)).map(|rule| {

@@ -3,8 +3,8 @@
 use std::path::Path;
 
 use super::hours::HoursArgs;
-use super::policy_zone::read;
-use crate::blocking::checked_source;
+use super::policy_zone::{read, send_change};
+use crate::blocking::{checked_source, file_of};
 use crate::cli::{
     Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, ShowArgs, TextTable, ago, ask, change_policy, print,
     print_json, print_policy_change,
@@ -96,10 +96,10 @@ pub(crate) struct CheckArgs {
 pub(crate) fn run(command: &BlocklistCommand) -> Result<Exit, CommandFailure> {
     match command {
         BlocklistCommand::Add(args) => add(args),
-        BlocklistCommand::Refresh(args) => refresh(args),
+        BlocklistCommand::Refresh(args) => send_change(&args.control, REFRESH_LISTS.with(&args.names)),
         BlocklistCommand::Disable(args) => switch(args, false),
         BlocklistCommand::Enable(args) => switch(args, true),
-        BlocklistCommand::Remove(args) => remove(args),
+        BlocklistCommand::Remove(args) => send_change(&args.control, REMOVE_LIST.with(&args.name)),
         BlocklistCommand::List(args) => list(args),
         BlocklistCommand::Show(args) => {
             let list = args.select(read(&args.control.client()?)?.lists, |list| Some(&list.name));
@@ -129,27 +129,11 @@ fn add(args: &AddArgs) -> Result<Exit, CommandFailure> {
     let (client, hours) = (args.control.client()?, args.hours.request()?);
     let (name, groups) = (args.name.clone(), args.group.clone());
     let request = ListRequest { name, source: source_of(&args.source, &client)?, allow: args.allow, groups, hours };
-    print_policy_change(&change_policy(&client, SET_LIST.with(&request))?)?;
-    Ok(Exit::Ok)
-}
-
-fn refresh(args: &RefreshArgs) -> Result<Exit, CommandFailure> {
-    let client = args.control.client()?;
-    print_policy_change(&change_policy(&client, REFRESH_LISTS.with(&args.names))?)?;
-    Ok(Exit::Ok)
+    print_policy_change(&change_policy(&client, SET_LIST.with(&request))?)
 }
 
 fn switch(args: &NameArgs, enabled: bool) -> Result<Exit, CommandFailure> {
-    print_policy_change(&change_policy(
-        &args.control.client()?,
-        SWITCH_LIST.with(&SwitchList { name: args.name.clone(), enabled }),
-    )?)
-}
-
-fn remove(args: &NameArgs) -> Result<Exit, CommandFailure> {
-    let client = args.control.client()?;
-    print_policy_change(&change_policy(&client, REMOVE_LIST.with(&args.name))?)?;
-    Ok(Exit::Ok)
+    send_change(&args.control, SWITCH_LIST.with(&SwitchList { name: args.name.clone(), enabled }))
 }
 
 fn check(args: &CheckArgs) -> Result<Exit, CommandFailure> {
@@ -172,10 +156,10 @@ fn subscribed_source(args: &CheckArgs) -> Result<String, CommandFailure> {
     }
     // The node says why it cannot read a URL.
     let source = ask(client.send(LIST_URL.of(&name)))?;
-    match source.strip_prefix("file://").and_then(|file| file.split_once('/')) {
-        Some((node, path)) if ask(client.send(STATUS))?.node_status.name == node => Ok(format!("/{path}")),
+    match file_of(&source) {
+        Some((node, path)) if ask(client.send(STATUS))?.node_status.name == node => Ok(path.to_owned()),
         Some((node, path)) => {
-            Err(CommandFailure::say(Exit::No, format!("the list is the file /{path} on {node}; run it there")))
+            Err(CommandFailure::say(Exit::No, format!("the list is the file {path} on {node}; run it there")))
         }
         None => Ok(source),
     }

@@ -3,11 +3,11 @@
 use anyhow::anyhow;
 use ipnet::IpNet;
 
-use super::policy_zone::read;
+use super::policy_zone::{read, send_change};
 use crate::blocking::GroupMember;
 use crate::cli::{
     Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, ShowArgs, TextTable, ask_policy, change_policy, change_set,
-    print, print_json, print_policy_change, print_set,
+    print, print_policy_change, print_set,
 };
 use crate::features::blocking::change::{GroupRequest, REMOVE_GROUP, SET_GROUP};
 use crate::features::blocking::report::{GroupReport, ListReport};
@@ -85,40 +85,31 @@ fn read_client(text: &str) -> anyhow::Result<String> {
 }
 
 pub(crate) fn run(command: &GroupCommand) -> Result<Exit, CommandFailure> {
+    let unchanged = |name: &str| GroupRequest {
+        name: name.to_owned(),
+        clients: None,
+        add: Vec::new(),
+        remove: Vec::new(),
+        exempt: None,
+    };
     match command {
-        GroupCommand::Set(args) => set(args),
-        GroupCommand::Add(args) => change_clients(&args.control, &args.name, &args.clients, &[]),
+        GroupCommand::Set(GroupSetArgs { name, clients, exempt, control }) => {
+            let request = GroupRequest { clients: Some(clients.clone()), exempt: Some(*exempt), ..unchanged(name) };
+            send_change(control, SET_GROUP.with(&request))
+        }
+        GroupCommand::Add(GroupAddArgs { name, clients, control }) => {
+            send_change(control, SET_GROUP.with(&GroupRequest { add: clients.clone(), ..unchanged(name) }))
+        }
         GroupCommand::Remove(args) if args.clients.is_empty() => remove(args),
-        GroupCommand::Remove(args) => change_clients(&args.control, &args.name, &[], &args.clients),
+        GroupCommand::Remove(GroupRemoveArgs { name, clients, control, .. }) => {
+            send_change(control, SET_GROUP.with(&GroupRequest { remove: clients.clone(), ..unchanged(name) }))
+        }
         GroupCommand::List(args) => list(args),
         GroupCommand::Show(args) => {
             let group = args.select(read(&args.control.client()?)?.groups, |group| Some(&group.name));
             args.print("group", group, |group| render(&[group]))
         }
     }
-}
-
-fn set(args: &GroupSetArgs) -> Result<Exit, CommandFailure> {
-    let client = args.control.client()?;
-    let request = GroupRequest {
-        name: args.name.clone(),
-        clients: Some(args.clients.clone()),
-        add: Vec::new(),
-        remove: Vec::new(),
-        exempt: Some(args.exempt),
-    };
-    print_policy_change(&change_policy(&client, SET_GROUP.with(&request))?)
-}
-
-fn change_clients(
-    control: &ControlArgs,
-    name: &str,
-    add: &[String],
-    remove: &[String],
-) -> Result<Exit, CommandFailure> {
-    let (add, remove) = (add.to_vec(), remove.to_vec());
-    let request = GroupRequest { name: name.to_owned(), clients: None, add, remove, exempt: None };
-    print_policy_change(&change_policy(&control.client()?, SET_GROUP.with(&request))?)
 }
 
 fn remove(args: &GroupRemoveArgs) -> Result<Exit, CommandFailure> {
@@ -138,13 +129,10 @@ fn remove(args: &GroupRemoveArgs) -> Result<Exit, CommandFailure> {
 
 fn list(args: &GroupListArgs) -> Result<Exit, CommandFailure> {
     let groups = read(&args.control.client()?)?.groups;
-    if args.json.json {
-        print_json(&groups)?;
-    } else if groups.is_empty() {
-        print("no groups; create one with `grapevine group add NAME DEVICE`\n")?;
-    } else {
-        print(&render(&groups))?;
-    }
+    args.json.print(&groups, || match &groups[..] {
+        [] => "no groups; create one with `grapevine group add NAME DEVICE`\n".to_owned(),
+        groups => render(groups),
+    })?;
     Ok(Exit::Ok)
 }
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use anyhow::bail;
 
-use super::policy_zone::{GroupArg, read, zone_of_group};
+use super::policy_zone::{GroupArg, known_group, read, zone_of_group};
 use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, change_policy, print, print_json, show_policy_change};
 use crate::features::blocking::change::{PAUSE, PauseRequest};
 
@@ -40,12 +40,7 @@ pub(crate) fn run(args: &PauseArgs) -> Result<Exit, CommandFailure> {
     group.as_deref().map(zone_of_group).transpose()?;
     if args.time.is_none() && !args.end {
         let report = read(&client)?;
-        if let Some(group) =
-            group.filter(|group| !report.groups.iter().any(|known| known.name.eq_ignore_ascii_case(group)))
-        {
-            let message = format!("there is no group {group}; make it with `grapevine group set {group} ADDRESS...`");
-            return Err(CommandFailure::say(Exit::No, message));
-        }
+        group.map(|group| known_group(&report, &group)).transpose()?;
         if args.json.json {
             let too_old = || CommandFailure::say(Exit::Refused, "this node is too old for `pause --json`; upgrade it");
             print_json(&report.active_pauses.ok_or_else(too_old)?)?;

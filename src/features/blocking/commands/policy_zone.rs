@@ -1,12 +1,13 @@
-//! The groups that commands for blocking refer to.
+//! The requests and the groups that the commands for blocking share.
 
 use std::net::IpAddr;
 
-use crate::cli::{CommandFailure, Exit, ask};
+use crate::admin::{ApiCall, Remedy};
+use crate::blocking::{BlockingRefusal, check_short_name, group_origin};
+use crate::cli::{CommandFailure, ControlArgs, Exit, ask, change_policy, print_policy_change};
 use crate::client::ControlClient;
-use crate::features::blocking::report::{BLOCKING, BlockingReport};
-
-use crate::blocking::{check_short_name, group_origin};
+use crate::features::blocking::report::{BLOCKING, BlockingReport, GroupReport};
+use crate::transaction::Edited;
 use crate::zone::Name;
 
 /// The group of clients that a command is about.
@@ -23,17 +24,26 @@ pub(super) fn zone_of_group(group: &str) -> Result<Name, CommandFailure> {
     Ok(group_origin(&group.to_ascii_lowercase()).expect("a short name is a label"))
 }
 
+/// The report about a group, which must exist.
+pub(super) fn known_group<'r>(report: &'r BlockingReport, group: &str) -> Result<&'r GroupReport, CommandFailure> {
+    let known = report.groups.iter().find(|known| known.name.eq_ignore_ascii_case(group));
+    known.ok_or_else(|| CommandFailure::say(Exit::No, BlockingRefusal::NoGroup(group.to_owned()).with_remedy()))
+}
+
 /// A client of a group, which must exist.
 pub(crate) fn client_of_group(client: &ControlClient, group: &str) -> Result<IpAddr, CommandFailure> {
     zone_of_group(group)?;
-    let known = read(client)?.groups.into_iter().find(|known| known.name.eq_ignore_ascii_case(group));
-    let missing = || format!("there is no group {group}; make it with `grapevine group set {group} ADDRESS...`");
-    let known = known.ok_or_else(|| CommandFailure::say(Exit::No, missing()))?;
+    let example = known_group(&read(client)?, group)?.example;
     let problem = || format!("all clients of the group {group} are in smaller networks of other groups");
-    known.example.ok_or_else(|| CommandFailure::say(Exit::No, problem()))
+    example.ok_or_else(|| CommandFailure::say(Exit::No, problem()))
 }
 
 /// Asks a node for the lists, the groups and the pauses.
 pub(super) fn read(client: &ControlClient) -> Result<BlockingReport, CommandFailure> {
     ask(client.send(BLOCKING))
+}
+
+/// Sends a change of blocking, and prints its outcome.
+pub(super) fn send_change(control: &ControlArgs, call: ApiCall<Edited>) -> Result<Exit, CommandFailure> {
+    print_policy_change(&change_policy(&control.client()?, call)?)
 }

@@ -1,6 +1,6 @@
 //! `grapevine cache`: shows and removes cached answers about names outside the cluster's zones.
 
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, print, print_json};
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs};
 use crate::features::resolver::handlers::{CACHED, FLUSH};
 use crate::resolution::{CachedAnswer, FlushReport};
 use crate::text::{asked_name, plural};
@@ -30,7 +30,7 @@ pub(crate) fn run(command: &CacheCommand) -> Result<Exit, CommandFailure> {
     match command {
         CacheCommand::Show(args) => {
             let answers = args.control.ask(CACHED.of(&args.name))?;
-            if args.json.json { print_json(&answers)? } else { print(&show(&args.name, &answers))? }
+            args.json.print(&answers, || show(&args.name, &answers))?;
         }
         CacheCommand::Flush(args) => {
             let report = args.control.ask(FLUSH.of(&args.name))?;
