@@ -6,6 +6,7 @@
 #[cfg(any(test, feature = "testing"))]
 pub mod golden;
 
+use bincode::config::{Config, standard};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -35,44 +36,40 @@ pub fn encode<T: Serialize>(message: &T) -> Vec<u8> {
 
 /// Appends a message to these bytes.
 pub fn encode_after<T: Serialize>(mut bytes: Vec<u8>, message: &T) -> Vec<u8> {
-    bincode::serde::encode_into_std_write(message, &mut bytes, bincode::config::standard())
+    bincode::serde::encode_into_std_write(message, &mut bytes, standard())
         .expect("messages hold no maps of unknown length and writing to memory does not fail");
     bytes
 }
 
 /// Decodes a message that fills `bytes` exactly.
 pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, DecodeError> {
-    match decode_prefix(bytes)? {
-        (message, used) if used == bytes.len() => Ok(message),
-        _ => Err(DecodeError("bytes left over at the end".to_owned())),
-    }
+    exactly(bytes, decode_prefix(bytes)?)
 }
 
 /// Decodes data of any size that this node has encoded and whose integrity was checked.
 pub fn decode_own<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, DecodeError> {
-    match bincode::serde::decode_from_slice(bytes, bincode::config::standard()) {
-        Ok((message, used)) if used == bytes.len() => Ok(message),
-        Ok(_) => Err(DecodeError("bytes left over at the end".to_owned())),
-        Err(error) => Err(DecodeError(error.to_string())),
-    }
+    exactly(bytes, decode_with(bytes, standard())?)
 }
 
 /// Decodes a message at the start of `bytes`, and returns the number of bytes read.
 pub fn decode_prefix<T: DeserializeOwned>(bytes: &[u8]) -> Result<(T, usize), DecodeError> {
-    let config = bincode::config::standard().with_limit::<MAX_DECODED>();
-    bincode::serde::decode_from_slice(bytes, config).map_err(|error| DecodeError(error.to_string()))
+    decode_with(bytes, standard().with_limit::<MAX_DECODED>())
 }
 
 /// Like [`decode_prefix`], for a datagram: at most [`MAX_DECODED_DATAGRAM`] bytes in memory.
 pub fn decode_datagram_prefix<T: DeserializeOwned>(bytes: &[u8]) -> Result<(T, usize), DecodeError> {
-    let config = bincode::config::standard().with_limit::<MAX_DECODED_DATAGRAM>();
-    bincode::serde::decode_from_slice(bytes, config).map_err(|error| DecodeError(error.to_string()))
+    decode_with(bytes, standard().with_limit::<MAX_DECODED_DATAGRAM>())
 }
 
 /// Like [`decode_datagram_prefix`], for a message that fills `bytes` exactly.
 pub fn decode_datagram<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, DecodeError> {
-    match decode_datagram_prefix(bytes)? {
-        (message, used) if used == bytes.len() => Ok(message),
-        _ => Err(DecodeError::new("bytes left over at the end")),
-    }
+    exactly(bytes, decode_datagram_prefix(bytes)?)
+}
+
+fn decode_with<T: DeserializeOwned>(bytes: &[u8], config: impl Config) -> Result<(T, usize), DecodeError> {
+    bincode::serde::decode_from_slice(bytes, config).map_err(|error| DecodeError(error.to_string()))
+}
+
+fn exactly<T>(bytes: &[u8], (message, used): (T, usize)) -> Result<T, DecodeError> {
+    if used == bytes.len() { Ok(message) } else { Err(DecodeError::new("bytes left over at the end")) }
 }

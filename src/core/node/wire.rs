@@ -160,7 +160,7 @@ impl Enclosed {
 }
 
 /// Why a message is not understood.
-#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[derive(Debug, thiserror::Error)]
 pub(super) enum WireError {
     /// The sender speaks another version of the protocol.
     #[error(
@@ -169,14 +169,8 @@ pub(super) enum WireError {
     )]
     Version(u8),
     /// It does not decode.
-    #[error("{0}")]
-    Malformed(String),
-}
-
-impl From<DecodeError> for WireError {
-    fn from(error: DecodeError) -> WireError {
-        WireError::Malformed(error.to_string())
-    }
+    #[error(transparent)]
+    Malformed(#[from] DecodeError),
 }
 
 /// A datagram about an edit that a client waits for.
@@ -202,14 +196,6 @@ pub(super) enum Confirmation {
         /// As asked.
         id: u64,
     },
-}
-
-impl Confirmation {
-    pub(super) fn from(&self) -> SocketAddr {
-        match self {
-            Confirmation::Ask { from, .. } | Confirmation::Kept { from, .. } => *from,
-        }
-    }
 }
 
 /// A request that a client waits for, or the answer.
@@ -246,9 +232,7 @@ pub(super) enum Datagram<'a> {
 }
 
 pub(super) fn extension_datagram(message: &Extension) -> Vec<u8> {
-    let mut bytes = vec![EXTENSION];
-    bytes.extend(codec::encode(message));
-    bytes
+    codec::encode_after(vec![EXTENSION], message)
 }
 
 /// The answer to a refused node. Every release logs a datagram of an unknown version.
@@ -262,28 +246,19 @@ pub(super) fn is_about_membership(datagram: &[u8]) -> bool {
 }
 
 pub(super) fn membership_datagram(payload: &[u8]) -> Vec<u8> {
-    let mut bytes = Vec::with_capacity(1 + payload.len());
-    bytes.push(PROTOCOL << KIND_BITS | MEMBERSHIP);
-    bytes.extend_from_slice(payload);
-    bytes
+    [&[PROTOCOL << KIND_BITS | MEMBERSHIP], payload].concat()
 }
 
 pub(super) fn gossip_datagram(gossip: &Gossip) -> Vec<u8> {
-    let mut bytes = vec![PROTOCOL << KIND_BITS | REPLICATION];
-    bytes.extend(codec::encode(gossip));
-    bytes
+    codec::encode_after(vec![PROTOCOL << KIND_BITS | REPLICATION], gossip)
 }
 
 pub(super) fn confirmation_datagram(message: &Confirmation) -> Vec<u8> {
-    let mut bytes = vec![PROTOCOL << KIND_BITS | CONFIRMATION];
-    bytes.extend(codec::encode(message));
-    bytes
+    codec::encode_after(vec![PROTOCOL << KIND_BITS | CONFIRMATION], message)
 }
 
 pub(super) fn question_datagram(message: &MemberQuestion) -> Vec<u8> {
-    let mut bytes = vec![PROTOCOL << KIND_BITS | QUESTION];
-    bytes.extend(codec::encode(message));
-    bytes
+    codec::encode_after(vec![PROTOCOL << KIND_BITS | QUESTION], message)
 }
 
 pub(super) fn parse_datagram(bytes: &[u8]) -> Result<Datagram<'_>, WireError> {

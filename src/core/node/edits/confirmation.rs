@@ -109,7 +109,7 @@ impl Edits {
         state: &mut NodeState,
         message: Confirmation,
     ) -> Option<SocketAddr> {
-        let from = message.from();
+        let (Confirmation::Ask { from, .. } | Confirmation::Kept { from, .. }) = message;
         if !state.is_member(from) {
             return None;
         }
