@@ -18,7 +18,7 @@ use crate::zone::{Name, Zone, ZoneSet};
 pub struct Ticket(pub u64);
 
 /// Identifies a request to a peer until its [`Event::Response`]. The node chooses it.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct RequestId(pub u64);
 
 impl RequestId {

@@ -17,7 +17,7 @@ use super::snapshot::Snapshot;
 use super::wire::WireError;
 use super::{Applied, CommandError, Effect, NodeConfig, RequestId, Severity, Ticket};
 use crate::clock::Now;
-use crate::membership::{LEVEL, LOWEST_LEVEL, Member, MemberEntry, Membership, Output};
+use crate::membership::{LEVEL, LOWEST_LEVEL, Member, Membership, Output};
 use crate::readiness::ReadinessHistory;
 use crate::replica::{ActorId, Changed, EditSource, Facts, IncarnationId, Replica, Write, ZoneReplica};
 use crate::tables::Tables;
@@ -111,13 +111,6 @@ impl NodeState {
     /// Calls into membership and executes its outputs, except for those that other parts must hear of.
     pub(super) fn with_membership<T>(&mut self, call: impl FnOnce(&mut Membership, Now, &mut Vec<Output>) -> T) -> T {
         self.with_swim(|swim, now, effects| swim.call(now, effects, call))
-    }
-
-    /// Adds the roster of another member.
-    pub(super) fn import_members(&mut self, entries: Vec<MemberEntry>) {
-        if self.with_membership(|membership, now, out| membership.import(entries, now, out)).is_err() {
-            self.out.push(Effect::Malformed);
-        }
     }
 
     /// Handles the due timers of membership.

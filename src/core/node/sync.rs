@@ -148,7 +148,7 @@ impl Synchronisation {
                 batches.partition(|(batch, _)| state.accepts(batch.incarnation));
             if !accepted.is_empty() {
                 let mut changed = Changed::default();
-                accepted.iter().for_each(|(batch, base)| changed.append(state.ingest_one(batch, *base)));
+                accepted.iter().for_each(|(batch, base)| changed.append(state.ingest(batch, *base)));
                 state.changes.push_back((changed, Some(from)));
             }
             if !refused.is_empty() {
@@ -203,18 +203,9 @@ impl Synchronisation {
 }
 
 impl NodeState {
-    /// Applies batches that a member sent, as one change. A batch that cannot be applied is kept out for good.
-    fn ingest(&mut self, batches: &[Enclosed]) -> Changed {
-        let mut changed = Changed::default();
-        for batch in batches {
-            let next = self.ingest_one(batch, None);
-            changed.append(next);
-        }
-        changed
-    }
-
-    /// `base` is there if the batch has shortened dependencies.
-    fn ingest_one(&mut self, batch: &Enclosed, base: Option<DepsBase>) -> Changed {
+    /// Applies a batch that a member sent. One that cannot be applied is kept out for good. `base` is there if the batch has
+    /// shortened dependencies.
+    fn ingest(&mut self, batch: &Enclosed, base: Option<DepsBase>) -> Changed {
         match batch.open() {
             Ok(mut batch) => {
                 if let Some(base) = base {

@@ -31,8 +31,9 @@ impl Synchronisation {
         let (mut given, mut bytes) = (Vec::new(), 0);
         for (incarnation, have) in wants {
             state.compare_version(*incarnation, have);
-            let next = self.lacking(state, *incarnation, have, is_upgraded);
-            let zone = state.replica.get(*incarnation).filter(|_| is_upgraded && matches!(next, Pulled::State { .. }));
+            let zone = state.replica.get(*incarnation);
+            let next = zone.map_or(Pulled::Gone, |zone| self.lacking(zone, have, is_upgraded));
+            let zone = zone.filter(|_| is_upgraded && matches!(next, Pulled::State { .. }));
             let log = zone.map(|zone| log_since(zone, have)).filter(|log| !log.is_empty()).map(Pulled::Log);
             bytes += log.iter().chain([&next]).map(Pulled::size).sum::<usize>();
             let goes_on = bytes < ENOUGH_BYTES && next.is_whole();
@@ -44,31 +45,19 @@ impl Synchronisation {
         Response::Pulled(given)
     }
 
-    fn lacking(
-        &mut self,
-        state: &NodeState,
-        incarnation: IncarnationId,
-        have: &VersionVector,
-        is_upgraded: bool,
-    ) -> Pulled {
-        match state.replica.get(incarnation) {
-            None => Pulled::Gone,
-            Some(zone) => match zone.delta(have) {
-                Some(batches) if is_sendable(&batches, is_upgraded) => Pulled::Batches {
-                    batches: batches.iter().map(|batch| Enclosed::new(batch)).collect(),
-                    points: zone.latest_points(POINTS_WITH_ZONE),
-                },
-                _ => self.transfers.offer(zone),
+    fn lacking(&mut self, zone: &ZoneReplica, have: &VersionVector, is_upgraded: bool) -> Pulled {
+        match zone.delta(have) {
+            Some(batches) if is_sendable(&batches, is_upgraded) => Pulled::Batches {
+                batches: batches.iter().map(|batch| Enclosed::new(batch)).collect(),
+                points: zone.latest_points(POINTS_WITH_ZONE),
             },
+            _ => self.transfers.offer(zone),
         }
     }
 
     /// The whole state of an incarnation, whatever the peer has.
     pub(in crate::node) fn whole_state(&mut self, state: &NodeState, incarnation: IncarnationId) -> Response {
-        Response::Pulled(vec![match state.replica.get(incarnation) {
-            None => Pulled::Gone,
-            Some(zone) => self.transfers.offer(zone),
-        }])
+        Response::Pulled(vec![state.replica.get(incarnation).map_or(Pulled::Gone, |zone| self.transfers.offer(zone))])
     }
 
     /// One more chunk of a state.

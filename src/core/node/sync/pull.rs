@@ -34,7 +34,7 @@ impl Synchronisation {
         let is_roster_wanted = known.is_roster_wanted;
         let is_small = state.membership.alive_count() <= SMALL_CLUSTER;
         let recently = self.sessions.roster_asked.is_some_and(|at| now < at + ROSTER_AGAIN);
-        let session = Session::new();
+        let session = Session::default();
         if is_roster_wanted && (is_small || !recently) {
             self.sessions.roster_asked = Some(now);
             let request = Request::Members(Box::new(state.swim.read(|membership| membership.digest())));
@@ -68,7 +68,6 @@ impl Synchronisation {
         request: Request,
     ) {
         let id = state.next_request();
-        self.sessions.note_request(id, to);
         session.request = id;
         session.ahead.clear();
         session.step = step;
@@ -99,16 +98,18 @@ impl Synchronisation {
 
     /// Keeps the chunks of an interrupted session, so that the next one resumes the transfer.
     pub(super) fn keep_partial(&mut self, session: Session) {
-        if let SessionStep::Chunks { incarnation, partial, repair: false } = session.step {
-            self.partials.put(incarnation, partial);
+        if let SessionStep::Chunks(partial @ Partial { is_repair: false, .. }) = session.step {
+            self.partials.put(partial);
         }
     }
 
     fn step(&mut self, state: &mut NodeState, peer: SocketAddr, mut session: Session, response: Response) {
-        match (std::mem::replace(&mut session.step, SessionStep::Roster), response) {
+        match (std::mem::take(&mut session.step), response) {
             (SessionStep::Roster, Response::Members(entries)) => {
                 self.peers.entry(peer).is_roster_wanted = false;
-                state.import_members(entries);
+                if state.with_membership(|membership, now, out| membership.import(entries, now, out)).is_err() {
+                    state.out.push(Effect::Malformed);
+                }
                 self.ask_for_summaries(state, peer, session);
             }
             (SessionStep::Summaries, Response::Same { served, initialised }) => {
@@ -127,20 +128,21 @@ impl Synchronisation {
             (SessionStep::Pull(wants), Response::Pulled(given)) => self.take_in(state, peer, session, wants, given),
             (SessionStep::Repair(incarnation), Response::Pulled(given)) => {
                 if let Some(Pulled::State { transfer, chunks, first, .. }) = given.into_iter().next() {
-                    match Partial::new(transfer, chunks, first, Vec::new()) {
-                        Ok(partial) => self.next_chunk(state, peer, session, incarnation, partial, true),
+                    match Partial::new(incarnation, transfer, chunks, first, Vec::new()) {
+                        Ok(mut partial) => {
+                            partial.is_repair = true;
+                            self.next_chunk(state, peer, session, partial);
+                        }
                         Err(error) => state.refuse_state(peer, &error),
                     }
                 }
             }
-            (SessionStep::Chunks { incarnation, mut partial, repair }, Response::Chunk(chunk)) => {
-                match partial.push(chunk) {
-                    Ok(()) => self.next_chunk(state, peer, session, incarnation, partial, repair),
-                    Err(error) => state.refuse_state(peer, &error),
-                }
-            }
+            (SessionStep::Chunks(mut partial), Response::Chunk(chunk)) => match partial.push(chunk) {
+                Ok(()) => self.next_chunk(state, peer, session, partial),
+                Err(error) => state.refuse_state(peer, &error),
+            },
             // The peer does not keep this state any more: begin anew.
-            (SessionStep::Chunks { incarnation, repair: false, .. }, Response::Gone) => {
+            (SessionStep::Chunks(Partial { incarnation, is_repair: false, .. }), Response::Gone) => {
                 self.pull(state, peer, session, vec![incarnation])
             }
             // The peer has deleted the zone, or sent an unexpected response. The next session begins anew.
@@ -173,13 +175,12 @@ impl Synchronisation {
                 }
                 Pulled::Gone => Vec::new(),
                 Pulled::Batches { batches, points } => {
-                    let next = state.ingest(&batches);
-                    changed.append(next);
+                    batches.iter().for_each(|batch| changed.append(state.ingest(batch, None)));
                     points
                 }
                 Pulled::State { transfer, chunks, first, points } => {
-                    match Partial::new(transfer, chunks, first, std::mem::take(&mut log)) {
-                        Ok(partial) if !partial.is_whole() => unfinished = Some((incarnation, partial)),
+                    match Partial::new(incarnation, transfer, chunks, first, std::mem::take(&mut log)) {
+                        Ok(partial) if !partial.is_whole() => unfinished = Some(partial),
                         Ok(partial) => match partial.finish() {
                             Ok(whole) => changed.append(state.replica.merge(whole)),
                             Err(error) => state.refuse_state(peer, &error),
@@ -199,36 +200,29 @@ impl Synchronisation {
         }
         wants.rev().for_each(|incarnation| session.todo.push_front(incarnation));
         match unfinished {
-            Some((incarnation, partial)) => self.next_chunk(state, peer, session, incarnation, partial, false),
+            Some(partial) => self.next_chunk(state, peer, session, partial),
             None => self.pull_next(state, peer, session),
         }
     }
 
-    fn next_chunk(
-        &mut self,
-        state: &mut NodeState,
-        peer: SocketAddr,
-        mut session: Session,
-        incarnation: IncarnationId,
-        partial: Partial,
-        repair: bool,
-    ) {
+    fn next_chunk(&mut self, state: &mut NodeState, peer: SocketAddr, mut session: Session, partial: Partial) {
+        let Partial { incarnation, is_repair, .. } = partial;
         if partial.count > MAX_CHUNKS {
             let message = format!("member at {peer} offers a zone in {} chunks: too many", partial.count);
             return state.out.report_once(Severity::Error, message);
         }
-        if !partial.is_whole() && !repair && !state.accepts(incarnation) {
-            self.partials.put(incarnation, partial);
+        if !partial.is_whole() && !is_repair && !state.accepts(incarnation) {
+            self.partials.put(partial);
             session.todo.push_front(incarnation);
             return self.pull_next(state, peer, session);
         }
         if !partial.is_whole() {
-            return self.await_chunk(state, peer, session, SessionStep::Chunks { incarnation, partial, repair });
+            return self.await_chunk(state, peer, session, partial);
         }
         match partial.finish() {
             Ok(whole) => {
                 let changed =
-                    if repair { state.replica.repair(whole.state().clone()) } else { state.replica.merge(whole) };
+                    if is_repair { state.replica.repair(whole.state().clone()) } else { state.replica.merge(whole) };
                 state.changes.push_back((changed, Some(peer)));
                 self.pull_next(state, peer, session);
             }
@@ -237,21 +231,19 @@ impl Synchronisation {
     }
 
     /// Waits for the next chunk of a state, and requests those after it.
-    fn await_chunk(&mut self, state: &mut NodeState, peer: SocketAddr, mut session: Session, step: SessionStep) {
-        let SessionStep::Chunks { partial, .. } = &step else { return };
+    fn await_chunk(&mut self, state: &mut NodeState, peer: SocketAddr, mut session: Session, partial: Partial) {
         for index in partial.state.seen() + session.ahead.len() as u32..partial.count {
             if session.ahead.len() == CHUNKS_AT_ONCE {
                 break;
             }
             let id = state.next_request();
-            self.sessions.note_request(id, peer);
             session.ahead.push_back((id, None));
             let payload = wire::encode(&Request::Chunk { transfer: partial.transfer, index });
             state.out.push(Effect::SendRequest { id, to: peer, payload });
         }
         let Some((id, early)) = session.ahead.pop_front() else { return };
         session.request = id;
-        session.step = step;
+        session.step = SessionStep::Chunks(partial);
         self.sessions.put(peer, session);
         if let Some(result) = early {
             self.on_response(state, id, result);
@@ -284,7 +276,7 @@ impl Synchronisation {
             if let Some(&incarnation) = session.todo.front() {
                 if let Some(partial) = self.partials.take(incarnation) {
                     session.todo.pop_front();
-                    return self.next_chunk(state, peer, session, incarnation, partial, false);
+                    return self.next_chunk(state, peer, session, partial);
                 }
                 let begun = session.todo.iter().position(|incarnation| self.partials.has(*incarnation));
                 let count = begun.unwrap_or(session.todo.len()).min(MAX_WANTS);

@@ -5,7 +5,6 @@
 //! is right, and the others fetch it whole. That is decided only when the content of every live member at that version
 //! is known, so that a wrong one does not win for lack of witnesses.
 
-use std::cmp::Ordering;
 use std::collections::VecDeque;
 use std::net::SocketAddr;
 
@@ -53,10 +52,7 @@ impl Synchronisation {
                 _ => return false,
             }
         }
-        match for_theirs.cmp(&for_mine) {
-            Ordering::Equal => theirs.digest > digest,
-            order => order == Ordering::Greater,
-        }
+        (for_theirs, theirs.digest) > (for_mine, digest)
     }
 
     /// The version and the content that a member has of a zone, if they are known.

@@ -19,7 +19,7 @@ const MAX_SESSIONS: usize = 4;
 pub(super) type RequestResult = Result<Vec<u8>, String>;
 
 /// One session.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Session {
     pub(super) request: RequestId,
     /// Requests for the chunks after the one that is awaited, with the responses that came early.
@@ -39,26 +39,11 @@ pub(super) struct Session {
     pub(super) is_partial: bool,
 }
 
-impl Session {
-    pub(super) fn new() -> Session {
-        Session {
-            request: RequestId(0),
-            ahead: VecDeque::new(),
-            step: SessionStep::Roster,
-            theirs: Vec::new(),
-            todo: VecDeque::new(),
-            repairs: VecDeque::new(),
-            compared: false,
-            initialised: false,
-            is_partial: false,
-        }
-    }
-}
-
 /// The response that a session waits for.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) enum SessionStep {
     /// All members that the peer knows.
+    #[default]
     Roster,
     /// The versions of all zones.
     Summaries,
@@ -66,15 +51,14 @@ pub(super) enum SessionStep {
     Pull(Vec<IncarnationId>),
     /// An incarnation's state, to replace the one here.
     Repair(IncarnationId),
-    /// A chunk of an incarnation's state. If `repair`, the state replaces the one here.
-    Chunks { incarnation: IncarnationId, partial: Partial, repair: bool },
+    /// A chunk of an incarnation's state.
+    Chunks(Partial),
 }
 
 /// All sessions of a node.
 #[derive(Debug, Default)]
 pub(super) struct Sessions {
     active: BTreeMap<SocketAddr, Session>,
-    requests: BTreeMap<RequestId, SocketAddr>,
     /// Peers to ask as soon as there is room, or again when their session ends.
     waiting: BTreeSet<SocketAddr>,
     /// When a whole roster was last requested.
@@ -93,20 +77,9 @@ impl Sessions {
         free
     }
 
-    /// Notes a request to `peer`.
-    pub(super) fn note_request(&mut self, id: RequestId, peer: SocketAddr) {
-        self.requests.insert(id, peer);
-    }
-
     /// The peer and the session that a response belongs to. The session is taken out.
     pub(super) fn take(&mut self, id: RequestId) -> Option<(SocketAddr, Session)> {
-        let peer = self.requests.remove(&id)?;
-        let session = self.active.remove(&peer)?;
-        if session.request != id {
-            self.active.insert(peer, session);
-            return None;
-        }
-        Some((peer, session))
+        self.active.extract_if(.., |_, session| session.request == id).next()
     }
 
     /// Takes out the session with `peer`. Its responses are ignored from now on.
@@ -116,8 +89,7 @@ impl Sessions {
 
     /// Keeps a response that came before its turn. Gives back any other.
     pub(super) fn set_aside(&mut self, id: RequestId, result: RequestResult) -> Option<RequestResult> {
-        let session = self.requests.get(&id).and_then(|peer| self.active.get_mut(peer));
-        match session.and_then(|session| session.ahead.iter_mut().find(|(ahead, _)| *ahead == id)) {
+        match self.active.values_mut().flat_map(|session| &mut session.ahead).find(|(ahead, _)| *ahead == id) {
             Some((_, early)) => {
                 *early = Some(result);
                 None

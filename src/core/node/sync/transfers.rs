@@ -23,6 +23,9 @@ const MAX_PARTIALS: usize = 4;
 /// A state of which some chunks have arrived.
 #[derive(Debug)]
 pub(super) struct Partial {
+    pub(super) incarnation: IncarnationId,
+    /// Whether the state replaces the one here, instead of being merged with it.
+    pub(super) is_repair: bool,
     pub(super) transfer: Digest,
     pub(super) count: u32,
     pub(super) state: Box<StateDecoder>,
@@ -34,8 +37,15 @@ pub(super) struct Partial {
 
 impl Partial {
     /// Begins a state of `count` chunks with the first one.
-    pub(super) fn new(transfer: Digest, count: u32, first: Vec<u8>, log: Vec<Enclosed>) -> Result<Partial, StateError> {
-        let mut partial = Partial { transfer, count, state: Box::default(), chunks: Vec::new(), log };
+    pub(super) fn new(
+        incarnation: IncarnationId,
+        transfer: Digest,
+        count: u32,
+        first: Vec<u8>,
+        log: Vec<Enclosed>,
+    ) -> Result<Partial, StateError> {
+        let mut partial =
+            Partial { incarnation, is_repair: false, transfer, count, state: Box::default(), chunks: Vec::new(), log };
         partial.push(first)?;
         Ok(partial)
     }
@@ -61,32 +71,32 @@ impl Partial {
 
 /// Interrupted transfers to this node. They can be resumed, with another peer too if it has the same state.
 #[derive(Debug, Default)]
-pub(super) struct Partials(Vec<(IncarnationId, Partial)>);
+pub(super) struct Partials(Vec<Partial>);
 
 impl Partials {
     /// Keeps the chunks of a state so far. Of one incarnation only the last transfer is kept.
-    pub(super) fn put(&mut self, incarnation: IncarnationId, partial: Partial) {
-        self.0.retain(|(kept, _)| *kept != incarnation);
+    pub(super) fn put(&mut self, partial: Partial) {
+        self.0.retain(|kept| kept.incarnation != partial.incarnation);
         if self.0.len() == MAX_PARTIALS {
             self.0.remove(0);
         }
-        self.0.push((incarnation, partial));
+        self.0.push(partial);
     }
 
     /// Drops the chunks of incarnations that are not wanted any more.
     pub(super) fn expire(&mut self, replica: &Replica) {
-        self.0.retain(|(incarnation, _)| replica.wants(*incarnation));
+        self.0.retain(|kept| replica.wants(kept.incarnation));
     }
 
     /// Whether chunks of an incarnation's state are kept.
     pub(super) fn has(&self, incarnation: IncarnationId) -> bool {
-        self.0.iter().any(|(kept, _)| *kept == incarnation)
+        self.0.iter().any(|kept| kept.incarnation == incarnation)
     }
 
     /// Takes out the chunks of an incarnation's state.
     pub(super) fn take(&mut self, incarnation: IncarnationId) -> Option<Partial> {
-        let at = self.0.iter().position(|(kept, _)| *kept == incarnation)?;
-        Some(self.0.remove(at).1)
+        let at = self.0.iter().position(|kept| kept.incarnation == incarnation)?;
+        Some(self.0.remove(at))
     }
 }
 
@@ -106,11 +116,9 @@ impl Transfers {
     /// Sends the first chunk of a zone's present state. A state with more chunks is kept until the peer has them.
     pub(super) fn offer(&mut self, zone: &ZoneReplica) -> Pulled {
         let (digest, version) = zone.fingerprint();
-        let mut hasher = blake3::Hasher::new();
-        hasher.update(&zone.state().incarnation().0);
-        hasher.update(&digest.0);
-        hasher.update(&version);
-        let id = Digest(*hasher.finalize().as_bytes().first_chunk().expect("32 bytes have 16"));
+        let hash =
+            blake3::Hasher::new().update(&zone.state().incarnation().0).update(&digest.0).update(&version).finalize();
+        let id = Digest(*hash.as_bytes().first_chunk().expect("32 bytes have 16"));
         let offered = |state: &StateChunks| {
             let first = state.get(0).expect("a state has at least one chunk");
             let points = zone.latest_points(POINTS_WITH_ZONE);
