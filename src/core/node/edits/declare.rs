@@ -2,8 +2,7 @@
 
 use std::sync::Arc;
 
-use super::waiter::Waiter;
-use super::{Edits, applied, refusal};
+use super::{Edits, Waiter, applied, refusal};
 use crate::node::state::NodeState;
 use crate::node::wait::Wait;
 use crate::node::{Applied, CommandError, Declare, Detail, Ticket};

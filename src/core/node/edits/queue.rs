@@ -4,8 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use super::waiter::Waiter;
-use super::{Edits, applied};
+use super::{Edits, Waiter, applied};
 use crate::cluster_state::ClusterChange;
 use crate::node::state::NodeState;
 use crate::node::{Command, CommandError, ConfigChange, Declare, DirectEdit, Edit, Part, Ticket, Transaction};
