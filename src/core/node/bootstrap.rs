@@ -229,7 +229,7 @@ impl NodeState {
             let message = format!("zone {origin} was deleted in this cluster, so its file here is not imported");
             self.out.report(Severity::Warn, message);
         }
-        let refused = self.refuses_new_zone(content).filter(|_| !exists && !is_deleted);
+        let refused = self.check_new_zone(content).err().filter(|_| !exists && !is_deleted);
         if let Some(refused) = &refused {
             self.out.report(Severity::Warn, format!("the file of zone {origin} is not imported: {refused}"));
         }

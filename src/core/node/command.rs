@@ -332,7 +332,7 @@ pub enum CommandError {
     NotStored(String),
     /// The change is wrong, or does not fit what is decided now.
     #[error(transparent)]
-    Decision(ChangeRefused),
+    Decision(#[from] ChangeRefused),
     /// The zone would not be valid after the edit.
     #[error("the edit is refused: {0}")]
     Invalid(String),

@@ -181,9 +181,12 @@ impl Edits {
 
     /// Answers the commands of a committed edit.
     pub(super) fn answer(&mut self, state: &mut NodeState, StoredEdit { waiters, batches, .. }: StoredEdit) {
-        let is_set = waiters.iter().any(|waiter| waiter.ticket.is_some_and(|ticket| self.is_set(ticket)));
-        if is_set {
-            return self.answer_set(state, waiters);
+        // A transaction is always stored alone.
+        if let [Waiter { ticket: Some(ticket), .. }] = waiters[..]
+            && let Some(expected) = self.expected.get_mut(&ticket).filter(|expected| !expected.parts.is_empty())
+        {
+            let answer = state.set_result(std::mem::take(&mut expected.parts), Detail::default());
+            return self.done(state, Some(ticket), Ok(answer));
         }
         if let Some(refusal) = batches.first().and_then(|batch| lost_meanwhile(state, batch)) {
             let notes = self.file_notes.undo(&waiters);
@@ -206,13 +209,8 @@ impl Edits {
         }
     }
 
-    /// Writes staged batches, and the notes that came with their commands.
-    fn persist(&mut self, state: &mut NodeState, waiters: Vec<Waiter>, staged: Staged) {
-        self.persist_all(state, waiters, vec![staged]);
-    }
-
-    /// Writes edits of several zones, all or none.
-    fn persist_all(&mut self, state: &mut NodeState, waiters: Vec<Waiter>, mut staged: Vec<Staged>) {
+    /// Writes the staged batches of one or more zones, all or none, and the notes that came with their commands.
+    fn persist(&mut self, state: &mut NodeState, waiters: Vec<Waiter>, mut staged: Vec<Staged>) {
         let notes = self.file_notes.stage(&waiters);
         let writes = staged.iter_mut().flat_map(|staged| std::mem::take(&mut staged.writes));
         let id = state.durability.persist_edit(writes.chain(notes).collect(), &mut state.out);
@@ -222,7 +220,7 @@ impl Edits {
     /// Answers commands that change nothing, once the notes that came with them are on disk.
     fn finish_unchanged(&mut self, state: &mut NodeState, waiters: Vec<Waiter>) {
         if self.file_notes.are_brought_by(&waiters) {
-            self.persist(state, waiters, Staged::default());
+            self.persist(state, waiters, vec![Staged::default()]);
         } else {
             self.answer_all(state, waiters, Vec::new());
         }

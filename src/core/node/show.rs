@@ -108,13 +108,9 @@ impl Node {
 
     /// The cluster removes the members of its own catalog zones itself, which is no drift. Nor is an edit of imported rules, which have no file.
     fn drift(&self, origin: &Name, state: &ZoneState) -> usize {
-        let replica = &self.state.replica;
-        let drift = replica.drift(state);
-        let is_generated = || {
-            let mut tables = self.state.tables.clone();
-            tables.advance(Some(replica.catalog_snapshot()));
-            tables.get::<CatalogZone>(&origin.without_view().to_string()).is_some()
-        };
+        let drift = self.state.replica.drift(state);
+        let is_generated =
+            || self.state.newest_tables().get::<CatalogZone>(&origin.without_view().to_string()).is_some();
         if drift > 0 && *origin != imported_zone() && !is_generated() { drift } else { 0 }
     }
 

@@ -10,7 +10,7 @@ use super::{Command, Edit, Part, Transaction};
 use crate::blocking::{BlockingChange, policy_zone};
 use crate::cluster_state::{EntryChange, EntryDraft};
 use crate::rendezvous::choose_member;
-use crate::replica::{AliasNote, ClientRequest, EditSource, EditTerms, alias_conversions};
+use crate::replica::{AliasNote, ClientRequest, EditSource, alias_conversions};
 use crate::tables::{Author, Tables, Trouble};
 use crate::zone::{Zone, ZoneSet};
 
@@ -35,6 +35,13 @@ impl NodeState {
         &self.tables
     }
 
+    /// The same as a copy, for callers that cannot change the node.
+    pub(super) fn newest_tables(&self) -> Tables {
+        let mut tables = self.tables.clone();
+        tables.advance(Some(self.replica.catalog_snapshot()));
+        tables
+    }
+
     /// A draft for a change of the tables.
     pub(super) fn entry_draft<'z>(&mut self, zones: &'z ZoneSet, source: &EditSource) -> EntryDraft<'z> {
         let author = Author::new(self.out.now().wall_ms, &self.config.name, &source.who);
@@ -47,14 +54,9 @@ impl NodeState {
         for (zone, (changes, notes)) in alias_conversions(self.replica.served(), is_wanted) {
             let request = Some(ClientRequest::of_set("conversion", self.out.now().wall_ms));
             let source = EditSource { request, ..EditSource::legacy_alias(&zone) };
-            let records = (!changes.is_empty()).then(|| Part::Records {
-                zone,
-                changes,
-                serial: None,
-                terms: EditTerms::default(),
-            });
+            let records = (!changes.is_empty()).then(|| Part::records(zone, changes));
             let parts = records.into_iter().chain([Part::from(EntryChange::DropAliasNotes(notes))]).collect();
-            commands.push(Command::Commit(Transaction { parts, dry_run: false, source }));
+            commands.push(Command::Commit(Transaction::new(parts, source)));
         }
         commands
     }
@@ -109,10 +111,6 @@ impl TableUpkeep {
         let request = Some(ClientRequest::of_set("conversion", state.out.now().wall_ms));
         let source = EditSource { request, ..EditSource::system("changes from during a conversion merged") };
         let parts = vec![Part::from(EntryChange::Rows(Vec::new())), Part::Config(BlockingChange::Rewrite.into())];
-        (self.merged.replace(versions) != Some(versions)).then_some(Command::Commit(Transaction {
-            parts,
-            dry_run: false,
-            source,
-        }))
+        (self.merged.replace(versions) != Some(versions)).then_some(Command::Commit(Transaction::new(parts, source)))
     }
 }

@@ -1,7 +1,7 @@
 //! Changes of blocking. Each is checked when its edit is staged, so no earlier change is lost.
 
-use super::Edits;
 use super::queue::{QueuedEdit, QueuedMode};
+use super::{Edits, Expected};
 use crate::blocking::{Blocking, BlockingChange, BlockingDraft, POLICY_ZONE};
 use crate::node::state::NodeState;
 use crate::node::wait::Wait;
@@ -25,7 +25,7 @@ impl Edits {
         self.blocking_reader.read(policy_zone.map(|zone| zone.snapshot()), &tables)
     }
 
-    /// The edit of a change that writes no rows. `None` if the change is refused, and its command answered. The zone has no edit under way.
+    /// The edit of a change that writes no rows. The zone has no edit under way.
     pub(super) fn blocking_edit(
         &mut self,
         state: &mut NodeState,
@@ -33,29 +33,19 @@ impl Edits {
         change: &BlockingChange,
         wait: Option<Wait>,
         source: EditSource,
-    ) -> Option<QueuedEdit> {
+    ) -> Result<QueuedEdit, CommandError> {
         let zone = change.zone();
         let zones = state.served();
         let mut entries = state.entry_draft(&zones, &source);
         let (mut draft, edited) = (self.blocking_draft(state), state.replica.serving(&zone));
-        let checked = match draft.apply(change, edited.map(|zone| zone.snapshot())) {
-            Ok(()) if edited.is_none() => Err(CommandError::NoSuchZone(zone.clone())),
-            Ok(()) => draft
-                .finish(&mut entries)
-                .map(|mut edits| edits.remove(&zone).unwrap_or_default())
-                .map_err(CommandError::Decision),
-            Err(refused) => Err(CommandError::Decision(refused)),
-        };
-        let checked = match checked {
-            Ok(checked) => checked,
-            Err(refused) => {
-                self.done(state, ticket, Err(refused));
-                return None;
-            }
-        };
-        self.expect_said(ticket, wait, checked.said);
+        draft.apply(change, edited.map(|zone| zone.snapshot()))?;
+        if edited.is_none() {
+            return Err(CommandError::NoSuchZone(zone));
+        }
+        let checked = draft.finish(&mut entries)?.remove(&zone).unwrap_or_default();
+        self.expect(ticket, Expected { wait, said: checked.said, ..Expected::default() });
         let source = source.or_noted(checked.note);
         let edit = Edit { zone, changes: checked.records, serial: None, source };
-        Some(QueuedEdit { ticket, edit, mode: QueuedMode::InOrder })
+        Ok(QueuedEdit { ticket, edit, mode: QueuedMode::InOrder })
     }
 }

@@ -157,12 +157,6 @@ impl Edits {
         }
     }
 
-    /// Answers a command that changed this incarnation.
-    fn acknowledge(&mut self, state: &mut NodeState, ticket: Ticket, incarnation: IncarnationId, applied: Applied) {
-        let zone = state.name_of(incarnation);
-        self.done_in(state, Some(ticket), &zone, Ok(applied));
-    }
-
     /// Asks again, or answers the client because its time is up.
     pub(in crate::node) fn on_confirm_timer(&mut self, state: &mut NodeState, id: u64) {
         let Some(deadline) = self.confirmations.watches.get(&id).map(|watch| watch.deadline) else { return };
@@ -213,7 +207,7 @@ impl Edits {
         let spread = Some(Spread { reached, seen, live, down });
         let detail = Detail { spread, lagging, rivals, is_overtaken, ..detail };
         let applied = Applied { detail: Some(Arc::new(detail)), ..watch.applied };
-        self.acknowledge(state, watch.ticket, watch.incarnation, applied);
+        self.done_in(state, Some(watch.ticket), &state.name_of(watch.incarnation), Ok(applied));
     }
 }
 

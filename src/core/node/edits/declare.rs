@@ -2,43 +2,18 @@
 
 use std::sync::Arc;
 
-use super::{Edits, Waiter, applied, refusal};
+use super::{Edits, Expected, Waiter, applied, refusal};
 use crate::node::state::NodeState;
 use crate::node::wait::Wait;
 use crate::node::{Applied, CommandError, Declare, Detail, Ticket};
 use crate::replica::{ActorId, Declaration, Declared, EditOrigin, Staged, Stated};
 use crate::secondary::MirroredZone;
-use crate::zone::{Change, Name, RecordType, Zone, catalog_name, is_cut_short, records_lost};
+use crate::zone::{Change, Name, RecordType, Zone, is_cut_short, records_lost};
 
 impl Edits {
-    /// Answers a declaration that is refused or a dry run. Gives back any other, to be executed.
-    pub(super) fn answer_dry_declaration(
-        &mut self,
-        state: &mut NodeState,
-        ticket: Option<Ticket>,
-        declare: Declare,
-    ) -> Option<Declare> {
-        let zone = declare.content.origin();
-        if *zone == catalog_name() {
-            let reason = format!("{zone} is the cluster's own catalog and cannot be edited");
-            self.done(state, ticket, Err(CommandError::Invalid(reason)));
-            return None;
-        }
-        if declare.dry_run {
-            let result = state.try_declaration(&declare);
-            self.done_in(state, ticket, zone, result);
-            return None;
-        }
-        if declare.expect.is_some() && state.is_new(zone) {
-            self.done(state, ticket, Err(CommandError::NoSuchZone(zone.clone())));
-            return None;
-        }
-        Some(declare)
-    }
-
     /// Notes that a command creates its zone.
     pub(super) fn expect_creation(&mut self, ticket: Option<Ticket>, wait: Option<Wait>) {
-        self.expect(ticket, wait, Some(created()));
+        self.expect(ticket, Expected { wait, detail: Some(created()), ..Expected::default() });
     }
 
     /// Stages a declaration of a zone that exists and has no edit under way.
@@ -48,12 +23,13 @@ impl Edits {
             Ok(declared) => declared,
             Err(error) => return self.done(state, ticket, Err(error)),
         };
-        self.expect_stating(ticket, declare.wait, Some(detail(declared.changes)), state.stated_by(declare));
+        let (detail, stated) = (Some(detail(declared.changes)), state.stated_by(declare));
+        self.expect(ticket, Expected { wait: declare.wait, detail, stated, ..Expected::default() });
         let waiters = vec![Waiter { ticket, zone, changed: declared.batch.is_some() }];
         match declared.batch {
             Some(batch) => {
                 let staged = state.replica.stage_declared(batch);
-                self.persist(state, waiters, staged);
+                self.persist(state, waiters, vec![staged]);
             }
             None => self.finish_unchanged(state, waiters),
         }
@@ -70,14 +46,13 @@ impl NodeState {
     pub(super) fn may_create(&self, content: &Zone) -> Result<(), CommandError> {
         self.replica.may_create(content).map_err(|error| refusal(error, content.origin()))?;
         self.refuse_secondary(content.origin())?;
-        self.refuses_new_zone(content).or_else(|| self.refuses_new_overlay(content)).map_or(Ok(()), Err)
+        self.check_new_zone(content)?;
+        self.check_new_overlay(content)
     }
 
     /// Refuses a new zone with the name of a secondary zone that waits for its first transfer.
     pub(super) fn refuse_secondary(&self, origin: &Name) -> Result<(), CommandError> {
-        let mut tables = self.tables.clone();
-        tables.advance(Some(self.replica.catalog_snapshot()));
-        let is_waiting = self.is_new(origin) && tables.get::<MirroredZone>(&origin.to_string()).is_some();
+        let is_waiting = self.is_new(origin) && self.newest_tables().get::<MirroredZone>(&origin.to_string()).is_some();
         if is_waiting { Err(CommandError::SecondaryExists(origin.clone())) } else { Ok(()) }
     }
 
@@ -99,7 +74,7 @@ impl NodeState {
                 return Err(CommandError::Shrinks { lost, records });
             }
         }
-        self.refuses_new_zone(content).map_or(Ok(()), Err)?;
+        self.check_new_zone(content)?;
         let (actor, source, now) = (self.actor(), self.signed(source), self.out.now().wall_ms);
         self.replica.stage_list_version(content, &source, actor, now).map_err(|error| refusal(error, content.origin()))
     }
@@ -114,7 +89,8 @@ impl NodeState {
         })
     }
 
-    fn try_declaration(&self, declare: &Declare) -> Result<Applied, CommandError> {
+    /// The result of a dry run.
+    pub(super) fn try_declaration(&self, declare: &Declare) -> Result<Applied, CommandError> {
         let zone = declare.content.origin();
         let (changed, detail) = if self.is_new(zone) {
             self.may_create(&declare.content)?;
@@ -137,7 +113,7 @@ impl NodeState {
         let declaration = Declaration { content, previous, prune, expect, source: &source };
         let declared = self.replica.declare(&declaration, actor, wall_ms);
         let declared = declared.map_err(|error| refusal(error, content.origin()))?;
-        self.refuses_overlay_edit(content.origin(), &declared.changes).map_or(Ok(()), Err)?;
+        self.check_overlay_edit(content.origin(), &declared.changes)?;
         let served = self.replica.serving(content.origin()).map(|zone| zone.snapshot());
         let (lost, records) = served.map_or((0, 0), |served| loss(served, content, &declared.changes));
         if is_cut_short(lost, records) && !declare.may_shrink {

@@ -32,8 +32,8 @@ impl NodeState {
             return Ok(Vec::new());
         }
         let mut entries = self.entry_draft(&zones, source);
-        entries.apply(&self.leftover_rules(origin, &notes, false)).map_err(CommandError::Decision)?;
-        let (rules, _) = entries.finish().map_err(CommandError::Decision)?;
+        entries.apply(&self.leftover_rules(origin, &notes, false))?;
+        let (rules, _) = entries.finish()?;
         Ok([rules, change_notes(origin, &notes, &[])].concat())
     }
 }

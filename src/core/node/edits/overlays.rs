@@ -70,32 +70,32 @@ impl NodeState {
     }
 
     /// Refuses an edit whose records could not be served. Records can always be removed.
-    pub(super) fn refuses_overlay_edit(&self, origin: &Name, changes: &[Change]) -> Option<CommandError> {
+    pub(super) fn check_overlay_edit(&self, origin: &Name, changes: &[Change]) -> Result<(), CommandError> {
         let adds = |change: &Change| matches!(change, Change::Add(_) | Change::AddDefault(_) | Change::Soa(_));
         if !origin.has_view() || changes.is_empty() || !self.is_new(origin) && !changes.iter().any(adds) {
-            return None;
+            return Ok(());
         }
         let soa = changes.iter().rev().find_map(|change| if let Change::Soa(soa) = change { Some(soa) } else { None });
         let soa = self.replica.serving(origin).map(|zone| soa.unwrap_or(zone.snapshot().soa()));
-        self.refuses_overlay(origin, soa.is_none_or(Soa::is_inherited))
+        self.check_overlay(origin, soa.is_none_or(Soa::is_inherited))
     }
 
     /// Refuses the first content of an overlay. Other zones pass.
-    pub(super) fn refuses_new_overlay(&self, content: &Zone) -> Option<CommandError> {
+    pub(super) fn check_new_overlay(&self, content: &Zone) -> Result<(), CommandError> {
         let (origin, serial) = (content.origin(), content.soa().serial);
         if origin.has_view()
             && !self.is_new(&origin.without_view())
             && !serial_gt(serial.wrapping_add(SERIAL_OFFSET), 0)
         {
-            return Some(CommandError::Decision(ViewRefusal::SerialTooHigh(serial).into()));
+            return Err(CommandError::Decision(ViewRefusal::SerialTooHigh(serial).into()));
         }
-        self.refuses_overlay(origin, content.inherits_soa())
+        self.check_overlay(origin, content.inherits_soa())
     }
 
     /// Refuses an overlay that could not be served. Other zones pass.
-    pub(super) fn refuses_overlay(&self, origin: &Name, needs_base: bool) -> Option<CommandError> {
-        let (view, base, mut tables) = (origin.view()?, origin.without_view(), self.tables.clone());
-        tables.advance(Some(self.replica.catalog_snapshot()));
+    pub(super) fn check_overlay(&self, origin: &Name, needs_base: bool) -> Result<(), CommandError> {
+        let Some(view) = origin.view() else { return Ok(()) };
+        let (base, tables) = (origin.without_view(), self.newest_tables());
         let is_internal = base.has_view() || [catalog_name(), policy_zone()].contains(&base);
         let catalog = self.replica.catalog();
         let refusal = match self.replica.serving(&base) {
@@ -107,8 +107,8 @@ impl NodeState {
             // The listing of a secondary zone arrives before its records.
             None if catalog.of(&base).any(|it| catalog.is_mirrored(it.incarnation)) => ViewRefusal::WholeBase(base),
             _ if needs_base && self.is_new(&base) => ViewRefusal::NoBase(base),
-            _ => return None,
+            _ => return Ok(()),
         };
-        Some(CommandError::Decision(refusal.into()))
+        Err(CommandError::Decision(refusal.into()))
     }
 }

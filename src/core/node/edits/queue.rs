@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use super::{Edits, Waiter, applied};
+use super::{Edits, Expected, Waiter, applied};
 use crate::cluster_state::ClusterChange;
 use crate::node::state::NodeState;
 use crate::node::{Command, CommandError, ConfigChange, Declare, DirectEdit, Edit, Part, Ticket, Transaction};
@@ -76,6 +76,10 @@ struct Sorted {
 }
 
 impl Sorted {
+    fn add_edit(&mut self, ticket: Option<Ticket>, edit: Edit, mode: QueuedMode) {
+        self.edits.entry(edit.zone.clone()).or_default().push(QueuedEdit { ticket, edit, mode });
+    }
+
     /// Whether nothing is to be staged but edits of this zone.
     fn has_only(&self, zone: &Name) -> bool {
         let only_edits = self.creations.is_empty() && self.declarations.is_empty() && self.notes.is_empty();
@@ -105,7 +109,9 @@ impl Edits {
         }
         let (mut sorted, count) = (Sorted::default(), self.waiting.len());
         for (ticket, command) in std::mem::take(&mut self.waiting) {
-            self.sort(state, ticket, command, &mut sorted);
+            if let Err(refused) = self.sort(state, ticket, command, &mut sorted) {
+                self.done(state, ticket, Err(refused));
+            }
         }
         self.waiting = std::mem::take(&mut sorted.must_wait);
         let (has_staged, was_alone) = (self.waiting.len() < count, sorted.transaction.is_some());
@@ -133,12 +139,20 @@ impl Edits {
         if !creations.is_empty() {
             self.stage_creations(state, creations);
         }
-        if let Some((ticket, command)) = catalog {
-            self.stage_catalog(state, ticket, &command);
+        if let Some((ticket, command)) = catalog
+            && let Err(refused) = self.stage_catalog(state, ticket, &command)
+        {
+            self.done(state, ticket, Err(refused));
         }
     }
 
-    fn sort(&mut self, state: &mut NodeState, ticket: Option<Ticket>, command: Command, sorted: &mut Sorted) {
+    fn sort(
+        &mut self,
+        state: &mut NodeState,
+        ticket: Option<Ticket>,
+        command: Command,
+        sorted: &mut Sorted,
+    ) -> Result<(), CommandError> {
         let zone = command.zone();
         if !may_be_staged(state, &command, &zone, sorted) {
             if let Command::Commit(transaction) = &command {
@@ -146,21 +160,15 @@ impl Edits {
             }
             sorted.blocked.insert(zone);
             sorted.must_wait.push_back((ticket, command));
-            return;
+            return Ok(());
         }
-        if let Some(refused) = state.refuses(&command) {
-            return self.done(state, ticket, Err(refused));
-        }
+        state.check_command(&command)?;
         match command {
-            Command::Edit(edit) => {
-                sorted.edits.entry(zone).or_default().push(QueuedEdit { ticket, edit, mode: QueuedMode::Unordered });
-            }
-            Command::Amend(edit) => {
-                sorted.edits.entry(zone).or_default().push(QueuedEdit { ticket, edit, mode: QueuedMode::Declaring });
-            }
+            Command::Edit(edit) => sorted.add_edit(ticket, edit, QueuedMode::Unordered),
+            Command::Amend(edit) => sorted.add_edit(ticket, edit, QueuedMode::Declaring),
             Command::Direct(direct) => {
-                let queued = self.answer_without_edit(state, ticket, direct);
-                sorted.edits.entry(zone).or_default().extend(queued);
+                let group = sorted.edits.entry(zone).or_default();
+                group.extend(self.answer_without_edit(state, ticket, direct)?);
             }
             Command::Create { content, source } => {
                 self.expect_creation(ticket, None);
@@ -173,46 +181,49 @@ impl Edits {
             Command::Withdraw { .. } => {
                 let (edit, mode) = state.withdrawal(&zone);
                 // Later edits may add the same records for another reason.
-                sorted.blocked.insert(zone.clone());
-                sorted.edits.entry(zone).or_default().push(QueuedEdit { ticket, edit, mode });
+                sorted.blocked.insert(zone);
+                sorted.add_edit(ticket, edit, mode);
             }
-            Command::Adopt { source, .. } => match state.adoption(&zone, &source) {
-                Ok(Some(edit)) => {
-                    self.expect(ticket, None, None);
+            Command::Adopt { source, .. } => match state.adoption(&zone, &source)? {
+                Some(edit) => {
+                    self.expect(ticket, Expected::default());
                     // Later edits are for the merged zone, and wait until it is one.
-                    sorted.blocked.insert(zone.clone());
-                    sorted.edits.entry(zone).or_default().push(QueuedEdit { ticket, edit, mode: QueuedMode::InOrder });
-                }
-                unchanged => {
-                    let result = unchanged.map(|_| applied(state, &zone, false));
-                    self.done_in(state, ticket, &zone, result);
-                }
-            },
-            Command::Declare(declare) => match self.answer_dry_declaration(state, ticket, declare) {
-                // The zone was deleted after the comparison.
-                Some(Declare { compared_with: Some(_), .. }) if state.is_new(&zone) => {
-                    self.done(state, ticket, Err(CommandError::HasChanged(zone)));
-                }
-                Some(Declare { content, source, wait, .. }) if state.is_new(&zone) => {
-                    self.expect_creation(ticket, wait);
-                    sorted.creations.insert(zone, Creation { ticket, content, source, is_declared: true });
-                }
-                Some(declare) if state.replaces_list(&declare) => {
                     sorted.blocked.insert(zone);
-                    sorted.catalog = Some((ticket, Command::Declare(declare)));
+                    sorted.add_edit(ticket, edit, QueuedMode::InOrder);
                 }
-                Some(declare) => {
-                    sorted.blocked.insert(zone);
-                    sorted.declarations.push((ticket, declare));
-                }
-                None => {}
+                None => self.done_in(state, ticket, &zone, Ok(applied(state, &zone, false))),
             },
+            Command::Declare(_) if zone == catalog_name() => {
+                return Err(CommandError::Invalid(format!("{zone} is the cluster's own catalog and cannot be edited")));
+            }
+            Command::Declare(declare) if declare.dry_run => {
+                self.done_in(state, ticket, &zone, state.try_declaration(&declare));
+            }
+            Command::Declare(Declare { content, source, wait, expect, compared_with, .. }) if state.is_new(&zone) => {
+                if expect.is_some() {
+                    return Err(CommandError::NoSuchZone(zone));
+                }
+                if compared_with.is_some() {
+                    // The zone was deleted after the comparison.
+                    return Err(CommandError::HasChanged(zone));
+                }
+                self.expect_creation(ticket, wait);
+                sorted.creations.insert(zone, Creation { ticket, content, source, is_declared: true });
+            }
+            Command::Declare(declare) if state.replaces_list(&declare) => {
+                sorted.blocked.insert(zone);
+                sorted.catalog = Some((ticket, Command::Declare(declare)));
+            }
+            Command::Declare(declare) => {
+                sorted.blocked.insert(zone);
+                sorted.declarations.push((ticket, declare));
+            }
             Command::Commit(transaction) => sorted.transaction = Some((ticket, transaction)),
             Command::Config(ConfigChange { change: ClusterChange::Blocking(change), wait, source }) => {
                 // The next change of the zone is based on this one.
                 sorted.blocked.insert(zone.clone());
-                let queued = self.blocking_edit(state, ticket, &change, wait, source);
-                sorted.edits.entry(zone).or_default().extend(queued);
+                let group = sorted.edits.entry(zone).or_default();
+                group.push(self.blocking_edit(state, ticket, &change, wait, source)?);
             }
             Command::Note(note) => {
                 if let Some(ticket) = ticket {
@@ -222,6 +233,7 @@ impl Edits {
             }
             command => sorted.catalog = Some((ticket, command)),
         }
+        Ok(())
     }
 }
 

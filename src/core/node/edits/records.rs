@@ -8,7 +8,6 @@ use super::queue::{QueuedEdit, QueuedMode};
 use super::{Edits, Expected, applied, refusal};
 use rand::RngExt;
 
-use crate::blocking::ChangeOutcome;
 use crate::node::state::NodeState;
 use crate::node::wait::Wait;
 use crate::node::{Applied, CommandError, Detail, DirectEdit, Edit, Ticket};
@@ -24,7 +23,7 @@ impl Edits {
         state: &mut NodeState,
         ticket: Option<Ticket>,
         direct: DirectEdit,
-    ) -> Option<QueuedEdit> {
+    ) -> Result<Option<QueuedEdit>, CommandError> {
         let is_translated = state.updates_inherited(&direct);
         let DirectEdit { mut edit, wait, dry_run, prerequisites, terms } = direct;
         let source = state.source_of(&edit);
@@ -33,61 +32,37 @@ impl Edits {
             && let Some((batch, serial)) = zone.requested(request)
         {
             // A translated update has another hash, but its ID identifies the message.
-            if is_translated || batch.answers(request) {
-                let (batch, version) = (batch.clone(), batch.version_after().hash());
-                let detail = Detail { repeated: true, changes: state.changes(&batch), ..Detail::default() };
-                let applied =
-                    Applied { serial, version, changed: false, is_served: true, detail: Some(Arc::new(detail)) };
-                let version =
-                    Some((version_with(&batch), Stated { is_retry: true, ..Stated::default() }.after(&batch)));
-                self.answer_or_wait(state, ticket, &edit.zone, applied, version, wait);
-            } else {
-                let id = request.id.clone();
-                self.done(state, ticket, Err(CommandError::RequestReused { id, serial }));
+            if !is_translated && !batch.answers(request) {
+                return Err(CommandError::RequestReused { id: request.id.clone(), serial });
             }
-            return None;
+            let (batch, version) = (batch.clone(), batch.version_after().hash());
+            let detail = Detail { repeated: true, changes: state.changes(&batch), ..Detail::default() };
+            let applied = Applied { serial, version, changed: false, is_served: true, detail: Some(Arc::new(detail)) };
+            let version = Some((version_with(&batch), Stated { is_retry: true, ..Stated::default() }.after(&batch)));
+            self.answer_or_wait(state, ticket, &edit.zone, applied, version, wait);
+            return Ok(None);
         }
-        if is_translated && let Err(refusal) = state.translate_update(&mut edit) {
-            self.done(state, ticket, Err(refusal));
-            return None;
+        if is_translated {
+            state.translate_update(&mut edit)?;
         }
         if dry_run || state.is_new_overlay(&edit.zone) {
             let mode = QueuedMode::of(prerequisites, terms);
             let request =
                 EditRequest { changes: &edit.changes, mode: mode.as_mode(), serial: edit.serial, source: &source };
-            let result = state.try_edit(&edit.zone, &request, dry_run).map(|(changed, detail)| Applied {
-                detail: Some(Arc::new(detail)),
-                ..applied(state, &edit.zone, changed)
-            });
-            self.done_in(state, ticket, &edit.zone, result);
-            return None;
+            let (changed, detail) = state.try_edit(&edit.zone, &request, dry_run)?;
+            let applied = Applied { detail: Some(Arc::new(detail)), ..applied(state, &edit.zone, changed) };
+            self.done_in(state, ticket, &edit.zone, Ok(applied));
+            return Ok(None);
         }
         let zone = state.replica.serving(&edit.zone).filter(|_| wait.is_some() && !terms.whole.is_empty());
         let stated = zone.map_or_else(Stated::default, |zone| zone.state().stated(&terms.whole, &edit.changes));
-        self.expect_stating(ticket, wait, None, stated);
-        Some(QueuedEdit { ticket, edit, mode: QueuedMode::of(prerequisites, terms) })
+        self.expect(ticket, Expected { wait, stated, ..Expected::default() });
+        Ok(Some(QueuedEdit { ticket, edit, mode: QueuedMode::of(prerequisites, terms) }))
     }
 
     /// Notes how a command is to be answered once its edit is stored.
-    pub(super) fn expect(&mut self, ticket: Option<Ticket>, wait: Option<Wait>, detail: Option<Detail>) {
-        self.expect_stating(ticket, wait, detail, Stated::default());
-    }
-
-    /// The same for a command that states whole RRsets.
-    pub(super) fn expect_stating(
-        &mut self,
-        ticket: Option<Ticket>,
-        wait: Option<Wait>,
-        detail: Option<Detail>,
-        stated: Stated,
-    ) {
-        let expected = Expected { wait, detail, stated, ..Expected::default() };
+    pub(super) fn expect(&mut self, ticket: Option<Ticket>, expected: Expected) {
         self.expected.extend(ticket.map(|ticket| (ticket, expected)));
-    }
-
-    /// The same for an edit that is answered with these words.
-    pub(super) fn expect_said(&mut self, ticket: Option<Ticket>, wait: Option<Wait>, said: Vec<ChangeOutcome>) {
-        self.expected.extend(ticket.map(|ticket| (ticket, Expected { wait, said, ..Expected::default() })));
     }
 
     /// Answers a command with its changes, at once or when enough members have them. A command that changed nothing
@@ -103,20 +78,16 @@ impl Edits {
         let mut applied = applied(state, zone, batch.is_some());
         // A new zone is listed by a batch of the catalog.
         let batch = batch.filter(|batch| batch.zone == *zone);
-        let version = match (&batch, state.replica.serving(zone)) {
-            (Some(batch), Some(_)) => {
-                applied.serial = batch.serial;
-                Some(version_with(batch))
-            }
-            (None, Some(zone)) => Some((zone.state().incarnation(), zone.state().version().clone())),
-            (_, None) if *zone != catalog_name() => None,
-            // The catalog is replicated, but not served.
-            (Some(batch), None) => Some(version_with(batch)),
-            (None, None) => state
-                .replica
-                .get(state.replica.catalog_id())
-                .map(|catalog| (catalog.state().incarnation(), catalog.state().version().clone())),
-        };
+        let served = state.replica.serving(zone);
+        if let (Some(batch), Some(_)) = (&batch, served) {
+            applied.serial = batch.serial;
+        }
+        // The catalog is replicated, but not served.
+        let catalog = state.replica.get(state.replica.catalog_id()).filter(|_| *zone == catalog_name());
+        let version = served.or(catalog).map(|zone| match &batch {
+            Some(batch) => version_with(batch),
+            None => (zone.state().incarnation(), zone.state().version().clone()),
+        });
         let stated = match &batch {
             Some(batch) => stated.after(batch),
             None => stated,
@@ -193,7 +164,7 @@ impl NodeState {
         dry_run: bool,
     ) -> Result<(bool, Detail), CommandError> {
         if self.is_new_overlay(zone) {
-            self.refuses_overlay(zone, true).map_or(Ok(()), Err)?;
+            self.check_overlay(zone, true)?;
         }
         match self.replica.preview(zone, request).map_err(|error| refusal(error, zone))? {
             Some(batch) if dry_run => Ok((true, Detail { changes: self.changes(&batch), ..Detail::default() })),

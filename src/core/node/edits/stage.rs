@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::queue::{Creation, QueuedEdit};
-use super::{Edits, Waiter, refusal};
+use super::{Edits, Expected, Waiter, refusal};
 use crate::blocking::{is_generated, policy_zone};
 use crate::cluster_state::ClusterChange;
 use crate::node::state::NodeState;
@@ -44,7 +44,7 @@ impl Edits {
             }
         }
         match group.staged {
-            Some(staged) => self.persist(state, waiters, staged),
+            Some(staged) => self.persist(state, waiters, vec![staged]),
             None => self.finish_unchanged(state, waiters),
         }
     }
@@ -87,7 +87,7 @@ impl Edits {
         catalog.extend(restored.and_then(|()| entries.finish()).map(|(edits, _)| edits).unwrap_or_default());
         let drafted = state.replica.draft_creation(&mut catalog, &contents, &declared);
         match drafted.and_then(|()| state.replica.stage_draft(catalog, &source, actor, now)) {
-            Ok(staged) => self.persist(state, waiters, staged),
+            Ok(staged) => self.persist(state, waiters, vec![staged]),
             Err(error) => {
                 for Waiter { ticket, zone, .. } in waiters {
                     self.done(state, ticket, Err(refusal(error.clone(), &zone)));
@@ -96,8 +96,14 @@ impl Edits {
         }
     }
 
-    pub(super) fn stage_catalog(&mut self, state: &mut NodeState, ticket: Option<Ticket>, command: &Command) {
+    pub(super) fn stage_catalog(
+        &mut self,
+        state: &mut NodeState,
+        ticket: Option<Ticket>,
+        command: &Command,
+    ) -> Result<(), CommandError> {
         let (actor, now, zone) = (state.actor(), state.out.now().wall_ms, command.zone());
+        let system = state.signed(&EditSource::new(EditOrigin::System));
         let staged = match command {
             Command::Import(contents) => {
                 let source = state.signed(&EditSource::new(EditOrigin::File));
@@ -118,10 +124,9 @@ impl Edits {
                 // For a request, the caller's permissions decide.
                 let notes = if source.origin == EditOrigin::File { zone_notes(&zones, zone) } else { Vec::new() };
                 let rules = state.leftover_rules(zone, &notes, false);
-                match [deletion, rules].iter().try_for_each(|it| entries.apply(it)).and_then(|()| entries.finish()) {
-                    Ok((edits, _)) => catalog.extend(edits),
-                    Err(refused) => return self.done(state, ticket, Err(CommandError::Decision(refused))),
-                }
+                entries.apply(&deletion)?;
+                entries.apply(&rules)?;
+                catalog.extend(entries.finish()?.0);
                 let drafted = state.replica.draft_deletion(&mut catalog, zone);
                 drafted.and_then(|()| state.replica.stage_draft(catalog, &source, actor, now))
             }
@@ -129,68 +134,65 @@ impl Edits {
                 let source = state.signed(source);
                 state.replica.stage_drop(zone, *incarnation, &source, actor, now)
             }
-            Command::Remember { zone, serial } => {
-                let source = state.signed(&EditSource::new(EditOrigin::System));
-                state.replica.stage_remember(zone, *serial, &source, actor, now)
-            }
+            Command::Remember { zone, serial } => state.replica.stage_remember(zone, *serial, &system, actor, now),
             Command::Replace { content, from, source, wait, .. } => {
                 if source.origin == EditOrigin::Api {
-                    self.expect(ticket, *wait, Some(state.replacement_detail(content)));
+                    let detail = Some(state.replacement_detail(content));
+                    self.expect(ticket, Expected { wait: *wait, detail, ..Expected::default() });
                 }
-                match state.stage_replace(content, *from, source) {
-                    Ok(Some(staged)) => Ok(staged),
-                    Ok(None) => return self.finish_unchanged(state, vec![Waiter { ticket, zone, changed: false }]),
-                    Err(error) => return self.done(state, ticket, Err(error)),
-                }
+                let Some(staged) = state.stage_replace(content, *from, source)? else {
+                    self.finish_unchanged(state, vec![Waiter { ticket, zone, changed: false }]);
+                    return Ok(());
+                };
+                Ok(staged)
             }
-            Command::Declare(declare) => match state.stage_list(declare) {
-                Ok(staged) => Ok(staged),
-                Err(error) => return self.done(state, ticket, Err(error)),
-            },
+            Command::Declare(declare) => Ok(state.stage_list(declare)?),
             Command::Configure(configure) => {
                 let source = state.signed(&configure.source);
                 state.replica.stage_draft(configure.edit.clone(), &source, actor, now)
             }
             Command::Config(ConfigChange { change: ClusterChange::Entry(change), source, wait }) => {
                 if wait.is_some() {
-                    self.expect(ticket, *wait, Some(Detail::default()));
+                    self.expect(
+                        ticket,
+                        Expected { wait: *wait, detail: Some(Detail::default()), ..Expected::default() },
+                    );
                 }
                 let zones = state.served();
                 let mut draft = state.entry_draft(&zones, source);
-                let (edits, note) = match draft.apply(change).and_then(|()| draft.finish()) {
-                    Ok(finished) => finished,
-                    Err(refused) => return self.done(state, ticket, Err(CommandError::Decision(refused))),
-                };
+                draft.apply(change)?;
+                let (edits, note) = draft.finish()?;
                 if edits.is_empty() {
-                    return self.finish_unchanged(state, vec![Waiter { ticket, zone, changed: false }]);
+                    self.finish_unchanged(state, vec![Waiter { ticket, zone, changed: false }]);
+                    return Ok(());
                 }
                 let source = state.signed(source).or_noted(note);
                 state.replica.stage_draft(CatalogDraft::of_entries(edits), &source, actor, now)
             }
             Command::DropOutdated { .. } if self.is_unused(state, &zone) == Some(true) => {
-                let source = EditSource::new(EditOrigin::System);
                 let Some(draft) = state.replica.draft_removal_of_transfers(&zone) else {
-                    return self.stage_catalog(state, ticket, &Command::Delete { zone, source });
+                    return self.stage_catalog(state, ticket, &Command::Delete { zone, source: system });
                 };
-                let source = state.signed(&source);
-                state.replica.stage_draft(draft, &source, actor, now)
+                state.replica.stage_draft(draft, &system, actor, now)
             }
             Command::DropOutdated { zone } if self.is_used_again(state, zone) => {
-                let (draft, source) =
-                    (state.replica.draft_cancelled_deletion(zone), EditSource::new(EditOrigin::System));
-                let source = state.signed(&source);
-                state.replica.stage_draft(draft, &source, actor, now)
+                let draft = state.replica.draft_cancelled_deletion(zone);
+                state.replica.stage_draft(draft, &system, actor, now)
             }
             Command::DropOutdated { zone } if state.replica.is_contested_list(zone) => {
                 let is_subscribed = self.blocking(state).lists.iter().any(|list| list.zone == *zone);
-                let source = state.signed(&EditSource::new(EditOrigin::System));
-                state.replica.stage_settle_list(zone, is_subscribed, &source, actor, now)
+                state.replica.stage_settle_list(zone, is_subscribed, &system, actor, now)
             }
+            // Removes the versions that lost to the one served. If that cannot be staged now, the replica asks again.
             Command::DropOutdated { zone } => {
-                if let Some(staged) = state.stage_drop_outdated(zone) {
-                    self.persist(state, Vec::new(), staged);
+                let is_tied = state.replica.is_tied(zone);
+                if let Ok(Some(staged)) = state.replica.stage_drop_outdated(zone, &system, actor, now) {
+                    if is_tied {
+                        state.warn_of_same_serial(zone);
+                    }
+                    self.persist(state, Vec::new(), vec![staged]);
                 }
-                return;
+                return Ok(());
             }
             Command::Edit(_)
             | Command::Amend(_)
@@ -204,12 +206,11 @@ impl Edits {
             | Command::Forget { .. }
             | Command::NewCluster
             | Command::FromFile { .. }
-            | Command::Note(_) => return,
+            | Command::Note(_) => return Ok(()),
         };
-        match staged {
-            Ok(staged) => self.persist(state, vec![Waiter { ticket, zone, changed: true }], staged),
-            Err(error) => self.done(state, ticket, Err(refusal(error, &zone))),
-        }
+        let staged = staged.map_err(|error| refusal(error, &zone))?;
+        self.persist(state, vec![Waiter { ticket, zone, changed: true }], vec![staged]);
+        Ok(())
     }
 
     /// Makes an edit that the replica needs from this node, such as raising a serial above that of an earlier
@@ -235,8 +236,7 @@ impl Edits {
                 command
             }
             Wanted::Raise { zone, serial } => {
-                let note = "serial raised above that of the zone's other incarnation".to_owned();
-                let source = EditSource::system(note);
+                let source = EditSource::system("serial raised above that of the zone's other incarnation");
                 Command::Edit(Edit { zone, changes: Vec::new(), serial: Some(serial), source })
             }
         };

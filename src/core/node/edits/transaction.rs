@@ -64,25 +64,10 @@ impl Edits {
                 self.done(state, ticket, Ok(answer));
             }
             Ok(()) => {
-                let expected = Expected { parts: results, ..Expected::default() };
-                self.expected.extend(ticket.map(|ticket| (ticket, expected)));
+                self.expect(ticket, Expected { parts: results, ..Expected::default() });
                 let waiter = Waiter { ticket, zone: catalog_name(), changed: true };
-                self.persist_all(state, vec![waiter], staged);
+                self.persist(state, vec![waiter], staged);
             }
-        }
-    }
-
-    /// Whether a command is a transaction.
-    pub(super) fn is_set(&self, ticket: Ticket) -> bool {
-        self.expected.get(&ticket).is_some_and(|expected| !expected.parts.is_empty())
-    }
-
-    /// Answers such a command once it is stored.
-    pub(super) fn answer_set(&mut self, state: &mut NodeState, waiters: Vec<Waiter>) {
-        for ticket in waiters.into_iter().filter_map(|waiter| waiter.ticket) {
-            let parts = self.expected.remove(&ticket).map(|expected| expected.parts).unwrap_or_default();
-            let answer = state.set_result(parts, Detail::default());
-            self.done(state, Some(ticket), Ok(answer));
         }
     }
 }
@@ -118,7 +103,7 @@ impl NodeState {
     }
 
     /// The answer for the zones as they are now.
-    fn set_result(&self, parts: Vec<PartResult>, detail: Detail) -> Applied {
+    pub(super) fn set_result(&self, parts: Vec<PartResult>, detail: Detail) -> Applied {
         let changed = parts.iter().any(|part| part.changed);
         let parts = parts.into_iter().map(|PartResult { zone, changed, detail }| {
             let now = Applied { detail: Some(Arc::new(detail)), ..applied(self, &zone, changed) };
@@ -183,20 +168,18 @@ impl Draft<'_> {
                 Part::Declare(Declare { content, .. }) => {
                     let needs_base =
                         content.inherits_soa() && !parts.iter().any(|part| part.zone() == zone.without_view());
-                    let refused = self.state.refuses_overlay(&zone, needs_base);
+                    let checked = self.state.check_overlay(&zone, needs_base);
                     let restoration = self.state.restoration(content, Recreation::Deployment);
-                    entries.apply(&restoration).map_err(CommandError::Decision)?;
-                    refused.map_or_else(|| self.create(&mut catalog, content, &BTreeSet::from([zone.clone()])), Err)
+                    entries.apply(&restoration)?;
+                    checked.and_then(|()| self.create(&mut catalog, content, &BTreeSet::from([zone.clone()])))
                 }
                 Part::Create(content) => self.create(&mut catalog, content, &BTreeSet::new()),
                 Part::Restore(content) => {
-                    entries
-                        .apply(&self.state.restoration(content, Recreation::Undo))
-                        .map_err(CommandError::Decision)?;
+                    entries.apply(&self.state.restoration(content, Recreation::Undo))?;
                     self.create(&mut catalog, content, &BTreeSet::new())
                 }
                 Part::Delete(_) => {
-                    entries.apply(&self.state.deletion(&zone)).map_err(CommandError::Decision)?;
+                    entries.apply(&self.state.deletion(&zone))?;
                     self.delete(&mut catalog, &zone)
                 }
             };
@@ -218,7 +201,7 @@ impl Draft<'_> {
                 self.state.replica.draft_early_deletion(&mut catalog, &zone);
             }
         }
-        let policy_edits = policies.finish(&mut entries).map_err(CommandError::Decision)?;
+        let policy_edits = policies.finish(&mut entries)?;
         let policy_note = policy_edits.get(&policy_zone()).map(|edit| edit.note.clone()).unwrap_or_default();
         for (zone, edit) in policy_edits {
             self.edit_policy(&zone, edit).map_err(|reason| in_part(parts, &zone, reason))?;
@@ -289,7 +272,7 @@ impl Draft<'_> {
         deployed: &BTreeSet<Name>,
     ) -> Result<(), CommandError> {
         let zone = content.origin().clone();
-        self.state.refuses_new_zone(content).map_or(Ok(()), Err)?;
+        self.state.check_new_zone(content)?;
         self.state.refuse_secondary(&zone)?;
         let drafted = self.state.replica.draft_creation(catalog, std::slice::from_ref(content), deployed);
         drafted.map_err(|error| refusal(error, &zone))?;
@@ -314,9 +297,7 @@ impl Draft<'_> {
         serial: Option<u32>,
         source: &EditSource,
     ) -> Result<(), CommandError> {
-        if let Some(refused) = self.state.refuses_edit(zone.clone(), changes) {
-            return Err(refused);
-        }
+        self.state.check_edit(zone, changes)?;
         let (actor, now_ms) = (self.state.actor(), self.state.out.now().wall_ms);
         let undo = Some(source).filter(|source| source.kind == ChangeKind::Undo);
         let own =
@@ -336,9 +317,7 @@ impl Draft<'_> {
 
     fn declare(&mut self, declare: &Declare) -> Result<(), CommandError> {
         let zone = declare.content.origin();
-        if let Some(refused) = self.state.refuses_edit(zone.clone(), &[]) {
-            return Err(refused);
-        }
+        self.state.check_edit(zone, &[])?;
         let (actor, now_ms) = (self.state.actor(), self.state.out.now().wall_ms);
         let declare = Declare { source: self.source.clone(), ..declare.clone() };
         let declared = self.state.declare(&declare, actor, now_ms)?;
@@ -364,7 +343,7 @@ impl Draft<'_> {
         policies: &mut BlockingDraft,
     ) -> Result<(), CommandError> {
         let edited = self.state.replica.serving(zone).map(|zone| zone.snapshot());
-        policies.apply(change, edited).map_err(CommandError::Decision)?;
+        policies.apply(change, edited)?;
         if edited.is_none() && !self.dry_run { Err(CommandError::NoSuchZone(zone.clone())) } else { Ok(()) }
     }
 }

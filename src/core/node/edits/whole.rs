@@ -14,46 +14,45 @@ use crate::view::ViewRefusal;
 use crate::zone::{Change, Name, Record, RecordKey, RecordType, Zone};
 
 impl NodeState {
-    /// Why a command may not edit its zone: the disk refuses it, or the zone may not be edited by records, because it is
+    /// Refuses a command that may not edit its zone: the disk refuses it, or the zone may not be edited by records, because it is
     /// whole, or would become so by a signature over its SOA, or has a new version that has not arrived yet.
-    pub(super) fn refuses(&self, command: &Command) -> Option<CommandError> {
+    pub(super) fn check_command(&self, command: &Command) -> Result<(), CommandError> {
         match command {
             Command::Edit(edit) | Command::Amend(edit) | Command::Direct(DirectEdit { edit, .. }) => {
-                self.refuses_edit(edit.zone.clone(), &edit.changes)
+                self.check_edit(&edit.zone, &edit.changes)
             }
             Command::Declare(declare)
                 if self.replica.serving(&command.zone()).is_none() && self.replaces_list(declare) =>
             {
-                None
+                Ok(())
             }
             Command::Declare(_) | Command::Config(ConfigChange { change: ClusterChange::Blocking(_), .. }) => {
-                self.refuses_edit(command.zone(), &[])
+                self.check_edit(&command.zone(), &[])
             }
-            Command::FromFile { command, .. } => self.refuses(command),
-            _ => None,
+            Command::FromFile { command, .. } => self.check_command(command),
+            _ => Ok(()),
         }
     }
 
     /// The same for these changes of a zone.
-    pub(super) fn refuses_edit(&self, zone: Name, changes: &[Change]) -> Option<CommandError> {
-        if let Some(reason) = self.durability.refuses(&zone) {
-            return Some(CommandError::NotStored(reason.to_owned()));
+    pub(super) fn check_edit(&self, zone: &Name, changes: &[Change]) -> Result<(), CommandError> {
+        if let Some(reason) = self.durability.refuses(zone) {
+            return Err(CommandError::NotStored(reason.to_owned()));
         }
-        if self.replica.is_whole(&zone) {
-            return Some(CommandError::Whole(zone));
+        if self.replica.is_whole(zone) {
+            return Err(CommandError::Whole(zone.clone()));
         }
-        if self.replica.serving(&zone).is_none() && self.replica.current(&zone).is_some() {
-            return Some(CommandError::Replaced(zone));
+        if self.replica.serving(zone).is_none() && self.replica.current(zone).is_some() {
+            return Err(CommandError::Replaced(zone.clone()));
         }
-        if let Some(refused) = self.refuses_overlay_edit(&zone, changes) {
-            return Some(refused);
-        }
-        changes.iter().any(|change| signs_zone(change, &zone)).then(|| {
-            CommandError::Invalid(format!(
+        self.check_overlay_edit(zone, changes)?;
+        if changes.iter().any(|change| signs_zone(change, zone)) {
+            return Err(CommandError::Invalid(format!(
                 "a signature over the SOA cannot be added to zone {zone} by an edit: sign the whole zone, and save the \
                  signed file in place of the old one"
-            ))
-        })
+            )));
+        }
+        Ok(())
     }
 
     /// Whether a zone is here, unless the cluster has none with this name.
@@ -97,13 +96,15 @@ impl NodeState {
     }
 
     /// Refuses the content of a new or whole zone that is pre-signed, and is an overlay or has CHECK records.
-    pub(in crate::node) fn refuses_new_zone(&self, content: &Zone) -> Option<CommandError> {
+    pub(in crate::node) fn check_new_zone(&self, content: &Zone) -> Result<(), CommandError> {
         if content.is_overlay() && content.is_signed() {
-            return Some(CommandError::Decision(ViewRefusal::OnlyRecords(content.origin().clone()).into()));
+            return Err(CommandError::Decision(ViewRefusal::OnlyRecords(content.origin().clone()).into()));
         }
         let is_checked = |name: &&Name| content.get(name.as_wire()).is_some_and(|entry| entry.check().is_some());
-        let name = content.checked_names().find(is_checked).filter(|_| content.is_signed())?;
-        Some(CommandError::Invalid(format!(
+        let Some(name) = content.checked_names().find(is_checked).filter(|_| content.is_signed()) else {
+            return Ok(());
+        };
+        Err(CommandError::Invalid(format!(
             "{name} has a health check, which cannot work in a pre-signed zone; remove it, or let the cluster sign the zone"
         )))
     }
@@ -137,7 +138,9 @@ impl NodeState {
         from: WholeSource,
         source: &EditSource,
     ) -> Result<Option<Staged>, CommandError> {
-        self.refuses_new_zone(content).filter(|_| from == WholeSource::Signer).map_or(Ok(()), Err)?;
+        if from == WholeSource::Signer {
+            self.check_new_zone(content)?;
+        }
         let row = RowId::of::<MirroredZone>(&content.origin().to_string());
         let was_configured = from != WholeSource::Signer && self.tables().has_had_key(&row);
         if was_configured && self.has_primary(content.origin()) == Some(false) {
@@ -155,19 +158,7 @@ impl NodeState {
         Ok(staged)
     }
 
-    /// Removes versions of a whole zone from the catalog that lost to the one served. While the catalog has an edit
-    /// under way this does nothing, and the replica asks again.
-    pub(super) fn stage_drop_outdated(&mut self, zone: &Name) -> Option<Staged> {
-        let (actor, source) = (self.actor(), self.signed(&EditSource::new(EditOrigin::System)));
-        let is_tied = self.replica.is_tied(zone);
-        let staged = self.replica.stage_drop_outdated(zone, &source, actor, self.out.now().wall_ms).ok()??;
-        if is_tied {
-            self.warn_of_same_serial(zone);
-        }
-        Some(staged)
-    }
-
-    fn warn_of_same_serial(&mut self, zone: &Name) {
+    pub(super) fn warn_of_same_serial(&mut self, zone: &Name) {
         let message = format!(
             "zone {zone}: two versions have the same serial; the one that was signed last is served. Secondaries may \
              keep the other one: raise the serial"
@@ -182,8 +173,7 @@ impl NodeState {
             return Ok(None);
         }
         let changes = current.snapshot().without_signatures();
-        let note = "signatures removed".to_owned();
-        let source = EditSource { note, ..source.clone() };
+        let source = EditSource { note: "signatures removed".to_owned(), ..source.clone() };
         Ok(Some(Edit { zone: zone.clone(), changes, serial: None, source }))
     }
 }
