@@ -11,7 +11,7 @@
 //! nodes whose content loses repeat their edits.
 
 use super::state::NodeState;
-use super::{Command, Configure, Edit, Node, Severity};
+use super::{Command, Edit, Node, Severity};
 use crate::replica::{ActorId, Batch, CatalogDraft, EditSource, IncarnationId, Staged, VersionVector};
 use crate::zone::{Change, Name};
 
@@ -29,7 +29,7 @@ pub(super) fn repeat_edits((zone, changes): (Name, Vec<Change>)) -> Command {
 
 /// The same for the catalog.
 pub(super) fn repeat_in_catalog(edit: CatalogDraft) -> Command {
-    Command::Configure(Configure { edit, source: repetition() })
+    Command::Configure { edit, source: repetition() }
 }
 
 fn repetition() -> EditSource {

@@ -116,18 +116,14 @@ pub enum Command {
     },
     /// Store a note about a file; nothing else changes.
     Note(FileNote),
-    /// Change what the nodes themselves note for the whole cluster.
-    Configure(Configure),
-}
-
-/// A change of entries of the catalog that nodes make for themselves: notes, and edits that they have to repeat. The configuration
-/// changes with [`ConfigChange`].
-#[derive(Clone, Debug)]
-pub struct Configure {
-    /// The changes.
-    pub edit: CatalogDraft,
-    /// Where the request comes from.
-    pub source: EditSource,
+    /// Change entries of the catalog that nodes make for themselves: notes, and edits that they have to repeat. The configuration
+    /// changes with [`ConfigChange`].
+    Configure {
+        /// The changes.
+        edit: CatalogDraft,
+        /// Where the request comes from.
+        source: EditSource,
+    },
 }
 
 impl Command {
@@ -140,7 +136,7 @@ impl Command {
     /// A change of the catalog's notes that the node makes by itself.
     pub fn notes(kind: NoteKind, remove: Vec<String>, add: Vec<String>) -> Command {
         let (edit, source) = (EntryEdit { kind, remove, add }.into(), EditSource::new(EditOrigin::System));
-        Command::Configure(Configure { edit, source })
+        Command::Configure { edit, source }
     }
 
     /// The members that the answer waits for.
@@ -166,7 +162,7 @@ impl Command {
             Command::Declare(Declare { content, .. }) | Command::Replace { content, .. } => content.origin().clone(),
             Command::FromFile { command, .. } => command.zone(),
             Command::Note(note) => note.zone.clone(),
-            Command::Configure(_) | Command::Forget { .. } | Command::NewCluster => catalog_name(),
+            Command::Configure { .. } | Command::Forget { .. } | Command::NewCluster => catalog_name(),
             Command::Delete { zone, .. }
             | Command::Await { zone, .. }
             | Command::Drop { zone, .. }

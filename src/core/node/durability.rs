@@ -68,7 +68,7 @@ impl InFlight {
 }
 
 /// The writes under way, and the effects that wait for them.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Durability {
     under_way: BTreeMap<PersistId, InFlight>,
     /// Their bytes, without those of the backlog.
@@ -94,18 +94,10 @@ pub(super) struct Durability {
 impl Durability {
     pub(super) fn new(limit: usize) -> Durability {
         Durability {
-            under_way: BTreeMap::new(),
-            bytes: 0,
             backlog: WaitingWrites::new(limit / SHARE),
             limit,
             attempt: LARGEST_ATTEMPT,
-            is_paused: false,
-            failure: None,
-            waiting: BTreeMap::new(),
-            blocked: Vec::new(),
-            last_id: 0,
-            published: Snapshot::default(),
-            publications: 0,
+            ..Durability::default()
         }
     }
 
@@ -161,11 +153,6 @@ impl Durability {
             return self.under_way.is_empty();
         }
         !self.backlog.holds(zone) || !self.under_way.values().any(|set| set.is_about(&Some(zone.clone())))
-    }
-
-    /// Whether only one edit can be written at a time, because each takes along the same waiting writes.
-    pub(super) fn admits_one(&self) -> bool {
-        self.backlog.holds_all()
     }
 
     /// Whether the disk has refused a write about the catalog or the node itself. Nothing newer is served then.

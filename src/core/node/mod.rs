@@ -58,7 +58,7 @@ mod wire;
 
 use std::time::Duration;
 
-pub use command::{Applied, Command, CommandError, ConfigChange, Configure, Declare, Detail, DirectEdit, Edit};
+pub use command::{Applied, Command, CommandError, ConfigChange, Declare, Detail, DirectEdit, Edit};
 pub use event::{Effect, Event, InboundId, PersistId, RequestId, SearchId, Severity, Ticket};
 pub use inspect::{Incarnation, Inspection, InspectionResult, ZoneConflicts};
 pub use node::{Node, WAITING_BYTES};

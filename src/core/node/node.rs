@@ -211,7 +211,11 @@ impl Node {
             }
             Event::VersionRead { id, result } => self.versions.on_read(state, id, result),
             Event::FilesPreview(files) => state.serve_provisionally(&files),
-            Event::Files(files) => self.on_files(files),
+            Event::Files(files) => {
+                if state.serve_files(files) {
+                    self.end_bootstrap();
+                }
+            }
             Event::Seeds { addresses, are_all } => {
                 state.bootstrap.note_seeds(are_all);
                 state.with_membership(|membership, _, out| membership.set_seeds(addresses, out));
@@ -453,12 +457,6 @@ impl Node {
             // `with_membership` has executed these.
             Output::Send { .. } | Output::Stream { .. } | Output::Multicast | Output::After { .. } => {}
             Output::Idle | Output::Removed(_) => {}
-        }
-    }
-
-    fn on_files(&mut self, files: Vec<Zone>) {
-        if self.state.serve_files(files) {
-            self.end_bootstrap();
         }
     }
 

@@ -35,7 +35,7 @@ struct Queue {
 pub(super) type SetKey = (Option<Name>, PersistId);
 
 /// All waiting writes.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct WaitingWrites {
     queues: BTreeMap<Option<Name>, Queue>,
     /// The bytes of all queues. A queue counts for `share` at most.

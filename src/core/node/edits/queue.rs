@@ -239,7 +239,8 @@ impl Edits {
 
 /// Whether a command can be staged beside those that are sorted already and the edits under way.
 fn may_be_staged(state: &NodeState, command: &Command, zone: &Name, sorted: &Sorted) -> bool {
-    let is_admitted = state.durability.admits(zone) && (!state.durability.admits_one() || sorted.has_only(zone));
+    // While the catalog waits, each edit takes along the same waiting writes, so only one can be written at a time.
+    let is_admitted = state.durability.admits(zone) && (!state.durability.refuses_catalog() || sorted.has_only(zone));
     // A zone that is being imported is answered from its file already, and accepts edits once the import is stored.
     let is_imported =
         (state.replica.is_catalog_staged() || sorted.catalog.is_some()) && state.bootstrap.is_provisional(zone);
@@ -290,7 +291,7 @@ fn may_be_staged(state: &NodeState, command: &Command, zone: &Name, sorted: &Sor
         | Command::Drop { .. }
         | Command::Remember { .. }
         | Command::Config(_)
-        | Command::Configure(_)
+        | Command::Configure { .. }
         | Command::DropOutdated { .. } => is_catalog_free && sorted.creations.is_empty() && !is_edited,
     }
 }

@@ -147,9 +147,9 @@ impl Edits {
                 Ok(staged)
             }
             Command::Declare(declare) => Ok(state.stage_list(declare)?),
-            Command::Configure(configure) => {
-                let source = state.signed(&configure.source);
-                state.replica.stage_draft(configure.edit.clone(), &source, actor, now)
+            Command::Configure { edit, source } => {
+                let source = state.signed(source);
+                state.replica.stage_draft(edit.clone(), &source, actor, now)
             }
             Command::Config(ConfigChange { change: ClusterChange::Entry(change), source, wait }) => {
                 if wait.is_some() {

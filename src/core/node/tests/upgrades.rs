@@ -100,7 +100,7 @@ fn a_starting_node_replaces_the_records_of_a_legacy_alias_by_an_observation() {
     let add = vec![format!("{ZONE} {owner} cdn.test. answers 192.0.2.1 192.0.2.2")];
     let (edit, source) =
         (EntryEdit { kind: NoteKind::Alias, remove: Vec::new(), add }.into(), EditSource::new(EditOrigin::System));
-    world.tell(0, Event::Command { ticket: Ticket(1), command: Command::Configure(Configure { edit, source }) });
+    world.tell(0, Event::Command { ticket: Ticket(1), command: Command::Configure { edit, source } });
     world.restart(0, world.disks[0].clone());
     world.settle();
     let served = world.nodes[0].served();
