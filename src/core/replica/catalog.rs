@@ -12,6 +12,7 @@ use smallvec::SmallVec;
 use super::state::ZoneState;
 use super::{ActorId, IncarnationId};
 use crate::zone::RrsetBuf;
+use crate::zone::rdata::txt;
 use crate::zone::{
     Change, Name, NameEntry, Rdata, Record, RecordKey, RecordType, Soa, Zone, ZoneContent, ZoneSet, catalog_name,
     is_wire_at_or_below, rdata,
@@ -79,14 +80,18 @@ impl NoteKind {
             NoteKind::Tentative => "tentative",
             NoteKind::Download => "download",
         };
-        below("ext").child(label.as_bytes()).expect("constant names")
+        below_ext(label)
     }
 }
 
 /// The notes of one kind in the published zones, in a fixed order.
 pub fn catalog_notes(zones: &ZoneSet, kind: NoteKind) -> Vec<String> {
-    let texts =
-        zones.get(&catalog_name()).and_then(|catalog| catalog.get(kind.owner().as_wire())?.get(RecordType::TXT));
+    texts_at(zones, &kind.owner())
+}
+
+/// The texts of the TXT records at a name of the published catalog.
+pub(super) fn texts_at(zones: &ZoneSet, owner: &Name) -> Vec<String> {
+    let texts = zones.get(&catalog_name()).and_then(|catalog| catalog.get(owner.as_wire())?.get(RecordType::TXT));
     texts.into_iter().flat_map(|rrset| rrset.rdatas()).filter_map(rdata::joined_strings).collect()
 }
 
@@ -132,12 +137,13 @@ pub fn following_zones(zones: &ZoneSet) -> BTreeSet<Name> {
 /// The changes that remove and add notes of one kind.
 pub(super) fn change_catalog_notes(kind: NoteKind, remove: &[String], add: &[String]) -> Vec<Change> {
     let key = |text: &String| RecordKey { owner: kind.owner(), rtype: RecordType::TXT, rdata: txt(&[text]) };
-    let removed = remove.iter().filter(|text| !add.contains(text)).map(|text| Change::Remove(key(text)));
-    let added = add.iter().map(|text| {
-        let RecordKey { owner, rtype, rdata } = key(text);
-        Change::Add(Record { owner, rtype, ttl: TTL, rdata })
-    });
-    removed.chain(added).collect()
+    replace_records(remove, add, key)
+}
+
+/// The changes that remove and add the records of some values. A value in both lists stays.
+pub(super) fn replace_records<T: PartialEq>(remove: &[T], add: &[T], key: impl Fn(&T) -> RecordKey) -> Vec<Change> {
+    let removed = remove.iter().filter(|value| !add.contains(value)).map(|value| Change::Remove(key(value)));
+    removed.chain(add.iter().map(|value| Change::Add(key(value).with_ttl(TTL)))).collect()
 }
 
 /// The content of the catalog.
@@ -237,20 +243,17 @@ impl Catalog {
 
     /// The changes that list a zone.
     pub fn list(member: &ListedZone) -> Vec<Change> {
-        let rdata = Rdata::new(member.origin.as_wire());
-        vec![Change::Add(Record { owner: member.owner(), rtype: RecordType::PTR, ttl: TTL, rdata })]
+        vec![Change::Add(member.listing().with_ttl(TTL))]
     }
 
     /// The change that notes that a deployment created a zone.
     pub(super) fn list_as_deployed(member: &ListedZone) -> Change {
-        let RecordKey { owner, rtype, rdata } = member.property(DEPLOYED);
-        Change::Add(Record { owner, rtype, ttl: TTL, rdata })
+        Change::Add(member.property(DEPLOYED).with_ttl(TTL))
     }
 
     /// The change that notes that a zone follows a primary outside the cluster.
     pub(crate) fn list_as_mirrored(member: &ListedZone) -> Change {
-        let RecordKey { owner, rtype, rdata } = member.property(MIRRORED);
-        Change::Add(Record { owner, rtype, ttl: TTL, rdata })
+        Change::Add(member.property(MIRRORED).with_ttl(TTL))
     }
 
     /// Whether this incarnation follows a primary outside the cluster.
@@ -312,8 +315,7 @@ impl Catalog {
         let old = known.iter().filter(|stub| **stub != last);
         let mut changes: Vec<Change> = old.map(|stub| Change::Remove(stub_key(origin, *stub))).collect();
         if !known.contains(&last) {
-            let RecordKey { owner, rtype, rdata } = stub_key(origin, last);
-            changes.push(Change::Add(Record { owner, rtype, ttl: TTL, rdata }));
+            changes.push(Change::Add(stub_key(origin, last).with_ttl(TTL)));
         }
         changes
     }
@@ -333,8 +335,7 @@ impl Catalog {
 
     /// Whether the records at this name, in wire form, are about a listed or a deleted zone.
     pub(super) fn concerns_zones(owner: &[u8]) -> bool {
-        static ABOVE: LazyLock<[Name; 2]> =
-            LazyLock::new(|| [below("zones"), below("ext").child(b"deleted").expect("constant names")]);
+        static ABOVE: LazyLock<[Name; 2]> = LazyLock::new(|| [below("zones"), below_ext("deleted")]);
         ABOVE.iter().any(|above| is_wire_at_or_below(owner, above.as_wire()))
     }
 
@@ -453,38 +454,26 @@ fn read_property(owner: &Name, label: &[u8]) -> Option<(u64, IncarnationId)> {
     read_owner(&member).filter(|_| property)
 }
 
-pub(super) fn below(label: &str) -> Name {
+pub(super) fn below_ext(label: &str) -> Name {
+    below("ext").child(label.as_bytes()).expect("constant names")
+}
+
+fn below(label: &str) -> Name {
     catalog_name().child(label.as_bytes()).expect("constant names")
 }
 
 fn stub_key(origin: &Name, stub: Stub) -> RecordKey {
-    RecordKey { owner: stub_owner(origin), rtype: RecordType::TXT, rdata: stub_rdata(origin, stub) }
-}
-
-fn stub_rdata(origin: &Name, stub: Stub) -> Rdata {
-    txt(&[&origin.to_string(), &stub.generation.to_string(), &stub.serial.to_string()])
+    let rdata = txt(&[origin.to_string(), stub.generation.to_string(), stub.serial.to_string()]);
+    RecordKey { owner: stub_owner(origin), rtype: RecordType::TXT, rdata }
 }
 
 pub(crate) fn stub_owner(origin: &Name) -> Name {
-    let deleted = below("ext").child(b"deleted").expect("constant names");
-    deleted.child(zone_label(origin).as_bytes()).expect("32 more bytes")
+    below_ext("deleted").child(zone_label(origin).as_bytes()).expect("32 more bytes")
 }
 
 /// The label that stands for a zone in names of the catalog.
 pub(crate) fn zone_label(origin: &Name) -> String {
     ActorId(*blake3::hash(origin.as_wire()).as_bytes().first_chunk().expect("32 bytes have 16")).to_string()
-}
-
-pub(super) fn txt(strings: &[&str]) -> Rdata {
-    let mut wire = Vec::new();
-    for text in strings {
-        // An origin in text can exceed 255 bytes. It is split here and joined when it is read.
-        for chunk in text.as_bytes().chunks(255) {
-            wire.push(chunk.len() as u8);
-            wire.extend_from_slice(chunk);
-        }
-    }
-    Rdata::new(wire)
 }
 
 fn read_stub(owner: &Name, rdata: &Rdata) -> Option<(Name, Stub)> {

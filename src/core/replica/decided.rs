@@ -44,14 +44,7 @@ impl Replica {
             (_, Some(_)) => is_configuration,
             (_, None) => is_logged,
         };
-        let record = |RecordKey { owner, rtype, rdata }: &RecordKey| {
-            is_listed(owner.as_wire()).then(|| Record {
-                owner: owner.clone(),
-                rtype: *rtype,
-                ttl: TTL,
-                rdata: rdata.clone(),
-            })
-        };
+        let record = |key: &RecordKey| is_listed(key.owner.as_wire()).then(|| key.clone().with_ttl(TTL));
         let removed: Vec<Record> = batch.removes.iter().filter_map(|(key, _)| record(key)).collect();
         let added: Vec<Record> = batch.adds.iter().filter_map(record).collect();
         let soa = self.catalog_state().soa();

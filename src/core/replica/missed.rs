@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::{Batch, Dot, EditOrigin, Replica, VersionVector, ZoneReplica, ZoneState};
 use crate::tables::MissedChange;
-use crate::zone::{Change, Name, Record, RecordKey, RecordType, Soa};
+use crate::zone::{Change, Name, RecordKey, RecordType, Soa};
 
 impl Replica {
     /// Takes the incarnations that the catalog has stopped listing, and the copies that have lost to their originals, since the last call.
@@ -71,9 +71,8 @@ impl ZoneReplica {
         let (state, served) = (self.state(), self.snapshot());
         let ttl_of = |owner: &Name, rtype| Some(served.get(owner.as_wire())?.get(rtype)?.ttl);
         let addition = |key: &RecordKey| {
-            let RecordKey { owner, rtype, rdata } = key.clone();
-            let ttl = ttl_of(&owner, rtype).filter(|_| served.has(key))?;
-            Some(MissedChange::Add(Record { owner, rtype, ttl, rdata }))
+            let ttl = ttl_of(&key.owner, key.rtype).filter(|_| served.has(key))?;
+            Some(MissedChange::Add(key.clone().with_ttl(ttl)))
         };
         let mut changes = BTreeSet::new();
         let Some(batches) = self.delta(seen) else {

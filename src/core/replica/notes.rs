@@ -8,12 +8,12 @@
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
-use super::catalog::{TTL, below, txt, zone_label};
+use super::catalog::{below_ext, replace_records, texts_at, zone_label};
 use super::state::ZoneState;
 use crate::tables::is_logged;
 use crate::zone::{Change, Name, Record, RecordKey, RecordType, ZoneSet, catalog_name, is_wire_at_or_below, rdata};
 
-static NOTES: LazyLock<Name> = LazyLock::new(|| below("ext").child(b"notes").expect("constant names"));
+static NOTES: LazyLock<Name> = LazyLock::new(|| below_ext("notes"));
 
 /// A note. Only the tool's interface knows what its text means.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -51,24 +51,20 @@ pub(super) fn is_configuration(owner: &[u8]) -> bool {
 
 /// The changes of the catalog that remove and add notes about a zone.
 pub fn change_notes(origin: &Name, remove: &[ZoneNote], add: &[ZoneNote]) -> Vec<Change> {
-    let removed = remove.iter().filter(|note| !add.contains(note)).map(|note| Change::Remove(note.key(origin)));
-    let added = add.iter().map(|note| {
-        let RecordKey { owner, rtype, rdata } = note.key(origin);
-        Change::Add(Record { owner, rtype, ttl: TTL, rdata })
-    });
-    removed.chain(added).collect()
+    replace_records(remove, add, |note| note.key(origin))
 }
 
 /// The changes that remove all notes about a zone, which is being deleted.
 pub(super) fn remove_notes(catalog: &ZoneState, origin: &Name) -> Vec<Change> {
-    let mut changes = Vec::new();
-    for owner in std::iter::once(place(origin)).chain(parts(origin)) {
-        let rdatas = catalog.rdatas(&owner, RecordType::TXT).into_iter();
-        changes.extend(
-            rdatas.map(|rdata| Change::Remove(RecordKey { owner: owner.clone(), rtype: RecordType::TXT, rdata })),
-        );
+    std::iter::once(place(origin)).chain(parts(origin)).flat_map(|owner| catalog.remove_texts(owner)).collect()
+}
+
+impl ZoneState {
+    /// The changes that remove all TXT records at a name.
+    pub(super) fn remove_texts(&self, owner: Name) -> impl Iterator<Item = Change> {
+        let texts = self.rdatas(&owner, RecordType::TXT).into_iter();
+        texts.map(move |rdata| Change::Remove(RecordKey { owner: owner.clone(), rtype: RecordType::TXT, rdata }))
     }
-    changes
 }
 
 impl ZoneNote {
@@ -97,7 +93,7 @@ impl ZoneNote {
                 (part_of(&place(origin), part), format!("{owner} {rtype} {}", self.text))
             }
         };
-        RecordKey { owner, rtype: RecordType::TXT, rdata: txt(&[&text]) }
+        RecordKey { owner, rtype: RecordType::TXT, rdata: rdata::txt(&[text]) }
     }
 
     fn of_rrset(text: &str) -> Option<ZoneNote> {
@@ -105,12 +101,6 @@ impl ZoneNote {
         let rrset = (words.next()?.parse().ok()?, words.next()?.parse().ok()?);
         Some(ZoneNote { rrset: Some(rrset), text: words.next()?.to_owned() })
     }
-}
-
-fn texts_at(zones: &ZoneSet, owner: &Name) -> Vec<String> {
-    let entry = zones.get(&catalog_name()).and_then(|catalog| catalog.get(owner.as_wire()));
-    let texts = entry.and_then(|entry| entry.get(RecordType::TXT));
-    texts.into_iter().flat_map(|rrset| rrset.rdatas()).filter_map(rdata::joined_strings).collect()
 }
 
 /// The name of a zone's own note.

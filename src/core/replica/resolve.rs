@@ -341,9 +341,7 @@ impl<'s> EditDraft<'s> {
                 changes.push(Change::Ttl { owner: owner.clone(), rtype, ttl });
             }
             let new = rdatas.into_iter().filter(|rdata| !before.contains(rdata));
-            changes.extend(
-                new.map(|rdata| Change::Add(Record { owner: owner.clone(), rtype, ttl, rdata: rdata.clone() })),
-            );
+            changes.extend(new.map(|rdata| Change::Add(key(rdata).with_ttl(ttl))));
         }
         changes
     }

@@ -9,14 +9,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::owner_cache::OwnerCache;
 use super::{Batch, Dot, Replica, ZoneReplica};
-use crate::zone::{Change, Name, Rdata, Record, RecordKey, RecordType, Zone};
+use crate::zone::{Change, Name, Rdata, RecordKey, RecordType, Zone};
 
 impl Batch {
     /// Marks the records of the base that a revert copies into a view or deletes from a copy, as a dynamic update does.
     pub(super) fn mark_disinherited(&mut self, base: &Zone, before: &Zone) {
-        let record = |key: RecordKey| Record { owner: key.owner, rtype: key.rtype, ttl: 0, rdata: key.rdata };
         let removals = self.removes.iter().map(|(key, _)| Change::Remove(key.clone()));
-        let changes = removals.chain(self.adds.iter().cloned().map(record).map(Change::Add));
+        let changes = removals.chain(self.adds.iter().map(|key| Change::Add(key.clone().with_ttl(0))));
         let after = before.preview(&Vec::from_iter(changes.filter(|it| it.rtype() != Some(RecordType::RESERVED))));
         for owner in BTreeSet::from_iter(self.named_records().map(|key| key.owner.clone())) {
             let Some((new, in_base)) = after.get(owner.as_wire()).zip(base.get(owner.without_view().as_wire())) else {

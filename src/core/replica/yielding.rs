@@ -8,18 +8,18 @@
 //! A copy also loses to an incarnation that is newer than its file, whether it was edited or not. It stays listed as a conflict,
 //! because a marker does not show whether a user has changed the file.
 
-use super::catalog::{TTL, below, change_catalog_notes, txt, zone_label};
+use super::catalog::{TTL, below_ext, change_catalog_notes, zone_label};
 use super::{Catalog, EditOrigin, ListedZone, NoteKind, Replica, Stamp, ZoneReplica};
 use crate::zone::{Change, Name, Record, RecordKey, RecordType, Zone, rdata};
 
 /// The note that a zone is copied from a file with a marker.
 pub fn copy_note(content: &Zone) -> Change {
-    let (owner, rdata) = (copy_note_owner(content.origin()), txt(&[&content.soa().serial.to_string()]));
+    let (owner, rdata) = (copy_note_owner(content.origin()), rdata::txt(&[content.soa().serial.to_string()]));
     Change::Add(Record { owner, rtype: RecordType::TXT, ttl: TTL, rdata })
 }
 
 fn copy_note_owner(origin: &Name) -> Name {
-    below("ext").child(b"copied").and_then(|it| it.child(zone_label(origin).as_bytes())).expect("a short name")
+    below_ext("copied").child(zone_label(origin).as_bytes()).expect("a short name")
 }
 
 impl Replica {
@@ -91,14 +91,12 @@ impl Replica {
     }
 
     pub(super) fn remove_copy_notes(&self, origin: &Name) -> impl Iterator<Item = Change> {
-        let (owner, rtype) = (copy_note_owner(origin), RecordType::TXT);
-        let notes = self.catalog_state().rdatas(&owner, rtype).into_iter();
-        notes.map(move |rdata| Change::Remove(RecordKey { owner: owner.clone(), rtype, rdata }))
+        self.catalog_state().remove_texts(copy_note_owner(origin))
     }
 
     /// The notes of one kind.
     pub fn notes(&self, kind: NoteKind) -> Vec<String> {
-        let notes = self.catalog_state().rrset(&kind.owner(), RecordType::TXT).into_iter().flat_map(|it| it.records);
-        notes.filter_map(|note| rdata::joined_strings(note.rdata.as_wire())).collect()
+        let notes = self.catalog_state().rdatas(&kind.owner(), RecordType::TXT);
+        notes.iter().filter_map(|note| rdata::joined_strings(note.as_wire())).collect()
     }
 }

@@ -71,8 +71,7 @@ impl Zone {
                 if old.is_some_and(|old| old.ttl != ttl) {
                     changes.push(Change::Ttl { owner: owner.clone(), rtype, ttl });
                 }
-                let record = |rdata| Record { owner: owner.clone(), rtype, ttl, rdata: Rdata::new(rdata) };
-                changes.extend(only_in(new, old).map(record).map(Change::Add));
+                changes.extend(only_in(new, old).map(|rdata| Change::Add(key(rdata).with_ttl(ttl))));
             }
         }
         changes

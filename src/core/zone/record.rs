@@ -110,6 +110,13 @@ pub struct Record {
     pub rdata: Rdata,
 }
 
+impl RecordKey {
+    /// The record with this TTL.
+    pub fn with_ttl(self, ttl: u32) -> Record {
+        Record { owner: self.owner, rtype: self.rtype, ttl, rdata: self.rdata }
+    }
+}
+
 impl Record {
     /// The record without its TTL.
     pub fn key(&self) -> RecordKey {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Change, Name, NameEntry, Rdata, Record, RecordKey, RecordType, Rrset, Soa, Zone};
+use super::{Change, Name, NameEntry, Rdata, RecordKey, RecordType, Rrset, Soa, Zone};
 
 /// The changes that revert an edit.
 #[derive(Debug, Default)]
@@ -56,9 +56,7 @@ impl Zone {
                 taken.changes.push(Change::Ttl { owner: owner.clone(), rtype, ttl });
             }
             let back = removed.into_iter().filter(|rdata| !has(&rdata));
-            additions.extend(
-                back.map(|rdata| Change::Add(Record { owner: owner.clone(), rtype, ttl, rdata: rdata.clone() })),
-            );
+            additions.extend(back.map(|rdata| Change::Add(key(rdata).with_ttl(ttl))));
         }
         taken.changes.append(&mut additions);
         taken
@@ -98,8 +96,8 @@ fn older_values(before: &Soa, after: &Soa, now: &Soa) -> Soa {
 
 #[cfg(test)]
 mod tests {
-    use super::super::ZoneContent;
     use super::super::difference::tests::content;
+    use super::super::{Record, ZoneContent};
     use super::*;
 
     /// The present records, and the number of RRsets that stay, after the first of two edits was reverted.
