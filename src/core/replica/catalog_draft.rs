@@ -8,10 +8,7 @@ use super::notes::{change_notes, is_configuration, remove_notes};
 use super::stage::above;
 use super::state::ZoneState;
 use super::zone_replica::ZoneReplica;
-use super::{
-    ActorId, Catalog, EditMode, EditRequest, EditSource, ListedZone, NoteKind, Replica, StageError, Staged, Stub,
-    ZoneNote,
-};
+use super::{ActorId, Catalog, EditSource, ListedZone, NoteKind, Replica, StageError, Staged, Stub, ZoneNote};
 use crate::zone::{Change, Name, Zone, serial_gt, served_serial};
 
 /// Observations of one kind that are removed and added.
@@ -126,9 +123,8 @@ impl Replica {
         let overtaken = self.catalog().deleted_serial(origin).filter(is_overtaken);
         let serial = overtaken.map_or(serial, |last| above(last, served_serial(serial)));
         draft.changes.extend(self.catalog().delist(origin, Stub { generation, serial }));
-        draft
-            .changes
-            .extend(remove_notes(self.catalog_state(), origin).into_iter().chain(self.remove_copy_notes(origin)));
+        draft.changes.extend(remove_notes(self.catalog_state(), origin));
+        draft.changes.extend(self.remove_copy_notes(origin));
         draft.note(format!("zone {origin} deleted"));
         Ok(())
     }
@@ -174,8 +170,7 @@ impl Replica {
             _ => notes.join(", "),
         };
         let source = EditSource { note, ..source.clone() };
-        let request = EditRequest { changes: &changes, mode: EditMode::Unordered, serial: None, source: &source };
-        let mut staged = self.stage_catalog(&request, actor, wall_ms)?;
+        let mut staged = self.stage_catalog(&changes, &source, actor, wall_ms)?;
         staged.writes.extend(created.iter_mut().map(|zone| zone.checkpoint(None)));
         staged.created = created;
         Ok(staged)

@@ -6,10 +6,7 @@
 
 use super::replica::{check_content, check_receivable};
 use super::state::ZoneState;
-use super::{
-    ActorId, Catalog, EditMode, EditRequest, EditSource, ListedZone, Replica, StageError, Staged, ZoneReplica,
-    signing_plans,
-};
+use super::{ActorId, Catalog, EditSource, ListedZone, Replica, StageError, Staged, ZoneReplica, signing_plans};
 use crate::zone::{Name, NameEntry, Zone};
 
 /// The most bytes of changed names, old and new, in a refresh that is an edit.
@@ -66,8 +63,7 @@ impl Replica {
         let mut changes = Catalog::list(&listed);
         changes.push(Catalog::list_as_deployed(&listed));
         changes.extend(self.catalog().of(origin).filter(goes).flat_map(|member| self.catalog().remove(member)));
-        let request = EditRequest { changes: &changes, mode: EditMode::Unordered, serial: None, source };
-        self.stage_incarnation(state, &request, actor, wall_ms)
+        self.stage_incarnation(state, &changes, source, actor, wall_ms)
     }
 
     /// Whether a refresh of this list was concurrent with another one, or with the list's deletion. While a version is

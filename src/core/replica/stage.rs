@@ -8,13 +8,12 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::replica::{check_content, check_receivable};
-use super::scratch::Scratch;
 use super::state::ZoneState;
 use super::zone_replica::ZoneReplica;
 use super::{
     ActorId, Batch, Changed, EditError, EditMode, EditRequest, EditSource, EditTerms, IncarnationId, Replica, Write,
 };
-use crate::zone::{Name, Zone, serial_gt, served_serial};
+use crate::zone::{Change, Name, Zone, serial_gt, served_serial};
 
 /// Edits of one incarnation that wait to be stored.
 #[derive(Debug, Default)]
@@ -179,8 +178,7 @@ impl Replica {
         changes.extend(self.end_yielding(origin));
         let note = format!("incarnation {incarnation} of zone {origin} dropped");
         let source = EditSource { note, ..source.clone() };
-        let request = EditRequest { changes: &changes, mode: EditMode::Unordered, serial: None, source: &source };
-        self.stage_catalog(&request, actor, wall_ms)
+        self.stage_catalog(&changes, &source, actor, wall_ms)
     }
 
     /// Stages a note with the last serial of a deleted zone.
@@ -197,18 +195,19 @@ impl Replica {
         }
         let changes = self.catalog().delist(origin, self.stub_at(origin, serial));
         let source = EditSource { note: format!("serial of deleted zone {origin}"), ..source.clone() };
-        let request = EditRequest { changes: &changes, serial: None, source: &source, mode: EditMode::Unordered };
-        self.stage_catalog(&request, actor, wall_ms)
+        self.stage_catalog(&changes, &source, actor, wall_ms)
     }
 
     /// Stages one edit of the catalog.
     pub(super) fn stage_catalog(
         &mut self,
-        request: &EditRequest<'_>,
+        changes: &[Change],
+        source: &EditSource,
         actor: ActorId,
         wall_ms: u64,
     ) -> Result<Staged, StageError> {
-        let mut group = self.stage(self.catalog_id(), std::slice::from_ref(request), actor, wall_ms)?;
+        let request = EditRequest { changes, mode: EditMode::Unordered, serial: None, source };
+        let mut group = self.stage(self.catalog_id(), &[request], actor, wall_ms)?;
         group.outcomes.pop().expect("one outcome for one edit")?;
         Ok(group.staged.unwrap_or_default())
     }
@@ -217,11 +216,12 @@ impl Replica {
     pub(super) fn stage_incarnation(
         &mut self,
         state: ZoneState,
-        listing: &EditRequest<'_>,
+        listing: &[Change],
+        source: &EditSource,
         actor: ActorId,
         wall_ms: u64,
     ) -> Result<Staged, StageError> {
-        let mut staged = self.stage_catalog(listing, actor, wall_ms)?;
+        let mut staged = self.stage_catalog(listing, source, actor, wall_ms)?;
         let mut zone = ZoneReplica::new(state, false);
         staged.writes.push(zone.checkpoint(None));
         staged.created.push(zone);
@@ -250,8 +250,9 @@ impl Replica {
             return Err(StageError::Busy);
         }
         let (mut outcomes, mut made) = (Vec::new(), Vec::new());
-        // A single edit, which may be large, needs no copy of the state.
-        let mut scratch = (requests.len() > 1).then(|| Scratch::new(zone.state()));
+        // Each edit is based on those before it, but the state must not change before they are stored. A single edit, which
+        // may be large, needs no copy.
+        let mut scratch = (requests.len() > 1).then(|| zone.state().clone());
         for request in requests {
             let is_declaring =
                 matches!(request.mode, EditMode::Declaring | EditMode::OnTerms(EditTerms { is_declaring: true, .. }));
@@ -260,60 +261,48 @@ impl Replica {
             let terms = observed.and_then(|observed| terms_as_seen(zone, request.mode, observed as u32));
             let mode = terms.as_ref().map_or(request.mode, EditMode::OnTerms);
             let request = &EditRequest { mode, ..request.clone() };
-            let batch = match &mut scratch {
-                Some(scratch) => scratch.try_edit(request, dot, time),
-                None => zone.state().prepare(request, dot, time),
-            };
-            outcomes.push(batch.map(|batch| {
-                let changes = batch.is_some();
-                if let Some(mut batch) = batch {
-                    // The snapshot lacks the earlier edits of this group.
-                    if let Some(base) = base.as_ref().filter(|_| batch.source.kind.is_revert() && made.is_empty()) {
-                        batch.mark_disinherited(base, zone.snapshot());
-                    }
-                    (hlc, dot.seq) = (time, dot.seq + 1);
-                    made.push(Arc::new(batch));
-                }
-                changes
-            }));
+            let batch = scratch.as_ref().unwrap_or(zone.state()).prepare(request, dot, time);
+            if let (Some(scratch), Ok(Some(batch))) = (&mut scratch, &batch) {
+                scratch.apply(batch).expect("a batch applies to the state that it was made for");
+            }
+            outcomes.push(batch.as_ref().map(Option::is_some).map_err(EditError::clone));
+            let Ok(Some(mut batch)) = batch else { continue };
+            // The snapshot lacks the earlier edits of this group.
+            if let Some(base) = base.as_ref().filter(|_| batch.source.kind.is_revert() && made.is_empty()) {
+                batch.mark_disinherited(base, zone.snapshot());
+            }
+            (hlc, dot.seq) = (time, dot.seq + 1);
+            made.push(Arc::new(batch));
         }
         drop(scratch);
-        if made.is_empty() {
-            return Ok(StagedGroup { outcomes, staged: None });
-        }
-        let batches: Vec<_> = made.into_iter().map(|batch| (zone.take_position(), batch)).collect();
-        let first = batches[0].0;
-        let journal =
-            |(position, batch): &(u64, Arc<Batch>)| Write::Journal { position: *position, batch: batch.clone() };
-        let writes = batches.iter().map(journal).collect();
         self.hlc = hlc;
-        self.staged.insert(incarnation, first);
-        Ok(StagedGroup { outcomes, staged: Some(Staged { writes, batches, created: Vec::new() }) })
+        Ok(StagedGroup { outcomes, staged: self.stage_batches(incarnation, made) })
+    }
+
+    /// Gives batches their positions in the journal. `None` if there are none, or if the incarnation is not here.
+    fn stage_batches(&mut self, incarnation: IncarnationId, made: Vec<Arc<Batch>>) -> Option<Staged> {
+        let zone = self.get_mut(incarnation)?;
+        let batches: Vec<_> = made.into_iter().map(|batch| (zone.take_position(), batch)).collect();
+        self.staged.insert(incarnation, batches.first()?.0);
+        let writes = batches.iter().cloned().map(|(position, batch)| Write::Journal { position, batch }).collect();
+        Some(Staged { writes, batches, created: Vec::new() })
     }
 
     /// Stages a batch from [`Replica::declare`].
     pub fn stage_declared(&mut self, batch: Batch) -> Staged {
-        let incarnation = batch.incarnation;
         self.hlc = self.hlc.max(batch.hlc);
-        let Some(position) = self.get_mut(incarnation).map(ZoneReplica::take_position) else {
-            return Staged::default();
-        };
-        let batch = Arc::new(batch);
-        self.staged.insert(incarnation, position);
-        let writes = vec![Write::Journal { position, batch: batch.clone() }];
-        Staged { writes, batches: vec![(position, batch)], created: Vec::new() }
+        self.stage_batches(batch.incarnation, vec![Arc::new(batch)]).unwrap_or_default()
     }
 
     /// Applies staged edits that are stored.
     pub fn commit(&mut self, staged: Staged) -> Changed {
         let mut changed = Changed { publish: true, ..Changed::default() };
-        let catalog = self.catalog_id();
-        let of_catalog = staged.batches.iter().any(|(_, batch)| batch.incarnation == catalog);
-        let forgotten = if of_catalog { std::mem::take(&mut self.forgotten) } else { BTreeSet::new() };
-        if staged.batches.is_empty() {
+        let Some(incarnation) = staged.batches.first().map(|(_, batch)| batch.incarnation) else {
             staged.created.into_iter().for_each(|zone| self.adopt_listed(zone, &mut changed));
             return changed;
-        }
+        };
+        let is_catalog = incarnation == self.catalog_id();
+        let forgotten = if is_catalog { std::mem::take(&mut self.forgotten) } else { BTreeSet::new() };
         for mut zone in staged.created {
             if forgotten.contains(&zone.state().incarnation()) {
                 // Another node created and deleted the same incarnation while this one was on its way to disk.
@@ -322,7 +311,6 @@ impl Replica {
             }
             self.adopt(zone);
         }
-        let Some(incarnation) = staged.batches.first().map(|(_, batch)| batch.incarnation) else { return changed };
         self.staged.remove(&incarnation);
         if self.overtaken.remove(&incarnation) {
             // The zone was deleted meanwhile, and its journal may be gone. If another node lists it again, the edits

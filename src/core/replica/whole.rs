@@ -13,8 +13,8 @@ use super::replica::check_content;
 use super::serial_falls::with_fall_counted;
 use super::state::ZoneState;
 use super::{
-    ActorId, Catalog, CatalogDraft, Changed, EditError, EditMode, EditRequest, EditSource, IncarnationId, ListedZone,
-    Replica, StageError, Staged, Wanted, Write, ZoneReplica,
+    ActorId, Catalog, CatalogDraft, Changed, EditError, EditSource, IncarnationId, ListedZone, Replica, StageError,
+    Staged, Wanted, Write, ZoneReplica,
 };
 use crate::zone::{Change, Name, Zone, serial_gt, served_serial};
 
@@ -137,8 +137,7 @@ impl Replica {
             None => format!("zone {origin} created as a whole"),
         };
         let source = EditSource { note, ..source.clone() };
-        let request = EditRequest { changes: &changes, mode: EditMode::Unordered, serial: None, source: &source };
-        let staged = self.stage_incarnation(state, &request, actor, wall_ms)?;
+        let staged = self.stage_incarnation(state, &changes, &source, actor, wall_ms)?;
         Ok(Replacement { staged: Some(staged), same_serial })
     }
 
@@ -197,8 +196,7 @@ impl Replica {
             return Ok(None);
         }
         let source = EditSource { note: format!("older versions of zone {origin} dropped"), ..source.clone() };
-        let request = EditRequest { changes: &changes, mode: EditMode::Unordered, serial: None, source: &source };
-        self.stage_catalog(&request, actor, wall_ms).map(Some)
+        self.stage_catalog(&changes, &source, actor, wall_ms).map(Some)
     }
 
     /// Whether a version that lost has the same serial as the one served.
