@@ -149,7 +149,7 @@ fn note(added: &mut BTreeMap<RecordKey, u64>, key: RecordKey, serial: u64) {
 }
 
 /// The records added by a change, without those that only have a new TTL.
-fn added_by(delta: &ZoneDelta) -> impl Iterator<Item = RecordKey> {
+pub(super) fn added_by(delta: &ZoneDelta) -> impl Iterator<Item = RecordKey> {
     let removed: BTreeSet<RecordKey> = delta.removed.iter().map(|record| record.key()).collect();
     delta.added.iter().map(|record| record.key()).filter(move |key| !removed.contains(key))
 }

@@ -148,15 +148,10 @@ pub struct HistoryPage {
 /// A change of a zone's snapshot. It is not known yet whether this zone is the one served.
 #[derive(Clone, Debug)]
 pub(super) struct SnapshotChange {
-    pub(super) cause: Cause,
     /// The version before.
     pub(super) from: [u8; 8],
-    pub(super) before: u64,
-    pub(super) after: u64,
-    pub(super) version: [u8; 8],
-    pub(super) removed: u64,
-    pub(super) added: u64,
-    pub(super) delta: Option<ZoneDelta>,
+    /// The entry, without its incarnation and its time.
+    entry: HistoryEntry,
 }
 
 impl SnapshotChange {
@@ -165,31 +160,23 @@ impl SnapshotChange {
             true => (recorder.removed, recorder.added),
             false => changed_rules(before, after),
         };
-        SnapshotChange {
-            cause,
-            from: before.version(),
-            before: before.serial(),
-            after: after.serial(),
+        let entry = HistoryEntry {
+            zone: after.origin().clone(),
+            incarnation: None,
+            before: Some(before.serial()),
+            after: Some(after.serial()),
             version: after.version(),
+            at_ms: 0,
+            cause,
             removed,
             added,
             delta: recorder.finish(before.soa(), after.soa()),
-        }
+        };
+        SnapshotChange { from: before.version(), entry }
     }
 
-    pub(super) fn entry(self, zone: Name, incarnation: IncarnationId, at_ms: u64) -> HistoryEntry {
-        HistoryEntry {
-            zone,
-            incarnation: Some(incarnation),
-            before: Some(self.before),
-            after: Some(self.after),
-            version: self.version,
-            at_ms,
-            cause: self.cause,
-            removed: self.removed,
-            added: self.added,
-            delta: self.delta,
-        }
+    pub(super) fn entry(self, incarnation: IncarnationId, at_ms: u64) -> HistoryEntry {
+        HistoryEntry { incarnation: Some(incarnation), at_ms, ..self.entry }
     }
 }
 
@@ -386,13 +373,6 @@ impl HistoryWalk {
         }
         self.serial = entry.before;
         Ok(())
-    }
-}
-
-impl HistoryHead {
-    /// The end of the history of a name without a zone.
-    pub(super) fn none(serial: u64, count: u64) -> HistoryHead {
-        HistoryHead { incarnation: None, version: VersionVector::new(), serial, count }
     }
 }
 

@@ -9,6 +9,7 @@ use std::str::FromStr;
 use std::sync::Arc;
 
 use super::catalog::{NoteKind, catalog_notes, catalog_notes_of, following_zones};
+use super::found_version::added_by;
 use super::{Cause, HistoryEntry, HistoryPage};
 use crate::observation::{AliasObservation, AliasTarget, Observation, replace_observations};
 use crate::replica::ChangeKind;
@@ -141,28 +142,14 @@ fn classify(entry: &HistoryEntry, serial: u64, open: &mut BTreeSet<RecordKey>, l
         }
         return;
     };
-    let (is_legacy, removed) = (
-        matches!(made.source.kind, ChangeKind::LegacyAlias | ChangeKind::AdoptedAliases),
-        delta.removed.iter().map(Record::key),
-    );
-    if is_later {
-        for record in removed.filter(|record| open.contains(record)) {
-            if is_legacy {
-                legacy.insert(record)
-            } else {
-                legacy.remove(&record)
-            };
-        }
-        return;
-    }
-    // A record with a new TTL is removed and added.
-    let removed: BTreeSet<RecordKey> = removed.collect();
-    for record in delta.added.iter().map(Record::key).filter(|record| !removed.contains(record)) {
-        match (open.remove(&record), is_legacy) {
-            (true, true) => drop(legacy.insert(record)),
-            (true, false) => drop(legacy.remove(&record)),
-            (false, _) => {}
-        }
+    let classified: Vec<RecordKey> = match is_later {
+        true => delta.removed.iter().map(Record::key).filter(|record| open.contains(record)).collect(),
+        false => added_by(delta).filter(|record| open.remove(record)).collect(),
+    };
+    if matches!(made.source.kind, ChangeKind::LegacyAlias | ChangeKind::AdoptedAliases) {
+        legacy.extend(classified);
+    } else {
+        classified.iter().for_each(|record| _ = legacy.remove(record));
     }
 }
 

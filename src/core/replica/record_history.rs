@@ -84,7 +84,7 @@ impl Replica {
             };
         }
         let steps = zone.take_steps(limit);
-        let entries = steps.into_iter().map(|step| step.entry(origin.clone(), id, at_ms));
+        let entries = steps.into_iter().map(|step| step.entry(id, at_ms));
         let told = entries.map(|entry| Some(Write::History { entry: Arc::new(entry), head: self.advance(origin)? }));
         told.collect::<Option<_>>().unwrap_or_default()
     }
@@ -116,7 +116,7 @@ impl Replica {
         let head = self.advance(origin).unwrap_or_else(|| {
             let (last, count) = self.heads.get(origin).map_or((0, 0), |head| (head.serial, head.count));
             entry.before = entry.before.or(Some(last));
-            let head = HistoryHead::none(last, count + 1);
+            let head = HistoryHead { incarnation: None, version: Default::default(), serial: last, count: count + 1 };
             self.heads.insert(origin.clone(), head.clone());
             head
         });
