@@ -66,13 +66,8 @@ impl Zone {
 
     /// The aliases without any address.
     pub fn aliases_without_address(&self) -> impl Iterator<Item = Alias> {
-        let has_address = |alias: &Alias| {
-            let node = self.get(alias.owner.as_wire());
-            [RecordType::A, RecordType::AAAA]
-                .into_iter()
-                .any(|rtype| node.is_some_and(|node| node.get(rtype).is_some()))
-        };
-        self.aliases().filter(move |alias| !has_address(alias))
+        let has_address = |entry: NameEntry<'_>| entry.get(RecordType::A).or(entry.get(RecordType::AAAA)).is_some();
+        self.aliases().filter(move |alias| !self.get(alias.owner.as_wire()).is_some_and(has_address))
     }
 }
 

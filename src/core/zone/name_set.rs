@@ -353,10 +353,8 @@ impl Zone {
         let packed = self.shards_unlike(other).flat_map(|shard| self.unpack_shard(shard));
         let mut zone = self.rebuilt(self.plain_entries().map(|entry| entry.block().clone()).chain(packed));
         for replaced in other.plain_entries().filter(|it| it.rrsets().len() > 0 && self.is_packed(it.owner())) {
-            zone.set(
-                &replaced.name(),
-                vec![RrsetBuf::new(RecordType::CNAME, self.packed_ttl(), [&Rdata::new(NO_NAME)])],
-            );
+            let rule = RrsetBuf::new(RecordType::CNAME, self.packed_ttl(), [&Rdata::new(NO_NAME)]);
+            zone.set(&replaced.name(), vec![rule]);
         }
         zone
     }

@@ -22,17 +22,26 @@ impl Zone {
 
     /// The observation marks of a name, sorted.
     pub fn observation_marks(&self, owner: &Name) -> &[Rdata] {
-        self.observations.at(owner)
+        self.observations.get(owner).map_or(&[], |marks| marks)
     }
 
     /// The names with observations, in canonical order.
     pub fn observed_names(&self) -> impl Iterator<Item = &Name> {
-        self.observations.0.keys()
+        self.observations.keys()
     }
 
     /// Replaces the observation marks of a name.
-    pub fn set_observation_marks(&mut self, owner: &Name, marks: Vec<Rdata>) {
-        self.observations.set(owner, marks);
+    pub fn set_observation_marks(&mut self, owner: &Name, mut marks: Vec<Rdata>) {
+        marks.sort_unstable();
+        marks.dedup();
+        if self.observation_marks(owner) == marks {
+            return;
+        }
+        if marks.is_empty() {
+            self.observations.remove_mut(owner);
+        } else {
+            self.observations.insert_mut(owner.clone(), marks.into());
+        }
     }
 
     /// Applies a change to this copy of the zone.
@@ -45,7 +54,20 @@ impl Zone {
 
     /// The names whose observations differ in another version.
     pub fn differing_observations(&self, other: &Zone) -> Vec<Name> {
-        self.observations.differing(&other.observations)
+        if self.observations.ptr_eq(&other.observations) {
+            return Vec::new();
+        }
+        let (mut names, mut theirs) = (Vec::new(), other.observations.iter().peekable());
+        for (owner, marks) in &self.observations {
+            while let Some((only_there, _)) = theirs.next_if(|(name, _)| *name != owner && *name < owner) {
+                names.push(only_there.clone());
+            }
+            if theirs.next_if(|(name, _)| *name == owner).is_none_or(|(_, there)| there != marks) {
+                names.push(owner.clone());
+            }
+        }
+        names.extend(theirs.map(|(name, _)| name.clone()));
+        names
     }
 
     /// The serial after the last edit that this node has applied. Only observations have followed it.
@@ -85,46 +107,4 @@ impl Zone {
 }
 
 /// The sorted marks of each name that has any. Clones share them.
-#[derive(Clone, Debug, Default)]
-pub(super) struct ObservationMarks(RedBlackTreeMapSync<Name, Arc<[Rdata]>>);
-
-impl ObservationMarks {
-    fn is_empty(&self) -> bool {
-        self.0.is_empty()
-    }
-
-    fn at(&self, owner: &Name) -> &[Rdata] {
-        self.0.get(owner).map_or(&[], |marks| marks)
-    }
-
-    fn set(&mut self, owner: &Name, mut marks: Vec<Rdata>) {
-        marks.sort_unstable();
-        marks.dedup();
-        if self.at(owner) == marks {
-            return;
-        }
-        if marks.is_empty() {
-            self.0.remove_mut(owner);
-        } else {
-            self.0.insert_mut(owner.clone(), marks.into());
-        }
-    }
-
-    /// The names whose marks differ in another version.
-    fn differing(&self, other: &ObservationMarks) -> Vec<Name> {
-        if self.0.ptr_eq(&other.0) {
-            return Vec::new();
-        }
-        let (mut names, mut theirs) = (Vec::new(), other.0.iter().peekable());
-        for (owner, marks) in &self.0 {
-            while let Some((only_there, _)) = theirs.next_if(|(name, _)| *name != owner && *name < owner) {
-                names.push(only_there.clone());
-            }
-            if theirs.next_if(|(name, _)| *name == owner).is_none_or(|(_, there)| there != marks) {
-                names.push(owner.clone());
-            }
-        }
-        names.extend(theirs.map(|(name, _)| name.clone()));
-        names
-    }
-}
+pub(super) type ObservationMarks = RedBlackTreeMapSync<Name, Arc<[Rdata]>>;

@@ -234,20 +234,9 @@ pub fn may_spell_differently(rtype: RecordType) -> bool {
     shape(rtype).iter().any(|field| matches!(field, Field::CompressibleName | Field::Name))
 }
 
-/// The types whose names are lower-cased before they are signed (RFC 4034 §6.2, as updated by RFC 6840 §5.1). Those of newer
-/// types stay as they are (RFC 3597 §7).
-const SIGNED_IN_LOWER_CASE: [RecordType; 23] = [
-    RecordType::NS,
-    RecordType::MD,
-    RecordType::MF,
-    RecordType::CNAME,
-    RecordType::SOA,
-    RecordType::MB,
-    RecordType::MG,
-    RecordType::MR,
-    RecordType::PTR,
-    RecordType::MINFO,
-    RecordType::MX,
+/// The types besides those of RFC 1035 whose names are lower-cased before they are signed (RFC 4034 §6.2, as updated by
+/// RFC 6840 §5.1). Those of newer types stay as they are (RFC 3597 §7).
+const SIGNED_IN_LOWER_CASE: [RecordType; 12] = [
     RecordType::RP,
     RecordType::AFSDB,
     RecordType::RT,
@@ -264,7 +253,8 @@ const SIGNED_IN_LOWER_CASE: [RecordType; 23] = [
 
 /// The bytes that a signature covers.
 pub fn signed_form(rtype: RecordType, rdata: &[u8]) -> Vec<u8> {
-    if SIGNED_IN_LOWER_CASE.contains(&rtype) { canonical(rtype, rdata) } else { rdata.to_vec() }
+    let is_lower_cased = is_compressible(rtype) || SIGNED_IN_LOWER_CASE.contains(&rtype);
+    if is_lower_cased { canonical(rtype, rdata) } else { rdata.to_vec() }
 }
 
 /// The bytes to compare rdata by: embedded names are lower-cased.
