@@ -119,6 +119,10 @@ pub enum BackupError {
     Store(#[from] StoreError),
 }
 
+fn snapshot_error(error: impl Into<redb::Error>) -> BackupError {
+    BackupError::Snapshot(Box::new(error.into()))
+}
+
 /// The content of the store at one moment. Later writes do not change it.
 pub struct StoreSnapshot {
     transaction: ReadTransaction,
@@ -130,7 +134,7 @@ pub struct StoreSnapshot {
 
 impl StoreSnapshot {
     pub(super) fn of(database: &Database) -> Result<StoreSnapshot, BackupError> {
-        let transaction = database.begin_read().map_err(|error| BackupError::Snapshot(Box::new(error.into())))?;
+        let transaction = database.begin_read().map_err(snapshot_error)?;
         Ok(StoreSnapshot { transaction, format: FORMAT, _store: None })
     }
 
@@ -153,10 +157,10 @@ impl StoreSnapshot {
 
     /// Writes the backup, block by block.
     pub fn write(&self, head: &BackupHead, out: &mut dyn Write) -> Result<(), BackupError> {
-        let mut blocks = HashingWriter { out, hasher: blake3::Hasher::new() };
+        let mut blocks = CopyOut { transaction: &self.transaction, out, hasher: blake3::Hasher::new() };
         blocks.put(MAGIC)?;
         blocks.block(&codec::encode(&BackupHead { format: self.format, ..head.clone() }))?;
-        for_each_table(&mut CopyOut { transaction: &self.transaction, blocks: &mut blocks })?;
+        for_each_table(&mut blocks)?;
         blocks.put(&0_u32.to_be_bytes())?;
         let hash = blocks.hasher.finalize();
         blocks.out.write_all(hash.as_bytes())?;
@@ -165,12 +169,13 @@ impl StoreSnapshot {
 }
 
 /// Writes the rows of tables into a backup.
-struct CopyOut<'a, 'o> {
+struct CopyOut<'a> {
     transaction: &'a ReadTransaction,
-    blocks: &'a mut HashingWriter<'o>,
+    out: &'a mut dyn Write,
+    hasher: blake3::Hasher,
 }
 
-impl ForEachTable for CopyOut<'_, '_> {
+impl ForEachTable for CopyOut<'_> {
     type Error = BackupError;
 
     fn table<K: Key + 'static, V: Value + 'static>(
@@ -178,21 +183,17 @@ impl ForEachTable for CopyOut<'_, '_> {
         tag: u8,
         definition: TableDefinition<'static, K, V>,
     ) -> Result<(), BackupError> {
-        let failed = |error: redb::Error| BackupError::Snapshot(Box::new(error));
         let table = match self.transaction.open_table(definition) {
             // The table is created with its first row.
             Err(TableError::TableDoesNotExist(_)) => return Ok(()),
-            table => table.map_err(|error| failed(error.into()))?,
+            table => table.map_err(snapshot_error)?,
         };
-        for entry in table.iter().map_err(|error| failed(error.into()))? {
-            let (key, value) = entry.map_err(|error| failed(error.into()))?;
+        for entry in table.iter().map_err(snapshot_error)? {
+            let (key, value) = entry.map_err(snapshot_error)?;
             let (key, value) = (key.value(), value.value());
             let (key, value) = (K::as_bytes(&key), V::as_bytes(&value));
-            self.blocks.block(&codec::encode(&Row {
-                tag,
-                key: key.as_ref().to_vec(),
-                value: value.as_ref().to_vec(),
-            }))?;
+            let row = Row { tag, key: key.as_ref().to_vec(), value: value.as_ref().to_vec() };
+            self.block(&codec::encode(&row))?;
         }
         Ok(())
     }
@@ -208,12 +209,7 @@ struct Row {
     value: Vec<u8>,
 }
 
-struct HashingWriter<'o> {
-    out: &'o mut dyn Write,
-    hasher: blake3::Hasher,
-}
-
-impl HashingWriter<'_> {
+impl CopyOut<'_> {
     fn put(&mut self, bytes: &[u8]) -> Result<(), BackupError> {
         self.hasher.update(bytes);
         Ok(self.out.write_all(bytes)?)
@@ -239,8 +235,7 @@ impl Backup {
     /// Reads a whole backup and checks all its bytes.
     pub fn read(path: &Path) -> Result<Backup, BackupError> {
         let damaged = |what: String| BackupError::Damaged { path: path.to_owned(), what };
-        let database = Builder::new().create_with_backend(InMemoryBackend::new());
-        let database = database.map_err(|error| BackupError::Snapshot(Box::new(error.into())))?;
+        let database = Builder::new().create_with_backend(InMemoryBackend::new()).map_err(snapshot_error)?;
         let head = fill(path, &database)?;
         if head.format != FORMAT {
             migrate::convert(path, &database, head.format)?;
@@ -272,11 +267,10 @@ impl Backup {
         let _claim = home::claim(data_dir)?;
         let unfinished = data_dir.join(database::FILE).with_extension("new");
         let made = (|| -> Result<(), BackupError> {
-            let store = |error: redb::Error| BackupError::Snapshot(Box::new(error));
-            let database = Builder::new().create(&unfinished).map_err(|error| store(error.into()))?;
+            let database = Builder::new().create(&unfinished).map_err(snapshot_error)?;
             fill(&self.path, &database)?;
-            renew(&database).map_err(store)?;
-            database.close().map_err(|error| store(error.into()))?;
+            renew(&database).map_err(snapshot_error)?;
+            database.close().map_err(snapshot_error)?;
             fs::rename(&unfinished, data_dir.join(database::FILE)).map_err(|error| failed("write to", error))?;
             home::sync_directory(data_dir).map_err(|error| failed("write to", error))
         })();
@@ -327,7 +321,7 @@ fn fill(path: &Path, database: &Database) -> Result<BackupHead, BackupError> {
         let row: Row = codec::decode_own(&block).map_err(|error| blocks.damaged(&error.to_string()))?;
         rows.entry(row.tag).or_default().push(row);
     }
-    insert(database, &rows).map_err(|error| BackupError::Damaged { path: path.to_owned(), what: error.to_string() })?;
+    insert(database, &rows).map_err(|error| blocks.damaged(&error.to_string()))?;
     database::read_format(path, database)?;
     Ok(head)
 }

@@ -62,10 +62,9 @@ fn read_facts(transaction: &ReadTransaction) -> Result<Facts, Damage> {
 /// The notes about zone files. A damaged one is empty, so that its file is still known to be one of this node's.
 fn read_file_notes(transaction: &ReadTransaction) -> Result<Vec<FileNote>, Damage> {
     let table = match transaction.open_table(FILE_NOTES) {
-        Ok(table) => table,
         // A store of an earlier version.
         Err(TableError::TableDoesNotExist(_)) => return Ok(Vec::new()),
-        Err(error) => return Err(error.into()),
+        table => table?,
     };
     let mut notes = Vec::new();
     for entry in table.iter()? {

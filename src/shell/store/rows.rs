@@ -177,8 +177,6 @@ impl RowKey<'_> {
         let name = if let RowKey::HistoryHead(name) | RowKey::FileNote(name) = self { name } else { &[] };
         let mut hasher = blake3::Hasher::new();
         hasher.update(&[table]).update(&incarnation.0).update(&index.to_be_bytes()).update(name).update(payload);
-        let mut short = [0; CHECKSUM];
-        short.copy_from_slice(&hasher.finalize().as_bytes()[..CHECKSUM]);
-        short
+        *hasher.finalize().as_bytes().first_chunk().expect("32 bytes have 8")
     }
 }
