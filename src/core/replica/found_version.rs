@@ -5,8 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Cause, EditSource, HistoryEntry, HistoryError, HistoryPage, HistoryWalk, Unreachable, VersionHash,
-    remove_former_alias_addresses,
+    Cause, EditSource, HistoryError, HistoryPage, HistoryWalk, Unreachable, VersionHash, remove_former_alias_addresses,
 };
 use crate::zone::{Rdata, RecordKey, RecordType, Zone, ZoneDelta, served_serial};
 
@@ -74,78 +73,55 @@ pub fn find_version(
 pub(super) fn find_latest(
     served: Option<&Zone>,
     matches: impl Fn(VersionName) -> bool,
-    mut history: impl FnMut(Option<u64>) -> Result<HistoryPage, HistoryError>,
+    history: impl FnMut(Option<u64>) -> Result<HistoryPage, HistoryError>,
 ) -> Result<FoundVersion, MissingVersion> {
     if let Some(zone) = served.filter(|zone| matches(VersionName::of(zone))) {
         return Ok(zone.clone().into());
     }
-    let mut search = Search {
-        matches,
-        walk: HistoryWalk::new(served),
-        added: BTreeMap::new(),
-        saves: Vec::new(),
-        recent: Vec::new(),
-    };
-    let mut older_than = None;
-    let end = loop {
-        let page = match history(older_than) {
-            Ok(page) => page,
-            Err(reason) => break Some(Unreachable::Unreadable(reason.to_string())),
-        };
+    let mut recent = Vec::new();
+    search(HistoryWalk::new(served), matches, history, &mut recent).map_err(|end| MissingVersion { end, recent })
+}
+
+/// Walks back to a version that matches, and adds those that it passes to `recent`. The error is [`MissingVersion::end`].
+fn search(
+    mut walk: HistoryWalk,
+    matches: impl Fn(VersionName) -> bool,
+    mut history: impl FnMut(Option<u64>) -> Result<HistoryPage, HistoryError>,
+    recent: &mut Vec<VersionHash>,
+) -> Result<FoundVersion, Option<Unreachable>> {
+    let (mut added_since, mut saves, mut older_than) = (BTreeMap::new(), Vec::new(), None);
+    loop {
+        let page = history(older_than).map_err(|reason| Unreachable::Unreadable(reason.to_string()))?;
         for (_, entry) in &page.entries {
-            match search.step(entry) {
-                Ok(Some(zone)) => return Ok(FoundVersion { zone, added_since: search.added, saves: search.saves }),
-                Ok(None) => {}
-                Err(end) => return Err(MissingVersion { end: Some(end), recent: search.recent }),
+            if !walk.meet(entry)? {
+                continue;
             }
+            if let (Some(serial), Some(zone)) = (entry.after, walk.zone()) {
+                if matches(VersionName { serial: served_serial(serial), hash: entry.version }) {
+                    return Ok(FoundVersion { zone: zone.clone(), added_since, saves });
+                }
+                if recent.len() < MAX_RECENT {
+                    recent.push(entry.version);
+                }
+                // The search goes back in time, so an earlier note is the later addition.
+                let note = |key| _ = added_since.entry(key).or_insert(serial);
+                match (&entry.cause, &entry.delta) {
+                    (Cause::Created(_), _) => records_of(zone).for_each(note),
+                    (cause, Some(delta)) if !entry.is_derived() => {
+                        let save = cause.made().filter(|made| made.source.copy_id().is_some());
+                        saves.extend(save.map(|made| (made.source.clone(), delta.clone())));
+                        added_by(delta).for_each(note);
+                    }
+                    _ => {}
+                }
+            }
+            walk.back(entry)?;
         }
         match page.entries.last() {
             Some((last, _)) if page.more => older_than = Some(*last),
-            _ => break search.walk.serial().map(Unreachable::Begins),
+            _ => return Err(walk.serial().map(Unreachable::Begins)),
         }
-    };
-    Err(MissingVersion { end, recent: search.recent })
-}
-
-struct Search<F> {
-    matches: F,
-    walk: HistoryWalk,
-    added: BTreeMap<RecordKey, u64>,
-    saves: Vec<(EditSource, ZoneDelta)>,
-    recent: Vec<VersionHash>,
-}
-
-impl<F: Fn(VersionName) -> bool> Search<F> {
-    /// Returns the version made by an entry if it matches, or steps back over the entry.
-    fn step(&mut self, entry: &HistoryEntry) -> Result<Option<Zone>, Unreachable> {
-        if !self.walk.meet(entry)? {
-            return Ok(None);
-        }
-        if let (Some(serial), Some(zone)) = (entry.after, self.walk.zone()) {
-            if (self.matches)(VersionName { serial: served_serial(serial), hash: entry.version }) {
-                return Ok(Some(zone.clone()));
-            }
-            if self.recent.len() < MAX_RECENT {
-                self.recent.push(entry.version);
-            }
-            match (&entry.cause, &entry.delta) {
-                (Cause::Created(_), _) => records_of(zone).for_each(|key| note(&mut self.added, key, serial)),
-                (cause, Some(delta)) if !entry.is_derived() => {
-                    let save = cause.made().filter(|made| made.source.copy_id().is_some());
-                    self.saves.extend(save.map(|made| (made.source.clone(), delta.clone())));
-                    added_by(delta).for_each(|key| note(&mut self.added, key, serial))
-                }
-                _ => {}
-            }
-        }
-        self.walk.back(entry)?;
-        Ok(None)
     }
-}
-
-/// The search goes back in time, so an earlier note is the later addition.
-fn note(added: &mut BTreeMap<RecordKey, u64>, key: RecordKey, serial: u64) {
-    added.entry(key).or_insert(serial);
 }
 
 /// The records added by a change, without those that only have a new TTL.
