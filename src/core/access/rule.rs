@@ -5,9 +5,11 @@ use std::net::IpAddr;
 use std::str::FromStr;
 
 use ipnet::IpNet;
+use serde::{Deserialize, Serialize};
 
 use super::limits::RecordLimits;
 use crate::net::{network, unmapped};
+use crate::tables::{Field, Kind, Role};
 use crate::zone::{Name, ViewName};
 
 /// A client, by its key and its address.
@@ -230,5 +232,34 @@ impl AccessRule {
     /// The records that the rule allows a client to change.
     pub(super) fn records(&self) -> &RecordLimits {
         &self.records
+    }
+}
+
+/// An access rule.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Rule {
+    /// Its canonical text. A rule in the syntax of a later release is listed, and permits nothing.
+    pub text: String,
+}
+
+impl From<&AccessRule> for Rule {
+    fn from(rule: &AccessRule) -> Rule {
+        Rule { text: rule.to_string() }
+    }
+}
+
+impl Kind for Rule {
+    const TABLE: &str = "rule";
+    const NOUN: &str = "rule";
+    const ROLE: Role = Role::Credential;
+    const FIELDS: &[Field] = &[Field::latest("text")];
+
+    fn key(&self) -> String {
+        self.text.clone()
+    }
+
+    fn describe(before: Option<&Self>, after: Option<&Self>) -> String {
+        let what = if after.is_some() { "added" } else { "removed" };
+        after.or(before).map(|rule| format!("rule {what}: {}", rule.text)).unwrap_or_default()
     }
 }

@@ -1,11 +1,13 @@
-//! TSIG keys (RFC 8945) and their text form.
+//! TSIG keys (RFC 8945), their text form and their table.
 
 use std::fmt;
 use std::str::FromStr;
 
 use data_encoding::BASE64;
 use domain::tsig::{Algorithm, Key, KeyName};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use crate::tables::{Field, Kind, Role};
 use crate::zone::Name;
 
 /// The algorithm of new keys.
@@ -92,6 +94,43 @@ impl FromStr for TsigKey {
         let mut words = text.split_ascii_whitespace();
         let mut next = || words.next().unwrap_or_default();
         TsigKey::new(next(), next(), next())
+    }
+}
+
+/// The algorithm and the secret are one field, because concurrent changes must not mix them.
+#[derive(Serialize, Deserialize)]
+struct Stored {
+    name: String,
+    secret: (String, String),
+}
+
+impl Serialize for TsigKey {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let secret = (self.algorithm.to_string(), self.secret_text());
+        Stored { name: self.name.to_string(), secret }.serialize(serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for TsigKey {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<TsigKey, D::Error> {
+        let Stored { name, secret: (algorithm, secret) } = Stored::deserialize(deserializer)?;
+        TsigKey::new(&name, &algorithm, &secret).map_err(serde::de::Error::custom)
+    }
+}
+
+impl Kind for TsigKey {
+    const TABLE: &str = "tsig-key";
+    const NOUN: &str = "key";
+    const ROLE: Role = Role::Credential;
+    const FIELDS: &[Field] = &[Field::latest("name"), Field::latest("secret").sealed()];
+
+    fn key(&self) -> String {
+        self.name.to_string()
+    }
+
+    /// Instances are not encrypted, so it must not derive from the secret.
+    fn instance(&self) -> Option<String> {
+        None
     }
 }
 

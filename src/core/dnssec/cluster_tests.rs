@@ -8,7 +8,7 @@ use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
 
-use super::parent_answer::ParentAnswer;
+use super::parent::ParentAnswer;
 use super::rollover::KEY_TTL;
 use super::*;
 use crate::clock::Now;

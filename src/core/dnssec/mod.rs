@@ -21,7 +21,7 @@ mod merge;
 #[cfg(test)]
 mod merge_tests;
 mod parent;
-mod parent_answer;
+
 mod period;
 mod plan;
 mod providers;
@@ -39,8 +39,7 @@ pub use change_timer::ChangeTimer;
 pub use key::{Algorithm, UnknownAlgorithm, ZoneKey, key_tag};
 pub use key_file::{KeyFileError, public_key, read_key};
 pub use key_stage::{KeyStage, LeavingReason, is_revoked};
-pub use parent::{Departure, ParentNote, ParentRecords};
-pub use parent_answer::ParentAnswer;
+pub use parent::{Departure, ParentAnswer, ParentNote, ParentRecords};
 pub use period::{PARTS, Period};
 pub use plan::{KeyUse, PlanId, PlannedKey, SigningPlan};
 pub use providers::Unserved;

@@ -10,7 +10,6 @@ use std::str::FromStr;
 use data_encoding::HEXLOWER;
 
 use super::key::ZoneKey;
-use super::parent_answer::ParentAnswer;
 use super::plan::{KeyUse, SigningPlan};
 use crate::zone::Name;
 
@@ -155,6 +154,17 @@ impl ParentRecords {
             Some(parent) => Departure::Later(parent.settled_in_s),
         }
     }
+}
+
+/// The DS records of a zone, as found at its parent.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct ParentAnswer {
+    /// Their rdata.
+    pub ds: Vec<Vec<u8>>,
+    /// Their TTL. Unknown if there are none, or if they come from a cache.
+    pub ttl: Option<u32>,
+    /// Whether the records came from the parent's authoritative servers, not from a cache.
+    pub is_direct: bool,
 }
 
 #[cfg(test)]

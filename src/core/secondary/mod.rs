@@ -1,15 +1,12 @@
 //! Zone exchange with other name servers: secondary zones, catalog zones (RFC 9432), and the schedule of NOTIFY (RFC 1996).
 
 mod catalog_zone;
-mod exported_catalog;
 mod member_zones;
 pub mod notifications;
 mod notify_settings;
-mod table;
 mod zone;
 
-pub use catalog_zone::CatalogZone;
-pub use exported_catalog::member_owner;
+pub use catalog_zone::{CatalogZone, member_owner};
 pub use member_zones::{
     CatalogUpdate, abandoned_zones, all_mirrored_zones, catalog_defect, clashing_zones, contested_zones,
     dependent_members, is_reserved, is_still_followed, member_nodes, mirrored_catalog_of,

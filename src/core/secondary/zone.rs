@@ -6,10 +6,9 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
+use super::notify_settings::DNS_PORT;
+use crate::tables::{Field, InvalidRow, Kind, Permission, Role};
 use crate::zone::{Name, NameError};
-
-/// The port of DNS.
-const PORT: u16 = 53;
 
 /// A secondary zone and its primaries: `corp.example. 192.0.2.1:53,192.0.2.2:53 key=NAME catalog`.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -58,7 +57,7 @@ impl FromStr for MirroredZone {
             |text: &str| text.parse::<Name>().map_err(|error| MirroredZoneError::Name { text: text.to_owned(), error });
         let origin = name(words.next().ok_or(MirroredZoneError::NoZone)?)?;
         let address = |text: &str| {
-            let address = text.parse::<SocketAddr>().or_else(|_| text.parse::<IpAddr>().map(|ip| (ip, PORT).into()));
+            let address = text.parse::<SocketAddr>().or_else(|_| text.parse::<IpAddr>().map(|ip| (ip, DNS_PORT).into()));
             address.map_err(|_| MirroredZoneError::Address(text.to_owned()))
         };
         let primaries =
@@ -93,6 +92,30 @@ pub struct MirrorState {
     pub serial: Option<u32>,
     /// Why the last refresh failed.
     pub problem: Option<String>,
+}
+
+impl Kind for MirroredZone {
+    const TABLE: &str = "secondary";
+    const NOUN: &str = "secondary zone";
+    const ROLE: Role = Role::Configuration;
+    const READ_BY: Permission = Permission::Public;
+    const FIELDS: &[Field] =
+        &[Field::latest("origin"), Field::list("primaries"), Field::latest("key"), Field::latest("is_catalog")];
+
+    fn key(&self) -> String {
+        self.origin.to_string()
+    }
+
+    fn check(&self) -> Result<(), InvalidRow> {
+        if self.primaries.is_empty() { Err(InvalidRow::NoPrimary(self.origin.clone())) } else { Ok(()) }
+    }
+
+    fn describe(before: Option<&Self>, after: Option<&Self>) -> String {
+        let Some(MirroredZone { origin, primaries, .. }) = after else {
+            return before.map(|zone| format!("{} is no longer a secondary zone", zone.origin)).unwrap_or_default();
+        };
+        format!("{origin} follows {}", Vec::from_iter(primaries.iter().map(ToString::to_string)).join(", "))
+    }
 }
 
 #[cfg(test)]

@@ -7,13 +7,11 @@ mod token_scope;
 mod user;
 mod user_name;
 mod user_scope;
-mod wrong_passwords;
 
-pub use failed_logins::FailedLogins;
+pub use failed_logins::{FailedLogins, WrongPasswords};
 pub use logout::Logout;
 pub use token::Token;
 pub use token_scope::{RecordsScope, ScopeError, TokenScope};
 pub use user::User;
 pub use user_name::InvalidUserName;
 pub use user_scope::UserScope;
-pub use wrong_passwords::WrongPasswords;

@@ -7,7 +7,7 @@ pub(crate) mod handlers;
 mod revocation;
 mod state;
 
-pub(crate) use commands::revocation::{report_unconfirmed, revoke};
+pub(crate) use commands::credentials::{report_unconfirmed, revoke};
 pub use credentials::{CredentialsReport, LastUse, MadeBy, RefusedReport, SilentMember};
 pub(crate) use handlers::{ADD_RULE, ADD_TSIG_KEYS, REMOVE_RULE, REMOVE_TSIG_KEY, RULES, TSIG_KEYS};
 pub use handlers::{AddKeys, AddedRule, SharedKey};

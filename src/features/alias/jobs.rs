@@ -1,11 +1,13 @@
 //! The jobs that resolve the targets of ALIAS records, and remove the observations of deleted ones.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
+use tokio::sync::OnceCell;
 use tokio::time::Instant;
 
-use super::group_commit::GroupCommit;
 use super::target::TargetResolver;
 use crate::alias::{AliasEnd, AliasFollower, AliasStep, TargetLookup, alias_end, stale_alias_observations};
 use crate::clock::Now;
@@ -15,7 +17,7 @@ use crate::cluster_state::ClusterSnapshot;
 use crate::host::wall_ms;
 use crate::jobs::Limits;
 use crate::observation::{AliasObservation, Observation, replace_observations};
-use crate::zone::{Alias, Name, Zone};
+use crate::zone::{Alias, Change, Name, Zone};
 
 /// The most aliases that are updated concurrently, and thus in one version.
 const MAX_UPDATES: usize = 1024;
@@ -28,6 +30,8 @@ const TRY_AGAIN: Duration = Duration::from_secs(10);
 const MISSING_PAUSE: Duration = Duration::from_secs(30);
 /// The pause of a job that waits for the node.
 const SOON: Duration = Duration::from_millis(250);
+/// How long the first change of a group waits for others.
+const GATHERING: Duration = Duration::from_millis(20);
 
 /// An alias with its zone.
 type ZoneAlias = (Name, Alias);
@@ -182,5 +186,35 @@ impl Job for AliasCleanupJob {
         let changes = self.0.zones.load().get(origin).map(|zone| stale_alias_observations(zone));
         self.0.observe(origin, changes.unwrap_or_default()).await?;
         Ok(SOON)
+    }
+}
+
+/// Writes concurrent observations of a zone as one version, with one open group for each zone.
+///
+/// Many aliases can have the same target. A version for each would be slow, and would exceed the history that IXFR needs.
+#[derive(Default)]
+struct GroupCommit(Mutex<HashMap<Name, Group>>);
+
+#[derive(Default)]
+struct Group {
+    changes: Vec<Change>,
+    result: Arc<OnceCell<Result<(), CommandFailed>>>,
+}
+
+impl GroupCommit {
+    /// Returns when the change is stored. It is not cancel safe: one caller writes for the whole group.
+    async fn observe(&self, cluster: &Cluster, zone: &Name, change: Change) -> Result<(), CommandFailed> {
+        let result = {
+            let mut groups = self.0.lock();
+            let group = groups.entry(zone.clone()).or_default();
+            group.changes.push(change);
+            Arc::clone(&group.result)
+        };
+        let write = async {
+            tokio::time::sleep(GATHERING).await;
+            let group = self.0.lock().remove(zone).unwrap_or_default();
+            cluster.observe(zone, group.changes).await
+        };
+        result.get_or_init(|| write).await.clone()
     }
 }

@@ -2,7 +2,6 @@
 
 mod adoption;
 mod feature;
-mod group_commit;
 mod jobs;
 mod notices;
 mod state;

@@ -18,7 +18,6 @@ mod properties;
 mod refresh;
 mod refresh_job;
 mod state;
-mod timeouts;
 mod warnings;
 
 pub use adoption::Adopted;

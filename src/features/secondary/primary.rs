@@ -3,6 +3,7 @@
 //! It tries IXFR from the served version, then AXFR. If both fail, an SOA query over UDP shows whether the served
 //! version is still current.
 
+use std::collections::HashMap;
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::time::Duration;
@@ -12,12 +13,12 @@ use domain::base::{Message, MessageBuilder, Name as WireName, ParsedRecord, ToNa
 use domain::rdata::Soa as WireSoa;
 use domain::rdata::tsig::Time48;
 use domain::tsig::{ClientSequence, Key, ValidationError};
+use parking_lot::Mutex;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 use super::incoming_zone::{IncomingError, IncomingZone, Received};
 use super::notify_message::{exchange, serial_in};
-use super::timeouts::{Timeouts, Transport};
 use crate::access::TsigKey;
 use crate::host::{AnyStream, connect, unix_time};
 use crate::update::read_record;
@@ -29,6 +30,10 @@ const STEP_TIME: Duration = Duration::from_secs(15);
 const LONE_SOA_TIME: Duration = Duration::from_secs(3);
 /// The time limit of a whole transfer.
 const TOTAL_TIME: Duration = Duration::from_secs(3600);
+/// How long a primary is skipped. The next attempts block other zones for about as long, if they time out too.
+pub(super) const SKIP_TIME: Duration = Duration::from_secs(40);
+/// A primary is skipped after this many consecutive timeouts. A single one can be a lost datagram.
+const MAX_TIMEOUTS: u8 = 2;
 
 /// A server that the zone is transferred from.
 #[derive(Clone, Debug)]
@@ -81,7 +86,7 @@ impl From<io::Error> for TransferError {
 }
 
 impl TransferError {
-    pub(super) fn is_timeout(&self) -> bool {
+    fn is_timeout(&self) -> bool {
         match self {
             TransferError::Unreachable(error) | TransferError::Io(error) => error.kind() == io::ErrorKind::TimedOut,
             error => matches!(error, TransferError::Silent),
@@ -251,4 +256,70 @@ async fn read_message(stream: &mut impl AnyStream) -> io::Result<Vec<u8>> {
 
 fn tsig_time() -> Time48 {
     Time48::from_u64(unix_time().as_secs())
+}
+
+/// Firewalls can drop one transport and pass the other.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+enum Transport {
+    Udp,
+    Tcp,
+}
+
+/// The last contact with each configured primary. Without this memory, each zone would wait for a primary that does not respond.
+#[derive(Debug, Default)]
+pub(super) struct Timeouts(Mutex<HashMap<(SocketAddr, Transport), Contact>>);
+
+#[derive(Debug, Default)]
+struct Contact {
+    heard: Option<Instant>,
+    /// The number of timeouts since then.
+    timeouts: u8,
+    /// Until when the primary is skipped, and the error of the last timeout.
+    skipped: Option<(Instant, String)>,
+    /// Whether only a NOTIFY was heard.
+    is_unconfirmed: bool,
+}
+
+impl Timeouts {
+    /// Runs an attempt to reach a primary, or fails immediately if the recent ones timed out.
+    async fn guard<T>(
+        &self,
+        route: (SocketAddr, Transport),
+        attempt: impl Future<Output = Result<T, TransferError>>,
+    ) -> Result<T, TransferError> {
+        let (began, skipped) = (Instant::now(), self.0.lock().get(&route).and_then(|it| it.skipped.clone()));
+        if let Some((_, error)) = skipped.filter(|(until, _)| began < *until) {
+            return Err(TransferError::Skipped(error));
+        }
+        let result = attempt.await;
+        let mut contacts = self.0.lock();
+        let contact = contacts.entry(route).or_default();
+        match result.as_ref().err().filter(|error| error.is_timeout()) {
+            None => *contact = Contact { heard: Some(Instant::now()), ..Contact::default() },
+            // The primary responded during this attempt.
+            Some(_) if contact.heard > Some(began) => {}
+            Some(error) => {
+                contact.timeouts = contact.timeouts.saturating_add(1);
+                let skipped = (Instant::now() + SKIP_TIME, error.to_string());
+                contact.skipped = (contact.timeouts >= MAX_TIMEOUTS).then_some(skipped);
+            }
+        }
+        result
+    }
+
+    /// Whether the last transfers from a primary timed out.
+    pub(super) fn is_failing(&self, primary: &SocketAddr) -> bool {
+        self.0.lock().get(&(*primary, Transport::Tcp)).is_some_and(|contact| contact.timeouts > 0)
+    }
+
+    /// Ends the skipping of a primary that has sent a NOTIFY, once: a firewall may only pass what the primary sends.
+    pub(super) fn clear(&self, primary: SocketAddr) {
+        let mut contacts = self.0.lock();
+        for transport in [Transport::Udp, Transport::Tcp] {
+            let contact = contacts.entry((primary, transport)).or_default();
+            if !contact.is_unconfirmed {
+                *contact = Contact { heard: Some(Instant::now()), is_unconfirmed: true, ..Contact::default() };
+            }
+        }
+    }
 }

@@ -7,8 +7,7 @@ use std::sync::Arc;
 
 use super::catalogs::remove_deleted;
 use super::incoming_zone::{Received, SkippedRecords};
-use super::primary::Primary;
-use super::timeouts::Timeouts;
+use super::primary::{Primary, Timeouts};
 use crate::access::CredentialKind;
 use crate::audit::AuditJournal;
 use crate::cluster::{Cluster, CommandFailed};

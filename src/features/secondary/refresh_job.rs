@@ -21,8 +21,8 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::Instant;
 
 use super::incoming_zone::SkippedRecords;
+use super::primary::SKIP_TIME;
 use super::refresh::{RefreshError, Refreshed, Refresher, delete_members};
-use super::timeouts::SKIP_TIME;
 use crate::audit::AuditJournal;
 use crate::cluster::jobs::{Job, Owner};
 use crate::cluster::{Cluster, CommandFailed};

@@ -1,11 +1,16 @@
-//! The author and the last use of tokens, keys and rules, as the lists of these show them.
+//! The author and the last use of tokens, keys and rules, as their lists show them, and the nodes on which a
+//! revocation has taken effect.
+
+use serde::de::DeserializeOwned;
 
 use crate::access::CredentialKind;
-use crate::cli::{Alignment, CommandFailure, ControlArgs, TextTable, ago, print_json};
+use crate::admin::ApiCall;
+use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, TextTable, ago, ask, print, print_json};
 use crate::features::access::credentials::{
     CREDENTIALS, CredentialReport, CredentialsReport, LastUse, MadeBy, SilentMember,
 };
 use crate::host::wall_ms;
+use crate::transaction::Confirmation;
 
 #[derive(clap::Args, Debug)]
 pub(crate) struct ListArgs {
@@ -79,4 +84,23 @@ pub(super) fn unknown(what: &str, members: &[SilentMember]) -> String {
     } else {
         format!("\n{what} on other nodes are unknown: {}\n", members.join(", "))
     }
+}
+
+/// Sends a request that revokes a credential. `done` describes the result, with the nodes on which it applies.
+pub(crate) fn revoke<A: DeserializeOwned>(
+    control: &ControlArgs,
+    call: ApiCall<A>,
+    done: impl FnOnce(A, &str) -> String,
+) -> Result<Exit, CommandFailure> {
+    let (answer, confirmation) = ask(control.client()?.send_confirmed(call))?;
+    print(&format!("{}\n", done(answer, &confirmation.nodes())))?;
+    report_unconfirmed(&confirmation).map(|()| Exit::Ok)
+}
+
+/// Lists the nodes that may still accept the credential. The revocation is stored, so the command has succeeded.
+pub(crate) fn report_unconfirmed(members: &Confirmation) -> Result<(), CommandFailure> {
+    let Some(names) = members.missing() else { return Ok(()) };
+    print(&format!(
+        "not confirmed by {names}: a node accepts the old credential until it reaches another node; stop it if that cannot wait\n"
+    ))
 }

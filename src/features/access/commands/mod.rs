@@ -1,6 +1,5 @@
 //! The commands of this feature.
 
 pub(crate) mod credentials;
-pub(crate) mod revocation;
 pub(crate) mod rules;
 pub(crate) mod tsig;

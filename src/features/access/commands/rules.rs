@@ -1,7 +1,6 @@
 //! `grapevine access`: what clients may do with the zones.
 
-use super::credentials::{self, ListArgs, unknown};
-use super::revocation::revoke;
+use super::credentials::{self, ListArgs, revoke, unknown};
 use crate::access::{CredentialKind, RefusalReason, RefusedAttempts};
 use crate::cli::{CommandFailure, ControlArgs, Exit, OutputArgs, ago, ask, print, print_json, warn, warn_of_missing};
 use crate::features::access::credentials::{REFUSED, RefusedOn};

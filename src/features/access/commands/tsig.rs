@@ -2,8 +2,7 @@
 
 use std::path::PathBuf;
 
-use super::credentials::{self, ListArgs};
-use super::revocation::revoke;
+use super::credentials::{self, ListArgs, revoke};
 use crate::access::CredentialKind;
 use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ask, print, print_json, warn_of_missing};
 use crate::features::access::handlers::{ADD_TSIG_KEYS, AddKeys, REMOVE_TSIG_KEY, SharedKey, TSIG_KEYS};
