@@ -16,7 +16,7 @@ use super::orders::{HeldAddress, OrderOutcome, Orders, SeenMachine};
 use super::others::Others;
 use super::setter_process::{AddressPermission, NO_PERMISSION};
 use super::trial::owner;
-use crate::gossip::{Opened, Sealer, Secrets};
+use crate::gossip::{Opened, Sealer, Secrets, reachable_from};
 use crate::host::unix_time;
 use crate::netlink::{Link, gateways, links};
 use crate::ports::publish;
@@ -195,12 +195,8 @@ impl HolderThread {
 
     fn send(&self, to: SocketAddr, datagram: &[u8]) {
         let is_v6 = self.socket.local_addr().is_ok_and(|own| own.is_ipv6());
-        let to = match to.ip() {
-            IpAddr::V4(ip) if is_v6 => SocketAddr::new(ip.to_ipv6_mapped().into(), to.port()),
-            _ => to,
-        };
         // A lost heartbeat is followed by the next one.
-        let _ = self.socket.send_to(datagram, to);
+        let _ = self.socket.send_to(datagram, reachable_from(is_v6, to));
     }
 
     fn event(&mut self, link: u32, event: HolderEvent) {

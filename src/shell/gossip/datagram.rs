@@ -18,7 +18,7 @@ use crate::metrics::Metrics;
 pub(super) struct Datagrams {
     pub(super) binding: Arc<Binding>,
     sealer: Arc<Mutex<Sealer>>,
-    metrics: Arc<Metrics>,
+    pub(super) metrics: Arc<Metrics>,
     pub(super) known: Arc<KnownHosts>,
     /// One byte more than a datagram may have, so that longer ones are detected and not cut off.
     buffer: Box<[u8; MAX_DATAGRAM + 1]>,
@@ -31,7 +31,7 @@ impl Datagrams {
     }
 
     /// Sends a payload, or drops it if the socket's buffer is full. Datagrams may get lost anyway.
-    pub(super) fn send(&mut self, to: SocketAddr, payload: &[u8]) {
+    pub(super) fn send(&self, to: SocketAddr, payload: &[u8]) {
         if payload.len() > MAX_PAYLOAD {
             tracing::error!(%to, len = payload.len(), "a datagram that is too long was not sent");
             return;
@@ -75,11 +75,6 @@ impl Datagrams {
         Ok(from.and_then(|from| self.open(len, from)))
     }
 
-    /// Counts an authentic datagram that the core did not understand.
-    pub(super) fn count_malformed(&self) {
-        self.metrics.gossip_malformed.inc();
-    }
-
     /// Opens the datagram in the buffer, or counts the reason why it cannot.
     fn open(&mut self, len: usize, from: SocketAddr) -> Option<(SocketAddr, Vec<u8>)> {
         let from = SocketAddr::new(from.ip().to_canonical(), from.port());
@@ -106,7 +101,7 @@ impl Datagrams {
 }
 
 /// An address in the form that a socket of this family can send to.
-fn reachable_from(ipv6: bool, to: SocketAddr) -> SocketAddr {
+pub(crate) fn reachable_from(ipv6: bool, to: SocketAddr) -> SocketAddr {
     match to.ip() {
         IpAddr::V4(v4) if ipv6 => SocketAddr::new(v4.to_ipv6_mapped().into(), to.port()),
         _ => to,

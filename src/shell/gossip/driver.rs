@@ -2,7 +2,6 @@
 //! shell uses the channels of [`Ports`].
 
 use std::collections::{BTreeMap, VecDeque};
-use std::future::pending;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,7 +15,7 @@ use tokio_util::sync::CancellationToken;
 use super::inbound::InboundRequest;
 use super::inquiries::InquiryChannels;
 use super::membership_thread::{MAX_DATAGRAMS, MembershipThread, UrgentWork};
-use super::network::{Network, Sockets, Transport};
+use super::network::{Network, Sockets, Transport, or_never};
 use crate::clock::Now;
 use crate::host::{spawn_blocking_in, wall_ms};
 use crate::metrics::Metrics;
@@ -126,10 +125,6 @@ impl SystemClock {
     /// Reads both clocks.
     pub fn now(&self) -> Now {
         Now { mono: self.start.elapsed(), wall_ms: wall_ms() }
-    }
-
-    fn instant(&self, mono: Duration) -> Instant {
-        self.start + mono
     }
 }
 
@@ -241,6 +236,7 @@ pub struct Driver {
 /// The event that ended a wait.
 enum Wake {
     Event(Event),
+    Written((PersistId, Result<(), WriteFailure>)),
     Files(Vec<Zone>),
     Inbound(InboundRequest),
     Command(CommandRequest),
@@ -359,6 +355,10 @@ impl Driver {
             };
             match wake {
                 Wake::Event(event) => self.feed(event)?,
+                Wake::Written((id, result)) => {
+                    self.unwritten = self.unwritten.saturating_sub(1);
+                    self.feed(Event::Persisted { id, result })?;
+                }
                 Wake::Files(files) => self.take_files(files)?,
                 Wake::Inbound(request) => self.take_request(request)?,
                 Wake::Command((command, outcome)) => {
@@ -397,16 +397,10 @@ impl Driver {
 
     fn start_membership_thread(&mut self) -> Result<Option<MembershipThread>, DriverError> {
         let Some((membership, urgent)) = self.core.membership().zip(self.urgent.take()) else { return Ok(None) };
-        let Transport::Real(Sockets { datagrams, tunnel, .. }) = &self.transport else { return Ok(None) };
+        let Transport::Real(sockets) = &self.transport else { return Ok(None) };
         let (events, clock);
         ((events, self.passed_on), clock) = (mpsc::channel(MAX_DATAGRAMS), self.clock);
-        let thread = MembershipThread::start(
-            membership,
-            (datagrams.clone(), tunnel.clone()),
-            urgent,
-            move || clock.now(),
-            events,
-        );
+        let thread = MembershipThread::start(membership, sockets.clone(), urgent, move || clock.now(), events);
         thread.map(Some).map_err(DriverError::NoThread)
     }
 
@@ -414,9 +408,8 @@ impl Driver {
     /// costs more than handling many of them. Datagrams and commands take turns, so that a flood of datagrams does not
     /// keep users waiting.
     fn ready(&mut self, turn: usize) -> Option<Wake> {
-        if let Ok((id, result)) = self.written.try_recv() {
-            self.unwritten = self.unwritten.saturating_sub(1);
-            return Some(Wake::Event(Event::Persisted { id, result }));
+        if let Ok(written) = self.written.try_recv() {
+            return Some(Wake::Written(written));
         }
         if turn.is_multiple_of(2) {
             self.ready_datagram().or_else(|| self.ready_command())
@@ -445,15 +438,15 @@ impl Driver {
     /// Waits for the next event. Every branch can be dropped without losing anything.
     async fn wake(&mut self) -> Wake {
         let (ending, clock) = (self.ending, self.clock);
-        let tick = self.core.next_deadline().map(|mono| clock.instant(mono));
+        let tick = self.core.next_deadline().map(|mono| clock.start + mono);
         let node_status = self.is_status_wanted().then_some(self.next_status);
         let takes_commands = self.takes_commands();
         let keeps_up = self.backlog.len() < MAX_BACKLOG;
         tokio::select! {
             () = self.shutdown.cancelled(), if ending.is_none() => Wake::Stop,
-            () = at(ending) => Wake::Nothing,
-            () = at(tick) => Wake::Event(Event::Tick),
-            () = at(node_status) => Wake::StatusStale,
+            () = or_never(ending.map(sleep_until)) => Wake::Nothing,
+            () = or_never(tick.map(sleep_until)) => Wake::Event(Event::Tick),
+            () = or_never(node_status.map(sleep_until)) => Wake::StatusStale,
             received = self.transport.receive() => Wake::datagram(received),
             Some(event) = self.passed_on.recv() => Wake::Event(event),
             Some(request) = self.inbound.recv(), if keeps_up => Wake::Inbound(request),
@@ -465,13 +458,7 @@ impl Driver {
                 Ok((id, result)) => Wake::Event(Event::VersionRead { id, result }),
                 Err(_) => Wake::Ended(DriverError::TaskEnded("a search of the history")),
             },
-            written = self.written.recv() => match written {
-                Some((id, result)) => {
-                    self.unwritten = self.unwritten.saturating_sub(1);
-                    Wake::Event(Event::Persisted { id, result })
-                }
-                None => Wake::Ended(DriverError::StoreEnded),
-            },
+            written = self.written.recv() => written.map_or(Wake::Ended(DriverError::StoreEnded), Wake::Written),
             room = self.writes.reserve(), if !self.backlog.is_empty() => match room {
                 Ok(room) => {
                     if let Some(writes) = self.backlog.pop_front() {
@@ -582,16 +569,13 @@ impl Driver {
 
     /// Executes an effect for other nodes.
     fn send(&mut self, effect: Effect) {
-        let Sockets { datagrams, tunnel, peers } = match &mut self.transport {
+        let sockets = match &self.transport {
             Transport::Real(sockets) => sockets,
             Transport::Simulated(network) => return drop(network.send(effect)),
         };
         match effect {
-            Effect::SendDatagram { to, payload } => datagrams.send(to, &payload),
-            Effect::SendByStream { to, payload } => tunnel.send(to, payload),
-            Effect::Multicast => datagrams.binding.multicast.notify_one(),
             Effect::SendRequest { id, to, payload } => {
-                let peers = peers.clone();
+                let peers = sockets.peers.clone();
                 self.requests.spawn(async move {
                     let response = if id.is_inquiry() {
                         peers.inquire(to, &payload).await
@@ -605,7 +589,7 @@ impl Driver {
                 // The peer may have stopped waiting.
                 self.replies.remove(&inbound).map(|reply| reply.send(payload));
             }
-            _ => {}
+            datagram => sockets.send(datagram),
         }
     }
 
@@ -674,13 +658,5 @@ fn report(severity: Severity, message: &str) {
         Severity::Info => tracing::info!("{message}"),
         Severity::Warn => tracing::warn!("{message}"),
         Severity::Error => tracing::error!("{message}"),
-    }
-}
-
-/// Waits until this moment, or for ever.
-async fn at(moment: Option<Instant>) {
-    match moment {
-        Some(moment) => sleep_until(moment).await,
-        None => pending().await,
     }
 }

@@ -91,10 +91,6 @@ impl Binding {
         self.udp.load().1
     }
 
-    pub(super) fn set_source(&self, source: Option<IpAddr>) {
-        self.source.store(source.map(Arc::new));
-    }
-
     /// Replaces the sockets by those at another address, unless they cover it.
     pub(super) fn move_to(&self, ip: IpAddr) -> Result<(), EndpointError> {
         let bound = self.address();

@@ -146,7 +146,20 @@ async fn first_request(
     from: SocketAddr,
     shared: &AcceptState,
 ) -> Option<(NoiseStream<TcpStream>, Vec<u8>)> {
-    let mut stream = authenticate(stream, from, shared).await?;
+    let accept = async {
+        // A response is sent at once, without waiting for the acknowledgement of the one before.
+        stream.set_nodelay(true)?;
+        NoiseStream::accept(stream, &shared.secrets).await
+    };
+    let accepted = timeout(HANDSHAKE_TIMEOUT, accept).await;
+    if let Ok(Err(error)) = &accepted {
+        tracing::debug!(%from, %error, "stream refused");
+    }
+    let Ok(Ok(mut stream)) = accepted else {
+        shared.metrics.gossip_streams_unauthentic.inc();
+        return None;
+    };
+    shared.metrics.gossip_streams.inc();
     let payload = next_request(&mut stream, from, REQUEST_TIMEOUT, &shared.metrics).await?;
     Some((stream, payload))
 }
@@ -157,43 +170,12 @@ async fn next_request(
     time_limit: Duration,
     metrics: &Metrics,
 ) -> Option<Vec<u8>> {
-    match timeout(time_limit, stream.read_message()).await {
-        Ok(Ok(payload)) => payload,
-        Ok(Err(error)) => {
-            count_failure(&error, from, metrics);
-            None
+    timeout(time_limit, stream.read_message()).await.ok()?.unwrap_or_else(|error| {
+        // A closed connection is normal, anything else is an error.
+        if !matches!(error, StreamError::Io(_)) {
+            metrics.gossip_streams_unauthentic.inc();
         }
-        Err(_) => None,
-    }
-}
-
-async fn authenticate(stream: TcpStream, from: SocketAddr, shared: &AcceptState) -> Option<NoiseStream<TcpStream>> {
-    let accept = async {
-        // A response is sent at once, without waiting for the acknowledgement of the one before.
-        stream.set_nodelay(true)?;
-        NoiseStream::accept(stream, &shared.secrets).await
-    };
-    match timeout(HANDSHAKE_TIMEOUT, accept).await {
-        Ok(Ok(stream)) => {
-            shared.metrics.gossip_streams.inc();
-            Some(stream)
-        }
-        Ok(Err(error)) => {
-            shared.metrics.gossip_streams_unauthentic.inc();
-            tracing::debug!(%from, %error, "stream refused");
-            None
-        }
-        Err(_) => {
-            shared.metrics.gossip_streams_unauthentic.inc();
-            None
-        }
-    }
-}
-
-/// Counts a failure after the handshake. A closed connection is normal, anything else is an error.
-fn count_failure(error: &StreamError, from: SocketAddr, metrics: &Metrics) {
-    if !matches!(error, StreamError::Io(_)) {
-        metrics.gossip_streams_unauthentic.inc();
-    }
-    tracing::debug!(%from, %error, "stream failed");
+        tracing::debug!(%from, %error, "stream failed");
+        None
+    })
 }

@@ -13,7 +13,7 @@ use tokio::time::{Instant, timeout};
 
 use super::key::{ClusterKey, KeyError, Keyring, MAX_INVITATIONS};
 use super::noise::{NoiseStream, StreamError};
-use super::secrets::{Derived, Secrets};
+use super::secrets::{Derived, Secrets, derive};
 use crate::ports::CredentialCheck;
 
 /// How long the whole exchange may take.
@@ -117,10 +117,8 @@ impl Secrets {
             return Err(KeyError::TooManyInvitations);
         }
         let key = ClusterKey::generate();
-        let secret =
-            BASE64URL_NOPAD.encode(&data_encoding::BASE64.decode(key.to_base64().as_bytes()).unwrap_or_default());
         self.open_invitation(Invitation {
-            key: self.derived(&key),
+            key: derive(self.cluster(), &key),
             until: Instant::now() + valid,
             inviter,
             keys: keyring.to_text(),
@@ -128,7 +126,7 @@ impl Secrets {
             service: service.join("\n"),
             settings,
         });
-        Ok(format!("{}.{secret}", self.cluster()))
+        Ok(format!("{}.{}", self.cluster(), BASE64URL_NOPAD.encode(&key.0)))
     }
 }
 
@@ -161,5 +159,5 @@ pub async fn accept_invitation(host: &str, token: &str) -> Result<Invited, Invit
 pub(super) fn read_token(token: &str) -> Option<(&str, ClusterKey)> {
     let (cluster, secret) = token.trim().rsplit_once('.')?;
     let secret = BASE64URL_NOPAD.decode(secret.as_bytes()).ok()?;
-    Some((cluster, ClusterKey::parse(&data_encoding::BASE64.encode(&secret))?))
+    Some((cluster, ClusterKey(secret.try_into().ok()?)))
 }

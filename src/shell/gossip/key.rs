@@ -25,7 +25,7 @@ const MAX_FILE: u64 = 64 << 10;
 
 /// A secret that all nodes of a cluster share.
 #[derive(Clone, PartialEq, Eq)]
-pub struct ClusterKey([u8; 32]);
+pub struct ClusterKey(pub(super) [u8; 32]);
 
 /// Identifies a key without revealing it.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
@@ -118,9 +118,7 @@ impl ClusterKey {
 
     /// The identifier of the key.
     pub fn id(&self) -> KeyId {
-        let mut id = [0; 8];
-        id.copy_from_slice(&self.derive("grapevine 2026 key id", "")[..8]);
-        KeyId(id)
+        KeyId(*self.derive("grapevine 2026 key id", "").first_chunk().expect("32 bytes have 8"))
     }
 
     /// Derives a key for one purpose in one cluster.

@@ -1,7 +1,6 @@
 //! Tells the node where it is and where the others are: follows its own address, resolves its seeds, and listens to its LAN.
 
 use std::collections::BTreeSet;
-use std::future::pending;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -14,6 +13,7 @@ use tokio::time::{Instant, timeout};
 
 use super::discovery::{Discovery, link_with};
 use super::endpoint::{Binding, Endpoint, EndpointError};
+use super::network::or_never;
 use super::own_address::{AddressChoice, OwnAddress};
 use super::seal::Sealer;
 use super::secrets::Secrets;
@@ -245,7 +245,7 @@ impl Locator {
         }
         // With a wildcard socket, the firewalls of other nodes expect the advertised address.
         let source = Some(bound.ip()).filter(|ip| !ip.is_unspecified());
-        self.binding.set_source(source.or_else(|| Some(ip).filter(|ip| is_here(*ip))));
+        self.binding.source.store(source.or_else(|| Some(ip).filter(|ip| is_here(*ip))).map(Arc::new));
         self.advertised != before
     }
 
@@ -300,12 +300,5 @@ impl Locator {
         if self.warnings.insert(warning.clone()) {
             tracing::warn!("{warning}");
         }
-    }
-}
-
-async fn or_never<F: Future>(future: Option<F>) -> F::Output {
-    match future {
-        Some(future) => future.await,
-        None => pending().await,
     }
 }

@@ -14,8 +14,7 @@ use std::time::Duration;
 
 use tokio::sync::{mpsc, oneshot};
 
-use super::datagram::Datagrams;
-use super::tunnel::Tunnel;
+use super::network::Sockets;
 use crate::access::Revocations;
 use crate::clock::Now;
 use crate::inquiry::{AskError, Reply};
@@ -82,7 +81,7 @@ impl MembershipThread {
     /// Starts the thread. `driver` receives the events for the core.
     pub(super) fn start(
         membership: SharedMembership,
-        (mut datagrams, tunnel): (Datagrams, Tunnel),
+        mut sockets: Sockets,
         mut urgent: UrgentWork,
         clock: impl Fn() -> Now + Send + 'static,
         driver: mpsc::Sender<Event>,
@@ -93,12 +92,9 @@ impl MembershipThread {
             while stopped.recv_timeout(PERIOD) == Err(RecvTimeoutError::Timeout) {
                 let is_busy = !driver_keeps_up.swap(false, Ordering::Relaxed);
                 if is_busy {
-                    take_turn(&membership, &mut datagrams, &tunnel, &clock, &driver, &mut urgent);
+                    take_turn(&membership, &mut sockets, &clock, &driver, &mut urgent);
                 }
-                urgent
-                    .advance(&membership, is_busy)
-                    .into_iter()
-                    .for_each(|effect| send(&mut datagrams, &tunnel, effect));
+                urgent.advance(&membership, is_busy).into_iter().for_each(|effect| sockets.send(effect));
             }
         })?;
         Ok(MembershipThread { keeps_up, running: Some((stop, thread)) })
@@ -122,12 +118,12 @@ impl Drop for MembershipThread {
 
 fn take_turn(
     membership: &SharedMembership,
-    datagrams: &mut Datagrams,
-    tunnel: &Tunnel,
+    sockets: &mut Sockets,
     clock: impl Fn() -> Now,
     driver: &mpsc::Sender<Event>,
     urgent: &mut UrgentWork,
 ) {
+    let Sockets { datagrams, tunnel, .. } = sockets;
     let (mut effects, mut has_handled) = (Vec::new(), false);
     for _ in 0..MAX_DATAGRAMS {
         let received = tunnel.try_receive().map_or_else(|| datagrams.receive_without_runtime(), |it| Ok(Some(it)));
@@ -147,14 +143,5 @@ fn take_turn(
         // The core learns of changed members and timers in its next step. A full queue causes steps too.
         let _ = driver.try_send(Event::Tick);
     }
-    effects.into_iter().for_each(|effect| send(datagrams, tunnel, effect));
-}
-
-fn send(datagrams: &mut Datagrams, tunnel: &Tunnel, effect: Effect) {
-    match effect {
-        Effect::SendDatagram { to, payload } => datagrams.send(to, &payload),
-        Effect::SendByStream { to, payload } => tunnel.send(to, payload),
-        Effect::Multicast => datagrams.binding.multicast.notify_one(),
-        _ => datagrams.count_malformed(),
-    }
+    effects.into_iter().for_each(|effect| sockets.send(effect));
 }

@@ -29,6 +29,7 @@ mod seeds;
 mod tests;
 mod tunnel;
 
+pub(crate) use datagram::reachable_from;
 pub use driver::{Core, Driver, DriverError, DriverOptions, Ports, SystemClock};
 pub use endpoint::{Endpoint, EndpointError};
 pub use freshness::{DatagramHead, Freshness, Verdict};

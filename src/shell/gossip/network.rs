@@ -41,7 +41,8 @@ impl Transport {
     }
 }
 
-/// The sockets in use.
+/// The sockets in use. Clones share them.
+#[derive(Clone)]
 pub(super) struct Sockets {
     pub(super) datagrams: Datagrams,
     pub(super) tunnel: Tunnel,
@@ -72,5 +73,23 @@ impl Sockets {
             "the gossip stream server"
         });
         Sockets { datagrams, tunnel, peers }
+    }
+
+    /// Executes an effect that sends a datagram. The only other effect of membership reports a malformed one.
+    pub(super) fn send(&self, effect: Effect) {
+        match effect {
+            Effect::SendDatagram { to, payload } => self.datagrams.send(to, &payload),
+            Effect::SendByStream { to, payload } => self.tunnel.send(to, payload),
+            Effect::Multicast => self.datagrams.binding.multicast.notify_one(),
+            _ => self.datagrams.metrics.gossip_malformed.inc(),
+        }
+    }
+}
+
+/// Waits for the future, or for ever if there is none.
+pub(super) async fn or_never<F: Future>(future: Option<F>) -> F::Output {
+    match future {
+        Some(future) => future.await,
+        None => pending().await,
     }
 }

@@ -82,12 +82,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> NoiseStream<S> {
         let key = secrets.sealing();
         let preamble = preamble(key.id);
         let mut handshake = builder(&key, &prologue(&preamble, secrets))?.build_initiator()?;
-        let mut first = vec![0; 128];
-        let len = handshake.write_message(&[], &mut first)?;
-        let mut hello = preamble.to_vec();
-        hello.extend_from_slice(&(len as u16).to_be_bytes());
-        hello.extend_from_slice(&first[..len]);
-        stream.write_all(&hello).await?;
+        write_handshake(&mut stream, &mut handshake, &preamble).await?;
 
         check_version(&mut stream).await?;
         match stream.read_u16().await? {
@@ -120,12 +115,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> NoiseStream<S> {
             refuse(stream, &[MAGIC[0], MAGIC[1], VERSION, 0, 0]).await?;
             return Err(error);
         }
-        let mut second = vec![0; 128];
-        let len = handshake.write_message(&[], &mut second)?;
-        let mut answer = vec![MAGIC[0], MAGIC[1], VERSION];
-        answer.extend_from_slice(&(len as u16).to_be_bytes());
-        answer.extend_from_slice(&second[..len]);
-        stream.write_all(&answer).await?;
+        write_handshake(&mut stream, &mut handshake, &[MAGIC[0], MAGIC[1], VERSION]).await?;
         NoiseStream::established(stream, handshake, id)
     }
 
@@ -207,16 +197,12 @@ impl<S: AsyncRead + AsyncWrite + Unpin> NoiseStream<S> {
     }
 }
 
-fn preamble(key: KeyId) -> [u8; 11] {
-    let mut preamble = [0; 11];
-    preamble[..2].copy_from_slice(&MAGIC);
-    preamble[2] = VERSION;
-    preamble[3..].copy_from_slice(&key.0);
-    preamble
+fn preamble(key: KeyId) -> Vec<u8> {
+    [&MAGIC[..], &[VERSION], &key.0].concat()
 }
 
-fn prologue(preamble: &[u8; 11], secrets: &Secrets) -> Vec<u8> {
-    [&preamble[..], secrets.cluster().as_bytes()].concat()
+fn prologue(preamble: &[u8], secrets: &Secrets) -> Vec<u8> {
+    [preamble, secrets.cluster().as_bytes()].concat()
 }
 
 fn builder<'a>(key: &'a Arc<Derived>, prologue: &'a [u8]) -> Result<Builder<'a>, StreamError> {
@@ -232,6 +218,17 @@ async fn check_version(stream: &mut (impl AsyncRead + Unpin)) -> Result<(), Stre
         [b'G', b'V', other] => Err(StreamError::Version(other)),
         _ => Err(StreamError::NotGossip),
     }
+}
+
+/// Sends `head`, and this side's message of the handshake after its length.
+async fn write_handshake(
+    stream: &mut (impl AsyncWrite + Unpin),
+    handshake: &mut HandshakeState,
+    head: &[u8],
+) -> Result<(), StreamError> {
+    let mut message = [0; 128];
+    let len = handshake.write_message(&[], &mut message)?;
+    Ok(stream.write_all(&[head, &(len as u16).to_be_bytes(), &message[..len]].concat()).await?)
 }
 
 async fn read_handshake(

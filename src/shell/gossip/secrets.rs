@@ -69,11 +69,6 @@ impl Secrets {
         self.keys.load()[0].clone()
     }
 
-    /// The keys that are derived from another cluster key.
-    pub(super) fn derived(&self, key: &ClusterKey) -> Arc<Derived> {
-        Arc::new(derive(&self.cluster, key))
-    }
-
     /// Accepts streams with the key of an invitation, to pass on the cluster's keys.
     pub(super) fn open_invitation(&self, opened: Invitation) {
         let opened = Arc::new(opened);
@@ -112,15 +107,15 @@ impl Secrets {
 }
 
 fn derive_all(cluster: &str, keyring: &Keyring) -> Vec<Arc<Derived>> {
-    keyring.keys().iter().map(|key| Arc::new(derive(cluster, key))).collect()
+    keyring.keys().iter().map(|key| derive(cluster, key)).collect()
 }
 
-fn derive(cluster: &str, key: &ClusterKey) -> Derived {
-    Derived {
+pub(super) fn derive(cluster: &str, key: &ClusterKey) -> Arc<Derived> {
+    Arc::new(Derived {
         id: key.id(),
         cipher: XChaCha20Poly1305::new(&key.derive("grapevine 2026 datagram key", cluster).into()),
         psk: key.derive("grapevine 2026 stream key", cluster),
         cookie_root: key.derive("grapevine 2026 DNS cookie root", cluster),
         setting_root: key.derive("grapevine 2026 settings", cluster),
-    }
+    })
 }
