@@ -55,7 +55,7 @@ impl Feature for ServiceAddressFeature {
     fn start(self: Arc<Self>, config: &Config, parts: &mut Parts, tasks: &mut Tasks) {
         self.reconfigure(config);
         parts.component::<SettingsFeature>().validator.get_or_init(|| Arc::downgrade(&self) as _);
-        let part = ServicePart::new(&self, config, parts);
+        let part = Arc::new(ServicePart::new(&self, config, parts));
         tasks.spawn_named("the service addresses", part.run(parts.take(), tasks.stop()));
         tasks.before_stop.push(Box::pin(control::leave(self.service.clone())));
         self.reports.follow(self.service.report.subscribe(), tasks);

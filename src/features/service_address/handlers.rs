@@ -20,8 +20,8 @@ use crate::host::spawn_blocking;
 use crate::inquiry::{SetDrained, StartDrain, ValidateAddresses};
 use crate::node::{NodeStatus, REQUEST_TIMEOUT};
 use crate::service_address::{
-    Absence, AbsentNode, AddressHolder, Drain, NodeSession, OtherMachine, RouterState, ServiceAddress, ServicePlan,
-    ServiceReport, absences,
+    Absence, AbsentNode, AddressHolder, Drain, NodeSession, OtherMachine, RouterState, ServiceAddress, ServiceReport,
+    absences,
 };
 
 /// How long a member may take to check new addresses, and the maximum number that it checks.
@@ -78,41 +78,38 @@ pub(crate) async fn drain_member_with(
     shared.drain(Some(name), Some(read(&body)?)).await
 }
 
-/// The state of each address, from the reports of all live nodes.
-fn addresses(node_status: &NodeStatus, facts: &ClusterFacts, plan: &ServicePlan) -> Vec<ServiceAddress> {
-    let (own, others): (Vec<_>, Vec<_>) = facts.details().partition(|(node, _)| **node == node_status.name);
-    if own.iter().all(|(_, details)| details.service.addresses.is_empty()) {
-        return Vec::new();
-    }
-    let nodes = own.iter().chain(&others);
-    let reports = nodes.clone().map(|(node, details)| ((*node).clone(), details.service.clone()));
-    let mut addresses = joined(reports, nodes.flat_map(|(_, details)| details.other_machines.iter().cloned()));
-    let sessions = facts.details().flat_map(|(node, details)| details.routers.iter().map(move |state| (node, state)));
-    let mut sessions: Vec<(&String, &RouterState)> = sessions.collect();
-    sessions.sort_by_key(|(node, state)| (*node, state.session.router, &state.interface));
-    for address in &mut addresses {
-        let of_address = |&(node, state): &(&String, &RouterState)| NodeSession {
-            node: node.clone(),
-            is_announced: state.session.announced.contains(&address.address),
-            interface: state.interface.clone(),
-            prefixes: state.prefixes.iter().map(ToString::to_string).collect(),
-            session: state.session.clone(),
-        };
-        address.routers = sessions.iter().map(of_address).collect();
-        address.holders.sort_by(|a, b| a.node.cmp(&b.node));
-        address.sites = plan.sites(address.address).into_iter().map(str::to_owned).collect();
-        address.prefix = plan.prefix(address.address).map(|prefix| prefix.to_string());
-        let mut reports =
-            node_status.members.iter().filter(|it| !it.is_forgotten()).filter_map(|it| it.report.as_ref());
-        address.is_virtual_ip = reports.any(|report| report.in_lan.contains(&address.address));
-    }
-    addresses
-}
-
 impl ServiceAddressFeature {
-    /// The state of each address.
+    /// The state of each address, from the reports of all live nodes.
     pub(crate) fn addresses(&self, node_status: &NodeStatus, facts: &ClusterFacts) -> Vec<ServiceAddress> {
-        addresses(node_status, facts, &self.service.plan.borrow())
+        let (own, others): (Vec<_>, Vec<_>) = facts.details().partition(|(node, _)| **node == node_status.name);
+        if own.iter().all(|(_, details)| details.service.addresses.is_empty()) {
+            return Vec::new();
+        }
+        let nodes = own.iter().chain(&others);
+        let reports = nodes.clone().map(|(node, details)| ((*node).clone(), details.service.clone()));
+        let mut addresses = joined(reports, nodes.flat_map(|(_, details)| details.other_machines.iter().cloned()));
+        let sessions =
+            facts.details().flat_map(|(node, details)| details.routers.iter().map(move |state| (node, state)));
+        let mut sessions: Vec<(&String, &RouterState)> = sessions.collect();
+        sessions.sort_by_key(|(node, state)| (*node, state.session.router, &state.interface));
+        let plan = self.service.plan.borrow();
+        for address in &mut addresses {
+            let of_address = |&(node, state): &(&String, &RouterState)| NodeSession {
+                node: node.clone(),
+                is_announced: state.session.announced.contains(&address.address),
+                interface: state.interface.clone(),
+                prefixes: state.prefixes.iter().map(ToString::to_string).collect(),
+                session: state.session.clone(),
+            };
+            address.routers = sessions.iter().map(of_address).collect();
+            address.holders.sort_by(|a, b| a.node.cmp(&b.node));
+            address.sites = plan.sites(address.address).into_iter().map(str::to_owned).collect();
+            address.prefix = plan.prefix(address.address).map(|prefix| prefix.to_string());
+            let mut reports =
+                node_status.members.iter().filter(|it| !it.is_forgotten()).filter_map(|it| it.report.as_ref());
+            address.is_virtual_ip = reports.any(|report| report.in_lan.contains(&address.address));
+        }
+        addresses
     }
 
     /// Drains a member or this node. `None` ends the drain.

@@ -3,9 +3,8 @@
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
-use ipnet::IpNet;
-
 use futures_util::future::BoxFuture;
+use ipnet::IpNet;
 
 use super::state::ServiceAddressFeature;
 use crate::cluster::Refresh;
@@ -14,8 +13,9 @@ use crate::report::NodeReport;
 use crate::service_address::{RouterState, ServicePlan, SiteLimit};
 use crate::settings::{ClusterSetting, strings};
 
-const SITES: &str = "dns.service-sites";
-const PREFIXES: &str = "bgp.prefixes";
+/// The settings with the site limits and the covering prefixes.
+pub(super) const SITES: &str = "dns.service-sites";
+pub(super) const PREFIXES: &str = "bgp.prefixes";
 
 impl SettingValidator for ServiceAddressFeature {
     fn losses<'a>(&'a self, key: &'a str, value: &'a str) -> BoxFuture<'a, Vec<String>> {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use axum::extract::State;
 
-use crate::address_holder::{HolderState, StateFiles};
+use crate::address_holder::HolderState;
 use crate::cluster::{Cluster, Component, Parts, Process, Reports};
 use crate::route_announcer::RouteState;
 
@@ -24,7 +24,7 @@ impl Component for ServiceAddressFeature {
         ServiceAddressFeature {
             cluster: parts.get(),
             reports: parts.component(),
-            service: HolderState::new(StateFiles::new(&parts.get::<Process>().data_dir)),
+            service: HolderState::new(parts.get::<Process>().data_dir),
             routes: RouteState::default(),
         }
     }

@@ -11,7 +11,7 @@ use tokio::time::timeout;
 
 use super::state_files::StateFiles;
 use crate::host::spawn_blocking;
-use crate::netlink::links;
+use crate::netlink::{is_link_local, links};
 use crate::service_address::{Drain, NodeCondition, OtherMachine, ServicePlan, ServiceReport};
 
 /// The report follows the node's condition within this time.
@@ -36,8 +36,10 @@ pub struct HolderState {
     pub condition: watch::Sender<NodeCondition>,
     /// Why the node cannot check its drain file.
     pub drain_file_problem: watch::Sender<Option<String>>,
+    /// The files in the data directory.
+    pub files: StateFiles,
     /// The lock keeps the file and the condition of concurrent drains consistent.
-    files: Arc<Mutex<Option<StateFiles>>>,
+    draining: Arc<Mutex<()>>,
 }
 
 /// Why a drain could not be started or ended. Nothing was changed.
@@ -63,13 +65,14 @@ pub enum DrainError {
 
 impl HolderState {
     /// The state of a node that starts: it is drained if its last drain was persistent.
-    pub fn new(files: StateFiles) -> HolderState {
+    pub fn new(data: PathBuf) -> HolderState {
+        let files = StateFiles(data);
         let drain = files.is_drained().then_some(Drain { persist: true, force: false });
         if drain.is_some() {
             tracing::warn!("this node is still drained, and serves no service address until `grapevine drain --end`");
         }
         let condition = watch::Sender::new(NodeCondition { drain, ..NodeCondition::default() });
-        HolderState { condition, files: Arc::new(Mutex::new(Some(files))), ..HolderState::default() }
+        HolderState { condition, files, ..HolderState::default() }
     }
 
     /// Drains the node, or ends its drain. The options of an earlier drain stay in effect. Returns when the report shows it.
@@ -77,15 +80,16 @@ impl HolderState {
         if let Some(file) = self.condition.borrow().drain_file.as_ref().filter(|_| drain.is_none()) {
             return Err(DrainError::DrainFile(file.to_string()));
         }
-        let (files, mut report) = (self.files.lock().await, self.report.subscribe());
-        if let Some(files) = files.clone().filter(|_| drain.is_none_or(|drain| drain.persist)) {
+        let (draining, mut report) = (self.draining.lock().await, self.report.subscribe());
+        if drain.is_none_or(|drain| drain.persist) {
+            let files = self.files.clone();
             spawn_blocking(move || files.set_drained(drain.is_some())).await??;
         }
         let before = self.condition.borrow().drain;
         let Drain { persist, force } = before.unwrap_or_default();
         let drain = drain.map(|new| Drain { persist: new.persist || persist, force: new.force || force });
         self.condition.send_modify(|it| (it.drain, it.drains) = (drain, it.drains.wrapping_add(1)));
-        drop(files);
+        drop(draining);
         match drain {
             _ if drain == before => {}
             Some(Drain { persist, force }) => tracing::info!(persist, force, "this node is drained"),
@@ -100,11 +104,9 @@ impl HolderState {
 
     /// The node's part, and where other nodes reach it.
     pub fn report(&self) -> ServiceReport {
-        let networks = self.port.borrow().map(|port| (port, links().unwrap_or_default()));
-        let heartbeats = networks.into_iter().flat_map(|(port, links)| {
-            let addresses = links.into_iter().flat_map(|link| link.networks);
-            let addresses = addresses.filter(|it| !matches!(it.addr(), IpAddr::V6(ip) if ip.is_unicast_link_local()));
-            addresses.map(move |network| SocketAddr::new(network.addr(), port))
+        let heartbeats = self.port.borrow().into_iter().flat_map(|port| {
+            let own = links().unwrap_or_default().into_iter().flat_map(|link| link.networks).map(|it| it.addr());
+            own.filter(|ip| !is_link_local(*ip)).map(move |ip| SocketAddr::new(ip, port))
         });
         ServiceReport { heartbeats: heartbeats.collect(), ..self.report.borrow().clone() }
     }

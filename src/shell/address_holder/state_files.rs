@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, ErrorKind};
 use std::net::IpAddr;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use super::holder_state::DrainError;
 
@@ -14,15 +14,10 @@ const DRAINED: &str = "drained";
 const LAN_ADDRESSES: &str = "lan-addresses";
 
 /// The files of one node. All methods block.
-#[derive(Clone, Debug)]
-pub struct StateFiles(PathBuf);
+#[derive(Clone, Debug, Default)]
+pub struct StateFiles(pub(super) PathBuf);
 
 impl StateFiles {
-    /// The files in this data directory.
-    pub fn new(data: &Path) -> StateFiles {
-        StateFiles(data.to_owned())
-    }
-
     pub(super) fn is_drained(&self) -> bool {
         self.0.join(DRAINED).exists()
     }

@@ -8,21 +8,16 @@ use ipnet::IpNet;
 
 use crate::cli::{
     Alignment, CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, OrExit, ShowArgs, TextTable, ago, ask, print,
-    print_json,
 };
 use crate::client::ControlClient;
 use crate::features::service_address::conflicts::about_conflicts;
 use crate::features::service_address::handlers::SERVICE_ADDRESSES;
-use crate::features::settings::{CHANGE_SETTING, ChangeSetting, SETTINGS, addresses, change_as};
+use crate::features::service_address::losses::{PREFIXES, SITES};
+use crate::features::settings::{CHANGE_SETTING, ChangeSetting, SERVICE, SETTINGS, addresses, change_as};
 use crate::host::wall_ms;
 use crate::service_address::{NodeSession, ServiceAddress, ServicePlan, SiteLimit, absences};
 use crate::settings::strings;
 
-/// The setting with the addresses.
-const SETTING: &str = "dns.service";
-/// The settings with their site limits and covering prefixes.
-const SITES: &str = "dns.service-sites";
-const PREFIXES: &str = "bgp.prefixes";
 /// The part of the package's service that lets the node set addresses, and where systemd reads it.
 const DROP_IN: &str = "/usr/share/grapevine/service-addresses.conf";
 const DROP_IN_DIRECTORY: &str = "/etc/systemd/system/grapevine.service.d";
@@ -83,7 +78,7 @@ pub(crate) fn run(command: &ServiceCommand) -> Result<Exit, CommandFailure> {
                 let message = format!("{unknown} is not a service address; `grapevine service list` shows all");
                 return Err(CommandFailure::say(Exit::No, message));
             }
-            edit(&client, args, &ChangeSetting { remove: texts(&args.addresses), ..ChangeSetting::of(SETTING) })
+            edit(&client, args, &ChangeSetting { remove: texts(&args.addresses), ..ChangeSetting::of(SERVICE) })
         }
         ServiceCommand::List(args) => list(args),
         ServiceCommand::Show(args) => {
@@ -98,7 +93,7 @@ pub(crate) fn run(command: &ServiceCommand) -> Result<Exit, CommandFailure> {
 /// Sets the site limits first, so that no other site serves a new address for a moment.
 fn add(AddArgs { addresses: args, site, all_sites }: &AddArgs) -> Result<Exit, CommandFailure> {
     let client = args.control.client()?.in_one_change();
-    let request = ChangeSetting { add: texts(&args.addresses), ..ChangeSetting::of(SETTING) };
+    let request = ChangeSetting { add: texts(&args.addresses), ..ChangeSetting::of(SERVICE) };
     let mut plan = plan_of(&client)?;
     // The limit of a removed address stays in the setting, so that an undo restores it. A new address does not inherit it.
     let is_replaced = |address| {
@@ -142,7 +137,7 @@ fn plan_of(client: &ControlClient) -> Result<ServicePlan, CommandFailure> {
     let value = |key| settings.iter().find(|setting| setting.key == key).and_then(|setting| setting.value.as_deref());
     let list = |key| strings(value(key));
     Ok(ServicePlan {
-        addresses: addresses(value(SETTING)),
+        addresses: addresses(value(SERVICE)),
         limits: list(SITES).filter_map(|text| SiteLimit::parse(&text)).collect(),
         prefixes: list(PREFIXES).filter_map(|text| text.parse().ok()).collect(),
     })
@@ -156,7 +151,7 @@ fn edit(client: &ControlClient, args: &AddressArgs, request: &ChangeSetting) -> 
     let made = change_as(client, &args.confirm, request)?;
     let (nodes, known) =
         (made.used_by.len() + made.others.len() + made.late.len(), addresses(made.change.value.as_deref()));
-    let shown = if known.is_empty() { "none".to_owned() } else { shown(&known) };
+    let shown = if known.is_empty() { "none".to_owned() } else { texts(&known).join(", ") };
     print(&format!(
         "{} of {nodes} nodes know the service addresses: {shown}; `grapevine service list` shows who holds them\n",
         made.used_by.len()
@@ -164,19 +159,12 @@ fn edit(client: &ControlClient, args: &AddressArgs, request: &ChangeSetting) -> 
     Ok(Exit::Ok)
 }
 
-fn shown(addresses: &[IpAddr]) -> String {
-    texts(addresses).join(", ")
-}
-
 fn list(args: &HolderArgs) -> Result<Exit, CommandFailure> {
     let addresses = args.control.ask(SERVICE_ADDRESSES)?;
-    if args.json.json {
-        print_json(&addresses)?;
-    } else if addresses.is_empty() {
-        print("no service addresses; add one with `grapevine service add ADDRESS`\n")?;
-    } else {
-        print(&render(&addresses, wall_ms()))?;
-    }
+    args.json.print(&addresses, || match addresses.is_empty() {
+        true => "no service addresses; add one with `grapevine service add ADDRESS`\n".to_owned(),
+        false => render(&addresses, wall_ms()),
+    })?;
     Ok(Exit::Ok)
 }
 

@@ -12,14 +12,13 @@ use tokio::time::Instant;
 
 use super::members::Members;
 use super::part::ServicePart;
-use crate::address_holder::{AnycastHandle, AnycastOrders, HolderState, RouteProbe};
+use crate::address_holder::{AnycastHandle, AnycastOrders, RouteProbe};
 use crate::bgp::{AnnouncerEffect, COVER_MS, Candidate, RouteOffer, Situation};
-use crate::cluster::MemberClient;
 use crate::host::wall_ms;
 use crate::inquiry::{KeepAnnouncing, KeepAnnouncingFor, MemberRequest};
 use crate::netlink::{self, route_to};
 use crate::ports::publish;
-use crate::route_announcer::{AnnouncerPorts, Offers, RouteAnnouncer, RouteState, RouterLinks};
+use crate::route_announcer::{AnnouncerPorts, Offers, RouteAnnouncer, RouterLinks};
 use crate::service_address::Role;
 
 /// How long routers may take to remove a withdrawn route. Until then the node counts as serving it.
@@ -32,16 +31,11 @@ const MAX_ASKED: usize = 128;
 /// A request for a promise: the member, and the addresses.
 type Request = (SocketAddr, Vec<IpAddr>);
 
-pub(super) struct Anycast {
-    handle: HolderState,
-    routes: RouteState,
+pub(super) struct Anycast<'p> {
+    part: &'p ServicePart,
     machine: AnycastHandle,
     to_sessions: watch::Sender<Option<Offers>>,
     links: watch::Receiver<RouterLinks>,
-    inquiries: MemberClient,
-    /// The node's own DNS addresses that other nodes have too.
-    static_anycast: Vec<IpAddr>,
-    dns_port: u16,
     offers: BTreeMap<IpNet, RouteOffer>,
     asked: BTreeSet<Request>,
     replies: JoinSet<Request>,
@@ -51,8 +45,8 @@ pub(super) struct Anycast {
     stop_at: Option<Instant>,
 }
 
-impl Anycast {
-    pub(super) fn start(part: &ServicePart, machine: AnycastHandle) -> io::Result<Anycast> {
+impl Anycast<'_> {
+    pub(super) fn start(part: &ServicePart, machine: AnycastHandle) -> io::Result<Anycast<'_>> {
         let ((to_sessions, offers), (links_in, links)) =
             (watch::channel(Some(Offers::default())), watch::channel(RouterLinks::default()));
         let (settings, sessions) = (part.routes.settings.subscribe(), part.routes.sessions.clone());
@@ -60,14 +54,10 @@ impl Anycast {
             RouteAnnouncer::new(part.name.clone(), AnnouncerPorts { settings, offers, sessions, links: links_in });
         std::thread::Builder::new().name("routes".to_owned()).spawn(move || thread.run())?;
         Ok(Anycast {
-            handle: part.handle.clone(),
-            routes: part.routes.clone(),
+            part,
             machine,
             to_sessions,
             links,
-            inquiries: part.cluster.members.clone(),
-            static_anycast: part.static_anycast.clone(),
-            dns_port: part.dns_port,
             offers: BTreeMap::new(),
             asked: BTreeSet::new(),
             replies: JoinSet::new(),
@@ -84,10 +74,10 @@ impl Anycast {
             }
         }
         while let Ok((address, reached)) = self.machine.reached.try_recv() {
-            self.routes.with(|announcer, now_ms| announcer.note_probe(address, reached, now_ms));
+            self.part.routes.with(|announcer, now_ms| announcer.note_probe(address, reached, now_ms));
         }
-        let (condition, links) = (self.handle.condition.borrow().clone(), self.links.borrow().clone());
-        let sent = self.routes.announced();
+        let (condition, links) = (self.part.handle.condition.borrow().clone(), self.links.borrow().clone());
+        let sent = self.part.routes.announced();
         let situation = Situation {
             roles,
             condition: &condition,
@@ -95,7 +85,7 @@ impl Anycast {
             members: &members.live,
             can_probe: !links.probed.is_empty(),
         };
-        let (effects, offers, is_bound) = self.routes.with(|announcer, now_ms| {
+        let (effects, offers, is_bound) = self.part.routes.with(|announcer, now_ms| {
             (announcer.update(situation, now_ms), announcer.offers(now_ms), announcer.is_bound(now_ms))
         });
         self.offers = offers;
@@ -128,7 +118,7 @@ impl Anycast {
     fn for_sessions(&self, roles: &BTreeMap<IpAddr, Role>) -> Offers {
         let (loopback, mut routes) = (self.machine.loopback.borrow(), self.offers.clone());
         routes.retain(|_, offer| offer.addresses.iter().any(|address| loopback.set.contains(address)));
-        Offers { routes, shared: roles.keys().chain(&self.static_anycast).copied().collect() }
+        Offers { routes, shared: roles.keys().chain(&self.part.static_anycast).copied().collect() }
     }
 
     fn may_stop(&mut self, is_bound: bool, members: &Members) -> bool {
@@ -150,7 +140,8 @@ impl Anycast {
         if self.asked.len() >= MAX_ASKED || !self.asked.insert(request.clone()) {
             return;
         }
-        let (inquiries, routes, asked_ms) = (self.inquiries.clone(), self.routes.clone(), self.routes.now_ms());
+        let (inquiries, routes) = (self.part.cluster.members.clone(), self.part.routes.clone());
+        let asked_ms = routes.now_ms();
         self.replies.spawn(async move {
             let (member, addresses) = &request;
             if inquiries.ask(*member, inquiry, Duration::from_millis(COVER_MS)).await == Ok(true) {
@@ -170,7 +161,7 @@ impl Anycast {
         let is_of_family = |source: &IpAddr| source.is_ipv4() == address.is_ipv4();
         let on_link = || netlink::links().ok()?.iter().find(|it| it.index == link)?.lasting().find(is_of_family);
         if let Some(source) = members.own_address.filter(is_of_family).or_else(on_link) {
-            let to = SocketAddr::new(address, self.dns_port);
+            let to = SocketAddr::new(address, self.part.dns_port);
             let _ = self.machine.probes.try_send(RouteProbe { to, source, link });
         }
     }

@@ -11,14 +11,13 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
 
 use super::part::ServicePart;
-use crate::address_holder::HolderState;
 use crate::bgp::{Candidate, HOLD_DOWN};
-use crate::cluster::{ANSWER_TIME, Cluster, MemberClient, others};
+use crate::cluster::{ANSWER_TIME, others};
 use crate::inquiry::ServiceStates;
 use crate::membership::MemberState;
 use crate::node::{MemberStatus, NodeStatus};
 use crate::pace::next_poll;
-use crate::ports::{RecentStatus, StatusHandle, StatusScope, publish};
+use crate::ports::{RecentStatus, StatusScope, publish};
 use crate::readiness::Readiness;
 use crate::service_address::{NodeLans, ServiceReport};
 
@@ -54,35 +53,33 @@ pub(super) struct Members {
 }
 
 pub(super) struct MemberWatch {
-    status_handle: StatusHandle,
-    inquiries: MemberClient,
-    handle: HolderState,
+    part: Arc<ServicePart>,
     peers: watch::Sender<Arc<Peers>>,
     /// The members that were queried, with the time and their last reply.
     replies: BTreeMap<String, (Instant, ServiceReport)>,
 }
 
 impl MemberWatch {
-    pub(super) fn new(part: &ServicePart, peers: watch::Sender<Arc<Peers>>) -> MemberWatch {
-        let (Cluster { status_handle, members: inquiries, .. }, handle) = (part.cluster.clone(), part.handle.clone());
-        MemberWatch { status_handle, inquiries, handle, peers, replies: BTreeMap::new() }
-    }
-
     /// Gives the node some seconds to catch up with the cluster. Then watches the members in the background.
-    pub(super) async fn start(mut self, tasks: &mut JoinSet<()>) -> watch::Receiver<Arc<Members>> {
-        let status_handle = self.status_handle.clone();
+    pub(super) async fn start(
+        part: Arc<ServicePart>,
+        peers: watch::Sender<Arc<Peers>>,
+        tasks: &mut JoinSet<()>,
+    ) -> watch::Receiver<Arc<Members>> {
+        let status_handle = part.cluster.status_handle.clone();
+        let mut member_watch = MemberWatch { part, peers, replies: BTreeMap::new() };
         status_handle.wait_for(|status| status.readiness.state.may_share_addresses()).await;
         let mut recent = RecentStatus::new(status_handle, StatusScope::Members);
-        let (sender, members) = watch::channel(Arc::new(self.read(&*recent.get().await)));
+        let (sender, members) = watch::channel(Arc::new(member_watch.read(&*recent.get().await)));
         tasks.spawn(async move {
             let (mut last, began) = (None, Instant::now());
             loop {
                 let node_status = recent.get().await;
                 let soon = if began.elapsed() < FIRST_TIME { Duration::ZERO } else { ASK_SOON };
-                if self.ask(&node_status, soon).await
+                if member_watch.ask(&node_status, soon).await
                     || last.as_ref().is_none_or(|last| !Arc::ptr_eq(last, &node_status))
                 {
-                    sender.send_replace(Arc::new(self.read(&node_status)));
+                    sender.send_replace(Arc::new(member_watch.read(&node_status)));
                 }
                 last = Some(node_status);
                 sleep_until(next_poll(LOOK_EVERY)).await;
@@ -94,14 +91,14 @@ impl MemberWatch {
     /// Queries the members whose reports lack their state. Returns whether any was queried.
     async fn ask(&mut self, node_status: &NodeStatus, soon: Duration) -> bool {
         self.replies.retain(|name, _| node_status.members.iter().any(|it| it.name == *name && !it.is_forgotten()));
-        let addresses = self.handle.plan.borrow().addresses.clone();
+        let addresses = self.part.handle.plan.borrow().addresses.clone();
         let is_due = |member: &&MemberStatus| {
             let is_complete = |reply: &ServiceReport| addresses.iter().all(|it| known(reply).contains(it));
             let last = self.replies.get(&member.name);
             gossiped(member).is_none_or(|report| report.addresses.is_empty())
                 && last.is_none_or(|(at, reply)| at.elapsed() >= if is_complete(reply) { ASK_AGAIN } else { soon })
         };
-        let inquiries = &self.inquiries;
+        let inquiries = &self.part.cluster.members;
         let ask = async |member: &MemberStatus| {
             (member.name.clone(), inquiries.ask(member.gossip, ServiceStates, ANSWER_TIME).await)
         };
@@ -121,7 +118,7 @@ impl MemberWatch {
 
     fn read(&mut self, node_status: &NodeStatus) -> Members {
         let reason = node_status.readiness.reason.clone();
-        self.handle.condition.send_if_modified(|it| std::mem::replace(&mut it.outdated, reason) != it.outdated);
+        self.part.handle.condition.send_if_modified(|it| std::mem::replace(&mut it.outdated, reason) != it.outdated);
         let all = || node_status.members.iter().filter(|member| !member.this_node);
         // Members that are down or restart may return at any moment.
         let mut peers = Peers::clone(&self.peers.borrow());

@@ -52,7 +52,7 @@ pub(crate) async fn leave(handle: HolderState) {
 
 impl ServicePart {
     /// Serves the addresses as soon as there is one and the node has its zones.
-    pub(crate) async fn run(self, permission: AddressPermission, stop: CancellationToken) {
+    pub(crate) async fn run(self: Arc<Self>, permission: AddressPermission, stop: CancellationToken) {
         let serve = async {
             let _ = self.handle.plan.subscribe().wait_for(|plan| !plan.addresses.is_empty()).await;
             self.cluster.status_handle.wait_for(|status| status.readiness.state != ReadinessState::Joining).await;
@@ -65,7 +65,7 @@ impl ServicePart {
     }
 
     /// Returns only if a thread cannot be started. The threads end when this future is dropped.
-    async fn serve(&self, permission: AddressPermission) -> io::Result<()> {
+    async fn serve(self: &Arc<Self>, permission: AddressPermission) -> io::Result<()> {
         let handle = &self.handle;
         let ((virtual_ips, addresses), (peers_in, peers)) =
             (watch::channel(Vec::new()), watch::channel(Arc::default()));
@@ -80,15 +80,10 @@ impl ServicePart {
         let mut tasks = JoinSet::new();
         let (found, occupied) = watch::channel(Some(Default::default()));
         tasks.spawn(occupancy::watch(self.cluster.status_handle.clone(), handle.clone(), self.dns_port, found));
-        let members = MemberWatch::new(self, peers_in).start(&mut tasks).await;
-        let (checks, on_trial) = SelfChecks::new(self, &machine, held.clone());
+        let members = MemberWatch::start(self.clone(), peers_in, &mut tasks).await;
+        let (checks, on_trial) = SelfChecks::new(self.clone(), &machine, held.clone());
         tasks.spawn(checks.run());
-        tasks.spawn(upstreams::watch(
-            self.resolver.clone(),
-            handle.clone(),
-            members.clone(),
-            self.cluster.members.clone(),
-        ));
+        tasks.spawn(upstreams::watch(self.clone(), members.clone()));
         drain_file::start(handle.clone(), &mut tasks).await;
         let mut anycast = Anycast::start(self, machine)?;
         let (mut roles, began, mut listening) = (Roles::new(self), Instant::now(), Vec::<IpAddr>::new());
@@ -130,7 +125,7 @@ impl ServicePart {
 }
 
 /// The node's state for an address. `virtual_ips` are the states in the holder's thread.
-fn state_of(address: IpAddr, role: &Role, virtual_ips: &[ServiceState], anycast: &Anycast) -> ServiceState {
+fn state_of(address: IpAddr, role: &Role, virtual_ips: &[ServiceState], anycast: &Anycast<'_>) -> ServiceState {
     let waiting = ServiceState { address, held_since_ms: None, next: None, is_near: true, problem: None };
     let excluded = |reason| ServiceState { is_near: false, problem: Some(reason), ..waiting.clone() };
     match role {

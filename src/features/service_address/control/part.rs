@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use tokio::sync::mpsc;
 
-use crate::address_holder::{HolderState, StateFiles};
+use crate::address_holder::HolderState;
 use crate::cluster::{Cluster, Parts, Process};
 use crate::config::Config;
 use crate::features::service_address::state::ServiceAddressFeature;
@@ -21,7 +21,6 @@ pub(crate) struct ServicePart {
     pub(crate) site: String,
     pub(crate) gossip_port: u16,
     pub(crate) secrets: Arc<Secrets>,
-    pub(crate) files: StateFiles,
     pub(crate) handle: HolderState,
     pub(crate) routes: RouteState,
     pub(crate) cluster: Cluster,
@@ -47,7 +46,6 @@ impl ServicePart {
             site: config.site.clone(),
             gossip_port: parts.get::<GossipPort>().0,
             secrets: parts.get(),
-            files: StateFiles::new(&config.data),
             handle: feature.service.clone(),
             routes: feature.routes.clone(),
             cluster: feature.cluster.clone(),

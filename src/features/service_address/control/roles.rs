@@ -36,7 +36,7 @@ pub(super) struct Roles<'p> {
 impl Roles<'_> {
     pub(super) fn new(part: &ServicePart) -> Roles<'_> {
         let (added, storing, links) = Default::default();
-        Roles { part, added, legacy: part.files.lan_addresses(), storing, links, next_look: Instant::now() }
+        Roles { part, added, legacy: part.handle.files.lan_addresses(), storing, links, next_look: Instant::now() }
     }
 
     /// The role for each address of the plan.
@@ -44,7 +44,7 @@ impl Roles<'_> {
         if Instant::now() >= self.next_look {
             (self.links, self.next_look) = (links().unwrap_or_default(), Instant::now() + LOOK_EVERY);
         }
-        let ServicePart { name, site, routes, cluster, files, .. } = self.part;
+        let ServicePart { name, site, routes, cluster, handle, .. } = self.part;
         let is_on_link = |address: &IpAddr| self.links.iter().any(|link| link.reaches(*address));
         let in_lan = plan.addresses.iter().copied().filter(|it| is_on_link(it) && plan.allows(*it, site)).collect();
         let own = NodeLans { name: name.clone(), known: None, in_lan, announced: routes.announced() };
@@ -69,7 +69,7 @@ impl Roles<'_> {
         let has_legacy = !self.legacy.is_empty();
         self.legacy.retain(|address, _| plan.addresses.contains(address) && stored(address).is_none());
         if has_legacy && self.legacy.is_empty() {
-            files.remove_lan_addresses();
+            handle.files.remove_lan_addresses();
         }
         self.storing.try_join_next();
         if self.storing.is_empty() {

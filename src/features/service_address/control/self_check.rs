@@ -12,10 +12,9 @@ use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};
 
 use super::part::ServicePart;
-use crate::address_holder::{AnycastHandle, HolderState, LoopbackAddresses, ask_itself};
+use crate::address_holder::{AnycastHandle, LoopbackAddresses, ask_itself};
 use crate::cluster_state::ZoneOperation;
-use crate::metrics::Metrics;
-use crate::ports::{Published, publish};
+use crate::ports::publish;
 use crate::service_address::ServiceState;
 use crate::zone::Name;
 
@@ -26,38 +25,22 @@ const TRIAL_EVERY_MS: u128 = 10_000;
 const TRIAL_MS: u128 = 1500;
 
 pub(super) struct SelfChecks {
-    /// The node's own address, which stands in for the virtual IPs that it does not hold.
-    own: Option<SocketAddr>,
-    port: u16,
+    part: Arc<ServicePart>,
     virtual_ips: watch::Receiver<Vec<ServiceState>>,
     loopback: watch::Receiver<LoopbackAddresses>,
     on_trial: watch::Sender<Vec<IpAddr>>,
     began: Instant,
-    zones: Arc<Published>,
-    handle: HolderState,
-    metrics: Arc<Metrics>,
 }
 
 impl SelfChecks {
     /// Also returns the virtual IPs to put on the loopback interface.
     pub(super) fn new(
-        part: &ServicePart,
+        part: Arc<ServicePart>,
         machine: &AnycastHandle,
         virtual_ips: watch::Receiver<Vec<ServiceState>>,
     ) -> (SelfChecks, watch::Receiver<Vec<IpAddr>>) {
         let (on_trial, wanted) = watch::channel(Vec::new());
-        let checks = SelfChecks {
-            on_trial,
-            began: Instant::now(),
-            own: part.dns.first().copied(),
-            port: part.dns_port,
-            virtual_ips,
-            loopback: machine.loopback.clone(),
-            zones: part.cluster.zones.clone(),
-            handle: part.handle.clone(),
-            metrics: part.metrics.clone(),
-        };
-        (checks, wanted)
+        (SelfChecks { part, virtual_ips, loopback: machine.loopback.clone(), on_trial, began: Instant::now() }, wanted)
     }
 
     pub(super) async fn run(mut self) {
@@ -72,15 +55,18 @@ impl SelfChecks {
 
     async fn check(&mut self) {
         let LoopbackAddresses { set, failures } = self.loopback.borrow_and_update().clone();
-        let (port, states) = (self.port, self.virtual_ips.borrow().clone());
-        let (at, own) = (|ip: &IpAddr| SocketAddr::new(*ip, port), self.own.filter(|_| !states.is_empty()));
+        let (ServicePart { dns, dns_port, handle, metrics, .. }, states) =
+            (&*self.part, self.virtual_ips.borrow().clone());
+        let at = |ip: &IpAddr| SocketAddr::new(*ip, *dns_port);
+        // The node's own address stands in for the virtual IPs that it does not hold.
+        let own = dns.first().copied().filter(|_| !states.is_empty());
         let held = states.iter().filter(|state| state.held_since_ms.is_some()).map(|state| state.address);
         let here: BTreeSet<IpAddr> = held.chain(set).filter(|address| !failures.contains_key(address)).collect();
         let servers = here.iter().map(at).chain(own).collect();
-        let results = ask_itself(&servers, self.zone().as_ref(), |from| self.metrics.own_queries.come_from(from)).await;
+        let results = ask_itself(&servers, self.zone().as_ref(), |from| metrics.own_queries.come_from(from)).await;
         let result_at = |server| results[&server].as_ref().copied().map_err(ToString::to_string);
         let is_virtual_ip = |address: &IpAddr| states.iter().any(|state| state.address == *address);
-        self.handle.condition.send_if_modified(|condition| {
+        handle.condition.send_if_modified(|condition| {
             let before = (condition.own_check.clone(), condition.checks.clone());
             condition.own_check.note(own.map_or(Ok(()), result_at));
             // A virtual IP that cannot be tried gets another chance.
@@ -93,7 +79,7 @@ impl SelfChecks {
             (&condition.own_check, &condition.checks) != (&before.0, &before.1)
         });
         let (condition, is_due) =
-            (self.handle.condition.borrow(), self.began.elapsed().as_millis() % TRIAL_EVERY_MS < TRIAL_MS);
+            (handle.condition.borrow(), self.began.elapsed().as_millis() % TRIAL_EVERY_MS < TRIAL_MS);
         let failed =
             states.iter().map(|state| state.address).filter(|it| is_due && condition.answers_at(*it) == Some(false));
         publish(&self.on_trial, failed.collect());
@@ -101,7 +87,7 @@ impl SelfChecks {
 
     /// A zone that every client may query.
     fn zone(&self) -> Option<Name> {
-        let zones = self.zones.load();
+        let zones = self.part.cluster.zones.load();
         zones.allowing(ZoneOperation::ReadPublicly).next().map(|zone| zone.origin().clone())
     }
 }

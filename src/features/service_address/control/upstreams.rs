@@ -8,11 +8,9 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
 
 use super::members::Members;
-use crate::address_holder::HolderState;
-use crate::cluster::MemberClient;
+use super::part::ServicePart;
 use crate::inquiry::ProbeUpstreams;
 use crate::pace::next_poll;
-use crate::resolver::ResolverSlot;
 use crate::service_address::{UpstreamTest, unresolved};
 
 /// How often the upstreams' state is read, and the pause between two rounds of tests.
@@ -23,23 +21,19 @@ const TEST_TIME: Duration = Duration::from_secs(4);
 /// The members tested per round: this many with the same upstreams, and as many with others.
 const TESTED: usize = 2;
 
-pub(super) async fn watch(
-    resolver: Arc<ResolverSlot>,
-    handle: HolderState,
-    members: watch::Receiver<Arc<Members>>,
-    inquiries: MemberClient,
-) {
+pub(super) async fn watch(part: Arc<ServicePart>, members: watch::Receiver<Arc<Members>>) {
+    let ServicePart { resolver, handle, cluster, .. } = &*part;
     let is_failing = || resolver.get().is_some_and(|resolver| resolver.is_failing());
     for round in 0..=usize::MAX {
         let mut tests = Vec::new();
         if is_failing() {
-            let (members, inquiries) = (members.borrow().clone(), &inquiries);
+            let members = members.borrow().clone();
             let chosen = [true, false].into_iter().flat_map(|is_relay| {
                 let all = Vec::from_iter(members.resolvers.iter().filter(|(_, shares)| *shares == is_relay));
                 Vec::from_iter((0..TESTED.min(all.len())).map(|at| *all[(round + at) % all.len()]))
             });
             let test = |(member, is_relay)| async move {
-                let has_passed = inquiries.ask(member, ProbeUpstreams, TEST_TIME).await.ok();
+                let has_passed = cluster.members.ask(member, ProbeUpstreams, TEST_TIME).await.ok();
                 UpstreamTest { is_relay, has_passed }
             };
             tests = join_all(chosen.map(test)).await;
