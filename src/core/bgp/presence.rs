@@ -144,7 +144,7 @@ impl Presence {
             (before, after) if before == after => return,
             (Standing::Withdrawn, Standing::Leaving) => self.check.fail(now_ms),
             (_, Standing::Leaving) => self.check.begin(now_ms),
-            (_, Standing::Withdrawn) => self.check.withdraw(now_ms),
+            (_, Standing::Withdrawn) => self.check.restart(now_ms),
             (_, Standing::Announced) => self.check.retry(),
         }
         self.since_ms = now_ms;
@@ -190,7 +190,7 @@ impl Presence {
             (self.awake_since_ms, self.grace_until_ms) = (now_ms, now_ms + COVER_MS);
         }
         if self.awake_since_ms == now_ms || self.is_final || !self.sends_probes() {
-            self.check.resume(now_ms);
+            self.check.restart(now_ms);
         }
     }
 

@@ -42,12 +42,8 @@ impl RouteCheck {
         (self.last, self.changed_ms) = (None, now_ms);
     }
 
-    pub(super) fn withdraw(&mut self, now_ms: u64) {
-        self.changed_ms = now_ms;
-    }
-
-    /// The node has sent no probes until now.
-    pub(super) fn resume(&mut self, now_ms: u64) {
+    /// The route was just withdrawn, or the node has sent no probes until now.
+    pub(super) fn restart(&mut self, now_ms: u64) {
         self.changed_ms = now_ms;
     }
 

@@ -209,11 +209,8 @@ impl Session {
 
     /// The negotiated hold time in seconds, if the session is established.
     pub fn hold_s(&self) -> Option<u16> {
-        if let Phase::Established { router, .. } = &self.phase {
-            Some(router.hold_s.min(self.own.hold_s))
-        } else {
-            None
-        }
+        let Phase::Established { router, .. } = &self.phase else { return None };
+        Some(router.hold_s.min(self.own.hold_s))
     }
 
     /// The prefixes that the router has received.

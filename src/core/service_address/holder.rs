@@ -330,8 +330,8 @@ impl Holder {
         self.peers.iter().filter(|(_, peer)| peer.is_present).map(|(name, peer)| (&name[..], peer))
     }
 
-    fn load(&self) -> usize {
-        self.held().count()
+    fn as_candidate(&self) -> Candidate<'_> {
+        Candidate { name: &self.name, fitness: self.fitness, load: self.held().count() }
     }
 
     /// The other nodes that could hold the address.
@@ -344,9 +344,9 @@ impl Holder {
 
     /// The node that would take the address from its holder.
     fn successor(&self, address: IpAddr) -> Option<Candidate<'_>> {
-        let own = Candidate { name: &self.name, fitness: self.fitness, load: self.load() };
         let holds = self.addresses.get(&address).is_some_and(|own| own.part.claim().is_some());
-        let own = Some(own).filter(|own| !holds && own.fitness != Fitness::Stopping && !self.declines(address));
+        let own = Some(self.as_candidate())
+            .filter(|own| !holds && own.fitness != Fitness::Stopping && !self.declines(address));
         let is_free = |peer: &Candidate<'_>| {
             let part = self.peers.get(peer.name).and_then(|peer| peer.part(address));
             part.is_some_and(|part| part.claim().is_none())
@@ -453,8 +453,7 @@ impl Holder {
         let is_handed_over =
             holders.iter().any(|part| matches!(part, AddressPart::HandsOver(_, to) if *to == self.name));
         let is_held = !holders.is_empty();
-        let me = Candidate { name: &self.name, fitness: self.fitness, load: self.load() };
-        let mine = order(address, &me);
+        let mine = order(address, &self.as_candidate());
         let before_me = self.others(address).filter(|other| order(address, other) < mine).count() as u64;
         let (listens, is_stopping) = (now_ms < self.listens_until_ms, self.fitness == Fitness::Stopping);
         let own = self.own(address);

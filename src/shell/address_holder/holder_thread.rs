@@ -17,8 +17,8 @@ use super::others::Others;
 use super::setter_process::{AddressPermission, NO_PERMISSION};
 use super::trial::owner;
 use crate::gossip::{Opened, Sealer, Secrets, reachable_from};
-use crate::host::unix_time;
-use crate::netlink::{Link, gateways, links};
+use crate::host::wall_ms;
+use crate::netlink::{Link, gateways, is_link_local, links};
 use crate::ports::publish;
 use crate::service_address::{
     Fitness, Heartbeat, Holder, HolderEffect, HolderEvent, Introduction, NodeCondition, OtherMachine, ServiceState,
@@ -60,7 +60,6 @@ pub struct HolderPorts {
 
 /// The state of the thread.
 pub struct HolderThread {
-    name: String,
     ports: HolderPorts,
     permission: AddressPermission,
     socket: UdpSocket,
@@ -106,10 +105,9 @@ impl HolderThread {
         let bind = |ip: IpAddr| UdpSocket::bind((ip, port)).or_else(|_| UdpSocket::bind((ip, 0)));
         let socket = bind(Ipv6Addr::UNSPECIFIED.into()).or_else(|_| bind(Ipv4Addr::UNSPECIFIED.into()))?;
         let now = Instant::now();
-        let introduction = Introduction { node: name.clone(), cluster: secrets.cluster().to_owned() };
+        let introduction = Introduction { node: name, cluster: secrets.cluster().to_owned() };
         let (anycast, handle) = AnycastPorts::new();
         let thread = HolderThread {
-            name,
             others: Others::new(ports.others.clone()),
             ports,
             permission,
@@ -206,19 +204,13 @@ impl HolderThread {
             match effect {
                 HolderEffect::Take(address) => {
                     tracing::info!(%address, "this node holds the service address from now on");
-                    let now = unix_time();
-                    self.held_since.insert(address, now.as_millis() as u64);
-                    self.next_orders.announce.insert(address);
-                    self.next_order = Instant::now();
+                    self.held_since.insert(address, wall_ms());
+                    self.announce(address);
                 }
-                HolderEffect::Announce(address) => {
-                    self.next_orders.announce.insert(address);
-                    self.next_order = Instant::now();
-                }
+                HolderEffect::Announce(address) => self.announce(address),
                 HolderEffect::Defend(address) => {
-                    self.next_orders.announce.insert(address);
                     self.next_orders.text = self.introduction.to_string();
-                    self.next_order = Instant::now();
+                    self.announce(address);
                 }
                 HolderEffect::Probe(address) => drop(self.next_orders.probe.insert(address)),
                 HolderEffect::Found(address, hardware) => {
@@ -238,6 +230,11 @@ impl HolderThread {
         }
     }
 
+    fn announce(&mut self, address: IpAddr) {
+        self.next_orders.announce.insert(address);
+        self.next_order = Instant::now();
+    }
+
     /// Sends a heartbeat to each other member through the network.
     fn send_all(&mut self, link: u32, heartbeat: &Heartbeat) {
         let (peers, payload) = (self.ports.peers.borrow().clone(), heartbeat.encode());
@@ -246,9 +243,7 @@ impl HolderThread {
         let names: BTreeSet<&str> = peers.keys().map(String::as_str).chain(it.holder.heard()).collect();
         let reached = names.into_iter().flat_map(|name| {
             // Every link has the network of link-local addresses.
-            let is_link_local =
-                |address: &SocketAddr| matches!(address.ip(), IpAddr::V6(ip) if ip.is_unicast_link_local());
-            let is_on_link = |address: &&SocketAddr| it.link.reaches(address.ip()) && !is_link_local(address);
+            let is_on_link = |address: &&SocketAddr| it.link.reaches(address.ip()) && !is_link_local(address.ip());
             // Either can be outdated after a change of addresses.
             let source = self.sources.get(&(link, name.to_owned())).filter(is_on_link);
             source.into_iter().chain(peers.get(name).into_iter().flatten().find(is_on_link)).copied()
@@ -283,7 +278,7 @@ impl HolderThread {
         for address in self.wanted.iter().filter(|address| !self.failures.contains_key(address)) {
             if let Some(link) = links.iter().find(|link| link.reaches(*address)) {
                 shares.entry(link.index).or_default().insert(*address);
-                let (name, now_ms) = (self.name.clone(), self.now_ms());
+                let (name, now_ms) = (self.introduction.node.clone(), self.now_ms());
                 let new = || LinkHolder { link: link.clone(), holder: Holder::new(name, now_ms) };
                 self.holders.entry(link.index).or_insert_with(new).link = link.clone();
             }

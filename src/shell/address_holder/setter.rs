@@ -109,12 +109,8 @@ struct Setter {
 
 impl Setter {
     fn execute(&mut self, orders: &Orders) -> OrderOutcome {
-        let is_held = |address: &IpAddr, link: u32| {
-            orders.hold.iter().any(|wanted| wanted.address == *address && wanted.link == link)
-        };
-        let old: Vec<(IpAddr, u32)> = self.held.iter().map(|(address, (link, _))| (*address, *link)).collect();
-        for (address, link) in old.into_iter().filter(|(address, link)| !is_held(address, *link)) {
-            self.remove(address, link);
+        for held in self.addresses().into_iter().filter(|held| !orders.hold.contains(held)) {
+            self.remove(held.address, held.link);
         }
         let (mut outcome, mut is_silent) = (OrderOutcome::default(), None);
         for HeldAddress { address, link } in &orders.hold {
@@ -148,7 +144,7 @@ impl Setter {
         if !orders.announce.is_empty() || !orders.probe.is_empty() {
             self.tell_network(orders, &mut outcome);
         }
-        outcome.set = self.held.iter().map(|(&address, &(link, _))| HeldAddress { address, link }).collect();
+        outcome.set = self.addresses();
         let on_cables = outcome.set.iter().filter(|held| held.link != LOOPBACK);
         outcome.seen = self.watches.look(on_cables.map(|held| (held.address, held.link)));
         outcome.reached = self.probes.exchange(&orders.route_probes);
@@ -162,6 +158,10 @@ impl Setter {
                 .for_each(|link| drop(greet_router(link)));
         }
         outcome
+    }
+
+    fn addresses(&self) -> Vec<HeldAddress> {
+        self.held.iter().map(|(&address, &(link, _))| HeldAddress { address, link }).collect()
     }
 
     /// Whether the kernel does not use the address, because it has seen it on another machine. During a handover that is so.

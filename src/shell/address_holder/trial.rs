@@ -4,7 +4,7 @@ use std::net::IpAddr;
 
 use ipnet::IpNet;
 
-use crate::netlink::{Link, gateways, links, machine_with, neighbours};
+use crate::netlink::{Link, gateways, is_link_local, links, machine_with, neighbours};
 
 /// Why an address cannot be a service address.
 #[derive(Debug, thiserror::Error)]
@@ -42,7 +42,7 @@ pub enum UnusableAddress {
 /// Why an address cannot be a service address. `members` are the nodes of the cluster with their own addresses. A node that
 /// announces addresses to routers can have any. Blocks for a second if everything is right.
 pub fn refusal(address: IpAddr, members: &[(String, IpAddr)], announces: bool) -> Option<UnusableAddress> {
-    if matches!(address, IpAddr::V6(ip) if ip.is_unicast_link_local()) {
+    if is_link_local(address) {
         return Some(UnusableAddress::LinkLocal(address));
     }
     if address.to_canonical() != address {

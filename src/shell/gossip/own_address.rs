@@ -1,10 +1,10 @@
 //! Chooses the address at which other nodes reach this one.
 
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use ipnet::IpNet;
 
-use crate::netlink::{LOOPBACK, Link, interfaces};
+use crate::netlink::{LOOPBACK, Link, interfaces, source_towards};
 
 /// Addresses that only a default route leads to: those for documentation (RFC 5737, RFC 3849). Nothing is sent to them.
 const OUTSIDE: [IpAddr; 2] =
@@ -72,7 +72,7 @@ impl AddressChoice<'_> {
     /// The candidates from the best to the worst.
     fn automatic(&self, links: &[Link]) -> Vec<(Vec<IpAddr>, &'static str)> {
         let towards = |targets: &[IpAddr], is_meant: fn(&Link) -> bool| {
-            let routes = targets.iter().filter_map(|target| source_towards(*target));
+            let routes = targets.iter().filter_map(|target| source_towards(SocketAddr::new(*target, 9)).ok());
             Vec::from_iter(routes.flat_map(|source| {
                 let link = links.iter().find(|link| link.networks.iter().any(|network| network.addr() == source));
                 // The kernel can prefer a service address or a temporary one.
@@ -106,11 +106,4 @@ impl AddressChoice<'_> {
     fn usable(&self, link: &Link) -> Vec<IpAddr> {
         link.lasting().filter(|ip| !self.shared.contains(ip)).collect()
     }
-}
-
-/// The source address that the kernel uses for a destination. Connecting a UDP socket sends nothing.
-fn source_towards(target: IpAddr) -> Option<IpAddr> {
-    let socket = UdpSocket::bind(if target.is_ipv6() { "[::]:0" } else { "0.0.0.0:0" }).ok()?;
-    socket.connect(SocketAddr::new(target, 9)).ok()?;
-    Some(socket.local_addr().ok()?.ip())
 }

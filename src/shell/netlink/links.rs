@@ -1,7 +1,7 @@
 //! The machine's interfaces, and what the kernel knows about other machines in their networks.
 
 use std::io;
-use std::net::{IpAddr, UdpSocket};
+use std::net::{IpAddr, SocketAddr, UdpSocket};
 use std::time::Duration;
 
 use ipnet::IpNet;
@@ -55,11 +55,8 @@ impl Link {
     pub fn lasting(&self) -> impl Iterator<Item = IpAddr> {
         let mut networks = self.networks.clone();
         networks.sort_by_key(|network| network.prefix_len() == network.max_prefix_len());
-        let is_link_local = |ip: &IpAddr| match ip {
-            IpAddr::V4(ip) => ip.is_link_local(),
-            IpAddr::V6(ip) => ip.is_unicast_link_local(),
-        };
-        networks.into_iter().map(|it| it.addr()).filter(move |ip| !is_link_local(ip) && !self.transient.contains(ip))
+        let stays_on_link = |ip: IpAddr| is_link_local(ip) || matches!(ip, IpAddr::V4(ip) if ip.is_link_local());
+        networks.into_iter().map(|it| it.addr()).filter(move |ip| !stays_on_link(*ip) && !self.transient.contains(ip))
     }
 
     /// Whether the interface, judging by its name, leads only to local containers or virtual machines.
@@ -178,6 +175,18 @@ pub fn route_to(address: IpAddr) -> Option<Egress> {
 /// Whether an address may be on this machine or on one of its links: no gateway leads to it.
 pub fn is_local(address: IpAddr) -> bool {
     route_to(address).is_none_or(|egress| !egress.has_gateway)
+}
+
+/// Whether an address is a link-local IPv6 address, which has a meaning only with its interface.
+pub(crate) fn is_link_local(ip: IpAddr) -> bool {
+    matches!(ip, IpAddr::V6(ip) if ip.is_unicast_link_local())
+}
+
+/// The source address that the kernel uses for a destination. Connecting a UDP socket sends nothing.
+pub(crate) fn source_towards(target: SocketAddr) -> io::Result<IpAddr> {
+    let socket = UdpSocket::bind(if target.is_ipv6() { "[::]:0" } else { "0.0.0.0:0" })?;
+    socket.connect(target)?;
+    Ok(socket.local_addr()?.ip())
 }
 
 /// Makes the kernel ask for the MAC address of a machine in a local network: it needs it to send something there. The

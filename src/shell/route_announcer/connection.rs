@@ -6,14 +6,12 @@ use std::path::{Path, PathBuf};
 
 use socket2::{Domain, Protocol, Socket, Type};
 
-use super::socket_options::{MAX_PASSWORD, set_password, take_direct_packets_only};
+use super::socket_options::{MAX_PASSWORD, send_with_highest_ttl, set_password, take_direct_packets_only};
 use super::target::Target;
 use crate::bgp::Neighbour;
 use crate::named_file::read_soon;
 
 const PORT: u16 = 179;
-/// The TTL that neighbours with GTSM expect (RFC 5082).
-const HOPS: u32 = 255;
 /// The most bytes that are read at a time. A router can send its whole table.
 const CHUNK: usize = 65_536;
 /// The most bytes that a router may leave unread. An announcement has about 60.
@@ -86,11 +84,7 @@ impl Connection {
             let socket = Socket::new(Domain::for_address(address), Type::STREAM, Some(Protocol::TCP))?;
             socket.set_nonblocking(true)?;
             socket.set_tcp_nodelay(true)?;
-            if address.is_ipv4() {
-                socket.set_ttl_v4(HOPS)?
-            } else {
-                socket.set_unicast_hops_v6(HOPS)?
-            };
+            send_with_highest_ttl(&socket, target.ip)?;
             if to.is_direct_only {
                 take_direct_packets_only(&socket, target.ip)?;
             }

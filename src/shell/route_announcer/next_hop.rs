@@ -4,9 +4,8 @@ use std::net::IpAddr;
 
 use ipnet::IpNet;
 
-use super::target::is_link_local;
 use crate::bgp::{Neighbour, NextHops};
-use crate::netlink::{LOOPBACK, Link, interfaces};
+use crate::netlink::{LOOPBACK, Link, interfaces, is_link_local};
 
 /// The interfaces, without the addresses that other machines have too.
 pub(super) fn own_interfaces(shared: &[IpAddr]) -> Vec<Link> {

@@ -5,15 +5,16 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
 
 use socket2::{Domain, SockFilter, Socket, Type};
 
+use super::socket_options::{HOPS, send_with_highest_ttl};
 use super::target::Target;
 use crate::bgp::Neighbour;
+use crate::netlink::source_towards;
 
 /// The ports for direct neighbours, and for those behind other routers.
 const DIRECT: u16 = 3784;
 const DISTANT: u16 = 4784;
 /// The ports that packets come from (RFC 5881 §4).
 const SOURCES: std::ops::RangeInclusive<u16> = 49_152..=65_535;
-const HOPS: u32 = 255;
 /// Where a filter finds the header of the network layer (`SKF_NET_OFF`).
 const NETWORK_LAYER: u32 = -0x0010_0000_i32 as u32;
 const LENGTH: usize = 64;
@@ -26,14 +27,11 @@ fn port(to: &Neighbour) -> u16 {
     if to.is_distant { DISTANT } else { DIRECT }
 }
 
-fn any(is_v4: bool) -> IpAddr {
-    if is_v4 { Ipv4Addr::UNSPECIFIED.into() } else { Ipv6Addr::UNSPECIFIED.into() }
-}
-
 impl PathReceivers {
     /// Opens the socket for this neighbour, unless it is open.
     pub(super) fn open_for(&mut self, neighbour: &Neighbour, target: Target) -> io::Result<()> {
-        let own = SocketAddr::new(any(target.ip.is_ipv4()), port(neighbour));
+        let any = if target.ip.is_ipv4() { Ipv4Addr::UNSPECIFIED.into() } else { Ipv6Addr::UNSPECIFIED.into() };
+        let own = SocketAddr::new(any, port(neighbour));
         if self.0.iter().any(|socket| socket.local_addr().is_ok_and(|known| known == own)) {
             return Ok(());
         }
@@ -71,20 +69,14 @@ fn direct_only(is_v4: bool) -> [SockFilter; 4] {
 
 /// The source address that the kernel chooses for a router now.
 pub(super) fn default_source(target: Target) -> io::Result<IpAddr> {
-    let socket = UdpSocket::bind((any(target.ip.is_ipv4()), 0))?;
-    socket.connect(target.socket(target.ip, DIRECT))?;
-    socket.local_addr().map(|own| own.ip())
+    source_towards(target.socket(target.ip, DIRECT))
 }
 
 /// A socket that sends to this neighbour from the source address. `number` spreads the ports.
 pub(super) fn sender(to: &Neighbour, target: Target, source: IpAddr, number: u32) -> io::Result<UdpSocket> {
     let router = target.socket(target.ip, port(to));
     let socket = Socket::new(Domain::for_address(router), Type::DGRAM, None)?;
-    if router.is_ipv4() {
-        socket.set_ttl_v4(HOPS)?
-    } else {
-        socket.set_unicast_hops_v6(HOPS)?
-    };
+    send_with_highest_ttl(&socket, target.ip)?;
     let count = SOURCES.len() as u32;
     let ports = (0..count).map(|step| SOURCES.start() + ((number.wrapping_add(step)) % count) as u16);
     let is_taken = |bound: &io::Result<()>| bound.as_ref().is_err_and(|error| error.kind() == io::ErrorKind::AddrInUse);

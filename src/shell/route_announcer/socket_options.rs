@@ -1,4 +1,4 @@
-//! The options of sockets to routers that have no safe wrapper.
+//! The options of sockets to routers. Some have no safe wrapper.
 #![expect(unsafe_code, reason = "passwords of TCP sessions and the least time to live have no safe wrapper")]
 
 use std::io;
@@ -7,6 +7,8 @@ use std::os::fd::AsRawFd;
 
 use socket2::{SockAddr, Socket};
 
+/// The TTL that neighbours with GTSM or BFD expect (RFC 5082).
+pub(super) const HOPS: u32 = 255;
 /// The longest password of a session (tcp(7)).
 pub(super) const MAX_PASSWORD: usize = 80;
 
@@ -37,11 +39,15 @@ pub(super) fn set_password(socket: &Socket, to: SocketAddr, password: &[u8]) -> 
     set(socket, libc::IPPROTO_TCP, libc::TCP_MD5SIG, &value)
 }
 
+pub(super) fn send_with_highest_ttl(socket: &Socket, to: IpAddr) -> io::Result<()> {
+    if to.is_ipv4() { socket.set_ttl_v4(HOPS) } else { socket.set_unicast_hops_v6(HOPS) }
+}
+
 /// Drops packets that a router has passed on: their time to live is below 255 (RFC 5082).
 pub(super) fn take_direct_packets_only(socket: &Socket, to: IpAddr) -> io::Result<()> {
     let (level, option) =
         if to.is_ipv4() { (libc::IPPROTO_IP, libc::IP_MINTTL) } else { (libc::IPPROTO_IPV6, libc::IPV6_MINHOPCOUNT) };
-    set(socket, level, option, &(255 as libc::c_int))
+    set(socket, level, option, &(HOPS as libc::c_int))
 }
 
 fn set<T>(socket: &Socket, level: libc::c_int, option: libc::c_int, value: &T) -> io::Result<()> {

@@ -5,7 +5,7 @@ use std::net::{IpAddr, Ipv6Addr, SocketAddr, SocketAddrV6};
 use std::sync::Arc;
 
 use crate::bgp::RouterAddress;
-use crate::netlink::{Egress, Link, route_to, routers_on};
+use crate::netlink::{Egress, Link, is_link_local, route_to, routers_on};
 
 /// A router as the kernel reaches it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -71,10 +71,6 @@ impl Target {
             ip => SocketAddr::new(ip, port),
         }
     }
-}
-
-pub(super) fn is_link_local(ip: IpAddr) -> bool {
-    matches!(ip, IpAddr::V6(ip) if ip.is_unicast_link_local())
 }
 
 fn discover(name: &str, link: u32) -> Result<IpAddr, TargetError> {
