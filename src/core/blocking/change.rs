@@ -13,7 +13,7 @@ use super::policy_zones::{group_origin, policy_zone};
 use super::references::LateChanges;
 use super::refusal::BlockingRefusal;
 use super::subject::Subject;
-use super::tables::subscription::Subscription;
+use super::tables::Subscription;
 use crate::tables::ChangeRefused;
 use crate::zone::{Change, Name};
 

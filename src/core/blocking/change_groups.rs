@@ -10,7 +10,7 @@ use super::group_member::GroupMember;
 use super::listed_names::listed_names;
 use super::policy_zones::group_origin;
 use super::refusal::{BlockingRefusal, whom};
-use super::tables::pause::Pause;
+use super::tables::Pause;
 use crate::tables::ChangeRefused;
 use crate::text::plural;
 

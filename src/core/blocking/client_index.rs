@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::config::Blocking;
 
 use super::group_member::GroupMember;
-use super::tables::group::Group;
+use super::tables::Group;
 use crate::devices::Device;
 
 /// The groups and devices during a series of changes.

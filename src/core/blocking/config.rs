@@ -8,7 +8,7 @@ use std::time::{Duration, UNIX_EPOCH};
 use super::group_member::GroupMember;
 use super::hours::Hours;
 use super::policy_zones::{group_origin, list_origin};
-use super::tables::pause::Pause;
+use super::tables::Pause;
 use crate::encryption::{is_sealed_url, shown_url};
 use crate::net::HardwareAddress;
 use crate::tables::{IgnoredRecord, PolicyRecord, PolicyRecords, PolicyRows, Tables};

@@ -49,7 +49,6 @@ mod tables;
 #[cfg(test)]
 mod tests;
 mod time_zone;
-mod timed_rules;
 mod undo;
 mod zone_rules;
 
@@ -83,14 +82,8 @@ pub use record_edit::translate_edit;
 pub use references::{Holder, LateChanges, Reference};
 pub use refusal::{BlockingRefusal, SourceError};
 pub use subject::{Subject, SubjectError};
-pub use tables::group::Group;
-pub use tables::list_file::ListFile;
-pub use tables::list_refresh::ListRefresh;
-pub use tables::pause::Pause;
-pub use tables::restricted_list::RestrictedList;
-pub use tables::subscription::Subscription;
+pub use tables::{Group, ListFile, ListRefresh, Pause, RestrictedList, Subscription};
 pub use time_zone::TimeZone;
-pub use timed_rules::Key;
 pub use undo::{BlockingUndo, row_of};
 pub(crate) use zone_rules::ZoneRules;
 pub use zone_rules::{answers_owner, disabled_owner, targets_origin};

@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::timed_rules::TimedRules;
 use crate::zone::{Change, Name, Rdata, Record, RecordKey, RecordType, Zone};
 
 /// The TTL of new records in seconds: how long clients cache that a name is blocked.
@@ -19,7 +18,11 @@ pub(super) struct RecordDraft {
     /// The names that were accessed, in that order, with all their RRsets.
     owners: Vec<(Name, Rrsets)>,
     positions: BTreeMap<Name, usize>,
-    timed: TimedRules,
+    /// The owners of rules with schedules, `NAME.SCHEDULE.rpz-time.ORIGIN`, by the labels of their names. Otherwise removing
+    /// a name would cost a lookup for each schedule. It can have owners whose records were removed since.
+    timed_owners: BTreeMap<Vec<Vec<u8>>, BTreeSet<Name>>,
+    /// Whether `timed_owners` has those of `base`.
+    has_stored_timed: bool,
 }
 
 impl RecordDraft {
@@ -60,12 +63,25 @@ impl RecordDraft {
 
     /// Records that this owner has a rule with a schedule. `timed` is the name above all schedules.
     pub(super) fn note_timed(&mut self, owner: &Name, timed: &Name) {
-        self.timed.add(owner, timed);
+        let length = owner.label_count().saturating_sub(timed.label_count() + 1);
+        if length > 0 && owner.is_at_or_below(timed) {
+            let key = owner.labels().take(length).map(<[u8]>::to_vec).collect();
+            self.timed_owners.entry(key).or_default().insert(owner.clone());
+        }
     }
 
     /// Removes the rules for a name in all schedules. Returns whether there were any.
     pub(super) fn clear_timed(&mut self, name: &Name, timed: &Name) -> bool {
-        let owners = self.timed.take(name, timed, self.base.as_deref());
+        if !std::mem::replace(&mut self.has_stored_timed, true)
+            && let Some(zone) = self.base.clone().filter(|zone| zone.get(timed.as_wire()).is_some())
+        {
+            for entry in zone.iter().filter(|entry| entry.owner().ends_with(timed.as_wire())) {
+                self.note_timed(&entry.name(), timed);
+            }
+        }
+        let exact = Vec::from_iter(name.labels().map(<[u8]>::to_vec));
+        let below = [&[b"*".to_vec()], &exact[..]].concat();
+        let owners = Vec::from_iter([exact, below].iter().filter_map(|key| self.timed_owners.remove(key)).flatten());
         owners.iter().filter(|owner| self.clear(owner)).count() > 0
     }
 

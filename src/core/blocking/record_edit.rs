@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::change::{BlockingChange, GroupClients};
 use super::config::ListPurpose;
 use super::group_member::GroupMember;
-use super::tables::subscription::Subscription;
+use super::tables::Subscription;
 use crate::cluster_state::{ClusterChange, EntryChange};
 use crate::tables::{IgnoredRecord, Kind, RowChange, Tables};
 use crate::zone::Change;

@@ -2,7 +2,7 @@
 
 use super::device_rule::DeviceRule;
 use super::group_member::GroupMember;
-use super::tables::group::Group;
+use super::tables::Group;
 use crate::devices::Device;
 use crate::tables::Tables;
 use crate::zone::RecordKey;

@@ -7,13 +7,11 @@ mod table;
 
 pub use addresses::{DeviceTable, KnownAddress};
 pub use index::DeviceIndex;
-pub use lease_files::USUAL_LEASE_FILES;
-pub use sighting::{AddressEnd, ClientDevice, Sighting, ValidLease};
+pub use sighting::{AddressEnd, ClientDevice, Sighting, USUAL_LEASE_FILES, ValidLease};
 pub use table::Device;
 
 mod addresses;
 mod index;
-mod lease_files;
 mod sighting;
 #[cfg(test)]
 mod tests;

@@ -56,3 +56,13 @@ pub struct ValidLease {
     /// Its end in seconds since 1970. 0 if it has none.
     pub expires_s: u64,
 }
+
+/// The default lease files of dnsmasq, Kea, Pi-hole and OpenWrt.
+pub const USUAL_LEASE_FILES: [&str; 6] = [
+    "/var/lib/misc/dnsmasq.leases",
+    "/var/lib/dnsmasq/dnsmasq.leases",
+    "/var/lib/kea/kea-leases4.csv",
+    "/var/lib/kea/kea-leases6.csv",
+    "/etc/pihole/dhcp.leases",
+    "/tmp/dhcp.leases",
+];
