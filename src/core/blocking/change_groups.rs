@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::change::{ChangeOutcome, GroupClients, refuse, short_name};
 use super::client_index::ClientIndex;
-use super::config::time_text;
+use super::config::pause_text;
 use super::draft::{BlockingDraft, ChangeTexts, DraftResult};
 use super::group_member::GroupMember;
 use super::listed_names::listed_names;
@@ -106,7 +106,7 @@ impl BlockingDraft {
         }
         let until_s = self.now_ms / 1000 + seconds;
         self.set_pause(group.as_deref(), until_s);
-        let said = format!("nothing is blocked{} until {}\n", whom(group.as_deref()), time_text(until_s));
+        let said = pause_text(group.as_deref(), until_s) + "\n";
         Ok(ChangeTexts::done(format!("pause{}", whom(group.as_deref())), said))
     }
 

@@ -3,7 +3,8 @@
 use super::change::{RuleScope, refuse};
 use super::config::ListPurpose;
 use super::draft::{BlockingDraft, ChangeTexts, DraftResult};
-use super::expressions::{expression_owner, expression_strings, rules_for};
+use super::expressions::{self, expression_owner, expression_strings};
+use super::generated_zone::PASSTHRU;
 use super::hours::Hours;
 use super::name_pattern::{NamePattern, PatternAction};
 use super::policy_zones::{group_origin, policy_zone};
@@ -13,11 +14,8 @@ use super::zone_rules::hours_owner;
 use crate::tables::ChangeRefused;
 use crate::text::plural;
 use crate::zone::rdata::txt;
-use crate::zone::{Name, Rdata, RecordType};
+use crate::zone::{NO_NAME, Name, Rdata, RecordType};
 
-/// The CNAME targets for the RPZ actions NXDOMAIN and PASSTHRU.
-const NO_NAME: &[u8] = b"\0";
-const REAL_ANSWER: &[u8] = b"\x0crpz-passthru\0";
 /// The maximum number of distinct schedules per zone. Each costs every query a lookup.
 const MAX_SCHEDULES: usize = 1000;
 
@@ -147,7 +145,7 @@ impl BlockingDraft {
             }
             match action {
                 Some(ListPurpose::Block) => records.set(&owner, RecordType::CNAME, Rdata::new(NO_NAME)),
-                Some(ListPurpose::Allow) => records.set(&owner, RecordType::CNAME, Rdata::new(REAL_ANSWER)),
+                Some(ListPurpose::Allow) => records.set(&owner, RecordType::CNAME, Rdata::new(PASSTHRU)),
                 None => had_rule |= records.clear(&owner),
             }
         }
@@ -171,7 +169,7 @@ impl BlockingDraft {
         let texts = self.records_of(origin).texts(&owner);
         let count = texts.len();
         // Other expressions can have the same owner.
-        texts.retain(|rdata| !rules_for(rdata, expression));
+        texts.retain(|rdata| expressions::read(rdata.as_wire()).is_none_or(|rule| rule.expression != expression));
         let had_rule = texts.len() < count;
         texts.extend(new.map(|rule| txt(&expression_strings(&rule))));
         Ok(had_rule)

@@ -8,6 +8,7 @@ use std::time::{Duration, UNIX_EPOCH};
 use super::group_member::GroupMember;
 use super::hours::Hours;
 use super::policy_zones::{group_origin, list_origin};
+use super::refusal::whom;
 use super::tables::Pause;
 use crate::encryption::{is_sealed_url, shown_url};
 use crate::net::HardwareAddress;
@@ -246,13 +247,8 @@ fn paused_until_s(rows: &PolicyRows, group: &str) -> u64 {
 
 /// Describes a pause. No group means all clients.
 pub fn pause_text(group: Option<&str>, end_s: u64) -> String {
-    let whom = group.map_or(String::new(), |group| format!(" for the group {group}"));
-    format!("nothing is blocked{whom} until {}", time_text(end_s))
-}
-
-/// A time in RFC 3339 format.
-pub(super) fn time_text(seconds: u64) -> String {
-    humantime::format_rfc3339_seconds(UNIX_EPOCH + Duration::from_secs(seconds)).to_string()
+    let end = humantime::format_rfc3339_seconds(UNIX_EPOCH + Duration::from_secs(end_s));
+    format!("nothing is blocked{} until {end}", whom(group))
 }
 
 /// Follows successive versions of the tables and of the zone `rpz`. Changes of blocked names and of other tables cost nothing.

@@ -6,9 +6,12 @@
 
 use super::group_member::GroupMember;
 use super::hours::Hours;
-use super::policy_zones::POLICY_ZONE;
+use super::policy_zones::{hashed_owner, hashed_texts, policy_zone};
 use super::subject::Subject;
-use crate::zone::{Name, Rdata, RecordType, Zone, rdata};
+use crate::zone::{Name, Rdata, Zone, rdata};
+
+/// The label that their records are below.
+const LABEL: &str = "rpz-client-rule";
 
 /// A rule that takes precedence over those of the client's group.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -26,7 +29,8 @@ pub struct DeviceRule {
 impl DeviceRule {
     /// The owner of all records for a client and a subject. Others can have it too.
     pub(super) fn owner(client: &GroupMember, subject: &Subject) -> Name {
-        owner(blake3::hash(format!("{client} {subject}").as_bytes()).as_bytes()[0])
+        let hash = blake3::hash(format!("{client} {subject}").as_bytes()).as_bytes()[0];
+        hashed_owner(hash, LABEL, &policy_zone()).expect("it has three short labels")
     }
 
     pub(super) fn rdata(&self) -> Rdata {
@@ -56,13 +60,5 @@ impl DeviceRule {
 
 /// All device rules in a version of the cluster's policy zone.
 pub fn device_rules(zone: &Zone) -> Vec<DeviceRule> {
-    // Without the common parent, none of the owners exists.
-    let has_any = owner(0).parent().is_some_and(|parent| zone.get(parent.as_wire()).is_some());
-    let rrsets =
-        (0..=u8::MAX).filter(|_| has_any).filter_map(|hash| zone.get(owner(hash).as_wire())?.get(RecordType::TXT));
-    rrsets.flat_map(|rrset| rrset.rdatas()).filter_map(DeviceRule::read).collect()
-}
-
-fn owner(hash: u8) -> Name {
-    format!("{hash:02x}.rpz-client-rule.{POLICY_ZONE}").parse().expect("it has three short labels")
+    hashed_texts(zone, LABEL, &policy_zone()).filter_map(DeviceRule::read).collect()
 }

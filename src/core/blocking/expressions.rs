@@ -5,7 +5,8 @@
 //! ```
 
 use super::name_pattern::{NamePattern, PatternAction};
-use crate::zone::{Name, Rdata, RecordType, Zone, rdata};
+use super::policy_zones::{hashed_owner, hashed_texts};
+use crate::zone::{Name, Zone, rdata};
 
 /// The maximum number of such rules per list. The largest public lists have a few hundred.
 pub const MAX_EXPRESSIONS: usize = 10_000;
@@ -78,13 +79,7 @@ pub fn expression_of(pattern: &str) -> Option<String> {
 
 /// The owner of the record for a regular expression.
 pub fn expression_owner(expression: &str, policy_zone: &Name) -> Option<Name> {
-    let hash = blake3::hash(expression.as_bytes()).as_bytes()[0];
-    owner(hash, policy_zone)
-}
-
-/// `None` if the zone's name is too long.
-fn owner(hash: u8, policy_zone: &Name) -> Option<Name> {
-    format!("{hash:02x}.{LABEL}.{policy_zone}").parse().ok()
+    hashed_owner(blake3::hash(expression.as_bytes()).as_bytes()[0], LABEL, policy_zone)
 }
 
 /// The strings of the record for a rule.
@@ -93,27 +88,13 @@ pub fn expression_strings(pattern: &NamePattern) -> [&str; 2] {
     [action, &pattern.expression]
 }
 
-/// The regular expression rules of a policy zone, in order of precedence.
-pub(crate) fn read_expressions(zone: &Zone) -> Vec<NamePattern> {
-    read_all(zone, zone.origin()).0
-}
-
-/// The regular expression rules below an origin, and the number of records in an unknown format.
+/// The regular expression rules below an origin in order of precedence, and the number of records in an unknown format.
 pub(super) fn read_all(zone: &Zone, origin: &Name) -> (Vec<NamePattern>, usize) {
-    let label = format!("{LABEL}.{origin}").parse::<Name>();
-    // Without this name there is nothing below it.
-    if label.is_err() || label.is_ok_and(|label| zone.get(label.as_wire()).is_none()) {
-        return (Vec::new(), 0);
-    }
     let (mut rules, mut unknown) = (Vec::new(), 0);
-    for hash in 0..=u8::MAX {
-        let Some(owner) = owner(hash, origin) else { break };
-        let found = zone.get(owner.as_wire()).and_then(|node| node.get(RecordType::TXT));
-        for record in found.into_iter().flat_map(|texts| texts.rdatas()) {
-            match read(record) {
-                Some(rule) => rules.push(rule),
-                None => unknown += 1,
-            }
+    for record in hashed_texts(zone, LABEL, origin) {
+        match read(record) {
+            Some(rule) => rules.push(rule),
+            None => unknown += 1,
         }
     }
     rules.sort_unstable();
@@ -124,17 +105,12 @@ pub(super) fn read_all(zone: &Zone, origin: &Name) -> (Vec<NamePattern>, usize) 
 /// Whether two versions of a policy zone have the same rules.
 pub(super) fn has_same_expressions(before: &Zone, after: &Zone) -> bool {
     (0..=u8::MAX).all(|hash| {
-        let Some(owner) = owner(hash, after.origin()) else { return true };
+        let Some(owner) = hashed_owner(hash, LABEL, after.origin()) else { return true };
         match (before.get(owner.as_wire()), after.get(owner.as_wire())) {
             (Some(before), Some(after)) => before.block().is_same(after.block()) || before.serves_same(after),
             (before, after) => before.is_none() && after.is_none(),
         }
     })
-}
-
-/// Whether a record is a rule for the names that match this expression.
-pub(super) fn rules_for(record: &Rdata, expression: &str) -> bool {
-    read(record.as_wire()).is_some_and(|rule| rule.expression == expression)
 }
 
 /// `None` for an unknown format.
@@ -148,6 +124,7 @@ pub(super) fn read(record: &[u8]) -> Option<NamePattern> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::zone::RecordType;
 
     #[test]
     fn the_patterns_of_ad_blockers_match_the_names_that_they_mean() {

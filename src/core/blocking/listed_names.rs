@@ -2,12 +2,13 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::expressions::read_expressions;
+use super::expressions::read_all;
+use super::generated_zone::PASSTHRU;
 use super::hours::{Hours, Schedule};
 use super::name_pattern::PatternAction;
 use super::policy_zones::special_label;
 use super::zone_rules::TIMED;
-use crate::zone::{Name, NameEntry, RecordType, WILDCARD, Zone};
+use crate::zone::{NO_NAME, Name, NameEntry, RecordType, WILDCARD, Zone};
 
 const BLOCKED: &str = "nothing: it is blocked";
 const REAL_ANSWER: &str = "the real answer";
@@ -55,8 +56,8 @@ impl RuleEffect {
     /// The effect of a rule with this CNAME target in wire form, or with other records.
     pub(super) fn of_target(target: Option<&[u8]>) -> RuleEffect {
         match target {
-            Some(b"\0") => RuleEffect::Blocked,
-            Some(b"\x0crpz-passthru\0") => RuleEffect::Allowed,
+            Some(NO_NAME) => RuleEffect::Blocked,
+            Some(PASSTHRU) => RuleEffect::Allowed,
             _ => RuleEffect::Replaced,
         }
     }
@@ -75,7 +76,7 @@ pub fn rule_count(zone: &Zone) -> usize {
         is_name && entry.rrsets().len() > 0 && !is_counted_elsewhere()
     };
     let packed = zone.set_shards().flat_map(Zone::packed_names).count();
-    packed + zone.plain_entries().filter(is_counted).count() + read_expressions(zone).len()
+    packed + zone.plain_entries().filter(is_counted).count() + read_all(zone, zone.origin()).0.len()
 }
 
 /// All names in a policy zone in alphabetical order, and then all regular expressions. Packed names are described one at a time.
@@ -102,7 +103,7 @@ pub fn listed_names(zone: &Zone) -> impl Iterator<Item = ListedName> {
     let merged = std::iter::from_fn(move || {
         names.next_if(|plain| packed.peek().is_none_or(|next| plain.name < next.name)).or_else(|| packed.next())
     });
-    merged.chain(read_expressions(zone).into_iter().map(|rule| {
+    merged.chain(read_all(zone, zone.origin()).0.into_iter().map(|rule| {
         let effect = RuleEffect::of_pattern(rule.action);
         let action = if effect == RuleEffect::Allowed { REAL_ANSWER } else { BLOCKED }.to_owned();
         ListedName { name: rule.to_string(), action, hours: None, effect, schedule: None }

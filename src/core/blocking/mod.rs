@@ -68,7 +68,7 @@ pub use expressions::{
     ExpressionError, MAX_EXPRESSION, MAX_EXPRESSIONS, check_expression, expression_of, expression_owner,
     expression_strings,
 };
-pub use generated_zone::{is_generated, new_policy_zone};
+pub use generated_zone::{PASSTHRU, POLICY_TTL, is_generated, new_policy_zone, policy_soa};
 pub use group_member::{EXEMPT, GroupMember, InvalidShortName, check_short_name, is_short_name};
 pub use hours::{Hours, HoursError, LocalMinute, Schedule};
 pub use list_state::{ListState, without_quote};

@@ -1,8 +1,9 @@
-//! The names of the policy zones: one for all clients, one per group, and one per list.
+//! The names of the policy zones: one for all clients, one per group, and one per list. Their special labels hold the
+//! records that are not rules about a name.
 
 use std::sync::LazyLock;
 
-use crate::zone::Name;
+use crate::zone::{Name, RecordType, Zone};
 
 /// The policy zone for all clients, which users edit.
 pub const POLICY_ZONE: &str = "rpz.";
@@ -39,6 +40,28 @@ pub fn special_label<'o>(owner: &'o [u8], origin: &Name) -> Option<(&'o [u8], &'
     let last = last?;
     let label = relative.get(last + 1..)?;
     label.starts_with(b"rpz-").then_some((&relative[..last], label))
+}
+
+/// The owner of the records with a one-byte hash below a special label. `None` if the zone's name is too long.
+pub(super) fn hashed_owner(hash: u8, label: &str, origin: &Name) -> Option<Name> {
+    format!("{hash:02x}.{label}.{origin}").parse().ok()
+}
+
+/// The TXT records of all such owners.
+pub(super) fn hashed_texts<'z>(zone: &'z Zone, label: &str, origin: &Name) -> impl Iterator<Item = &'z [u8]> {
+    // Without the common parent, none of the owners exists.
+    let has_any = special_owner(label, origin).is_some_and(|parent| zone.get(parent.as_wire()).is_some());
+    (0..=u8::MAX).take_while(move |_| has_any).flat_map(move |hash| texts_at(zone, hashed_owner(hash, label, origin)))
+}
+
+/// The TXT records of a name.
+pub(super) fn texts_at(zone: &Zone, owner: Option<Name>) -> impl Iterator<Item = &[u8]> {
+    let entry = owner.and_then(|owner| zone.get(owner.as_wire()));
+    entry.and_then(|entry| entry.get(RecordType::TXT)).into_iter().flat_map(|texts| texts.rdatas())
+}
+
+pub(super) fn special_owner(label: &str, list: &Name) -> Option<Name> {
+    format!("{label}.{list}").parse().ok()
 }
 
 /// The zone of a blocklist.

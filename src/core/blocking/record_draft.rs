@@ -3,10 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use super::generated_zone::POLICY_TTL;
 use crate::zone::{Change, Name, Rdata, Record, RecordKey, RecordType, Zone};
-
-/// The TTL of new records in seconds: how long clients cache that a name is blocked.
-const TTL: u32 = 300;
 
 type Rrsets = BTreeMap<RecordType, BTreeSet<Rdata>>;
 
@@ -95,7 +93,7 @@ impl RecordDraft {
                 RecordType::CNAME => Change::RemoveRrset { owner: owner.clone(), rtype },
                 _ => Change::Remove(RecordKey { owner: owner.clone(), rtype, rdata }),
             }));
-            let record = |(rtype, rdata)| Record { owner: owner.clone(), rtype, ttl: TTL, rdata };
+            let record = |(rtype, rdata)| Record { owner: owner.clone(), rtype, ttl: POLICY_TTL, rdata };
             changes.extend(only_in(&after, &before).map(record).map(Change::Add));
         }
         changes

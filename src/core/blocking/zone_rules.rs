@@ -8,7 +8,8 @@ use super::expressions::{has_same_expressions, read_all};
 use super::group_member::GroupMember;
 use super::hours::Hours;
 use super::name_pattern::NamePattern;
-use crate::zone::{Name, RecordType, Zone, rdata};
+use super::policy_zones::{special_owner, texts_at};
+use crate::zone::{Name, Zone, rdata};
 
 /// The label above the names with a schedule: `games.example.2000-0700.rpz-time` is for the nights. A TXT record there
 /// lists the schedules.
@@ -119,14 +120,4 @@ pub(super) fn hours_of(zone: &Zone) -> Vec<Hours> {
     hours.sort_unstable();
     hours.dedup();
     hours
-}
-
-/// The TXT records of a name.
-fn texts_at(zone: &Zone, owner: Option<Name>) -> impl Iterator<Item = &[u8]> {
-    let entry = owner.and_then(|owner| zone.get(owner.as_wire()));
-    entry.and_then(|entry| entry.get(RecordType::TXT)).into_iter().flat_map(|texts| texts.rdatas())
-}
-
-fn special_owner(label: &str, list: &Name) -> Option<Name> {
-    format!("{label}.{list}").parse().ok()
 }

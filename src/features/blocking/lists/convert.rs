@@ -15,21 +15,17 @@ use super::rules::{Covers, ListAction, NameRule, Rules};
 use super::targets::{patterns_without_targets, rules_for_targets};
 use super::unpack::{UnpackError, unpacked};
 use crate::blocking::{
-    ListPurpose, NamePattern, answers_owner, disabled_owner, expression_owner, expression_strings, targets_origin,
+    ListPurpose, NamePattern, PASSTHRU, POLICY_TTL, answers_owner, disabled_owner, expression_owner,
+    expression_strings, policy_soa, targets_origin,
 };
 use crate::text::{into_text, plural};
-use crate::zone::{MAX_NAME, NO_NAME, Name, NameError, NameSetBuilder, Rdata, RecordType, Soa, Zone, ZoneBuilder};
+use crate::zone::rdata::txt;
+use crate::zone::{MAX_NAME, NO_NAME, Name, NameError, NameSetBuilder, RecordType, Zone, ZoneBuilder};
 
 /// The no-break space, common in web pages.
 const NO_BREAK_SPACE: char = '\u{a0}';
-/// The TTL of blocked answers, in seconds.
-pub(super) const TTL: u32 = 300;
-/// The CNAME targets for the RPZ actions NODATA and PASSTHRU.
+/// The CNAME target for the RPZ action NODATA.
 const NO_DATA: &[u8] = b"\x01*\0";
-pub(super) const PASS: &[u8] = b"\x0crpz-passthru\0";
-/// The zone's name server, which is never queried.
-const LOCALHOST: &[u8] = b"\x09localhost\0";
-const NOBODY: &[u8] = b"\x06nobody\x07invalid\0";
 /// A list with this many names gets a name set. As records, they would take a few megabytes.
 const MIN_PACKED: usize = 10_000;
 /// The label below which rules that override exceptions are repeated.
@@ -142,21 +138,21 @@ fn zone_of(origin: &Name, mut list: Rules, is_packed: bool) -> Zone {
     if !is_packed {
         builder.reserve(2 * list.names.len(), 64 * list.names.len());
     }
-    builder.add(origin.as_wire(), RecordType::NS, TTL, LOCALHOST);
+    builder.add(origin.as_wire(), RecordType::NS, POLICY_TTL, policy_soa().mname.as_wire());
     if let Some(owner) = answers_owner(origin).filter(|_| list.names.iter().any(|rule| rule.action.is_answer())) {
-        builder.add(owner.as_wire(), RecordType::TXT, TTL, &txt(&["yes"]));
+        builder.add(owner.as_wire(), RecordType::TXT, POLICY_TTL, txt(&["yes"]).as_wire());
     }
     add_names(&mut builder, set.as_mut(), origin, std::mem::take(&mut list.names), &list);
     add_patterns(&mut builder, origin, &list.patterns);
     if let Some(owner) = disabled_owner(origin) {
         let lines = list.disabling.iter().take(MAX_SHARED);
         for line in lines {
-            builder.add(owner.as_wire(), RecordType::TXT, TTL, &txt(&[line]));
+            builder.add(owner.as_wire(), RecordType::TXT, POLICY_TTL, txt(&[line]).as_wire());
         }
     }
     drop(list);
-    let plain = builder.finish(origin.clone(), soa());
-    set.map_or_else(|| plain.clone(), |set| set.finish(&plain, TTL))
+    let plain = builder.finish(origin.clone(), policy_soa());
+    set.map_or_else(|| plain.clone(), |set| set.finish(&plain, POLICY_TTL))
 }
 
 /// Adds rules of a list below an origin. With a name set, the plain blocks go there.
@@ -212,7 +208,7 @@ fn add_names(
 fn add_patterns<'p>(builder: &mut ZoneBuilder, origin: &Name, patterns: impl IntoIterator<Item = &'p NamePattern>) {
     for rule in patterns {
         let Some(owner) = expression_owner(&rule.expression, origin) else { break };
-        builder.add(owner.as_wire(), RecordType::TXT, TTL, &txt(&expression_strings(rule)));
+        builder.add(owner.as_wire(), RecordType::TXT, POLICY_TTL, txt(&expression_strings(rule)).as_wire());
     }
 }
 
@@ -233,35 +229,19 @@ fn add_action(builder: &mut ZoneBuilder, owner: &[u8], action: ListAction, list:
         ListAction::Alias(target) => {
             let mut name = Vec::new();
             set_owner(&mut name, false, &list.aliases[target.0 as usize], "", &Name::root());
-            builder.add(owner, RecordType::CNAME, TTL, &name)
+            builder.add(owner, RecordType::CNAME, POLICY_TTL, &name)
         }
-        ListAction::Allow | ListAction::AllowAlways => builder.add(owner, RecordType::CNAME, TTL, PASS),
+        ListAction::Allow | ListAction::AllowAlways => builder.add(owner, RecordType::CNAME, POLICY_TTL, PASSTHRU),
         ListAction::Block | ListAction::BlockAlways | ListAction::Refuse => {
-            builder.add(owner, RecordType::CNAME, TTL, NO_NAME)
+            builder.add(owner, RecordType::CNAME, POLICY_TTL, NO_NAME)
         }
-        ListAction::Skip => builder.add(owner, RecordType::TXT, TTL, &txt(&["none"])),
-        ListAction::NoData => builder.add(owner, RecordType::CNAME, TTL, NO_DATA),
+        ListAction::Skip => builder.add(owner, RecordType::TXT, POLICY_TTL, txt(&["none"]).as_wire()),
+        ListAction::NoData => builder.add(owner, RecordType::CNAME, POLICY_TTL, NO_DATA),
         ListAction::Answer(address) | ListAction::Rewrite(address) => match list.addresses[address.0 as usize] {
-            IpAddr::V4(address) => builder.add(owner, RecordType::A, TTL, &address.octets()),
-            IpAddr::V6(address) => builder.add(owner, RecordType::AAAA, TTL, &address.octets()),
+            IpAddr::V4(address) => builder.add(owner, RecordType::A, POLICY_TTL, &address.octets()),
+            IpAddr::V6(address) => builder.add(owner, RecordType::AAAA, POLICY_TTL, &address.octets()),
         },
     };
-}
-
-/// The SOA of a generated policy zone.
-pub(super) fn soa() -> Soa {
-    let (mname, rname) = (Rdata::new(LOCALHOST), Rdata::new(NOBODY));
-    Soa { ttl: TTL, mname, rname, serial: 1, refresh: 3600, retry: 600, expire: 86400, minimum: TTL }
-}
-
-/// TXT rdata. Long strings are split.
-pub(super) fn txt(strings: &[&str]) -> Vec<u8> {
-    let mut rdata = Vec::new();
-    for part in strings.iter().flat_map(|string| string.as_bytes().chunks(usize::from(u8::MAX))) {
-        rdata.push(part.len() as u8);
-        rdata.extend_from_slice(part);
-    }
-    rdata
 }
 
 /// Removes the rules for names below a domain whose own rule takes precedence, such as an exception. In a policy zone

@@ -1,5 +1,7 @@
 //! The lines or records of a list that are skipped because they are not DNS rules, with the reasons.
 
+use crate::text::plural;
+
 /// The maximum number of lines kept.
 const MAX_KEPT: usize = 100_000;
 /// The maximum number of characters kept per line, and quoted in a message.
@@ -43,8 +45,7 @@ impl OmittedLines {
 
     /// The end of a sentence about a list. `what` is a line or a record.
     pub(super) fn told(&self, what: &str) -> String {
-        let plural = if self.count == 1 { "" } else { "s" };
-        let tell = |example| format!("; {} {what}{plural} left out, such as {example}", self.count);
+        let tell = |example| format!("; {} left out, such as {example}", plural(self.count, what));
         self.example().map_or(String::new(), tell)
     }
 }

@@ -3,12 +3,13 @@
 use std::borrow::Cow;
 use std::net::IpAddr;
 
-use super::convert::{ConvertError, ConvertedList, IMPORTANT, PASS, TTL, soa};
+use super::convert::{ConvertError, ConvertedList, IMPORTANT};
 use super::omitted::OmittedLines;
 use super::read::LOOKED_AT;
+use crate::blocking::{PASSTHRU, POLICY_TTL, policy_soa};
 use crate::master::{ZoneFile, soa_owner};
 use crate::zone::{
-    NO_NAME, Name, NameEntry, NameSetBuilder, RecordType, Soa, WILDCARD, Zone, ZoneBuilder, is_wire_at_or_below,
+    NO_NAME, Name, NameEntry, NameSetBuilder, RecordType, Soa, WILDCARD, Zone, ZoneBuilder, is_wire_at_or_below, rdata,
 };
 
 /// The RPZ triggers on addresses and name servers, which need more than the qname.
@@ -55,10 +56,9 @@ fn record_of(line: &str) -> Option<(String, &str)> {
 /// Completes bare records to a valid zone.
 fn completed(origin: &Name, records: &str) -> String {
     let records = records.lines().filter(|line| !line.starts_with(['#', '!']));
-    let lines = records.flat_map(|line| [line, "\n"]);
-    let mut text =
-        format!("$TTL {TTL}\n{origin} SOA localhost. nobody.invalid. 1 1h 10m 1d {TTL}\n{origin} NS localhost.\n");
-    text.extend(lines);
+    let soa = format!("{origin} SOA localhost. nobody.invalid. 1 1h 10m 1d {POLICY_TTL}");
+    let mut text = format!("$TTL {POLICY_TTL}\n{soa}\n{origin} NS localhost.\n");
+    text.extend(records.flat_map(|line| [line, "\n"]));
     text
 }
 
@@ -95,7 +95,7 @@ pub(super) fn take_over(origin: &Name, text: &str, form: ZoneForm) -> Result<Con
                 // An alias for the name itself is the old form of `rpz-passthru.`.
                 let is_pass = rrset.rtype == RecordType::CNAME
                     && rdata.strip_suffix(b"\0").is_some_and(|target| target.eq_ignore_ascii_case(relative));
-                builder.add(owner.as_wire(), rrset.rtype, rrset.ttl, if is_pass { PASS } else { rdata });
+                builder.add(owner.as_wire(), rrset.rtype, rrset.ttl, if is_pass { PASSTHRU } else { rdata });
             }
         }
     }
@@ -104,7 +104,7 @@ pub(super) fn take_over(origin: &Name, text: &str, form: ZoneForm) -> Result<Con
         return Err(ConvertError::NoZoneRules(told));
     }
     // The contact marks the zone as that of a list.
-    let zone = builder.finish(origin.clone(), Soa { rname: soa().rname, ..zone.soa().clone() });
+    let zone = builder.finish(origin.clone(), Soa { rname: policy_soa().rname, ..zone.soa().clone() });
     Ok(ConvertedList { zone, rules, read: format!("a policy zone{told}"), left_out, narrowed: OmittedLines::default() })
 }
 
@@ -138,15 +138,9 @@ pub(super) fn packed(zone: &Zone) -> Zone {
 /// Why a name in wire form without the root is not a QNAME trigger. `None` if it is one.
 fn unsupported(relative: &[u8]) -> Option<&'static str> {
     let name = relative.strip_prefix(WILDCARD).unwrap_or(relative);
-    let mut labels = Vec::new();
-    let mut rest = name;
-    while let Some((&length, after)) = rest.split_first() {
-        let (label, after) = after.split_at(usize::from(length).min(after.len()));
-        labels.push(label);
-        rest = after;
-    }
-    match labels.last() {
-        Some(last) if OTHER_TRIGGERS.contains(last) => Some("a list cannot match addresses or name servers"),
+    // Labels are encoded like character strings.
+    match rdata::strings(name).last() {
+        Some(last) if OTHER_TRIGGERS.contains(&last) => Some("a list cannot match addresses or name servers"),
         Some(_) => None,
         None => Some("a list cannot match all names"),
     }

@@ -21,7 +21,7 @@ const REPLACED: Option<PolicyEffect> = Some(PolicyEffect::Replaced);
 
 /// A cluster that subscribes to the lists with these zones.
 fn snapshot(lists: Vec<Zone>) -> ClusterSnapshot {
-    let mut policy = Zone::new(POLICY_ZONE.parse().expect("a name"), super::convert::soa(), 1);
+    let mut policy = Zone::new(POLICY_ZONE.parse().expect("a name"), crate::blocking::policy_soa(), 1);
     for list in &lists {
         let name = list_of(list.origin()).expect("a list");
         let owner = PolicyRecord::Source(&name).owner(policy.origin()).expect("a name");
