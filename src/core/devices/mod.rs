@@ -6,12 +6,10 @@
 mod table;
 
 pub use addresses::{DeviceTable, KnownAddress};
-pub use index::DeviceIndex;
 pub use sighting::{AddressEnd, ClientDevice, Sighting, USUAL_LEASE_FILES, ValidLease};
 pub use table::Device;
 
 mod addresses;
-mod index;
 mod sighting;
 #[cfg(test)]
 mod tests;

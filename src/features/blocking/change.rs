@@ -18,7 +18,6 @@ use crate::blocking::{
     group_of, group_origin, is_generated,
 };
 use crate::cluster::blocking;
-use crate::devices::DeviceIndex;
 use crate::node::Part;
 use crate::transaction::{Edited, EditedResponse, Requester, respond};
 use crate::zone::Name;

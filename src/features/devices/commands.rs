@@ -4,8 +4,8 @@ use std::net::IpAddr;
 
 use super::handlers::{DEVICES, DeviceReport, FORGET_DEVICE, NAME_DEVICE, NameDevice};
 use crate::cli::{
-    Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, ShowArgs, TextTable, ago, ask, change_policy, print,
-    print_json, print_policy_change, wrap,
+    Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, ShowArgs, TextTable, ago, change_policy, print, print_json,
+    print_policy_change, wrap,
 };
 use crate::host::wall_ms;
 
@@ -87,7 +87,7 @@ pub(crate) fn run(args: &DeviceArgs) -> Result<Exit, CommandFailure> {
 }
 
 fn list(args: &DeviceListArgs) -> Result<Exit, CommandFailure> {
-    let report = ask(args.control.client()?.send(DEVICES))?;
+    let report = args.control.ask(DEVICES)?;
     if args.json.json {
         print_json(&report)?;
         return Ok(Exit::Ok);

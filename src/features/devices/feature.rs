@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::leases::follow_leases;
 use super::neighbour_table::follow_neighbours;
-use super::sharing::{DeviceSharing, ListEnds, ShareEnds};
+use super::sharing::{ListEnds, ShareEnds};
 use super::state::DevicesFeature;
 use super::{commands, handlers};
 use crate::admin::Needs::{PolicyEditor, QueryReader};
@@ -13,7 +13,6 @@ use crate::blocking::{GroupMember, device_rules, policy_zone};
 use crate::cli::{CommandSpec, HelpGroup};
 use crate::cluster::{ClusterFacts, Notice, Parts, Problem, Responders, Status, Tasks};
 use crate::config::Config;
-use crate::devices::DeviceIndex;
 use crate::features::Feature;
 use crate::inquiry::{ListDevices, ShareDevices};
 use crate::ports::publish;
@@ -41,12 +40,9 @@ impl Feature for DevicesFeature {
 
     fn start(self: Arc<Self>, config: &Config, parts: &mut Parts, tasks: &mut Tasks) {
         self.reconfigure(config);
-        let (known, stop) = (self.known.clone(), tasks.stop());
-        tasks.spawn_named("the neighbour table", async move { follow_neighbours(&known, stop).await });
-        let (known, leases, stop) = (self.known.clone(), self.leases.subscribe(), tasks.stop());
-        tasks.spawn_named("the lease files", async move { follow_leases(&known, leases, stop).await });
-        let sharing = DeviceSharing { cluster: self.cluster.clone(), news: parts.take(), devices: self.known.clone() };
-        tasks.spawn(sharing.run(tasks.stop()));
+        tasks.spawn_until_stop("the neighbour table", follow_neighbours(self.known.clone()));
+        tasks.spawn_until_stop("the lease files", follow_leases(self.known.clone(), self.leases.subscribe()));
+        tasks.spawn_until_stop("the devices of clients", self.share_sightings(parts.take()));
     }
 
     fn notices(&self, _: &Status, _: &ClusterFacts, notices: &mut Vec<Notice>) {

@@ -18,7 +18,7 @@ use crate::answer::FindsDevices;
 use crate::blocking::{BlockingChange, ClientGroup, GroupMember, NamedDevice};
 use crate::cluster::Answers;
 use crate::cluster_state::ClusterSnapshot;
-use crate::devices::{DeviceIndex, Sighting};
+use crate::devices::{ClientDevice, Sighting};
 use crate::inquiry::ListDevices;
 use crate::local::Lease;
 use crate::net::{HardwareAddress, reverse_zones};
@@ -70,18 +70,18 @@ pub(crate) const DEVICES: ApiRequest<(), DevicesReport> =
     get("/v1/devices", "The client devices, merged from all nodes");
 
 pub(crate) async fn devices(State(shared): Ctx) -> Result<Json<DevicesReport>, ApiError> {
-    let (own, own_problems) = (shared.known.all(), shared.known.problems());
+    let own = (shared.known.all(), shared.known.problems());
     let node_status = shared.cluster.node_status().await;
     let Answers { replies, silent } = shared.cluster.members.ask_all(&node_status, ListDevices).await;
-    let (mut sightings, mut notes) =
-        (own, own_problems.into_iter().map(|it| format!("{}: {it}", node_status.name)).collect::<Vec<_>>());
-    for (node, (seen, problems)) in replies {
+    let (mut sightings, mut notes) = (Vec::new(), Vec::new());
+    for (node, (seen, problems)) in [(node_status.name.clone(), own)].into_iter().chain(replies) {
         sightings.extend(seen);
         notes.extend(problems.into_iter().map(|problem| format!("{node}: {problem}")));
     }
     notes.extend(silent.into_iter().map(|node| format!("{node} has not answered; it may have seen some later")));
     let known = KnownSightings::new(sightings);
-    shared.find_host_names(known.0.values().filter(|it| it.host.is_none()).map(|it| it.address).collect()).await;
+    let unnamed = known.0.values().filter(|it| it.host.is_none()).map(|it| it.address).collect();
+    shared.known.host_names.find(&shared.answers, unnamed).await;
     let report = known.report(&shared.cluster.zones.load(), &shared.known);
     notes.extend(report.1);
     notes.extend(shared.hiding_router().await);
@@ -145,7 +145,7 @@ impl DevicesFeature {
 
     /// The setting `queries.ignore-clients`.
     pub(crate) fn unlogged(&self) -> Vec<GroupMember> {
-        self.unlogged.borrow().iter().cloned().collect()
+        self.unlogged.borrow().clone()
     }
 
     /// Refuses to replace the name by which the query log omits a device.
@@ -214,9 +214,7 @@ impl DevicesFeature {
 
     /// Resolves the client of a device rule: the form that its rules have already, or else its best identifier.
     pub(crate) fn rule_client(&self, text: &str) -> Result<GroupMember, ApiError> {
-        let wrong =
-            || ApiError::new(StatusCode::BAD_REQUEST, format!("{text:?} is not an address, a network or a device"));
-        let (written, zones) = (GroupMember::read(text).ok_or_else(wrong)?, self.cluster.zones.load());
+        let (written, zones) = (read_client(text)?, self.cluster.zones.load());
         let (marks, has_rules) = (self.marks_of(text), |client: &&GroupMember| zones.state().has_device_rules(client));
         // A rule for an address would not follow the device.
         let is_lasting = |mark: &&GroupMember| {
@@ -261,11 +259,7 @@ impl DevicesFeature {
         let zones = self.cluster.zones.load();
         let has = |member: &GroupMember| present.is_some_and(|group| group.has(member));
         let read = |text: &String| {
-            let wrong = || {
-                let message = format!("{text:?} is not an address, a network or a device");
-                ApiError::new(StatusCode::BAD_REQUEST, message)
-            };
-            let member = GroupMember::read(text).ok_or_else(wrong)?;
+            let member = read_client(text)?;
             let is_single = match &member {
                 GroupMember::Device(name) => zones.state().blocking().device(name).is_none(),
                 other => other.is_single(),
@@ -320,6 +314,11 @@ impl DevicesFeature {
     }
 }
 
+fn read_client(text: &str) -> Result<GroupMember, ApiError> {
+    let message = || format!("{text:?} is not an address, a network or a device");
+    GroupMember::read(text).ok_or_else(|| ApiError::new(StatusCode::BAD_REQUEST, message()))
+}
+
 /// The names of devices, for lists of their queries.
 pub(crate) struct DeviceNames(HashMap<GroupMember, String>);
 
@@ -336,26 +335,22 @@ impl DeviceNames {
 impl DevicesFeature {
     /// All devices that this node knows.
     pub(crate) fn known_devices(&self) -> Vec<DeviceReport> {
-        let devices = &self.known;
-        let known = KnownSightings::new(devices.all());
-        known.report(&self.cluster.zones.load(), devices).0
+        KnownSightings::new(self.known.all()).report(&self.cluster.zones.load(), &self.known).0
     }
 
-    /// Looks up the names of these clients in reverse zones.
-    async fn find_host_names(&self, addresses: Vec<IpAddr>) {
-        self.known.host_names.find(&self.answers, addresses).await;
-    }
-
-    /// The same for all devices, if a client filter has a name that no user gave.
+    /// Looks up the names of all devices in reverse zones, if a client filter has a name that no user gave.
     pub(crate) async fn prepare_filter(&self, client: Option<&str>) {
         if client.is_some_and(|client| self.marks_of(client).is_empty()) {
-            self.find_host_names(self.known.all().into_iter().map(|seen| seen.address).collect()).await;
+            self.known
+                .host_names
+                .find(&self.answers, self.known.all().into_iter().map(|seen| seen.address).collect())
+                .await;
         }
     }
 
     /// The names of all devices that this node knows, and of these clients.
     pub(crate) async fn device_names(&self, clients: Vec<IpAddr>) -> DeviceNames {
-        self.find_host_names(clients).await;
+        self.known.host_names.find(&self.answers, clients).await;
         let (zones, mut hosts) = (self.cluster.zones.load(), self.known.host_names.all());
         hosts.retain(|(_, name)| zones.state().blocking().device(&short(name).to_ascii_lowercase()).is_none());
         let mut names = HashMap::from_iter(hosts.into_iter().map(|(it, name)| (GroupMember::Network(it.into()), name)));
@@ -477,46 +472,33 @@ fn describe(key: &RowKey, mut seen: Vec<&Sighting>, zones: &ClusterSnapshot, dev
     seen.sort_by_key(|seen| (std::cmp::Reverse(seen.seen_s), seen.address));
     let blocking = zones.state().blocking();
     let mut hardware: Vec<HardwareAddress> = seen.iter().filter_map(|seen| seen.hardware).collect();
-    let (name, is_named) = match key {
-        RowKey::Named(name) => {
-            hardware.extend(blocking.device(name).into_iter().flat_map(|device| &device.hardware));
-            (Some(name.clone()), true)
-        }
-        // Another device cannot pass itself off as one that a user has named.
-        _ => (
-            own_name(&seen, zones, devices).filter(|name| blocking.device(&short(name).to_ascii_lowercase()).is_none()),
-            false,
-        ),
-    };
+    let named = if let RowKey::Named(name) = key { blocking.device(name) } else { None };
+    hardware.extend(named.into_iter().flat_map(|device| &device.hardware));
+    // Another device cannot pass itself off as one that a user has named.
+    let is_free = |name: &String| blocking.device(&short(name).to_ascii_lowercase()).is_none();
+    let name = named.map(|device| device.name.clone()).or_else(|| own_name(&seen, zones, devices).filter(is_free));
     let mut known = BTreeSet::new();
     hardware.retain(|address| known.insert(*address));
     let mut addresses: Vec<IpAddr> = seen.iter().map(|seen| seen.address).collect();
-    let named_address = blocking_address(key, zones);
+    let named_address = named.and_then(|device| device.addresses.first().copied());
     if addresses.is_empty() && hardware.is_empty() {
         addresses.extend(named_address);
     }
     let newest = hardware.first().copied();
-    let device = newest
-        .map(|hardware| crate::devices::ClientDevice { addresses: addresses.clone(), ..devices.device_with(hardware) });
+    let device = newest.map(|hardware| ClientDevice { addresses: addresses.clone(), ..devices.device_with(hardware) });
     let client = addresses.first().copied().or(named_address);
     let group = client
         .or(device.as_ref().map(|_| IpAddr::from([0, 0, 0, 0])))
         .and_then(|client| group_name(zones, client, device.as_ref()));
     DeviceReport {
         name,
-        is_named,
+        is_named: named.is_some(),
         is_random: newest.is_some_and(HardwareAddress::is_random),
         hardware: hardware.iter().map(HardwareAddress::to_string).collect(),
         group,
         seen_ms: seen.first().map(|seen| seen.seen_s * 1000).filter(|seen_ms| *seen_ms > 0),
         addresses,
     }
-}
-
-/// The address by which a user has named a device.
-fn blocking_address(key: &RowKey, zones: &ClusterSnapshot) -> Option<IpAddr> {
-    let RowKey::Named(name) = key else { return None };
-    zones.state().blocking().device(name)?.addresses.first().copied()
 }
 
 /// The name that a device announces, or that a reverse zone has for one of its addresses.
@@ -539,11 +521,7 @@ fn short(name: &str) -> &str {
     name.split('.').next().unwrap_or_default()
 }
 
-fn group_name(
-    zones: &ClusterSnapshot,
-    client: IpAddr,
-    device: Option<&crate::devices::ClientDevice>,
-) -> Option<String> {
+fn group_name(zones: &ClusterSnapshot, client: IpAddr, device: Option<&ClientDevice>) -> Option<String> {
     crate::blocking::group_of(&zones.state().clients().of(client, device).own.first()?.name)
 }
 

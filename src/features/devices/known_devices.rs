@@ -15,7 +15,7 @@ use tokio::time::timeout;
 use super::host_names::HostNames;
 use super::neighbour_lookup::NeighbourLookup;
 use crate::answer::{FindsDevices, NotYetKnown};
-use crate::devices::{AddressEnd, ClientDevice, DeviceIndex, DeviceTable, Sighting, ValidLease};
+use crate::devices::{AddressEnd, ClientDevice, DeviceTable, Sighting, ValidLease};
 use crate::host::unix_time;
 use crate::net::HardwareAddress;
 use crate::netlink::ask_for;
@@ -113,6 +113,35 @@ impl KnownDevices {
         &self.parts[self.hasher.hash_one(address) as usize % PARTS]
     }
 
+    /// The current addresses of a device.
+    pub(crate) fn addresses_of(&self, hardware: HardwareAddress) -> Vec<IpAddr> {
+        self.table.lock().addresses_of(hardware).to_vec()
+    }
+
+    /// Whether several devices are behind a MAC address, as with a router.
+    pub(super) fn is_shared(&self, hardware: HardwareAddress) -> bool {
+        self.table.lock().is_shared(hardware)
+    }
+
+    /// All known addresses, with the times of their last use.
+    pub(super) fn all(&self) -> Vec<Sighting> {
+        let table = self.table.lock();
+        let known: Vec<Sighting> = table
+            .iter()
+            .filter(|(address, _)| !table.is_former(*address))
+            .map(|(address, known)| {
+                let leased = table.behind_repeater(address).map(|(holder, host)| (Some(holder), Some(host.to_owned())));
+                let (hardware, host) = leased.unwrap_or_else(|| (known.hardware, known.host.clone()));
+                Sighting { address, hardware, host, seen_s: known.told_s }
+            })
+            .collect();
+        drop(table);
+        known
+            .into_iter()
+            .map(|seen| Sighting { seen_s: self.queried_s(seen.address).max(seen.seen_s), ..seen })
+            .collect()
+    }
+
     /// The last reported address of a device in each family, except link-local ones. Earlier ones may have other users by now.
     pub(crate) fn latest_addresses(&self, hardware: HardwareAddress) -> Vec<IpAddr> {
         let table = self.table.lock();
@@ -124,10 +153,14 @@ impl KnownDevices {
         [IpAddr::is_ipv4, is_ipv6].into_iter().filter(|_| !table.is_shared(hardware)).filter_map(latest).collect()
     }
 
+    /// When a client last sent a query from this address, in seconds since 1970. 0 if never.
+    fn queried_s(&self, address: IpAddr) -> u64 {
+        self.part(address).read().get(&address).map_or(0, |known| known.seen_s.load(Ordering::Relaxed))
+    }
+
     /// Whether a client has sent a query from this address.
     pub fn has_asked(&self, address: IpAddr) -> bool {
-        let part = self.part(address).read();
-        part.get(&address).is_some_and(|known| known.seen_s.load(Ordering::Relaxed) > 0)
+        self.queried_s(address) > 0
     }
 
     /// Identifies a client whose address is new, or whose device may have several addresses at once.
@@ -141,10 +174,7 @@ impl KnownDevices {
         let is_known = self.table.lock().get(client).is_some_and(|known| !known.is_released());
         let hardware = match hardware {
             // Another device may have taken an idle address.
-            None if !is_known || self.is_idle(client) => {
-                let mut lookup = self.lookup.lock();
-                lookup.hardware_of(client)?
-            }
+            None if !is_known || self.is_idle(client) => self.lookup.lock().hardware_of(client)?,
             known => known,
         };
         let seen = Sighting { address: client, hardware, host: None, seen_s: now_s };
@@ -362,43 +392,11 @@ pub(super) fn now_s() -> u64 {
     unix_time().as_secs()
 }
 
-impl DeviceIndex for KnownDevices {
+impl DeviceLookup for KnownDevices {
     fn known(&self, address: IpAddr) -> Option<Arc<ClientDevice>> {
         self.part(address).read().get(&address)?.device.clone()
     }
 
-    fn addresses_of(&self, hardware: HardwareAddress) -> Vec<IpAddr> {
-        self.table.lock().addresses_of(hardware).to_vec()
-    }
-
-    fn is_shared(&self, hardware: HardwareAddress) -> bool {
-        self.table.lock().is_shared(hardware)
-    }
-
-    fn all(&self) -> Vec<Sighting> {
-        let table = self.table.lock();
-        let known: Vec<Sighting> = table
-            .iter()
-            .filter(|(address, _)| !table.is_former(*address))
-            .map(|(address, known)| {
-                let leased = table.behind_repeater(address).map(|(holder, host)| (Some(holder), Some(host.to_owned())));
-                let (hardware, host) = leased.unwrap_or_else(|| (known.hardware, known.host.clone()));
-                Sighting { address, hardware, host, seen_s: known.told_s }
-            })
-            .collect();
-        drop(table);
-        let used = |address: IpAddr| -> Option<u64> {
-            let part = self.part(address).read();
-            Some(part.get(&address)?.seen_s.load(Ordering::Relaxed))
-        };
-        known
-            .into_iter()
-            .map(|seen| Sighting { seen_s: used(seen.address).unwrap_or_default().max(seen.seen_s), ..seen })
-            .collect()
-    }
-}
-
-impl DeviceLookup for KnownDevices {
     fn find_out(&self, client: IpAddr) -> BoxFuture<'_, ()> {
         Box::pin(self.await_neighbour(client))
     }

@@ -11,7 +11,6 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use tokio::sync::watch;
 use tokio::time::sleep;
-use tokio_util::sync::CancellationToken;
 
 use super::known_devices::{KnownDevices, now_s};
 use super::lease_file::{KEA, leases};
@@ -74,63 +73,54 @@ impl ValidLeases {
     }
 }
 
-/// Reads the files whenever they change, until `stop` is cancelled.
-pub(crate) async fn follow_leases(
-    devices: &KnownDevices,
-    mut files: watch::Receiver<Vec<PathBuf>>,
-    stop: CancellationToken,
-) {
-    let follow = async {
-        let mut read = BTreeMap::<PathBuf, ReadFile>::new();
-        let mut valid = ValidLeases::default();
-        loop {
-            let paths = files.borrow_and_update().clone();
-            read.retain(|path, _| {
-                let is_wanted = paths.contains(path);
-                if !is_wanted {
-                    devices.note_problem(&path.to_string_lossy(), None);
-                }
-                is_wanted
-            });
-            // A slow disk must not stop other tasks.
-            let looking = spawn_blocking(move || {
-                let found = Vec::from_iter(paths.into_iter().map(|path| {
-                    let (after, news, problem) = look(&path, read.remove(&path).unwrap_or_default());
-                    read.insert(path.clone(), after);
-                    (path, news, problem)
-                }));
-                (read, found)
-            });
-            let looked = looking.await;
-            let mut is_complete = looked.is_ok();
-            let (after, found) = looked.unwrap_or_default();
-            read = after;
-            for (path, news, problem) in found {
-                news.into_iter().for_each(|lease| devices.see(lease));
-                is_complete &= problem.as_ref().is_none_or(is_absent);
-                // Most machines have no DHCP server.
-                let is_usual = USUAL_LEASE_FILES.iter().any(|usual| Path::new(usual) == path);
-                let is_missing = |error: &io::Error| is_usual && is_absent(error);
-                let problem = problem.filter(|error| !is_missing(error)).map(|error| describe(&path, &error));
-                devices.note_problem(&path.to_string_lossy(), problem);
+/// Reads the files whenever they change. It never returns.
+pub(crate) async fn follow_leases(devices: Arc<KnownDevices>, mut files: watch::Receiver<Vec<PathBuf>>) {
+    let mut read = BTreeMap::<PathBuf, ReadFile>::new();
+    let mut valid = ValidLeases::default();
+    loop {
+        let paths = files.borrow_and_update().clone();
+        read.retain(|path, _| {
+            let is_wanted = paths.contains(path);
+            if !is_wanted {
+                devices.note_problem(&path.to_string_lossy(), None);
             }
-            // An unreadable file does not mean that the leases from before a restart have ended.
-            let has_published = devices.leases.borrow().is_some();
-            if let Some(leases) =
-                valid.update(&read).filter(|leases| is_complete || has_published || !leases.is_empty())
-            {
-                devices.replace_leases(leases);
-            }
-            tokio::select! {
-                () = sleep(LOOK_EVERY) => {}
-                // Polls for new clients must not count a file that is being rewritten as the end of its leases.
-                () = sleep(LEAST_PAUSE).then(|()| devices.new_clients.notified()), if !valid.has_missed() => {}
-                // Without a sender the settings stay.
-                Ok(()) = files.changed() => {}
-            }
+            is_wanted
+        });
+        // A slow disk must not stop other tasks.
+        let looking = spawn_blocking(move || {
+            let found = Vec::from_iter(paths.into_iter().map(|path| {
+                let (after, news, problem) = look(&path, read.remove(&path).unwrap_or_default());
+                read.insert(path.clone(), after);
+                (path, news, problem)
+            }));
+            (read, found)
+        });
+        let looked = looking.await;
+        let mut is_complete = looked.is_ok();
+        let (after, found) = looked.unwrap_or_default();
+        read = after;
+        for (path, news, problem) in found {
+            news.into_iter().for_each(|lease| devices.see(lease));
+            is_complete &= problem.as_ref().is_none_or(is_absent);
+            // Most machines have no DHCP server.
+            let is_usual = USUAL_LEASE_FILES.iter().any(|usual| Path::new(usual) == path);
+            let is_missing = |error: &io::Error| is_usual && is_absent(error);
+            let problem = problem.filter(|error| !is_missing(error)).map(|error| describe(&path, &error));
+            devices.note_problem(&path.to_string_lossy(), problem);
         }
-    };
-    stop.run_until_cancelled(follow).await;
+        // An unreadable file does not mean that the leases from before a restart have ended.
+        let has_published = devices.leases.borrow().is_some();
+        if let Some(leases) = valid.update(&read).filter(|leases| is_complete || has_published || !leases.is_empty()) {
+            devices.replace_leases(leases);
+        }
+        tokio::select! {
+            () = sleep(LOOK_EVERY) => {}
+            // Polls for new clients must not count a file that is being rewritten as the end of its leases.
+            () = sleep(LEAST_PAUSE).then(|()| devices.new_clients.notified()), if !valid.has_missed() => {}
+            // Without a sender the settings stay.
+            Ok(()) = files.changed() => {}
+        }
+    }
 }
 
 fn is_absent(error: &io::Error) -> bool {

@@ -1,10 +1,10 @@
 //! Watches the kernel's neighbour table.
 
 use std::io;
+use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::time::sleep;
-use tokio_util::sync::CancellationToken;
 
 use super::known_devices::{KnownDevices, now_s};
 use crate::devices::Sighting;
@@ -16,25 +16,22 @@ const AGAIN: Duration = Duration::from_secs(1);
 /// The name of the problem if the table cannot be read.
 const PLACE: &str = "neighbours";
 
-/// Watches the table until `stop` is cancelled.
-pub(crate) async fn follow_neighbours(devices: &KnownDevices, stop: CancellationToken) {
-    let follow = async {
-        // A simulated machine has no neighbours.
-        while simulation().is_none() {
-            let problem = match follow_until_error(devices).await {
-                // Many devices have changed at once.
-                Err(error) if error.raw_os_error() == Some(libc::ENOBUFS) => None,
-                Err(error) => {
-                    Some(format!("the neighbour table cannot be read, so devices are identified by address: {error}"))
-                }
-                Ok(()) => None,
-            };
-            devices.note_problem(PLACE, problem);
-            sleep(AGAIN).await;
-        }
-        std::future::pending::<()>().await;
-    };
-    stop.run_until_cancelled(follow).await;
+/// Watches the table. It never returns.
+pub(crate) async fn follow_neighbours(devices: Arc<KnownDevices>) {
+    // A simulated machine has no neighbours.
+    while simulation().is_none() {
+        let problem = match follow_until_error(&devices).await {
+            // Many devices have changed at once.
+            Err(error) if error.raw_os_error() == Some(libc::ENOBUFS) => None,
+            Err(error) => {
+                Some(format!("the neighbour table cannot be read, so devices are identified by address: {error}"))
+            }
+            Ok(()) => None,
+        };
+        devices.note_problem(PLACE, problem);
+        sleep(AGAIN).await;
+    }
+    std::future::pending::<()>().await;
 }
 
 async fn follow_until_error(devices: &KnownDevices) -> io::Result<()> {

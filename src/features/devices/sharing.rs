@@ -6,16 +6,14 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use serde::{Deserialize, Serialize};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, MissedTickBehavior, sleep, sleep_until, timeout};
-use tokio_util::sync::CancellationToken;
-
-use serde::{Deserialize, Serialize};
 
 use super::known_devices::{DeviceNews, KnownDevices};
 use super::state::DevicesFeature;
-use crate::cluster::{Cluster, Ended, MemberClient, others};
+use crate::cluster::{MemberClient, others};
 use crate::cluster_state::ClusterSnapshot;
 use crate::devices::{AddressEnd, Sighting};
 use crate::host::random;
@@ -54,37 +52,25 @@ impl NamedRequest for ListEnds {
     type Answer = Vec<(Sighting, AddressEnd)>;
 }
 
-/// Sends this node's sightings to the other members.
-pub(crate) struct DeviceSharing {
-    pub(crate) cluster: Cluster,
-    pub(crate) news: mpsc::Receiver<DeviceNews>,
-    pub(crate) devices: Arc<KnownDevices>,
-}
-
 impl DevicesFeature {
-    /// Learns the devices of the cluster that this node has just joined.
+    /// Learns the devices from the stored leases and from one member. After a restart, it waits a moment for the first member.
     pub(crate) async fn catch_up(&self) {
-        catch_up(&self.cluster, &self.known).await;
+        let (mut status, deadline) = (self.cluster.status_handle.members().await, Instant::now() + ASK_AGAIN);
+        self.known.learn(&leases_of_others(&self.cluster.zones.load(), &status.name));
+        while status.rejoining && others(&status).next().is_none() && Instant::now() < deadline {
+            sleep(MEMBER_POLL).await;
+            status = self.cluster.status_handle.members().await;
+        }
+        if let Some(member) = others(&status).max_by_key(|member| member.in_sync) {
+            let _ =
+                timeout(ASK_AGAIN, fetch_all(self.cluster.members.clone(), member.gossip, self.known.clone())).await;
+        }
     }
-}
 
-/// Learns the devices from the stored leases and from one member. After a restart, it waits a moment for the first member.
-async fn catch_up(cluster: &Cluster, devices: &Arc<KnownDevices>) {
-    let (mut status, deadline) = (cluster.status_handle.members().await, Instant::now() + ASK_AGAIN);
-    devices.learn(&leases_of_others(&cluster.zones.load(), &status.name));
-    while status.rejoining && others(&status).next().is_none() && Instant::now() < deadline {
-        sleep(MEMBER_POLL).await;
-        status = cluster.status_handle.members().await;
-    }
-    if let Some(member) = others(&status).max_by_key(|member| member.in_sync) {
-        let _ = timeout(ASK_AGAIN, fetch_all(cluster.members.clone(), member.gossip, Arc::clone(devices))).await;
-    }
-}
-
-impl DeviceSharing {
-    pub(super) async fn run(mut self, stop: CancellationToken) -> Ended {
-        stop.run_until_cancelled(catch_up(&self.cluster, &self.devices)).await;
-        let mut node_status = RecentStatus::new(self.cluster.status_handle, StatusScope::Members);
+    /// Sends this node's sightings to the other members, and requests theirs.
+    pub(super) async fn share_sightings(self: Arc<Self>, mut sightings: mpsc::Receiver<DeviceNews>) {
+        self.catch_up().await;
+        let mut node_status = RecentStatus::new(self.cluster.status_handle.clone(), StatusScope::Members);
         let (mut told, mut asked) = (JoinSet::new(), JoinSet::new());
         let (mut batch, mut ask_at) = (Vec::new(), Instant::now());
         // The members that have all sightings of this node, each with the time since when it is live.
@@ -93,7 +79,6 @@ impl DeviceSharing {
         retries.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             tokio::select! {
-                () = stop.cancelled() => return Ok("the devices of clients"),
                 Some(shared) = told.join_next() => {
                     if let Ok(Err(member)) = shared {
                         informed.retain(|(other, _)| *other != member);
@@ -101,7 +86,7 @@ impl DeviceSharing {
                 }
                 _ = retries.tick(), if told.len() < MAX_WAITING => {
                     let live = BTreeSet::from_iter(others(&*node_status.get().await).map(|it| (it.gossip, it.since_ms)));
-                    let news = LazyCell::new(|| self.devices.own_news());
+                    let news = LazyCell::new(|| self.known.own_news());
                     for (member, _) in live.difference(&informed) {
                         told.spawn(share(self.cluster.members.clone(), *member, news.clone()));
                     }
@@ -119,13 +104,12 @@ impl DeviceSharing {
                     ask_at = Instant::now() + ASK_AGAIN;
                     let node_status = node_status.get().await;
                     if let Some(member) = others(&node_status).map(|member| member.gossip).min_by_key(|_| random::<u32>()) {
-                        let devices = Arc::clone(&self.devices);
-                        asked.spawn(fetch_all(self.cluster.members.clone(), member, devices));
+                        asked.spawn(fetch_all(self.cluster.members.clone(), member, self.known.clone()));
                     }
                 }
-                count = self.news.recv_many(&mut batch, MAX_TOLD), if told.len() < MAX_WAITING => {
+                count = sightings.recv_many(&mut batch, MAX_TOLD), if told.len() < MAX_WAITING => {
                     if count == 0 {
-                        return Ok("the devices of clients");
+                        return;
                     }
                     let node_status = node_status.get().await;
                     for member in others(&node_status).map(|member| member.gossip) {

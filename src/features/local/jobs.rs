@@ -11,11 +11,12 @@ use crate::answer::device_name_obstacle;
 use crate::cluster::blocking;
 use crate::cluster::jobs::Job;
 use crate::cluster_state::{ClusterSnapshot, EntryChange};
-use crate::devices::{AddressEnd, DeviceIndex, Sighting};
+use crate::devices::{AddressEnd, Sighting};
 use crate::host::wall_ms;
 use crate::local::{Lease, assign_device_names, device_records, lease_changes};
 use crate::node::{Command, NodeStatus};
 use crate::pace::pause_after;
+use crate::ports::DeviceLookup;
 use crate::tables::RowChange;
 
 /// The shortest pause between two runs.

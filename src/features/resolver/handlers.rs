@@ -61,9 +61,7 @@ impl ResolverFeature {
         let message = "recursive resolution is off on this node; set an upstream with --upstream";
         self.resolver.get().ok_or_else(|| ApiError::new(StatusCode::NOT_FOUND, message))
     }
-}
 
-impl ResolverFeature {
     /// The domains whose upstreams all fail.
     pub(super) fn failing_upstreams(&self) -> Vec<String> {
         let Some(resolver) = self.resolver.get() else { return Vec::new() };

@@ -7,11 +7,13 @@ use std::sync::Arc;
 use futures_util::future::BoxFuture;
 
 use crate::answer::{FindsDevices, NotYetKnown};
-use crate::devices::{ClientDevice, DeviceIndex};
+use crate::devices::ClientDevice;
 use crate::net::HardwareAddress;
 
 /// Identifies clients, also those that are new.
-pub trait DeviceLookup: DeviceIndex + FindsDevices + Debug {
+pub trait DeviceLookup: FindsDevices + Debug + Send + Sync {
+    /// The device with this address, if it is known.
+    fn known(&self, address: IpAddr) -> Option<Arc<ClientDevice>>;
     /// Looks up the MAC address of a client in a local network. It waits briefly if the kernel does not know it yet.
     fn find_out(&self, client: IpAddr) -> BoxFuture<'_, ()>;
 }
