@@ -358,8 +358,7 @@ pub(crate) fn live_records(zone: &ZoneReplica) -> BTreeSet<RecordKey> {
             }));
         }
     }
-    let shadowed = zone.state().shadowed().into_iter();
-    live.extend(shadowed.map(|(owner, rtype, rdata)| RecordKey { owner, rtype, rdata }));
+    live.extend(zone.state().shadowed());
     live.extend(zone.state().marks());
     live
 }

@@ -79,8 +79,7 @@ impl ClientRequest {
 
     /// The same id with the hash of an edit of records.
     pub fn of_edit(self, zone: &Name, changes: &[Change], serial: Option<u32>) -> ClientRequest {
-        let hash = blake3::hash(&codec::encode(&(zone, changes, serial)));
-        ClientRequest { hash: *hash.as_bytes().first_chunk().expect("32 bytes have 8"), ..self }
+        ClientRequest { hash: change_key(codec::encode(&(zone, changes, serial))), ..self }
     }
 
     /// The request of an atomic change. The content of an undo is the id of the change that it undoes.

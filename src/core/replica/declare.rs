@@ -11,7 +11,7 @@ use super::marks::deployed_mark;
 use super::owner_state::{OwnerState, RrsetState};
 use super::replica::check_content;
 use super::state::ZoneState;
-use super::statements::{self, MAX_STATEMENTS};
+use super::statements::{MAX_STATEMENTS, StatedRrset};
 use super::{ActorId, Batch, Dot, EditError, EditOrigin, EditSource, Hlc, Replica, StageError, TtlWrite, packed};
 use crate::zone::rdata::{canonical, may_spell_differently};
 use crate::zone::{
@@ -202,10 +202,8 @@ impl DeclarationDraft<'_> {
         // Generated content, such as the zones of blocklists, is no client's statement.
         let may_state = self.stated < MAX_STATEMENTS && self.batch.source.origin != EditOrigin::System;
         if may_state && (gone > 0 || differs || !missing.is_empty() || is_contested) {
-            let statement = statements::declared(self.content, owner, rtype);
-            self.batch
-                .adds
-                .extend(statement.unwrap_or_else(|| statements::removed(owner, rtype)).mark(&self.state.zone));
+            let statement = StatedRrset::new(owner, rtype, ttl, wanted.into_iter().flat_map(Rrset::rdatas));
+            self.batch.adds.extend(statement.mark(&self.state.zone));
             self.batch.removes.extend(earlier);
             self.stated += 1;
         }

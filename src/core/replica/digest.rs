@@ -3,25 +3,7 @@
 //! An entry is the live content of one owner with its dots, in up to two pieces of memory. The digest of a set of
 //! entries is the sum of their BLAKE3 hashes in four 64-bit lanes, so adding or removing an entry is one addition.
 
-use std::fmt;
-
-use serde::{Deserialize, Serialize};
-
-/// A digest of a zone's content. Replicas with equal version vectors have equal digests, unless one of them is damaged.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
-pub struct Digest(pub [u8; 16]);
-
-impl fmt::Display for Digest {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&data_encoding::HEXLOWER.encode(&self.0))
-    }
-}
-
-impl fmt::Debug for Digest {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&data_encoding::HEXLOWER.encode(&self.0[..4]))
-    }
-}
+use super::Digest;
 
 /// A running sum of entry hashes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]

@@ -38,6 +38,12 @@ id128! {
     IncarnationId
 }
 
+id128! {
+    /// A digest of a zone's content. Replicas with equal version vectors have equal digests, unless one of them is damaged.
+    #[derive(Default)]
+    Digest
+}
+
 /// Identifies a batch: its actor, and its number among the actor's batches in one incarnation. Numbers start at 1 and
 /// have no gaps.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
@@ -103,9 +109,7 @@ impl IncarnationId {
         hasher.update(zone.as_wire());
         hasher.update(&generation.to_be_bytes());
         hasher.update(genesis_digest);
-        let mut id = [0; 16];
-        id.copy_from_slice(&hasher.finalize().as_bytes()[..16]);
-        IncarnationId(id)
+        IncarnationId(*hasher.finalize().as_bytes().first_chunk().expect("32 bytes have 16"))
     }
 
     /// The stamp of the first content, which is older than any edit.
@@ -122,8 +126,7 @@ impl IncarnationId {
 
     /// The author of the first batch of this incarnation. It is not a node, but stands for the content.
     pub fn genesis_actor(self) -> ActorId {
-        let mut id = [0; 16];
-        id.copy_from_slice(&blake3::derive_key("grapevine 2026 genesis actor", &self.0)[..16]);
-        ActorId(id)
+        let key = blake3::derive_key("grapevine 2026 genesis actor", &self.0);
+        ActorId(*key.first_chunk().expect("32 bytes have 16"))
     }
 }

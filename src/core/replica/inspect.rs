@@ -52,8 +52,7 @@ pub struct UnservedRecords {
 impl ZoneReplica {
     /// The records of an edit that are not served.
     pub fn unserved_records(&self, edit: Stamp) -> UnservedRecords {
-        let shadowed =
-            self.state().shadowed().into_iter().map(|(owner, rtype, rdata)| RecordKey { owner, rtype, rdata });
+        let shadowed = self.state().shadowed().into_iter();
         let removals = self.batch(edit.dot).filter(|it| it.hlc == edit.hlc).into_iter().flat_map(|it| &it.removes);
         let removed = removals.filter(|(key, dots)| key.rtype != RecordType::RESERVED && !dots.is_empty());
         UnservedRecords {

@@ -89,13 +89,14 @@ impl OwnerState {
 impl Replica {
     /// The number of declared records that a zone lacks. 0 if it was neither created nor changed by a deployment.
     pub fn drift(&self, zone: &ZoneState) -> usize {
-        let deployed = zone.drift.deployed || self.catalog().is_deployed(zone.incarnation());
-        if deployed { zone.drift.lost } else { 0 }
+        let deployed = zone.is_deployed || self.catalog().is_deployed(zone.incarnation());
+        if deployed { zone.lost } else { 0 }
     }
 }
 
 impl ZoneState {
     /// All marks, for comparing states with their batches.
+    #[cfg(any(test, feature = "testing"))]
     pub fn marks(&self) -> Vec<RecordKey> {
         let mut found = Vec::new();
         for block in self.live_blocks().filter(|block| !block.extra().is_empty()) {

@@ -21,7 +21,6 @@ mod copied_set;
 mod decided;
 mod declare;
 mod digest;
-mod drift;
 mod edit;
 mod edit_error;
 
@@ -86,7 +85,6 @@ pub use catalog::{
 };
 pub use catalog_draft::{CatalogDraft, EntryEdit};
 pub use declare::{Declaration, Declared};
-pub use digest::Digest;
 pub use edit::{EditMode, EditRequest, EditTerms};
 pub use edit_error::EditError;
 
@@ -99,7 +97,7 @@ pub use found_version::{FoundVersion, MissingVersion, VersionName, find_version}
 pub use history::{
     Authorship, Cause, HistoryEntry, HistoryError, HistoryHead, HistoryPage, HistoryQuery, HistoryWalk, Unreachable,
 };
-pub use id::{ActorId, Dot, Hlc, IncarnationId, Stamp};
+pub use id::{ActorId, Digest, Dot, Hlc, IncarnationId, Stamp};
 pub use inspect::{ShadowRule, Shadowed, Standing, UnservedRecords};
 pub use legacy_aliases::{
     AliasNote, alias_conversions, remove_former_alias_addresses, without_alias_addresses, written_zones,

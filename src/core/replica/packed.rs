@@ -4,13 +4,15 @@
 //! ones, and only the stamp is stored beside them, or nothing if it is the stamp of the zone's first content. So even a
 //! zone of a million names needs little memory for it.
 
+use std::collections::BTreeSet;
+
 use super::edit_error::{EditError, refuse_reserved};
 use super::owner_state::{LiveRecord, OwnerState, RrsetState, Stamps};
 use super::projection::project;
 use super::{ActorId, Dot, Hlc, MAX_TTL, Stamp};
 use crate::codec::{self, DecodeError};
 use crate::zone::rdata::{check, may_spell_differently};
-use crate::zone::{Block, Rdata, RdataError, RecordKey, RecordType, Rrset, Zone};
+use crate::zone::{Block, Name, Rdata, RdataError, RecordKey, RecordType, Rrset, Zone};
 
 /// All served records are live with one stamp, which follows. If there are no bytes at all, it is that of the first
 /// content.
@@ -223,16 +225,13 @@ pub(super) fn check_block(block: &Block, apex: bool, genesis: Stamp) -> Result<(
     }
 }
 
-/// A block of an earlier format in the present form.
-pub(super) struct ConvertedBlock {
-    /// The block, if anything is live there.
-    pub(super) block: Option<Block>,
-    /// Whether the block had records of the reserved type, which were removed.
-    pub(super) is_shorter: bool,
-}
-
-/// Gives every write in a block another time, and removes records of the reserved type.
-pub(super) fn convert(block: &Block, time: fn(Hlc) -> Hlc) -> Result<ConvertedBlock, BlockError> {
+/// Gives every write in a block another time, and removes records of the reserved type, whose owner is added to `removed`.
+/// `None` if nothing stays live.
+pub(super) fn convert(
+    block: &Block,
+    time: fn(Hlc) -> Hlc,
+    removed: &mut BTreeSet<Name>,
+) -> Result<Option<Block>, BlockError> {
     let served: Vec<Rrset<'_>> = block.rrsets().filter(|rrset| rrset.rtype != RecordType::RESERVED).collect();
     let mut is_shorter = served.len() < usize::from(block.rrset_count());
     let (extra, is_live) = match block.extra().split_first() {
@@ -250,7 +249,8 @@ pub(super) fn convert(block: &Block, time: fn(Hlc) -> Hlc) -> Result<ConvertedBl
         }
         Some((kind, _)) => return Err(BlockError::UnknownKind(*kind)),
     };
-    Ok(ConvertedBlock { block: is_live.then(|| Block::new(block.owner(), &served, &extra)), is_shorter })
+    removed.extend(is_shorter.then(|| Name::from_valid_wire(block.owner())));
+    Ok(is_live.then(|| Block::new(block.owner(), &served, &extra)))
 }
 
 /// Checks a block whose live records are all served, without unpacking it, because a large zone has a million of them.

@@ -11,7 +11,7 @@ use smallvec::SmallVec;
 use super::Stamp;
 use super::owner_state::{LiveRecord, OwnerState, RrsetState};
 use super::state::ZoneState;
-use crate::zone::{Name, Rdata, RecordType, RrsetBuf, Soa, rdata};
+use crate::zone::{Rdata, RecordKey, RecordType, RrsetBuf, Soa, rdata};
 
 /// The TTL of an RRset without a TTL write. That exists only in states made up by a peer.
 const NO_TTL: u32 = 0;
@@ -50,14 +50,18 @@ pub(super) fn project(live: &OwnerState, apex: Option<&Soa>) -> Projected {
 
 impl ZoneState {
     /// Live records that are not served, by owner and type.
-    pub fn shadowed(&self) -> Vec<(Name, RecordType, Rdata)> {
+    pub fn shadowed(&self) -> Vec<RecordKey> {
         let mut found = Vec::new();
         for owner in self.shadowed_owners() {
             let served = self.served().get(owner.as_wire());
             let is_served = |rtype, wire: &[u8]| served.is_some_and(|node| node.holds(rtype, wire));
             for (rtype, rrset) in self.live(&owner).iter() {
                 let hidden = rrset.records.iter().filter(|record| !is_served(rtype, record.rdata.as_wire()));
-                found.extend(hidden.map(|record| (owner.clone(), rtype, record.rdata.clone())));
+                found.extend(hidden.map(|record| RecordKey {
+                    owner: owner.clone(),
+                    rtype,
+                    rdata: record.rdata.clone(),
+                }));
             }
         }
         found

@@ -13,13 +13,12 @@
 
 use std::sync::Arc;
 
-use super::digest::{Accumulator, Digest};
-use super::drift::Drift;
+use super::digest::Accumulator;
 use super::owner_order::OwnerOrder;
 use super::owner_state::{OwnerState, RrsetState, Stamps};
 use super::projection::project;
 use super::soa::SoaRegisters;
-use super::{Batch, Hlc, IncarnationId, Stamp, VersionVector, packed};
+use super::{Batch, Digest, Hlc, IncarnationId, Stamp, VersionVector, packed};
 use crate::codec;
 use crate::zone::{Block, Name, NameMap, RecordKey, RecordType, Rrset, Soa, Zone};
 
@@ -44,7 +43,10 @@ pub struct ZoneState {
     shadowed: NameMap<usize>,
     /// Names with several statements about an RRset ([`super::statements`]), with the number of such RRsets.
     contested: NameMap<usize>,
-    pub(super) drift: Drift,
+    /// The number of declared records that were removed by ordinary edits.
+    pub(super) lost: usize,
+    /// Whether a deployment has changed the zone since it was created.
+    pub(super) is_deployed: bool,
 }
 
 /// Everything in a state except its records.
@@ -112,9 +114,6 @@ impl ZoneState {
                 others.push((Name::from_valid_wire(block.owner()), packed::unpack(block, genesis)));
             }
         }
-        let shadowed = NameMap::default();
-        let contested = NameMap::default();
-        let drift = Drift::default();
         let mut state = ZoneState {
             zone,
             incarnation,
@@ -125,9 +124,10 @@ impl ZoneState {
             served: Arc::new(served),
             accumulator,
             records,
-            shadowed,
-            contested,
-            drift,
+            shadowed: NameMap::default(),
+            contested: NameMap::default(),
+            lost: 0,
+            is_deployed: false,
         };
         others.iter().for_each(|(owner, live)| state.put(owner, live));
         state.put_apex(apex);
@@ -362,7 +362,7 @@ impl ZoneState {
         };
         let live = packed::unpack(block, self.genesis);
         self.records -= live.record_count();
-        self.drift.lost -= live.lost().count();
+        self.lost -= live.lost().count();
         self.accumulator.remove(packed::entry(block));
         live
     }
@@ -383,7 +383,7 @@ impl ZoneState {
     fn put_apex(&mut self, live: &OwnerState) {
         let (zone, soa, serial) = (self.zone.clone(), self.soa(), self.serial());
         let projected = project(live, Some(&soa));
-        self.drift.deployed = live.is_deployed();
+        self.is_deployed = live.is_deployed();
         Arc::make_mut(&mut self.served).set_apex(soa, serial, &projected.rrsets, &packed::pack_in_full(live));
         Arc::make_mut(&mut self.served).set_version(self.version.hash());
         self.count_in(&zone, live, projected.shadowed);
@@ -392,7 +392,7 @@ impl ZoneState {
     fn count_in(&mut self, owner: &Name, live: &OwnerState, shadowed: usize) {
         Arc::make_mut(&mut self.served).set_observation_marks(owner, live.observations());
         self.records += live.record_count();
-        self.drift.lost += live.lost().count();
+        self.lost += live.lost().count();
         if let Some(block) = self.served.block(owner.as_wire()).filter(|block| self.is_live(block)) {
             self.accumulator.add(packed::entry(block));
         }

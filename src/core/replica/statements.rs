@@ -210,11 +210,6 @@ pub(super) fn declared(zone: &Zone, owner: &Name, rtype: RecordType) -> Option<S
     Some(StatedRrset::new(owner, rtype, Some(rrset.ttl), rrset.rdatas()))
 }
 
-/// The statement that an RRset is removed.
-pub(super) fn removed(owner: &Name, rtype: RecordType) -> StatedRrset {
-    StatedRrset::new(owner, rtype, None, std::iter::empty())
-}
-
 impl Batch {
     /// The statements of the edit.
     pub fn statements(&self) -> Vec<StatedRrset> {

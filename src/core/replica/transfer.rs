@@ -154,7 +154,7 @@ impl StateDecoder {
 
     /// Adds the next chunk. After an error the decoder is useless.
     pub fn push(&mut self, bytes: &[u8]) -> Result<(), StateError> {
-        let chunk = open(bytes)?;
+        let chunk: Chunk = unpack(bytes)?;
         if let Some(header) = chunk.header {
             if self.begun.is_some() {
                 return Err(StateError("there are two headers".to_owned()));
@@ -209,25 +209,18 @@ fn read_header(header: TransferHeader) -> Result<Begun, StateError> {
     Ok(Begun { head, genesis, chunks, nodes, sum: Accumulator::default(), apex: OwnerState::default() })
 }
 
-fn open(bytes: &[u8]) -> Result<Chunk, StateError> {
-    unpack(bytes)
-}
-
 /// Gives every write in a chunk another time, and removes records of the reserved type, whose owners are added to
 /// `removed`.
 pub(super) fn convert(bytes: &[u8], time: fn(Hlc) -> Hlc, removed: &mut BTreeSet<Name>) -> Result<Vec<u8>, StateError> {
-    let mut chunk = open(bytes)?;
+    let mut chunk: Chunk = unpack(bytes)?;
     if let Some(header) = &mut chunk.header {
         header.soa.convert(time);
     }
     let mut nodes = Vec::with_capacity(chunk.nodes.len());
     for block in Block::of_row(&chunk.nodes) {
         let block = block.map_err(|reason| StateError(reason.to_owned()))?;
-        let converted = packed::convert(&block, time).map_err(|error| StateError(error.to_string()))?;
-        if converted.is_shorter {
-            removed.insert(Name::from_valid_wire(block.owner()));
-        }
-        converted.block.iter().for_each(|block| block.append_to(&mut nodes));
+        let converted = packed::convert(&block, time, removed).map_err(|error| StateError(error.to_string()))?;
+        converted.iter().for_each(|block| block.append_to(&mut nodes));
     }
     Ok(lz4_flex::block::compress_prepend_size(&codec::encode(&Chunk { nodes, ..chunk })))
 }
@@ -304,7 +297,7 @@ mod tests {
         taker.merge(giver.get(giver.catalog_id()).expect("the catalog").state().chunks());
         let state = giver.serving(&content.origin).expect("the zone").state();
         // Another version could divide it in this way: the names after the header.
-        let Chunk { header, nodes } = open(&state.encode()[0]).expect("a chunk");
+        let Chunk { header, nodes } = unpack(&state.encode()[0]).expect("a chunk");
         let header = header.map(|header| TransferHeader { chunks: 2, ..header });
         let came = vec![put(&Chunk { header, nodes: Vec::new() }), put(&Chunk { header: None, nodes })];
         let decoded = ZoneState::decode(came.iter().map(|chunk| &**chunk)).expect("a state");

@@ -121,9 +121,7 @@ impl VersionVector {
             hasher.update(&actor.0);
             hasher.update(&seq.to_be_bytes());
         }
-        let mut short = [0; 8];
-        short.copy_from_slice(&hasher.finalize().as_bytes()[..8]);
-        short
+        *hasher.finalize().as_bytes().first_chunk().expect("32 bytes have 8")
     }
 }
 

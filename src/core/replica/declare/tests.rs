@@ -246,7 +246,7 @@ fn concurrent_declarations_are_united_until_the_next_one() {
 fn drift_counts_declared_records_that_are_gone_after_a_deployment() {
     let mut site = Site::new(&[A1, TXT, OTHER]);
     site.remove(OTHER);
-    let drift = |site: &Site| (site.state.drift.deployed, site.state.drift.lost);
+    let drift = |site: &Site| (site.state.is_deployed, site.state.lost);
     assert_eq!(drift(&site), (false, 1), "nobody deploys to this zone");
     assert!(site.declare(&[A1, TXT, OTHER]));
     site.remove(OTHER);
@@ -257,7 +257,7 @@ fn drift_counts_declared_records_that_are_gone_after_a_deployment() {
     assert_eq!((site.state.record_count(), site.state.marks().len()), (3, 3));
     let chunks = site.state.encode();
     let decoded = ZoneState::decode(chunks.iter().map(|chunk| &**chunk)).expect("what was encoded decodes");
-    assert_eq!((decoded.drift.lost, &decoded), (2, &site.state));
+    assert_eq!((decoded.lost, &decoded), (2, &site.state));
     assert!(site.declare(&[A1, TXT, OTHER]));
     assert_eq!(drift(&site), (true, 0));
     assert_eq!(site.state.marks().len(), 3, "the deployment, and the two RRsets that it stated");
@@ -281,7 +281,7 @@ fn the_plan_of_a_signed_zone_stays_whatever_happens_to_its_records() {
     sign(&mut site, "four");
     site.remove(OTHER);
     assert!(site.declare(&[A2]) && site.declare(&[A3]));
-    assert_eq!((plans(&site), site.state.drift.lost), (vec!["four".to_owned()], 0));
+    assert_eq!((plans(&site), site.state.lost), (vec!["four".to_owned()], 0));
     let chunks = site.state.encode();
     let decoded = ZoneState::decode(chunks.iter().map(|chunk| &**chunk)).expect("what was encoded decodes");
     assert_eq!(signing_plans(decoded.served()), signing_plans(site.state.served()));
