@@ -57,7 +57,8 @@ impl FromStr for MirroredZone {
             |text: &str| text.parse::<Name>().map_err(|error| MirroredZoneError::Name { text: text.to_owned(), error });
         let origin = name(words.next().ok_or(MirroredZoneError::NoZone)?)?;
         let address = |text: &str| {
-            let address = text.parse::<SocketAddr>().or_else(|_| text.parse::<IpAddr>().map(|ip| (ip, DNS_PORT).into()));
+            let address =
+                text.parse::<SocketAddr>().or_else(|_| text.parse::<IpAddr>().map(|ip| (ip, DNS_PORT).into()));
             address.map_err(|_| MirroredZoneError::Address(text.to_owned()))
         };
         let primaries =

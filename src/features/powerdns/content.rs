@@ -1,11 +1,24 @@
 //! Rdata as PowerDNS parses and prints it. Terraform compares the strings.
 
-use crate::master::{parse_rdata, rdata_to_text};
+use crate::master::{RdataTextError, parse_rdata, rdata_to_text};
 use crate::zone::rdata::{Field, shape};
 use crate::zone::{Name, Rdata, RecordType};
 
 /// The maximum length of a character-string (RFC 1035 §3.3).
 const MAX_STRING: usize = 255;
+
+/// Why the content of a record is invalid, in the words of PowerDNS where it has any.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum ContentError {
+    #[error("{}", .0.message)]
+    Syntax(RdataTextError),
+    #[error("Not in expected format (a name lacks the dot at its end)")]
+    RelativeName,
+    #[error("Data field in DNS should start with quote (\") at position 0")]
+    Unquoted,
+    #[error("it ends with a backslash")]
+    TrailingBackslash,
+}
 
 /// The rdata as PowerDNS prints it. It differs from zone file syntax only in spelling.
 pub(super) fn content_text(rtype: RecordType, rdata: &[u8]) -> String {
@@ -51,8 +64,8 @@ fn each_word(text: &str, change: impl Fn(usize, &str) -> String) -> String {
     text.split(' ').enumerate().map(|(index, word)| change(index, word)).collect::<Vec<_>>().join(" ")
 }
 
-/// Parses rdata in which all names are fully qualified. An error is in the words of PowerDNS where it has any.
-pub(super) fn read_content(rtype: RecordType, content: &str) -> Result<Rdata, String> {
+/// Parses rdata in which all names are fully qualified.
+pub(super) fn read_content(rtype: RecordType, content: &str) -> Result<Rdata, ContentError> {
     let mut text = with_short_strings(rtype, content)?;
     // A zone file would split unquoted text at spaces and parentheses, and clients would join the parts without them.
     if is_text(rtype)
@@ -62,12 +75,12 @@ pub(super) fn read_content(rtype: RecordType, content: &str) -> Result<Rdata, St
     {
         text = with_short_strings(rtype, &format!("\"{}\"", content.replace("\\\"", "\"").replace('"', "\\\"")))?;
     }
-    let read = |origin: Name| parse_rdata(rtype, &text, &origin).map_err(|error| error.message);
+    let read = |origin: Name| parse_rdata(rtype, &text, &origin).map_err(ContentError::Syntax);
     let rdata = read(Name::root())?;
     // A relative name depends on the origin.
     match read("elsewhere.".parse().expect("a name")) {
         Ok(other) if other == rdata => Ok(rdata),
-        _ => Err("Not in expected format (a name lacks the dot at its end)".to_owned()),
+        _ => Err(ContentError::RelativeName),
     }
 }
 
@@ -77,13 +90,13 @@ fn is_text(rtype: RecordType) -> bool {
 
 /// Splits quoted strings that are too long for one, as PowerDNS does: DKIM keys are sent unsplit. In a zone file, a
 /// semicolon outside a string would begin a comment.
-pub(super) fn with_short_strings(rtype: RecordType, content: &str) -> Result<String, String> {
+pub(super) fn with_short_strings(rtype: RecordType, content: &str) -> Result<String, ContentError> {
     let (mut text, mut bytes, mut is_quoted) = (String::new(), 0, false);
     let mut rest = content.chars();
     while let Some(char) = rest.next() {
         match char {
             '"' => (is_quoted, bytes) = (!is_quoted, 0),
-            ';' if !is_quoted => return Err("Data field in DNS should start with quote (\") at position 0".to_owned()),
+            ';' if !is_quoted => return Err(ContentError::Unquoted),
             _ => {
                 bytes += char.len_utf8();
                 if is_quoted && bytes > MAX_STRING && is_text(rtype) {
@@ -95,7 +108,7 @@ pub(super) fn with_short_strings(rtype: RecordType, content: &str) -> Result<Str
         text.push(char);
         if char == '\\' {
             // `\"`, or `\` and three digits.
-            let next = rest.next().ok_or("it ends with a backslash")?;
+            let next = rest.next().ok_or(ContentError::TrailingBackslash)?;
             text.push(next);
             if next.is_ascii_digit() {
                 text.extend(rest.by_ref().take(2));

@@ -20,6 +20,19 @@ use crate::zone::Name;
 /// The timers of a new zone, as RIPE-203 recommends for small ones: refresh, retry, expire, minimum.
 const TIMERS: &str = "86400 7200 3600000 3600";
 
+/// Why a zone cannot be created with these names.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum TemplateError {
+    #[error("{} is a network; {}", .0.to_string().trim_end_matches('.'), zones_of(*.1))]
+    Network(Name, IpNet),
+    #[error("{0} is not a zone name; write {1}")]
+    NotOrigin(Name, String),
+    #[error("a name belongs here, not the address {0}; the name gets it with `grapevine record add`")]
+    Address(String),
+    #[error("{text} cannot be a name in the new zone: {reason}")]
+    InvalidName { text: String, reason: String },
+}
+
 #[derive(Debug, Deserialize, schemars::JsonSchema)]
 pub(super) struct TemplateQuery {
     /// The name of the zone, or a network for its reverse zone.
@@ -52,17 +65,15 @@ pub(super) async fn template(
     let address = address_of(&shared.process, &*shared.cluster.node_status().await).filter(|_| servers.is_empty());
     match check_origin(&base).and_then(|()| content(&base, &servers, address, "hostmaster")) {
         Ok(content) => Ok(Json(ZoneTemplate { origin, content })),
-        Err(error) => Err(ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, error)),
+        Err(error) => Err(ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, error.to_string())),
     }
 }
 
 /// Refuses a network, a URL or a mail address in place of a zone's name.
-pub(super) fn check_origin(origin: &Name) -> Result<(), String> {
+pub(super) fn check_origin(origin: &Name) -> Result<(), TemplateError> {
     match (network_meant(origin), name_meant(&origin.to_string())) {
-        (Some(network), _) => {
-            Err(format!("{} is a network; {}", origin.to_string().trim_end_matches('.'), zones_of(network)))
-        }
-        (None, Some(name)) => Err(format!("{origin} is not a zone name; write {name}")),
+        (Some(network), _) => Err(TemplateError::Network(origin.clone(), network)),
+        (None, Some(name)) => Err(TemplateError::NotOrigin(origin.clone(), name.to_owned())),
         (None, None) => Ok(()),
     }
 }
@@ -125,7 +136,7 @@ pub(super) fn address_of(process: &Process, status: &NodeStatus) -> Option<IpAdd
 }
 
 /// The name servers.
-pub(super) fn named(origin: &Name, servers: &[String]) -> Result<Vec<Name>, String> {
+pub(super) fn named(origin: &Name, servers: &[String]) -> Result<Vec<Name>, TemplateError> {
     let usual = ["ns1".to_owned()];
     let servers = if servers.is_empty() { &usual[..] } else { servers };
     servers.iter().map(|server| name(server, origin)).collect()
@@ -136,7 +147,7 @@ pub(super) fn content(
     servers: &[String],
     address: Option<IpAddr>,
     contact: &str,
-) -> Result<String, String> {
+) -> Result<String, TemplateError> {
     let servers = named(origin, servers)?;
     let contact = match contact.split_once('@') {
         // Dots before the @ belong to the first label (RFC 1035 §8).
@@ -151,16 +162,18 @@ pub(super) fn content(
 }
 
 /// A name that a user wrote. A single label is in the zone.
-fn name(text: &str, zone: &Name) -> Result<Name, String> {
+fn name(text: &str, zone: &Name) -> Result<Name, TemplateError> {
     if text.parse::<IpAddr>().is_ok() {
-        return Err(format!(
-            "a name belongs here, not the address {text}; the name gets it with `grapevine record add`"
-        ));
+        return Err(TemplateError::Address(text.to_owned()));
     }
     let parent = if text.contains('.') { Name::root() } else { zone.clone() };
     Name::parse(text.as_bytes(), Some(&parent)).map_err(|error| {
-        let advice = (!parent.is_root()).then(|| format!("; choose one outside of {zone} for --ns and --contact"));
-        format!("{text} cannot be a name in the new zone: {error}{}", advice.unwrap_or_default())
+        let advice = if parent.is_root() {
+            String::new()
+        } else {
+            format!("; choose one outside of {zone} for --ns and --contact")
+        };
+        TemplateError::InvalidName { text: text.to_owned(), reason: format!("{error}{advice}") }
     })
 }
 

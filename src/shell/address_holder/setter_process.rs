@@ -79,8 +79,7 @@ impl AddressPermission {
             AddressPermission::Missing if !orders.hold.is_empty() => return Err(OrderError::NoPermission),
             _ => return Ok(()),
         };
-        let line = serde_json::to_string(orders)?;
-        if let Err(error) = writeln!(setter.socket, "{line}") {
+        if let Err(error) = setter.order(orders) {
             let is_root = rustix::process::geteuid().is_root();
             *self = if is_root { AddressPermission::OnDemand } else { AddressPermission::Missing };
             return Err(OrderError::Ended(error));
@@ -91,11 +90,7 @@ impl AddressPermission {
     /// The next change in the results of the orders, if the process has reported one.
     pub(super) fn outcome(&mut self) -> Option<OrderOutcome> {
         let AddressPermission::Given(setter) = self else { return None };
-        setter.socket.set_nonblocking(true).ok()?;
-        let read = setter.outcomes.read_line(&mut setter.line);
-        setter.socket.set_nonblocking(false).ok()?;
-        read.ok().filter(|length| *length > 0)?;
-        serde_json::from_str(&std::mem::take(&mut setter.line)).ok()
+        setter.outcome()
     }
 }
 
@@ -122,6 +117,23 @@ impl AddressSetter {
         socket.set_write_timeout(Some(WRITE_TIME))?;
         let outcomes = socket.try_clone()?;
         Ok(AddressSetter { socket, outcomes: BufReader::new(outcomes), line: String::new(), child })
+    }
+
+    /// Passes on what the node holds now. Fails if the process has ended.
+    pub(super) fn order(&mut self, orders: &Orders) -> io::Result<()> {
+        let line = serde_json::to_string(orders).map_err(io::Error::other)?;
+        writeln!(self.socket, "{line}")
+    }
+
+    /// The results of the orders, if they have changed.
+    pub(super) fn outcome(&mut self) -> Option<OrderOutcome> {
+        self.socket.set_nonblocking(true).ok()?;
+        let read = self.outcomes.read_line(&mut self.line);
+        self.socket.set_nonblocking(false).ok()?;
+        read.ok().filter(|length| *length > 0)?;
+        let outcome = serde_json::from_str(&self.line).ok();
+        self.line.clear();
+        outcome
     }
 }
 

@@ -8,7 +8,7 @@ use crate::cli::{
 };
 use crate::cluster::{STATUS, ZONES};
 use crate::features::zones::declare::{DECLARE_ZONE, DeclareRequest};
-use crate::features::zones::template::{address_of, check_origin, content, is_usual, named};
+use crate::features::zones::template::{TemplateError, address_of, check_origin, content, is_usual, named};
 use crate::node::WaitFor;
 
 /// How long to wait until all members have the zone.
@@ -36,7 +36,7 @@ pub(crate) struct ZoneCreateArgs {
 
 pub(crate) fn run(args: &ZoneCreateArgs) -> Result<Exit, CommandFailure> {
     let (client, zone, origin) = (args.control.client()?, &*args.origin, &args.origin.without_view());
-    let usage = |error: String| CommandFailure::say(Exit::Usage, error);
+    let usage = |error: TemplateError| CommandFailure::say(Exit::Usage, error.to_string());
     check_origin(origin).map_err(usage)?;
     if let Some(known) = ask(client.send(ZONES))?.iter().map(|it| &it.origin).find(|it| [origin, zone].contains(it)) {
         let message = match zone.view().filter(|_| known == origin) {
