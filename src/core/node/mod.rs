@@ -11,7 +11,7 @@
 //! They share the members, the zones and the list of effects (`state`).
 //!
 //! Where to change what:
-//! - The stages of an edit: `edits`; of an atomic change set, `edits::together`.
+//! - The stages of an edit: `edits`; of an atomic change set, `edits::transaction`.
 //! - Who sends edits to whom, and when: `sync::push` and `sync::pull`. The messages are in `wire`.
 //! - Which members count as serving a version: `sync::peers` and `sync::census`. The digest is built in `snapshot`.
 //! - When a node starts a cluster from its files: `bootstrap`.

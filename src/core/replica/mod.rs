@@ -48,7 +48,6 @@ mod persist;
 mod placeholder;
 mod points;
 mod projection;
-mod quarantine;
 mod record_history;
 #[expect(clippy::module_inception, reason = "the module's one concept has its name")]
 mod replica;

@@ -6,7 +6,6 @@ use std::sync::{Arc, LazyLock};
 use super::history::{DEFAULT_ENTRY_BYTES, SnapshotChange};
 use super::log::Log;
 use super::points::{Points, VersionHash};
-use super::quarantine::Quarantine;
 use super::scratch::try_batch;
 use super::state::{ApplyError, ZoneState};
 use super::{Authorship, Batch, Cause, ClientRequest, Digest, Dot, SavedZone, StateChunks, VersionVector, Write};
@@ -14,6 +13,8 @@ use crate::zone::{DeltaRecorder, Name, RecordKey, Zone, served_serial};
 
 /// The most batches that wait for others. Further ones are dropped, and fetched again later.
 const MAX_PENDING: usize = 1024;
+/// The most refused batches that are remembered. One blocks all later ones by its author, so there are few unless a node is faulty.
+const MAX_QUARANTINED: usize = 256;
 /// The number of journal entries after which the whole state is written, so that a start replays few.
 const CHECKPOINT_BATCHES: u64 = 2048;
 /// The bytes of journal entries after which it is written too, so that large edits do not fill the disk.
@@ -57,7 +58,9 @@ pub struct ZoneReplica {
     checkpointed: u64,
     /// The bytes of the journal entries since then.
     journaled: usize,
-    quarantine: Quarantine,
+    /// The batches that cannot be decoded, break a limit of DNS, have the number of another batch, or cause a panic. Later ones wait
+    /// for them, so the zone is out of date here until a member sends its whole state.
+    quarantine: BTreeSet<Dot>,
     points: Points,
     hidden: bool,
     /// Changes of the snapshot that are not in the history yet.
@@ -81,7 +84,7 @@ impl ZoneReplica {
             next_position: 0,
             checkpointed: 0,
             journaled: 0,
-            quarantine: Quarantine::default(),
+            quarantine: BTreeSet::new(),
             points: Points::default(),
             hidden,
             steps: Vec::new(),
@@ -271,7 +274,7 @@ impl ZoneReplica {
              now on; other nodes are not affected",
             dot.seq, dot.actor
         );
-        self.quarantine.put(dot, reason).then_some(told)
+        (self.quarantine.len() < MAX_QUARANTINED && self.quarantine.insert(dot)).then_some(told)
     }
 
     /// The number of such batches.
@@ -487,7 +490,7 @@ impl ZoneReplica {
     /// Makes the present state the snapshot. Returns the serial if it is known to have another content elsewhere.
     fn publish(&mut self) -> Option<u64> {
         self.snapshot = self.state.snapshot(self.last_edit);
-        self.quarantine.remove_arrived(self.state.version());
+        self.quarantine.retain(|dot| !self.state.version().contains(*dot));
         self.note_own_point()
     }
 

@@ -21,11 +21,6 @@ pub enum NotifyMode {
     No,
 }
 
-impl NotifyMode {
-    /// Every mode.
-    pub const ALL: [NotifyMode; 3] = [NotifyMode::Yes, NotifyMode::Explicit, NotifyMode::No];
-}
-
 impl fmt::Display for NotifyMode {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
