@@ -11,6 +11,24 @@ use crate::support::network::{Net, address};
 use crate::support::stock::StockProgram;
 
 #[test]
+fn unquoted_names_in_yaml_are_not_imported_with_another_spelling() {
+    let scene = Scene::new();
+    let (outside, node) = (outsider(&scene), scene.serving_node("ns1"));
+    let file = scene.path("AdGuardHome.yaml");
+    let config = format!(
+        "dns:\n  upstream_dns: ['{}']\nfiltering:\n  rewrites_enabled: on\n  rewrites:\n  \
+         - {{domain: no, answer: 192.0.2.10}}\n  - {{domain: 007, answer: 192.0.2.7, enabled: yes}}\n  \
+         - {{domain: 1.10, answer: 192.0.2.42}}\n  - {{domain: unused.lan, answer: 192.0.2.11, enabled: off}}\nschema_version: 29\n",
+        outside.dns
+    );
+    fs::write(&file, config).expect("the directory is ours");
+    let report = node.told(&["import", text(&file)]);
+    let ask = |name: &str| dig(node.dns, &["+rec", "+short", name]);
+    let answers = ["no.", "007.", "1.1.", "unused.lan."].map(ask);
+    assert_eq!(answers, ["192.0.2.10\n", "192.0.2.7\n", "", ""], "{report}");
+}
+
+#[test]
 fn a_configuration_of_adguard_home_moves_here_in_one_change_and_goes_again() {
     let scene = Scene::new();
     let outside = outsider(&scene);

@@ -15,7 +15,7 @@ use serde_json::Value;
 use super::error::ImportError;
 use super::imported::Imported;
 use super::includes::Includes;
-use super::option_tree::OptionTree;
+use super::option_tree::{OptionTree, boolean};
 use super::rules::{Rank, Scope};
 
 /// Names that AdGuard Home refuses by default. They matter only in the class CHAOS.
@@ -23,7 +23,10 @@ const OWN_HOSTS: [&str; 3] = ["version.bind", "id.server", "hostname.bind"];
 const DEFAULT_LOG_AGE: Duration = Duration::from_hours(90 * 24);
 
 pub(super) fn read(text: &str, includes: &mut Includes) -> Result<Imported, ImportError> {
-    let root: Value = serde_saphyr::from_str(text).map_err(|error| ImportError::NotYaml(Box::new(error)))?;
+    // Unquoted names such as `no` and `007` stay strings. Options read them as booleans and numbers where they need those.
+    let yaml = serde_saphyr::options! { strict_booleans: true, leading_zero_numbers_as_strings: true };
+    let root: Value =
+        serde_saphyr::from_str_with_options(text, yaml).map_err(|error| ImportError::NotYaml(Box::new(error)))?;
     if !root["dns"].is_object() && root["schema_version"].is_null() {
         return Err(ImportError::NotAdGuard);
     }
@@ -154,7 +157,7 @@ fn filtering(tree: &mut OptionTree, imported: &mut Imported) {
             let (title, source) =
                 (filter["name"].as_str().unwrap_or("list"), filter["url"].as_str().unwrap_or_default());
             imported.report.begin(path, None, source);
-            if filter["enabled"] != true {
+            if boolean(&filter["enabled"]) != Some(true) {
                 imported.report.note("the list is disabled there; `grapevine blocklist add NAME URL` adds it");
                 continue;
             }

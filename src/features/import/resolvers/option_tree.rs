@@ -52,11 +52,7 @@ impl OptionTree {
     }
 
     pub(super) fn switch(&mut self, path: &str, report: &mut Report) -> Option<bool> {
-        self.typed(path, report, "true or false", |it| match scalar(it)?.to_ascii_lowercase().as_str() {
-            "true" | "yes" => Some(true),
-            "false" | "no" => Some(false),
-            _ => None,
-        })
+        self.typed(path, report, "true or false", boolean)
     }
 
     pub(super) fn number(&mut self, path: &str, report: &mut Report) -> Option<u32> {
@@ -95,9 +91,10 @@ impl OptionTree {
                 table,
                 &path,
                 match scalar(&value).as_deref() {
-                    _ if is_empty => "no",
-                    Some("" | "0" | "false") => "no",
-                    None | Some("true") => "yes",
+                    _ if is_empty || boolean(&value) == Some(false) => "no",
+                    _ if boolean(&value) == Some(true) => "yes",
+                    Some("" | "0") => "no",
+                    None => "yes",
                     Some(other) => other,
                 },
             );
@@ -111,6 +108,15 @@ impl OptionTree {
             report.note(format!("its value must be {wanted}"));
         }
         read
+    }
+}
+
+/// A boolean in any spelling of YAML 1.1.
+pub(super) fn boolean(value: &Value) -> Option<bool> {
+    match scalar(value)?.to_ascii_lowercase().as_str() {
+        "true" | "yes" | "y" | "on" => Some(true),
+        "false" | "no" | "n" | "off" => Some(false),
+        _ => None,
     }
 }
 

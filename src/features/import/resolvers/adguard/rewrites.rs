@@ -1,13 +1,16 @@
 //! AdGuard Home's DNS rewrites. They come before all rules, as local names do.
 
 use crate::features::import::resolvers::imported::{Imported, address_data, wildcards_above};
-use crate::features::import::resolvers::option_tree::OptionTree;
+use crate::features::import::resolvers::option_tree::{OptionTree, boolean};
 
 pub(super) fn import(tree: &mut OptionTree, imported: &mut Imported) {
     let is_on = tree.switch("filtering.rewrites_enabled", &mut imported.report) != Some(false);
     let entries = tree.items("filtering.rewrites", &mut imported.report);
     let mut entries = Vec::from_iter(entries.iter().map(|it| {
-        (["domain", "answer"].map(|key| it[key].as_str().unwrap_or_default().trim()), is_on && it["enabled"] != false)
+        (
+            ["domain", "answer"].map(|key| it[key].as_str().unwrap_or_default().trim()),
+            is_on && boolean(&it["enabled"]) != Some(false),
+        )
     }));
     // For one name, a CNAME beats an address, and here an address beats an exception.
     entries
