@@ -32,7 +32,7 @@ pub(crate) async fn search(State(shared): Ctx, caller: Caller, Query(query): Que
     for zone in caller.readable(&zones).filter(|zone| zones.state().allows(zone, ZoneOperation::PowerDns)) {
         let zone_name = zone.origin().to_string();
         let zone_id = id_of(&zone_name);
-        if wants("zone") && matches(&wanted, &zone_name) {
+        if wants("zone") && found.len() < max && matches(&wanted, &zone_name) {
             found.push(json!({ "object_type": "zone", "name": zone_name, "zone_id": zone_id }));
         }
         let comments = if wants("comment") { Comments::read(&zones, zone.origin()) } else { Comments::default() };
@@ -53,15 +53,15 @@ pub(crate) async fn search(State(shared): Ctx, caller: Caller, Query(query): Que
             let name = node.name().to_string();
             for rrset in node.rrsets().filter(|rrset| rrset.rtype != RecordType::SOA) {
                 for rdata in rrset.rdatas().filter(|rdata| is_shown(zone, node.owner(), rrset.rtype, rdata)) {
+                    if found.len() >= max {
+                        return Json(found);
+                    }
                     let content = content_text(rrset.rtype, rdata);
                     if matches(&wanted, &name) || matches(&wanted, &content) {
                         found.push(json!({
                             "object_type": "record", "name": name, "type": rrset.rtype.to_string(), "content": content,
                             "ttl": rrset.ttl, "disabled": false, "zone": zone_name, "zone_id": zone_id,
                         }));
-                    }
-                    if found.len() >= max {
-                        return Json(found);
                     }
                 }
             }

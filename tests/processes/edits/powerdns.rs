@@ -97,6 +97,19 @@ fn http_cluster(count: usize) -> Cluster {
 }
 
 #[test]
+fn a_search_returns_at_most_max_results_of_any_kind() {
+    let cluster = http_cluster(1);
+    let tool = Tool::new(&[&cluster.nodes[0]]);
+    cluster.nodes[0].told(&["zone", "create", ZONE_ID, "--ns", "ns.example."]);
+    for kind in ["zone", "record", "all"] {
+        let path = format!("/api/v1/servers/localhost/search-data?q=*&object_type={kind}&max=1");
+        let (_, body) = curl(&tool.urls[0], &path, &["-H", &tool.key]);
+        let found: Vec<Value> = serde_json::from_str(&body).expect("a list");
+        assert_eq!(found.len(), 1, "{kind}: {body}");
+    }
+}
+
+#[test]
 fn tools_see_that_a_zone_is_signed_and_its_public_keys() {
     let cluster = http_cluster(2);
     let nodes: Vec<&Node> = cluster.nodes.iter().collect();
