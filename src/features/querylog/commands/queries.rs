@@ -142,8 +142,7 @@ pub(crate) fn run(args: &QueriesArgs) -> Result<Exit, CommandFailure> {
         sleep(FOLLOW_EVERY);
         let earlier = report;
         report = args.newest(&client, Some(&earlier.newest))?;
-        let has_news = |node: &&KeptOnNode| !earlier.nodes.iter().any(|it| has_same_problems(it, node));
-        report.nodes.iter().filter(has_news).flat_map(traffic::problems).for_each(|problem| warn(&problem));
+        report.nodes.iter().flat_map(|node| new_problems(node, &earlier.nodes)).for_each(|problem| warn(&problem));
         if report.older.is_some() {
             warn("queries arrive too fast, and some are not shown; filter by name or client");
         }
@@ -153,10 +152,15 @@ pub(crate) fn run(args: &QueriesArgs) -> Result<Exit, CommandFailure> {
     Ok(Exit::Ok)
 }
 
-/// Whether two reports of a node agree, except in details that change with each poll, such as the end of a gap.
-fn has_same_problems(one: &KeptOnNode, other: &KeptOnNode) -> bool {
-    let last_gap = |node: &KeptOnNode| node.missing.last().map(|gap| gap.from_ms);
-    one.node == other.node && one.problem.is_some() == other.problem.is_some() && last_gap(one) == last_gap(other)
+/// The problems of a node that the last poll did not report. Numbers, such as the end of a gap, can change with each poll.
+fn new_problems(node: &KeptOnNode, earlier: &[KeptOnNode]) -> Vec<String> {
+    let mut node = node.clone();
+    if let Some(known) = earlier.iter().find(|known| known.node == node.node) {
+        let words = |problem: &str| problem.replace(char::is_numeric, "");
+        node.problem.take_if(|problem| known.problem.as_deref().map(words) == Some(words(problem)));
+        node.missing.retain(|gap| known.missing.iter().all(|old| old.from_ms != gap.from_ms));
+    }
+    traffic::problems(&node).collect()
 }
 
 /// The client as users know it.
@@ -275,6 +279,27 @@ fn readable(name: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::features::querylog::handlers::MissingQueries;
+
+    #[test]
+    fn following_reports_each_problem_and_gap_once() {
+        let node = |problem: &str, gaps: &[(u64, &str)]| {
+            let gap = |&(from_ms, reason): &(u64, &str)| MissingQueries {
+                from_ms,
+                reason: reason.into(),
+                ..Default::default()
+            };
+            let missing = gaps.iter().map(gap).collect();
+            KeptOnNode { node: "ns1".into(), since_ms: None, problem: Some(problem.into()), missing }
+        };
+        let earlier = [node("its clock is 9 s ahead", &[(1000, "old")])];
+        assert_eq!(new_problems(&node("its clock is 10 s ahead", &[(1000, "old")]), &earlier), [""; 0]);
+        let news = new_problems(&node("it is down", &[(1000, "old"), (2000, "new")]), &earlier);
+        assert!(
+            matches!(&news[..], [problem, gap] if problem == "ns1: it is down" && gap.ends_with(": new")),
+            "{news:?}"
+        );
+    }
 
     fn line(name: &str, from: &str, source: &str) -> QueryLine {
         QueryLine {
