@@ -95,7 +95,13 @@ impl fmt::Display for CommandFailure {
 
 impl From<ClientError> for CommandFailure {
     fn from(error: ClientError) -> CommandFailure {
-        let exit = if matches!(error, ClientError::Refused { .. }) { Exit::Refused } else { Exit::Unreachable };
+        let exit = match &error {
+            ClientError::Absent { .. }
+            | ClientError::Closed { .. }
+            | ClientError::Unreachable { .. }
+            | ClientError::Broken { .. } => Exit::Unreachable,
+            ClientError::Refused { .. } => Exit::Refused,
+        };
         CommandFailure::new(exit, error)
     }
 }

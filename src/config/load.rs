@@ -316,6 +316,7 @@ fn read(layers: &mut Layers<'_>) -> Config {
     let (named_upstreams, resolver_access) = (UpstreamLists::read(layers), ResolverAccess::read(layers, &dns));
     let allow_resolve = resolver_access.networks();
     let (resolver, trust_anchor) = read_resolver(layers, &dns, &named_upstreams, allow_resolve.clone(), &data);
+    // Settings are listed in the order in which they are read here.
     Config {
         policies: layers.list(RESOLVER_POLICIES, vec![POLICY_ZONE.parse().expect("a name")]),
         blocked: layers.one(RESOLVER_BLOCKED, BlockedReply::NoName),

@@ -22,9 +22,9 @@ fn chain(message: &Message<'_, '_>, zone: &Zone) -> Chain {
     }
 }
 
-/// Proves that the name has no records of this type. With `encloser`, its closest existing ancestor, the name does not exist, and
-/// the wildcard there is missing or lacks the type.
-pub(super) fn of_data<'z>(
+/// Proves NODATA, NXDOMAIN or a missing DS. With `encloser`, its closest existing ancestor, the name does not exist, and the
+/// wildcard there is missing or lacks the type.
+pub(super) fn of_name_or_type<'z>(
     message: &mut Message<'z, '_>,
     zone: &'z Zone,
     name: &[u8],

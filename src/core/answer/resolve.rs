@@ -562,7 +562,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
             Ending::Referral { zone, node, cut } => self.refer(zone, node, &name.lower()[cut..])?,
             Ending::Denial { zone, encloser } => {
                 self.deny(zone)?;
-                denial::of_data(self.message, zone, name.lower(), encloser)?;
+                denial::of_name_or_type(self.message, zone, name.lower(), encloser)?;
             }
         }
         self.prove_wildcards()?;
@@ -605,7 +605,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
                 }
                 // An unsigned DS proves nothing (RFC 4035 §3.1.4 is about signed zones).
                 Some(_) => {}
-                None => denial::of_data(self.message, zone, cut, None)?,
+                None => denial::of_name_or_type(self.message, zone, cut, None)?,
             }
         }
         Ok(())

@@ -51,7 +51,8 @@ pub(super) fn hashed_owner(hash: u8, label: &str, origin: &Name) -> Option<Name>
 pub(super) fn hashed_texts<'z>(zone: &'z Zone, label: &str, origin: &Name) -> impl Iterator<Item = &'z [u8]> {
     // Without the common parent, none of the owners exists.
     let has_any = special_owner(label, origin).is_some_and(|parent| zone.get(parent.as_wire()).is_some());
-    (0..=u8::MAX).take_while(move |_| has_any).flat_map(move |hash| texts_at(zone, hashed_owner(hash, label, origin)))
+    let hashes = has_any.then_some(0..=u8::MAX).into_iter().flatten();
+    hashes.flat_map(move |hash| texts_at(zone, hashed_owner(hash, label, origin)))
 }
 
 /// The TXT records of a name.

@@ -70,6 +70,7 @@ impl RecordDraft {
 
     /// Removes the rules for a name in all schedules. Returns whether there were any.
     pub(super) fn clear_timed(&mut self, name: &Name, timed: &Name) -> bool {
+        // The first call indexes the stored rules.
         if !std::mem::replace(&mut self.has_stored_timed, true)
             && let Some(zone) = self.base.clone().filter(|zone| zone.get(timed.as_wire()).is_some())
         {

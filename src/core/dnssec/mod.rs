@@ -21,7 +21,6 @@ mod merge;
 #[cfg(test)]
 mod merge_tests;
 mod parent;
-
 mod period;
 mod plan;
 mod providers;

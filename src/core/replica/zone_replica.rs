@@ -5,8 +5,8 @@ use std::sync::{Arc, LazyLock};
 
 use super::history::{DEFAULT_ENTRY_BYTES, SnapshotChange};
 use super::log::Log;
+use super::panic_guard::try_batch;
 use super::points::{Points, VersionHash};
-use super::scratch::try_batch;
 use super::state::{ApplyError, ZoneState};
 use super::{Authorship, Batch, Cause, ClientRequest, Digest, Dot, SavedZone, StateChunks, VersionVector, Write};
 use crate::zone::{DeltaRecorder, Name, RecordKey, Zone, served_serial};

@@ -163,7 +163,7 @@ pub fn shape(rtype: RecordType) -> &'static [Field] {
     }
 }
 
-/// Whether names in rdata of this type may be compressed in messages (RFC 3597 §4).
+/// Whether names in rdata of this type may be compressed in messages (RFC 3597 §4). The signed form depends on this set too.
 pub fn is_compressible(rtype: RecordType) -> bool {
     use RecordType as T;
     matches!(rtype, T::NS | T::MD | T::MF | T::CNAME | T::SOA | T::MB | T::MG | T::MR | T::PTR | T::MINFO | T::MX)

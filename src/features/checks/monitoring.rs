@@ -46,7 +46,7 @@ impl ChecksFeature {
     /// Warnings about the checks and addresses that an edit has added, and that are not probed.
     pub(crate) fn unprobed(&self, zone: &Zone, added: &[Record]) -> Vec<String> {
         let types = [RecordType::A, RecordType::AAAA, RecordType::ALIAS, RecordType::CHECK];
-        let added = added.iter().filter(|record| types.contains(&record.rtype));
+        let added = added.iter().filter(|record| zone.has_checks() && types.contains(&record.rtype));
         let names: BTreeSet<&Name> = added.map(|record| &record.owner).collect();
         let checks = self.reports_in(zone, zone.checked_names().filter(|name| names.contains(name)), &BTreeSet::new());
         checks.iter().filter_map(CheckReport::unlisted_warning).take(MAX_NOTICES).collect()

@@ -20,7 +20,12 @@ impl Feature for ExplainFeature {
     fn commands() -> Vec<CommandSpec> {
         vec![
             CommandSpec::args("ask", commands::run).group(HelpGroup::Monitoring),
-            CommandSpec::args("explain", commands::explain).about("Explains a response: the zone, wildcard or delegation, the authors of the records, and whether they were cached").group(HelpGroup::Monitoring),
+            CommandSpec::args("explain", commands::explain)
+                .about(
+                    "Explains a response: the zone, wildcard or delegation, the authors of the records, and whether \
+                     they were cached",
+                )
+                .group(HelpGroup::Monitoring),
         ]
     }
 

@@ -40,6 +40,9 @@ pub(crate) async fn config() -> Json<Value> {
 }
 
 pub(crate) async fn statistics(State(shared): Ctx) -> Json<Value> {
-    let item = |(name, _, value): (&str, &str, u64)| json!({ "name": name.replace('_', "-"), "type": "StatisticItem", "value": value.to_string() });
+    let item = |(name, _, value): (&str, &str, u64)| {
+        let name = name.replace('_', "-");
+        json!({ "name": name, "type": "StatisticItem", "value": value.to_string() })
+    };
     Json(shared.metrics.read().into_iter().map(item).collect())
 }

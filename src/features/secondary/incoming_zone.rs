@@ -121,7 +121,7 @@ impl<'z> IncomingZone<'z> {
         }
     }
 
-    /// The transferred version. `None` if there is nothing newer.
+    /// The version in a complete transfer. `None` if there is nothing newer.
     pub(super) fn finish(self) -> Result<Option<Received>, IncomingError> {
         let Some(content) = self.content.filter(|_| self.stage != Stage::Unchanged) else { return Ok(None) };
         if !content.rrsets.contains_key(&(self.origin, RecordType::NS)) {
@@ -177,8 +177,14 @@ impl<'z> IncomingZone<'z> {
                 content.add(record);
                 self.stage = Stage::Whole;
             }
-            (Stage::Added(_), None) => _ = content.add(record),
-            (Stage::Removed, None) => content.remove(record.key()).then_some(()).ok_or(IncomingError::Unfit)?,
+            (Stage::Added(_), None) => {
+                content.add(record);
+            }
+            (Stage::Removed, None) => {
+                if !content.remove(record.key()) {
+                    return Err(IncomingError::Unfit);
+                }
+            }
             (Stage::Begin | Stage::End | Stage::Unchanged, _) => {}
         }
         Ok(())

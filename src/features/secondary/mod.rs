@@ -24,6 +24,5 @@ pub use adoption::Adopted;
 pub(crate) use catalog_request::KEEP_CATALOG;
 pub(crate) use handlers::{MIRROR, follow_command};
 pub use handlers::{MirrorReport, MirrorRequest};
-
 pub(crate) use properties::removed_properties;
 pub(crate) use state::{NotifiedZones, SecondaryFeature};

@@ -75,13 +75,14 @@ impl Sockets {
         Sockets { datagrams, tunnel, peers }
     }
 
-    /// Executes an effect that sends a datagram. The only other effect of membership reports a malformed one.
+    /// Executes an effect that concerns datagrams. Membership has no others.
     pub(super) fn send(&self, effect: Effect) {
         match effect {
             Effect::SendDatagram { to, payload } => self.datagrams.send(to, &payload),
             Effect::SendByStream { to, payload } => self.tunnel.send(to, payload),
             Effect::Multicast => self.datagrams.binding.multicast.notify_one(),
-            _ => self.datagrams.metrics.gossip_malformed.inc(),
+            Effect::Malformed => self.datagrams.metrics.gossip_malformed.inc(),
+            _ => {}
         }
     }
 }

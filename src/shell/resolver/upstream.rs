@@ -20,7 +20,7 @@ use super::settings::{UpstreamAddress, UpstreamOrder, UpstreamProtocol};
 use super::transport::{SharedByUpstreams, UpstreamTransport};
 use super::upstream_query::UpstreamQuery;
 use super::upstream_reply::UpstreamReply;
-use super::validator::Validator;
+use super::validator::{Validator, Validity};
 use crate::encryption::without_secrets;
 use crate::host::{unix_time, wall_ms};
 use crate::metrics::{Metrics, UpstreamTime};
@@ -221,12 +221,15 @@ impl Upstream {
         if Addresses::read(&message, &query.name).is_none() && !message_records::is_complete(&message) {
             return Err(Fault::Malformed);
         }
-        let validated = match validator {
-            None => Ok(message.header().ad() && self.address.is_trusted()),
+        let (is_authentic, invalid) = match validator {
+            None => (message.header().ad() && self.address.is_trusted(), None),
             // A future of some kilobytes, which most answers do not need.
-            Some(validator) => Box::pin(validator.check(&message)).await,
+            Some(validator) => match Box::pin(validator.check(&message)).await {
+                Validity::Secure => (true, None),
+                Validity::Insecure => (false, None),
+                Validity::Bogus(reason) => (false, Some(reason)),
+            },
         };
-        let (is_authentic, invalid) = (validated == Ok(true), validated.err());
         Ok(UpstreamReply { message, is_authentic, invalid, upstream: Arc::clone(&self.shown) })
     }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use bytes::Bytes;
-use domain::base::iana::{Class, Rtype};
+use domain::base::iana::{Class, ExtendedErrorCode, Rtype};
 use domain::base::name::ToName;
 use domain::base::{Message, Name, Serial, Ttl};
 use domain::dnssec::validator::anchor::TrustAnchors;
@@ -25,6 +25,17 @@ use crate::host::unix_time;
 
 /// The number of zones whose keys each upstream's validator keeps.
 const MAX_ZONES: u64 = 10_000;
+
+/// The result of a validation.
+#[derive(Debug)]
+pub(super) enum Validity {
+    /// Every signature up to a trusted key is valid.
+    Secure,
+    /// The answer is from a zone that is not signed.
+    Insecure,
+    /// The answer is forged, expired, or from a broken zone.
+    Bogus(Reason),
+}
 
 /// How long the answer about a zone's keys may take, if only the reason for a failure depends on it.
 const KEYS_TIME: Duration = Duration::from_secs(1);
@@ -54,23 +65,26 @@ impl Validator {
         Validator { anchors: anchors.clone(), upstream, context, second_opinion: Mutex::default() }
     }
 
-    /// Validates an answer that has all DNSSEC records. Returns whether it is secure, and not from an unsigned zone. Fails if it is
-    /// bogus: forged, expired, or from a broken zone.
-    pub(super) async fn check(&self, message: &Message<Bytes>) -> Result<bool, Reason> {
+    /// Validates an answer that has all DNSSEC records.
+    pub(super) async fn check(&self, message: &Message<Bytes>) -> Validity {
         if !message_records::is_answer(message.header().rcode()) {
-            return Ok(false);
+            return Validity::Insecure;
         }
-        if let Some(is_secure) = validate(&self.context.load_full(), message).await {
-            return Ok(is_secure);
+        let first = validate(&self.context.load_full(), message).await;
+        if !matches!(first, Validity::Bogus(_)) {
+            return first;
         }
         if !self.may_revalidate() {
-            return Err(bogus::reason(message, now_s()).0);
+            return Validity::Bogus(bogus::reason(message, now_s()).0);
         }
         let new = Arc::new(new_context(&self.anchors, &self.upstream));
-        let Some(is_secure) = validate(&new, message).await else { return Err(self.reason(message).await) };
-        tracing::debug!("an earlier validation was wrong, probably because of the clock");
-        self.context.store(new);
-        Ok(is_secure)
+        let second = validate(&new, message).await;
+        if !matches!(second, Validity::Bogus(_)) {
+            tracing::debug!("an earlier validation was wrong, probably because of the clock");
+            self.context.store(new);
+            return second;
+        }
+        Validity::Bogus(self.reason(message).await)
     }
 
     /// Why an answer is invalid. Also looks at the keys of its zone, whose signatures can have expired alone.
@@ -78,7 +92,7 @@ impl Validator {
         let now = now_s();
         let (reason, signer) = bogus::reason(message, now);
         let Some(signer) = signer.filter(|_| !bogus::is_about_time(&reason)) else { return reason };
-        let (name, rtype) = (signer.as_slice().into(), Rtype::DNSKEY.to_int());
+        let (name, rtype) = (signer.as_slice().into(), bogus::KEYS.to_int());
         let query = UpstreamQuery { name, rtype, checking_disabled: true, is_recursive: true };
         let keys = timeout(KEYS_TIME, self.upstream.ask(&query)).await;
         let of_keys = keys.ok().and_then(Result::ok).map(|keys| bogus::reason(&keys, now).0);
@@ -109,16 +123,15 @@ fn new_context(anchors: &Anchors, upstream: &UpstreamTransport) -> ValidationCon
     ValidationContext::with_config(anchors, upstream.clone(), config)
 }
 
-/// `true` if every signature up to a trusted key is valid, `false` for an unsigned zone, and `None` if the answer is bogus.
-async fn validate(context: &ValidationContext<UpstreamTransport>, message: &Message<Bytes>) -> Option<bool> {
+async fn validate(context: &ValidationContext<UpstreamTransport>, message: &Message<Bytes>) -> Validity {
     let mut message = with_soa(message).unwrap_or_else(|| message.clone());
     match context.validate_msg::<Bytes, Vec<u8>>(&mut message).await {
-        Ok((ValidationState::Secure, _)) => Some(true),
-        Ok((ValidationState::Insecure, _)) => Some(false),
-        Ok(_) => None,
+        Ok((ValidationState::Secure, _)) => Validity::Secure,
+        Ok((ValidationState::Insecure, _)) => Validity::Insecure,
+        Ok(_) => Validity::Bogus(ExtendedErrorCode::DNSSEC_BOGUS.into()),
         Err(error) => {
             tracing::debug!(%error, "an answer could not be validated");
-            None
+            Validity::Bogus(ExtendedErrorCode::DNSSEC_INDETERMINATE.into())
         }
     }
 }

@@ -45,6 +45,7 @@ fn angle(reader: &mut RdataReader<'_, '_>, most: i64, positive: u8, negative: u8
         let letter = *text.first().filter(|_| text.len() == 1)?;
         (letter == positive || letter == negative).then_some(if letter == positive { 1 } else { -1 })
     };
+    // It stays below 181 degrees, so the result fits 32 bits.
     let mut total = 0;
     for (unit, limit, decimals) in [(3_600_000, most, 0), (60_000, 59, 0), (1_000, 59, 3)] {
         if let Some(sign) = reader.peek().and_then(|token| hemisphere(token.text)).filter(|_| unit < 3_600_000) {

@@ -167,6 +167,7 @@ impl Edits {
             Command::Edit(edit) => sorted.add_edit(ticket, edit, QueuedMode::Unordered),
             Command::Amend(edit) => sorted.add_edit(ticket, edit, QueuedMode::Declaring),
             Command::Direct(direct) => {
+                // The zone counts as edited in this round even if the command is refused.
                 let group = sorted.edits.entry(zone).or_default();
                 group.extend(self.answer_without_edit(state, ticket, direct)?);
             }

@@ -105,7 +105,8 @@ impl RecordedChange {
         let is_in_note = |entry: &HistoryEntry| entry.is_configuration() || note.contains(&entry.zone.to_string());
         let is_private = self.entries.iter().any(is_in_note) || descriptions.len() > 1;
         let is_hidden = has_several_zones && is_private && !has_rows;
-        if is_hidden { ChangeKind::Undo.split_note(note).0 } else { note }.to_owned()
+        let shown = if is_hidden { ChangeKind::Undo.split_note(note).0 } else { note };
+        shown.to_owned()
     }
 
     /// Whether the change is the approved deletion of a zone's file.

@@ -1,4 +1,4 @@
-//! Contains panics: data that triggers a bug must neither damage a state nor stop the node.
+//! Catches panics: data that triggers a bug must neither damage a state nor stop the node.
 
 use super::Batch;
 use super::state::{ApplyError, ZoneState};
