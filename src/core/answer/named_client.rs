@@ -43,7 +43,7 @@ pub fn address_of(reverse: &Name) -> Option<IpAddr> {
         [ref bytes @ .., "in-addr", "arpa"] => {
             <[u8; 4]>::try_from(numbers(10, bytes)?).ok().map(|bytes| Ipv4Addr::from(bytes).into())
         }
-        [ref digits @ .., "ip6", "arpa"] => {
+        [ref digits @ .., "ip6", "arpa"] if digits.len() == 32 && digits.iter().all(|digit| digit.len() == 1) => {
             let bytes: Vec<u8> =
                 numbers(16, digits)?.as_chunks().0.iter().map(|[high, low]| (high << 4) | low).collect();
             <[u8; 16]>::try_from(bytes).ok().map(|bytes| Ipv6Addr::from(bytes).into())
@@ -59,6 +59,14 @@ mod tests {
     use super::*;
     use crate::master::ZoneFile;
     use crate::zone::ZoneSet;
+
+    #[test]
+    fn only_a_name_of_32_nibbles_is_that_of_an_ipv6_address() {
+        let address =
+            |first: &str| address_of(&format!("{first}{}ip6.arpa.", "0.".repeat(31)).parse().expect("a name"));
+        assert_eq!(address("1."), Some(Ipv6Addr::LOCALHOST.into()));
+        assert_eq!(["", "0.1.", "01.", "ff.", "+1."].map(address), [None; 5]);
+    }
 
     #[test]
     fn a_client_is_found_by_its_name_in_either_kind_of_zone() {
