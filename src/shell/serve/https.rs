@@ -94,6 +94,16 @@ pub(super) async fn serve(
     let _ = timeout(time_limit, connection).await;
 }
 
+/// Ends a request, also one that is dropped because the client has reset its stream.
+struct RunningRequest<'c>(&'c HttpsClient);
+
+impl Drop for RunningRequest<'_> {
+    fn drop(&mut self) {
+        *self.0.idle_since.lock() = Instant::now();
+        self.0.running.fetch_sub(1, Ordering::Relaxed);
+    }
+}
+
 impl HttpsClient {
     /// The moment at which the connection has been idle for too long.
     fn idle_until(&self) -> Instant {
@@ -106,6 +116,7 @@ impl HttpsClient {
 
     async fn handle(&self, request: Request<Incoming>) -> Response<Full<Bytes>> {
         self.running.fetch_add(1, Ordering::Relaxed);
+        let _running = RunningRequest(self);
         let response = match self.read(request).await {
             Ok(query) => {
                 // Not before, because a client can send a request as slowly as it likes.
@@ -115,8 +126,6 @@ impl HttpsClient {
             Err(status) => Err(status),
         };
         charge(REQUEST_COST).await;
-        *self.idle_since.lock() = Instant::now();
-        self.running.fetch_sub(1, Ordering::Relaxed);
         response.unwrap_or_else(|status| {
             let mut response = Response::new(Full::default());
             *response.status_mut() = status;

@@ -168,3 +168,34 @@ fn a_replaced_certificate_is_used_without_a_signal() {
 fn certificate(scene: &Scene) -> Vec<u8> {
     std::fs::read(scene.path("server.pem")).expect("it was made")
 }
+
+#[test]
+fn a_doh_connection_becomes_idle_after_its_client_has_cancelled_a_query() {
+    let scene = Scene::new();
+    certify(&scene);
+    let silent = std::net::UdpSocket::bind(free_address()).expect("a free address");
+    silent.set_nonblocking(true).expect("a socket");
+    let upstream = silent.local_addr().expect("an address").to_string();
+    let (node, _, https) = encrypted(&scene, scene.node("n1").flag("--upstream", upstream));
+    node.told(&["settings", "set", "dns.tcp.idle-timeout", "2s"]);
+    let mut openssl = Command::new("openssl");
+    openssl.args(["s_client", "-quiet", "-alpn", "h2", "-connect", &https.to_string()]);
+    let mut client =
+        openssl.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("openssl runs");
+    let mut input = client.stdin.take().expect("a pipe");
+
+    // RFC 9113 §4.1, and RFC 7541 Appendix A for the headers. The query is for www.foo.com.
+    let frame =
+        |kind, flags, stream, body: &[u8]| [&[0, 0, body.len() as u8, kind, flags, 0, 0, 0, stream], body].concat();
+    let path = b"/dns-query?dns=AAABAAABAAAAAAAAA3d3dwNmb28DY29tAAABAAE";
+    let headers = [&[0x82, 0x87, 0x04, path.len() as u8][..], path, b"\x01\x01x"].concat();
+    let (settings, request, reset) = (frame(4, 0, 0, &[]), frame(1, 5, 1, &headers), frame(3, 0, 1, &[0, 0, 0, 8]));
+    input.write_all(&[&b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"[..], &settings, &request].concat()).expect("openssl reads");
+    until("the query at the upstream", || {
+        let mut query = [0; 512];
+        silent.recv(&mut query).is_ok() && query.windows(3).any(|part| part.eq_ignore_ascii_case(b"foo"))
+    });
+    input.write_all(&reset).expect("openssl reads");
+    until("the end of the connection", || client.try_wait().expect("a process").is_some());
+    client.wait().expect("it has ended");
+}
