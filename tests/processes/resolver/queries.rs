@@ -69,9 +69,9 @@ fn what_clients_ask_of_any_node_is_found_on_all() {
     // A burst needs several pages.
     (0..3500).for_each(|index| drop(ask(one.dns, &format!("burst{index}.corp.example."), RecordType::A)));
     // Queries of different threads can swap places until the node has collected them.
-    let first = lines.next();
+    until("the burst in the log", || found(&one, &["burst", "--limit", "4000"]).len() == 3500);
     tv(&one, "last.corp.example");
-    let burst = first.into_iter().chain(lines.by_ref()).take_while(|line| !line.contains("last.corp.example"));
+    let burst = lines.by_ref().take_while(|line| !line.contains("last.corp.example"));
     assert_eq!(burst.filter(|line| line.contains("burst")).count(), 3500);
     // Both commands end when their reader has gone.
     let mut top = one.command(&["top", "--interval", "100ms"]).stdout(Stdio::piped()).spawn().expect("it starts");

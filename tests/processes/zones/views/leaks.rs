@@ -243,6 +243,8 @@ fn a_held_file_names_no_view_and_no_private_zone_to_anonymous_clients() {
     let (node, url) = with_view(&scene);
     command(&node, "zone add secret.test --view inside\nrecord add example.test own A 10.0.0.1 --view inside");
     until("the view's files", || ["secret.test", ORIGIN].iter().all(|it| node.file(&format!("inside/{it}")).exists()));
+    // Otherwise the overlay differs from its file once that is shared, which is a third hold.
+    until("the record in its file", || node.read_file("inside/example.test").contains("10.0.0.1"));
     node.save("secret.test", &node.read_file("inside/secret.test"));
     node.sed(ORIGIN, "$a $INCLUDE inside/example.test.zone");
     until("both holds", || node.status()["held"].as_array().is_some_and(|held| held.len() == 2));
