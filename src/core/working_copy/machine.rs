@@ -569,7 +569,9 @@ impl WorkingCopy {
 
     fn missing(&mut self, origin: &Name, now: Duration) -> Vec<FileEffect> {
         let is_served = self.served(origin).is_some();
-        if !self.file(origin).is_known() {
+        // A file from which the served zone was offered is missed like any other, also before it has a marker.
+        let file = self.file(origin);
+        if !(file.is_known() || is_served && file.was_the_zones()) {
             if is_served && self.held(origin).is_some_and(|hold| hold.cause == HoldReason::Unwritable) {
                 return vec![FileEffect::Outdated];
             }

@@ -245,6 +245,17 @@ fn a_zone_that_is_deleted_before_its_first_file_was_read_stays_deleted() {
 }
 
 #[test]
+fn a_file_that_is_removed_after_its_import_is_held_and_not_written_anew() {
+    let mut scene = Scene { copy: WorkingCopy::new("ns1", DirectoryKind::Edited, &[], &ZoneSet::default()) };
+    scene.copy.offer(&zone(1, &["www"]), None);
+    scene.publish(&zone(1, &["www"]));
+    scene.tell(FileEvent::Missing);
+    assert!(scene.copy.to_write(&origin()).is_none());
+    scene.copy.handle(&origin(), FileEvent::Missing, NOW + Duration::from_secs(1));
+    assert_eq!(scene.cause(), Some(&HoldReason::Missing));
+}
+
+#[test]
 fn a_file_that_is_removed_and_written_anew_while_a_new_node_starts_is_deployed() {
     let mut scene = Scene { copy: WorkingCopy::new("ns1", DirectoryKind::Edited, &[], &ZoneSet::default()) };
     scene.copy.offer(&zone(1, &["www"]), None);
