@@ -3,7 +3,6 @@
 
 use std::fs::{self, File};
 use std::io::{self, Read, Write};
-use std::os::unix::fs::{MetadataExt, fchown};
 use std::path::{Path, PathBuf};
 
 use rustix::fs::{CWD, OFlags, RenameFlags};
@@ -12,6 +11,7 @@ use rustix::io::Errno;
 use super::access::open_regular;
 use super::link::followed;
 use super::open_writer::has_writer;
+use super::permissions::copy_permissions;
 use super::short_name::beside;
 
 /// The longest addition to the name of a file that is written, besides the dot at its beginning.
@@ -56,7 +56,7 @@ pub(super) fn sync_directory(directory: &Path) -> io::Result<()> {
     File::open(directory)?.sync_all()
 }
 
-/// Replaces `old` by `new`, or creates the file if `old` is `None`, and keeps the mode and the owner. A link stays a
+/// Replaces `old` by `new`, or creates the file if `old` is `None`, and keeps its permissions. A link stays a
 /// link: its target is replaced. Returns false and changes nothing if the file does not contain `old`. So a save at the
 /// same moment always wins.
 ///
@@ -231,16 +231,7 @@ fn fill(temporary: &Path, path: &Path, bytes: &[u8], sync: bool) -> io::Result<(
         io::ErrorKind::AlreadyExists => fs::remove_file(temporary).and_then(|()| File::create_new(temporary)),
         _ => Err(error),
     })?;
-    if let Some(old) = path.symlink_metadata().ok().filter(fs::Metadata::is_file) {
-        let new = file.metadata()?;
-        if new.mode() != old.mode() {
-            file.set_permissions(old.permissions())?;
-        }
-        if (new.uid(), new.gid()) != (old.uid(), old.gid()) {
-            // Only root may change the owner. A file with another owner is better than one that is out of date.
-            let _ = fchown(&file, Some(old.uid()), Some(old.gid()));
-        }
-    }
+    copy_permissions(path, &file)?;
     file.write_all(bytes)?;
     if sync { file.sync_all() } else { Ok(()) }
 }
@@ -250,8 +241,9 @@ pub(super) fn copy_aside(path: &Path, text: &[u8], suffix: &str) -> io::Result<P
     let aside = free_name(path, suffix, text)?;
     if !aside.exists() {
         let mut file = File::create_new(&aside)?;
+        let written = copy_permissions(path, &file).and_then(|()| file.write_all(text));
         // A part of the text would pass for a copy.
-        file.write_all(text).and_then(|()| file.sync_all()).inspect_err(|_| drop(fs::remove_file(&aside)))?;
+        written.and_then(|()| file.sync_all()).inspect_err(|_| drop(fs::remove_file(&aside)))?;
         sync_directory_of(&aside)?;
     }
     Ok(aside)

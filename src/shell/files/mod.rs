@@ -40,6 +40,7 @@ mod naming;
 mod node_requests;
 mod open_writer;
 mod origin;
+mod permissions;
 mod racing_saves;
 mod read;
 mod reject;
