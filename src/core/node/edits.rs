@@ -14,6 +14,7 @@ mod queue;
 mod records;
 mod stage;
 mod transaction;
+mod waiter;
 mod whole;
 
 use std::collections::{BTreeMap, VecDeque};
@@ -22,6 +23,7 @@ use std::sync::Arc;
 use self::confirmation::Confirmations;
 use self::file_notes::FileNotes;
 use self::transaction::PartResult;
+use self::waiter::Waiter;
 use super::outbox::Timer;
 use super::state::NodeState;
 use super::wait::Wait;
@@ -48,16 +50,6 @@ struct Expected {
     said: Vec<ChangeOutcome>,
     /// The results of the parts of a transaction.
     parts: Vec<PartResult>,
-}
-
-/// A command that waits for a staged write.
-#[derive(Debug)]
-struct Waiter {
-    /// `None` if the node itself wanted the edit.
-    ticket: Option<Ticket>,
-    zone: Name,
-    /// Whether the command changes anything.
-    changed: bool,
 }
 
 /// An edit of this node that is on disk.

@@ -20,6 +20,7 @@
 //! - Edits that are concurrent with the deletion of their zone: `deletions`.
 //! - Membership during a long step: `shared_membership`.
 
+mod alarms;
 mod authorship;
 mod bootstrap;
 mod command;
@@ -33,6 +34,7 @@ mod inquiries;
 mod inspect;
 mod level;
 mod level_votes;
+mod no_version;
 #[expect(clippy::module_inception, reason = "the module's one concept has its name")]
 mod node;
 mod node_config;
@@ -61,6 +63,7 @@ use std::time::Duration;
 pub use command::{Applied, Command, CommandError, ConfigChange, Declare, Detail, DirectEdit, Edit};
 pub use event::{Effect, Event, InboundId, PersistId, RequestId, SearchId, Severity, Ticket};
 pub use inspect::{Incarnation, Inspection, InspectionResult, ZoneConflicts};
+pub use no_version::NoVersion;
 pub use node::{Node, WAITING_BYTES};
 pub use node_config::NodeConfig;
 pub use policy_reach::PolicyReach;
@@ -68,7 +71,6 @@ pub use shared_membership::SharedMembership;
 pub use status::{MemberStatus, NodeStatus, ZoneStatus};
 pub use transaction::{Part, Transaction};
 pub use version_search::{SearchResult, VersionSearch};
-pub use versions::NoVersion;
 pub use wait::{Spread, Wait, WaitFor};
 pub use wire::PROTOCOL;
 

@@ -4,13 +4,9 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use super::alarms::Alarms;
 use super::{Effect, SearchId, Severity};
 use crate::clock::Now;
-
-/// The pause before the same message is reported again.
-const REPORT_AGAIN: Duration = Duration::from_secs(600);
-/// The number of messages remembered. Beyond it the oldest may be reported again early.
-const MAX_MESSAGES: usize = 1024;
 
 /// The purpose of a timer.
 #[derive(Clone, Debug)]
@@ -37,13 +33,12 @@ pub(super) struct Outbox {
     effects: Vec<Effect>,
     timers: BTreeMap<(Duration, u64), Timer>,
     timer_count: u64,
-    /// Each message of [`Outbox::report_once`] with the time of its last report.
-    reported: BTreeMap<String, Duration>,
+    alarms: Alarms,
 }
 
 impl Outbox {
     pub(super) fn new(now: Now) -> Outbox {
-        Outbox { now, effects: Vec::new(), timers: BTreeMap::new(), timer_count: 0, reported: BTreeMap::new() }
+        Outbox { now, effects: Vec::new(), timers: BTreeMap::new(), timer_count: 0, alarms: Alarms::default() }
     }
 
     /// Begins an event at this time.
@@ -94,14 +89,8 @@ impl Outbox {
 
     /// Reports a condition that may last, but not every time that it is seen.
     pub(super) fn report_once(&mut self, severity: Severity, message: String) {
-        if self.reported.get(&message).is_some_and(|at| self.now.mono < *at + REPORT_AGAIN) {
-            return;
+        if self.alarms.is_due(&message, self.now.mono) {
+            self.report(severity, message);
         }
-        if self.reported.len() >= MAX_MESSAGES {
-            let oldest = self.reported.iter().min_by_key(|(_, at)| **at).map(|(message, _)| message.clone());
-            oldest.map(|message| self.reported.remove(&message));
-        }
-        self.reported.insert(message.clone(), self.now.mono);
-        self.report(severity, message);
     }
 }

@@ -8,7 +8,7 @@ use super::outbox::Timer;
 use super::state::NodeState;
 use super::version_search::{SearchOutcome, SearchResult, Task, VersionSearch, is_pruned};
 use super::wire::{self, Request, Response};
-use super::{Effect, InboundId, RequestId, SearchId, Severity, Ticket};
+use super::{Effect, InboundId, NoVersion, RequestId, SearchId, Severity, Ticket};
 use crate::replica::{Unreachable, VersionHash, VersionName};
 use crate::zone::Name;
 
@@ -18,46 +18,6 @@ const MAX_FOR_MEMBERS: usize = 4;
 const MAX_TRIES: u32 = 5;
 /// The first pause between tries. Each further pause is twice as long.
 const FIRST_PAUSE: Duration = Duration::from_millis(20);
-
-/// Why an older version of a zone is not found.
-#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-pub enum NoVersion {
-    /// Nodes that are down or did not answer may have it. Try again when one returns.
-    #[error(
-        "no member that answers has serial {serial} of {zone} in its history, but {} may have it: start it if it is down, \
-         or make the change in the current text, `grapevine zone show {zone}`", members.join(", ")
-    )]
-    Away {
-        /// The zone.
-        zone: Name,
-        /// The serial as served.
-        serial: u32,
-        /// Names of these nodes, or their gossip addresses if the names are not known yet.
-        members: Vec<String>,
-    },
-    /// The history of all members begins later.
-    #[error(
-        "serial {serial} of {zone} is older than the history that the members keep: make the change in the current text, \
-         `grapevine zone show {zone}`"
-    )]
-    Pruned {
-        /// The zone.
-        zone: Name,
-        /// The serial as served.
-        serial: u32,
-    },
-    /// No member has ever served it.
-    #[error(
-        "no member has served this version of {zone} under serial {serial}: make the change in the current text, \
-         `grapevine zone show {zone}`"
-    )]
-    Unknown {
-        /// The zone.
-        zone: Name,
-        /// The serial as served.
-        serial: u32,
-    },
-}
 
 /// A search that a client on this node waits for.
 #[derive(Debug)]
@@ -92,7 +52,9 @@ impl Versions {
         self.last += 1;
         SearchId(self.last)
     }
+}
 
+impl Versions {
     /// Searches for an older version of a zone, and answers with [`Effect::VersionFound`].
     pub(super) fn find(&mut self, state: &mut NodeState, ticket: Ticket, zone: Name, wanted: VersionName) {
         let id = self.next_id();
@@ -118,7 +80,13 @@ impl Versions {
 
     fn search(&self, state: &mut NodeState, id: SearchId, task: Task) {
         let Some(Lookup { zone, wanted, .. }) = self.lookups.get(&id) else { return };
-        state.read_version(id, zone.clone(), *wanted, task);
+        let search = VersionSearch {
+            zone: zone.clone(),
+            served: state.replica.served().get(zone).cloned(),
+            wanted: *wanted,
+            task,
+        };
+        state.out.push(Effect::ReadVersion { id, search });
     }
 
     /// Searches the history for a version that a member asks for, and then answers the member.
@@ -136,7 +104,9 @@ impl Versions {
         }
         let id = self.next_id();
         self.for_members.insert(id, inbound);
-        state.read_version(id, zone, wanted, Task::ForMember(known));
+        let served = state.replica.served().get(&zone).cloned();
+        let search = VersionSearch { zone, served, wanted, task: Task::ForMember(known) };
+        state.out.push(Effect::ReadVersion { id, search });
     }
 
     /// Handles the result of a search in this node's history.
@@ -238,11 +208,6 @@ impl Versions {
 }
 
 impl NodeState {
-    fn read_version(&mut self, id: SearchId, zone: Name, wanted: VersionName, task: Task) {
-        let served = self.replica.served().get(&zone).cloned();
-        self.out.push(Effect::ReadVersion { id, search: VersionSearch { zone, served, wanted, task } });
-    }
-
     /// The nodes that may have a version: the unsettled ones, members that are down, and by their addresses those that
     /// this node has not heard of since it started.
     fn may_have_it(&self, unsettled: &BTreeSet<SocketAddr>) -> Vec<String> {

@@ -2,7 +2,8 @@
 
 use std::sync::Arc;
 
-use super::{Edits, Expected, Waiter, applied, refusal};
+use super::waiter::Waiter;
+use super::{Edits, Expected, applied, refusal};
 use crate::node::state::NodeState;
 use crate::node::wait::Wait;
 use crate::node::{Applied, CommandError, Declare, Detail, Ticket};

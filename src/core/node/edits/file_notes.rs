@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::Waiter;
+use super::waiter::Waiter;
 use crate::node::Ticket;
 use crate::replica::{FileNote, Write};
 use crate::zone::Name;

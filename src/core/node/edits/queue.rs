@@ -4,7 +4,8 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use super::{Edits, Expected, Waiter, applied};
+use super::waiter::Waiter;
+use super::{Edits, Expected, applied};
 use crate::cluster_state::ClusterChange;
 use crate::node::state::NodeState;
 use crate::node::{Command, CommandError, ConfigChange, Declare, DirectEdit, Edit, Part, Ticket, Transaction};

@@ -4,7 +4,8 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::{Edits, Expected, Waiter, applied, refusal};
+use super::waiter::Waiter;
+use super::{Edits, Expected, applied, refusal};
 use crate::blocking::{
     BlockingChange, BlockingDraft, ChangeOutcome, CheckedChange, imported_zone, policy_zone, zone_of_removed,
 };
