@@ -37,17 +37,21 @@ fn repetition() -> EditSource {
 }
 
 impl NodeState {
-    /// The actor of this store, created when the first edit needs it.
+    /// The actor for the next edit: that of this store, or a new one, which counts once its edit is written.
     pub(super) fn actor(&mut self) -> ActorId {
-        let is_suspect = std::mem::take(&mut self.is_actor_suspect);
-        if let Some(actor) = self.facts.actor.filter(|_| !is_suspect) {
-            return actor;
+        self.facts.actor.filter(|_| !self.is_actor_suspect).unwrap_or_else(|| {
+            let mut id = [0; 16];
+            rand::Rng::fill_bytes(&mut self.rng, &mut id);
+            ActorId(id)
+        })
+    }
+
+    /// Continues as the actor of an edit that is about to be written.
+    pub(super) fn continue_as(&mut self, actor: ActorId) {
+        self.is_actor_suspect = false;
+        if self.facts.actor.replace(actor) != Some(actor) {
+            self.persist_facts();
         }
-        let mut id = [0; 16];
-        rand::Rng::fill_bytes(&mut self.rng, &mut id);
-        self.facts.actor = Some(ActorId(id));
-        self.persist_facts();
-        ActorId(id)
     }
 
     /// Compares a member's version of a zone with the edits that this node has made in it.

@@ -203,6 +203,9 @@ impl Edits {
 
     /// Writes the staged batches of one or more zones, all or none, and the notes that came with their commands.
     fn persist(&mut self, state: &mut NodeState, waiters: Vec<Waiter>, mut staged: Vec<Staged>) {
+        if let Some(batch) = staged.iter().flat_map(Staged::batches).next() {
+            state.continue_as(batch.dot.actor);
+        }
         let notes = self.file_notes.stage(&waiters);
         let writes = staged.iter_mut().flat_map(|staged| std::mem::take(&mut staged.writes));
         let id = state.durability.persist_edit(writes.chain(notes).collect(), &mut state.out);

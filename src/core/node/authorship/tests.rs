@@ -5,7 +5,7 @@ use std::time::Duration;
 use crate::cluster_state::EntryChange;
 use crate::node::tests::kept::Kept;
 use crate::node::tests::world::{World, ZONE, a, content, direct, name};
-use crate::node::{Command, CommandError, ConfigChange, Event, Ticket};
+use crate::node::{Command, CommandError, ConfigChange, DirectEdit, Event, Part, Ticket, Transaction};
 use crate::replica::{EditOrigin, EditSource};
 use crate::settings::{ClusterSetting, ListEdit, SettingLog};
 use crate::zone::Change;
@@ -104,6 +104,29 @@ fn a_restart_is_no_reason_for_a_new_actor() {
     world.edit(1, &[add("fourth", 1)]).expect("an edit");
     assert_eq!(world.nodes[1].state.facts.actor, before);
     assert!(!noticed(&world, 0) && !noticed(&world, 1));
+}
+
+#[test]
+fn requests_that_store_nothing_are_no_reason_for_a_new_actor() {
+    let (mut world, _) = rolled_back();
+    let before = world.nodes[1].state.facts.actor;
+    world.pass(2_000);
+    world.cut = true;
+    world.restart(1, world.disks[1].clone());
+    world.settle();
+    let parts = vec![Part::records(name(ZONE), vec![add("tried", 1)])];
+    for (command, result) in [
+        (Command::Direct(DirectEdit { dry_run: true, ..direct(&[add("tried", 1)], None) }), Some(true)),
+        (Command::Commit(Transaction { parts, dry_run: true, source: EditSource::new(EditOrigin::Api) }), Some(true)),
+        (Command::Direct(direct(&[add("first", 1)], None)), Some(false)),
+        (Command::Direct(direct(&[Change::AddDefault(a("www.other.example.", 1))], None)), None),
+    ] {
+        world.tell(1, Event::Command { ticket: Ticket(1), command });
+        assert_eq!(world.done.remove(&Ticket(1)).expect("an answer").ok().map(|it| it.changed), result);
+        assert_eq!(world.nodes[1].state.facts.actor, before);
+    }
+    world.edit(1, &[add("fourth", 1)]).expect("an edit");
+    assert_ne!(world.nodes[1].state.facts.actor, before, "the node has not reached its member");
 }
 
 #[test]

@@ -168,9 +168,9 @@ impl Edits {
             Command::Edit(edit) => sorted.add_edit(ticket, edit, QueuedMode::Unordered),
             Command::Amend(edit) => sorted.add_edit(ticket, edit, QueuedMode::Declaring),
             Command::Direct(direct) => {
-                // The zone counts as edited in this round even if the command is refused.
-                let group = sorted.edits.entry(zone).or_default();
-                group.extend(self.answer_without_edit(state, ticket, direct)?);
+                if let Some(queued) = self.answer_without_edit(state, ticket, direct)? {
+                    sorted.edits.entry(zone).or_default().push(queued);
+                }
             }
             Command::Create { content, source } => {
                 self.expect_creation(ticket, None);
@@ -224,8 +224,8 @@ impl Edits {
             Command::Config(ConfigChange { change: ClusterChange::Blocking(change), wait, source }) => {
                 // The next change of the zone is based on this one.
                 sorted.blocked.insert(zone.clone());
-                let group = sorted.edits.entry(zone).or_default();
-                group.push(self.blocking_edit(state, ticket, &change, wait, source)?);
+                let queued = self.blocking_edit(state, ticket, &change, wait, source)?;
+                sorted.edits.entry(zone).or_default().push(queued);
             }
             Command::Note(note) => {
                 if let Some(ticket) = ticket {

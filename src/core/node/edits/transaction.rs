@@ -12,7 +12,9 @@ use crate::blocking::{
 use crate::cluster_state::{ClusterChange, EntryChange, EntryDraft};
 use crate::node::state::NodeState;
 use crate::node::{Applied, CommandError, Declare, Detail, Part, Ticket, Transaction};
-use crate::replica::{Batch, CatalogDraft, ChangeKind, EditMode, EditRequest, EditSource, Staged, ZoneReplica};
+use crate::replica::{
+    ActorId, Batch, CatalogDraft, ChangeKind, EditMode, EditRequest, EditSource, Staged, ZoneReplica,
+};
 use crate::tables::Recreation;
 use crate::zone::{Change, Name, Zone, catalog_name, served_serial};
 
@@ -29,6 +31,8 @@ struct Draft<'s> {
     state: &'s mut NodeState,
     dry_run: bool,
     source: EditSource,
+    actor: ActorId,
+    now_ms: u64,
     /// Whether the transaction changes the configuration. The note of an undo then describes that too.
     has_rows: bool,
     staged: Vec<Staged>,
@@ -48,14 +52,15 @@ impl Edits {
         }
         let (source, policies) = (state.signed(&transaction.source), self.blocking_draft(state));
         let has_rows = transaction.parts.iter().any(|part| part.zone() == catalog_name());
+        let (actor, now_ms, dry_run) = (state.actor(), state.out.now().wall_ms, transaction.dry_run);
         let mut draft =
-            Draft { state, dry_run: transaction.dry_run, source, has_rows, staged: Vec::new(), results: Vec::new() };
+            Draft { state, dry_run, source, actor, now_ms, has_rows, staged: Vec::new(), results: Vec::new() };
         let outcome = draft.stage(&transaction.parts, policies);
         let Draft { mut staged, results, .. } = draft;
-        let previewed = staged.iter().filter(|_| transaction.dry_run).flat_map(Staged::batches);
+        let previewed = staged.iter().filter(|_| dry_run).flat_map(Staged::batches);
         let catalog_changes =
             previewed.filter(|it| it.zone == catalog_name()).flat_map(|it| state.changes(&it)).collect();
-        if outcome.is_err() || transaction.dry_run {
+        if outcome.is_err() || dry_run {
             staged.drain(..).for_each(|staged| state.replica.abandon(&staged));
         }
         match outcome {
@@ -227,8 +232,7 @@ impl Draft<'_> {
         }
         if !catalog.is_empty() {
             catalog.rename(&self.source.note);
-            let (actor, now_ms) = (self.state.actor(), self.state.out.now().wall_ms);
-            let staged = self.state.replica.stage_draft(catalog, &self.source, actor, now_ms);
+            let staged = self.state.replica.stage_draft(catalog, &self.source, self.actor, self.now_ms);
             // It comes first, because it creates zones.
             self.staged.insert(0, staged.map_err(|error| refusal(error, &catalog_name()))?);
         }
@@ -299,7 +303,6 @@ impl Draft<'_> {
         source: &EditSource,
     ) -> Result<(), CommandError> {
         self.state.check_edit(zone, changes)?;
-        let (actor, now_ms) = (self.state.actor(), self.state.out.now().wall_ms);
         let undo = Some(source).filter(|source| source.kind == ChangeKind::Undo);
         let own =
             undo.and_then(|it| it.described_as(&format!("edit of {zone}"), self.has_rows && *zone != policy_zone()));
@@ -309,7 +312,7 @@ impl Draft<'_> {
             self.results.push(PartResult { zone: zone.clone(), changed, detail });
             return Ok(());
         }
-        let group = self.state.replica.stage_edits(zone, &[request], actor, now_ms);
+        let group = self.state.replica.stage_edits(zone, &[request], self.actor, self.now_ms);
         let group = group.map_err(|error| refusal(error, zone))?;
         self.take(zone, group.staged, None);
         let outcome = group.outcomes.into_iter().next().unwrap_or(Ok(false));
@@ -319,9 +322,8 @@ impl Draft<'_> {
     fn declare(&mut self, declare: &Declare) -> Result<(), CommandError> {
         let zone = declare.content.origin();
         self.state.check_edit(zone, &[])?;
-        let (actor, now_ms) = (self.state.actor(), self.state.out.now().wall_ms);
         let declare = Declare { source: self.source.clone(), ..declare.clone() };
-        let declared = self.state.declare(&declare, actor, now_ms)?;
+        let declared = self.state.declare(&declare, self.actor, self.now_ms)?;
         let staged = declared.batch.map(|batch| self.state.replica.stage_declared(batch));
         self.take(zone, staged, Some(declared.changes));
         Ok(())
