@@ -263,6 +263,8 @@ pub struct Detail {
     pub repeated: bool,
     /// Whether the command created the zone. Then no record is listed.
     pub created: bool,
+    /// For an edit of an overlay that does not exist yet, the serial of the empty one. The edit is based on that.
+    pub first_serial: Option<u64>,
     /// The changes, record by record.
     pub changes: Vec<Change>,
     /// How far the edit had spread, if the client waited for members.

@@ -50,6 +50,8 @@ struct Expected {
     said: Vec<ChangeOutcome>,
     /// The results of the parts of a transaction.
     parts: Vec<PartResult>,
+    /// The command, while the overlays that it needs are being stored. It gets no answer for those, unless they are refused.
+    deferred: Option<Command>,
 }
 
 /// An edit of this node that is on disk.
@@ -102,7 +104,6 @@ impl Edits {
             }
             (_, command) => command,
         };
-        self.waiting.extend(state.overlay_creations(&command).into_iter().map(|creation| (None, creation)));
         if matches!(command, Command::Import(_)) {
             // Edits of these zones may wait already.
             self.waiting.push_front((ticket, command));
@@ -133,7 +134,7 @@ impl Edits {
         id: PersistId,
         result: Result<(), WriteFailure>,
     ) -> Option<StoredEdit> {
-        let (waiters, staged) = self.staged.remove(&id)?;
+        let (mut waiters, staged) = self.staged.remove(&id)?;
         let refusal = match result {
             Ok(()) if !staged.iter().any(|staged| state.is_disowned(staged)) => {
                 let batches: Vec<Arc<Batch>> = staged.iter().flat_map(Staged::batches).collect();
@@ -143,6 +144,7 @@ impl Edits {
                     all.append(next);
                     all
                 });
+                waiters.retain(|waiter| !self.resume(waiter.ticket));
                 return Some(StoredEdit { waiters, batches, changed });
             }
             Ok(()) => CommandError::Disowned,
@@ -153,6 +155,13 @@ impl Edits {
             state.disowned.clear();
         }
         None
+    }
+
+    /// Queues a command again, and returns `true`, if it has waited for its overlays.
+    fn resume(&mut self, ticket: Option<Ticket>) -> bool {
+        let Some(command) = ticket.and_then(|it| self.expected.get_mut(&it)?.deferred.take()) else { return false };
+        self.waiting.push_front((ticket, command));
+        true
     }
 
     /// Reverts an edit that may be on disk but must not count: one by a disowned actor, or one that the disk
@@ -243,8 +252,6 @@ impl Edits {
                 state.durability.answer(zone, Effect::Done { ticket, result: Ok(applied) }, &mut state.out);
             }
             (Some(ticket), Err(error)) => state.out.push(Effect::Done { ticket, result: Err(error) }),
-            // Several first edits of an overlay have waited for its creation.
-            (None, Err(CommandError::ZoneExists(zone))) if zone.has_view() => {}
             (None, Err(error)) => {
                 state.out.report(Severity::Warn, format!("an edit that this node needs was refused: {error}"));
             }
@@ -264,6 +271,12 @@ fn applied(state: &NodeState, zone: &Name, changed: bool) -> Applied {
         is_served: true,
         detail: None,
     }
+}
+
+/// The same with details.
+fn detailed(state: &NodeState, zone: &Name, changed: bool, detail: Detail) -> Applied {
+    let applied = applied(state, zone, changed);
+    Applied { serial: detail.first_serial.unwrap_or(applied.serial), detail: Some(Arc::new(detail)), ..applied }
 }
 
 /// Why a stored edit is missing from the zone: another node deleted the zone, or created it anew, while the edit

@@ -147,7 +147,7 @@ impl Replica {
     }
 
     /// The first serial of a zone with this content, above that of a deleted zone with this name.
-    pub(super) fn first_serial(&self, content: &Zone) -> Result<u64, StageError> {
+    pub fn first_serial(&self, content: &Zone) -> Result<u64, StageError> {
         if content.is_signed() {
             return self.exact_serial(content);
         }

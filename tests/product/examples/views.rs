@@ -138,6 +138,41 @@ fn an_edit_without_effect_creates_no_overlay() {
 }
 
 #[test]
+fn a_change_set_creates_its_overlays_only_if_all_parts_are_valid() {
+    let node = &Cluster::start(1).nodes[0];
+    node.run_all("view add inside 127.1.0.0/16\nview add outside 127.9.0.0/16");
+    let edit = |zone: &str, lines: &str| json!({ "records": { "zone": zone, "lines": lines } });
+    let inside = edit("example.test.@inside", "add new A 10.0.0.1");
+    let before = node.run("change list");
+    let changes = [inside.clone(), edit(ORIGIN, "add www CNAME other.test.")];
+    let response = node.control("POST", "/v1/changes", &json!({ "changes": changes }).to_string());
+    assert_eq!((response.status, node.run("change list")), (422, before), "{response:?}");
+
+    let changes = [edit(ORIGIN, "add new TXT all"), inside, edit("example.test.@outside", "add new A 10.0.0.2")];
+    let response = node.control("POST", "/v1/changes", &json!({ "changes": changes }).to_string());
+    assert_eq!(response.status, 200, "{response:?}");
+    expect(node, INSIDE, "new.example.test A", "10.0.0.1");
+    expect(node, OUTSIDE, "new.example.test A", "10.0.0.2");
+}
+
+#[test]
+fn the_first_edit_of_an_overlay_can_expect_the_serial_of_its_dry_run() {
+    let node = &Cluster::start(1).nodes[0];
+    node.run("view add inside 127.1.0.0/16");
+    let addition = json!({ "records": { "zone": "example.test.@inside", "lines": "add new A 10.0.0.1" } });
+    // The serial continues after a deletion.
+    for serial in [1, 3] {
+        let response =
+            node.control("POST", "/v1/changes", &json!({ "changes": [addition], "dry_run": true }).to_string());
+        let tried: serde_json::Value = serde_json::from_str(&response.body).expect("JSON");
+        assert_eq!(tried["zones"][0]["serial"], serial, "{tried}");
+        node.run(&format!("record add {ORIGIN} new A 10.0.0.1 --view inside --expect {serial}"));
+        expect(node, INSIDE, "new.example.test A", "10.0.0.1");
+        node.run(&format!("zone remove {ORIGIN} --view inside --yes"));
+    }
+}
+
+#[test]
 fn an_update_without_effect_creates_no_overlay() {
     let node = &Cluster::start(1).nodes[0];
     node.run_all(&format!("view add inside 127.1.0.0/16\naccess add {INSIDE} update {ORIGIN} --view inside"));

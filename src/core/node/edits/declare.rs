@@ -1,9 +1,7 @@
 //! Deployments: the declared content of a zone becomes an edit of it, or a new zone.
 
-use std::sync::Arc;
-
 use super::waiter::Waiter;
-use super::{Edits, Expected, applied, refusal};
+use super::{Edits, Expected, detailed, refusal};
 use crate::node::state::NodeState;
 use crate::node::wait::Wait;
 use crate::node::{Applied, CommandError, Declare, Detail, Ticket};
@@ -100,7 +98,7 @@ impl NodeState {
             let declared = self.declare(declare, ActorId([0; 16]), 0)?;
             (declared.batch.is_some(), detail(declared.changes))
         };
-        Ok(Applied { detail: Some(Arc::new(detail)), ..applied(self, zone, changed) })
+        Ok(detailed(self, zone, changed, detail))
     }
 
     /// Works out a declaration of a zone that exists.

@@ -1,20 +1,42 @@
 //! Edits of the overlays of views. An overlay is created before the first edit that would change it, if its view and its
 //! base zone permit it.
 
-use std::collections::BTreeSet;
-
+use super::queue::Creation;
+use super::{Edits, Expected};
 use crate::blocking::{is_generated, policy_zone};
 use crate::node::state::NodeState;
-use crate::node::{Command, CommandError, DirectEdit, Edit, Part, Transaction};
-use crate::replica::{EditMode, EditOrigin, EditRequest, EditSource};
+use crate::node::{Command, CommandError, DirectEdit, Edit, Ticket};
+use crate::replica::{EditOrigin, EditSource};
 use crate::view::{SERIAL_OFFSET, View, ViewRefusal, overlay_changes};
 use crate::zone::{Change, Name, Soa, Zone, catalog_name, serial_gt};
 
 impl Command {
     /// Creates an overlay without records.
     pub fn create_overlay(origin: Name) -> Command {
-        let source = EditSource { who: "view".to_owned(), ..EditSource::new(EditOrigin::System) };
-        Command::Create { content: Box::new(Zone::empty_overlay(origin)), source }
+        Command::Create { content: Box::new(Zone::empty_overlay(origin)), source: creator() }
+    }
+}
+
+/// An empty overlay is no part of a client's change, and stays after its undo.
+fn creator() -> EditSource {
+    EditSource { who: "view".to_owned(), ..EditSource::new(EditOrigin::System) }
+}
+
+impl Edits {
+    /// Defers a valid command that would change missing overlays, and returns their creations.
+    pub(super) fn defer(
+        &mut self,
+        mut ticket: Option<Ticket>,
+        command: Command,
+        overlays: Vec<Name>,
+    ) -> Vec<(Name, Creation)> {
+        self.expect(ticket, Expected { deferred: Some(command), ..Expected::default() });
+        let creation = |origin: Name| {
+            let content = Box::new(Zone::empty_overlay(origin.clone()));
+            // They are stored together, so the command waits for one of them.
+            (origin, Creation { ticket: ticket.take(), content, source: creator(), is_declared: false })
+        };
+        overlays.into_iter().map(creation).collect()
     }
 }
 
@@ -22,31 +44,6 @@ impl NodeState {
     /// Whether this is the origin of an overlay that does not exist yet.
     pub(super) fn is_new_overlay(&self, origin: &Name) -> bool {
         origin.has_view() && self.is_new(origin)
-    }
-
-    /// The commands that create the overlays which a command changes.
-    pub(super) fn overlay_creations(&self, command: &Command) -> Vec<Command> {
-        let has_effect = |zone, request: EditRequest<'_>| self.try_edit(zone, &request, true).is_ok_and(|it| it.0);
-        let needed: BTreeSet<&Name> = match command {
-            Command::Direct(direct @ DirectEdit { edit: Edit { zone, .. }, dry_run: false, .. })
-                if self.is_new_overlay(zone) =>
-            {
-                let mut edit = direct.edit.clone();
-                let is_valid = !self.updates_inherited(direct) || self.translate_update(&mut edit).is_ok();
-                let mode = direct.prerequisites.as_deref().map_or(EditMode::OnTerms(&direct.terms), EditMode::Update);
-                let request = EditRequest { changes: &edit.changes, mode, serial: edit.serial, source: &edit.source };
-                BTreeSet::from_iter((is_valid && has_effect(zone, request)).then_some(zone))
-            }
-            Command::Commit(Transaction { parts, source, dry_run: false, .. }) => {
-                BTreeSet::from_iter(parts.iter().filter_map(|part| {
-                    let Part::Records { zone, changes, serial, terms } = part else { return None };
-                    let request = EditRequest { changes, mode: EditMode::OnTerms(terms), serial: *serial, source };
-                    (self.is_new_overlay(zone) && has_effect(zone, request)).then_some(zone)
-                }))
-            }
-            _ => return Vec::new(),
-        };
-        needed.into_iter().cloned().map(Command::create_overlay).collect()
     }
 
     /// Whether a command is a dynamic update of names that a view inherits. Its changes depend on the overlay, so it must be the
@@ -61,8 +58,10 @@ impl NodeState {
     /// Translates such an update into an edit of the overlay, which counts as empty if it does not exist yet.
     pub(super) fn translate_update(&self, edit: &mut Edit) -> Result<(), CommandError> {
         if let [Some(base), overlay] = [&edit.zone.without_view(), &edit.zone].map(|it| self.replica.serving(it)) {
-            let empty = Zone::empty_overlay(edit.zone.clone());
-            let overlay = overlay.map_or(&empty, |overlay| overlay.snapshot());
+            let overlay: &Zone = match overlay {
+                Some(overlay) => overlay.snapshot(),
+                None => &Zone::empty_overlay(edit.zone.clone()),
+            };
             let changes = overlay_changes(std::mem::take(&mut edit.changes), base.snapshot(), overlay);
             edit.changes = changes.map_err(|refusal| CommandError::Decision(refusal.into()))?;
         }

@@ -60,9 +60,9 @@ pub(super) struct Creation {
 
 /// The commands that can be staged now, by what has to be done, and those that must wait.
 #[derive(Default)]
-struct Sorted {
+pub(super) struct Sorted {
     edits: BTreeMap<Name, Vec<QueuedEdit>>,
-    creations: BTreeMap<Name, Creation>,
+    pub(super) creations: BTreeMap<Name, Creation>,
     /// Declarations of zones that exist.
     declarations: Vec<(Option<Ticket>, Declare)>,
     /// Notes about files that come without an edit.
@@ -77,7 +77,7 @@ struct Sorted {
 }
 
 impl Sorted {
-    fn add_edit(&mut self, ticket: Option<Ticket>, edit: Edit, mode: QueuedMode) {
+    pub(super) fn add_edit(&mut self, ticket: Option<Ticket>, edit: Edit, mode: QueuedMode) {
         self.edits.entry(edit.zone.clone()).or_default().push(QueuedEdit { ticket, edit, mode });
     }
 
@@ -167,11 +167,7 @@ impl Edits {
         match command {
             Command::Edit(edit) => sorted.add_edit(ticket, edit, QueuedMode::Unordered),
             Command::Amend(edit) => sorted.add_edit(ticket, edit, QueuedMode::Declaring),
-            Command::Direct(direct) => {
-                if let Some(queued) = self.answer_without_edit(state, ticket, direct)? {
-                    sorted.edits.entry(zone).or_default().push(queued);
-                }
-            }
+            Command::Direct(direct) => self.sort_direct(state, ticket, direct, sorted)?,
             Command::Create { content, source } => {
                 self.expect_creation(ticket, None);
                 sorted.creations.insert(zone, Creation { ticket, content, source, is_declared: false });
@@ -257,13 +253,12 @@ fn may_be_staged(state: &NodeState, command: &Command, zone: &Name, sorted: &Sor
     let is_packed = || state.replica.serving(zone).is_some_and(|served| served.snapshot().has_name_set());
     let may_be_replaced = state.replica.is_catalog_staged() && is_packed();
     let is_zone_free = !state.replica.is_staged(zone) && !may_be_replaced;
+    let can_create = sorted.creations.len() < MAX_GROUP && !is_created && !is_edited && is_catalog_free;
     match command {
+        Command::Edit(_) | Command::Amend(_) | Command::Direct(_) if state.is_new_overlay(zone) => can_create,
         Command::Direct(direct) if is_edited && state.updates_inherited(direct) => false,
         Command::Edit(edit) | Command::Amend(edit) | Command::Direct(DirectEdit { edit, .. }) => {
-            sorted.has_room(edit)
-                && !is_created
-                && is_zone_free
-                && (!state.replica.is_catalog_staged() || !state.is_new_overlay(zone))
+            sorted.has_room(edit) && !is_created && is_zone_free
         }
         Command::Declare(declare) if !state.is_new(zone) || declare.dry_run => {
             // A new version of a packed list may be an edit of the catalog.
@@ -271,9 +266,7 @@ fn may_be_staged(state: &NodeState, command: &Command, zone: &Name, sorted: &Sor
             let may_list = is_edit || declare.dry_run || is_catalog_free && sorted.creations.is_empty();
             !is_edited && !is_created && is_zone_free && may_list
         }
-        Command::Create { .. } | Command::Declare(_) => {
-            sorted.creations.len() < MAX_GROUP && !is_created && !is_edited && is_catalog_free
-        }
+        Command::Create { .. } | Command::Declare(_) => can_create,
         Command::Note(_) => !is_edited && !is_created && sorted.catalog.is_none(),
         Command::FromFile { .. } | Command::Await { .. } | Command::Forget { .. } | Command::NewCluster => true,
         Command::Adopt { .. } | Command::Withdraw { .. } => !is_edited && is_zone_free,

@@ -4,26 +4,28 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::queue::{QueuedEdit, QueuedMode};
-use super::{Edits, Expected, applied, refusal};
+use super::queue::{QueuedMode, Sorted};
+use super::{Edits, Expected, applied, detailed, refusal};
 use rand::RngExt;
 
 use crate::node::state::NodeState;
 use crate::node::wait::Wait;
-use crate::node::{Applied, CommandError, Detail, DirectEdit, Edit, Ticket};
+use crate::node::{Applied, Command, CommandError, Detail, DirectEdit, Edit, Ticket};
 use crate::replica::{Batch, EditRequest, EditSource, IncarnationId, Stated, StrandedUpdates, VersionVector};
 use crate::view::overlay_changes;
-use crate::zone::{Change, Name, Record, RecordKey, RecordType, Soa, catalog_name};
+use crate::zone::{Change, Name, Record, RecordKey, RecordType, Soa, Zone, catalog_name};
 
 impl Edits {
-    /// Answers a request that needs no edit: it was executed before, is a dry run, or leaves a missing overlay empty.
-    /// Gives back any other, to be staged. The zone has no edit under way.
-    pub(super) fn answer_without_edit(
+    /// Sorts a request for staging. It is answered instead if it was executed before, is a dry run, or leaves a missing overlay
+    /// empty. The zone has no edit under way.
+    pub(super) fn sort_direct(
         &mut self,
         state: &mut NodeState,
         ticket: Option<Ticket>,
         direct: DirectEdit,
-    ) -> Result<Option<QueuedEdit>, CommandError> {
+        sorted: &mut Sorted,
+    ) -> Result<(), CommandError> {
+        let first_edit = (!direct.dry_run && state.is_new_overlay(&direct.edit.zone)).then(|| direct.clone());
         let is_translated = state.updates_inherited(&direct);
         let DirectEdit { mut edit, wait, dry_run, prerequisites, terms } = direct;
         let source = state.source_of(&edit);
@@ -40,24 +42,27 @@ impl Edits {
             let applied = Applied { serial, version, changed: false, is_served: true, detail: Some(Arc::new(detail)) };
             let version = Some((version_with(&batch), Stated { is_retry: true, ..Stated::default() }.after(&batch)));
             self.answer_or_wait(state, ticket, &edit.zone, applied, version, wait);
-            return Ok(None);
+            return Ok(());
         }
         if is_translated {
             state.translate_update(&mut edit)?;
         }
-        if dry_run || state.is_new_overlay(&edit.zone) {
+        if dry_run || first_edit.is_some() {
             let mode = QueuedMode::of(prerequisites, terms);
             let request =
                 EditRequest { changes: &edit.changes, mode: mode.as_mode(), serial: edit.serial, source: &source };
-            let (changed, detail) = state.try_edit(&edit.zone, &request, dry_run)?;
-            let applied = Applied { detail: Some(Arc::new(detail)), ..applied(state, &edit.zone, changed) };
-            self.done_in(state, ticket, &edit.zone, Ok(applied));
-            return Ok(None);
+            let (changed, detail) = state.try_edit(&edit.zone, &request)?;
+            match first_edit.filter(|_| changed) {
+                Some(direct) => sorted.creations.extend(self.defer(ticket, Command::Direct(direct), vec![edit.zone])),
+                None => self.done_in(state, ticket, &edit.zone, Ok(detailed(state, &edit.zone, changed, detail))),
+            }
+            return Ok(());
         }
         let zone = state.replica.serving(&edit.zone).filter(|_| wait.is_some() && !terms.whole.is_empty());
         let stated = zone.map_or_else(Stated::default, |zone| zone.state().stated(&terms.whole, &edit.changes));
         self.expect(ticket, Expected { wait, stated, ..Expected::default() });
-        Ok(Some(QueuedEdit { ticket, edit, mode: QueuedMode::of(prerequisites, terms) }))
+        sorted.add_edit(ticket, edit, QueuedMode::of(prerequisites, terms));
+        Ok(())
     }
 
     /// Notes how a command is to be answered once its edit is stored.
@@ -155,22 +160,17 @@ impl NodeState {
         (edit, mode)
     }
 
-    /// Works out an edit without making it, and returns whether it changes the zone, and how. Only a dry run may have an effect: a
-    /// real edit gets here if its overlay was not created.
-    pub(super) fn try_edit(
-        &self,
-        zone: &Name,
-        request: &EditRequest<'_>,
-        dry_run: bool,
-    ) -> Result<(bool, Detail), CommandError> {
+    /// Works out an edit without making it, and returns whether it changes the zone, and how.
+    pub(super) fn try_edit(&self, zone: &Name, request: &EditRequest<'_>) -> Result<(bool, Detail), CommandError> {
+        let mut first_serial = None;
         if self.is_new_overlay(zone) {
-            self.check_overlay(zone, true)?;
+            let empty = Zone::empty_overlay(zone.clone());
+            self.may_create(&empty)?;
+            first_serial = self.replica.first_serial(&empty).ok();
         }
-        match self.replica.preview(zone, request).map_err(|error| refusal(error, zone))? {
-            Some(batch) if dry_run => Ok((true, Detail { changes: self.changes(&batch), ..Detail::default() })),
-            Some(_) => Err(CommandError::NoSuchZone(zone.clone())),
-            None => Ok((false, Detail::default())),
-        }
+        let batch = self.replica.preview(zone, request).map_err(|error| refusal(error, zone))?;
+        let changes = batch.as_ref().map(|batch| self.changes(batch)).unwrap_or_default();
+        Ok((batch.is_some(), Detail { first_serial, changes, ..Detail::default() }))
     }
 
     /// The changes of a batch in readable form.

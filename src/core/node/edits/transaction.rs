@@ -5,13 +5,13 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::waiter::Waiter;
-use super::{Edits, Expected, applied, refusal};
+use super::{Edits, Expected, detailed, refusal};
 use crate::blocking::{
     BlockingChange, BlockingDraft, ChangeOutcome, CheckedChange, imported_zone, policy_zone, zone_of_removed,
 };
 use crate::cluster_state::{ClusterChange, EntryChange, EntryDraft};
 use crate::node::state::NodeState;
-use crate::node::{Applied, CommandError, Declare, Detail, Part, Ticket, Transaction};
+use crate::node::{Applied, Command, CommandError, Declare, Detail, Part, Ticket, Transaction};
 use crate::replica::{
     ActorId, Batch, CatalogDraft, ChangeKind, EditMode, EditRequest, EditSource, Staged, ZoneReplica,
 };
@@ -60,11 +60,17 @@ impl Edits {
         let previewed = staged.iter().filter(|_| dry_run).flat_map(Staged::batches);
         let catalog_changes =
             previewed.filter(|it| it.zone == catalog_name()).flat_map(|it| state.changes(&it)).collect();
-        if outcome.is_err() || dry_run {
+        let missing = results.iter().filter(|it| !dry_run && it.changed && it.detail.first_serial.is_some());
+        let overlays = Vec::from_iter(missing.map(|result| result.zone.clone()));
+        if outcome.is_err() || dry_run || !overlays.is_empty() {
             staged.drain(..).for_each(|staged| state.replica.abandon(&staged));
         }
         match outcome {
             Err(refused) => self.done(state, ticket, Err(refused)),
+            Ok(()) if !overlays.is_empty() => {
+                let creations = self.defer(ticket, Command::Commit(transaction), overlays);
+                self.stage_creations(state, creations.into_iter().collect());
+            }
             Ok(()) if staged.is_empty() => {
                 let answer = state.set_result(results, Detail { catalog_changes, ..Detail::default() });
                 self.done(state, ticket, Ok(answer));
@@ -112,11 +118,10 @@ impl NodeState {
     pub(super) fn set_result(&self, parts: Vec<PartResult>, detail: Detail) -> Applied {
         let changed = parts.iter().any(|part| part.changed);
         let parts = parts.into_iter().map(|PartResult { zone, changed, detail }| {
-            let now = Applied { detail: Some(Arc::new(detail)), ..applied(self, &zone, changed) };
+            let now = detailed(self, &zone, changed, detail);
             (zone, now)
         });
-        let detail = Detail { parts: parts.collect(), ..detail };
-        Applied { detail: Some(Arc::new(detail)), ..applied(self, &catalog_name(), changed) }
+        detailed(self, &catalog_name(), changed, Detail { parts: parts.collect(), ..detail })
     }
 }
 
@@ -308,7 +313,7 @@ impl Draft<'_> {
             undo.and_then(|it| it.described_as(&format!("edit of {zone}"), self.has_rows && *zone != policy_zone()));
         let request = EditRequest { changes, mode, serial, source: own.as_ref().unwrap_or(source) };
         if self.state.is_new_overlay(zone) {
-            let (changed, detail) = self.state.try_edit(zone, &request, self.dry_run)?;
+            let (changed, detail) = self.state.try_edit(zone, &request)?;
             self.results.push(PartResult { zone: zone.clone(), changed, detail });
             return Ok(());
         }
