@@ -210,6 +210,7 @@ fn the_undo_of_several_zones_keeps_the_note_of_a_user_and_tells_a_redo_apart() {
         (json!({ "changes": [edit(ORIGIN, "1"), edit(SHOP, "1")], "note": "ticket 12, again" }), "ticket 12, again"),
         (json!({ "changes": [edit(ORIGIN, "2"), edit(SHOP, "2")] }), "edit of shop.test."),
         (json!({ "changes": [setting, edit(SHOP, "3")] }), "edit of shop.test."),
+        (json!({ "changes": [setting, edit(SHOP, "4")], "note": "ticket 13" }), "ticket 13"),
     ] {
         let response = node.control("POST", "/v1/changes", &body.to_string());
         assert_eq!(response.status, 200, "{response:?}");

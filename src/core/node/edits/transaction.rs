@@ -13,7 +13,7 @@ use crate::cluster_state::{ClusterChange, EntryChange, EntryDraft};
 use crate::node::state::NodeState;
 use crate::node::{Applied, Command, CommandError, Declare, Detail, Part, Ticket, Transaction};
 use crate::replica::{
-    ActorId, Batch, CatalogDraft, ChangeKind, EditMode, EditRequest, EditSource, Staged, ZoneReplica,
+    ActorId, Batch, CatalogDraft, ChangeKind, EditMode, EditRequest, EditSource, EditTerms, Staged, ZoneReplica,
 };
 use crate::tables::Recreation;
 use crate::zone::{Change, Name, Zone, catalog_name, served_serial};
@@ -112,6 +112,15 @@ impl NodeState {
             PartResult { zone, changed: false, detail }
         };
         Some(Ok(self.set_result(known.into_iter().map(part).collect(), Detail { repeated: true, ..Detail::default() })))
+    }
+
+    /// The note of the edit that an undo reverts, if it is recent. The zone's history shows it already, so it reveals nothing.
+    fn reverted_note(&self, zone: &Name, mode: EditMode<'_>) -> Option<String> {
+        let EditMode::OnTerms(EditTerms { reverts: Some(time), .. }) = mode else { return None };
+        let source = &self.replica.serving(zone)?.newest_batches().find(|batch| batch.hlc == *time)?.source;
+        let (_, note) = source.kind.split_note(&source.note);
+        // Earlier releases gave each entry a note that lists all zones.
+        (!note.is_empty() && !note.contains(&zone.to_string())).then(|| note.to_owned())
     }
 
     /// The answer for the zones as they are now.
@@ -309,8 +318,10 @@ impl Draft<'_> {
     ) -> Result<(), CommandError> {
         self.state.check_edit(zone, changes)?;
         let undo = Some(source).filter(|source| source.kind == ChangeKind::Undo);
-        let own =
-            undo.and_then(|it| it.described_as(&format!("edit of {zone}"), self.has_rows && *zone != policy_zone()));
+        let own = undo.and_then(|undo| {
+            let what = self.state.reverted_note(zone, mode).unwrap_or_else(|| format!("edit of {zone}"));
+            undo.described_as(&what, self.has_rows && *zone != policy_zone())
+        });
         let request = EditRequest { changes, mode, serial, source: own.as_ref().unwrap_or(source) };
         if self.state.is_new_overlay(zone) {
             let (changed, detail) = self.state.try_edit(zone, &request)?;
