@@ -200,7 +200,8 @@ impl Edits {
 
     /// Answers commands that are executed. Those that changed something made the batches, in the same order.
     fn answer_all(&mut self, state: &mut NodeState, waiters: Vec<Waiter>, batches: Vec<Arc<Batch>>) {
-        let mut batches = batches.into_iter();
+        // New zones share one batch of the catalog.
+        let mut batches = batches.into_iter().cycle();
         for Waiter { ticket, zone, changed } in waiters {
             let batch = if changed { batches.next() } else { None };
             match ticket.and_then(|ticket| Some((ticket, self.expected.remove(&ticket)?))) {

@@ -124,6 +124,19 @@ fn changes_of_several_zones_are_made_at_one_moment_and_reach_all_nodes() {
 }
 
 #[test]
+fn each_of_the_zones_that_are_created_with_one_write_is_reported_as_changed() {
+    let mut world = World::new(1);
+    world.hung.insert(0, Vec::new());
+    let tickets = ["first.example.", OTHER, NEW].map(|zone| {
+        let creation = Part::Create(Box::new(content(zone).into()));
+        world.submit(0, creation.into_command(EditSource::new(EditOrigin::Api)))
+    });
+    world.release_disk(0);
+    world.settle();
+    assert_eq!(tickets.map(|ticket| world.done[&ticket].as_ref().expect("it is created").changed), [true; 3]);
+}
+
+#[test]
 fn if_one_change_is_refused_none_is_made() {
     let mut world = world();
     let before = world.found(0);
