@@ -5,15 +5,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::queue::{Creation, QueuedEdit};
 use super::{Edits, Expected, Waiter, refusal};
 use crate::blocking::{is_generated, policy_zone};
-use crate::cluster_state::ClusterChange;
+use crate::cluster_state::{ClusterChange, EntryChange};
 use crate::node::state::NodeState;
 use crate::node::{Command, CommandError, ConfigChange, Detail, Edit, Ticket};
 use crate::replica::{
-    CatalogDraft, ClientRequest, EditOrigin, EditRequest, EditSource, Wanted, rrset_notes, zone_label, zone_notes,
+    CatalogDraft, ClientRequest, EditOrigin, EditRequest, EditSource, StageError, Staged, Wanted, rrset_notes,
+    zone_label, zone_notes,
 };
 use crate::secondary::MirroredZone;
 use crate::tables::{Recreation, RowId};
-use crate::zone::Name;
+use crate::zone::{Name, catalog_name};
 
 impl Edits {
     pub(super) fn stage_edits(&mut self, state: &mut NodeState, zone: &Name, edits: Vec<QueuedEdit>) {
@@ -96,6 +97,7 @@ impl Edits {
         }
     }
 
+    /// Stages a command that edits only the catalog.
     pub(super) fn stage_catalog(
         &mut self,
         state: &mut NodeState,
@@ -104,113 +106,78 @@ impl Edits {
     ) -> Result<(), CommandError> {
         let (actor, now, zone) = (state.actor(), state.out.now().wall_ms, command.zone());
         let system = state.signed(&EditSource::new(EditOrigin::System));
+        let checked = |staged: Result<Staged, StageError>| staged.map(Some).map_err(|error| refusal(error, &zone));
         let staged = match command {
             Command::Import(contents) => {
                 let source = state.signed(&EditSource::new(EditOrigin::File));
                 let mut catalog = CatalogDraft::of_entries(state.import_notes(contents));
                 let drafted = state.replica.draft_creation(&mut catalog, contents, &BTreeSet::new());
-                drafted.and_then(|()| state.replica.stage_draft(catalog, &source, actor, now))
+                checked(drafted.and_then(|()| state.replica.stage_draft(catalog, &source, actor, now)))?
             }
-            Command::Delete { zone, source } => {
-                let (mut source, zones, deletion) = (state.signed(source), state.served(), state.deletion(zone));
-                let has_notes = !zone_notes(&zones, zone).is_empty() || !rrset_notes(&zones, zone).is_empty();
-                if *zone == policy_zone() || has_notes {
-                    // Its notes, or its groups, devices, lists and pauses, go with it as one change.
-                    source
-                        .request
-                        .get_or_insert_with(|| ClientRequest::of_set(&format!("deletion-{}", zone_label(zone)), now));
-                }
-                let (mut catalog, mut entries) = (CatalogDraft::default(), state.entry_draft(&zones, &source));
-                // For a request, the caller's permissions decide.
-                let notes = if source.origin == EditOrigin::File { zone_notes(&zones, zone) } else { Vec::new() };
-                let rules = state.leftover_rules(zone, &notes, false);
-                entries.apply(&deletion)?;
-                entries.apply(&rules)?;
-                catalog.extend(entries.finish()?.0);
-                let drafted = state.replica.draft_deletion(&mut catalog, zone);
-                drafted.and_then(|()| state.replica.stage_draft(catalog, &source, actor, now))
-            }
-            Command::Drop { zone, incarnation, source } => {
+            Command::Delete { source, .. } => Some(state.stage_deletion(&zone, source)?),
+            Command::Drop { incarnation, source, .. } => {
                 let source = state.signed(source);
-                state.replica.stage_drop(zone, *incarnation, &source, actor, now)
+                checked(state.replica.stage_drop(&zone, *incarnation, &source, actor, now))?
             }
-            Command::Remember { zone, serial } => state.replica.stage_remember(zone, *serial, &system, actor, now),
+            Command::Remember { serial, .. } => {
+                checked(state.replica.stage_remember(&zone, *serial, &system, actor, now))?
+            }
             Command::Replace { content, from, source, wait, .. } => {
                 if source.origin == EditOrigin::Api {
                     let detail = Some(state.replacement_detail(content));
                     self.expect(ticket, Expected { wait: *wait, detail, ..Expected::default() });
                 }
-                let Some(staged) = state.stage_replace(content, *from, source)? else {
-                    self.finish_unchanged(state, vec![Waiter { ticket, zone, changed: false }]);
-                    return Ok(());
-                };
-                Ok(staged)
+                state.stage_replace(content, *from, source)?
             }
-            Command::Declare(declare) => Ok(state.stage_list(declare)?),
-            Command::Configure { edit, source } => {
-                let source = state.signed(source);
-                state.replica.stage_draft(edit.clone(), &source, actor, now)
-            }
+            Command::Declare(declare) => Some(state.stage_list(declare)?),
+            Command::Configure { edit, source } => Some(state.stage_draft(edit.clone(), source, &zone)?),
             Command::Config(ConfigChange { change: ClusterChange::Entry(change), source, wait }) => {
                 if wait.is_some() {
-                    self.expect(
-                        ticket,
-                        Expected { wait: *wait, detail: Some(Detail::default()), ..Expected::default() },
-                    );
+                    let detail = Some(Detail::default());
+                    self.expect(ticket, Expected { wait: *wait, detail, ..Expected::default() });
                 }
-                let zones = state.served();
-                let mut draft = state.entry_draft(&zones, source);
-                draft.apply(change)?;
-                let (edits, note) = draft.finish()?;
-                if edits.is_empty() {
-                    self.finish_unchanged(state, vec![Waiter { ticket, zone, changed: false }]);
-                    return Ok(());
-                }
-                let source = state.signed(source).or_noted(note);
-                state.replica.stage_draft(CatalogDraft::of_entries(edits), &source, actor, now)
+                state.stage_rows(change, source)?
             }
-            Command::DropOutdated { .. } if self.is_unused(state, &zone) == Some(true) => {
-                let Some(draft) = state.replica.draft_removal_of_transfers(&zone) else {
-                    return self.stage_catalog(state, ticket, &Command::Delete { zone, source: system });
-                };
-                state.replica.stage_draft(draft, &system, actor, now)
-            }
-            Command::DropOutdated { zone } if self.is_used_again(state, zone) => {
-                let draft = state.replica.draft_cancelled_deletion(zone);
-                state.replica.stage_draft(draft, &system, actor, now)
-            }
-            Command::DropOutdated { zone } if state.replica.is_contested_list(zone) => {
-                let is_subscribed = self.blocking(state).lists.iter().any(|list| list.zone == *zone);
-                state.replica.stage_settle_list(zone, is_subscribed, &system, actor, now)
-            }
-            // Removes the versions that lost to the one served. If that cannot be staged now, the replica asks again.
-            Command::DropOutdated { zone } => {
-                let is_tied = state.replica.is_tied(zone);
-                if let Ok(Some(staged)) = state.replica.stage_drop_outdated(zone, &system, actor, now) {
-                    if is_tied {
-                        state.warn_of_same_serial(zone);
-                    }
-                    self.persist(state, Vec::new(), vec![staged]);
-                }
-                return Ok(());
-            }
-            Command::Edit(_)
-            | Command::Amend(_)
-            | Command::Direct(_)
-            | Command::Config(_)
-            | Command::Commit(_)
-            | Command::Await { .. }
-            | Command::Create { .. }
-            | Command::Adopt { .. }
-            | Command::Withdraw { .. }
-            | Command::Forget { .. }
-            | Command::NewCluster
-            | Command::FromFile { .. }
-            | Command::Note(_) => return Ok(()),
+            Command::DropOutdated { .. } => self.stage_outdated(state, &zone, &system)?,
+            _ => return Ok(()),
         };
-        let staged = staged.map_err(|error| refusal(error, &zone))?;
-        self.persist(state, vec![Waiter { ticket, zone, changed: true }], vec![staged]);
+        let waiters = vec![Waiter { ticket, zone, changed: staged.is_some() }];
+        match staged {
+            Some(staged) => self.persist(state, waiters, vec![staged]),
+            None => self.finish_unchanged(state, waiters),
+        }
         Ok(())
+    }
+
+    /// Stages [`Command::DropOutdated`]. `None` if nothing is to be removed now.
+    fn stage_outdated(
+        &mut self,
+        state: &mut NodeState,
+        zone: &Name,
+        source: &EditSource,
+    ) -> Result<Option<Staged>, CommandError> {
+        if self.is_unused(state, zone) == Some(true) {
+            return match state.replica.draft_removal_of_transfers(zone) {
+                Some(draft) => state.stage_draft(draft, source, zone).map(Some),
+                None => state.stage_deletion(zone, source).map(Some),
+            };
+        }
+        if self.is_used_again(state, zone) {
+            return state.stage_draft(state.replica.draft_cancelled_deletion(zone), source, zone).map(Some);
+        }
+        let (actor, now) = (state.actor(), state.out.now().wall_ms);
+        if state.replica.is_contested_list(zone) {
+            let is_subscribed = self.blocking(state).lists.iter().any(|list| list.zone == *zone);
+            let staged = state.replica.stage_settle_list(zone, is_subscribed, source, actor, now);
+            return staged.map(Some).map_err(|error| refusal(error, zone));
+        }
+        // Removes the versions that lost to the one served. If that cannot be staged now, the replica asks again.
+        let is_tied = state.replica.is_tied(zone);
+        let staged = state.replica.stage_drop_outdated(zone, source, actor, now).ok().flatten();
+        if is_tied && staged.is_some() {
+            state.warn_of_same_serial(zone);
+        }
+        Ok(staged)
     }
 
     /// Makes an edit that the replica needs from this node, such as raising a serial above that of an earlier
@@ -267,5 +234,43 @@ impl Edits {
         }
         let is_named = self.blocking(state).has_zone(origin);
         state.has_arrived(&policy_zone()).then(|| is_generated(&zone) && !zone.has_name_set() && !is_named)
+    }
+}
+
+impl NodeState {
+    /// Stages an edit of the catalog. A refusal names `zone`.
+    fn stage_draft(&mut self, draft: CatalogDraft, source: &EditSource, zone: &Name) -> Result<Staged, CommandError> {
+        let (source, actor, now) = (self.signed(source), self.actor(), self.out.now().wall_ms);
+        self.replica.stage_draft(draft, &source, actor, now).map_err(|error| refusal(error, zone))
+    }
+
+    fn stage_deletion(&mut self, zone: &Name, source: &EditSource) -> Result<Staged, CommandError> {
+        let (mut source, zones, deletion) = (self.signed(source), self.served(), self.deletion(zone));
+        let has_notes = !zone_notes(&zones, zone).is_empty() || !rrset_notes(&zones, zone).is_empty();
+        if *zone == policy_zone() || has_notes {
+            // Its notes, or its groups, devices, lists and pauses, go with it as one change.
+            let (purpose, now) = (format!("deletion-{}", zone_label(zone)), self.out.now().wall_ms);
+            source.request.get_or_insert_with(|| ClientRequest::of_set(&purpose, now));
+        }
+        let mut entries = self.entry_draft(&zones, &source);
+        // For a request, the caller's permissions decide.
+        let notes = if source.origin == EditOrigin::File { zone_notes(&zones, zone) } else { Vec::new() };
+        entries.apply(&deletion)?;
+        entries.apply(&self.leftover_rules(zone, &notes, false))?;
+        let mut catalog = CatalogDraft::of_entries(entries.finish()?.0);
+        self.replica.draft_deletion(&mut catalog, zone).map_err(|error| refusal(error, zone))?;
+        self.stage_draft(catalog, &source, zone)
+    }
+
+    /// Stages a change of the tables. `None` if it changes no row.
+    fn stage_rows(&mut self, change: &EntryChange, source: &EditSource) -> Result<Option<Staged>, CommandError> {
+        let zones = self.served();
+        let mut draft = self.entry_draft(&zones, source);
+        draft.apply(change)?;
+        let (edits, note) = draft.finish()?;
+        if edits.is_empty() {
+            return Ok(None);
+        }
+        self.stage_draft(CatalogDraft::of_entries(edits), &source.clone().or_noted(note), &catalog_name()).map(Some)
     }
 }
