@@ -11,7 +11,7 @@ use rustix::io::Errno;
 use super::access::open_regular;
 use super::link::followed;
 use super::open_writer::has_writer;
-use super::permissions::copy_permissions;
+use super::permissions::{Permissions, copy_permissions};
 use super::short_name::beside;
 
 /// The longest addition to the name of a file that is written, besides the dot at its beginning.
@@ -36,7 +36,7 @@ pub(super) fn replace_soon(path: &Path, bytes: &[u8]) -> io::Result<()> {
 
 fn replace_with(path: &Path, bytes: &[u8], sync: bool) -> io::Result<()> {
     let temporary = temporary(path);
-    let result = fill(&temporary, path, bytes, sync).and_then(|()| fs::rename(&temporary, path));
+    let result = fill(&temporary, path, bytes, sync).and_then(|_| fs::rename(&temporary, path));
     if result.is_err() {
         let _ = fs::remove_file(&temporary);
     }
@@ -65,20 +65,20 @@ pub(super) fn sync_directory(directory: &Path) -> io::Result<()> {
 /// leaves under the other name, and [`racing_saves`] the saves that came in between.
 pub(super) fn exchange(path: &Path, old: Option<&[u8]>, new: &[u8]) -> io::Result<bool> {
     let path = followed(path);
-    prepare(&path, new, true)?;
-    let is_placed = place(&path, old, new)?;
+    let copied = prepare(&path, &path, new, true)?;
+    let is_placed = place(&path, old, new, copied.as_ref())?;
     if is_placed {
         sync_directory_of(&path)?;
     }
     Ok(is_placed)
 }
 
-/// The first step of an [`exchange`] of a file that is no link: writes the new text beside it. Without `sync`,
-/// the caller syncs it.
-pub(super) fn prepare(path: &Path, new: &[u8], sync: bool) -> io::Result<()> {
+/// The first step of an [`exchange`] of a file that is no link: writes the new text beside it, with the permissions of
+/// `model`, and returns those. Without `sync`, the caller syncs it.
+pub(super) fn prepare(path: &Path, model: &Path, new: &[u8], sync: bool) -> io::Result<Option<Permissions>> {
     #[cfg(test)]
     tests::wait_if_blocked(path);
-    fill(&temporary(path), path, new, sync).inspect_err(|_| discard(path))
+    fill(&temporary(path), model, new, sync).inspect_err(|_| discard(path))
 }
 
 /// Whether a path is that of a text in the middle of an [`exchange`].
@@ -93,15 +93,18 @@ pub(super) fn discard(path: &Path) {
     let _ = fs::remove_file(temporary(path));
 }
 
-/// The second step of an [`exchange`]. The directory is not synced.
-pub(super) fn place(path: &Path, old: Option<&[u8]>, new: &[u8]) -> io::Result<bool> {
+/// The second step of an [`exchange`]. It also fails if the file's permissions have changed since they were `copied`. The
+/// directory is not synced.
+pub(super) fn place(path: &Path, old: Option<&[u8]>, new: &[u8], copied: Option<&Permissions>) -> io::Result<bool> {
+    let has_new_permissions = |file: &Path| Permissions::of(file).is_ok_and(|now| now.as_ref() != copied);
     let beside = swapping(path);
     fs::rename(temporary(path), &beside).inspect_err(|_| discard(path))?;
     let result = match old {
-        Some(old) => swap(&beside, path, old, new),
+        Some(old) => swap(&beside, path, old, new, || has_writer(&beside) || has_new_permissions(&beside)),
         None => rename(&beside, path, RenameFlags::NOREPLACE),
     };
     let result = match result {
+        Err(error) if is_unsupported(&error) && old.is_some() && has_new_permissions(path) => Ok(false),
         Err(error) if is_unsupported(&error) => swap_plainly(&beside, path, old),
         result => result,
     };
@@ -149,8 +152,8 @@ pub(super) fn racing_saves(path: &Path) -> Vec<PathBuf> {
     if found.is_empty() || path.exists() { found } else { Vec::new() }
 }
 
-/// Exchanges the two files until the one that was swapped out is the older one.
-fn swap(temporary: &Path, path: &Path, old: &[u8], new: &[u8]) -> io::Result<bool> {
+/// Exchanges the two files until the one that was swapped out is the older one. The first one also goes back if it `must_stay`.
+fn swap(temporary: &Path, path: &Path, old: &[u8], new: &[u8], must_stay: impl Fn() -> bool) -> io::Result<bool> {
     let (mut outgoing, mut incoming) = (Some(old.to_owned()), Some(new.to_owned()));
     let mut is_untouched = true;
     loop {
@@ -161,8 +164,8 @@ fn swap(temporary: &Path, path: &Path, old: &[u8], new: &[u8]) -> io::Result<boo
             return Ok(false);
         }
         let is_first = std::mem::take(&mut is_untouched);
-        // A program may have opened the file since it was checked.
-        let is_open = is_first && has_writer(temporary);
+        // A program may have opened the file, or changed its permissions, since it was checked.
+        let stays = is_first && must_stay();
         let swapped_out = match read_own(temporary) {
             // The file that was there first is back in its place.
             Err(error) if incoming.is_none() => return Err(error),
@@ -172,7 +175,7 @@ fn swap(temporary: &Path, path: &Path, old: &[u8], new: &[u8]) -> io::Result<boo
         if swapped_out != outgoing {
             // A save came in between and is moved back. An editor that has read the new text meanwhile will save without it.
             keep_racing_save(path);
-        } else if !is_open {
+        } else if !stays {
             return Ok(is_first);
         }
         (outgoing, incoming) = (incoming, swapped_out);
@@ -225,15 +228,15 @@ fn kept(path: &Path, number: usize) -> PathBuf {
     beside(path, ".", &format!(".grapevine-save{number}"))
 }
 
-fn fill(temporary: &Path, path: &Path, bytes: &[u8], sync: bool) -> io::Result<()> {
+fn fill(temporary: &Path, model: &Path, bytes: &[u8], sync: bool) -> io::Result<Option<Permissions>> {
     // Whatever is there may be a link to another file.
     let mut file = File::create_new(temporary).or_else(|error| match error.kind() {
         io::ErrorKind::AlreadyExists => fs::remove_file(temporary).and_then(|()| File::create_new(temporary)),
         _ => Err(error),
     })?;
-    copy_permissions(path, &file)?;
+    let copied = copy_permissions(model, &file)?;
     file.write_all(bytes)?;
-    if sync { file.sync_all() } else { Ok(()) }
+    if sync { file.sync_all().map(|()| copied) } else { Ok(copied) }
 }
 
 /// Copies a file to `<file>.<suffix>`, or to `<file>.<suffix>.2` and so on if that exists, and returns the path.
@@ -241,7 +244,7 @@ pub(super) fn copy_aside(path: &Path, text: &[u8], suffix: &str) -> io::Result<P
     let aside = free_name(path, suffix, text)?;
     if !aside.exists() {
         let mut file = File::create_new(&aside)?;
-        let written = copy_permissions(path, &file).and_then(|()| file.write_all(text));
+        let written = copy_permissions(&followed(path), &file).and_then(|_| file.write_all(text));
         // A part of the text would pass for a copy.
         written.and_then(|()| file.sync_all()).inspect_err(|_| drop(fs::remove_file(&aside)))?;
         sync_directory_of(&aside)?;
@@ -263,9 +266,9 @@ pub(super) fn read_own(path: &Path) -> io::Result<Vec<u8>> {
     Ok(text)
 }
 
-/// The text of the last copy from [`copy_aside`].
-pub(super) fn last_aside(path: &Path, suffix: &str) -> Option<Vec<u8>> {
-    read_own(&aside_names(path, suffix).take_while(|aside| aside.exists()).last()?).ok()
+/// The last copy from [`copy_aside`].
+pub(super) fn last_aside(path: &Path, suffix: &str) -> Option<PathBuf> {
+    aside_names(path, suffix).take_while(|aside| aside.exists()).last()
 }
 
 fn aside_names(path: &Path, suffix: &str) -> impl Iterator<Item = PathBuf> {

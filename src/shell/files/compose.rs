@@ -5,7 +5,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 use super::access::Includable;
-use super::atomic_write::last_aside;
+use super::atomic_write::{last_aside, read_own};
 use super::open_writer::is_open;
 use super::read::{Earlier, Reading, assemble};
 use super::work::FileWork;
@@ -33,7 +33,8 @@ impl FileWork {
 
     /// The file of a deleted zone that has returned with the same content, as after an undo. It has its comments and includes.
     pub(super) fn undeleted(&self, path: &Path, target: &Zone, marker: Marker) -> Option<Composed> {
-        let texts = Texts::from([(path.to_string_lossy().into_owned(), last_aside(path, "deleted")?.into())]);
+        let text = read_own(&last_aside(path, "deleted")?).ok()?;
+        let texts = Texts::from([(path.to_string_lossy().into_owned(), text.into())]);
         let parsed = assemble(path, &self.origin, &texts, &self.context.includable, None, &self.budget).ok()?.parsed;
         let file = parsed.ok().filter(|file| file.zone().has_same_content(target))?;
         let composed = patched(path, &file, file.patch(target, Some(marker)), target, marker, None).ok()?;

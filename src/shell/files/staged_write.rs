@@ -57,8 +57,11 @@ impl FileWork {
                 Some((_, opened)) => opened?.location,
             };
             let shares_sync = self.file_system.is_some() && target.real.parent() == Some(&self.context.directory);
-            atomic_write::prepare(&target.pinned, text, !shares_sync)?;
-            staged.targets.push((name.clone(), target));
+            // A zone that returns after its deletion is as private as it was.
+            let deleted = (!before.contains_key(name)).then(|| atomic_write::last_aside(path, "deleted")).flatten();
+            let model = deleted.as_ref().unwrap_or(&target.pinned);
+            let copied = atomic_write::prepare(&target.pinned, model, text, !shares_sync)?;
+            staged.targets.push((name.clone(), target, copied));
         }
         Ok(true)
     }
@@ -68,7 +71,7 @@ impl FileWork {
         let Progress::Staged(staged) = std::mem::replace(&mut self.progress, Progress::Begun) else { return Ok(None) };
         let StagedWrite { zone, composed: Composed { reading, .. }, targets, status } = *staged;
         let is_written = matches!(status, Ok(true));
-        targets.iter().filter(|_| !is_written).for_each(|(_, target)| atomic_write::discard(&target.pinned));
+        targets.iter().filter(|_| !is_written).for_each(|(_, target, _)| atomic_write::discard(&target.pinned));
         // A write that succeeds has raced with no save.
         let is_clean = is_written && self.entry.as_ref().is_none_or(|entry| entry.racing_saves.is_empty());
         self.find_racing_saves(reading.sources.iter().filter(|_| !is_clean).map(|source| &*source.path));
@@ -106,7 +109,7 @@ pub(super) fn commit(works: &mut [FileWork]) {
             staged.status = copied(&recorded).and_then(|()| Ok(!work.budget.is_outdated() && place(staged)?));
         }
         if matches!(staged.status, Ok(true)) {
-            directories.extend(staged.targets.last().and_then(|(_, last)| last.real.parent()).map(Path::to_owned));
+            directories.extend(staged.targets.last().and_then(|(_, last, _)| last.real.parent()).map(Path::to_owned));
             placed.push(staged);
         }
     }
@@ -116,8 +119,9 @@ pub(super) fn commit(works: &mut [FileWork]) {
 
 /// Replaces the files, each after those before it are on disk. False if one of them has changed.
 fn place(StagedWrite { composed, targets, .. }: &StagedWrite) -> io::Result<bool> {
-    for (index, (name, target)) in targets.iter().enumerate() {
-        if !atomic_write::place(&target.pinned, composed.before.get(name).map(|old| &old[..]), &composed.texts[name])? {
+    for (index, (name, target, copied)) in targets.iter().enumerate() {
+        let old = composed.before.get(name).map(|old| &old[..]);
+        if !atomic_write::place(&target.pinned, old, &composed.texts[name], copied.as_ref())? {
             return Ok(false);
         }
         if index + 1 < targets.len() {

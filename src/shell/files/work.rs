@@ -16,6 +16,7 @@ use super::access::{Access, Includable, Location};
 use super::cache::Cache;
 use super::file_system::FileSystem;
 use super::link::{IncludedFiles, LinkTarget};
+use super::permissions::Permissions;
 use super::read::SourceFile;
 use super::tracked_file::{KnownText, TrackedFile};
 use super::work_budget::{TooLong, WorkBudget};
@@ -95,8 +96,8 @@ pub(super) struct FollowUps {
 pub(super) struct StagedWrite {
     pub zone: Arc<Zone>,
     pub composed: Composed,
-    /// The files by the names of their texts, the main file last.
-    pub targets: Vec<(String, Location)>,
+    /// The files by the names of their texts, the main file last, and the permissions that were copied for each.
+    pub targets: Vec<(String, Location, Option<Permissions>)>,
     /// The result of the steps so far. False after a concurrent save.
     pub status: io::Result<bool>,
 }

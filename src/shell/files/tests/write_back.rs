@@ -110,3 +110,14 @@ async fn no_save_in_the_middle_of_a_write_back_is_lost() {
         bench.until("nothing is left beside the file", is_alone).await;
     }
 }
+
+#[tokio::test]
+async fn the_file_of_a_zone_that_returns_after_its_deletion_has_its_mode_again() {
+    let bench = Bench::example().await;
+    fs::set_permissions(bench.path("example.zone"), fs::Permissions::from_mode(0o700)).expect("a mode");
+    bench.world().delete("example.");
+    bench.until("the file is moved aside", |bench| !bench.path("example.zone").exists()).await;
+    bench.world().insert(parse("example.", EXAMPLE));
+    bench.settled("example.zone", "example.").await;
+    assert_eq!(fs::metadata(bench.path("example.zone")).expect("the file").permissions().mode() & 0o777, 0o700);
+}
