@@ -184,6 +184,11 @@ impl WorkingCopy {
         self.files.get(origin)?.accepted.map(|accepted| accepted.hash)
     }
 
+    /// Whether the zone was written to its file, or offered to the cluster from it. Such a file is missed, not written anew.
+    pub fn has_had_file(&self, origin: &Name) -> bool {
+        self.files.get(origin).is_some_and(|file| file.was_the_zones())
+    }
+
     /// The text that was handled last. There is nothing to decide while the file still contains it.
     pub fn dealt_with(&self, origin: &Name) -> Option<TextHash> {
         let file = self.files.get(origin)?;

@@ -14,6 +14,7 @@ use tokio::time::Instant;
 
 use super::access::Includable;
 use super::cache::Cache;
+use super::checksum::Hash;
 use super::delays::{PLACED, QUIET, UNDERWAY, UNSEEN};
 use super::file_index::FileIndex;
 use super::held::HeldFiles;
@@ -191,11 +192,20 @@ impl ZoneFiles {
     /// Remembers the files of stored zones that were here and are gone. They must not be written anew.
     fn remember_missing(&mut self, stored: &ZoneSet) {
         let context = Arc::clone(&self.context);
-        for zone in replicated_zones(stored).filter(|_| context.kind == DirectoryKind::Edited) {
-            let is_here = self.entries.get(zone.origin()).is_some();
-            let agreed = if is_here { None } else { context.cache.agreed(zone.origin()) };
-            if let Some(agreed) = agreed.filter(|agreed| agreed.is_in(&context.directory)) {
-                self.copy.remember(zone.origin(), agreed.hash, agreed.marker());
+        let origins = replicated_zones(stored).map(|zone| zone.origin());
+        for origin in origins.filter(|origin| context.kind == DirectoryKind::Edited && !self.entries.contain(origin)) {
+            match context.cache.agreed(origin) {
+                Some(agreed) if agreed.is_in(&context.directory) => {
+                    self.copy.remember(origin, agreed.hash, agreed.marker());
+                }
+                // The file was read, but has never had a marker. Any text that returns is a save.
+                None if !origin.has_view()
+                    && !self.copy.has_had_file(origin)
+                    && context.cache.text(origin).is_some() =>
+                {
+                    self.copy.remember(origin, Hash::default(), None);
+                }
+                _ => {}
             }
         }
     }

@@ -75,8 +75,8 @@ impl FileWork {
             if path.is_symlink() && !path.exists() {
                 return Ok(Some(FileEvent::Unwritable("it is a link that leads to no file".to_owned())));
             }
-            if path.symlink_metadata().is_ok() {
-                // The file was not read yet.
+            if self.copy.has_had_file(&self.origin) || path.symlink_metadata().is_ok() {
+                // The file was not read yet, or its absence was not handled.
                 self.entry_at(&path, Arrival::Found);
                 self.reload_after(Duration::ZERO);
                 return Ok(None);

@@ -82,6 +82,22 @@ async fn such_a_save_is_held_if_the_file_has_includes() {
 }
 
 #[tokio::test]
+async fn a_file_that_is_removed_before_its_import_is_not_written_anew() {
+    let mut bench = Bench::with_files(&[("example.zone", EXAMPLE)]).await;
+    fs::remove_file(bench.path("example.zone")).expect("it was there");
+    bench.await_saves("example.").await;
+    bench.world().join(vec![parse("example.", EXAMPLE)]);
+    for _ in 0..2 {
+        bench.until("the file is missed", |bench| bench.holds("example.", "the file is missing")).await;
+        assert!(!bench.path("example.zone").exists());
+        bench = bench.restart(|_| {}).await;
+    }
+    bench.write("example.zone", EXAMPLE);
+    bench.settled("example.zone", "example.").await;
+    assert!(bench.read("example.zone").contains("; people\n"));
+}
+
+#[tokio::test]
 async fn a_save_before_the_import_is_seen_counts() {
     let bench = Bench::with_files(&[("example.zone", EXAMPLE)]).await;
     bench.decide("other.", Decision::Approve).await.expect_err("the files are at work, and none is held");
