@@ -182,6 +182,13 @@ impl Cache {
         self.read_value(origin, Part::Bases, loss).unwrap_or_default()
     }
 
+    /// The files that the zone with this main file included when it was last written or accepted.
+    pub(super) fn included(&self, origin: &Name, main: &Path) -> Vec<Arc<Path>> {
+        // Earlier releases kept no bases, and a shared file never agrees.
+        let agreed = self.agreed(origin).into_iter().flat_map(|it| it.sources).skip(1).map(|(_, path)| path);
+        agreed.chain(self.bases(origin).paths().map(|name| main.with_file_name(name))).map(Arc::from).collect()
+    }
+
     /// Records the texts of a write-back. It may begin after [`Cache::sync`].
     pub(super) fn put_rewrites(&self, origin: &Name, rewrites: &[Rewrite]) -> io::Result<()> {
         let value = || with_checksum(lz4_flex::block::compress_prepend_size(&codec::encode(&rewrites)));

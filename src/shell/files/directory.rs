@@ -314,7 +314,8 @@ impl ZoneFiles {
                 Some((true, _)) => {}
                 Some((false, _)) => self.entries.move_to(&origin, path, Arrival::Written),
                 None if is_first || origin.view().is_some_and(|view| !listed_before.contains(&view)) => {
-                    self.entries.add_found(&origin, &path, self.context.kind == DirectoryKind::Edited)
+                    let included = self.context.cache.included(&origin, &path);
+                    self.entries.add_found(&origin, &path, self.context.kind == DirectoryKind::Edited, &included);
                 }
                 None => self.entries.add(&origin, &path, Arrival::Written),
             }

@@ -122,10 +122,13 @@ impl FileIndex {
         }
     }
 
-    /// Makes an entry for a file of the first scan.
-    pub(super) fn add_found(&mut self, origin: &Name, path: &Path, has_notes: bool) {
+    /// Makes an entry for a file of the first scan. The files that it `included` in the node's last run are shared with it
+    /// until it is read.
+    pub(super) fn add_found(&mut self, origin: &Name, path: &Path, has_notes: bool, included: &[Arc<Path>]) {
         self.unread.insert(origin.clone());
-        self.put(origin, TrackedFile { has_notes, ..TrackedFile::new(path, Arrival::Found) });
+        let formerly_included =
+            (!included.is_empty()).then(|| included.iter().map(|it| SourceFile::unread(it)).collect());
+        self.put(origin, TrackedFile { has_notes, formerly_included, ..TrackedFile::new(path, Arrival::Found) });
     }
 
     /// Moves a file to another directory, to which the directory's link points now.
@@ -345,8 +348,7 @@ mod tests {
 
     /// Simulates a worker that reads the file.
     fn read(entries: &mut FileIndex, origin: &Name, paths: &[&str]) {
-        let text =
-            |path: &&str| SourceFile { places: [Path::new(path).into()].into(), ..SourceFile::unread(Path::new(path)) };
+        let text = |path: &&str| SourceFile::unread(Path::new(path));
         let file = entries.lend(origin).expect("an entry");
         entries.reclaim(origin, Some(TrackedFile { sources: paths.iter().map(text).collect(), ..file }));
     }

@@ -106,9 +106,10 @@ pub(super) struct SourceFile {
 }
 
 impl SourceFile {
-    /// A text that was not read yet.
+    /// A text that was not read yet. Its links are not followed.
     pub(super) fn unread(path: &Path) -> SourceFile {
-        SourceFile { path: path.into(), signature: None, places: SmallVec::new() }
+        let path = Arc::<Path>::from(path);
+        SourceFile { places: [Arc::clone(&path)].into(), path, signature: None }
     }
 
     /// Its name in diagnostics and in patches.

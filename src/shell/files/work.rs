@@ -191,18 +191,11 @@ impl FileWork {
         self
     }
 
-    /// Keeps other zones from writing the files that this one may include again once its text is corrected.
+    /// Keeps other zones from writing the files that this one may include again once its text is read or corrected.
     fn keep_former_includes(&mut self) {
         let (origin, cache, Some(entry)) = (&self.origin, &self.context.cache, &mut self.entry) else { return };
-        let is_pending = self.copy.is_busy(origin) || self.copy.held(origin).is_some();
-        let load = || {
-            // Earlier releases kept no bases, and a shared file never agrees.
-            let (agreed, bases) =
-                (cache.agreed(origin).map(|it| it.sources()).unwrap_or_default(), cache.bases(origin));
-            let of_bases = bases.paths().map(|it| entry.path.with_file_name(it).into());
-            let paths = agreed.into_iter().skip(1).map(|it| it.path).chain(of_bases);
-            paths.map(|path| SourceFile::new(path, None)).collect()
-        };
+        let is_pending = self.copy.is_busy(origin) || self.copy.held(origin).is_some() || entry.texts().is_empty();
+        let load = || cache.included(origin, &entry.path).into_iter().map(|it| SourceFile::new(it, None)).collect();
         entry.formerly_included = is_pending.then(|| entry.formerly_included.clone().unwrap_or_else(load));
     }
 
@@ -251,7 +244,8 @@ impl FileWork {
     fn read_notes(&mut self) {
         let (origin, cache) = (&self.origin, &self.context.cache);
         let Some(entry) = self.entry.as_mut().filter(|entry| entry.has_notes) else { return };
-        entry.has_notes = false;
+        // The included files are loaded again, with the targets of their links.
+        (entry.has_notes, entry.formerly_included) = (false, None);
         let rewrites = match cache.rewrites(origin) {
             Ok(rewrites) => rewrites,
             Err(error) => {

@@ -69,3 +69,20 @@ async fn files_that_block_their_workers_hold_up_no_other_in_their_batch() {
     drop(guard);
     all_settled(&bench).await;
 }
+
+#[tokio::test]
+async fn main_files_that_other_zones_include_get_no_marker_after_a_restart() {
+    let main = |number| format!("z{number}.zone");
+    let includer = |number| (format!("a{number}.zone"), format!("$INCLUDE {}\n", main(number)));
+    let files = Vec::from_iter((0..MIN_BATCH).flat_map(|it| [(main(it), EXAMPLE.to_owned()), includer(it)]));
+    let bench = Bench::with_files(&Vec::from_iter(files.iter().map(|(file, text)| (&file[..], &text[..])))).await;
+    let origin = |file: &str| file.strip_suffix("zone").expect("a zone file").to_owned();
+    bench.world().join(files.iter().map(|(file, _)| parse(&origin(file), EXAMPLE)).collect());
+    let is_noted = |bench: &Bench| (0..MIN_BATCH).all(|it| bench.cache.agreed(&name(&format!("a{it}."))).is_some());
+    bench.until("the including files have their markers", is_noted).await;
+    let bench = bench.restart(|_| {}).await;
+    for number in 0..MIN_BATCH {
+        bench.await_saves(&format!("z{number}.")).await;
+        assert_eq!(bench.read(&main(number)), EXAMPLE);
+    }
+}
