@@ -487,7 +487,9 @@ impl WorkingCopy {
         let Some(served) = self.served(&origin) else { return self.decide(saved, true) };
         let note = self.file(&origin).note.after(&saved.text, None);
         let edit = Edit { zone: origin, changes: served.diff(&saved.text.zone), serial: None, source: source(&saved) };
-        self.ask(saved, Command::Edit(edit), note)
+        // The switch to an earlier release is a deployment, not a manual change.
+        let command = if saved.arrival == Arrival::Switched { Command::Amend(edit) } else { Command::Edit(edit) };
+        self.ask(saved, command, note)
     }
 
     pub(super) fn ask(&mut self, saved: Box<SavedText>, command: Command, note: Note) -> Vec<FileEffect> {

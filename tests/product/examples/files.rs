@@ -178,3 +178,22 @@ fn the_first_save_of_a_newly_shared_file_removes_the_records_of_others_only_if_i
         assert_eq!(node.lookup("own.a.test.", "A").is_empty(), keeps_marker);
     }
 }
+
+#[test]
+fn a_directory_link_that_is_switched_back_leaves_no_drift() {
+    let cluster = Cluster::start(1);
+    let (node, link) = (&cluster.nodes[0], cluster.nodes[0].home.join("zones"));
+    node.terminate();
+    fs::rename(&link, node.home.join("first"))
+        .and_then(|()| std::os::unix::fs::symlink("first", &link))
+        .expect("a link");
+    node.save(format!("second/{ORIGIN}.zone"), &ZONE.replace("192.0.2.80", "192.0.2.81"));
+    node.start();
+    for (release, address) in [("second", "192.0.2.81"), ("first", "192.0.2.80")] {
+        node.run("zone wait example.test --converged");
+        fs::remove_file(&link).and_then(|()| std::os::unix::fs::symlink(release, &link)).expect("a link");
+        cluster.await_answer("www.example.test.", "A", &[address]);
+        cluster.await_files(ORIGIN);
+        assert_eq!(node.zone(ORIGIN).expect("the zone")["drift"], 0, "{release}");
+    }
+}
