@@ -142,10 +142,10 @@ impl Cache {
         }
     }
 
-    /// Forgets that state. The next start would trust a marker that the saves of a shared file have left behind.
+    /// Forgets that state. The next start would take a save that restores its text for no change.
     pub(super) fn end_agreement(&self, origin: &Name) {
         if let Err(error) = self.remove(origin, Part::Agreed) {
-            tracing::warn!(zone = %origin, %error, "cannot remove the outdated state of a shared zone file");
+            tracing::warn!(zone = %origin, %error, "cannot remove the outdated state of a zone file");
         }
     }
 

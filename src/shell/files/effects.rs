@@ -82,7 +82,7 @@ impl FileWork {
         {
             tracing::warn!(zone = %self.origin, %error, "cannot keep the included texts of a shared zone file");
         }
-        if self.copy.ignores_marker(&self.origin) {
+        if self.copy.has_left_agreement(&self.origin) {
             self.context.cache.end_agreement(&self.origin);
         }
         // The author wants to see the new serial in the file, and may save again on top of it.

@@ -118,6 +118,19 @@ async fn hard_links_are_one_file_too() {
 }
 
 #[tokio::test]
+async fn a_hard_linked_file_that_is_changed_back_during_a_stop_is_applied() {
+    let bench = Bench::example().await;
+    let written = bench.read("example.zone");
+    bench.await_saves("example.").await;
+    fs::hard_link(bench.path("example.zone"), bench.zones().with_file_name("backup")).expect("a link");
+    bench.write("example.zone", &written.replace("192.0.2.10", "192.0.2.33"));
+    bench.until("the edit arrives", |bench| serves(bench, "example.", "192.0.2.33")).await;
+    bench.await_saves("example.").await;
+    let bench = bench.restart(|bench| bench.write("example.zone", &written)).await;
+    bench.until("the edit is reverted", |bench| serves(bench, "example.", "192.0.2.10")).await;
+}
+
+#[tokio::test]
 async fn a_link_that_leads_nowhere_is_told() {
     let bench = Bench::new().await;
     symlink("nowhere", bench.path("example.zone")).expect("a link");
