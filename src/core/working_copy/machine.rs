@@ -287,9 +287,7 @@ impl WorkingCopy {
         let hash = saved.text.hash;
         match &file.state {
             FileState::Asked { saved: asked, .. } => {
-                if asked.as_ref().is_none_or(|asked| asked.text.hash != hash) {
-                    file.next = Some(saved);
-                }
+                file.next = asked.as_ref().is_none_or(|asked| asked.text.hash != hash).then_some(saved);
                 return Vec::new();
             }
             FileState::Seeking { saved: sought, .. } if sought.text.hash == hash => return Vec::new(),

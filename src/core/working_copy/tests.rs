@@ -283,6 +283,19 @@ fn the_newest_of_several_texts_counts() {
 }
 
 #[test]
+fn a_text_that_is_replaced_by_the_one_under_way_is_not_applied() {
+    for kind in [DirectoryKind::Edited, DirectoryKind::Declared] {
+        let mut scene = Scene::new(kind, &zone(1, &["www"]));
+        for host in ["one", "two", "one"] {
+            scene.tell(read(text(&zone(1, &["www", host]), Some(1))));
+        }
+        scene.tell(applied(2));
+        scene.publish(&zone(2, &["www", "one"]));
+        assert!(!scene.copy.is_busy(&origin()), "{kind:?}");
+    }
+}
+
+#[test]
 fn what_the_node_cannot_take_now_is_asked_again() {
     let mut scene = Scene::new(DirectoryKind::Edited, &zone(1, &["www"]));
     scene.tell(read(text(&zone(1, &["www", "mine"]), Some(1))));
