@@ -24,8 +24,8 @@ fn unquoted_names_in_yaml_are_not_imported_with_another_spelling() {
     fs::write(&file, config).expect("the directory is ours");
     let report = node.told(&["import", text(&file)]);
     let ask = |name: &str| dig(node.dns, &["+rec", "+short", name]);
-    let answers = ["no.", "007.", "1.1.", "unused.lan."].map(ask);
-    assert_eq!(answers, ["192.0.2.10\n", "192.0.2.7\n", "", ""], "{report}");
+    let answers = ["no.", "007.", "1.10.", "1.1.", "unused.lan."].map(ask);
+    assert_eq!(answers, ["192.0.2.10\n", "192.0.2.7\n", "192.0.2.42\n", "", ""], "{report}");
 }
 
 #[test]

@@ -6,11 +6,10 @@ mod filter_rules;
 mod options;
 mod rewrites;
 mod upstreams;
+mod yaml;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
-
-use serde_json::Value;
 
 use super::error::ImportError;
 use super::imported::Imported;
@@ -23,10 +22,7 @@ const OWN_HOSTS: [&str; 3] = ["version.bind", "id.server", "hostname.bind"];
 const DEFAULT_LOG_AGE: Duration = Duration::from_hours(90 * 24);
 
 pub(super) fn read(text: &str, includes: &mut Includes) -> Result<Imported, ImportError> {
-    // Unquoted names such as `no` and `007` stay strings. Options read them as booleans and numbers where they need those.
-    let yaml = serde_saphyr::options! { strict_booleans: true, leading_zero_numbers_as_strings: true };
-    let root: Value =
-        serde_saphyr::from_str_with_options(text, yaml).map_err(|error| ImportError::NotYaml(Box::new(error)))?;
+    let root = yaml::read(text).map_err(|error| ImportError::NotYaml(Box::new(error)))?;
     if !root["dns"].is_object() && root["schema_version"].is_null() {
         return Err(ImportError::NotAdGuard);
     }

@@ -86,18 +86,14 @@ impl OptionTree {
     pub(super) fn finish(self, table: &OptionTable, report: &mut Report) {
         for (path, (name, value)) in self.0 {
             report.begin_key(&name);
-            let is_empty = value.is_null() || value.as_array().is_some_and(Vec::is_empty);
-            report.classify(
-                table,
-                &path,
-                match scalar(&value).as_deref() {
-                    _ if is_empty || boolean(&value) == Some(false) => "no",
-                    _ if boolean(&value) == Some(true) => "yes",
-                    Some("" | "0") => "no",
-                    None => "yes",
-                    Some(other) => other,
-                },
-            );
+            let text = scalar(&value);
+            let value = match (boolean(&value), text.as_deref()) {
+                (Some(false), _) | (_, Some("" | "0")) => "no",
+                (None, Some(other)) => other,
+                _ if value.is_null() || value.as_array().is_some_and(Vec::is_empty) => "no",
+                _ => "yes",
+            };
+            report.classify(table, &path, value);
         }
     }
 
