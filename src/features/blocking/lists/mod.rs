@@ -23,5 +23,5 @@ mod targets;
 #[cfg(test)]
 mod tests;
 pub(crate) mod trial;
-mod unpack;
+pub(crate) mod unpack;
 mod usable_name;

@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::io::{self, Read};
 
-use flate2::read::MultiGzDecoder;
+use flate2::bufread::GzDecoder;
 use tar::Archive;
 
 use super::download::MAX_BYTES;
@@ -14,6 +14,8 @@ use crate::text::packed_with;
 const DOMAINS: &str = "domains";
 /// The maximum number of archive files listed in an error message.
 const MAX_NAMED: usize = 3;
+/// The start of a gzip member (RFC 1952 §2.3.1).
+const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];
 
 /// Why a compressed or archived list cannot be unpacked.
 #[derive(Debug, thiserror::Error)]
@@ -41,9 +43,30 @@ pub(crate) enum UnpackError {
     SeveralFiles(String),
 }
 
+/// Decompresses all members of a gzip file. Like gzip, it ignores what follows the last one, such as the padding of bsdtar.
+pub(crate) struct Gunzip<'b>(GzDecoder<&'b [u8]>);
+
+impl<'b> Gunzip<'b> {
+    pub(crate) fn new(bytes: &'b [u8]) -> Gunzip<'b> {
+        Gunzip(GzDecoder::new(bytes))
+    }
+}
+
+impl Read for Gunzip<'_> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        loop {
+            let (count, rest) = (self.0.read(buffer)?, *self.0.get_ref());
+            if count > 0 || buffer.is_empty() || !rest.starts_with(&GZIP_MAGIC) {
+                return Ok(count);
+            }
+            self.0.reset(rest);
+        }
+    }
+}
+
 /// The text of a list.
 pub(super) fn unpacked(bytes: &[u8]) -> Result<Cow<'_, [u8]>, UnpackError> {
-    let list = if bytes.starts_with(&[0x1f, 0x8b]) { Cow::Owned(decompressed(bytes)?) } else { Cow::Borrowed(bytes) };
+    let list = if bytes.starts_with(&GZIP_MAGIC) { Cow::Owned(decompressed(bytes)?) } else { Cow::Borrowed(bytes) };
     match packed_with(&list) {
         None => Ok(list),
         Some("tar") => only_list(&list).map(Cow::Owned),
@@ -53,8 +76,7 @@ pub(super) fn unpacked(bytes: &[u8]) -> Result<Cow<'_, [u8]>, UnpackError> {
 
 fn decompressed(bytes: &[u8]) -> Result<Vec<u8>, UnpackError> {
     let mut list = Vec::new();
-    let read = MultiGzDecoder::new(bytes).take(MAX_BYTES + 1).read_to_end(&mut list);
-    read?;
+    Gunzip::new(bytes).take(MAX_BYTES + 1).read_to_end(&mut list)?;
     if list.len() as u64 > MAX_BYTES { Err(UnpackError::TooLong) } else { Ok(list) }
 }
 
@@ -104,6 +126,16 @@ mod tests {
         let mut encoder = GzEncoder::new(Vec::new(), Compression::fast());
         encoder.write_all(bytes).expect("a vector takes all");
         encoder.finish().expect("a vector takes all")
+    }
+
+    #[test]
+    fn padding_after_the_last_gzip_member_is_ignored_and_a_member_that_is_cut_off_is_not() {
+        let (first, second) = (compressed(b"first.example\n"), compressed(b"second.example\n"));
+        let padded = [&first[..], &second, &[0; 512]].concat();
+        assert_eq!(unpacked(&padded).ok().as_deref(), Some(&b"first.example\nsecond.example\n"[..]));
+        for length in 2..second.len() {
+            assert!(unpacked(&[&first[..], &second[..length]].concat()).is_err(), "{length}");
+        }
     }
 
     #[test]

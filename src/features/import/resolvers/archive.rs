@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::io::{self, Cursor, Read};
 
-use flate2::read::MultiGzDecoder;
+use crate::features::blocking::lists::unpack::Gunzip;
 
 /// The maximum number of entries in an archive. A Pi-hole backup has a few dozen.
 const MAX_ENTRIES: usize = 10_000;
@@ -54,7 +54,7 @@ pub(super) enum ArchiveError {
 
 /// Unpacks a tar archive that is compressed with gzip.
 pub(super) fn unpack_tar(bytes: &[u8], use_of: fn(&str) -> FileUse) -> Result<Files, ArchiveError> {
-    let mut archive = tar::Archive::new(MultiGzDecoder::new(bytes).take(MAX_TAR + 1));
+    let mut archive = tar::Archive::new(Gunzip::new(bytes).take(MAX_TAR + 1));
     let mut unpacker = Unpacker::new(use_of);
     let mut long_path = None;
     // Otherwise the library reads extension headers of any size into memory.
@@ -80,17 +80,14 @@ pub(super) fn unpack_tar(bytes: &[u8], use_of: fn(&str) -> FileUse) -> Result<Fi
         let path = long_path.take().unwrap_or_else(|| String::from_utf8_lossy(&entry.path_bytes()).into_owned());
         unpacker.add(&path, entry.size(), entry)
     });
-    // The last checksum follows the end of the archive. After it may come padding, which has no gzip header.
+    // The last checksum follows the end of the archive.
     let mut rest = archive.into_inner();
-    let result = result.and_then(|()| match io::copy(&mut rest, &mut io::sink()) {
-        Err(error) if rest.get_ref().header().is_some() => Err(damaged(error)),
-        _ => Ok(()),
-    });
+    let result = result.and_then(|()| io::copy(&mut rest, &mut io::sink()).map_err(damaged));
     // At the limit the archive looks complete or cut off, and is neither.
     if rest.limit() == 0 {
         return Err(ArchiveError::TooLarge);
     }
-    result.map(|()| unpacker.files)
+    result.map(|_| unpacker.files)
 }
 
 /// Unpacks a zip archive. Skipped files are not decompressed, so their size does not count.
