@@ -17,7 +17,8 @@ use crate::admin::{ApiError, Caller, read};
 use crate::master::{EditLines, Verb, rdata_to_text};
 use crate::node::Part;
 use crate::replica::{EditTerms, ZoneNote};
-use crate::zone::{Change, Name, RecordType, Zone};
+use crate::zone::rdata::{canonical, may_spell_differently};
+use crate::zone::{Change, Name, Rdata, RecordKey, RecordType, Zone};
 
 #[derive(Debug, Deserialize)]
 pub(super) struct PowerChanges {
@@ -96,6 +97,13 @@ fn read_changes(zone: &Zone, rrsets: &[PowerRrset], before: &Comments) -> Result
         let Some(new) = rrset.comments.as_ref().filter(|_| change == ChangeType::Replace) else { continue };
         comments.set(&owner, rtype, new, has_records)?;
     }
+    for change in &mut edit.changes {
+        if let Change::Remove(key) = change
+            && let Some(stored) = stored_spelling(zone, key)
+        {
+            key.rdata = stored;
+        }
+    }
     let after = zone.preview(&edit.changes);
     let remains = |owner: &Name, rtype| after.get(owner.as_wire()).is_some_and(|entry| entry.get(rtype).is_some());
     let is_emptied = |change: &Change| matches!(change, Change::Remove(key) if !remains(&key.owner, key.rtype));
@@ -103,6 +111,13 @@ fn read_changes(zone: &Zone, rrsets: &[PowerRrset], before: &Comments) -> Result
         comments.retain(remains);
     }
     Ok((edit, comments.limited()?))
+}
+
+/// The rdata of a record as the zone has it. The names in it can have another case, and a preview compares bytes.
+fn stored_spelling(zone: &Zone, key: &RecordKey) -> Option<Rdata> {
+    let rrset = zone.get(key.owner.as_wire())?.get(key.rtype).filter(|_| may_spell_differently(key.rtype))?;
+    let wanted = canonical(key.rtype, key.rdata.as_wire());
+    rrset.rdatas().find(|rdata| canonical(key.rtype, rdata) == wanted).map(Rdata::new)
 }
 
 impl ChangeType {

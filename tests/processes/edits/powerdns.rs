@@ -284,6 +284,16 @@ fn a_comment_stays_until_its_rrset_or_zone_is_deleted() {
     tool.patch(json!([change("EXTEND", "192.0.2.80")]));
     assert_eq!(tool.comments("www.t.example."), [""; 0]);
 
+    let mail = |kind: &str, data: &str| json!({"name": "mx.t.example.", "type": "MX", "ttl": 60, "changetype": kind, "records": [{"content": data}]});
+    let mut commented = mail("REPLACE", "10 Mail.example.net.");
+    commented["comments"] = json!([{"content": "in another case", "account": "tool"}]);
+    tool.patch(json!([commented]));
+    let of_mail = || rrset(&tool.read(), "mx.t.example.", "MX").expect("an RRset")["comments"].clone();
+    assert_eq!(of_mail()[0]["content"], "in another case");
+    tool.patch(json!([mail("PRUNE", "10 mail.EXAMPLE.net.")]));
+    tool.patch(json!([mail("EXTEND", "10 other.example.net.")]));
+    assert_eq!(of_mail(), json!([]));
+
     tool.patch(comment("third"));
     cluster.nodes[0].told(&["zone", "delete", "t.example", "--yes"]);
     until("the end of the zone", || cluster.nodes.iter().all(|node| node.zone("t.example").is_none()));
