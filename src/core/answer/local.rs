@@ -27,7 +27,7 @@ pub fn local_match<'a>(
     rtype: RecordType,
 ) -> LocalMatch<'a> {
     let mut found = state.decisions().local().find(&server.local, zones.view(), name, rtype);
-    if found.records.take_if(|(source, entry)| is_displaced_device(zones, *source, *entry)).is_some() {
+    if found.records.take_if(|records| is_displaced_device(zones, state, server, *records)).is_some() {
         found.exists = false;
     }
     let Some(zone) = server.policies.configured(IMPORTED).and_then(|origin| zones.get(origin)) else { return found };
@@ -76,14 +76,27 @@ pub fn device_name_obstacle(
     }
 }
 
-/// Whether these are the PTR record of a device whose name has other records in the zones of the client's view.
-fn is_displaced_device(zones: &ZoneSet, source: LocalSource, entry: NameEntry<'_>) -> bool {
-    let is_taken = || {
-        let target = entry.get(RecordType::PTR)?.rdatas().next()?;
-        let found = ZoneMatch::new(zones.find(target)?, &NameBuf::of_question(target), RecordType::A).found;
-        Some(!matches!(found, Match::Missing(_) | Match::Delegation(_)))
+/// Whether these are the PTR record of a device whose name has other records in the client's view.
+fn is_displaced_device(
+    zones: &ZoneSet,
+    state: &ClusterState,
+    server: &Server,
+    (source, entry): (LocalSource, NameEntry<'_>),
+) -> bool {
+    let is_taken = |target: &[u8]| {
+        let zone = zones.find(target).filter(|zone| !zone.is_hidden());
+        match zone.map(|zone| ZoneMatch::new(zone, &NameBuf::of_question(target), RecordType::A).found) {
+            Some(Match::Missing(_)) => false,
+            None | Some(Match::Delegation(_)) => {
+                let found = state.decisions().local().find(&server.local, zones.view(), target, RecordType::A);
+                found.records.is_none_or(|(source, _)| source != LocalSource::Device)
+            }
+            Some(_) => true,
+        }
     };
-    source == LocalSource::Device && zones.view().is_some() && is_taken() == Some(true)
+    source == LocalSource::Device
+        && zones.view().is_some()
+        && entry.get(RecordType::PTR).is_some_and(|ptr| ptr.rdatas().any(is_taken))
 }
 
 /// Whether a rule of a policy zone is a local name, and not a way to block.
@@ -151,9 +164,8 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
         let own =
             || zone.overlay()?.get(Name::from_valid_wire(name.lower()).in_view(self.zones.view()).ok()?.as_wire());
         let is_hidden = || own().is_some_and(|own| own.get(RecordType::HIDE).is_some());
-        let Some((source, entry)) = found
-            .filter(|(source, entry)| is_seen && !is_hidden() && !is_displaced_device(self.zones, *source, *entry))
-        else {
+        let is_displaced = |records| is_displaced_device(self.zones, self.state, self.context.server, records);
+        let Some((source, entry)) = found.filter(|records| is_seen && !is_hidden() && !is_displaced(*records)) else {
             return Ok(None);
         };
         self.note(name, || StepSource::Local(source, entry.name()));

@@ -77,6 +77,10 @@ impl LocalSettings {
         domains_of(name).any(|domain| self.routes.contains(domain))
     }
 
+    fn device_entry(&self, name: &[u8]) -> Option<NameEntry<'_>> {
+        self.devices.as_deref()?.zone.get(name)
+    }
+
     fn is_leased(&self, name: &[u8]) -> bool {
         self.devices.as_ref().is_some_and(|devices| devices.leased.contains(name))
     }
@@ -104,7 +108,7 @@ impl LocalNames {
         }
         let written = |name: &[u8]| [own.and_then(|own| own.records.get(name)), self.records.get(name)];
         let reverse = [own.and_then(|own| own.reverse.get(name)), self.inherited_reverse(own, name)];
-        let device = [None, device_entry(settings, own, name)];
+        let device = [None, settings.device_entry(name)];
         for (source, entries) in
             [(LocalSource::Written, written(name)), (LocalSource::Reverse, reverse), (LocalSource::Device, device)]
         {
@@ -140,7 +144,7 @@ impl LocalNames {
     ) -> Option<(LocalSource, NameEntry<'a>)> {
         let own = view.and_then(|view| self.views.get(view));
         let reverse = own.and_then(|own| own.reverse.get(name)).or_else(|| self.inherited_reverse(own, name));
-        let of_device = || Some((LocalSource::Device, device_entry(settings, own, name)?));
+        let of_device = || Some((LocalSource::Device, settings.device_entry(name)?));
         reverse.map(|entry| (LocalSource::Reverse, entry)).or_else(of_device)
     }
 
@@ -151,11 +155,6 @@ impl LocalNames {
         let mut others = self.records.get(target)?.addresses().into_iter().flat_map(|address| self.names_of(address));
         others.find(|(_, ptr)| ptr.owner() == name && replaced_target(own, *ptr).is_none()).map(|(_, ptr)| ptr)
     }
-}
-
-/// The records of a device at a name, unless it is a PTR record for a name that the view has taken.
-fn device_entry<'a>(settings: &'a LocalSettings, own: Option<&LocalNames>, name: &[u8]) -> Option<NameEntry<'a>> {
-    settings.devices.as_deref()?.zone.get(name).filter(|entry| replaced_target(own, *entry).is_none())
 }
 
 /// The target of a PTR record, if the local names of a view replace its addresses.

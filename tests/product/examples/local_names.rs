@@ -82,6 +82,11 @@ fn a_lease_does_not_take_a_name_from_the_wildcard_of_a_view() {
     node.run_all("local add *.lan A 10.0.0.8 --view inside");
     expect(&node, &[("other.lan", "10.0.0.8"), ("git.lan", "10.0.0.8"), ("tv.lan", "10.0.0.2")]);
     assert_eq!(node.ask("127.0.0.2", "git.lan", "A").records, ["A 10.0.0.1"]);
+    node.run_all("local domain add 10.in-addr.arpa");
+    expect(&node, &[("1.0.0.10.in-addr.arpa PTR", "NXDOMAIN"), ("2.0.0.10.in-addr.arpa PTR", "tv.lan.")]);
+    assert_eq!(node.ask("127.0.0.2", "1.0.0.10.in-addr.arpa", "PTR").records, ["PTR git.lan."]);
+    node.run_all("local add tv.lan A 10.0.0.7 --view inside");
+    expect(&node, &[("tv.lan", "10.0.0.7"), ("2.0.0.10.in-addr.arpa PTR", "NXDOMAIN")]);
 }
 
 #[test]
