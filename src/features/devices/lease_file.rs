@@ -12,27 +12,28 @@ pub(super) const KEA: &str = "address,";
 /// dnsmasq's placeholder for a device without a name.
 const NO_NAME: &str = "*";
 
-/// The leases in a file that are valid at this time. `written_s` is when the file was written.
-pub(super) fn leases(text: &str, written_s: u64, now_s: u64) -> Vec<ValidLease> {
-    if text.starts_with(KEA) { leases_of_kea(text, now_s) } else { leases_of_dnsmasq(text, written_s, now_s) }
+/// The MAC addresses of DHCPv4 clients by the IAID and DUID that they also have in DHCPv6.
+pub(super) type ClientIds = HashMap<(u32, String), HardwareAddress>;
+
+/// The leases in a file that are valid at this time, and the IDs of its clients. `written_s` is when the file was written.
+/// Kea has a file for each family, so `others` has the IDs in other files.
+pub(super) fn leases(text: &str, others: &[&ClientIds], written_s: u64, now_s: u64) -> (Vec<ValidLease>, ClientIds) {
+    if text.starts_with(KEA) { leases_of_kea(text, others, now_s) } else { leases_of_dnsmasq(text, written_s, now_s) }
 }
 
 /// `EXPIRES MAC ADDRESS NAME CLIENT`. For IPv6, an id comes instead of the MAC address.
-fn leases_of_dnsmasq(text: &str, written_s: u64, now_s: u64) -> Vec<ValidLease> {
+fn leases_of_dnsmasq(text: &str, written_s: u64, now_s: u64) -> (Vec<ValidLease>, ClientIds) {
     let lines = text.lines().filter_map(|line| Vec::from_iter(line.split_whitespace()).try_into().ok());
     let lines: Vec<[&str; 5]> = lines.collect();
     // Other networks than Ethernet have their number before the address.
     let hardware = |id: &str| id.rsplit_once('-').map_or(id, |(_, hardware)| hardware).parse().ok();
-    // An IPv4 client can send its DUID after the type 255 and an IAID (RFC 4361 §6.1).
-    let by_duid: HashMap<_, HardwareAddress> = HashMap::from_iter(lines.iter().filter_map(|[_, id, .., client]| {
-        let (iaid, duid) = client.strip_prefix("ff:")?.split_at_checked("00:00:00:00:".len())?;
-        Some(((u32::from_str_radix(&iaid.replace(':', ""), 16).ok()?, duid), hardware(id)?))
-    }));
+    let ids: ClientIds =
+        lines.iter().filter_map(|[_, id, .., client]| iaid_and_duid(client).zip(hardware(id))).collect();
     let lease = |&[expires, id, address, host, client]: &[&str; 5]| {
         // 0 stands for a lease without an end.
         let expires: u64 = expires.parse().ok().filter(|expires| *expires == 0 || *expires > now_s)?;
         // The IAID of a temporary address begins with T.
-        let of_ipv4 = || by_duid.get(&(id.trim_start_matches('T').parse().ok()?, client)).copied();
+        let of_ipv4 = || ids.get(&(id.trim_start_matches('T').parse().ok()?, client.to_owned())).copied();
         let hardware = hardware(id).or_else(of_ipv4).or_else(|| hardware_of_duid(client));
         let host = (host != NO_NAME).then(|| host.to_owned());
         // The file does not say when the device was there. Later leases expire later.
@@ -41,16 +42,17 @@ fn leases_of_dnsmasq(text: &str, written_s: u64, now_s: u64) -> Vec<ValidLease> 
     };
     let mut leases = Vec::from_iter(lines.iter().filter_map(lease));
     leases.sort_by_key(|lease| lease.expires_s);
-    leases
+    (leases, ids)
 }
 
-fn leases_of_kea(text: &str, now_s: u64) -> Vec<ValidLease> {
+fn leases_of_kea(text: &str, others: &[&ClientIds], now_s: u64) -> (Vec<ValidLease>, ClientIds) {
     let mut lines = text.lines();
     let head: Vec<&str> = lines.next().unwrap_or_default().split(',').collect();
     let column = |name: &str| head.iter().position(|column| *column == name);
     let (address, hardware, duid, host) = (column("address"), column("hwaddr"), column("duid"), column("hostname"));
     let (lifetime, expire, state) = (column("valid_lifetime"), column("expire"), column("state"));
-    let kind = column("lease_type");
+    let (kind, client, iaid) = (column("lease_type"), column("client_id"), column("iaid"));
+    let mut ids = ClientIds::new();
     let mut last: HashMap<IpAddr, Option<ValidLease>> = HashMap::new();
     for line in lines {
         let fields: Vec<&str> = line.split(',').collect();
@@ -60,7 +62,10 @@ fn leases_of_kea(text: &str, now_s: u64) -> Vec<ValidLease> {
         else {
             continue;
         };
-        let hardware = field(hardware).parse().ok().or_else(|| hardware_of_duid(field(duid)));
+        let id = field(iaid).parse::<u32>().ok().map(|iaid| (iaid, field(duid).to_owned()));
+        let of_ipv4 = id.and_then(|id| others.iter().find_map(|ids| ids.get(&id).copied()));
+        let hardware = field(hardware).parse().ok().or(of_ipv4).or_else(|| hardware_of_duid(field(duid)));
+        ids.extend(iaid_and_duid(field(client)).zip(hardware));
         // State 0 is an address in use, and a lifetime of 0 one that was given back.
         // Type 2 is a delegated prefix.
         let is_valid = field(kind) != "2" && lifetime > 0 && expire > now_s && matches!(field(state), "" | "0");
@@ -72,7 +77,13 @@ fn leases_of_kea(text: &str, now_s: u64) -> Vec<ValidLease> {
     }
     let mut leases = Vec::from_iter(last.into_values().flatten());
     leases.sort_by_key(|lease| (lease.seen.seen_s, lease.seen.address));
-    leases
+    (leases, ids)
+}
+
+/// A DHCPv4 client ID of type 255 has an IAID and a DUID (RFC 4361 §6.1).
+fn iaid_and_duid(client: &str) -> Option<(u32, String)> {
+    let (iaid, duid) = client.strip_prefix("ff:")?.split_at_checked("00:00:00:00:".len())?;
+    Some((u32::from_str_radix(&iaid.replace(':', ""), 16).ok()?, duid.to_owned()))
 }
 
 /// The MAC address in a DHCPv6 client's DUID, if it was derived from an Ethernet address (RFC 8415 §11.2, §11.4).
@@ -89,7 +100,7 @@ mod tests {
     use super::*;
 
     fn shown(text: &str) -> Vec<String> {
-        let leases = leases(text, 1_700_000_000, 1_700_000_000);
+        let (leases, _) = leases(text, &[], 1_700_000_000, 1_700_000_000);
         let text = |ValidLease { seen: lease, .. }: &ValidLease| {
             let hardware = lease.hardware.map(|hardware| hardware.to_string()).unwrap_or_default();
             format!("{} {hardware} {}", lease.address, lease.host.as_deref().unwrap_or("-"))

@@ -13,7 +13,7 @@ use tokio::sync::watch;
 use tokio::time::sleep;
 
 use super::known_devices::{KnownDevices, now_s};
-use super::lease_file::{KEA, leases};
+use super::lease_file::{ClientIds, KEA, leases};
 use crate::account;
 use crate::devices::{Sighting, USUAL_LEASE_FILES, ValidLease};
 use crate::host::spawn_blocking;
@@ -41,6 +41,7 @@ struct ReadFile {
     state: Option<FileState>,
     /// Its leases, each with its end.
     known: HashMap<(IpAddr, Option<HardwareAddress>, Option<String>), u64>,
+    ids: ClientIds,
 }
 
 /// The leases of all files.
@@ -89,7 +90,8 @@ pub(crate) async fn follow_leases(devices: Arc<KnownDevices>, mut files: watch::
         // A slow disk must not stop other tasks.
         let looking = spawn_blocking(move || {
             let found = Vec::from_iter(paths.into_iter().map(|path| {
-                let (after, news, problem) = look(&path, read.remove(&path).unwrap_or_default());
+                let before = read.remove(&path).unwrap_or_default();
+                let (after, news, problem) = look(&path, before, &Vec::from_iter(read.values().map(|file| &file.ids)));
                 read.insert(path.clone(), after);
                 (path, news, problem)
             }));
@@ -127,8 +129,8 @@ fn is_absent(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::NotADirectory)
 }
 
-/// Reads a file if it has changed. Returns the new leases.
-fn look(path: &Path, before: ReadFile) -> (ReadFile, Vec<Sighting>, Option<io::Error>) {
+/// Reads a file if it has changed. Returns the new leases. `others` has the client IDs in the other files.
+fn look(path: &Path, before: ReadFile, others: &[&ClientIds]) -> (ReadFile, Vec<Sighting>, Option<io::Error>) {
     let state = match path.metadata() {
         Ok(found) => (found.ino(), found.mtime(), found.mtime_nsec(), found.size(), now_s() / REREAD_S),
         Err(error) if is_absent(&error) => return (ReadFile::default(), Vec::new(), Some(error)),
@@ -142,11 +144,11 @@ fn look(path: &Path, before: ReadFile) -> (ReadFile, Vec<Sighting>, Option<io::E
         Err(error) => return (ReadFile { state: None, ..before }, Vec::new(), Some(error)),
     };
     let written_s = u64::try_from(state.1).unwrap_or_default();
-    let all = leases(&text, written_s, now_s());
+    let (all, ids) = leases(&text, others, written_s, now_s());
     let key = |lease: &Sighting| (lease.address, lease.hardware, lease.host.clone());
     let known = all.iter().map(|lease| (key(&lease.seen), lease.expires_s)).collect();
     let news = all.into_iter().map(|lease| lease.seen).filter(|seen| !before.known.contains_key(&key(seen))).collect();
-    (ReadFile { state: Some(state), known }, news, None)
+    (ReadFile { state: Some(state), known, ids }, news, None)
 }
 
 /// Reads a lease file. Kea's hourly cleanup moves the earlier leases into files beside it (kea-lfc(8)), which come first.
@@ -183,6 +185,23 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_dhcpv6_lease_of_kea_gets_the_mac_address_of_the_dhcpv4_lease_with_its_iaid_and_duid() {
+        let directory = tempfile::tempdir().expect("a directory");
+        let read = |name: &str, text: &str, others: &[&ClientIds]| {
+            std::fs::write(directory.path().join(name), text).expect("the directory is ours");
+            look(&directory.path().join(name), ReadFile::default(), others)
+        };
+        let text = "address,hwaddr,client_id,valid_lifetime,expire\n\
+            192.0.2.1,00:00:5e:00:53:01,ff:00:00:00:1a:00:04:bb,9,99999999999\n";
+        let (ipv4, ..) = read("leases4", text, &[]);
+        let text = "address,duid,iaid,valid_lifetime,expire\n\
+            fd00::1,00:04:bb,26,9,99999999999\nfd00::2,00:04:bb,27,9,99999999999\n";
+        let (_, leases, _) = read("leases6", text, &[&ipv4.ids]);
+        let hardware = Vec::from_iter(leases.iter().map(|lease| lease.hardware));
+        assert_eq!(hardware, [Some(HardwareAddress([0, 0, 0x5e, 0, 0x53, 1])), None]);
+    }
+
+    #[test]
     fn the_leases_of_kea_outlast_its_cleanup_and_exclude_prefixes() {
         let directory = tempfile::tempdir().expect("a directory");
         for (name, rows) in [
@@ -192,7 +211,7 @@ mod tests {
             let text = format!("address,valid_lifetime,expire,lease_type\n{rows}");
             std::fs::write(directory.path().join(name), text).expect("the directory is ours");
         }
-        let (_, leases, _) = look(&directory.path().join("leases"), ReadFile::default());
+        let (_, leases, _) = look(&directory.path().join("leases"), ReadFile::default(), &[]);
         assert_eq!(Vec::from_iter(leases.iter().map(|lease| lease.address.to_string())), ["fd00::1"]);
     }
 }
