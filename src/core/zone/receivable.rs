@@ -19,7 +19,7 @@ pub fn refusal(rtype: RecordType, rdata: &[u8]) -> Option<String> {
         T::NAPTR => expression(naptr_expression(rdata)?).err().map(|why| format!("the expression is invalid: {why}")),
         T::SVCB | T::HTTPS => {
             let (_, params) = fields(rtype, rdata).ok()?.pop()?;
-            service_params::refusal(&rdata[params]).map(str::to_owned)
+            service_params::refusal(&rdata[params])
         }
         T::IPSECKEY => ipsec_key(rdata),
         T::LOC => location(rdata),

@@ -17,27 +17,59 @@ pub(crate) mod key {
     pub(crate) const DOCPATH: u16 = 10;
 }
 
-/// Why a receiver would refuse these parameters; `None` if none does.
-pub(super) fn refusal(params: &[u8]) -> Option<&'static str> {
-    let all: Vec<(u16, &[u8])> = each(params).collect();
-    let has = |key: u16| all.iter().any(|param| param.0 == key);
-    if has(key::NO_DEFAULT_ALPN) && !has(key::ALPN) {
-        return Some("no-default-alpn needs alpn beside it");
-    }
-    all.iter().find_map(|&(key, value)| match key {
-        key::MANDATORY => match mandatory_keys(value) {
-            None => Some("mandatory lists parameters in order, each once, and not itself"),
-            Some(keys) => (!keys.into_iter().all(has)).then_some("a parameter is mandatory but missing"),
-        },
-        _ => of_value(key, value),
-    })
+/// The names of those keys in zone files.
+pub(crate) const KEYS: &[(u16, &str)] = &[
+    (key::MANDATORY, "mandatory"),
+    (key::ALPN, "alpn"),
+    (key::NO_DEFAULT_ALPN, "no-default-alpn"),
+    (key::PORT, "port"),
+    (key::IPV4HINT, "ipv4hint"),
+    (key::ECH, "ech"),
+    (key::IPV6HINT, "ipv6hint"),
+    (key::DOHPATH, "dohpath"),
+    (key::OHTTP, "ohttp"),
+    (key::TLS_SUPPORTED_GROUPS, "tls-supported-groups"),
+    (key::DOCPATH, "docpath"),
+];
+
+/// Why the parameter `mandatory` is wrong.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum MandatoryError {
+    /// Its value is not a valid list.
+    #[error("mandatory lists parameters in order, each once, and not itself")]
+    Malformed,
+    /// It lists this key, which the record lacks.
+    #[error("{} is mandatory but missing", key_name(*.0))]
+    Missing(u16),
 }
 
-/// The keys in the value of `mandatory`. `None` unless it lists other keys, each once and in order (RFC 9460 §8).
-pub(crate) fn mandatory_keys(value: &[u8]) -> Option<Vec<u16>> {
+/// The name of a key, or its form by number.
+pub(crate) fn key_name(key: u16) -> String {
+    KEYS.iter().find(|entry| entry.0 == key).map_or_else(|| format!("key{key}"), |entry| entry.1.to_owned())
+}
+
+/// Why a receiver would refuse these parameters; `None` if none does.
+pub(super) fn refusal(params: &[u8]) -> Option<String> {
+    if has(params, key::NO_DEFAULT_ALPN) && !has(params, key::ALPN) {
+        return Some("no-default-alpn needs alpn beside it".to_owned());
+    }
+    let of_values = || each(params).find_map(|(key, value)| of_value(key, value)).map(str::to_owned);
+    check_mandatory(params).err().map(|error| error.to_string()).or_else(of_values)
+}
+
+/// Checks that `mandatory` lists other keys of these parameters, each once and in order (RFC 9460 §8).
+pub(crate) fn check_mandatory(params: &[u8]) -> Result<(), MandatoryError> {
+    let Some((_, value)) = each(params).find(|param| param.0 == key::MANDATORY) else { return Ok(()) };
     let keys: Vec<u16> = value.as_chunks().0.iter().copied().map(u16::from_be_bytes).collect();
     let is_list = !keys.is_empty() && value.len() == 2 * keys.len() && keys.is_sorted_by(|one, next| one < next);
-    (is_list && keys[0] != key::MANDATORY).then_some(keys)
+    if !is_list || keys[0] == key::MANDATORY {
+        return Err(MandatoryError::Malformed);
+    }
+    keys.into_iter().find(|key| !has(params, *key)).map_or(Ok(()), |key| Err(MandatoryError::Missing(key)))
+}
+
+fn has(params: &[u8], key: u16) -> bool {
+    each(params).any(|param| param.0 == key)
 }
 
 fn of_value(key: u16, value: &[u8]) -> Option<&'static str> {
@@ -96,7 +128,7 @@ mod tests {
             (&b"\0\x02\0\0"[..], "needs alpn"),
             (b"\0\x01\0\x03\x03h2", "list of names"),
             (b"\0\x01\0\x01\0", "list of names"),
-            (b"\0\0\0\x02\0\x03\0\x01\0\x03\x02h2", "missing"),
+            (b"\0\0\0\x02\0\x03\0\x01\0\x03\x02h2", "port is mandatory but missing"),
             (b"\0\0\0\x02\0\0", "itself"),
             (b"\0\x03\0\x01\x01", "port"),
             (b"\0\x04\0\x03abc", "IPv4"),

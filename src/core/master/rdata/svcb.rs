@@ -10,21 +10,7 @@ use crate::zone::rdata::strings;
 use crate::zone::service_params::key::{
     ALPN, DOCPATH, DOHPATH, ECH, IPV4HINT, IPV6HINT, MANDATORY, NO_DEFAULT_ALPN, OHTTP, PORT, TLS_SUPPORTED_GROUPS,
 };
-use crate::zone::service_params::{self, is_list_of_strings, mandatory_keys};
-
-const KEYS: &[(u16, &str)] = &[
-    (MANDATORY, "mandatory"),
-    (ALPN, "alpn"),
-    (NO_DEFAULT_ALPN, "no-default-alpn"),
-    (PORT, "port"),
-    (IPV4HINT, "ipv4hint"),
-    (ECH, "ech"),
-    (IPV6HINT, "ipv6hint"),
-    (DOHPATH, "dohpath"),
-    (OHTTP, "ohttp"),
-    (TLS_SUPPORTED_GROUPS, "tls-supported-groups"),
-    (DOCPATH, "docpath"),
-];
+use crate::zone::service_params::{self, KEYS, check_mandatory, is_list_of_strings, key_name};
 
 /// Reads the remaining parameters, in any order.
 pub(super) fn read(reader: &mut RdataReader<'_, '_>, out: &mut Vec<u8>) -> Result<(), TextError> {
@@ -54,13 +40,13 @@ pub(super) fn read(reader: &mut RdataReader<'_, '_>, out: &mut Vec<u8>) -> Resul
         params.push((key, value));
     }
     params.sort();
-    check(&params).map_err(|error| TextError { at: start, ..error })?;
+    let first = out.len();
     for (key, value) in params {
         push_u16(out, key);
         push_u16(out, u16::try_from(value.len()).map_err(|_| TextError::new("a parameter of more than 65535 bytes"))?);
         out.extend_from_slice(&value);
     }
-    Ok(())
+    check_mandatory(&out[first..]).map_err(|error| TextError { at: start, message: error.to_string().into() })
 }
 
 fn key_number(text: &[u8]) -> Result<u16, TextError> {
@@ -158,21 +144,6 @@ fn value_list(bytes: &[u8]) -> Result<Vec<Vec<u8>>, TextError> {
         }
     }
     Ok(items)
-}
-
-/// Checks that all mandatory parameters are present (RFC 9460 §8).
-fn check(params: &[(u16, Vec<u8>)]) -> Result<(), TextError> {
-    let has = |key: u16| params.iter().any(|param| param.0 == key);
-    let Some((MANDATORY, listed)) = params.first() else { return Ok(()) };
-    let keys = mandatory_keys(listed).ok_or(TextError::new("mandatory may not list itself, nor a parameter twice"))?;
-    match keys.iter().find(|&&key| !has(key)) {
-        Some(&key) => Err(TextError::new(format!("{} is mandatory but missing", key_name(key)))),
-        None => Ok(()),
-    }
-}
-
-fn key_name(key: u16) -> String {
-    KEYS.iter().find(|entry| entry.0 == key).map_or_else(|| format!("key{key}"), |entry| entry.1.to_owned())
 }
 
 /// Writes each parameter after a blank.
