@@ -1,7 +1,7 @@
 //! Errors in a configuration, with their places.
 
-use std::fmt;
 use std::path::PathBuf;
+use std::{fmt, io};
 
 /// The place of a value.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -48,3 +48,17 @@ pub struct ConfigError {
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[error("{}", Vec::from_iter(.0.iter().map(ConfigError::to_string)).join("\n"))]
 pub struct ConfigErrors(pub Vec<ConfigError>);
+
+/// Why a file with the trust anchor or the root hints cannot be used.
+#[derive(Debug, thiserror::Error)]
+pub enum RootFileError {
+    /// It cannot be read.
+    #[error("{} cannot be read: {}", .0.display(), .1)]
+    Unreadable(PathBuf, io::Error),
+    /// It has no trust anchor.
+    #[error("{} has no valid DS or DNSKEY record", .0.display())]
+    NoKey(PathBuf),
+    /// It has no root server.
+    #[error("{} has no A or AAAA record", .0.display())]
+    NoAddress(PathBuf),
+}

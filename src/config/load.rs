@@ -12,7 +12,7 @@ use super::resolver::{ResolverAccess, UpstreamLists, read_anchors, read_resolver
 use super::selectors::Domain;
 use super::settings::*;
 use super::value::{Age, DirectoryUrl, Label, LogFilter, LogFormat, Number, QueryAge, SettingValue, Size};
-use super::{ConfigErrors, GossipConfig, Overrides, rules, service};
+use super::{ConfigErrors, GossipConfig, Overrides, RootFileError, rules, service};
 use crate::answer::BlockedReply;
 use crate::bgp::BgpSettings;
 use crate::blocking::{FILTER_SOURCE, POLICY_ZONE, TimeZone};
@@ -243,7 +243,7 @@ impl Config {
     }
 
     /// Reads the trust anchor's file again. After an error, the keys stay.
-    pub fn read_trust_anchor(&mut self) -> Result<(), String> {
+    pub fn read_trust_anchor(&mut self) -> Result<(), RootFileError> {
         if let (Some(resolver), Some(file)) = (&mut self.resolver, &self.trust_anchor) {
             resolver.anchors = Some(read_anchors(file)?);
         }

@@ -24,7 +24,7 @@ mod value;
 mod tests;
 
 pub use cluster::{ClusterValues, RefusedValues, SettingError};
-pub use error::{ConfigError, ConfigErrors, SettingPlace};
+pub use error::{ConfigError, ConfigErrors, RootFileError, SettingPlace};
 pub(crate) use file::{is_setting, unknown_setting};
 pub use gossip::{GOSSIP_PORT, GossipConfig, Seed};
 pub use layers::{EffectiveValue, Overrides};

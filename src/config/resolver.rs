@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use ipnet::IpNet;
 
+use super::error::RootFileError;
 use super::file::MAX_BYTES;
 use super::layers::Layers;
 use super::load::{DnsConfig, loopback};
@@ -64,7 +65,8 @@ pub(super) fn read_resolver(
     let validate = layers.one(RESOLVER_VALIDATE, false) || named.main.contains(&NamedUpstream::root());
     let trust_anchor: Option<PathBuf> = layers.maybe(RESOLVER_TRUST_ANCHOR);
     let anchors = validate.then(|| trust_anchor.as_deref().map_or_else(|| Ok(Anchors::root()), read_anchors));
-    let anchors = anchors.and_then(|read| read.map_err(|problem| layers.blame(RESOLVER_TRUST_ANCHOR, problem)).ok());
+    let anchors =
+        anchors.and_then(|read| read.map_err(|problem| layers.blame(RESOLVER_TRUST_ANCHOR, problem.to_string())).ok());
     let [upstreams, fallback, bootstrap, single_label] = named.resolved(&dns.addresses());
     let settings = ResolverSettings {
         is_without_system: upstreams.is_empty() && fallback.is_empty() && !named.main.is_empty(),
@@ -149,10 +151,10 @@ impl UpstreamLists {
 fn read_root_servers(layers: &mut Layers<'_>) -> Vec<IpAddr> {
     let Some(file) = layers.maybe::<PathBuf>(RESOLVER_ROOT_HINTS) else { return Vec::new() };
     let servers = read_text(&file).and_then(|text| match root_servers(&text) {
-        servers if servers.is_empty() => Err(format!("{} has no A or AAAA record", file.display())),
+        servers if servers.is_empty() => Err(RootFileError::NoAddress(file.clone())),
         servers => Ok(servers),
     });
-    servers.map_err(|problem| layers.blame(RESOLVER_ROOT_HINTS, problem)).unwrap_or_default()
+    servers.map_err(|problem| layers.blame(RESOLVER_ROOT_HINTS, problem.to_string())).unwrap_or_default()
 }
 
 /// The addresses in a file such as IANA's `named.root`.
@@ -162,12 +164,12 @@ fn root_servers(text: &str) -> Vec<IpAddr> {
 }
 
 /// The keys to validate with, from a file.
-pub(super) fn read_anchors(file: &Path) -> Result<Anchors, String> {
-    Anchors::parse(&read_text(file)?).ok_or_else(|| format!("{} has no valid DS or DNSKEY record", file.display()))
+pub(super) fn read_anchors(file: &Path) -> Result<Anchors, RootFileError> {
+    Anchors::parse(&read_text(file)?).ok_or_else(|| RootFileError::NoKey(file.to_owned()))
 }
 
-fn read_text(file: &Path) -> Result<String, String> {
-    read_soon(file, MAX_BYTES).map(into_text).map_err(|error| format!("{} cannot be read: {error}", file.display()))
+fn read_text(file: &Path) -> Result<String, RootFileError> {
+    read_soon(file, MAX_BYTES).map(into_text).map_err(|error| RootFileError::Unreadable(file.to_owned(), error))
 }
 
 /// The addresses of clients on this machine. A client that asks one of the machine's own addresses has that address too.

@@ -1,20 +1,39 @@
 //! A dry run: reads a list once and reports how it would be converted.
 
-use anyhow::Context;
+use std::io;
 
-use super::convert::{ConvertedList, convert};
-use super::download::{MAX_BYTES, download};
-use super::services::selected;
+use super::convert::{ConvertError, ConvertedList, convert};
+use super::download::{DownloadError, MAX_BYTES, download};
+use super::services::{RegistryError, selected};
 use crate::blocking::ListPurpose;
 use crate::named_file;
 use crate::text::plural;
 use crate::zone::Name;
 
+/// Why a source cannot be read as a list.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum TrialError {
+    /// The download has failed.
+    #[error(transparent)]
+    Download(#[from] DownloadError),
+    /// The server answered an unconditional request with status 304.
+    #[error("the server sent nothing")]
+    NotModified,
+    /// The file cannot be read.
+    #[error(transparent)]
+    File(#[from] io::Error),
+    /// It is a content filter, and the registry has no rules for it.
+    #[error(transparent)]
+    Registry(#[from] RegistryError),
+    /// The content is not a list.
+    #[error(transparent)]
+    Convert(#[from] ConvertError),
+}
+
 /// Reads a list from a URL or a file. Returns its summary, and the skipped or narrowed lines with the reasons. Blocks.
-pub(crate) fn try_list(source: &str) -> anyhow::Result<String> {
+pub(crate) fn try_list(source: &str) -> Result<String, TrialError> {
     let text = if source.starts_with("http://") || source.starts_with("https://") {
-        // A server can answer an unconditional request with status 304.
-        download(source, None, false)?.context("the server sent nothing")?.text
+        download(source, None, false)?.ok_or(TrialError::NotModified)?.text
     } else {
         named_file::read(source.as_ref(), MAX_BYTES)?
     };
