@@ -287,9 +287,7 @@ fn renew(database: &Database) -> Result<(), redb::Error> {
     let transaction = database.begin_write()?;
     {
         let mut meta = transaction.open_table(META)?;
-        let facts: Option<Facts> = meta
-            .get(META_FACTS)?
-            .and_then(|row| RowKey::Facts.checked(row.value()).ok().and_then(|facts| codec::decode_own(facts).ok()));
+        let facts: Option<Facts> = meta.get(META_FACTS)?.and_then(|row| RowKey::Facts.decode(row.value()).ok());
         let facts = Facts { actor: None, peers: Vec::new(), ..facts.unwrap_or_default() };
         meta.insert(META_FACTS, RowKey::Facts.with_checksum(&codec::encode(&facts)).as_slice())?;
         meta.remove(META_HOME)?;

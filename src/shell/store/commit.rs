@@ -3,7 +3,7 @@
 use redb::{Database, Durability, Table};
 
 use super::history::{HistoryTables, OldestEntry, Retention};
-use super::rows::{CHUNKS, CheckpointHead, FILE_NOTES, HEADS, JOURNAL, META, META_FACTS, RowError, RowKey};
+use super::rows::{CHUNKS, CheckpointHead, FILE_NOTES, HEADS, JOURNAL, META, META_FACTS, RowKey};
 use crate::codec;
 use crate::replica::{Batch, Facts, FileNote, IncarnationId, StateChunks, Write};
 
@@ -113,10 +113,4 @@ impl Tables<'_> {
         self.meta.insert(META_FACTS, RowKey::Facts.with_checksum(&codec::encode(facts)).as_slice())?;
         Ok(())
     }
-}
-
-/// Reads the head row of a checkpoint, or describes the damage.
-pub(super) fn head(incarnation: IncarnationId, row: &[u8]) -> Result<CheckpointHead, RowError> {
-    let key = RowKey::Head(incarnation);
-    codec::decode(key.checked(row)?).map_err(|error| RowError::Decode { row: key.describe(), error })
 }

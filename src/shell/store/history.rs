@@ -270,7 +270,7 @@ impl<'t> HistoryTables<'t> {
 
     fn head(&self, zone: &[u8]) -> Result<Option<HeadRow>, redb::Error> {
         // A damaged row costs its zone some history and nothing else.
-        Ok(self.heads.get(zone)?.and_then(|row| decode_head(zone, row.value()).ok()))
+        Ok(self.heads.get(zone)?.and_then(|row| RowKey::HistoryHead(zone).decode(row.value()).ok()))
     }
 
     fn set_head(&mut self, zone: &[u8], row: &HeadRow) -> Result<(), redb::Error> {
@@ -284,9 +284,7 @@ impl<'t> HistoryTables<'t> {
 fn totals(meta: &Rows<'_, &'static str>, log: &Rows<'_, u64>, index: &ZoneIndex<'_>) -> Result<Totals, StorageError> {
     let key = RowKey::HistoryTotals;
     let stored = match meta.get(META_HISTORY)? {
-        Some(row) => key
-            .checked(row.value())
-            .and_then(|row| codec::decode_own(row).map_err(|error| RowError::Decode { row: key.describe(), error })),
+        Some(row) => key.decode(row.value()),
         None if log.is_empty()? => Ok(Totals::default()),
         None => Err(RowError::Missing(key.describe())),
     };
@@ -313,18 +311,13 @@ pub(super) fn encode(number: u64, value: &impl Serialize) -> Vec<u8> {
 
 pub(super) fn decode<T: DeserializeOwned>(number: u64, row: &[u8]) -> Result<T, RowError> {
     let plain = unpack(number, row)?;
-    codec::decode_own(&plain).map_err(|error| RowError::Decode { row: RowKey::History(number).describe(), error })
+    codec::decode_own(&plain).map_err(|error| RowKey::History(number).undecodable(error))
 }
 
 fn unpack(number: u64, row: &[u8]) -> Result<Vec<u8>, RowError> {
     let key = RowKey::History(number);
     lz4_flex::block::decompress_size_prepended(key.checked(row)?)
         .map_err(|error| RowError::Decompress { row: key.describe(), error })
-}
-
-fn decode_head(zone: &[u8], row: &[u8]) -> Result<HeadRow, RowError> {
-    let key = RowKey::HistoryHead(zone);
-    codec::decode_own(key.checked(row)?).map_err(|error| RowError::Decode { row: key.describe(), error })
 }
 
 /// The first entry of each zone's history. If a row is damaged, that zone's history begins anew. The node starts all
@@ -339,7 +332,7 @@ pub(super) fn heads(transaction: &ReadTransaction) -> Result<Vec<(Name, HistoryH
     let mut heads = Vec::new();
     for entry in table.iter()? {
         let (zone, row) = entry?;
-        match (Name::from_wire(zone.value()), decode_head(zone.value(), row.value())) {
+        match (Name::from_wire(zone.value()), RowKey::HistoryHead(zone.value()).decode::<HeadRow>(row.value())) {
             (Ok(name), Ok(row)) => heads.push((name, row.head)),
             (_, Err(error)) => tracing::error!(%error, "a part of the history is lost"),
             (Err(error), _) => tracing::error!(%error, "a part of the history is lost"),
@@ -387,8 +380,7 @@ pub(super) fn convert(transaction: &WriteTransaction, converted: &Converted) -> 
     for number in numbers {
         let old = log.get(number)?.map(|row| row.value().to_vec()).unwrap_or_default();
         let entry = unpack(number, &old).and_then(|plain| {
-            let described = |error| RowError::Decode { row: RowKey::History(number).describe(), error };
-            converted.history_entry(&plain).map_err(described)
+            converted.history_entry(&plain).map_err(|error| RowKey::History(number).undecodable(error))
         });
         let mut length = old.len() as u64;
         match entry {

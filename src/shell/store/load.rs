@@ -7,9 +7,7 @@ use std::sync::Arc;
 use redb::{Database, ReadTransaction, ReadableDatabase, ReadableTable, TableError};
 
 use super::StoreError;
-use super::commit::head;
-use super::rows::{CHUNKS, FILE_NOTES, HEADS, JOURNAL, META, META_FACTS, RowError, RowKey};
-use crate::codec;
+use super::rows::{CHUNKS, CheckpointHead, FILE_NOTES, HEADS, JOURNAL, META, META_FACTS, RowError, RowKey};
 use crate::replica::{Batch, Facts, FileNote, IncarnationId, SavedZone, StoredState};
 use crate::zone::Name;
 
@@ -54,7 +52,7 @@ fn read(database: &Database) -> Result<StoredState, Damage> {
 fn read_facts(transaction: &ReadTransaction) -> Result<Facts, Damage> {
     let meta = transaction.open_table(META)?;
     match meta.get(META_FACTS)? {
-        Some(row) => decode(RowKey::Facts, row.value()),
+        Some(row) => RowKey::Facts.decode(row.value()).map_err(Damage::of_row),
         None => Ok(Facts::default()),
     }
 }
@@ -93,7 +91,7 @@ fn read_checkpoints(transaction: &ReadTransaction, zones: &mut Zones) -> Result<
         let (key, row) = entry?;
         let id = key.value();
         let incarnation = IncarnationId(*id);
-        let head = head(incarnation, row.value()).map_err(Damage::of_row)?;
+        let head: CheckpointHead = RowKey::Head(incarnation).decode(row.value()).map_err(Damage::of_row)?;
         let mut chunks: Vec<Arc<[u8]>> = Vec::new();
         for entry in all_chunks.range((id, 0)..=(id, u64::MAX))? {
             let (key, row) = entry?;
@@ -114,13 +112,8 @@ fn read_journal(transaction: &ReadTransaction, zones: &mut Zones) -> Result<(), 
         let (key, row) = entry?;
         let (id, position) = key.value();
         let incarnation = IncarnationId(*id);
-        let batch: Batch = decode(RowKey::Journal(incarnation, position), row.value())?;
+        let batch: Batch = RowKey::Journal(incarnation, position).decode(row.value()).map_err(Damage::of_row)?;
         zone(zones, incarnation).journal.push((position, Arc::new(batch)));
     }
     Ok(())
-}
-
-fn decode<T: serde::de::DeserializeOwned>(key: RowKey<'_>, row: &[u8]) -> Result<T, Damage> {
-    let payload = key.checked(row).map_err(Damage::of_row)?;
-    codec::decode_own(payload).map_err(|error| Damage(format!("{}: {error}", key.describe())))
 }

@@ -1,6 +1,7 @@
 //! The tables of the store. Each row has a checksum that detects changed bytes.
 
 use redb::TableDefinition;
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::codec::{self, DecodeError};
@@ -147,6 +148,16 @@ impl RowKey<'_> {
             Some((checksum, payload)) if checksum == self.checksum(payload) => Ok(payload),
             _ => Err(RowError::Checksum(self.describe())),
         }
+    }
+
+    /// The value in a row.
+    pub(super) fn decode<T: DeserializeOwned>(self, row: &[u8]) -> Result<T, RowError> {
+        codec::decode_own(self.checked(row)?).map_err(|error| self.undecodable(error))
+    }
+
+    /// The error for a payload that cannot be decoded.
+    pub(super) fn undecodable(self, error: DecodeError) -> RowError {
+        RowError::Decode { row: self.describe(), error }
     }
 
     /// The name of the row for display.
