@@ -339,9 +339,10 @@ impl Catalog {
         ABOVE.iter().any(|above| is_wire_at_or_below(owner, above.as_wire()))
     }
 
-    /// Whether the records at this name are about a deleted zone.
-    pub(super) fn is_stub(owner: &Name) -> bool {
-        owner.parent().and_then(|parent| parent.parent()).is_some_and(|above| above == below("ext"))
+    /// The incarnation that the records at this name list, or are a property of.
+    pub(super) fn incarnation_at(owner: &Name) -> Option<IncarnationId> {
+        let (_, incarnation) = read_owner(owner).or_else(|| read_owner(&owner.parent()?.parent()?))?;
+        Some(incarnation)
     }
 
     /// Adds a record of the catalog.
@@ -365,6 +366,21 @@ impl Catalog {
             self.deployed.extend(read_property(owner, DEPLOYED));
             self.mirrored.extend(read_property(owner, MIRRORED));
         }
+    }
+
+    /// Removes a listing or a property. `None` if the incarnation has former listings, so that the catalog must be read again.
+    pub(super) fn take_out(&mut self, RecordKey { owner, rtype, rdata }: &RecordKey) -> Option<()> {
+        if let Some(ListedZone { origin, incarnation, .. }) = Catalog::member(owner, *rtype, rdata) {
+            self.former.iter().all(|former| former.incarnation != incarnation).then_some(())?;
+            self.members.remove(&incarnation);
+            self.by_origin.get_mut(&origin)?.retain(|listed| *listed != incarnation);
+        }
+        for (all, label) in [(&mut self.deployed, DEPLOYED), (&mut self.mirrored, MIRRORED)] {
+            if let Some(listing) = read_property(owner, label) {
+                all.remove(&listing);
+            }
+        }
+        Some(())
     }
 }
 

@@ -81,7 +81,7 @@ impl Replica {
 
     /// The zone to serve under a name: the incarnation chosen by all nodes, or the present one until that may replace
     /// it.
-    fn choose(&mut self, origin: &Name) -> Option<Arc<Zone>> {
+    pub(super) fn choose(&mut self, origin: &Name) -> Option<Arc<Zone>> {
         let Some(next) = self.serving(origin) else {
             // It is listed but has not arrived. Until then the old incarnation is served, unless it was deleted: the new
             // one may never arrive, and other nodes do not have the old one any more.
@@ -193,7 +193,7 @@ impl Replica {
 
     /// Deletes incarnations that are not listed any more, once their serial is safe: the next one is served above it,
     /// or the catalog has it.
-    fn delete_unlisted(&mut self) -> Vec<Write> {
+    pub(super) fn delete_unlisted(&mut self) -> Vec<Write> {
         let mut gone = Vec::new();
         for (incarnation, zone) in &self.retired {
             let (origin, serial) = (zone.state().zone(), zone.state().serial());
@@ -224,7 +224,9 @@ impl Replica {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{ActorId, Batch, EditOrigin, EditSource, IncarnationId, SavedZone, StoredState, Write};
+    use super::super::{
+        ActorId, Batch, EditOrigin, EditSource, IncarnationId, SavedZone, StoredState, WholeSource, Write,
+    };
     use super::*;
     use crate::zone::{Rdata, Record, RecordType, Soa, Zone, ZoneContent};
 
@@ -268,6 +270,27 @@ mod tests {
         let zones = ids.into_iter().map(keep).collect();
         let histories = replica.heads.iter().map(|(name, head)| (name.clone(), head.clone())).collect();
         StoredState { zones, histories, ..StoredState::default() }
+    }
+
+    #[test]
+    fn a_new_version_of_a_secondary_zone_visits_no_other_zone() {
+        let mut replica = Replica::load(StoredState::default()).0;
+        let transfer = |replica: &mut Replica, serial| {
+            let mut version = content().to_content();
+            version.soa.serial = serial;
+            let replaced =
+                replica.stage_replace(&version.into(), WholeSource::Primary, vec![], &source(), ActorId([1; 16]), 1);
+            replica.commit(replaced.expect("it is newer").staged.expect("it is another version")).writes
+        };
+        transfer(&mut replica, 7);
+        let first = replica.in_service[&zone()];
+        // A pass over all zones would remove this name.
+        replica.waiting.insert(Name::root());
+        let writes = transfer(&mut replica, 8);
+        assert!(replica.waiting.contains(&Name::root()));
+        assert_eq!(replica.served().get(&zone()).map(|zone| zone.serial()), Some(8));
+        assert!(writes.iter().any(|it| matches!(it, Write::Forget { incarnation, .. } if *incarnation == first)));
+        assert!(writes.iter().any(|it| matches!(it, Write::History { entry, .. } if entry.after == Some(8))));
     }
 
     #[test]

@@ -3,68 +3,65 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::{Catalog, Replica, Write};
-use crate::zone::{Change, Name, Record, RecordKey};
+use super::{Catalog, IncarnationId, Replica, Write};
+use crate::zone::{Change, Name};
 
 /// The most listed zones, and the most names, with which debug builds check a followed catalog against one that was read.
 const MAX_CHECKED: usize = 50;
 const MAX_CHECKED_NAMES: usize = 1000;
 
 impl Replica {
-    /// Follows a change of the catalog. If it only lists more zones, the others cost nothing: a cluster with thousands of
-    /// zones still gets new ones quickly.
+    /// Follows a change of the catalog. If it only lists new zones or new versions, the other zones cost nothing.
     pub(super) fn follow_catalog(&mut self) -> Vec<Write> {
         let before = self.served.clone();
-        let now = self.catalog_snapshot().clone();
-        let mut changes = self.listed_from.diff(&now);
-        changes.retain(|change| match change {
-            Change::Add(Record { owner, .. }) | Change::Remove(RecordKey { owner, .. }) => {
-                Catalog::concerns_zones(owner.as_wire())
-            }
-            _ => true,
-        });
-        let added = changes.iter().map(|change| if let Change::Add(record) = change { Some(record) } else { None });
-        let added: Option<Vec<&Record>> = added.collect();
-        let origins = added.and_then(|added| self.list_more(&added));
-        let Some(origins) = origins else {
+        let Some(origins) = self.follow_listings() else {
             let mut writes = self.reread_catalog();
             writes.extend(self.record_all(&before));
             return writes;
         };
-        self.listed_from = now.clone();
-        Arc::make_mut(&mut self.served).insert(now);
+        self.listed_from = self.catalog_snapshot().clone();
+        Arc::make_mut(&mut self.served).insert(self.listed_from.clone());
         debug_assert!(
             self.listed.len() > MAX_CHECKED
                 || self.listed_from.name_count() > MAX_CHECKED_NAMES
                 || self.listed == Catalog::read(self.catalog_state()),
             "a followed catalog says the same as one that was read"
         );
-        let mut writes = Vec::new();
-        for origin in origins {
-            writes.extend(self.serve(&origin));
-            writes.extend(self.record_change(&origin, before.get(&origin)));
-        }
+        let mut writes = if origins.is_empty() { Vec::new() } else { self.delete_unlisted() };
+        writes.extend(origins.iter().flat_map(|origin| self.record_change(origin, before.get(origin))));
         writes
     }
 
-    /// Takes more zones into the list. Returns their names, or `None` if anything else follows from these records.
-    fn list_more(&mut self, added: &[&Record]) -> Option<BTreeSet<Name>> {
-        let (mut origins, mut adopted) = (BTreeSet::new(), std::mem::take(&mut self.adopted));
-        for Record { owner, rtype, rdata, .. } in added {
-            if Catalog::is_stub(owner) {
-                return None;
-            }
-            if let Some(member) = Catalog::member(owner, *rtype, rdata) {
-                let is_new =
-                    self.served.get(&member.origin).is_none() && !self.retired.contains_key(&member.incarnation);
-                adopted.remove(&member.incarnation);
-                origins.insert(is_new.then_some(member.origin)?);
+    /// Applies the changed listings, and serves their zones. Returns their names, or `None` if the whole catalog must be read, as
+    /// after a deletion.
+    fn follow_listings(&mut self) -> Option<BTreeSet<Name>> {
+        let (mut origins, mut incarnations) = (BTreeSet::new(), std::mem::take(&mut self.adopted));
+        for change in self.listed_from.diff(self.catalog_snapshot()) {
+            let Some(owner) = change.owner().filter(|owner| Catalog::concerns_zones(owner.as_wire())) else { continue };
+            let incarnation = Catalog::incarnation_at(owner)?;
+            incarnations.insert(incarnation);
+            origins.extend(self.listed.get(incarnation).map(|member| member.origin.clone()));
+            match &change {
+                Change::Add(record) => self.listed.take_in(owner, record.rtype, &record.rdata),
+                Change::Remove(key) => self.listed.take_out(key)?,
+                _ => return None,
             }
         }
-        if !adopted.is_empty() {
+        for incarnation in incarnations {
+            origins.extend(self.listed_zone(incarnation).map(|zone| zone.state().zone().clone()));
+            origins.extend(self.listed.get(incarnation).map(|member| member.origin.clone()));
+            self.follow_listing(incarnation);
+        }
+        if origins.iter().any(|origin| self.listed.of(origin).next().is_none()) {
             return None;
         }
-        added.iter().for_each(|record| self.listed.take_in(&record.owner, record.rtype, &record.rdata));
+        for origin in &origins {
+            match self.choose(origin) {
+                Some(zone) => Arc::make_mut(&mut self.served).insert(zone),
+                None if self.served.get(origin).is_some() => return None,
+                None => {}
+            }
+        }
         Some(origins)
     }
 
@@ -73,25 +70,24 @@ impl Replica {
     pub(super) fn reread_catalog(&mut self) -> Vec<Write> {
         (self.listed, self.listed_from) = (Catalog::read(self.catalog_state()), self.catalog_snapshot().clone());
         self.adopted.clear();
-        let listed_again: Vec<_> = self.retired.keys().copied().filter(|id| self.listed.contains(*id)).collect();
-        for incarnation in listed_again {
-            if let Some(zone) = self.retired.remove(&incarnation) {
-                // If it was fetched again meanwhile, that copy stays. Members send the edits that it lacks.
-                self.zones.entry(incarnation).or_insert_with(|| Box::new(zone));
-                self.reprint(incarnation);
-            }
-        }
-        let gone: Vec<_> = self.zones.keys().copied().filter(|id| !self.listed.contains(*id)).collect();
-        for incarnation in gone {
-            if self.staged.contains_key(&incarnation) {
-                self.overtaken.insert(incarnation);
-            }
-            let edited =
-                self.zones.get(&incarnation).map(Box::as_ref).filter(|zone| zone.state().version().total() > 1);
-            self.displaced.extend(edited.cloned());
-            self.retired.extend(self.zones.remove(&incarnation).map(|zone| (incarnation, *zone)));
-            self.reprint(incarnation);
+        for incarnation in Vec::from_iter(self.retired.keys().chain(self.zones.keys()).copied()) {
+            self.follow_listing(incarnation);
         }
         self.serve_all()
+    }
+
+    /// Retires an incarnation that is not listed any more, or returns one that is listed again.
+    fn follow_listing(&mut self, incarnation: IncarnationId) {
+        if self.listed.contains(incarnation) {
+            let Some(zone) = self.retired.remove(&incarnation) else { return };
+            // If it was fetched again meanwhile, that copy stays. Members send the edits that it lacks.
+            self.zones.entry(incarnation).or_insert_with(|| Box::new(zone));
+        } else {
+            let Some(zone) = self.zones.remove(&incarnation) else { return };
+            self.overtaken.extend(self.staged.contains_key(&incarnation).then_some(incarnation));
+            self.displaced.extend((zone.state().version().total() > 1).then(|| (*zone).clone()));
+            self.retired.insert(incarnation, *zone);
+        }
+        self.reprint(incarnation);
     }
 }
