@@ -79,7 +79,7 @@ impl Secondary {
             |older_than| Some(history(&HistoryQuery { set: None, zone: Some(origin.clone()), older_than, limit: 10 }));
         let older = self.transfers.range((origin.clone(), 0)..(origin.clone(), newest)).rev().take(OLDER);
         for ((_, serial), taken) in older {
-            let Ok(Some(found)) = find_serial(zone, *serial, page) else { continue };
+            let Ok(Some(found)) = find_serial(zone, *serial, None, page) else { continue };
             self.incremental += 1;
             let is_known = |taken: &&Transfer| taken.incarnation == incarnation && version.includes(&taken.version);
             if taken.iter().filter(is_known).any(|taken| taken.zone.to_content() != found.to_content()) {

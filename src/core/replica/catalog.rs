@@ -67,6 +67,8 @@ pub enum NoteKind {
     Tentative,
     /// The last download of each blocklist, and the last refresh request that was served.
     Download,
+    /// The time of the last restore from a backup, in milliseconds since 1970.
+    Restore,
 }
 
 impl NoteKind {
@@ -79,6 +81,7 @@ impl NoteKind {
             NoteKind::Alias => "alias",
             NoteKind::Tentative => "tentative",
             NoteKind::Download => "download",
+            NoteKind::Restore => "restore",
         };
         below_ext(label)
     }

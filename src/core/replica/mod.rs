@@ -111,7 +111,7 @@ pub use replica::{Changed, Replica, Summary, check_content, check_receivable};
 pub use rivals::{LiveStatement, Rival, Stated};
 pub use root::ChangeNumber;
 pub(crate) use serial_falls::serial_in_views;
-pub use serial_search::{UnusableSerial, find_serial};
+pub use serial_search::{UnusableSerial, find_serial, last_restore_ms};
 pub use short_deps::DepsBase;
 pub use source::{ClientRequest, EditOrigin, EditSource, MAX_SOURCE_TEXT};
 pub use stage::{DropRefused, StageError, Staged, StagedGroup};

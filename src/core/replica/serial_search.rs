@@ -8,13 +8,21 @@
 //! For example, two nodes edit a zone with serial 5 at the same time, and each serves its own edit under serial 6.
 //! After the merge the serial is 7. A secondary with 5 gets the difference. One with 6 gets the whole zone, because
 //! one of the two authors gave 6 to an edit that the other version lacks.
+//!
+//! A cluster that was restored from a backup uses serials again, and does not know which. A secondary can keep a version from before
+//! the restore until it expires (RFC 1034 §4.3.5), so no version that was made until then is used.
 
-use super::{Cause, EditOrigin, HistoryEntry, HistoryPage, HistoryWalk, Unreachable};
-use crate::zone::Zone;
+use super::{Cause, EditOrigin, HistoryEntry, HistoryPage, HistoryWalk, NoteKind, Unreachable, catalog_notes};
+use crate::zone::{Zone, ZoneSet};
 
 /// The number of changed records that are always read. For larger zones it is the number of their records, because a
 /// longer difference saves nothing.
 const MIN_CHANGED: u64 = 10_000;
+
+/// When the cluster was last restored from a backup, in milliseconds since 1970.
+pub fn last_restore_ms(zones: &ZoneSet) -> Option<u64> {
+    catalog_notes(zones, NoteKind::Restore).iter().filter_map(|note| note.parse().ok()).max()
+}
 
 /// Finds the version that had this serial, which is older than the served one. `None` if the history ends before.
 /// `history` returns the entries that are older than the one with a number, the newest first, or nothing if it cannot be
@@ -22,9 +30,10 @@ const MIN_CHANGED: u64 = 10_000;
 pub fn find_serial(
     served: &Zone,
     serial: u32,
+    restore_ms: Option<u64>,
     mut history: impl FnMut(Option<u64>) -> Option<HistoryPage>,
 ) -> Result<Option<Zone>, UnusableSerial> {
-    let (mut search, mut older_than) = (SerialSearch::new(served, serial), None);
+    let (mut search, mut older_than) = (SerialSearch::new(served, serial, restore_ms), None);
     while let Some(page) = history(older_than) {
         for (_, entry) in &page.entries {
             if search.back(entry)? {
@@ -46,6 +55,8 @@ struct SerialSearch {
     wanted: u64,
     /// The number of records that may still have changed.
     budget: u64,
+    /// The versions that were made before this time can have serials that a restore has reused.
+    reused_until_ms: u64,
     found: Option<Zone>,
 }
 
@@ -67,11 +78,12 @@ pub enum UnusableSerial {
 }
 
 impl SerialSearch {
-    fn new(served: &Zone, serial: u32) -> SerialSearch {
+    fn new(served: &Zone, serial: u32, restore_ms: Option<u64>) -> SerialSearch {
         SerialSearch {
             walk: HistoryWalk::new(Some(served)),
             wanted: served.serial().saturating_sub(served.soa().serial.wrapping_sub(serial).into()),
             budget: MIN_CHANGED.max(served.record_count() as u64),
+            reused_until_ms: restore_ms.map_or(0, |at| at.saturating_add(u64::from(served.soa().expire) * 1000)),
             found: None,
         }
     }
@@ -84,7 +96,8 @@ impl SerialSearch {
         let serial = self.wanted as u32;
         if self.found.is_some() {
             // The version found may have replaced a whole zone with the same serial.
-            return if entry.before == entry.after { Err(UnusableSerial::Ambiguous(serial)) } else { Ok(true) };
+            let is_ambiguous = entry.before == entry.after || entry.at_ms < self.reused_until_ms;
+            return if is_ambiguous { Err(UnusableSerial::Ambiguous(serial)) } else { Ok(true) };
         }
         let changed = entry.removed + entry.added;
         self.budget = self.budget.checked_sub(changed).ok_or(UnusableSerial::TooMuch)?;
@@ -93,7 +106,7 @@ impl SerialSearch {
         let is_safe = match &entry.cause {
             // The observations of that time are not kept.
             Cause::Edit(_) if entry.delta.is_none() => false,
-            // This is how a user raises the serial after a restore, which has reused the serials below.
+            // This is how a user forces a full transfer, as after a virtual machine was reverted.
             Cause::Edit(made)
                 if changed == 0 && (made.source.origin == EditOrigin::File || made.hlc.is_declaring()) =>
             {

@@ -8,6 +8,7 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use serde::Serialize;
 
+use super::restore_job::RESTORE_FILE;
 use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ask, print, print_json};
 use crate::host::wall_ms;
 use crate::store::{Backup, BackupError, BackupHead, BackupZone, StoreSnapshot};
@@ -81,7 +82,9 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<Exit, CommandFailure> {
     let backup = Backup::read(&args.file)?;
     let Some(data) = &args.data else { return show(&args.file, &backup, args.json.json, "whole") };
     backup.restore(data)?;
-    give_to_service(data).map_err(|error| cannot_write(data, &error))?;
+    fs::write(data.join(RESTORE_FILE), "")
+        .and_then(|()| give_to_service(data))
+        .map_err(|error| cannot_write(data, &error))?;
     show(&args.file, &backup, args.json.json, &format!("restored into {}", data.display()))
 }
 

@@ -12,11 +12,13 @@ use tokio::sync::mpsc;
 use tokio::time::timeout;
 
 use super::commands;
+use super::restore_job::{RESTORE_FILE, RestoreJob};
 use crate::admin::ApiError;
 use crate::admin::Needs::Admin;
 use crate::admin::routes::{ApiRoute, get};
 use crate::cli::{CommandSpec, HelpGroup};
-use crate::cluster::{Cluster, Component, Parts};
+use crate::cluster::{Cluster, Component, Parts, Tasks};
+use crate::config::Config;
 use crate::features::Feature;
 use crate::ports::BackupRequest;
 
@@ -50,6 +52,13 @@ impl Feature for BackupFeature {
             CommandSpec::args("backup", commands::back_up).group(HelpGroup::History),
             CommandSpec::args("restore", commands::restore).group(HelpGroup::History),
         ]
+    }
+
+    fn start(self: Arc<Self>, config: &Config, _: &mut Parts, tasks: &mut Tasks) {
+        let file = config.data.join(RESTORE_FILE);
+        if file.exists() {
+            tasks.spawn_job(RestoreJob { cluster: self.cluster.clone(), file });
+        }
     }
 }
 

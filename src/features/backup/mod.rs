@@ -2,5 +2,6 @@
 
 pub(crate) mod commands;
 mod feature;
+mod restore_job;
 
 pub(crate) use feature::BackupFeature;

@@ -33,6 +33,7 @@ use crate::net::HardwareAddress;
 use crate::ports::{DeviceLookup, DevicesAtRest, Published, PublishedZones};
 use crate::query_store::{QueryStore, QueryTap};
 use crate::querylog::{AnswerSource, Modification};
+use crate::replica::last_restore_ms;
 use crate::resolver::{Answer, Resolver};
 use crate::zone::{Name, Zone};
 
@@ -499,7 +500,7 @@ impl Responder {
     fn client_version(&self, transfer: &Transfer) -> Option<Zone> {
         let versions = self.policy.load().versions.clone()?;
         let (zone, serial) = transfer.wanted_difference()?;
-        versions.with_serial(zone, serial)
+        versions.with_serial(zone, serial, last_restore_ms(&self.zones.load()))
     }
 
     /// The next message of a transfer, see [`Transfer::next_message`]. `None` after a panic, which is counted and logged.

@@ -35,20 +35,20 @@ impl ServedVersions {
 
     /// The version that a secondary has, if its serial identifies it on all nodes. `served` is the present version. This
     /// blocks the thread while it reads the history.
-    pub fn with_serial(&self, served: &Zone, serial: u32) -> Option<Zone> {
+    pub fn with_serial(&self, served: &Zone, serial: u32, restore_ms: Option<u64>) -> Option<Zone> {
         // The history has no signatures of ours. They are made again.
         let plain = if served.signer().is_some() { Some(self.signed.plain(served)?) } else { None };
         let derived = plain.unwrap_or_else(|| Arc::new(served.clone()));
         // It has written records and observations, from which the earlier version is derived again.
-        let earlier = self.find(derived.derived_from().unwrap_or(&derived), serial)?;
+        let earlier = self.find(derived.derived_from().unwrap_or(&derived), serial, restore_ms)?;
         self.signed.earlier(served, Arc::unwrap_or_clone(derive(&Arc::new(earlier), Some(&derived))))
     }
 
-    fn find(&self, served: &Zone, serial: u32) -> Option<Zone> {
+    fn find(&self, served: &Zone, serial: u32, restore_ms: Option<u64>) -> Option<Zone> {
         let end = Instant::now() + STORE_TIMEOUT;
         loop {
             // Without an answer the node is stopping, or the store has reported the error.
-            match find_serial(served, serial, |older_than| self.page(served.origin(), older_than)) {
+            match find_serial(served, serial, restore_ms, |older_than| self.page(served.origin(), older_than)) {
                 Ok(found) => return found,
                 Err(UnusableSerial::Unreachable(Unreachable::NotStored(_))) if Instant::now() < end => {
                     sleep(STORE_PAUSE);

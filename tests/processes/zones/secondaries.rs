@@ -9,7 +9,7 @@ use rand::{RngExt, SeedableRng};
 
 use crate::support::client::dig;
 use crate::support::cluster::Cluster;
-use crate::support::harness::{DEADLINE, Node, ORIGIN, Scene, ZONE, free_address, text, until, wait_for};
+use crate::support::harness::{DEADLINE, Node, ORIGIN, PROGRAM, Scene, ZONE, free_address, run, text, until, wait_for};
 use crate::support::stock::{NameServer, Role};
 
 /// The number of edits. `GRAPEVINE_SECONDARY_EDITS=<n>` sets another one.
@@ -202,7 +202,35 @@ fn one_node_notifies_a_name_server_of_the_zone_that_is_no_node() {
     assert_eq!(senders, 1, "one node notifies it");
 }
 
-/// After a restore, a secondary can have other records under a serial that the cluster has used again.
+/// A secondary can have other records under a serial that the restored cluster has used again.
+#[test]
+fn all_nodes_send_full_transfers_after_a_restore() {
+    let (scene, lost_serial) = (Scene::new(), 2026010101);
+    let (lost, backup) = (scene.serving_node("lost"), scene.path("backup"));
+    lost.told(&["settings", "add", "dns.allow-transfer", "127.0.0.1"]);
+    lost.told(&["backup", text(&backup)]);
+    lost.told(&["record", "add", ORIGIN, "lost", "A", "192.0.2.9"]);
+    assert_eq!(transferred(lost.dns).map(|(serial, _)| serial), Some(lost_serial));
+    drop(lost);
+
+    let mut first = scene.node("first");
+    assert!(run(PROGRAM, &["restore", text(&backup), "--data", text(&first.data)]).status.success());
+    first.start();
+    until("the record of the restore", || !first.data.join("restored").exists());
+    let mut second = scene.node("second").joining(&first);
+    second.start();
+    until("the zone on both", || first.file(ORIGIN).exists() && second.file(ORIGIN).exists());
+    first.told(&["record", "add", ORIGIN, "new", "A", "192.0.2.210", "--wait", "all"]);
+    until("the edit in the file", || first.read_file(ORIGIN).contains("2026010101"));
+    first.sed(ORIGIN, "/; serial/s/2026010101/2026010102/; s/192.0.2.210/192.0.2.211/");
+    for node in [&first, &second] {
+        until("the saved version", || transferred(node.dns).is_some_and(|(serial, _)| serial == 2026010102));
+        let sent = records(node.dns, &[&format!("ixfr={lost_serial}")]).concat();
+        assert!(sent.contains("192.0.2.211") && sent.contains("192.0.2.80"), "{sent}");
+    }
+}
+
+/// A reverted virtual machine uses serials again, and does not know that.
 #[test]
 fn a_save_or_a_deployment_that_only_raises_the_serial_causes_a_full_transfer() {
     let scene = Scene::new();

@@ -163,7 +163,8 @@ impl Cluster {
             Some(machine.disk.history(&HistoryQuery { set: None, zone: Some(origin(ORIGIN)), older_than, limit: 10 }))
         };
         for earlier in observer.served.iter().rev().take(3).filter(|earlier| earlier.serial() < zone.serial()) {
-            let Ok(Some(found)) = find_serial(zone.derived_from().unwrap_or(&zone), earlier.soa().serial, page) else {
+            let Ok(Some(found)) = find_serial(zone.derived_from().unwrap_or(&zone), earlier.soa().serial, None, page)
+            else {
                 continue;
             };
             self.world.report.count("incremental transfers");

@@ -17,7 +17,7 @@ impl Bench {
 
     /// The version that a secondary with this serial has.
     fn with_serial(&self, serial: u32) -> Result<Option<Zone>, UnusableSerial> {
-        find_serial(&self.served(), serial, |older_than| Some(page(&self.disk.entries, older_than)))
+        find_serial(&self.served(), serial, None, |older_than| Some(page(&self.disk.entries, older_than)))
     }
 
     /// Another node with the same zone.
@@ -108,6 +108,19 @@ fn a_serial_that_stood_for_two_contents_finds_no_version() {
         assert_eq!(node.with_serial(ambiguous), Err(UnusableSerial::Ambiguous(ambiguous)));
     }
     assert!(one.with_serial(before).is_ok_and(|found| found.is_some()), "both edits came after it");
+}
+
+#[test]
+fn no_version_is_found_that_was_made_between_a_restore_and_the_expiry_of_the_secondaries() {
+    let mut node = Bench::with_zone(1);
+    // The zone expires after one second.
+    for (last, at_ms) in [(1, 5_999), (2, 6_000), (3, 9_000)] {
+        node.replica.set_clock(at_ms);
+        node.edit(&[add("www", last, 60)]);
+    }
+    let find = |serial| find_serial(&node.served(), serial, Some(5_000), |older| Some(page(&node.disk.entries, older)));
+    assert_eq!(find(8), Err(UnusableSerial::Ambiguous(8)));
+    assert_eq!(find(9).map(|found| found.map(|zone| zone.serial())), Ok(Some(9)));
 }
 
 /// A version of a whole zone.
