@@ -48,6 +48,7 @@ impl Feature for SecondaryFeature {
         let NotifiedZones(notified) = parts.take();
         let (refresh, late) =
             RefreshJob::new(self.cluster.clone(), (parts.get(), parts.get()), notified, self.mirrors.clone());
+        tasks.spawn_until_stop("the probes of primaries", refresh.probes());
         tasks.spawn_job(refresh);
         tasks.spawn_job(late);
         tasks.spawn_job(CatalogJob(self.cluster.clone()));

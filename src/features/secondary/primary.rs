@@ -13,13 +13,15 @@ use domain::base::{Message, MessageBuilder, Name as WireName, ParsedRecord, ToNa
 use domain::rdata::Soa as WireSoa;
 use domain::rdata::tsig::Time48;
 use domain::tsig::{ClientSequence, Key, ValidationError};
+use futures_util::future::join_all;
 use parking_lot::Mutex;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::incoming_zone::{IncomingError, IncomingZone, Received};
 use super::notify_message::{exchange, serial_in};
 use crate::access::TsigKey;
+use crate::cluster::Cluster;
 use crate::host::{AnyStream, connect, unix_time};
 use crate::update::read_record;
 use crate::zone::{Name, RecordType, Zone, serial_gt};
@@ -30,10 +32,13 @@ const STEP_TIME: Duration = Duration::from_secs(15);
 const LONE_SOA_TIME: Duration = Duration::from_secs(3);
 /// The time limit of a whole transfer.
 const TOTAL_TIME: Duration = Duration::from_secs(3600);
-/// How long a primary is skipped. The next attempts block other zones for about as long, if they time out too.
+/// How long a primary that hangs is skipped. The next attempts block other zones for about as long, if they time out too.
 pub(super) const SKIP_TIME: Duration = Duration::from_secs(40);
 /// A primary is skipped after this many consecutive timeouts. A single one can be a lost datagram.
 const MAX_TIMEOUTS: u8 = 2;
+/// The timeout for probing an unreachable primary, and the pause between two probes.
+const PROBE_TIME: Duration = Duration::from_secs(3);
+const PROBE_PAUSE: Duration = Duration::from_secs(1);
 
 /// A server that the zone is transferred from.
 #[derive(Clone, Debug)]
@@ -162,8 +167,7 @@ impl Primary<'_> {
         rtype: Rtype,
     ) -> Result<Option<Received>, TransferError> {
         let (query, mut signature) = self.query(origin, served, rtype)?;
-        let connection = timeout(STEP_TIME, connect(self.address)).await.unwrap_or_else(|late| Err(late.into()));
-        let mut stream = connection.map_err(TransferError::Unreachable)?;
+        let mut stream = connect_within(STEP_TIME, self.address).await?;
         let length = u16::try_from(query.len()).map_err(|_| TransferError::Malformed)?;
         stream.write_all(&[&length.to_be_bytes()[..], &query].concat()).await?;
         let mut zone = IncomingZone::new(origin.clone(), served);
@@ -248,6 +252,10 @@ fn take_records(zone: &mut IncomingZone<'_>, message: &Message<[u8]>) -> Result<
     Ok(())
 }
 
+async fn connect_within(limit: Duration, primary: SocketAddr) -> Result<Box<dyn AnyStream>, TransferError> {
+    timeout(limit, connect(primary)).await.unwrap_or_else(|late| Err(late.into())).map_err(TransferError::Unreachable)
+}
+
 async fn read_message(stream: &mut impl AnyStream) -> io::Result<Vec<u8>> {
     let mut message = vec![0; stream.read_u16().await?.into()];
     stream.read_exact(&mut message).await?;
@@ -278,6 +286,8 @@ struct Contact {
     skipped: Option<(Instant, String)>,
     /// Whether only a NOTIFY was heard.
     is_unconfirmed: bool,
+    /// Whether the last attempt to connect timed out. The primary is then skipped until a probe reaches it.
+    is_unreachable: bool,
 }
 
 impl Timeouts {
@@ -287,8 +297,9 @@ impl Timeouts {
         route: (SocketAddr, Transport),
         attempt: impl Future<Output = Result<T, TransferError>>,
     ) -> Result<T, TransferError> {
-        let (began, skipped) = (Instant::now(), self.0.lock().get(&route).and_then(|it| it.skipped.clone()));
-        if let Some((_, error)) = skipped.filter(|(until, _)| began < *until) {
+        let began = Instant::now();
+        let current = |it: &Contact| it.skipped.clone().filter(|(until, _)| it.is_unreachable || began < *until);
+        if let Some((_, error)) = self.0.lock().get(&route).and_then(current) {
             return Err(TransferError::Skipped(error));
         }
         let result = attempt.await;
@@ -300,11 +311,28 @@ impl Timeouts {
             Some(_) if contact.heard > Some(began) => {}
             Some(error) => {
                 contact.timeouts = contact.timeouts.saturating_add(1);
+                contact.is_unreachable = matches!(error, TransferError::Unreachable(_));
                 let skipped = (Instant::now() + SKIP_TIME, error.to_string());
                 contact.skipped = (contact.timeouts >= MAX_TIMEOUTS).then_some(skipped);
             }
         }
         result
+    }
+
+    /// Connects to the unreachable primaries until they respond, so that no zone has to wait for them.
+    pub(super) async fn probe(&self, cluster: &Cluster) {
+        let probe = |primary: SocketAddr| async move {
+            let is_configured = cluster.decisions().mirrors().any(|zone| zone.primaries.contains(&primary));
+            if !is_configured || !connect_within(PROBE_TIME, primary).await.is_err_and(|error| error.is_timeout()) {
+                self.0.lock().retain(|(address, _), _| *address != primary);
+            }
+        };
+        loop {
+            sleep(PROBE_PAUSE).await;
+            let unreachable: Vec<SocketAddr> =
+                self.0.lock().iter().filter(|(_, it)| it.is_unreachable).map(|((primary, _), _)| *primary).collect();
+            join_all(unreachable.into_iter().map(probe)).await;
+        }
     }
 
     /// Whether the last transfers from a primary timed out.

@@ -22,7 +22,7 @@ pub(super) struct Refresher {
     pub(super) cluster: Cluster,
     pub(super) metrics: Arc<Metrics>,
     pub(super) audit: Arc<AuditJournal>,
-    pub(super) timeouts: Timeouts,
+    pub(super) timeouts: Arc<Timeouts>,
 }
 
 /// Why a secondary zone was not refreshed. It keeps its last version.

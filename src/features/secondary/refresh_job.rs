@@ -13,12 +13,13 @@
 use std::collections::{HashMap, HashSet};
 use std::iter::from_fn;
 use std::net::SocketAddr;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::sync::{mpsc, oneshot, watch};
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout};
 
 use super::incoming_zone::SkippedRecords;
 use super::primary::SKIP_TIME;
@@ -47,6 +48,8 @@ const MOST_REFRESH: Duration = Duration::from_secs(24 * 3600);
 /// The first retry interval while there is no SOA. It grows with each failure: the primary may be starting.
 const FIRST_RETRY: Duration = Duration::from_secs(1);
 const LAST_RETRY: Duration = Duration::from_secs(30);
+/// How long the last attempt before the expiry may take, so that a primary that has returned prevents it.
+const LAST_ATTEMPT: Duration = Duration::from_secs(2);
 
 /// How long a transfer can take that began before a zone left its catalog.
 const LONGEST_TRANSFER: Duration = Duration::from_secs(3600);
@@ -74,7 +77,7 @@ pub(crate) struct Followed {
     problem: Option<String>,
     retry: Option<Duration>,
     /// The primaries that timed out or were skipped, if the last refresh failed.
-    silent: Vec<SocketAddr>,
+    silent: HashSet<SocketAddr>,
     /// Whether the next version may have any serial.
     is_renewed: bool,
 }
@@ -108,6 +111,12 @@ impl RefreshJob {
         let late = LateZonesJob { cluster, gone: Arc::clone(&gone) };
         let (requests, renewed) = ((notified, requests).into(), Mutex::default());
         (RefreshJob { refresher, requests, by_catalog, renewed, gone, states }, late)
+    }
+
+    /// The task that notices the return of unreachable primaries.
+    pub(super) fn probes(&self) -> impl Future<Output = ()> + use<> {
+        let (timeouts, cluster) = (Arc::clone(&self.refresher.timeouts), self.refresher.cluster.clone());
+        async move { timeouts.probe(&cluster).await }
     }
 
     /// Applies a new version of a catalog zone to its member zones.
@@ -151,6 +160,14 @@ impl RefreshJob {
             self.configure(NoteKind::Expired, Vec::new(), vec![zone.to_string()]);
         } else if !is_expired && was_expired {
             self.configure(NoteKind::Expired, vec![zone.to_string()], Vec::new());
+        }
+    }
+
+    /// The same after a failure, on one node. Those of other nodes would keep renewing the note, and with it the attempts of all.
+    async fn note_failure(&self, zone: &Name, silence: Duration, is_expired: bool) {
+        let status = self.refresher.cluster.status_handle.members().await;
+        if choose_member(zone, status.names_alive()) == Some(&status.name) {
+            self.note_silence(zone, Some(silence), is_expired);
         }
     }
 
@@ -234,12 +251,27 @@ impl Job for RefreshJob {
         }
         let (contact, silent_before) = *state.contact.get_or_insert_with(|| (Instant::now(), self.silence(origin)));
         state.is_renewed |= self.renewed.lock().remove(origin);
-        let result = self.refresher.refresh(zone, state.is_renewed).await;
-        let soa = self.refresher.cluster.zones.load().get(origin).map(|zone| zone.soa().clone());
+        let soa = || self.refresher.cluster.zones.load().get(origin).map(|zone| zone.soa().clone());
+        let silence = || silent_before + contact.elapsed();
+        let left = || soa().map(|soa| Duration::from_secs(soa.expire.into()).saturating_sub(silence()));
+        let failing = || zone.primaries.iter().copied().filter(|primary| self.refresher.timeouts.is_failing(primary));
+        // A probe can reach a primary after this attempt has skipped it.
+        let mut silent = HashSet::<SocketAddr>::from_iter(failing());
+        let mut refresh = pin!(self.refresher.refresh(zone, state.is_renewed));
+        // The zone expires on time, also during an attempt. An EXPIRE below REFRESH counts only after a failure.
+        let limit = left().filter(|left| state.problem.is_some() || !left.is_zero()).unwrap_or(Duration::MAX);
+        let (result, was_late) = match timeout(limit.max(LAST_ATTEMPT), &mut refresh).await {
+            Ok(result) => (result, false),
+            Err(_) => {
+                self.note_failure(origin, silence(), true).await;
+                (refresh.await, true)
+            }
+        };
+        silent.extend(failing());
+        state.silent = if matches!(result, Err(RefreshError::Primaries(_))) { silent } else { HashSet::new() };
+        let (soa, left) = (soa(), left());
         let bounded = |seconds: u32| Duration::from_secs(seconds.into()).clamp(LEAST_REFRESH, MOST_REFRESH);
         (state.serial, state.retry) = soa.as_ref().map(|soa| (soa.serial, bounded(soa.retry))).unzip();
-        state.silent.clone_from(&zone.primaries);
-        state.silent.retain(|primary| result.is_err() && self.refresher.timeouts.is_failing(primary));
         match result {
             Ok(mut refreshed) => {
                 (state.contact, state.problem, state.is_renewed) =
@@ -250,7 +282,8 @@ impl Job for RefreshJob {
                 }
                 self.note_silence(origin, None, false);
                 self.note_members(refreshed);
-                Ok(soa.map_or(LEAST_REFRESH, |soa| bounded(soa.refresh)))
+                // The note of the expiry may not be published yet. The next refresh removes it then.
+                Ok(soa.filter(|_| !was_late).map_or(LEAST_REFRESH, |soa| bounded(soa.refresh)))
             }
             // A primary zone does not expire.
             Err(error @ RefreshError::Displaced) => {
@@ -259,9 +292,7 @@ impl Job for RefreshJob {
                 Err(error)
             }
             Err(error) => {
-                let (silence, problem) = (silent_before + contact.elapsed(), error.to_string());
-                let left = soa.as_ref().map(|soa| Duration::from_secs(soa.expire.into()).saturating_sub(silence));
-                let is_expired = left == Some(Duration::ZERO);
+                let (is_expired, problem) = (left == Some(Duration::ZERO), error.to_string());
                 if !is_expired {
                     state.retry = state.retry.min(left);
                 }
@@ -269,11 +300,7 @@ impl Job for RefreshJob {
                 if !state.silent.is_empty() {
                     state.retry = state.retry.min(Some(SKIP_TIME));
                 }
-                // The failures of other nodes would keep renewing the note, and with it the attempts of all.
-                let status = self.refresher.cluster.status_handle.members().await;
-                if choose_member(origin, status.names_alive()) == Some(&status.name) {
-                    self.note_silence(origin, Some(silence), is_expired);
-                }
+                self.note_failure(origin, silence(), is_expired).await;
                 if state.problem.replace(problem.clone()).as_ref() != Some(&problem) {
                     let served = if soa.is_some() { "its last version is served" } else { "it is not served yet" };
                     tracing::warn!(zone = %origin, problem, "a secondary zone was not refreshed; {served}");

@@ -122,6 +122,23 @@ fn a_secondary_zone_expires_between_two_retries() {
 }
 
 #[test]
+fn a_secondary_zone_expires_on_time_although_its_primary_drops_packets() {
+    // It expires during the first attempt, or during the second.
+    for expire_s in [12, 35] {
+        let cluster = Cluster::start(1);
+        let soa = format!("{OLD}. 60 SOA ns.test. host.test. 7 5 5 {expire_s} 60");
+        cluster.scene.world.outside().zones.insert(format!("{OLD}."), vec![soa, format!("{OLD}. 60 NS ns.test.")]);
+        cluster.nodes[0].told(&["zone", "mirror", OLD, PRIMARY]);
+        until("the zone", || all_answer(&cluster, "NOERROR"));
+        cluster.scene.world.outside().silent.insert(PRIMARY.parse().expect("an address"));
+        cluster.scene.world.run_for(Duration::from_secs(expire_s - 6));
+        assert!(all_answer(&cluster, "NOERROR"), "{expire_s}");
+        cluster.scene.world.run_for(Duration::from_secs(9));
+        assert!(all_answer(&cluster, "SERVFAIL"), "{expire_s}");
+    }
+}
+
+#[test]
 fn a_transfer_does_not_bring_up_the_primary_zone_that_lost_a_conflict() {
     let cluster = Cluster::start(3);
     serve(&cluster.scene, 7);
@@ -225,9 +242,9 @@ fn a_primary_that_drops_packets_or_hangs_does_not_delay_each_zone() {
 }
 
 #[test]
-fn a_primary_that_has_timed_out_twice_is_used_again_after_its_notify_or_a_pause() {
+fn a_primary_that_has_timed_out_twice_is_used_again_after_its_notify_or_a_probe() {
     // The primary returns after the first attempt to connect, during the second, or after it.
-    let cases = [(15_500, false, 2), (25_000, true, 8), (35_000, true, 1), (35_000, false, 70)];
+    let cases = [(15_500, false, 2), (25_000, true, 8), (35_000, true, 1), (35_000, false, 7)];
     for (outage_ms, sends_notify, limit_s) in cases {
         let scene = Scene::new();
         let node = scene.serving_node("one");
