@@ -99,7 +99,7 @@ impl DnssecFeature {
         let next_s = next_step(&plan, &situation).filter(|_| missing.is_empty());
         let next_s = next_s.map(|step| now_s.saturating_add(step.in_s));
         let step = SigningStep::of(&plan, parent.as_ref());
-        let mut next = step.advice(parent.is_some(), next_s);
+        let mut next = step.advice(&plan, parent.is_some(), next_s);
         let is_rolling = plan.keys.iter().any(|planned| planned.is_for != KeyUse::Current);
         let waits_for = Vec::from_iter(missing.into_iter().filter(|_| is_rolling).map(str::to_owned));
         if let [first, ..] = &waits_for[..] {

@@ -73,7 +73,7 @@ impl SigningStep {
     }
 
     /// The text that precedes the right DS records. `next_s` is the next automatic rollover step.
-    pub(super) fn advice(self, knows_parent: bool, next_s: Option<u32>) -> String {
+    pub(super) fn advice(self, plan: &SigningPlan, knows_parent: bool, next_s: Option<u32>) -> String {
         const UNKNOWN: &str = "This node cannot find out which DS records the parent zone has.";
         const NO_DS: &str = "The parent zone has no DS record, so resolvers do not validate the signatures yet.";
         const UNSIGNED: &str = "Caches and secondaries can still have unsigned answers.";
@@ -83,7 +83,13 @@ impl SigningStep {
             None => ["once all members are there", "Once all members are there, and caches know it", "until then"]
                 .map(str::to_owned),
         };
-        match self {
+        let is_zsk_rollover = plan.keys.iter().all(|it| it.is_for == KeyUse::Current || !it.key.is_named());
+        let rollover = match (plan.has(KeyUse::Next), plan.has(KeyUse::Past)) {
+            (true, _) if is_zsk_rollover => format!("A ZSK rollover is in progress. The new ZSK takes over {when}. "),
+            (_, true) if is_zsk_rollover => format!("A ZSK rollover is in progress. The old ZSK is removed {when}. "),
+            _ => String::new(),
+        };
+        let advice = match self {
             Self::FirstKey if knows_parent => format!("{NO_DS} {UNSIGNED} {from}, give the parent zone these:"),
             Self::FirstKey => format!("{UNKNOWN} {UNSIGNED} {from}, the parent zone can have these:"),
             Self::EarlyDs => format!(
@@ -109,6 +115,7 @@ impl SigningStep {
                 "The parent zone has the new key's DS record. The old key is removed {when}. There is nothing to do. \
                  The DS records:"
             ),
+            Self::Complete if !rollover.is_empty() => "The parent zone has the right DS records:".into(),
             Self::Complete => {
                 let next = next_s.map(|_| format!(" The next rollover is {when}.")).unwrap_or_default();
                 format!("The parent zone has the key's DS record.{next} There is nothing to do. The DS records:")
@@ -128,7 +135,8 @@ impl SigningStep {
                 records. Once they have been gone for two days: `grapevine dnssec unsign --now`."
                 .into(),
             Self::CheckDs => format!("{UNKNOWN} It needs these:"),
-        }
+        };
+        rollover + &advice
     }
 }
 
@@ -152,7 +160,7 @@ mod tests {
                 forgotten_after_s: 90_000,
                 is_direct: true,
             });
-            SigningStep::of(&plan, parent.as_ref()).advice(parent.is_some(), Some(86_341))
+            SigningStep::of(&plan, parent.as_ref()).advice(&plan, parent.is_some(), Some(86_341))
         };
         let one = [KeyUse::Current];
         assert!(said(&one, None).contains("cannot find out"));
@@ -175,5 +183,25 @@ mod tests {
         assert!(said(&ending, Some(&[1])).contains("removed 1day 1h after that"));
         assert!(said(&ending, Some(&[])).contains("removed on 1970-01-02T00:00:00Z"));
         assert_eq!(ds_text(&[1, 2, 13, 2, 0xab]), "258 13 2 AB");
+    }
+
+    #[test]
+    fn a_zsk_rollover_is_shown_with_its_next_step() {
+        let said = |zsks: [KeyUse; 2]| {
+            let key = |(number, is_for)| PlannedKey {
+                is_for,
+                key: ZoneKey::new(Algorithm::Ecdsa, &[number; 32], number == 1).expect("a key"),
+            };
+            let keys = (1..).zip([KeyUse::Current, zsks[0], zsks[1]]).map(key).collect();
+            let plan = SigningPlan::new("corp.example.".parse().expect("a name"), 0, keys, Denial::Nsec);
+            SigningStep::Complete.advice(&plan, true, Some(86_400))
+        };
+        let expected = |step: &str| {
+            format!(
+                "A ZSK rollover is in progress. {step} on 1970-01-02T00:00:00Z. The parent zone has the right DS records:"
+            )
+        };
+        assert_eq!(said([KeyUse::Current, KeyUse::Next]), expected("The new ZSK takes over"));
+        assert_eq!(said([KeyUse::Past, KeyUse::Current]), expected("The old ZSK is removed"));
     }
 }

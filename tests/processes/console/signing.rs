@@ -71,7 +71,7 @@ fn each_step_has_a_sentence_of_its_own() {
     let texts = browser.script(
         r#"return Promise.all([fetch("/v1/openapi.json").then(it => it.json()), import("/console/signing.js")]).then(([api, { stepText }]) =>
             api.components.schemas.SigningStep.oneOf.map(({ properties: { kind } }) => {
-                const text = stepText({ step: { kind: kind.const ?? kind.enum[0], wait_s: 7200 }, next_s: 2e9, parent: [] });
+                const text = stepText({ step: { kind: kind.const ?? kind.enum[0], wait_s: 7200 }, next_s: 2e9, parent: [], keys: [] });
                 document.body.append(text);
                 return text;
             }))"#,
