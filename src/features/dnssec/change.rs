@@ -28,17 +28,18 @@ const RETRY_PAUSE: Duration = Duration::from_millis(10);
 pub(super) const KEPT: usize = 10;
 
 impl DnssecFeature {
-    /// All plans that this node can decrypt, each with the key of its row.
-    pub(super) fn sealed_plans(&self) -> Vec<(SigningPlan, String)> {
+    /// The plans of some zones that this node can decrypt, each with the key of its row.
+    pub(super) fn sealed_plans(&self, is_wanted: impl Fn(&Name) -> bool) -> Vec<(SigningPlan, String)> {
         let decisions = self.cluster.decisions();
         let rows = decisions.tables().all::<SigningKeys>();
         let (texts, keys): (Vec<String>, Vec<String>) = rows.map(|row| (row.plan.clone(), row.key())).unzip();
-        self.signing.read(&texts).into_iter().zip(keys).filter_map(|(plan, key)| Some((plan?, key))).collect()
+        let plans = self.signing.read(&texts).into_iter().zip(keys);
+        plans.filter_map(|(plan, key)| Some((plan.filter(|plan| is_wanted(&plan.origin))?, key))).collect()
     }
 
     /// The stored plans of one zone.
     pub(super) fn plans_of(&self, origin: &Name) -> Vec<SigningPlan> {
-        self.sealed_plans().into_iter().map(|(plan, _)| plan).filter(|plan| plan.origin == *origin).collect()
+        self.sealed_plans(|zone| zone == origin).into_iter().map(|(plan, _)| plan).collect()
     }
 
     /// The plans for the current versions of all signed zones.
@@ -137,8 +138,7 @@ impl DnssecFeature {
             self.present_plan(origin)?;
         }
         let plan = SigningPlan { from_serial: served_serial(serial + 1), ..plan };
-        let mut known = self.sealed_plans();
-        known.retain(|(plan, _)| plan.origin == *origin);
+        let mut known = self.sealed_plans(|zone| zone == origin);
         known.sort_by_key(|(known, _)| std::cmp::Reverse(plan.from_serial.wrapping_sub(known.from_serial)));
         let surplus = (known.len() + 1).saturating_sub(KEPT);
         let mut rows =

@@ -15,7 +15,7 @@ impl DnssecFeature {
     /// Completes the takeovers that a crash has interrupted. Otherwise nothing would renew the signatures of a pre-signed zone, and an
     /// unrelated edit would activate the plan of an unsigned one.
     pub(super) async fn finish_interrupted(&self, is_mine: &(dyn Fn(&Name) -> bool + Sync)) {
-        for (plan, _) in self.sealed_plans() {
+        for (plan, _) in self.sealed_plans(is_mine) {
             let zones = Arc::clone(&self.cluster.zones.load());
             let is_pending = zones.get(&plan.origin).is_some_and(|zone| {
                 served_serial(zone.serial() + 1) == plan.from_serial
@@ -27,12 +27,7 @@ impl DnssecFeature {
                 let stub = zones.get(&catalog_name()).and_then(|catalog| deleted_zones(catalog).remove(&plan.origin));
                 stub.is_some_and(|stub| !serial_gt(plan.from_serial, served_serial(stub.serial)))
             };
-            if is_pending
-                && !plan.keys.is_empty()
-                && !is_recent(&plan)
-                && is_mine(&plan.origin)
-                && !is_of_deleted_zone()
-            {
+            if is_pending && !plan.keys.is_empty() && !is_recent(&plan) && !is_of_deleted_zone() {
                 let (zone, source) = (&plan.origin, EditSource::dnssec("", true, TAKEN_OVER));
                 match self.take_over(&plan, source, &Caller::administrator()).await {
                     Ok(_) => tracing::info!(%zone, "an interrupted DNSSEC command was completed"),
@@ -45,9 +40,9 @@ impl DnssecFeature {
     /// Repeats an end of signing that has won over a concurrent plan with a higher serial. Otherwise a restored zone, which selects
     /// its plan by serial, would be signed again.
     pub(super) async fn repeat_merged_ends(&self, is_mine: &(dyn Fn(&Name) -> bool + Sync)) {
-        let (plans, zones) = (self.sealed_plans(), Arc::clone(&self.cluster.zones.load()));
+        let (plans, zones) = (self.sealed_plans(is_mine), Arc::clone(&self.cluster.zones.load()));
         let end_of = |origin: &Name| {
-            let zone = zones.get(origin).filter(|zone| signing_plans(zone).len() > 1 && is_mine(origin))?;
+            let zone = zones.get(origin).filter(|zone| signing_plans(zone).len() > 1)?;
             let (merged, from_serial) = (signing_plans(zone), zone.soa().serial);
             // Any other plan with keys can belong to a takeover in progress, or to a command on an older node.
             let counts =
@@ -74,7 +69,7 @@ impl DnssecFeature {
         let lacks_plan = |origin: &Name| {
             adopted.contains(origin) && zones.get(origin).is_some_and(|it| signing_plans(it).is_empty())
         };
-        for (plan, _) in self.sealed_plans().into_iter().filter(|(plan, _)| lacks_plan(&plan.origin)) {
+        for (plan, _) in self.sealed_plans(lacks_plan) {
             kept.entry(plan.origin.clone()).or_default().push(plan);
         }
         for plan in kept.values().filter_map(SigningPlan::joined) {
