@@ -18,7 +18,7 @@ impl Command {
 }
 
 /// An empty overlay is no part of a client's change, and stays after its undo.
-fn creator() -> EditSource {
+pub(super) fn creator() -> EditSource {
     EditSource { who: "view".to_owned(), ..EditSource::new(EditOrigin::System) }
 }
 

@@ -1,15 +1,17 @@
 //! Which of the waiting commands can be staged now, and which of them together.
 //!
-//! Commands for one zone keep their order. Edits of one zone are stored with one write, and so are new zones.
+//! Commands for one zone keep their order. Edits of one zone are stored with one write, and so are new zones, such as those
+//! of many files.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use super::overlays::creator;
 use super::waiter::Waiter;
 use super::{Edits, Expected, applied};
 use crate::cluster_state::ClusterChange;
 use crate::node::state::NodeState;
 use crate::node::{Command, CommandError, ConfigChange, Declare, DirectEdit, Edit, Part, Ticket, Transaction};
-use crate::replica::{EditMode, EditSource, EditTerms};
+use crate::replica::{EditMode, EditOrigin, EditSource, EditTerms};
 use crate::zone::{Name, Prerequisite, Zone, catalog_name};
 
 /// The most edits of one zone, and the most zones, that are stored with one write.
@@ -99,6 +101,14 @@ impl Sorted {
         let is_repeated = group.iter().any(|queued| is_same_request(&queued.edit, edit));
         let fits = changes == 0 || changes + edit.changes.len() <= MAX_GROUP_CHANGES;
         group.len() < MAX_GROUP && fits && !is_repeated
+    }
+
+    /// Whether one more zone can be created. A group is one entry of the history, so it has one author. Each
+    /// request of a client is a change of its own.
+    fn has_room_for_zone(&self, source: &EditSource) -> bool {
+        let Some(first) = self.creations.values().next().map(|creation| &creation.source) else { return true };
+        let has_same_author = first.origin == source.origin && first.who == source.who;
+        self.creations.len() < MAX_GROUP && has_same_author && source.origin != EditOrigin::Api
     }
 }
 
@@ -253,9 +263,12 @@ fn may_be_staged(state: &NodeState, command: &Command, zone: &Name, sorted: &Sor
     let is_packed = || state.replica.serving(zone).is_some_and(|served| served.snapshot().has_name_set());
     let may_be_replaced = state.replica.is_catalog_staged() && is_packed();
     let is_zone_free = !state.replica.is_staged(zone) && !may_be_replaced;
-    let can_create = sorted.creations.len() < MAX_GROUP && !is_created && !is_edited && is_catalog_free;
+    let can_create =
+        |source: &EditSource| sorted.has_room_for_zone(source) && !is_created && !is_edited && is_catalog_free;
     match command {
-        Command::Edit(_) | Command::Amend(_) | Command::Direct(_) if state.is_new_overlay(zone) => can_create,
+        Command::Edit(_) | Command::Amend(_) | Command::Direct(_) if state.is_new_overlay(zone) => {
+            can_create(&creator())
+        }
         Command::Direct(direct) if is_edited && state.updates_inherited(direct) => false,
         Command::Edit(edit) | Command::Amend(edit) | Command::Direct(DirectEdit { edit, .. }) => {
             sorted.has_room(edit) && !is_created && is_zone_free
@@ -266,7 +279,7 @@ fn may_be_staged(state: &NodeState, command: &Command, zone: &Name, sorted: &Sor
             let may_list = is_edit || declare.dry_run || is_catalog_free && sorted.creations.is_empty();
             !is_edited && !is_created && is_zone_free && may_list
         }
-        Command::Create { .. } | Command::Declare(_) => can_create,
+        Command::Create { source, .. } | Command::Declare(Declare { source, .. }) => can_create(source),
         Command::Note(_) => !is_edited && !is_created && sorted.catalog.is_none(),
         Command::FromFile { .. } | Command::Await { .. } | Command::Forget { .. } | Command::NewCluster => true,
         Command::Adopt { .. } | Command::Withdraw { .. } => !is_edited && is_zone_free,

@@ -5,7 +5,7 @@ use crate::blocking::{BlockingChange, ListPurpose, POLICY_ZONE, RuleScope, Subje
 use crate::cluster_state::{ClusterSnapshot, EntryChange};
 use crate::node::tests::world::{World, ZONE, a, content, name, sealer};
 use crate::node::{Applied, Command, CommandError, Declare, Event, Part, Ticket, Transaction};
-use crate::replica::{ClientRequest, EditOrigin, EditSource, EditTerms};
+use crate::replica::{ClientRequest, EditOrigin, EditSource, EditTerms, Write};
 use crate::tables::RowChange;
 use crate::zone::{Change, Name, ZoneContent};
 
@@ -129,11 +129,38 @@ fn each_of_the_zones_that_are_created_with_one_write_is_reported_as_changed() {
     world.hung.insert(0, Vec::new());
     let tickets = ["first.example.", OTHER, NEW].map(|zone| {
         let creation = Part::Create(Box::new(content(zone).into()));
-        world.submit(0, creation.into_command(EditSource::new(EditOrigin::Api)))
+        world.submit(0, creation.into_command(EditSource::new(EditOrigin::File)))
     });
     world.release_disk(0);
     world.settle();
     assert_eq!(tickets.map(|ticket| world.done[&ticket].as_ref().expect("it is created").changed), [true; 3]);
+}
+
+#[test]
+fn zones_that_are_created_at_the_same_time_keep_their_own_authors_and_notes() {
+    use EditOrigin::{Api, File};
+    let mut world = World::new(1);
+    world.hung.insert(0, Vec::new());
+    let sources =
+        [(Api, "a", ""), (Api, "b", "x"), (Api, "b", "y"), (File, "b", "1"), (File, "b", "2"), (File, "c", "3")];
+    for (number, (origin, who, note)) in sources.into_iter().enumerate() {
+        let source = EditSource { who: who.to_owned(), note: note.to_owned(), ..EditSource::new(origin) };
+        world.submit(0, Part::Create(Box::new(content(&format!("z{number}.example.")).into())).into_command(source));
+    }
+    let mut written = Vec::new();
+    while let Some(held) = world.hung.get(&0).filter(|held| !held.is_empty()) {
+        written.extend(held.iter().flat_map(|(_, writes)| writes).filter_map(|write| match write {
+            Write::Journal { batch, .. } => {
+                Some(format!("{} {} {}", batch.source.origin, batch.source.who, batch.source.note))
+            }
+            _ => None,
+        }));
+        world.release_disk(0);
+        world.hung.insert(0, Vec::new());
+        world.settle();
+    }
+    written.dedup();
+    assert_eq!(written, ["api a ", "api b x", "api b y", "file b ", "file c 3"]);
 }
 
 #[test]
