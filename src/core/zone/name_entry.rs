@@ -15,7 +15,7 @@ use super::rrset::{Rrset, RrsetBuf};
 use super::{Name, RecordType, wire_name_len};
 
 /// Bytes of an RRset before its records.
-pub(super) const RRSET_HEAD: usize = 10;
+const RRSET_HEAD: usize = 10;
 
 /// The bytes of a name. Cheap to clone, and immutable.
 #[derive(Clone, Debug)]
@@ -149,8 +149,18 @@ pub(super) struct BlockWriter {
 }
 
 impl BlockWriter {
+    pub(super) fn reserve(&mut self, bytes: usize) {
+        self.bytes.reserve(bytes);
+    }
+
+    /// Begins a block in the place of those before.
     pub(super) fn begin(&mut self, owner: &[u8]) {
         self.bytes.clear();
+        self.append(owner);
+    }
+
+    /// Begins a block behind those before.
+    pub(super) fn append(&mut self, owner: &[u8]) {
         self.bytes.push(owner.len() as u8);
         self.bytes.extend_from_slice(owner);
         self.count_at = self.bytes.len();

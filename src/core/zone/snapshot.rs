@@ -84,14 +84,10 @@ impl Zone {
     /// Builds a zone from the blocks of distinct names at or below its origin. `serial` replaces the serial in `soa`,
     /// and `soa` replaces any SOA in the blocks.
     pub fn from_blocks(origin: Name, soa: Soa, serial: u64, blocks: Vec<Block>) -> Zone {
-        Zone::from_entries(origin, soa, serial, blocks.into_iter().map(|block| NameSlot::new(block, 0)).collect())
-    }
-
-    /// Like [`Zone::from_blocks`], for names that are hashed already.
-    pub(super) fn from_entries(origin: Name, soa: Soa, serial: u64, entries: Vec<NameSlot>) -> Zone {
         let mut nodes = ZoneNodes::new(origin, soa, serial);
-        entries.iter().for_each(|entry| nodes.count(entry));
-        ZoneNodes { entries, ..nodes }.finish()
+        nodes.reserve(blocks.len());
+        blocks.into_iter().for_each(|block| nodes.push(block));
+        nodes.finish()
     }
 
     /// A copy without observations that keeps sharing its memory while names are added.
@@ -534,9 +530,17 @@ impl ZoneNodes {
         ZoneNodes { zone, entries: Vec::new(), parents: Vec::new(), nsec: Vec::new() }
     }
 
+    pub(super) fn reserve(&mut self, blocks: usize) {
+        self.entries.reserve(blocks);
+    }
+
     /// Adds the next block.
     pub fn push(&mut self, block: Block) {
-        let entry = NameSlot::new(block, 0);
+        self.push_slot(NameSlot::new(block, 0));
+    }
+
+    /// Adds a block whose name is hashed already.
+    pub(super) fn push_slot(&mut self, entry: NameSlot) {
         self.count(&entry);
         self.entries.push(entry);
     }
