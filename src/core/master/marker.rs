@@ -14,6 +14,8 @@ use serde::{Deserialize, Serialize};
 
 use super::lexer::{BOM, line_end};
 
+/// The word that begins the comment.
+const KEYWORD: &str = "grapevine:";
 /// The letters that stand for the hexadecimal digits, from 0 to f.
 const LETTERS: &[u8; 16] = b"BCDFGHJKLMPQRVYZ";
 
@@ -37,7 +39,7 @@ impl PartialEq for Marker {
 
 impl fmt::Display for Marker {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "; grapevine: {}{}", encode(&self.serial.to_be_bytes()), encode(&self.version))?;
+        write!(f, "; {KEYWORD} {}{}", encode(&self.serial.to_be_bytes()), encode(&self.version))?;
         self.writer.map_or(Ok(()), |writer| write!(f, " {}", encode(&writer)))
     }
 }
@@ -84,7 +86,7 @@ impl Marker {
     fn read(line: &[u8]) -> Option<(Marker, &str)> {
         // Programs that tidy comments double the semicolon, and users write their own remarks behind the marker.
         let text = std::str::from_utf8(line).ok()?.trim_start_matches([' ', '\t']).strip_prefix(';')?;
-        let text = text.trim_start_matches([';', ' ', '\t']).strip_prefix("grapevine:")?;
+        let text = text.trim_start_matches([';', ' ', '\t']).strip_prefix(KEYWORD)?;
         let (first, after_first) = split_word(text);
         let (second, after_second) = split_word(after_first);
         if let Some([a, b, c, d, version @ ..]) = decode::<12>(first) {
@@ -101,16 +103,14 @@ impl Marker {
     /// The first marker of a text and its position, without the remark that a user wrote behind it.
     pub fn find(text: &[u8]) -> Option<(Marker, Range<usize>)> {
         let mut start = if text.starts_with(BOM) { BOM.len() } else { 0 };
-        while start < text.len() {
-            let length = text[start..].iter().position(|&byte| byte == b'\n').unwrap_or(text.len() - start);
-            let line = &text[start..start + length];
-            if line.trim_ascii_start().first() == Some(&b';') {
-                let line = line.strip_suffix(b"\r").unwrap_or(line);
-                if let Some((marker, rest)) = Marker::read(line) {
-                    return Some((marker, start..start + line.len() - rest.len()));
-                }
+        while let Some(keyword) = memchr::memmem::find(&text[start..], KEYWORD.as_bytes()) {
+            start += memchr::memrchr(b'\n', &text[start..][..keyword]).map_or(0, |end| end + 1);
+            let whole = text[start..].split(|&byte| byte == b'\n').next()?;
+            let line = whole.strip_suffix(b"\r").unwrap_or(whole);
+            if let Some((marker, rest)) = Marker::read(line) {
+                return Some((marker, start..start + line.len() - rest.len()));
             }
-            start += length + 1;
+            start += whole.len();
         }
         None
     }
