@@ -230,3 +230,13 @@ fn a_change_during_the_first_start_follows_the_settings_from_init() {
     let response = dig(node.dns, &["oops.example.test"]);
     assert!(!response.contains("192.0.2.9") && response.contains("udp: 1400"), "{response}");
 }
+
+#[test]
+#[ignore = "needs root: changes the user"]
+fn the_packaged_service_may_set_the_group_of_a_file() {
+    let units = ["tests/processes/support/as_service.py", "packaging/grapevine.service"];
+    let [wrapper, unit] = units.map(|path| format!("{}/{path}", env!("CARGO_MANIFEST_DIR")));
+    let (python, script) = ("/usr/bin/python3", "import os; os.fchown(os.memfd_create('zone'), -1, os.getgid())");
+    let output = run("unshare", &["--mount", python, &wrapper, &unit, "--", python, "-c", script]);
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+}
