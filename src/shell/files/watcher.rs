@@ -8,6 +8,7 @@ use std::os::fd::OwnedFd;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
 
 use parking_lot::Mutex;
 use rustix::fs::inotify::{self, CreateFlags, ReadFlags, WatchFlags};
@@ -24,6 +25,10 @@ const CHANGES: WatchFlags =
 
 /// The most bytes of events that are read at once. The others wait in the kernel's queue.
 const BUFFER_BYTES: usize = 32 << 10;
+
+/// How long events are left in the kernel's queue after some that concern only this node's temporary files. Each write causes
+/// several, and waking up for each would switch threads as often.
+const PAUSE: Duration = Duration::from_millis(5);
 
 /// A notification.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -62,6 +67,8 @@ impl FileChange {
 pub(super) struct Watcher {
     /// The files that a simulation has replaced.
     simulated: mpsc::UnboundedReceiver<PathBuf>,
+    /// The descriptor of the notifications in the runtime. `None` during a [`PAUSE`].
+    registered: Option<AsyncFd<OwnedFd>>,
     /// The directories that are watched.
     pub(super) directories: Arc<WatchedDirectories>,
 }
@@ -70,32 +77,36 @@ pub(super) struct Watcher {
 #[derive(Default)]
 pub(super) struct WatchedDirectories {
     /// `None` if the system cannot watch. Then only the regular scans find changes.
-    inotify: Option<AsyncFd<OwnedFd>>,
+    inotify: Option<OwnedFd>,
     /// The paths of each watch descriptor. Bind mounts and links give one directory several paths.
     paths: Mutex<BTreeMap<i32, BTreeSet<PathBuf>>>,
 }
 
 impl Watcher {
-    /// Must be called on a tokio runtime.
     pub(super) fn start() -> Watcher {
         let (sender, simulated) = mpsc::unbounded_channel();
         if let Some(simulation) = simulation() {
             simulation.watch_files(Box::new(move |path| drop(sender.send(path))));
-            return Watcher { simulated, directories: Arc::default() };
+            return Watcher { simulated, registered: None, directories: Arc::default() };
         }
-        let inotify = inotify::init(CreateFlags::CLOEXEC | CreateFlags::NONBLOCK).map_err(Into::into);
-        let inotify = inotify.and_then(watch_to_read).inspect_err(|error| {
+        let inotify = inotify::init(CreateFlags::CLOEXEC | CreateFlags::NONBLOCK).inspect_err(|error| {
             tracing::warn!(%error, "the system cannot watch directories; zone files are scanned every few seconds");
         });
-        Watcher { simulated, directories: Arc::new(WatchedDirectories { inotify: inotify.ok(), ..Default::default() }) }
+        let directories = Arc::new(WatchedDirectories { inotify: inotify.ok(), ..Default::default() });
+        Watcher { simulated, registered: None, directories }
     }
 
     /// Waits for notifications, or for ever if the system cannot watch.
     pub(super) async fn next(&mut self) -> Vec<Hint> {
-        while let Some(inotify) = &self.directories.inotify
-            && let Ok(mut ready) = poll_fn(|context| inotify.poll_read_ready(context)).await
-        {
+        while let Some(inotify) = &self.directories.inotify {
+            if self.registered.is_none() {
+                tokio::time::sleep(PAUSE).await;
+                self.registered = inotify.try_clone().and_then(watch_to_read).ok();
+            }
+            let Some(registered) = &self.registered else { break };
+            let Ok(mut ready) = poll_fn(|context| registered.poll_read_ready(context)).await else { break };
             match self.directories.read() {
+                Some(hints) if hints.is_empty() => self.registered = None,
                 Some(hints) => return hints,
                 None => ready.clear_ready(),
             }
@@ -189,6 +200,17 @@ mod tests {
         assert_eq!(watcher.next().await, expected.map(|(path, change)| Hint::At(path.clone(), change)));
         fs::read(&new).expect("the file");
         assert_eq!(watcher.directories.read(), None);
+    }
+
+    #[tokio::test]
+    async fn only_a_save_ends_the_wait_after_the_events_of_temporary_files() {
+        let directory = tempfile::tempdir().expect("a directory");
+        let mut watcher = watching(directory.path());
+        let [temporary, file] = [".a.zone.grapevine", "a.zone"].map(|name| directory.path().join(name));
+        fs::write(&temporary, "text").expect("a file");
+        assert!(tokio::time::timeout(4 * PAUSE, watcher.next()).await.is_err());
+        fs::rename(&temporary, &file).expect("a rename");
+        assert_eq!(watcher.next().await, [Hint::At(file, Placed)]);
     }
 
     #[tokio::test]
