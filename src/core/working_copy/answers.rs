@@ -98,7 +98,7 @@ impl WorkingCopy {
                 (HoldReason::UnknownVersion, Some(marker)) => vec![FileEffect::Find(marker)],
                 (HoldReason::NotStored | HoldReason::Refused, _) => {
                     let (saved, hold) = (saved.clone(), hold.clone());
-                    self.decide_again(saved, Some(Box::new(hold)))
+                    self.decide_again(saved, Some(hold))
                 }
                 _ => Vec::new(),
             },

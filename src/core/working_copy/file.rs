@@ -71,7 +71,7 @@ pub(super) enum FileState {
     /// The text was never part of the cluster's zone. It is copied to another file, and then the zone replaces it.
     Replaced { saved: Box<SavedText> },
     /// The file is held. Its text is kept until a user decides.
-    Held { hold: Hold, saved: Option<Box<SavedText>> },
+    Held { hold: Box<Hold>, saved: Option<Box<SavedText>> },
 }
 
 impl File {

@@ -276,7 +276,7 @@ impl WorkingCopy {
         // The user who waits for the result of a decision gets it.
         let decides = matches!(before, FileState::Asked { decides: true, .. });
         let reply = decides.then(|| FileEffect::Reply(Err(format!("the file is still held: {}", hold.reason))));
-        file.state = FileState::Held { hold, saved };
+        file.state = FileState::Held { hold: Box::new(hold), saved };
         file.checked_again = None;
         reply.into_iter().collect()
     }

@@ -38,7 +38,7 @@ struct Slot {
     /// Its paths in [`Places`].
     places: SmallVec<Arc<Path>, 1>,
     /// The path that it has got while a worker had it, and how its text arrived there.
-    moved: Option<(PathBuf, Arrival)>,
+    moved: Option<Box<(PathBuf, Arrival)>>,
     /// The file that it leads to, if it is a link.
     link: Option<LinkTarget>,
     /// Its texts when it was last read.
@@ -116,7 +116,7 @@ impl FileIndex {
             }
             // A worker has found no file until now.
             Some(slot) if slot.file.is_none() && slot.places.is_empty() => {
-                slot.moved.get_or_insert_with(|| (path.to_owned(), arrival));
+                slot.moved.get_or_insert_with(|| Box::new((path.to_owned(), arrival)));
             }
             Some(_) => {}
         }
@@ -144,7 +144,7 @@ impl FileIndex {
         let Some(slot) = self.entries.get_mut(origin) else { return };
         match slot.file.take() {
             Some(file) => self.put(origin, moved(file, path, arrival)),
-            None => slot.moved = Some((path, arrival)),
+            None => slot.moved = Some(Box::new((path, arrival))),
         }
     }
 
@@ -155,7 +155,7 @@ impl FileIndex {
 
     /// Takes the file back from a worker, or removes the entry if there is none.
     pub(super) fn reclaim(&mut self, origin: &Name, file: Option<TrackedFile>) {
-        let change = self.entries.get_mut(origin).and_then(|slot| slot.moved.take());
+        let change = self.entries.get_mut(origin).and_then(|slot| slot.moved.take()).map(|moved| *moved);
         let file = match (file, change) {
             (Some(file), Some((path, arrival))) => Some(moved(file, path, arrival)),
             (None, Some((path, arrival))) => Some(TrackedFile::new(&path, arrival)),
