@@ -4,7 +4,7 @@
 //! checks apply to what was opened, never to a path.
 
 use std::ffi::OsString;
-use std::fs::{self, File};
+use std::fs::{self, File, Metadata};
 use std::io;
 use std::os::fd::AsRawFd;
 use std::os::unix::ffi::OsStringExt;
@@ -50,6 +50,8 @@ pub(super) struct Location {
 /// A file that a zone may read.
 pub(super) struct Opened {
     pub file: File,
+    /// Its attributes when it was opened.
+    pub metadata: Metadata,
     pub location: Location,
     /// Whether that is allowed only because all users can read it.
     is_foreign: bool,
@@ -66,8 +68,9 @@ impl Access<'_> {
         }
         let mut owners = Vec::new();
         for _ in 0..MAX_LINKS {
-            if !location.pinned.is_symlink() {
-                return self.checked(open_regular(&location.pinned, OFlags::NOFOLLOW)?, location, &owners);
+            match open_regular(&location.pinned, OFlags::NOFOLLOW) {
+                Err(error) if Errno::from_io_error(&error) == Some(Errno::LOOP) => {}
+                opened => return self.checked(opened?, location, &owners),
             }
             let entry = open(&location.pinned, OFlags::PATH | OFlags::NOFOLLOW)?;
             let metadata = entry.metadata()?;
@@ -91,33 +94,28 @@ impl Access<'_> {
 
     /// The directory entry at a path, which need not exist.
     pub(super) fn locate(self, path: &Path) -> io::Result<Location> {
-        match self.is_in_zone_directory(path) {
+        // The path of the zone directory has no links.
+        match path.parent() == self.main.parent() && !self.origin.has_view() {
             true => Ok(Location { real: path.to_owned(), pinned: path.to_owned(), _directory: None }),
             false => Location::of(path),
         }
     }
 
-    /// Whether a file is directly in the zone directory, whose path has no links.
-    pub(super) fn is_in_zone_directory(self, path: &Path) -> bool {
-        path.parent() == self.main.parent() && !self.origin.has_view()
-    }
-
     /// Refuses a file with secrets of the node. Errors in it would be quoted.
     pub(super) fn refuse_secret(self, opened: &Opened) -> io::Result<()> {
-        self.includable.secrets.check(&opened.location.real, file_id(&opened.file.metadata()?))
+        self.includable.secrets.check(&opened.location.real, file_id(&opened.metadata))
     }
 
     /// A link may lead out of the allowed directories if its owner could change the target anyway: root, the node's user, or the
     /// target's owner. Any link may lead to a file that all users can read.
-    fn checked(self, file: File, location: Location, link_owners: &[u32]) -> io::Result<Opened> {
-        let target = file.metadata()?;
+    fn checked(self, (file, target): (File, Metadata), location: Location, link_owners: &[u32]) -> io::Result<Opened> {
         let is_trusted = |owner| [0, rustix::process::geteuid().as_raw(), target.uid()].contains(owner);
         let is_foreign = !link_owners.iter().all(is_trusted) && !self.allows(&location.real);
         let is_open = |directory: &Path| directory.metadata().is_ok_and(|it| it.mode() & 0o001 != 0);
         if is_foreign && !(target.mode() & 0o004 != 0 && location.real.ancestors().skip(1).all(is_open)) {
             return Err(foreign());
         }
-        Ok(Opened { file, location, is_foreign })
+        Ok(Opened { file, metadata: target, location, is_foreign })
     }
 
     fn allows(self, real: &Path) -> bool {
@@ -141,17 +139,20 @@ impl Location {
     }
 }
 
-/// Opens a regular file for reading. It opens no device, and never waits for the writer of a pipe.
-pub(super) fn open_regular(path: &Path, flags: OFlags) -> io::Result<File> {
-    if !fs::metadata(path)?.is_file() {
-        return Err(no_file());
+/// Opens a regular file for reading, and returns it with its attributes. It opens no device, and never waits for the writer of a
+/// pipe. With `NOFOLLOW`, a link is the error `ELOOP`.
+pub(super) fn open_regular(path: &Path, flags: OFlags) -> io::Result<(File, Metadata)> {
+    let found = if flags.contains(OFlags::NOFOLLOW) { path.symlink_metadata() } else { path.metadata() }?;
+    if !found.is_file() {
+        return Err(if found.is_symlink() { Errno::LOOP.into() } else { no_file() });
     }
-    match open(path, flags | OFlags::NONBLOCK) {
-        Ok(file) if !file.metadata()?.is_file() => Err(no_file()),
+    let file = match open(path, flags | OFlags::NONBLOCK) {
         // A file server has a lease, and must give it up first.
-        Err(error) if error.kind() == io::ErrorKind::WouldBlock => open(path, flags),
-        result => result,
-    }
+        Err(error) if error.kind() == io::ErrorKind::WouldBlock => open(path, flags)?,
+        result => result?,
+    };
+    let metadata = file.metadata()?;
+    if metadata.is_file() { Ok((file, metadata)) } else { Err(no_file()) }
 }
 
 fn open(path: &Path, flags: OFlags) -> io::Result<File> {

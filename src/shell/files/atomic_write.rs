@@ -262,7 +262,7 @@ pub(super) fn rename_aside(path: &Path, suffix: &str) -> io::Result<PathBuf> {
 /// link or a pipe.
 pub(super) fn read_own(path: &Path) -> io::Result<Vec<u8>> {
     let mut text = Vec::new();
-    open_regular(path, OFlags::NOFOLLOW)?.read_to_end(&mut text)?;
+    open_regular(path, OFlags::NOFOLLOW)?.0.read_to_end(&mut text)?;
     Ok(text)
 }
 

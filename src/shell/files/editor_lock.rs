@@ -72,7 +72,7 @@ fn holder(lock: &Path) -> Option<(String, i32)> {
         return Some((machine.to_owned(), process.parse().ok()?));
     }
     let mut head = Vec::new();
-    open_regular(lock, OFlags::NOFOLLOW).ok()?.take(MACHINE.end as u64).read_to_end(&mut head).ok()?;
+    open_regular(lock, OFlags::NOFOLLOW).ok()?.0.take(MACHINE.end as u64).read_to_end(&mut head).ok()?;
     let process = i32::from_le_bytes(head.get(PROCESS)?.try_into().ok()?);
     let machine = head.get(MACHINE).unwrap_or_default();
     let machine = machine.split(|byte| *byte == 0).next().unwrap_or_default();

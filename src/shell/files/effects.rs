@@ -121,7 +121,7 @@ impl FileWork {
         // A decision still gets its answer.
         self.steps = Steps { decision: self.steps.decision, ..Steps::default() };
         self.outcome.is_gone = true;
-        let moved = match self.access(&path).open_to_replace(&path).and_then(|opened| read_opened(&opened.file)) {
+        let moved = match self.access(&path).open_to_replace(&path).and_then(|it| read_opened(&it.file, &it.metadata)) {
             Ok((text, stamp))
                 if entry.as_ref().is_some_and(|it| it.has_unread_save(stamp)) && Marker::find(&text).is_none() =>
             {

@@ -14,6 +14,6 @@ const HEAD: u64 = 16 << 10;
 /// The beginning of a file, in UTF-8 and with line ends however it was saved. `None` if it is no file, or cannot be read.
 pub(super) fn head(path: &Path) -> Option<Vec<u8>> {
     let mut head = Vec::with_capacity(HEAD as usize + 1);
-    open_regular(path, OFlags::empty()).ok()?.take(HEAD).read_to_end(&mut head).ok()?;
+    open_regular(path, OFlags::empty()).ok()?.0.take(HEAD).read_to_end(&mut head).ok()?;
     Some(legible(&head).into_owned())
 }

@@ -21,9 +21,6 @@ const NETWORK_FILE_SYSTEMS: [u32; 3] = [0x6969, 0xFF53_4D42, 0xFE53_4D42];
 /// Whether the kernel refuses a read lease because of a writer. It grants leases only to the file's owner and with CAP_LEASE.
 pub(super) fn has_writer(path: &Path) -> bool {
     let Ok(file) = OpenOptions::new().read(true).custom_flags(libc::O_NONBLOCK).open(path) else { return false };
-    if rustix::fs::fstatfs(&file).is_ok_and(|system| NETWORK_FILE_SYSTEMS.contains(&(system.f_type as u32))) {
-        return false;
-    }
     let control = |command, argument: libc::c_int| {
         // SAFETY: The descriptor is open, and these commands take an integer.
         let result = unsafe { libc::fcntl(file.as_raw_fd(), command, argument) };
@@ -33,4 +30,5 @@ pub(super) fn has_writer(path: &Path) -> bool {
     let leased = control(F_SETSIG, libc::SIGURG).and_then(|()| control(libc::F_SETLEASE, libc::F_RDLCK));
     let released = leased.and_then(|()| control(libc::F_SETLEASE, libc::F_UNLCK));
     released.is_err_and(|error| error.kind() == io::ErrorKind::WouldBlock)
+        && !rustix::fs::fstatfs(&file).is_ok_and(|system| NETWORK_FILE_SYSTEMS.contains(&(system.f_type as u32)))
 }

@@ -25,9 +25,11 @@ use crate::zone::{Name, Zone};
 /// device or a log file that was linked into the directory could fill the memory.
 pub const MAX_FILE_BYTES: u64 = 1 << 30;
 
-/// The resolution of file times. If a file changed this shortly before it was read, it can change again without a new
-/// time.
+/// The resolution of file times in whole seconds. If a file changed this shortly before it was read, it can change again without
+/// a new time.
 const CLOCK_STEP: Duration = Duration::from_secs(2);
+/// The same for times with a fraction of a second. They advance with each tick of a kernel, at least every 16 ms.
+const FINE_CLOCK_STEP: Duration = Duration::from_millis(50);
 
 /// The attributes of a file that show whether it has changed, without reading it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -44,13 +46,14 @@ pub(super) struct FileStamp {
 impl FileStamp {
     fn of(metadata: &Metadata) -> FileStamp {
         let age = metadata.modified().ok().and_then(|time| system_time().duration_since(time).ok());
+        let step = if metadata.mtime_nsec() == 0 { CLOCK_STEP } else { FINE_CLOCK_STEP };
         FileStamp {
             device: metadata.dev(),
             inode: metadata.ino(),
             size: metadata.size(),
             modified: (metadata.mtime(), metadata.mtime_nsec()),
             changed: (metadata.ctime(), metadata.ctime_nsec()),
-            fresh: age.is_none_or(|age| age < CLOCK_STEP),
+            fresh: age.is_none_or(|age| age < step),
         }
     }
 
@@ -78,9 +81,14 @@ impl FileStamp {
         FileStamp::now(path).is_some_and(|now| self.was_written_to(now))
     }
 
-    /// Whether the file certainly has not changed since it had these attributes.
-    pub(super) fn proves_unchanged(self, now: Option<FileStamp>) -> bool {
-        !self.fresh && now.is_some_and(|now| FileStamp { fresh: false, ..now } == self)
+    /// Whether both are equal, whenever they were taken.
+    pub(super) fn has_same_attributes(self, other: FileStamp) -> bool {
+        FileStamp { fresh: self.fresh, ..other } == self
+    }
+
+    /// Whether the file at this path certainly has not changed since it had these attributes.
+    fn proves_unchanged(self, path: &Path) -> bool {
+        !self.fresh && FileStamp::now(path).is_some_and(|now| self.has_same_attributes(now))
     }
 
     /// Whether a program has written or replaced the file since. A new link or mode does not count.
@@ -125,14 +133,14 @@ impl SourceFile {
     /// Whether the text may have changed since it was read.
     pub(super) fn may_have_changed(&self) -> bool {
         match self.signature {
-            Some(signature) => signature.fresh || !signature.proves_unchanged(FileStamp::now(&self.path)),
+            Some(signature) => !signature.proves_unchanged(&self.path),
             None => self.path.exists(),
         }
     }
 
     /// The same text with its present attributes. Links are resolved again only if those have changed.
     fn reread(&self, now: FileStamp) -> SourceFile {
-        let is_same = self.signature.is_some_and(|then| FileStamp { fresh: now.fresh, ..then } == now);
+        let is_same = self.signature.is_some_and(|then| then.has_same_attributes(now));
         match is_same && self.places[..] == *std::slice::from_ref(&self.path) {
             true => SourceFile { signature: Some(now), ..self.clone() },
             false => SourceFile::new(Arc::clone(&self.path), Some(now)),
@@ -143,6 +151,14 @@ impl SourceFile {
         let real = || Some(path.parent()?.canonicalize().ok()?.join(path.file_name()?));
         let own = real().filter(|real| *real != *path).map_or_else(|| Arc::clone(&path), Arc::from);
         SourceFile::placed(path, own, signature)
+    }
+
+    /// The main file of a zone. The path of the zone directory has no links, but that of a view's directory may.
+    fn main(path: Arc<Path>, origin: &Name, signature: Option<FileStamp>) -> SourceFile {
+        match origin.has_view() {
+            true => SourceFile::new(path, signature),
+            false => SourceFile::placed(Arc::clone(&path), path, signature),
+        }
     }
 
     /// A text whose own directory entry has the path `own` in the system's form.
@@ -253,7 +269,7 @@ pub(super) fn assemble(
         Some(text) => Ok((text.clone(), None, None)),
         None => {
             let opened = access.open(path)?;
-            read_opened(&opened.file).map(|(text, signature)| (text, Some(signature), Some(opened)))
+            read_opened(&opened.file, &opened.metadata).map(|(text, signature)| (text, Some(signature), Some(opened)))
         }
     };
     let refuse_secret = |opened: Option<Opened>| opened.map_or(Ok(()), |opened| access.refuse_secret(&opened));
@@ -263,11 +279,7 @@ pub(super) fn assemble(
         io::ErrorKind::Interrupted => Unread::Moving,
         _ => Unread::Failed(error),
     })?;
-    let main = Arc::from(path);
-    let mut sources = vec![match access.is_in_zone_directory(path) {
-        true => SourceFile::placed(Arc::clone(&main), main, signature),
-        false => SourceFile::new(main, signature),
-    }];
+    let mut sources = vec![SourceFile::main(path.into(), origin, signature)];
     let mut hasher = blake3::Hasher::new();
     hasher.update(&text);
     if let Some(earlier) = earlier
@@ -316,15 +328,16 @@ pub(super) fn assemble(
 
 /// Whether the texts of these files still have this hash. If so, returns the files with their present attributes. That
 /// avoids parsing a known text, such as this node's own writes.
-pub(super) fn still(sources: &[SourceFile], hash: Hash) -> Option<Arc<[SourceFile]>> {
+pub(super) fn still(origin: &Name, sources: &[SourceFile], hash: Hash) -> Option<Arc<[SourceFile]>> {
     let (main, included) = sources.split_first()?;
-    if main.signature.is_some_and(|then| FileStamp::now(&main.path).is_none_or(|now| now.size != then.size)) {
+    let (file, metadata) = open_regular(&main.path, OFlags::empty()).ok()?;
+    if main.signature.is_some_and(|then| then.size != metadata.size()) {
         return None;
     }
     let mut hasher = blake3::Hasher::new();
-    let (text, signature) = read_source(&main.path).ok()?;
+    let (text, signature) = read_opened(&file, &metadata).ok()?;
     hasher.update(&text);
-    let mut now = vec![main.reread(signature)];
+    let mut now = vec![SourceFile::main(Arc::clone(&main.path), origin, Some(signature))];
     for source in included {
         let (text, signature) = read_source(&source.path).ok()?;
         hash_included(&mut hasher, &source.name());
@@ -354,12 +367,13 @@ pub fn read_text(path: &Path) -> io::Result<Vec<u8>> {
 }
 
 fn read_source(path: &Path) -> io::Result<(Arc<[u8]>, FileStamp)> {
-    read_opened(&open_regular(path, OFlags::empty())?)
+    let (file, metadata) = open_regular(path, OFlags::empty())?;
+    read_opened(&file, &metadata)
 }
 
-/// Reads a whole file. `Interrupted` after a concurrent write.
-pub(super) fn read_opened(mut file: &File) -> io::Result<(Arc<[u8]>, FileStamp)> {
-    let before = file.metadata()?;
+/// Reads a whole file that was opened with these attributes. `Interrupted` after a concurrent write.
+pub(super) fn read_opened(mut file: &File, before: &Metadata) -> io::Result<(Arc<[u8]>, FileStamp)> {
+    let stamp = FileStamp::of(before);
     if before.size() > MAX_FILE_BYTES {
         return Err(io::Error::new(io::ErrorKind::FileTooLarge, format!("it is longer than {MAX_FILE_BYTES} bytes")));
     }
@@ -372,9 +386,8 @@ pub(super) fn read_opened(mut file: &File) -> io::Result<(Arc<[u8]>, FileStamp)>
         _ => error,
     })?;
     let is_whole = file.read(&mut [0])? == 0;
-    let (before, after) = (FileStamp::of(&before), FileStamp::of(&file.metadata()?));
-    let same = FileStamp { fresh: false, ..before } == FileStamp { fresh: false, ..after };
-    if is_whole && same { Ok((text, before)) } else { Err(moving()) }
+    let is_same = stamp.has_same_attributes(FileStamp::of(&file.metadata()?));
+    if is_whole && is_same { Ok((text, stamp)) } else { Err(moving()) }
 }
 
 #[cfg(test)]
@@ -384,38 +397,31 @@ mod tests {
 
     use super::*;
 
-    fn aged(path: &Path, seconds: u64) {
-        let time = SystemTime::now() - Duration::from_secs(seconds);
+    /// Sets the time of a file's last write, and returns its attributes.
+    fn dated(path: &Path, time: SystemTime) -> FileStamp {
         let file = File::options().write(true).open(path).expect("the file");
         file.set_times(FileTimes::new().set_modified(time)).expect("its time");
-    }
-
-    fn signature(path: &Path) -> FileStamp {
         FileStamp::now(path).expect("the file")
     }
 
     #[test]
     fn a_file_changed_within_a_step_of_its_clock_is_read_again_and_an_old_one_is_not() {
         let directory = tempfile::tempdir().expect("a directory");
-        let path = directory.path().join("a.zone");
+        let [path, other] = ["a.zone", "b"].map(|name| directory.path().join(name));
         fs::write(&path, "one").expect("a file");
-        assert!(!signature(&path).proves_unchanged(Some(signature(&path))), "as new as this it may change unnoticed");
-        aged(&path, 10);
-        let old = signature(&path);
-        assert!(old.proves_unchanged(Some(signature(&path))));
-        // Whole seconds, as on NFS and FAT, with the same time and size: it can still be another file.
-        fs::write(directory.path().join("b"), "two").expect("a file");
-        fs::rename(directory.path().join("b"), &path).expect("a rename");
-        let file = File::options().write(true).open(&path).expect("the file");
-        file.set_times(FileTimes::new().set_modified(SystemTime::UNIX_EPOCH + Duration::from_secs(1_700_000_000)))
-            .expect("its time");
-        let same_time = FileStamp { modified: old.modified, ..signature(&path) };
-        assert!(!old.proves_unchanged(Some(same_time)));
+        // Whole seconds, as on FAT.
+        let second = SystemTime::UNIX_EPOCH + Duration::from_secs(unix_time().as_secs());
+        assert!(!dated(&path, second).proves_unchanged(&path), "as new as this it may change unnoticed");
+        assert!(dated(&path, second - 2 * FINE_CLOCK_STEP).proves_unchanged(&path), "this clock has short steps");
+        let old = dated(&path, second - CLOCK_STEP);
+        assert!(old.proves_unchanged(&path) && !old.proves_unchanged(&other));
+        // With the same time and size, it can still be another file.
+        fs::write(&other, "two").expect("a file");
+        dated(&other, second - CLOCK_STEP);
+        fs::rename(&other, &path).expect("a rename");
+        assert!(!old.proves_unchanged(&path));
         // If the server's clock is ahead, its times prove nothing.
-        let ahead = SystemTime::now() + Duration::from_secs(3600);
-        file.set_times(FileTimes::new().set_modified(ahead)).expect("its time");
-        assert!(!signature(&path).proves_unchanged(Some(signature(&path))));
-        assert!(!old.proves_unchanged(None));
+        assert!(!dated(&path, SystemTime::now() + Duration::from_secs(3600)).proves_unchanged(&path));
     }
 
     #[test]

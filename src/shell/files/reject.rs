@@ -34,7 +34,7 @@ impl FileWork {
         composed.before = BTreeMap::new();
         for name in composed.texts.keys() {
             match self.access(path).open_to_replace(Path::new(name)) {
-                Ok(opened) => drop(composed.before.insert(name.clone(), read::read_opened(&opened.file)?.0)),
+                Ok(it) => drop(composed.before.insert(name.clone(), read::read_opened(&it.file, &it.metadata)?.0)),
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {}
                 Err(refusal) => {
                     let message = format!("{name} is not replaced; remove it, and reject again. The reason: {refusal}");

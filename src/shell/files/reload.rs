@@ -47,7 +47,7 @@ impl FileWork {
         if earlier.is_none()
             && sources.first().is_some_and(|main| main.path == path)
             && let Some(hash) = self.copy.dealt_with(&self.origin)
-            && let Some(sources) = still(&sources, hash)
+            && let Some(sources) = still(&self.origin, &sources, hash)
         {
             self.entry_at(&path, Arrival::Found).sources = sources;
             let is_accepted = self.copy.accepted(&self.origin) == Some(hash);
@@ -171,7 +171,7 @@ impl FileWork {
         let is_written = self.context.kind == DirectoryKind::Edited && !self.copy.is_shared(&self.origin);
         let served = self.copy.served(&self.origin).filter(|_| is_written)?;
         let agreed = self.context.cache.agreed(&self.origin).filter(|agreed| agreed.is_of(&entry.path))?;
-        let sources = still(&agreed.sources(), agreed.hash)?;
+        let sources = still(&self.origin, &agreed.sources(), agreed.hash)?;
         let is_large = matches!(&sources[..], [only] if only.signature.is_some_and(FileStamp::is_large));
         let agrees = agreed.marker() == Some(marker_of(&served)) && served.is_unedited_since(agreed.serial);
         entry.last_parsed = (is_large && agrees && agreed.serial == served.soa().serial)
@@ -209,7 +209,8 @@ impl FileWork {
             .and_then(|entry| entry.reading.take_if(|reading| reading.is_within(&self.budget) || earlier.is_some()));
         if let Some(mut reading) = known
             && reading.sources.first().is_some_and(|main| *main.path == *path)
-            && let Some(sources) = unchanged(&reading.sources).or_else(|| still(&reading.sources, reading.hash))
+            && let Some(sources) =
+                unchanged(&reading.sources).or_else(|| still(&self.origin, &reading.sources, reading.hash))
         {
             reading.sources = sources;
             return Ok(*reading);

@@ -74,7 +74,7 @@ impl ZoneFiles {
         let file = match self.known_text(&zone).filter(|_| barriers.comparisons.len() < MAX_COMPARISONS) {
             Some(KnownText { sources, hash }) => {
                 spawn_blocking_in(&mut barriers.comparisons, move || {
-                    let unchanged = still(&sources, hash).map(|now| Finding::Unchanged(now[0].path.clone()));
+                    let unchanged = still(&zone, &sources, hash).map(|now| Finding::Unchanged(now[0].path.clone()));
                     Comparison { zone, began, file: unchanged.unwrap_or(Finding::Unknown) }
                 });
                 Finding::Comparing

@@ -47,11 +47,11 @@ impl FileWork {
             let target = match before.get(name).map(|old| (old, self.access(&main).open(path))) {
                 None => self.access(&main).locate(path)?,
                 Some((_, Err(error))) if error.kind() == io::ErrorKind::NotFound => return Ok(false),
-                Some((_, Ok(it))) if it.file.metadata()?.nlink() > 1 && self.includes.is_shared(name) => {
+                Some((_, Ok(it))) if it.metadata.nlink() > 1 && self.includes.is_shared(name) => {
                     return Ok(false);
                 }
                 // A link may lead to another file by now.
-                Some((old, Ok(it))) if it.location.real != *path && read_opened(&it.file)?.0 != *old => {
+                Some((old, Ok(it))) if it.location.real != *path && read_opened(&it.file, &it.metadata)?.0 != *old => {
                     return Ok(false);
                 }
                 Some((_, opened)) => opened?.location,

@@ -103,7 +103,7 @@ impl TrackedFile {
     /// writer truncates a file before it writes, and the notification of that can arrive later.
     pub(super) fn awaits_writer(&mut self, reading: &Reading, began: Instant, pause: Duration) -> bool {
         let Some(stamp) = reading.emptied(&self.sources) else { return false };
-        self.emptied.take_if(|seen| seen.0 != stamp);
+        self.emptied.take_if(|seen| !seen.0.has_same_attributes(stamp));
         began < self.emptied.get_or_insert_with(|| Box::new((stamp, Instant::now()))).1 + pause
     }
 
