@@ -12,6 +12,7 @@ pub mod alias;
 pub mod answer;
 pub mod bgp;
 pub mod blocking;
+pub mod blocklist;
 pub mod checks;
 pub mod clock;
 pub mod cluster_state;

@@ -5,11 +5,12 @@ use std::path::{Path, PathBuf};
 
 use tokio::sync::{Semaphore, SemaphorePermit};
 
-use super::convert::ConvertError;
 use super::download::{DownloadError, MAX_BYTES};
 use super::services::RegistryError;
+use super::unpack::UnpackError;
 use crate::admin::Remedy;
 use crate::blocking::Blocklist;
+use crate::blocklist::ConvertError;
 use crate::cluster::{Cluster, CommandFailed};
 use crate::encryption::LockedUrl;
 use crate::host::spawn_blocking;
@@ -46,6 +47,9 @@ pub(crate) enum RefreshError {
     /// It is a content filter, and the registry has no rules for it.
     #[error(transparent)]
     Registry(#[from] RegistryError),
+    /// It cannot be unpacked.
+    #[error(transparent)]
+    Unpack(#[from] UnpackError),
     /// Its content is not a list.
     #[error(transparent)]
     Convert(#[from] ConvertError),

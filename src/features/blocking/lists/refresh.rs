@@ -10,13 +10,14 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 use ureq::http::HeaderValue;
 
-use super::convert::{ConvertedList, convert};
 use super::download::{Downloaded, download};
 use super::downloads::LastDownload;
 use super::packing::{RECHECK_AFTER, is_packed, may_pack};
 use super::reading::{ReadingLimits, RefreshError, declare, read_file};
 use super::services::selected;
+use super::unpack::list_text;
 use crate::blocking::{Blocklist, ListFile, ListState, RestrictedList, file_of, filter_url, without_quote};
+use crate::blocklist::{ConvertedList, convert};
 use crate::cluster::jobs::{Job, Owner};
 use crate::cluster::{Cluster, CommandFailed};
 use crate::cluster_state::{ClusterSnapshot, EntryChange};
@@ -135,8 +136,10 @@ impl ListJob {
         let Some(Downloaded { text, tag }) = found else { return Ok(()) };
         let (text, _permit) = self.limits.conversion_of(text).await?;
         let (zone, purpose, source) = (list.zone.clone(), list.purpose, list.source.clone());
-        let converted =
-            move || Ok::<_, RefreshError>(convert(&zone, selected(&source, text)?, purpose, &disabling, may_pack)?);
+        let converted = move || {
+            let text = list_text(selected(&source, text)?)?;
+            Ok::<_, RefreshError>(convert(&zone, text, purpose, &disabling, may_pack)?)
+        };
         let ConvertedList { zone: content, rules, read, .. } = spawn_blocking(converted).await??;
         let records = content.written_count();
         let note = format!("{}: {}", list.shown_source(), without_quote(&read));

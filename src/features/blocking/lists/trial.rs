@@ -2,10 +2,11 @@
 
 use std::io;
 
-use super::convert::{ConvertError, ConvertedList, convert};
 use super::download::{DownloadError, MAX_BYTES, download};
 use super::services::{RegistryError, selected};
+use super::unpack::{UnpackError, list_text};
 use crate::blocking::ListPurpose;
+use crate::blocklist::{ConvertError, ConvertedList, convert};
 use crate::named_file;
 use crate::text::plural;
 use crate::zone::Name;
@@ -25,6 +26,9 @@ pub(crate) enum TrialError {
     /// It is a content filter, and the registry has no rules for it.
     #[error(transparent)]
     Registry(#[from] RegistryError),
+    /// It cannot be unpacked.
+    #[error(transparent)]
+    Unpack(#[from] UnpackError),
     /// The content is not a list.
     #[error(transparent)]
     Convert(#[from] ConvertError),
@@ -39,7 +43,7 @@ pub(crate) fn try_list(source: &str) -> Result<String, TrialError> {
     };
     let origin: Name = "trial.list.".parse().expect("a name");
     let ConvertedList { rules, read, left_out, narrowed, .. } =
-        convert(&origin, selected(source, text)?, ListPurpose::Block, &[], true)?;
+        convert(&origin, list_text(selected(source, text)?)?, ListPurpose::Block, &[], true)?;
     let mut report = format!("{}: {read}\n", plural(rules, "rule"));
     let lines = left_out.lines.iter().chain(&narrowed.lines);
     report.extend(lines.map(|line| format!("  {}: {}\n", line.text, line.reason)));

@@ -7,7 +7,7 @@ use flate2::bufread::GzDecoder;
 use tar::Archive;
 
 use super::download::MAX_BYTES;
-use crate::text::packed_with;
+use crate::text::{into_text, packed_with};
 
 /// The name of the domain file in SquidGuard archives, such as those of the University of Toulouse. The other files
 /// hold URLs and notes.
@@ -64,8 +64,15 @@ impl Read for Gunzip<'_> {
     }
 }
 
-/// The text of a list.
-pub(super) fn unpacked(bytes: &[u8]) -> Result<Cow<'_, [u8]>, UnpackError> {
+/// The text of a download. The usual one is not copied.
+pub(super) fn list_text(bytes: Vec<u8>) -> Result<String, UnpackError> {
+    Ok(into_text(match unpacked(&bytes)? {
+        Cow::Owned(unpacked) => unpacked,
+        Cow::Borrowed(_) => bytes,
+    }))
+}
+
+fn unpacked(bytes: &[u8]) -> Result<Cow<'_, [u8]>, UnpackError> {
     let list = if bytes.starts_with(&GZIP_MAGIC) { Cow::Owned(decompressed(bytes)?) } else { Cow::Borrowed(bytes) };
     match packed_with(&list) {
         None => Ok(list),
@@ -111,6 +118,8 @@ mod tests {
     use flate2::write::GzEncoder;
 
     use super::*;
+    use crate::blocking::ListPurpose;
+    use crate::blocklist::convert;
 
     fn archive(files: &[(&str, &str)]) -> Vec<u8> {
         let mut archive = tar::Builder::new(Vec::new());
@@ -135,6 +144,18 @@ mod tests {
         assert_eq!(unpacked(&padded).ok().as_deref(), Some(&b"first.example\nsecond.example\n"[..]));
         for length in 2..second.len() {
             assert!(unpacked(&[&first[..], &second[..length]].concat()).is_err(), "{length}");
+        }
+    }
+
+    #[test]
+    fn packed_lists_and_those_of_windows_are_read() {
+        let text = "# ads\r\n0.0.0.0 ads.example\r\n";
+        let wide: Vec<u8> = "\u{feff}".encode_utf16().chain(text.encode_utf16()).flat_map(u16::to_le_bytes).collect();
+        let (copied, packed) = (text.replace(' ', "\u{a0}").into_bytes(), compressed(text.as_bytes()));
+        let parts = [compressed(b"# more\n"), packed.clone()].concat();
+        for bytes in [text.as_bytes().to_vec(), copied, wide, packed, parts] {
+            let (origin, text) = ("ads.list.".parse().expect("a name"), list_text(bytes).expect("a text"));
+            assert_eq!(convert(&origin, text, ListPurpose::Block, &[], true).expect("a zone").zone.record_count(), 3);
         }
     }
 

@@ -13,18 +13,20 @@ pub(super) type LineResult = Result<(), &'static str>;
 
 /// A skipped line or record.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct OmittedLine {
+pub struct OmittedLine {
     /// Its beginning. Control characters would reach users' terminals.
-    pub(super) text: String,
-    pub(super) reason: &'static str,
+    pub text: String,
+    /// Why it is skipped.
+    pub reason: &'static str,
 }
 
 /// The skipped lines or records.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub(super) struct OmittedLines {
-    pub(super) count: usize,
+pub struct OmittedLines {
+    /// Their number.
+    pub count: usize,
     /// The first of them.
-    pub(super) lines: Vec<OmittedLine>,
+    pub lines: Vec<OmittedLine>,
 }
 
 impl OmittedLines {

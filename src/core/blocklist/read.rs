@@ -25,7 +25,7 @@ pub(super) fn read(text: &str, disabling: &[String]) -> Result<Rules, ConvertErr
     let text = &*if is_for_browsers { text.into() } else { server_line::without_comments(text) };
     let mut rules = Rules { are_ranked: is_for_browsers, ..Rules::default() };
     // Growing in steps would copy them. Unused memory only costs address space.
-    rules.names.reserve(text.lines().count().min(text.len() / 4));
+    rules.names.reserve(memchr::memchr_iter(b'\n', text.as_bytes()).count().min(text.len() / 4) + 1);
     rules.text.reserve(text.len());
     read_disabled(text, disabling, &mut rules);
     let readers: [LineReader; 2] = if is_for_browsers {
@@ -110,7 +110,7 @@ mod tests {
 
     use super::*;
     use crate::blocking::PatternAction;
-    use crate::features::blocking::lists::rules::{Covers, ListAction, NameRule};
+    use crate::blocklist::rules::{Covers, ListAction, NameRule};
 
     fn read(text: &str) -> Result<Rules, String> {
         super::read(text, &[]).map_err(|error| error.to_string())

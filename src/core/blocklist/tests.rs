@@ -39,7 +39,7 @@ fn check(lists: &[&str], expected: &[(&str, Option<PolicyEffect>)]) {
     let read = |disabled: &[String]| {
         let zone = |(number, text): (usize, &&str)| {
             let origin = format!("l{number}.list.").parse().expect("a name");
-            convert(&origin, text.as_bytes().to_vec(), ListPurpose::Block, disabled, true).expect("a list").zone
+            convert(&origin, (*text).to_owned(), ListPurpose::Block, disabled, true).expect("a list").zone
         };
         snapshot(lists.iter().enumerate().map(zone).collect())
     };
@@ -74,7 +74,7 @@ fn a_rule_with_dnstype_not_cname_applies_to_queried_names_and_is_absent_for_cnam
                 });
                 let text = format!("||z.test^\n{}{}", String::from_iter(lines), if round < 2 { &filler } else { "" });
                 let origin = format!("l{number}.list.").parse().expect("a name");
-                convert(&origin, text.into_bytes(), ListPurpose::Block, &[], true).expect("a list").zone
+                convert(&origin, text, ListPurpose::Block, &[], true).expect("a list").zone
             };
             snapshot(vec![zone(0), zone(1)])
         };
@@ -129,7 +129,7 @@ fn a_packed_list_has_the_records_and_the_rules_of_a_plain_one() {
     for format in 0..4 {
         let [plain, packed] = [false, true].map(|may_pack| {
             let origin = "l0.list.".parse().expect("a name");
-            convert(&origin, large_list(format).into_bytes(), ListPurpose::Block, &[], may_pack).expect("a list").zone
+            convert(&origin, large_list(format), ListPurpose::Block, &[], may_pack).expect("a list").zone
         });
         assert!(packed.has_name_set() && !plain.has_name_set() && packed.unpacked() == plain, "{format}");
         assert_eq!(packed.written_count(), plain.record_count());

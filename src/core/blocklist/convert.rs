@@ -3,7 +3,6 @@
 //! The input is a response policy zone (RPZ) or a list of [`Rules`]. Rules that override exceptions are repeated below
 //! `rpz-important`, so that they keep their precedence across lists. [`super::targets`] describes the part for CNAME targets.
 
-use std::borrow::Cow;
 use std::collections::HashMap;
 use std::net::IpAddr;
 
@@ -13,12 +12,11 @@ use super::policy_zone;
 use super::read::read;
 use super::rules::{Covers, ListAction, NameRule, Rules};
 use super::targets::{patterns_without_targets, rules_for_targets};
-use super::unpack::{UnpackError, unpacked};
 use crate::blocking::{
     ListPurpose, NamePattern, PASSTHRU, POLICY_TTL, answers_owner, disabled_owner, expression_owner,
     expression_strings, policy_soa, targets_origin,
 };
-use crate::text::{into_text, plural};
+use crate::text::plural;
 use crate::zone::rdata::txt;
 use crate::zone::{MAX_NAME, NO_NAME, Name, NameError, NameSetBuilder, RecordType, Zone, ZoneBuilder};
 
@@ -33,23 +31,22 @@ pub(super) const IMPORTANT: &str = "rpz-important";
 
 /// A list as a policy zone.
 #[derive(Debug)]
-pub(super) struct ConvertedList {
-    pub(super) zone: Zone,
+pub struct ConvertedList {
+    /// The policy zone.
+    pub zone: Zone,
     /// The number of its rules.
-    pub(super) rules: usize,
+    pub rules: usize,
     /// The list's format and a summary of skipped lines, for users.
-    pub(super) read: String,
-    pub(super) left_out: OmittedLines,
+    pub read: String,
+    /// The skipped lines.
+    pub left_out: OmittedLines,
     /// The partial patterns that match only whole domains.
-    pub(super) narrowed: OmittedLines,
+    pub narrowed: OmittedLines,
 }
 
 /// Why a file cannot be converted into a policy zone.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum ConvertError {
-    /// It cannot be unpacked.
-    #[error(transparent)]
-    Unpack(#[from] UnpackError),
+pub enum ConvertError {
     /// It is a policy zone, and was added as an allowlist.
     #[error("it is a policy zone, which has its own allow rules: add it without --allow")]
     ZoneAsAllowlist,
@@ -72,14 +69,17 @@ pub(crate) enum ConvertError {
 
 /// Builds the policy zone of a list. `disabling` are lines of other lists that disable rules. If `may_pack`, a large list gets a
 /// name set.
-pub(super) fn convert(
+pub fn convert(
     origin: &Name,
-    bytes: Vec<u8>,
+    mut whole: String,
     purpose: ListPurpose,
     disabling: &[String],
     may_pack: bool,
 ) -> Result<ConvertedList, ConvertError> {
-    let whole = decoded(bytes)?;
+    // Users copy lines from web pages.
+    if whole.contains(NO_BREAK_SPACE) {
+        whole = whole.replace(NO_BREAK_SPACE, " ");
+    }
     let text = whole.as_str();
     let allows = purpose == ListPurpose::Allow;
     if let Some(form) = policy_zone::form_of(text) {
@@ -113,17 +113,6 @@ pub(super) fn convert(
         narrowed,
         zone: zone_of(origin, list, may_pack && !allows && names >= MIN_PACKED),
     })
-}
-
-/// The text of a download. The usual one is not copied.
-fn decoded(bytes: Vec<u8>) -> Result<String, UnpackError> {
-    let unpacked = match unpacked(&bytes)? {
-        Cow::Owned(unpacked) => Some(unpacked),
-        Cow::Borrowed(_) => None,
-    };
-    let text = into_text(unpacked.unwrap_or(bytes));
-    // Users copy lines from web pages.
-    Ok(if text.contains(NO_BREAK_SPACE) { text.replace(NO_BREAK_SPACE, " ") } else { text })
 }
 
 /// The zone for the rules of a list, which are grouped by name.
@@ -269,9 +258,14 @@ mod tests {
     use crate::master::render;
 
     fn converted(text: &str) -> Vec<String> {
-        let ConvertedList { zone, .. } =
-            convert(&"ads.list.".parse().expect("a name"), text.as_bytes().to_vec(), ListPurpose::Block, &[], true)
-                .expect("a zone");
+        let ConvertedList { zone, .. } = convert(
+            &"ads.list.".parse().expect("a name"),
+            crate::text::into_text(text.into()),
+            ListPurpose::Block,
+            &[],
+            true,
+        )
+        .expect("a zone");
         let text = String::from_utf8(render(&zone, None)).expect("text");
         let records = text.lines().filter(|line| line.contains("CNAME"));
         records.map(|line| line.split_ascii_whitespace().collect::<Vec<_>>().join(" ")).collect()
@@ -303,7 +297,7 @@ mod tests {
         for (names, may_pack) in [(3, true), (MIN_PACKED, true), (MIN_PACKED, false)] {
             let text = String::from_iter((0..names).map(|name| format!("||n{name}.example^\n"))) + special;
             let origin = "ads.list.".parse().expect("a name");
-            let list = convert(&origin, text.into_bytes(), ListPurpose::Block, &[], may_pack).expect("a zone");
+            let list = convert(&origin, text, ListPurpose::Block, &[], may_pack).expect("a zone");
             assert_eq!([list.rules, crate::blocking::rule_count(&list.zone)], [names + 4; 2], "{names} {may_pack}");
         }
     }
@@ -314,9 +308,8 @@ mod tests {
         let records = converted(zone);
         assert!(records[0].starts_with("ads.example.net ") && records.len() == 1, "{records:?}");
         let list = format!("a.example\n{}.example\n", vec!["a"; 120].join("."));
-        let list =
-            convert(&"ads.list.".parse().expect("a name"), list.as_bytes().to_vec(), ListPurpose::Block, &[], true)
-                .expect("a zone");
+        let list = convert(&"ads.list.".parse().expect("a name"), list.to_owned(), ListPurpose::Block, &[], true)
+            .expect("a zone");
         assert_eq!((list.rules, list.read.starts_with("names; 1 line left out")), (1, true), "{}", list.read);
     }
 
@@ -325,7 +318,7 @@ mod tests {
         let list =
             "! list\n||a.example^\n@@||a.example^\n0.0.0.0 b.example\n192.0.2.1 b.example\n2001:db8::1 b.example\n";
         let ConvertedList { zone, rules, read, .. } =
-            convert(&"ads.list.".parse().expect("a name"), list.as_bytes().to_vec(), ListPurpose::Block, &[], true)
+            convert(&"ads.list.".parse().expect("a name"), list.to_owned(), ListPurpose::Block, &[], true)
                 .expect("a zone");
         assert_eq!(
             (zone.record_count(), rules, &read[..]),
@@ -337,12 +330,12 @@ mod tests {
     fn all_names_of_a_list_to_allow_are_allowed() {
         let origin = "good.list.".parse().expect("a name");
         for text in ["a.example\n", "0.0.0.0 a.example\n", "! list\n|a.example^\n", "192.0.2.1 a.example\n"] {
-            let list = convert(&origin, text.as_bytes().to_vec(), ListPurpose::Allow, &[], true).expect("a list");
+            let list = convert(&origin, text.to_owned(), ListPurpose::Allow, &[], true).expect("a list");
             let zone = String::from_utf8(render(&list.zone, None)).expect("text");
             assert!(zone.contains("rpz-passthru.") && list.read.contains("all of them allowed"), "{text}: {zone}");
         }
         let zone = "@ SOA localhost. root.localhost. 5 1h 1h 1h 1h\n NS localhost.\na.example CNAME .\n";
-        assert!(convert(&origin, zone.as_bytes().to_vec(), ListPurpose::Allow, &[], true).is_err());
+        assert!(convert(&origin, zone.to_owned(), ListPurpose::Allow, &[], true).is_err());
     }
 
     #[test]
@@ -364,28 +357,10 @@ mod tests {
     }
 
     #[test]
-    fn packed_lists_and_those_of_windows_are_read() {
-        let text = "# ads\r\n0.0.0.0 ads.example\r\n";
-        let wide: Vec<u8> = "\u{feff}".encode_utf16().chain(text.encode_utf16()).flat_map(u16::to_le_bytes).collect();
-        let mut packed = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
-        std::io::Write::write_all(&mut packed, text.as_bytes()).expect("into memory");
-        let copied = text.replace(' ', "\u{a0}").into_bytes();
-        let packed = packed.finish().expect("into memory");
-        let mut parts = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
-        std::io::Write::write_all(&mut parts, b"# more\n").expect("into memory");
-        let parts = [parts.finish().expect("into memory"), packed.clone()].concat();
-        for bytes in [text.as_bytes().to_vec(), copied, wide, packed, parts] {
-            let list =
-                convert(&"ads.list.".parse().expect("a name"), bytes, ListPurpose::Block, &[], true).expect("a zone");
-            assert_eq!(list.zone.record_count(), 3);
-        }
-    }
-
-    #[test]
     fn a_page_with_an_error_is_no_list() {
         let origin = "ads.list.".parse().expect("a name");
         for text in ["", "<html><body>Not found</body></html>", "\0\u{1}\u{2}", "@ SOA broken"] {
-            assert!(convert(&origin, text.as_bytes().to_vec(), ListPurpose::Block, &[], true).is_err(), "{text}");
+            assert!(convert(&origin, text.to_owned(), ListPurpose::Block, &[], true).is_err(), "{text}");
         }
     }
 }
