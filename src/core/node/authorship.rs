@@ -12,7 +12,7 @@
 
 use super::state::NodeState;
 use super::{Command, Edit, Node, Severity};
-use crate::replica::{ActorId, Batch, CatalogDraft, EditSource, IncarnationId, Staged, VersionVector};
+use crate::replica::{ActorId, Author, Batch, CatalogDraft, EditSource, IncarnationId, Staged, VersionVector};
 use crate::zone::{Change, Name};
 
 impl Node {
@@ -44,6 +44,11 @@ impl NodeState {
             rand::Rng::fill_bytes(&mut self.rng, &mut id);
             ActorId(id)
         })
+    }
+
+    /// The author of the next edit, which comes from this source.
+    pub(super) fn author(&mut self, source: &EditSource) -> Author {
+        Author { source: self.signed(source), actor: self.actor(), wall_ms: self.out.now().wall_ms }
     }
 
     /// Continues as the actor of an edit that is about to be written.

@@ -222,10 +222,10 @@ impl Edits {
         self.staged.insert(id, (waiters, staged));
     }
 
-    /// Answers commands that change nothing, once the notes that came with them are on disk.
-    fn finish_unchanged(&mut self, state: &mut NodeState, waiters: Vec<Waiter>) {
-        if self.file_notes.are_brought_by(&waiters) {
-            self.persist(state, waiters, vec![Staged::default()]);
+    /// Writes the edit of some commands. If they change nothing, they are answered once the notes that came with them are on disk.
+    fn store(&mut self, state: &mut NodeState, waiters: Vec<Waiter>, staged: Option<Staged>) {
+        if staged.is_some() || self.file_notes.are_brought_by(&waiters) {
+            self.persist(state, waiters, vec![staged.unwrap_or_default()]);
         } else {
             self.answer_all(state, waiters, Vec::new());
         }

@@ -8,7 +8,7 @@ use super::notes::{change_notes, is_configuration, remove_notes};
 use super::stage::above;
 use super::state::ZoneState;
 use super::zone_replica::ZoneReplica;
-use super::{ActorId, Catalog, EditSource, ListedZone, NoteKind, Replica, StageError, Staged, Stub, ZoneNote};
+use super::{Author, Catalog, ListedZone, NoteKind, Replica, StageError, Staged, Stub, ZoneNote};
 use crate::zone::{Change, Name, Zone, serial_gt, served_serial};
 
 /// Observations of one kind that are removed and added.
@@ -153,24 +153,17 @@ impl Replica {
     }
 
     /// Stages the edit.
-    pub fn stage_draft(
-        &mut self,
-        draft: CatalogDraft,
-        source: &EditSource,
-        actor: ActorId,
-        wall_ms: u64,
-    ) -> Result<Staged, StageError> {
+    pub fn stage_draft(&mut self, draft: CatalogDraft, by: Author) -> Result<Staged, StageError> {
         let CatalogDraft { changes, mut created, notes } = draft;
         // A repetition can list zones that are still stored.
         created.retain(|zone| self.get(zone.state().incarnation()).is_none());
         // Only the entry of the configuration may describe all parts. Without one, the entry of each zone describes itself.
         let note = match notes.len() {
-            0 => source.note.clone(),
+            0 => by.source.note.clone(),
             2.. if !changes.iter().filter_map(Change::owner).map(Name::as_wire).any(is_configuration) => String::new(),
             _ => notes.join(", "),
         };
-        let source = EditSource { note, ..source.clone() };
-        let mut staged = self.stage_catalog(&changes, &source, actor, wall_ms)?;
+        let mut staged = self.stage_catalog(&changes, by.noting(note))?;
         staged.writes.extend(created.iter_mut().map(|zone| zone.checkpoint(None)));
         staged.created = created;
         Ok(staged)
@@ -182,8 +175,8 @@ impl Replica {
         &mut self,
         contents: &[Zone],
         deployed: &BTreeSet<Name>,
-        source: &EditSource,
-        actor: ActorId,
+        source: &super::EditSource,
+        actor: super::ActorId,
         wall_ms: u64,
     ) -> Result<Staged, StageError> {
         if self.is_catalog_staged() {
@@ -191,19 +184,13 @@ impl Replica {
         }
         let mut draft = CatalogDraft::default();
         self.draft_creation(&mut draft, contents, deployed)?;
-        self.stage_draft(draft, source, actor, wall_ms)
+        self.stage_draft(draft, Author { source: source.clone(), actor, wall_ms })
     }
 
     /// Stages the deletion of all incarnations of a zone on every node.
-    pub fn stage_delete(
-        &mut self,
-        origin: &Name,
-        source: &EditSource,
-        actor: ActorId,
-        wall_ms: u64,
-    ) -> Result<Staged, StageError> {
+    pub fn stage_delete(&mut self, origin: &Name, by: Author) -> Result<Staged, StageError> {
         let mut draft = CatalogDraft::default();
         self.draft_deletion(&mut draft, origin)?;
-        self.stage_draft(draft, source, actor, wall_ms)
+        self.stage_draft(draft, by)
     }
 }

@@ -214,18 +214,12 @@ impl Replica {
         let removed = gone.into_iter().filter_map(|id| self.retired.remove_entry(&id));
         removed.map(|(incarnation, zone)| Write::Forget { zone: zone.state().zone().clone(), incarnation }).collect()
     }
-
-    /// The stub for a deleted zone that had this serial here.
-    pub(super) fn stub_at(&self, origin: &Name, serial: u64) -> Stub {
-        let known = self.catalog().stub(origin).unwrap_or(Stub { generation: 1, serial });
-        Stub { serial: serial.max(known.serial), ..known }
-    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::super::{
-        ActorId, Batch, EditOrigin, EditSource, IncarnationId, SavedZone, StoredState, WholeSource, Write,
+        ActorId, Author, Batch, EditOrigin, EditSource, IncarnationId, SavedZone, StoredState, WholeSource, Write,
     };
     use super::*;
     use crate::zone::{Rdata, Record, RecordType, Soa, Zone, ZoneContent};
@@ -252,7 +246,7 @@ mod tests {
         let (mut other, actor) = (Replica::load(StoredState::default()).0, ActorId([2; 16]));
         let made = other.stage_create(&[content()], &Default::default(), &source(), actor, 1).expect("it is new");
         let mut news = other.commit(made).news;
-        let deleted = other.stage_delete(&zone(), &source(), actor, 2).expect("it is there");
+        let deleted = other.stage_delete(&zone(), Author { source: source(), actor, wall_ms: 2 }).expect("it is there");
         news.extend(other.commit(deleted).news);
         news
     }
@@ -278,8 +272,8 @@ mod tests {
         let transfer = |replica: &mut Replica, serial| {
             let mut version = content().to_content();
             version.soa.serial = serial;
-            let replaced =
-                replica.stage_replace(&version.into(), WholeSource::Primary, vec![], &source(), ActorId([1; 16]), 1);
+            let by = Author { source: source(), actor: ActorId([1; 16]), wall_ms: 1 };
+            let replaced = replica.stage_replace(&version.into(), WholeSource::Primary, vec![], by);
             replica.commit(replaced.expect("it is newer").staged.expect("it is another version")).writes
         };
         transfer(&mut replica, 7);

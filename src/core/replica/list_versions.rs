@@ -6,7 +6,7 @@
 
 use super::replica::{check_content, check_receivable};
 use super::state::ZoneState;
-use super::{ActorId, Catalog, EditSource, ListedZone, Replica, StageError, Staged, ZoneReplica, signing_plans};
+use super::{Author, Catalog, ListedZone, Replica, StageError, Staged, ZoneReplica, signing_plans};
 use crate::zone::{Name, NameEntry, Zone};
 
 /// The most bytes of changed names, old and new, in a refresh that is an edit.
@@ -38,13 +38,7 @@ impl Replica {
     }
 
     /// Stages an incarnation with this content. It replaces the served one, all other packed ones, and those that are not here.
-    pub fn stage_list_version(
-        &mut self,
-        content: &Zone,
-        source: &EditSource,
-        actor: ActorId,
-        wall_ms: u64,
-    ) -> Result<Staged, StageError> {
+    pub fn stage_list_version(&mut self, content: &Zone, by: Author) -> Result<Staged, StageError> {
         check_content(content)?;
         check_receivable(content)?;
         let origin = content.origin();
@@ -63,7 +57,7 @@ impl Replica {
         let mut changes = Catalog::list(&listed);
         changes.push(Catalog::list_as_deployed(&listed));
         changes.extend(self.catalog().of(origin).filter(goes).flat_map(|member| self.catalog().remove(member)));
-        self.stage_incarnation(state, &changes, source, actor, wall_ms)
+        self.stage_incarnation(state, &changes, by)
     }
 
     /// Whether a refresh of this list was concurrent with another one, or with the list's deletion. While a version is
@@ -81,21 +75,13 @@ impl Replica {
     /// Settles a contested list: the deletion wins unless the list is still subscribed, and otherwise the served version.
     ///
     /// That version is listed anew. If the others were only removed, two nodes that disagree could remove all of them.
-    pub fn stage_settle_list(
-        &mut self,
-        origin: &Name,
-        is_subscribed: bool,
-        source: &EditSource,
-        actor: ActorId,
-        wall_ms: u64,
-    ) -> Result<Staged, StageError> {
+    pub fn stage_settle_list(&mut self, origin: &Name, is_subscribed: bool, by: Author) -> Result<Staged, StageError> {
         let best = self.serving(origin).ok_or(StageError::NoSuchZone)?;
         if !is_subscribed && self.was_deleted(best.state().incarnation()) {
-            return self.stage_delete(origin, source, actor, wall_ms);
+            return self.stage_delete(origin, by);
         }
         let content = Zone::clone(best.snapshot());
-        let source = EditSource { note: "concurrent refreshes settled".to_owned(), ..source.clone() };
-        self.stage_list_version(&content, &source, actor, wall_ms)
+        self.stage_list_version(&content, by.noting("concurrent refreshes settled".to_owned()))
     }
 
     /// Whether a state that arrives may be a version of a list that was replaced here. The usual one is newer and unedited.

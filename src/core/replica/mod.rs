@@ -114,7 +114,7 @@ pub(crate) use serial_falls::serial_in_views;
 pub use serial_search::{UnusableSerial, find_serial, last_restore_ms};
 pub use short_deps::DepsBase;
 pub use source::{ClientRequest, EditOrigin, EditSource, MAX_SOURCE_TEXT};
-pub use stage::{DropRefused, StageError, Staged, StagedGroup};
+pub use stage::{Author, DropRefused, StageError, Staged, StagedGroup};
 pub use state::{ApplyError, ZoneState};
 pub use statements::StatedRrset;
 pub use stranded::StrandedUpdates;

@@ -11,9 +11,29 @@ use super::replica::{check_content, check_receivable};
 use super::state::ZoneState;
 use super::zone_replica::ZoneReplica;
 use super::{
-    ActorId, Batch, Changed, EditError, EditMode, EditRequest, EditSource, EditTerms, IncarnationId, Replica, Write,
+    ActorId, Batch, Changed, EditError, EditMode, EditRequest, EditSource, EditTerms, IncarnationId, Replica, Stub,
+    Write,
 };
 use crate::zone::{Change, Name, Zone, serial_gt, served_serial};
+
+/// The author of an edit that is about to be staged.
+#[derive(Clone, Debug)]
+pub struct Author {
+    /// Where the edit comes from.
+    pub source: EditSource,
+    /// The actor that numbers it.
+    pub actor: ActorId,
+    /// The time by this node's clock, in milliseconds since 1970.
+    pub wall_ms: u64,
+}
+
+impl Author {
+    /// The same with another note for the history.
+    pub(super) fn noting(mut self, note: String) -> Author {
+        self.source.note = note;
+        self
+    }
+}
 
 /// Edits of one incarnation that wait to be stored.
 #[derive(Debug, Default)]
@@ -156,14 +176,7 @@ impl Replica {
     }
 
     /// Stages the deletion of an incarnation that is not served, on every node.
-    pub fn stage_drop(
-        &mut self,
-        origin: &Name,
-        incarnation: IncarnationId,
-        source: &EditSource,
-        actor: ActorId,
-        wall_ms: u64,
-    ) -> Result<Staged, StageError> {
+    pub fn stage_drop(&mut self, origin: &Name, incarnation: IncarnationId, by: Author) -> Result<Staged, StageError> {
         let serving = self.serving(origin).ok_or(StageError::NoSuchZone)?.state().incarnation();
         if incarnation == serving || self.in_service.get(origin) == Some(&incarnation) {
             return Err(StageError::NotDropped(DropRefused::Served { zone: origin.clone(), incarnation }));
@@ -177,37 +190,22 @@ impl Replica {
         // The stub must not count as a deletion of the incarnation that stays.
         changes.extend(self.end_yielding(origin));
         let note = format!("incarnation {incarnation} of zone {origin} dropped");
-        let source = EditSource { note, ..source.clone() };
-        self.stage_catalog(&changes, &source, actor, wall_ms)
+        self.stage_catalog(&changes, by.noting(note))
     }
 
     /// Stages a note with the last serial of a deleted zone.
-    pub fn stage_remember(
-        &mut self,
-        origin: &Name,
-        serial: u64,
-        source: &EditSource,
-        actor: ActorId,
-        wall_ms: u64,
-    ) -> Result<Staged, StageError> {
+    pub fn stage_remember(&mut self, origin: &Name, serial: u64, by: Author) -> Result<Staged, StageError> {
         if self.catalog().of(origin).next().is_some() {
             return Err(StageError::ZoneExists);
         }
-        let changes = self.catalog().delist(origin, self.stub_at(origin, serial));
-        let source = EditSource { note: format!("serial of deleted zone {origin}"), ..source.clone() };
-        self.stage_catalog(&changes, &source, actor, wall_ms)
+        let changes = self.catalog().delist(origin, Stub { generation: 1, serial });
+        self.stage_catalog(&changes, by.noting(format!("serial of deleted zone {origin}")))
     }
 
     /// Stages one edit of the catalog.
-    pub(super) fn stage_catalog(
-        &mut self,
-        changes: &[Change],
-        source: &EditSource,
-        actor: ActorId,
-        wall_ms: u64,
-    ) -> Result<Staged, StageError> {
-        let request = EditRequest { changes, mode: EditMode::Unordered, serial: None, source };
-        let mut group = self.stage(self.catalog_id(), &[request], actor, wall_ms)?;
+    pub(super) fn stage_catalog(&mut self, changes: &[Change], by: Author) -> Result<Staged, StageError> {
+        let request = EditRequest { changes, mode: EditMode::Unordered, serial: None, source: &by.source };
+        let mut group = self.stage(self.catalog_id(), &[request], by.actor, by.wall_ms)?;
         group.outcomes.pop().expect("one outcome for one edit")?;
         Ok(group.staged.unwrap_or_default())
     }
@@ -217,11 +215,9 @@ impl Replica {
         &mut self,
         state: ZoneState,
         listing: &[Change],
-        source: &EditSource,
-        actor: ActorId,
-        wall_ms: u64,
+        by: Author,
     ) -> Result<Staged, StageError> {
-        let mut staged = self.stage_catalog(listing, source, actor, wall_ms)?;
+        let mut staged = self.stage_catalog(listing, by)?;
         let mut zone = ZoneReplica::new(state, false);
         staged.writes.push(zone.checkpoint(None));
         staged.created.push(zone);

@@ -13,8 +13,8 @@ use super::replica::check_content;
 use super::serial_falls::with_fall_counted;
 use super::state::ZoneState;
 use super::{
-    ActorId, Catalog, CatalogDraft, Changed, EditError, EditSource, IncarnationId, ListedZone, Replica, StageError,
-    Staged, Wanted, Write, ZoneReplica,
+    Author, Catalog, CatalogDraft, Changed, EditError, IncarnationId, ListedZone, Replica, StageError, Staged, Wanted,
+    Write, ZoneReplica,
 };
 use crate::zone::{Change, Name, Zone, serial_gt, served_serial};
 
@@ -113,9 +113,7 @@ impl Replica {
         content: &Zone,
         from: WholeSource,
         mut changes: Vec<Change>,
-        source: &EditSource,
-        actor: ActorId,
-        wall_ms: u64,
+        by: Author,
     ) -> Result<Replacement, StageError> {
         if self.is_catalog_staged() {
             return Err(StageError::Busy);
@@ -136,8 +134,7 @@ impl Replica {
             Some(before) => format!("version {given} replaced {before}"),
             None => format!("zone {origin} created as a whole"),
         };
-        let source = EditSource { note, ..source.clone() };
-        let staged = self.stage_incarnation(state, &changes, &source, actor, wall_ms)?;
+        let staged = self.stage_incarnation(state, &changes, by.noting(note))?;
         Ok(Replacement { staged: Some(staged), same_serial })
     }
 
@@ -182,21 +179,14 @@ impl Replica {
     }
 
     /// Stages the removal of versions that lost to the one served; `None` if there are none.
-    pub fn stage_drop_outdated(
-        &mut self,
-        origin: &Name,
-        source: &EditSource,
-        actor: ActorId,
-        wall_ms: u64,
-    ) -> Result<Option<Staged>, StageError> {
+    pub fn stage_drop_outdated(&mut self, origin: &Name, by: Author) -> Result<Option<Staged>, StageError> {
         let outdated = self.outdated(origin);
         let dropped = BTreeSet::from_iter(outdated.iter().chain(self.yielding(origin)).chain(self.superseded(origin)));
         let changes = Vec::from_iter(dropped.into_iter().flat_map(|listed| self.catalog().remove_listing(listed)));
         if changes.is_empty() {
             return Ok(None);
         }
-        let source = EditSource { note: format!("older versions of zone {origin} dropped"), ..source.clone() };
-        self.stage_catalog(&changes, &source, actor, wall_ms).map(Some)
+        self.stage_catalog(&changes, by.noting(format!("older versions of zone {origin} dropped"))).map(Some)
     }
 
     /// Whether a version that lost has the same serial as the one served.

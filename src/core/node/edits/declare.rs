@@ -24,14 +24,8 @@ impl Edits {
         };
         let (detail, stated) = (Some(detail(declared.changes)), state.stated_by(declare));
         self.expect(ticket, Expected { wait: declare.wait, detail, stated, ..Expected::default() });
-        let waiters = vec![Waiter { ticket, zone, changed: declared.batch.is_some() }];
-        match declared.batch {
-            Some(batch) => {
-                let staged = state.replica.stage_declared(batch);
-                self.persist(state, waiters, vec![staged]);
-            }
-            None => self.finish_unchanged(state, waiters),
-        }
+        let staged = declared.batch.map(|batch| state.replica.stage_declared(batch));
+        self.store(state, vec![Waiter { ticket, zone, changed: staged.is_some() }], staged);
     }
 }
 
@@ -74,8 +68,8 @@ impl NodeState {
             }
         }
         self.check_new_zone(content)?;
-        let (actor, source, now) = (self.actor(), self.signed(source), self.out.now().wall_ms);
-        self.replica.stage_list_version(content, &source, actor, now).map_err(|error| refusal(error, content.origin()))
+        let by = self.author(source);
+        self.replica.stage_list_version(content, by).map_err(|error| refusal(error, content.origin()))
     }
 
     /// The statements of a declaration, if its client waits for members.

@@ -138,9 +138,7 @@ impl Edits {
         if let Some((ticket, transaction)) = transaction {
             self.stage_transaction(state, ticket, transaction);
         }
-        if !notes.is_empty() {
-            self.finish_unchanged(state, notes);
-        }
+        self.store(state, notes, None);
         for (zone, edits) in edits {
             self.stage_edits(state, &zone, edits);
         }

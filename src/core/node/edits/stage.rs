@@ -9,7 +9,7 @@ use crate::cluster_state::{ClusterChange, EntryChange};
 use crate::node::state::NodeState;
 use crate::node::{Command, CommandError, ConfigChange, Detail, Edit, Ticket};
 use crate::replica::{
-    CatalogDraft, ClientRequest, EditOrigin, EditRequest, EditSource, StageError, Staged, Wanted, rrset_notes,
+    Author, CatalogDraft, ClientRequest, EditOrigin, EditRequest, EditSource, StageError, Staged, Wanted, rrset_notes,
     zone_label, zone_notes,
 };
 use crate::secondary::MirroredZone;
@@ -44,14 +44,10 @@ impl Edits {
                 Err(error) => self.done(state, *ticket, Err(refusal(error.into(), zone))),
             }
         }
-        match group.staged {
-            Some(staged) => self.persist(state, waiters, vec![staged]),
-            None => self.finish_unchanged(state, waiters),
-        }
+        self.store(state, waiters, group.staged);
     }
 
     pub(super) fn stage_creations(&mut self, state: &mut NodeState, creations: BTreeMap<Name, Creation>) {
-        let actor = state.actor();
         let (mut waiters, mut contents, mut declared, mut common) = (Vec::new(), Vec::new(), BTreeSet::new(), None);
         let (mut catalog, mut restorations) = (CatalogDraft::default(), Vec::new());
         for (zone, Creation { ticket, content, source, is_declared }) in creations {
@@ -80,18 +76,17 @@ impl Edits {
                 Err(error) => self.done(state, ticket, Err(error)),
             }
         }
-        let Some(source) = common.map(|source| state.signed(&source)) else { return };
-        let now = state.out.now().wall_ms;
+        let Some(by) = common.map(|source| state.author(&source)) else { return };
         // The files of a view are imported only once it exists.
-        let imported = contents.iter().filter(|zone| source.origin == EditOrigin::File && zone.is_overlay());
+        let imported = contents.iter().filter(|zone| by.source.origin == EditOrigin::File && zone.is_overlay());
         catalog.extend(state.copy_notes(imported));
         let zones = state.served();
-        let mut entries = state.entry_draft(&zones, &source);
+        let mut entries = state.entry_draft(&zones, &by.source);
         let restored = restorations.iter().try_for_each(|it| entries.apply(it));
         // Only a row of a later release cannot be changed. Its kept edits stay a conflict.
         catalog.extend(restored.and_then(|()| entries.finish()).map(|(edits, _)| edits).unwrap_or_default());
         let drafted = state.replica.draft_creation(&mut catalog, &contents, &declared);
-        match drafted.and_then(|()| state.replica.stage_draft(catalog, &source, actor, now)) {
+        match drafted.and_then(|()| state.replica.stage_draft(catalog, by)) {
             Ok(staged) => self.persist(state, waiters, vec![staged]),
             Err(error) => {
                 for Waiter { ticket, zone, .. } in waiters {
@@ -108,24 +103,21 @@ impl Edits {
         ticket: Option<Ticket>,
         command: &Command,
     ) -> Result<(), CommandError> {
-        let (actor, now, zone) = (state.actor(), state.out.now().wall_ms, command.zone());
-        let system = state.signed(&EditSource::new(EditOrigin::System));
+        let (zone, system) = (command.zone(), state.author(&EditSource::new(EditOrigin::System)));
         let checked = |staged: Result<Staged, StageError>| staged.map(Some).map_err(|error| refusal(error, &zone));
         let staged = match command {
             Command::Import(contents) => {
-                let source = state.signed(&EditSource::new(EditOrigin::File));
+                let by = Author { source: state.signed(&EditSource::new(EditOrigin::File)), ..system };
                 let mut catalog = CatalogDraft::of_entries(state.import_notes(contents));
                 let drafted = state.replica.draft_creation(&mut catalog, contents, &BTreeSet::new());
-                checked(drafted.and_then(|()| state.replica.stage_draft(catalog, &source, actor, now)))?
+                checked(drafted.and_then(|()| state.replica.stage_draft(catalog, by)))?
             }
             Command::Delete { source, .. } => Some(state.stage_deletion(&zone, source)?),
             Command::Drop { incarnation, source, .. } => {
-                let source = state.signed(source);
-                checked(state.replica.stage_drop(&zone, *incarnation, &source, actor, now))?
+                let by = Author { source: state.signed(source), ..system };
+                checked(state.replica.stage_drop(&zone, *incarnation, by))?
             }
-            Command::Remember { serial, .. } => {
-                checked(state.replica.stage_remember(&zone, *serial, &system, actor, now))?
-            }
+            Command::Remember { serial, .. } => checked(state.replica.stage_remember(&zone, *serial, system))?,
             Command::Replace { content, from, source, wait, .. } => {
                 if source.origin == EditOrigin::Api {
                     let detail = Some(state.replacement_detail(content));
@@ -142,14 +134,10 @@ impl Edits {
                 }
                 state.stage_rows(change, source)?
             }
-            Command::DropOutdated { .. } => self.stage_outdated(state, &zone, &system)?,
+            Command::DropOutdated { .. } => self.stage_outdated(state, &zone, &system.source)?,
             _ => return Ok(()),
         };
-        let waiters = vec![Waiter { ticket, zone, changed: staged.is_some() }];
-        match staged {
-            Some(staged) => self.persist(state, waiters, vec![staged]),
-            None => self.finish_unchanged(state, waiters),
-        }
+        self.store(state, vec![Waiter { ticket, zone, changed: staged.is_some() }], staged);
         Ok(())
     }
 
@@ -169,15 +157,15 @@ impl Edits {
         if self.is_used_again(state, zone) {
             return state.stage_draft(state.replica.draft_cancelled_deletion(zone), source, zone).map(Some);
         }
-        let (actor, now) = (state.actor(), state.out.now().wall_ms);
+        let by = state.author(source);
         if state.replica.is_contested_list(zone) {
             let is_subscribed = self.blocking(state).lists.iter().any(|list| list.zone == *zone);
-            let staged = state.replica.stage_settle_list(zone, is_subscribed, source, actor, now);
+            let staged = state.replica.stage_settle_list(zone, is_subscribed, by);
             return staged.map(Some).map_err(|error| refusal(error, zone));
         }
         // Removes the versions that lost to the one served. If that cannot be staged now, the replica asks again.
         let is_tied = state.replica.is_tied(zone);
-        let staged = state.replica.stage_drop_outdated(zone, source, actor, now).ok().flatten();
+        let staged = state.replica.stage_drop_outdated(zone, by).ok().flatten();
         if is_tied && staged.is_some() {
             state.warn_of_same_serial(zone);
         }
@@ -244,8 +232,8 @@ impl Edits {
 impl NodeState {
     /// Stages an edit of the catalog. A refusal names `zone`.
     fn stage_draft(&mut self, draft: CatalogDraft, source: &EditSource, zone: &Name) -> Result<Staged, CommandError> {
-        let (source, actor, now) = (self.signed(source), self.actor(), self.out.now().wall_ms);
-        self.replica.stage_draft(draft, &source, actor, now).map_err(|error| refusal(error, zone))
+        let by = self.author(source);
+        self.replica.stage_draft(draft, by).map_err(|error| refusal(error, zone))
     }
 
     fn stage_deletion(&mut self, zone: &Name, source: &EditSource) -> Result<Staged, CommandError> {

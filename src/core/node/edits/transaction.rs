@@ -13,7 +13,7 @@ use crate::cluster_state::{ClusterChange, EntryChange, EntryDraft};
 use crate::node::state::NodeState;
 use crate::node::{Applied, Command, CommandError, Declare, Detail, Part, Ticket, Transaction};
 use crate::replica::{
-    ActorId, Batch, CatalogDraft, ChangeKind, EditMode, EditRequest, EditSource, EditTerms, Staged, ZoneReplica,
+    Author, Batch, CatalogDraft, ChangeKind, EditMode, EditRequest, EditSource, EditTerms, Staged, ZoneReplica,
 };
 use crate::tables::Recreation;
 use crate::zone::{Change, Name, Zone, catalog_name, served_serial};
@@ -30,9 +30,7 @@ pub(super) struct PartResult {
 struct Draft<'s> {
     state: &'s mut NodeState,
     dry_run: bool,
-    source: EditSource,
-    actor: ActorId,
-    now_ms: u64,
+    by: Author,
     /// Whether the transaction changes the configuration. The note of an undo then describes that too.
     has_rows: bool,
     staged: Vec<Staged>,
@@ -50,11 +48,10 @@ impl Edits {
         if let Some(answer) = state.earlier_set(&transaction) {
             return self.done(state, ticket, answer);
         }
-        let (source, policies) = (state.signed(&transaction.source), self.blocking_draft(state));
+        let (by, policies) = (state.author(&transaction.source), self.blocking_draft(state));
         let has_rows = transaction.parts.iter().any(|part| part.zone() == catalog_name());
-        let (actor, now_ms, dry_run) = (state.actor(), state.out.now().wall_ms, transaction.dry_run);
-        let mut draft =
-            Draft { state, dry_run, source, actor, now_ms, has_rows, staged: Vec::new(), results: Vec::new() };
+        let dry_run = transaction.dry_run;
+        let mut draft = Draft { state, dry_run, by, has_rows, staged: Vec::new(), results: Vec::new() };
         let outcome = draft.stage(&transaction.parts, policies);
         let Draft { mut staged, results, .. } = draft;
         let previewed = staged.iter().filter(|_| dry_run).flat_map(Staged::batches);
@@ -143,7 +140,7 @@ impl Draft<'_> {
         let mut catalog = CatalogDraft::default();
         let zones = self.state.served();
 
-        let (mut entries, mut seen) = (self.state.entry_draft(&zones, &self.source), BTreeSet::new());
+        let (mut entries, mut seen) = (self.state.entry_draft(&zones, &self.by.source), BTreeSet::new());
         for part in parts {
             let zone = part.zone();
             let staged = match part {
@@ -170,7 +167,7 @@ impl Draft<'_> {
                     self.state.replica.draft_adoption(&mut catalog, origin);
                     Ok(())
                 }
-                Part::Delete(_) if self.state.is_outdated_deletion(&zone, &self.source) => Ok(()),
+                Part::Delete(_) if self.state.is_outdated_deletion(&zone, &self.by.source) => Ok(()),
                 // No version has arrived from the primary, but another node may be transferring one.
                 Part::Delete(_) if self.state.is_new(&zone) && parts.iter().any(|it| stops_following(it, &zone)) => {
                     self.state.replica.draft_early_deletion(&mut catalog, &zone);
@@ -182,7 +179,7 @@ impl Draft<'_> {
                 Part::Config(_) => Err(CommandError::Twice(zone.clone())),
                 Part::Records { changes, serial, terms, .. } => {
                     let mode = EditMode::OnTerms(terms);
-                    self.edit(&zone, changes, mode, *serial, &self.source.clone())
+                    self.edit(&zone, changes, mode, *serial, &self.by.source.clone())
                 }
                 Part::Declare(declare) if !self.state.is_new(&zone) => self.declare(declare),
                 Part::Declare(Declare { content, .. }) => {
@@ -227,14 +224,14 @@ impl Draft<'_> {
             self.edit_policy(&zone, edit).map_err(|reason| in_part(parts, &zone, reason))?;
         }
         if entries.changes_policy() {
-            self.log_in(policy_zone(), self.source.clone().or_noted(policy_note.clone()))?;
+            self.log_in(policy_zone(), self.by.source.clone().or_noted(policy_note.clone()))?;
         }
         let (edits, note) =
             entries.finish().map_err(|refused| in_part(parts, &catalog_name(), CommandError::Decision(refused)))?;
         let is_requested = !edits.is_empty() && parts.iter().any(|part| part.entry_change().is_some());
         catalog.extend(edits);
         if is_requested && parts.iter().any(|part| part.zone() == imported_zone()) {
-            let source = self.source.clone().or_noted("local names changed".to_owned());
+            let source = self.by.source.clone().or_noted("local names changed".to_owned());
             self.log_in(imported_zone(), source)?;
         }
         if is_requested {
@@ -245,8 +242,8 @@ impl Draft<'_> {
             catalog.note(policy_note);
         }
         if !catalog.is_empty() {
-            catalog.rename(&self.source.note);
-            let staged = self.state.replica.stage_draft(catalog, &self.source, self.actor, self.now_ms);
+            catalog.rename(&self.by.source.note);
+            let staged = self.state.replica.stage_draft(catalog, self.by.clone());
             // It comes first, because it creates zones.
             self.staged.insert(0, staged.map_err(|error| refusal(error, &catalog_name()))?);
         }
@@ -264,7 +261,7 @@ impl Draft<'_> {
             self.results.push(PartResult { zone: zone.clone(), changed: true, detail });
             return Ok(());
         }
-        self.edit(zone, &changes, EditMode::InOrder, None, &self.source.clone().or_noted(note))?;
+        self.edit(zone, &changes, EditMode::InOrder, None, &self.by.source.clone().or_noted(note))?;
         self.results.last_mut().into_iter().for_each(|result| result.detail.said.clone_from(&said));
         Ok(())
     }
@@ -328,7 +325,7 @@ impl Draft<'_> {
             self.results.push(PartResult { zone: zone.clone(), changed, detail });
             return Ok(());
         }
-        let group = self.state.replica.stage_edits(zone, &[request], self.actor, self.now_ms);
+        let group = self.state.replica.stage_edits(zone, &[request], self.by.actor, self.by.wall_ms);
         let group = group.map_err(|error| refusal(error, zone))?;
         self.take(zone, group.staged, None);
         let outcome = group.outcomes.into_iter().next().unwrap_or(Ok(false));
@@ -338,8 +335,8 @@ impl Draft<'_> {
     fn declare(&mut self, declare: &Declare) -> Result<(), CommandError> {
         let zone = declare.content.origin();
         self.state.check_edit(zone, &[])?;
-        let declare = Declare { source: self.source.clone(), ..declare.clone() };
-        let declared = self.state.declare(&declare, self.actor, self.now_ms)?;
+        let declare = Declare { source: self.by.source.clone(), ..declare.clone() };
+        let declared = self.state.declare(&declare, self.by.actor, self.by.wall_ms)?;
         let staged = declared.batch.map(|batch| self.state.replica.stage_declared(batch));
         self.take(zone, staged, Some(declared.changes));
         Ok(())

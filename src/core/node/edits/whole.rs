@@ -147,10 +147,10 @@ impl NodeState {
             // The zone was removed during its transfer.
             return Ok(None);
         }
-        let (actor, zone, source) = (self.actor(), content.origin(), self.signed(source));
+        let (zone, by) = (content.origin(), self.author(source));
         // The transaction that added the row has removed them, or has restored the notes.
-        let leftovers = if self.tables().has_key(&row) { Vec::new() } else { self.remove_leftovers(zone, &source)? };
-        let replacement = self.replica.stage_replace(content, from, leftovers, &source, actor, self.out.now().wall_ms);
+        let leftovers = if self.tables().has_key(&row) { Vec::new() } else { self.remove_leftovers(zone, &by.source)? };
+        let replacement = self.replica.stage_replace(content, from, leftovers, by);
         let Replacement { staged, same_serial } = replacement.map_err(|error| refusal(error, zone))?;
         if staged.is_some() && same_serial {
             self.warn_of_same_serial(zone);

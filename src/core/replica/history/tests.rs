@@ -6,7 +6,8 @@ use std::collections::BTreeMap;
 
 use super::*;
 use crate::replica::{
-    ActorId, EditMode, EditOrigin, EditRequest, EditSource, Replica, SavedZone, Staged, StoredState, Write, ZoneState,
+    ActorId, Author, EditMode, EditOrigin, EditRequest, EditSource, Replica, SavedZone, Staged, StoredState, Write,
+    ZoneState,
 };
 use crate::zone::Soa;
 use crate::zone::{Change, Rdata, Record, RecordKey, RecordType, ZoneContent};
@@ -272,7 +273,10 @@ fn the_log_of_a_name_spans_its_incarnations_and_a_deleted_zone_can_be_shown() {
     let mut bench = Bench::with_zone(1);
     bench.edit(&[add("www", 1, 60)]);
     let source = EditSource::new(EditOrigin::Api);
-    let staged = bench.replica.stage_delete(&origin(), &source, bench.actor, 3_000).expect("there is a zone");
+    let staged = bench
+        .replica
+        .stage_delete(&origin(), Author { source: source.clone(), actor: bench.actor, wall_ms: 3_000 })
+        .expect("there is a zone");
     bench.finish(staged);
     assert_eq!(bench.causes(), ["created", "edit", "deleted"]);
     assert_eq!(bench.check(), 2, "both versions, from nothing");

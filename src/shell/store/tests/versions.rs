@@ -4,7 +4,8 @@ use std::time::{Duration, Instant};
 
 use super::*;
 use crate::replica::{
-    EditMode, EditRequest, FoundVersion, HistoryQuery, MissingVersion, Replica, Unreachable, VersionName, find_version,
+    Author, EditMode, EditRequest, FoundVersion, HistoryQuery, MissingVersion, Replica, Unreachable, VersionName,
+    find_version,
 };
 use crate::zone::Change;
 
@@ -187,7 +188,10 @@ fn going_back_20000_edits_in_a_million_records_takes_less_than_a_second() {
             }
         }
         let source = EditSource::new(EditOrigin::Api);
-        let staged = node.replica.stage_delete(&origin(), &source, ActorId([1; 16]), 3).expect("there is a zone");
+        let staged = node
+            .replica
+            .stage_delete(&origin(), Author { source, actor: ActorId([1; 16]), wall_ms: 3 })
+            .expect("there is a zone");
         node.writes.extend(staged.writes.iter().cloned());
         let began = Instant::now();
         let changed = node.replica.commit(staged);

@@ -143,7 +143,12 @@ fn versions_of_a_whole_zone_are_found_unless_two_had_one_serial() {
         let source = EditSource::new(EditOrigin::File);
         let replaced = node
             .replica
-            .stage_replace(version, WholeSource::Signer, Vec::new(), &source, node.actor, 1_000)
+            .stage_replace(
+                version,
+                WholeSource::Signer,
+                Vec::new(),
+                Author { source: source.clone(), actor: node.actor, wall_ms: 1_000 },
+            )
             .expect("it is newer");
         node.finish(replaced.staged.expect("it is another version"));
     }

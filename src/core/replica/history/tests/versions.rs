@@ -30,7 +30,10 @@ impl Bench {
 
     fn delete(&mut self) {
         let source = EditSource::new(EditOrigin::Api);
-        let staged = self.replica.stage_delete(&origin(), &source, self.actor, 3_000).expect("there is a zone");
+        let staged = self
+            .replica
+            .stage_delete(&origin(), Author { source, actor: self.actor, wall_ms: 3_000 })
+            .expect("there is a zone");
         self.finish(staged);
     }
 
