@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::ClusterSnapshot;
 use crate::access::{AccessRule, EndedSessions, Removal, Revocations, Rule, TsigKey, bounded};
 use crate::local::{LocalDraft, LocalEdit, check_undo, statements_of_undo};
-use crate::replica::{EntryEdit, NoteKind, catalog_notes_of};
+use crate::replica::{NoteKind, catalog_notes_of, change_catalog_notes};
 use crate::secondary::MirroredZone;
 use crate::settings::{ClusterSetting, ListEdit};
 use crate::tables::{
@@ -249,8 +249,7 @@ impl EntryDraft<'_> {
             EntryChange::Reseal(trouble) => self.rows.reseal(*trouble),
             EntryChange::ExpireTombstones(time_ms) => self.rows.expire_tombstones(*time_ms),
             EntryChange::DropAliasNotes(notes) => {
-                self.observed
-                    .extend(EntryEdit { kind: NoteKind::Alias, remove: notes.clone(), add: Vec::new() }.changes());
+                self.observed.extend(change_catalog_notes(NoteKind::Alias, notes, &[]));
             }
         }
         Ok(())
@@ -269,7 +268,7 @@ impl EntryDraft<'_> {
         self.write_local()?;
         for kind in [NoteKind::Silent, NoteKind::Expired].into_iter().filter(|_| !self.unfollowed.is_empty()) {
             let remove = catalog_notes_of(self.zones, kind, |zone| self.unfollowed.contains(zone));
-            self.observed.extend(EntryEdit { kind, remove, add: Vec::new() }.changes());
+            self.observed.extend(change_catalog_notes(kind, &remove, &[]));
         }
         let EntryDraft { rows, idle_size, mut observed, mut notes, .. } = self;
         if rows.size() != idle_size {

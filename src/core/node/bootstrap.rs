@@ -20,7 +20,9 @@ use super::state::NodeState;
 use super::sync::peers::Peers;
 use super::{Command, CommandError, NodeConfig, Severity};
 use crate::membership::Membership;
-use crate::replica::{Batch, Catalog, EditOrigin, EntryEdit, NoteKind, check_content, check_receivable, copy_note};
+use crate::replica::{
+    Batch, Catalog, EditOrigin, NoteKind, change_catalog_notes, check_content, check_receivable, copy_note,
+};
 use crate::zone::{Change, Name, Zone, ZoneSet};
 
 /// How often a joining node checks whether it has to start the cluster, and a failed import is tried again.
@@ -196,8 +198,8 @@ impl NodeState {
         // Among nodes that discover each other, the founder need not be the one with the files.
         let is_young = self.replica.catalog().members().next().is_none() && self.config.settings.discover
             || !self.replica.notes(NoteKind::Tentative).is_empty();
-        let add = vec![format!("{} {}", self.config.name, self.out.now().wall_ms)];
-        let tentative = EntryEdit { kind: NoteKind::Tentative, remove: Vec::new(), add }.changes();
+        let note = format!("{} {}", self.config.name, self.out.now().wall_ms);
+        let tentative = change_catalog_notes(NoteKind::Tentative, &[], &[note]);
         tentative.into_iter().filter(|_| joins && (is_founder || is_young)).chain(self.copy_notes(zones)).collect()
     }
 

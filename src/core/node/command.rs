@@ -7,8 +7,8 @@ use super::wait::{Spread, Wait};
 use crate::blocking::ChangeOutcome;
 use crate::cluster_state::{ClusterChange, EntryChange};
 use crate::replica::{
-    CatalogDraft, DropRefused, EditOrigin, EditSource, EditTerms, EntryEdit, FileNote, IncarnationId, NoteKind, Rival,
-    VersionHash, WholeSource,
+    CatalogDraft, DropRefused, EditOrigin, EditSource, EditTerms, FileNote, IncarnationId, NoteKind, Rival,
+    VersionHash, WholeSource, change_catalog_notes,
 };
 use crate::tables::ChangeRefused;
 use crate::zone::{Change, Name, Prerequisite, RecordType, Zone, catalog_name};
@@ -135,8 +135,8 @@ impl Command {
 
     /// A change of the catalog's notes that the node makes by itself.
     pub fn notes(kind: NoteKind, remove: Vec<String>, add: Vec<String>) -> Command {
-        let (edit, source) = (EntryEdit { kind, remove, add }.into(), EditSource::new(EditOrigin::System));
-        Command::Configure { edit, source }
+        let edit = CatalogDraft::of_entries(change_catalog_notes(kind, &remove, &add));
+        Command::Configure { edit, source: EditSource::new(EditOrigin::System) }
     }
 
     /// The members that the answer waits for.

@@ -138,7 +138,7 @@ pub fn following_zones(zones: &ZoneSet) -> BTreeSet<Name> {
 }
 
 /// The changes that remove and add notes of one kind.
-pub(super) fn change_catalog_notes(kind: NoteKind, remove: &[String], add: &[String]) -> Vec<Change> {
+pub(crate) fn change_catalog_notes(kind: NoteKind, remove: &[String], add: &[String]) -> Vec<Change> {
     let key = |text: &String| RecordKey { owner: kind.owner(), rtype: RecordType::TXT, rdata: txt(&[text]) };
     replace_records(remove, add, key)
 }

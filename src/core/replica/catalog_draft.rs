@@ -3,31 +3,12 @@
 
 use std::collections::BTreeSet;
 
-use super::catalog::change_catalog_notes;
 use super::notes::{change_notes, is_configuration, remove_notes};
 use super::stage::above;
 use super::state::ZoneState;
 use super::zone_replica::ZoneReplica;
-use super::{Author, Catalog, ListedZone, NoteKind, Replica, StageError, Staged, Stub, ZoneNote};
+use super::{Author, Catalog, ListedZone, Replica, StageError, Staged, Stub, ZoneNote};
 use crate::zone::{Change, Name, Zone, serial_gt, served_serial};
-
-/// Observations of one kind that are removed and added.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct EntryEdit {
-    /// The kind.
-    pub kind: NoteKind,
-    /// The entries that go.
-    pub remove: Vec<String>,
-    /// The entries that are added.
-    pub add: Vec<String>,
-}
-
-impl EntryEdit {
-    /// The changes of the catalog.
-    pub fn changes(&self) -> Vec<Change> {
-        change_catalog_notes(self.kind, &self.remove, &self.add)
-    }
-}
 
 /// Changes that become one edit of the catalog.
 #[derive(Clone, Debug, Default)]
@@ -36,12 +17,6 @@ pub struct CatalogDraft {
     created: Vec<ZoneReplica>,
     /// A note about each change, for the history.
     notes: Vec<String>,
-}
-
-impl From<EntryEdit> for CatalogDraft {
-    fn from(edit: EntryEdit) -> CatalogDraft {
-        CatalogDraft::of_entries(edit.changes())
-    }
 }
 
 impl CatalogDraft {

@@ -82,12 +82,12 @@ pub use catalog::{
     Catalog, ListedZone, NoteKind, Stub, awaited_zones, catalog_genesis, catalog_notes, catalog_notes_of,
     deleted_zones, following_zones, is_deleted, with_members,
 };
-pub use catalog_draft::{CatalogDraft, EntryEdit};
+pub use catalog_draft::CatalogDraft;
 pub use declare::{Declaration, Declared};
 pub use edit::{EditMode, EditRequest, EditTerms};
 pub use edit_error::EditError;
 
-pub(crate) use catalog::zone_label;
+pub(crate) use catalog::{change_catalog_notes, zone_label};
 pub use change::{ChangeKey, TAKEN_OVER, change_key};
 pub use change_kind::ChangeKind;
 pub use copied_set::keep_changed_copies;

@@ -6,7 +6,7 @@ use super::kept::Kept;
 use super::world::{World, ZONE, a, name};
 use super::*;
 use crate::membership::{LEVEL, LOWEST_LEVEL};
-use crate::replica::{EntryEdit, Facts, NoteKind, catalog_notes};
+use crate::replica::{Facts, NoteKind, catalog_notes};
 
 /// A member that nobody has heard of since a restart.
 const AWAY: &str = "127.0.0.1:6999";
@@ -98,9 +98,7 @@ fn a_starting_node_replaces_the_records_of_a_legacy_alias_by_an_observation() {
         RecordKey { owner: name(owner), rtype: RecordType::ALIAS, rdata: Rdata::new(name("cdn.test.").as_wire()) };
     world.edit(0, &[alias, a(owner, 1), a("www.corp.example.", 1)].map(Change::AddDefault)).expect("an edit");
     let add = vec![format!("{ZONE} {owner} cdn.test. answers 192.0.2.1 192.0.2.2")];
-    let (edit, source) =
-        (EntryEdit { kind: NoteKind::Alias, remove: Vec::new(), add }.into(), EditSource::new(EditOrigin::System));
-    world.tell(0, Event::Command { ticket: Ticket(1), command: Command::Configure { edit, source } });
+    world.tell(0, Event::Command { ticket: Ticket(1), command: Command::notes(NoteKind::Alias, Vec::new(), add) });
     world.restart(0, world.disks[0].clone());
     world.settle();
     let served = world.nodes[0].served();

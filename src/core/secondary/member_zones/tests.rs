@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::*;
-use crate::replica::{Catalog, EntryEdit, IncarnationId, ListedZone, catalog_genesis};
+use crate::replica::{Catalog, IncarnationId, ListedZone, catalog_genesis, change_catalog_notes};
 use crate::tables::{Author, RowChange, TableDraft, Tables};
 use crate::zone::{Change, Rdata, Record, Soa, ZoneContent, ZoneSet};
 
@@ -44,7 +44,7 @@ fn published(catalogs: [&Zone; 2], taken: &[String]) -> ClusterSnapshot {
         draft.change(&RowChange::put(&mirror.parse::<MirroredZone>().expect("a zone"))).expect("a valid row");
     }
     let mut changes = draft.finish();
-    changes.extend(EntryEdit { kind: NoteKind::Member, remove: Vec::new(), add: taken.to_vec() }.changes());
+    changes.extend(change_catalog_notes(NoteKind::Member, &[], taken));
     for (id, origin) in [(7, ZONE), (8, "old."), (9, "new.")] {
         let member = ListedZone { origin: name(origin), generation: 1, incarnation: IncarnationId([id; 16]) };
         changes.extend(Catalog::list(&member).into_iter().chain([Catalog::list_as_mirrored(&member)]));
