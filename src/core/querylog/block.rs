@@ -21,58 +21,30 @@ pub struct AnswerKind {
     pub source: AnswerSource,
 }
 
-/// The columns, one byte of each value in each, because the upper bytes of most values are equal and compress well.
+/// The columns, each with the index of its first part. A part has one byte of each value, the lowest first, because the upper
+/// bytes of most values are equal and compress well.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Column {
+pub(super) enum Column {
     /// The names one after another, in wire form and lower case.
-    Names,
-    /// The time since the block's first query in milliseconds, the lowest byte first.
-    At0,
-    /// Its second byte.
-    At1,
-    /// Its third byte.
-    At2,
-    /// Its fourth byte.
-    At3,
+    Names = 0,
+    /// The lower two bytes of the time since the block's first query in milliseconds.
+    AtLower = 1,
+    /// Its upper two bytes.
+    AtUpper = 3,
     /// The index of the name.
-    Name0,
-    /// Its second byte.
-    Name1,
+    Name = 5,
     /// The index of the client.
-    Client0,
-    /// Its second byte.
-    Client1,
+    Client = 7,
     /// The index of the kind of answer.
-    Kind0,
-    /// Its second byte.
-    Kind1,
+    Kind = 9,
     /// How long the answer took, see [`super::durations::shown_us`].
-    Took,
+    Took = 11,
     /// How many equal queries the row stands for.
-    Count0,
-    /// Its second byte.
-    Count1,
+    Count = 12,
 }
 
-impl Column {
-    /// All of them, in the order of their numbers.
-    pub(super) const ALL: [Column; 14] = [
-        Column::Names,
-        Column::At0,
-        Column::At1,
-        Column::At2,
-        Column::At3,
-        Column::Name0,
-        Column::Name1,
-        Column::Client0,
-        Column::Client1,
-        Column::Kind0,
-        Column::Kind1,
-        Column::Took,
-        Column::Count0,
-        Column::Count1,
-    ];
-}
+/// The number of parts of all columns.
+pub(super) const COLUMN_PARTS: usize = 14;
 
 /// The time span and the number of the queries in a block.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
@@ -89,8 +61,8 @@ pub struct BlockSpan {
 pub trait BlockContent {
     /// Its time span.
     fn span(&self) -> BlockSpan;
-    /// One column.
-    fn column(&self, column: Column) -> Option<Cow<'_, [u8]>>;
+    /// One part of a column.
+    fn column(&self, part: usize) -> Option<Cow<'_, [u8]>>;
     /// The answered addresses for each entry of the names. Empty if the block has none.
     fn addresses(&self) -> Option<Cow<'_, [u8]>>;
     /// The clients.
@@ -108,8 +80,8 @@ pub fn rows_before(block: &impl BlockContent, until_ms: u64) -> usize {
 pub(super) struct Numbers<'b>(Cow<'b, [u8]>, Cow<'b, [u8]>);
 
 impl<'b> Numbers<'b> {
-    pub(super) fn read(block: &'b impl BlockContent, low: Column, high: Column) -> Option<Numbers<'b>> {
-        let (low, high) = (block.column(low)?, block.column(high)?);
+    pub(super) fn read(block: &'b impl BlockContent, column: Column) -> Option<Numbers<'b>> {
+        let (low, high) = (block.column(column as usize)?, block.column(column as usize + 1)?);
         let rows = block.span().rows as usize;
         (low.len() == rows && high.len() == rows).then_some(Numbers(low, high))
     }
@@ -129,8 +101,8 @@ pub(super) struct Times<'b> {
 
 impl<'b> Times<'b> {
     pub(super) fn read(block: &'b impl BlockContent) -> Option<Times<'b>> {
-        let lower = Numbers::read(block, Column::At0, Column::At1)?;
-        let upper = Numbers::read(block, Column::At2, Column::At3)?;
+        let lower = Numbers::read(block, Column::AtLower)?;
+        let upper = Numbers::read(block, Column::AtUpper)?;
         Some(Times { first_ms: block.span().first_ms, lower, upper })
     }
 

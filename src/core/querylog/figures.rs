@@ -150,12 +150,12 @@ impl FigureSum {
 
     /// The totals of some rows of a block. `None` if it cannot be read.
     fn of_rows(block: &impl BlockContent, rows: impl Iterator<Item = usize>) -> Option<FigureSum> {
-        let (kinds, clients, names) = (block.kinds()?, block.clients()?, block.column(Column::Names)?);
-        let name = Numbers::read(block, Column::Name0, Column::Name1)?;
-        let client = Numbers::read(block, Column::Client0, Column::Client1)?;
-        let kind = Numbers::read(block, Column::Kind0, Column::Kind1)?;
-        let count = Numbers::read(block, Column::Count0, Column::Count1)?;
-        let took = block.column(Column::Took)?;
+        let (kinds, clients, names) = (block.kinds()?, block.clients()?, block.column(Column::Names as usize)?);
+        let name = Numbers::read(block, Column::Name)?;
+        let client = Numbers::read(block, Column::Client)?;
+        let kind = Numbers::read(block, Column::Kind)?;
+        let count = Numbers::read(block, Column::Count)?;
+        let took = block.column(Column::Took as usize)?;
         let names: Vec<&[u8]> = each_name(&names).collect();
         let (mut of_names, mut of_blocked) = (vec![0; names.len()], vec![0; names.len()]);
         let (mut of_clients, mut of_kinds) = (vec![0; clients.len()], vec![0; kinds.len()]);

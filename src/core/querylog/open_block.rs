@@ -5,7 +5,7 @@ use std::hash::BuildHasher;
 
 use hashbrown::{DefaultHashBuilder, HashMap, HashTable};
 
-use super::block::{AnswerKind, BlockContent, BlockSpan, Column, MAX_ROWS};
+use super::block::{AnswerKind, BlockContent, BlockSpan, COLUMN_PARTS, Column, MAX_ROWS};
 use super::durations::step_of;
 use super::query::{AnswerSource, AskingClient};
 use crate::zone::RecordType;
@@ -43,7 +43,7 @@ pub struct NewQuery<'a> {
 #[derive(Debug, Default)]
 pub struct OpenBlock {
     span: BlockSpan,
-    columns: [Vec<u8>; Column::ALL.len()],
+    columns: [Vec<u8>; COLUMN_PARTS],
     /// The addresses of each name, after their length.
     addresses: Vec<u8>,
     /// Where each name and its addresses begin.
@@ -97,23 +97,22 @@ impl OpenBlock {
         self.span.rows == 0
     }
 
+    /// The value of a row in a column with two parts.
+    fn number(&self, column: Column, row: usize) -> u16 {
+        u16::from_le_bytes([self.columns[column as usize][row], self.columns[column as usize + 1][row]])
+    }
+
     fn is_equal(&self, row: usize, expected: [u16; 3], at_ms: u64) -> bool {
-        let number = |low: Column| {
-            let low = low as usize;
-            u16::from_le_bytes([self.columns[low][row], self.columns[low + 1][row]])
-        };
-        let since =
-            [Column::At0, Column::At1, Column::At2, Column::At3].map(|column| self.columns[column as usize][row]);
-        [Column::Name0, Column::Client0, Column::Kind0].map(number) == expected
-            && at_ms - self.span.first_ms < u64::from(u32::from_le_bytes(since)) + TOGETHER_MS
+        let since = u64::from(self.number(Column::AtLower, row)) | u64::from(self.number(Column::AtUpper, row)) << 16;
+        [Column::Name, Column::Client, Column::Kind].map(|column| self.number(column, row)) == expected
+            && at_ms - self.span.first_ms < since + TOGETHER_MS
     }
 
     /// Increments the count of a row, unless it is at its maximum.
     fn count_once_more(&mut self, row: usize) -> bool {
-        let [low, high] = [Column::Count0, Column::Count1].map(|column| column as usize);
-        let count = u16::from_le_bytes([self.columns[low][row], self.columns[high][row]]);
-        let Some(count) = count.checked_add(1) else { return false };
-        [self.columns[low][row], self.columns[high][row]] = count.to_le_bytes();
+        let Some(count) = self.number(Column::Count, row).checked_add(1) else { return false };
+        let low = Column::Count as usize;
+        [self.columns[low][row], self.columns[low + 1][row]] = count.to_le_bytes();
         true
     }
 
@@ -164,8 +163,8 @@ impl BlockContent for OpenBlock {
         self.span
     }
 
-    fn column(&self, column: Column) -> Option<Cow<'_, [u8]>> {
-        Some(Cow::Borrowed(&self.columns[column as usize]))
+    fn column(&self, part: usize) -> Option<Cow<'_, [u8]>> {
+        Some(Cow::Borrowed(&self.columns[part]))
     }
 
     fn addresses(&self) -> Option<Cow<'_, [u8]>> {

@@ -12,8 +12,8 @@ pub type PolicyHits = BTreeMap<String, u64>;
 /// Adds the queries of a block since a time in milliseconds since 1970. `None` if the block cannot be read.
 pub fn add_policy_hits(hits: &mut PolicyHits, block: &impl BlockContent, from_ms: u64) -> Option<()> {
     let (kinds, rows) = (block.kinds()?, block.span().rows as usize);
-    let kind = Numbers::read(block, Column::Kind0, Column::Kind1)?;
-    let count = Numbers::read(block, Column::Count0, Column::Count1)?;
+    let kind = Numbers::read(block, Column::Kind)?;
+    let count = Numbers::read(block, Column::Count)?;
     let mut of_kinds = vec![0; kinds.len()];
     for row in Times::read(block)?.first_at(rows, from_ms)..rows {
         *of_kinds.get_mut(kind.get(row))? += count.get(row) as u64;

@@ -7,7 +7,7 @@ use std::ops::Range;
 use lz4_flex::block::{compress_prepend_size, decompress_size_prepended, uncompressed_size};
 use serde::{Deserialize, Serialize};
 
-use super::block::{AnswerKind, BlockContent, BlockSpan, Column, MAX_ROWS, Numbers};
+use super::block::{AnswerKind, BlockContent, BlockSpan, COLUMN_PARTS, Column, MAX_ROWS, Numbers};
 use super::query::AskingClient;
 use crate::codec::{self, DecodeError};
 use crate::zone::MAX_NAME;
@@ -18,7 +18,7 @@ const WITH_ADDRESSES: u8 = 2;
 /// The maximum uncompressed size of a part.
 const MAX_PART: usize = MAX_ROWS * MAX_NAME;
 /// The parts after the columns: the clients, the kinds of answers, and the answered addresses.
-const CLIENTS: usize = Column::ALL.len();
+const CLIENTS: usize = COLUMN_PARTS;
 const KINDS: usize = CLIENTS + 1;
 const ADDRESSES: usize = KINDS + 1;
 /// A client that fills a block in less time floods the node.
@@ -58,8 +58,8 @@ impl SealedHead {
 /// The bytes of a block.
 pub fn seal(block: &impl BlockContent) -> Option<Vec<u8>> {
     let mut parts = Vec::with_capacity(ADDRESSES + 1);
-    for column in Column::ALL {
-        parts.push(compress_prepend_size(&block.column(column)?));
+    for part in 0..COLUMN_PARTS {
+        parts.push(compress_prepend_size(&block.column(part)?));
     }
     parts.push(compress_prepend_size(&codec::encode(&block.clients()?)));
     parts.push(compress_prepend_size(&codec::encode(&block.kinds()?)));
@@ -80,7 +80,7 @@ fn flooding_client(block: &impl BlockContent) -> Option<Option<AskingClient>> {
     if (rows as usize) < MAX_ROWS || last_ms - first_ms > FLOOD_MS {
         return Some(None);
     }
-    let (clients, client) = (block.clients()?, Numbers::read(block, Column::Client0, Column::Client1)?);
+    let (clients, client) = (block.clients()?, Numbers::read(block, Column::Client)?);
     let mut counts = vec![0; clients.len()];
     (0..rows as usize).for_each(|row| counts[client.get(row)] += 1);
     let busiest = counts.iter().position(|count| *count > MAX_ROWS / 10 * 9);
@@ -110,8 +110,8 @@ impl<R: Fn(Range<u64>) -> Option<Vec<u8>>> BlockContent for SealedBlock<'_, R> {
         self.head.span
     }
 
-    fn column(&self, column: Column) -> Option<Cow<'_, [u8]>> {
-        self.part(column as usize).map(Cow::Owned)
+    fn column(&self, part: usize) -> Option<Cow<'_, [u8]>> {
+        self.part(part).map(Cow::Owned)
     }
 
     fn addresses(&self) -> Option<Cow<'_, [u8]>> {

@@ -78,7 +78,7 @@ impl<'b> Selection<'b> {
         let of_names = match &search.names {
             _ if of_kinds.is_none() || of_clients.is_none() => None,
             None => Some(Among::All),
-            Some(wanted) => wanted_names(&block.column(Column::Names)?, wanted),
+            Some(wanted) => wanted_names(&block.column(Column::Names as usize)?, wanted),
         };
         let (Some(of_names), Some(of_clients), Some(of_kinds)) = (of_names, of_clients, of_kinds) else {
             return Some(None);
@@ -90,10 +90,10 @@ impl<'b> Selection<'b> {
             of_names,
             of_clients,
             of_kinds,
-            name: Numbers::read(block, Column::Name0, Column::Name1)?,
-            client: Numbers::read(block, Column::Client0, Column::Client1)?,
-            kind: Numbers::read(block, Column::Kind0, Column::Kind1)?,
-            took: block.column(Column::Took).filter(|took| took.len() == span.rows as usize)?,
+            name: Numbers::read(block, Column::Name)?,
+            client: Numbers::read(block, Column::Client)?,
+            kind: Numbers::read(block, Column::Kind)?,
+            took: block.column(Column::Took as usize).filter(|took| took.len() == span.rows as usize)?,
             shortest: if search.answers == WantedAnswers::Slow { step_of(SLOW_US) } else { 0 },
         }))
     }
@@ -120,8 +120,8 @@ pub fn search(block: &impl BlockContent, search: &QuerySearch) -> Option<Vec<Kep
     if rows.is_empty() {
         return Some(Vec::new());
     }
-    let (names, clients, kinds) = (block.column(Column::Names)?, block.clients()?, block.kinds()?);
-    let (count, addresses) = (Numbers::read(block, Column::Count0, Column::Count1)?, block.addresses()?);
+    let (names, clients, kinds) = (block.column(Column::Names as usize)?, block.clients()?, block.kinds()?);
+    let (count, addresses) = (Numbers::read(block, Column::Count)?, block.addresses()?);
     // Each entry follows its length, like a character string.
     let (names, addresses) = (Vec::from_iter(each_name(&names)), Vec::from_iter(rdata::strings(&addresses)));
     let query = |row: usize| {
