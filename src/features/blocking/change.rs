@@ -77,7 +77,7 @@ pub(crate) struct SwitchList {
 }
 
 /// A group to create or change.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct GroupRequest {
     /// Its short name.

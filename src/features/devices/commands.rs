@@ -4,7 +4,7 @@ use std::net::IpAddr;
 
 use super::handlers::{DEVICES, DeviceReport, FORGET_DEVICE, NAME_DEVICE, NameDevice};
 use crate::cli::{
-    Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, ShowArgs, TextTable, ago, change_policy, print, print_json,
+    CommandFailure, ControlArgs, Exit, OutputArgs, ShowArgs, TextTable, ago, change_policy, print, print_json,
     print_policy_change, wrap,
 };
 use crate::host::wall_ms;
@@ -19,45 +19,31 @@ pub(crate) struct DeviceArgs {
     #[command(subcommand)]
     command: Option<DeviceCommand>,
     #[command(flatten)]
-    list: DeviceListArgs,
-}
-
-#[derive(clap::Args, Debug)]
-struct DeviceListArgs {
-    #[command(flatten)]
-    control: ControlArgs,
-    #[command(flatten)]
-    json: JsonArgs,
+    list: OutputArgs,
 }
 
 #[derive(clap::Subcommand, Debug)]
 enum DeviceCommand {
     /// Lists the devices with their addresses and groups
-    List(DeviceListArgs),
+    List(OutputArgs),
     /// Shows a named device with its addresses and group
     Show(ShowArgs),
     /// Names a device, so that groups match it even when its addresses change
-    Set(DeviceSetArgs),
+    Set {
+        /// The device's IP address, MAC address or current name
+        device: String,
+        /// The new name: letters, digits and hyphens
+        name: String,
+        #[command(flatten)]
+        control: ControlArgs,
+    },
     /// Removes a device's name
-    Remove(DeviceRemoveArgs),
-}
-
-#[derive(clap::Args, Debug)]
-struct DeviceSetArgs {
-    /// The device's IP address, MAC address or current name
-    device: String,
-    /// The new name: letters, digits and hyphens
-    name: String,
-    #[command(flatten)]
-    control: ControlArgs,
-}
-
-#[derive(clap::Args, Debug)]
-struct DeviceRemoveArgs {
-    /// The name
-    name: String,
-    #[command(flatten)]
-    control: ControlArgs,
+    Remove {
+        /// The name
+        name: String,
+        #[command(flatten)]
+        control: ControlArgs,
+    },
 }
 
 pub(crate) fn run(args: &DeviceArgs) -> Result<Exit, CommandFailure> {
@@ -76,17 +62,17 @@ pub(crate) fn run(args: &DeviceArgs) -> Result<Exit, CommandFailure> {
                 render(&[device], wall_ms()) + &all
             })
         }
-        Some(DeviceCommand::Set(args)) => {
-            let request = NameDevice { device: args.device.clone(), name: args.name.clone() };
-            print_policy_change(&change_policy(&args.control.client()?, NAME_DEVICE.with(&request))?)
+        Some(DeviceCommand::Set { device, name, control }) => {
+            let request = NameDevice { device: device.clone(), name: name.clone() };
+            print_policy_change(&change_policy(&control.client()?, NAME_DEVICE.with(&request))?)
         }
-        Some(DeviceCommand::Remove(args)) => {
-            print_policy_change(&change_policy(&args.control.client()?, FORGET_DEVICE.with(&args.name))?)
+        Some(DeviceCommand::Remove { name, control }) => {
+            print_policy_change(&change_policy(&control.client()?, FORGET_DEVICE.with(name))?)
         }
     }
 }
 
-fn list(args: &DeviceListArgs) -> Result<Exit, CommandFailure> {
+fn list(args: &OutputArgs) -> Result<Exit, CommandFailure> {
     let report = args.control.ask(DEVICES)?;
     if args.json.json {
         print_json(&report)?;
@@ -104,13 +90,7 @@ fn list(args: &DeviceListArgs) -> Result<Exit, CommandFailure> {
 }
 
 fn render(devices: &[DeviceReport], now_ms: u64) -> String {
-    let mut table = TextTable::new(&[
-        ("DEVICE", Alignment::Left),
-        ("GROUP", Alignment::Left),
-        ("SEEN", Alignment::Left),
-        ("HARDWARE", Alignment::Left),
-        ("ADDRESSES", Alignment::Left),
-    ]);
+    let mut table = TextTable::new(&["DEVICE", "GROUP", "SEEN", "HARDWARE", "ADDRESSES"]);
     for device in devices {
         let name = device.name.clone().unwrap_or_else(|| "-".to_owned());
         let seen = device.seen_ms.map_or("-".to_owned(), |seen_ms| ago(seen_ms, now_ms));

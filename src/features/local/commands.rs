@@ -2,8 +2,7 @@
 
 use super::handlers::{LOCAL, LocalReport, LocalRequest};
 use crate::cli::{
-    Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, NameArg, TextTable, change_set, print, print_json,
-    print_set, warn,
+    CommandFailure, Exit, NameArg, OutputArgs, TextTable, change_set, print, print_json, print_set, warn,
 };
 use crate::features::zones::{RecordVerb, compose};
 use crate::local::{DEFAULT_TTL, DomainMode, LocalDomain};
@@ -49,14 +48,6 @@ pub(crate) enum DomainCommand {
 }
 
 #[derive(clap::Args, Debug)]
-pub(crate) struct OutputArgs {
-    #[command(flatten)]
-    control: ControlArgs,
-    #[command(flatten)]
-    json: JsonArgs,
-}
-
-#[derive(clap::Args, Debug)]
 pub(crate) struct NameArgs {
     #[command(flatten)]
     name: NameArg,
@@ -93,22 +84,21 @@ pub(crate) fn run(command: &LocalCommand) -> Result<Exit, CommandFailure> {
     match command {
         LocalCommand::List { view, output } => {
             let text = view.as_ref().map(|view| format!(".@{view}."));
-            output.print(&output.control.ask(LOCAL.call().maybe("text", text))?)
+            print_report(output, &output.control.ask(LOCAL.call().maybe("text", text))?)
         }
         LocalCommand::Show(args) => show(args),
         LocalCommand::Add(args) => args.send(RecordVerb::Add),
         LocalCommand::Set(args) => args.send(RecordVerb::Replace),
-        LocalCommand::Remove(RemoveArgs { owner, rest }) => owner.output.send(LocalRequest {
-            verb: RecordVerb::Delete,
-            lines: owner.lines(rest, RecordVerb::Delete),
-            ..empty
-        }),
+        LocalCommand::Remove(RemoveArgs { owner, rest }) => {
+            let verb = RecordVerb::Delete;
+            send(&owner.output, LocalRequest { verb, lines: owner.lines(rest, verb), ..empty })
+        }
         LocalCommand::Domain(DomainCommand::Add { domain: NameArgs { name, output }, forward }) => {
             let mode = if *forward { DomainMode::Forward } else { DomainMode::LocalOnly };
-            output.send(LocalRequest { domains: vec![LocalDomain { name: Name::clone(name), mode }], ..empty })
+            send(output, LocalRequest { domains: vec![LocalDomain { name: Name::clone(name), mode }], ..empty })
         }
         LocalCommand::Domain(DomainCommand::Remove(NameArgs { name, output })) => {
-            output.send(LocalRequest { remove_domains: vec![Name::clone(name)], ..empty })
+            send(output, LocalRequest { remove_domains: vec![Name::clone(name)], ..empty })
         }
     }
 }
@@ -124,7 +114,7 @@ fn show(NameArgs { name, output }: &NameArgs) -> Result<Exit, CommandFailure> {
             format!("{name} is not a local name; `grapevine explain {name}` shows the rule that applies to it");
         return Err(CommandFailure::say(Exit::No, message));
     }
-    output.print(&report)
+    print_report(output, &report)
 }
 
 impl NameArgs {
@@ -136,36 +126,29 @@ impl NameArgs {
 impl RecordArgs {
     fn send(&self, verb: RecordVerb) -> Result<Exit, CommandFailure> {
         let lines = self.owner.lines(&[&[self.rtype.to_string()], &self.data[..]].concat(), verb);
-        self.owner.output.send(LocalRequest { verb, lines, ttl: self.ttl, ..LocalRequest::default() })
+        send(&self.owner.output, LocalRequest { verb, lines, ttl: self.ttl, ..LocalRequest::default() })
     }
 }
 
-impl OutputArgs {
-    fn send(&self, request: LocalRequest) -> Result<Exit, CommandFailure> {
-        let changed = self.control.ask(change_set([("local", request)], WaitFor::Local))?;
-        if self.json.json { print_json(&changed).map(|()| Exit::Ok) } else { print_set(&changed) }
-    }
+fn send(output: &OutputArgs, request: LocalRequest) -> Result<Exit, CommandFailure> {
+    let changed = output.control.ask(change_set([("local", request)], WaitFor::Local))?;
+    if output.json.json { print_json(&changed).map(|()| Exit::Ok) } else { print_set(&changed) }
+}
 
-    fn print(&self, report: &LocalReport) -> Result<Exit, CommandFailure> {
-        if self.json.json {
-            return print_json(report).map(|()| Exit::Ok);
-        }
-        let columns = [
-            ("NAME", Alignment::Left),
-            ("TTL", Alignment::Right),
-            ("DATA", Alignment::Left),
-            ("SOURCE", Alignment::Left),
-        ];
-        let (mut table, rows) = (TextTable::new(&columns), rows(report));
-        if rows.is_empty() {
-            print("there are no local names; `grapevine local add nas.lan A 192.168.1.9` adds one\n")?;
-        } else {
-            rows.into_iter().for_each(|row| table.row(row));
-            print(&table.render())?;
-        }
-        report.warnings.iter().for_each(warn);
-        Ok(Exit::Ok)
+fn print_report(output: &OutputArgs, report: &LocalReport) -> Result<Exit, CommandFailure> {
+    if output.json.json {
+        return print_json(report).map(|()| Exit::Ok);
     }
+    let columns = ["NAME", "TTL", "DATA", "SOURCE"];
+    let (mut table, rows) = (TextTable::new(&columns).right(&["TTL"]), rows(report));
+    if rows.is_empty() {
+        print("there are no local names; `grapevine local add nas.lan A 192.168.1.9` adds one\n")?;
+    } else {
+        rows.into_iter().for_each(|row| table.row(row));
+        print(&table.render())?;
+    }
+    report.warnings.iter().for_each(warn);
+    Ok(Exit::Ok)
 }
 
 fn rows(report: &LocalReport) -> Vec<[String; 4]> {

@@ -6,8 +6,8 @@ use super::hours::HoursArgs;
 use super::policy_zone::{read, send_change};
 use crate::blocking::{checked_source, file_of};
 use crate::cli::{
-    Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, ShowArgs, TextTable, ago, ask, change_policy, print,
-    print_json, print_policy_change,
+    CommandFailure, ControlArgs, Exit, OutputArgs, ShowArgs, TextTable, ago, ask, change_policy, print, print_json,
+    print_policy_change,
 };
 use crate::client::ControlClient;
 use crate::cluster::STATUS;
@@ -25,7 +25,13 @@ pub(crate) enum BlocklistCommand {
     /// Subscribes to a list: a hosts file, a domain list, Adblock rules, or a response policy zone (RPZ)
     Add(AddArgs),
     /// Refreshes lists now, and accepts them even if they have become much shorter
-    Refresh(RefreshArgs),
+    Refresh {
+        /// The lists to refresh; all by default
+        #[arg(value_name = "NAME")]
+        names: Vec<String>,
+        #[command(flatten)]
+        control: ControlArgs,
+    },
     /// Disables a list, which keeps its rules, groups and schedule
     Disable(NameArgs),
     /// Enables a list again
@@ -33,7 +39,7 @@ pub(crate) enum BlocklistCommand {
     /// Unsubscribes from a list
     Remove(NameArgs),
     /// Lists the blocklists with their number of entries
-    List(ListArgs),
+    List(OutputArgs),
     /// Shows a blocklist with its source and state
     Show(ShowArgs),
     /// Parses a list and shows the skipped lines, without changing anything
@@ -60,28 +66,11 @@ pub(crate) struct AddArgs {
 }
 
 #[derive(clap::Args, Debug)]
-pub(crate) struct RefreshArgs {
-    /// The lists to refresh; all by default
-    #[arg(value_name = "NAME")]
-    names: Vec<String>,
-    #[command(flatten)]
-    control: ControlArgs,
-}
-
-#[derive(clap::Args, Debug)]
 pub(crate) struct NameArgs {
     /// The name of the list
     name: String,
     #[command(flatten)]
     control: ControlArgs,
-}
-
-#[derive(clap::Args, Debug)]
-pub(crate) struct ListArgs {
-    #[command(flatten)]
-    control: ControlArgs,
-    #[command(flatten)]
-    json: JsonArgs,
 }
 
 #[derive(clap::Args, Debug)]
@@ -96,7 +85,7 @@ pub(crate) struct CheckArgs {
 pub(crate) fn run(command: &BlocklistCommand) -> Result<Exit, CommandFailure> {
     match command {
         BlocklistCommand::Add(args) => add(args),
-        BlocklistCommand::Refresh(args) => send_change(&args.control, REFRESH_LISTS.with(&args.names)),
+        BlocklistCommand::Refresh { names, control } => send_change(control, REFRESH_LISTS.with(names)),
         BlocklistCommand::Disable(args) => switch(args, false),
         BlocklistCommand::Enable(args) => switch(args, true),
         BlocklistCommand::Remove(args) => send_change(&args.control, REMOVE_LIST.with(&args.name)),
@@ -165,7 +154,7 @@ fn subscribed_source(args: &CheckArgs) -> Result<String, CommandFailure> {
     }
 }
 
-fn list(args: &ListArgs) -> Result<Exit, CommandFailure> {
+fn list(args: &OutputArgs) -> Result<Exit, CommandFailure> {
     let BlockingReport { lists, pauses, active_pauses, ignored, .. } = read(&args.control.client()?)?;
     if args.json.json {
         print_json(&lists)?;
@@ -186,13 +175,7 @@ fn list(args: &ListArgs) -> Result<Exit, CommandFailure> {
 }
 
 fn render(lists: &[ListReport], now_ms: u64) -> String {
-    let mut table = TextTable::new(&[
-        ("LIST", Alignment::Left),
-        ("RULES", Alignment::Right),
-        ("SOURCE", Alignment::Left),
-        ("READ", Alignment::Left),
-        ("FOR", Alignment::Left),
-    ]);
+    let mut table = TextTable::new(&["LIST", "RULES", "SOURCE", "READ", "FOR"]).right(&["RULES"]);
     for list in lists {
         let rules = list.rules.map_or("not yet".to_owned(), |rules| rules.to_string());
         let age = list.read_ms.map_or("-".to_owned(), |time| ago(time, now_ms));

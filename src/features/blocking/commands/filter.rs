@@ -4,8 +4,8 @@ use super::hours::HoursArgs;
 use super::policy_zone::{GroupArg, read};
 use crate::blocking::Schedule;
 use crate::cli::{
-    Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, ask, ask_policy, change_set, exit_of_set, print,
-    print_json, warn, warn_of_missing,
+    CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, ask, ask_policy, change_set, exit_of_set, print, warn,
+    warn_of_missing,
 };
 use crate::client::ControlClient;
 use crate::features::blocking::FilterRequest;
@@ -130,33 +130,29 @@ impl FilterArgs {
 fn list(args: &ListArgs) -> Result<Exit, CommandFailure> {
     let mut lists = read(&args.control.client()?)?.lists;
     lists.retain(|list| list.filter.is_some() && list.enabled);
-    if args.json.json {
-        return print_json(&lists).map(|()| Exit::Ok);
+    args.json.print(&lists, || render(&lists))?;
+    Ok(Exit::Ok)
+}
+
+fn render(lists: &[ListReport]) -> String {
+    if lists.is_empty() {
+        return "no filters; `grapevine filter add safe-search` enables one\n".to_owned();
     }
-    let mut table = TextTable::new(&["FILTER", "FOR", "WHEN", "STATE"].map(|title| (title, Alignment::Left)));
-    for list in &lists {
+    let mut table = TextTable::new(&["FILTER", "FOR", "WHEN", "STATE"]);
+    for list in lists {
         let whom = if list.groups.is_empty() { "all".to_owned() } else { list.groups.join(", ") };
         let state =
             list.problem.clone().unwrap_or(if list.rules.is_some() { "ready" } else { "downloading" }.to_owned());
-        table.row([
-            list.filter.clone().unwrap_or_default(),
-            whom,
-            list.hours.clone().unwrap_or("always".to_owned()),
-            state,
-        ]);
+        let when = list.hours.clone().unwrap_or("always".to_owned());
+        table.row([list.filter.clone().unwrap_or_default(), whom, when, state]);
     }
-    print(&if lists.is_empty() {
-        "no filters; `grapevine filter add safe-search` enables one\n".to_owned()
-    } else {
-        table.render()
-    })?;
-    Ok(Exit::Ok)
+    table.render()
 }
 
 fn list_available(args: &ListArgs) -> Result<Exit, CommandFailure> {
     let available = args.control.ask(AVAILABLE_FILTERS)?;
     args.json.print(&available, || {
-        let mut table = TextTable::new(&[("FILTER", Alignment::Left), ("TITLE", Alignment::Left)]);
+        let mut table = TextTable::new(&["FILTER", "TITLE"]);
         available.filters.iter().for_each(|it| table.row([it.name.clone(), it.title.replace(char::is_control, " ")]));
         table.render()
     })?;

@@ -6,8 +6,8 @@ use ipnet::IpNet;
 use super::policy_zone::{read, send_change};
 use crate::blocking::GroupMember;
 use crate::cli::{
-    Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, ShowArgs, TextTable, ask_policy, change_policy, change_set,
-    print, print_policy_change, print_set,
+    CommandFailure, ControlArgs, Exit, OutputArgs, ShowArgs, TextTable, ask_policy, change_policy, change_set, print,
+    print_policy_change, print_set,
 };
 use crate::features::blocking::change::{GroupRequest, REMOVE_GROUP, SET_GROUP};
 use crate::features::blocking::report::{GroupReport, ListReport};
@@ -17,41 +17,35 @@ use crate::node::WaitFor;
 #[derive(clap::Subcommand, Debug)]
 pub(crate) enum GroupCommand {
     /// Creates a group, or replaces its clients
-    Set(GroupSetArgs),
+    Set {
+        /// A short name for the group
+        name: String,
+        /// Device names, MAC addresses, IP addresses, or networks such as 198.51.100.0/24. A device match takes precedence,
+        /// then the longest prefix. `new` matches all devices without a name or a group
+        #[arg(required = true, value_name = "CLIENT", value_parser = read_client)]
+        clients: Vec<String>,
+        /// Exempt these clients from all blocking except the group's own rules
+        #[arg(long)]
+        exempt: bool,
+        #[command(flatten)]
+        control: ControlArgs,
+    },
     /// Creates a group, or adds clients to it; they leave their former groups
-    Add(GroupAddArgs),
+    Add {
+        /// The name of the group
+        name: String,
+        /// Devices, addresses and networks
+        #[arg(value_name = "CLIENT", value_parser = read_client)]
+        clients: Vec<String>,
+        #[command(flatten)]
+        control: ControlArgs,
+    },
     /// Removes clients from a group, or the whole group with its block and allow rules
     Remove(GroupRemoveArgs),
     /// Lists the groups
-    List(GroupListArgs),
+    List(OutputArgs),
     /// Shows a group with its blocklists and clients
     Show(ShowArgs),
-}
-
-#[derive(clap::Args, Debug)]
-pub(crate) struct GroupSetArgs {
-    /// A short name for the group
-    name: String,
-    /// Device names, MAC addresses, IP addresses, or networks such as 198.51.100.0/24. A device match takes precedence,
-    /// then the longest prefix. `new` matches all devices without a name or a group
-    #[arg(required = true, value_name = "CLIENT", value_parser = read_client)]
-    clients: Vec<String>,
-    /// Exempt these clients from all blocking except the group's own rules
-    #[arg(long)]
-    exempt: bool,
-    #[command(flatten)]
-    control: ControlArgs,
-}
-
-#[derive(clap::Args, Debug)]
-pub(crate) struct GroupAddArgs {
-    /// The name of the group
-    name: String,
-    /// Devices, addresses and networks
-    #[arg(value_name = "CLIENT", value_parser = read_client)]
-    clients: Vec<String>,
-    #[command(flatten)]
-    control: ControlArgs,
 }
 
 #[derive(clap::Args, Debug)]
@@ -68,14 +62,6 @@ pub(crate) struct GroupRemoveArgs {
     control: ControlArgs,
 }
 
-#[derive(clap::Args, Debug)]
-pub(crate) struct GroupListArgs {
-    #[command(flatten)]
-    control: ControlArgs,
-    #[command(flatten)]
-    json: JsonArgs,
-}
-
 fn read_client(text: &str) -> anyhow::Result<String> {
     let advice = if text.contains([',', ';']) { "; separate several with spaces" } else { "" };
     let problem = || {
@@ -85,19 +71,13 @@ fn read_client(text: &str) -> anyhow::Result<String> {
 }
 
 pub(crate) fn run(command: &GroupCommand) -> Result<Exit, CommandFailure> {
-    let unchanged = |name: &str| GroupRequest {
-        name: name.to_owned(),
-        clients: None,
-        add: Vec::new(),
-        remove: Vec::new(),
-        exempt: None,
-    };
+    let unchanged = |name: &str| GroupRequest { name: name.to_owned(), ..GroupRequest::default() };
     match command {
-        GroupCommand::Set(GroupSetArgs { name, clients, exempt, control }) => {
+        GroupCommand::Set { name, clients, exempt, control } => {
             let request = GroupRequest { clients: Some(clients.clone()), exempt: Some(*exempt), ..unchanged(name) };
             send_change(control, SET_GROUP.with(&request))
         }
-        GroupCommand::Add(GroupAddArgs { name, clients, control }) => {
+        GroupCommand::Add { name, clients, control } => {
             send_change(control, SET_GROUP.with(&GroupRequest { add: clients.clone(), ..unchanged(name) }))
         }
         GroupCommand::Remove(args) if args.clients.is_empty() => remove(args),
@@ -127,7 +107,7 @@ fn remove(args: &GroupRemoveArgs) -> Result<Exit, CommandFailure> {
     Ok(exit)
 }
 
-fn list(args: &GroupListArgs) -> Result<Exit, CommandFailure> {
+fn list(args: &OutputArgs) -> Result<Exit, CommandFailure> {
     let groups = read(&args.control.client()?)?.groups;
     args.json.print(&groups, || match &groups[..] {
         [] => "no groups; create one with `grapevine group add NAME DEVICE`\n".to_owned(),
@@ -137,12 +117,7 @@ fn list(args: &GroupListArgs) -> Result<Exit, CommandFailure> {
 }
 
 fn render(groups: &[GroupReport]) -> String {
-    let mut table = TextTable::new(&[
-        ("GROUP", Alignment::Left),
-        ("NAMES", Alignment::Right),
-        ("LISTS", Alignment::Left),
-        ("CLIENTS", Alignment::Left),
-    ]);
+    let mut table = TextTable::new(&["GROUP", "NAMES", "LISTS", "CLIENTS"]).right(&["NAMES"]);
     for group in groups {
         let mut lists = group.lists.clone();
         lists.insert(0, if group.exempt { "exempt" } else { "all common ones" }.to_owned());

@@ -1,14 +1,13 @@
 //! `grapevine query list`: who asked what, on all nodes.
 
 use std::thread::sleep;
-use std::time::Duration;
+use std::time::{Duration, UNIX_EPOCH};
 
 use super::time_span::{ClockTimes, SpanArgs};
 use super::traffic;
 use crate::admin::ApiCall;
 use crate::cli::{
-    Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, ask, eprint, print, print_json, print_update,
-    warn, wrap,
+    CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, ask, eprint, print, print_json, print_update, warn, wrap,
 };
 use crate::client::ControlClient;
 use crate::features::querylog::handlers::{KeptOnNode, QUERIES, QueriesReport, QueryLine};
@@ -191,8 +190,7 @@ fn source(line: &QueryLine) -> String {
 fn render(lines: &[QueryLine], with_reasons: bool) -> String {
     let Some(first) = lines.first() else { return String::new() };
     let times = ClockTimes::since(first.at_ms);
-    let titles = ["TIME", "CLIENT", "NAME", "TYPE", "ANSWER", "FROM", "NODE"].map(|title| (title, Alignment::Left));
-    let mut table = TextTable::new(&titles);
+    let mut table = TextTable::new(&["TIME", "CLIENT", "NAME", "TYPE", "ANSWER", "FROM", "NODE"]);
     for line in lines {
         table.row([
             times.show(line.at_ms),
@@ -222,45 +220,33 @@ fn follow_line(line: &QueryLine, with_reason: bool) -> String {
     format!("{time}  {client:<20}  {name:<32}  {rtype:<5}  {answer:<8}  {source}  {node}\n{why}")
 }
 
+/// A title, and the value for a query.
+type CsvColumn = (&'static str, fn(&QueryLine) -> String);
+
+const CSV_COLUMNS: [CsvColumn; 12] = [
+    ("time", |line| humantime::format_rfc3339_millis(UNIX_EPOCH + Duration::from_millis(line.at_ms)).to_string()),
+    ("count", |line| line.count.to_string()),
+    ("client", |line| line.client.map(|client| client.to_string()).unwrap_or_default()),
+    ("device", |line| line.device.clone().unwrap_or_default()),
+    ("name", |line| line.name.clone()),
+    ("type", |line| line.rtype.clone()),
+    ("answer", |line| line.rcode.clone()),
+    ("from", |line| line.from.clone()),
+    ("source", |line| line.source.clone()),
+    ("microseconds", |line| line.took_us.to_string()),
+    ("node", |line| line.node.clone()),
+    ("addresses", addresses),
+];
+
 /// A table for spreadsheets (RFC 4180), which must not take untrusted names for formulas.
 fn csv(lines: &[QueryLine]) -> String {
     let cell = |text: &str| {
         let guard = if text.starts_with(FORMULAS) { "'" } else { "" };
         format!("\"{guard}{}\"", text.replace('"', "\"\""))
     };
-    let row = |cells: &[&str]| cells.iter().map(|text| cell(text)).collect::<Vec<_>>().join(",") + "\r\n";
-    let head = [
-        "time",
-        "count",
-        "client",
-        "device",
-        "name",
-        "type",
-        "answer",
-        "from",
-        "source",
-        "microseconds",
-        "node",
-        "addresses",
-    ];
-    let rows = lines.iter().map(|line| {
-        let time = humantime::format_rfc3339_millis(std::time::UNIX_EPOCH + Duration::from_millis(line.at_ms));
-        row(&[
-            &time.to_string(),
-            &line.count.to_string(),
-            &line.client.map(|client| client.to_string()).unwrap_or_default(),
-            line.device.as_deref().unwrap_or_default(),
-            &line.name,
-            &line.rtype,
-            &line.rcode,
-            &line.from,
-            &line.source,
-            &line.took_us.to_string(),
-            &line.node,
-            &addresses(line),
-        ])
-    });
-    row(&head) + &rows.collect::<String>()
+    let head = CSV_COLUMNS.map(|(title, _)| cell(title));
+    let rows = lines.iter().map(|line| CSV_COLUMNS.map(|(_, value)| cell(&value(line))));
+    [head].into_iter().chain(rows).map(|cells| cells.join(",") + "\r\n").collect()
 }
 
 /// `12 queries`.
