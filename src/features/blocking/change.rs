@@ -112,37 +112,27 @@ pub(crate) const BLOCK: ApiRequest<NamesRequest, Edited> = post_body(
     "Block names: for all clients in the zone rpz, and for those of a group in GROUP.group",
 );
 
-pub(crate) async fn block(
-    State(shared): Ctx,
-    by: Requester,
-    Path(origin): Path<String>,
-    body: Bytes,
-) -> EditedResponse {
-    shared.change_names(&origin, read(&body)?, Some(ListPurpose::Block), by).await
-}
-
 pub(crate) const ALLOW: ApiRequest<NamesRequest, Edited> =
     post_body("/v1/zones/{origin}/allow", "Allow names, overriding the blocklists");
-
-pub(crate) async fn allow(
-    State(shared): Ctx,
-    by: Requester,
-    Path(origin): Path<String>,
-    body: Bytes,
-) -> EditedResponse {
-    shared.change_names(&origin, read(&body)?, Some(ListPurpose::Allow), by).await
-}
 
 pub(crate) const UNBLOCK: ApiRequest<NamesRequest, Edited> =
     post_body("/v1/zones/{origin}/unblock", "Remove the block or allow rules for names");
 
-pub(crate) async fn unblock(
+/// Sets rules with an action. `None` removes them.
+pub(crate) async fn names(
     State(shared): Ctx,
     by: Requester,
     Path(origin): Path<String>,
     body: Bytes,
+    action: Option<ListPurpose>,
 ) -> EditedResponse {
-    shared.change_names(&origin, read(&body)?, None, by).await
+    let request: NamesRequest = read(&body)?;
+    let place = shared.narrowed(shared.place(parse_origin(&origin)?), request.device.as_deref())?;
+    let hours = request.hours()?;
+    let names = request.subjects().await?;
+    let change = BlockingChange::Names { place: place.clone(), names, action, hours };
+    let outcome = shared.change_blocking(change, by).await;
+    outcome.map_err(|error| if action.is_none() { shared.with_advice(error, &place) } else { error })
 }
 
 pub(crate) const SET_LIST: ApiRequest<ListRequest, Edited> =
@@ -258,21 +248,6 @@ impl BlockingFeature {
             return Err(bad("a rule for a device cannot also have a group or another policy zone"));
         }
         self.devices.rule_client(device).map(RuleScope::Device)
-    }
-
-    async fn change_names(
-        &self,
-        origin: &str,
-        request: NamesRequest,
-        action: Option<ListPurpose>,
-        by: Requester,
-    ) -> EditedResponse {
-        let place = self.narrowed(self.place(parse_origin(origin)?), request.device.as_deref())?;
-        let hours = request.hours()?;
-        let names = request.subjects().await?;
-        let change = BlockingChange::Names { place: place.clone(), names, action, hours };
-        let outcome = self.change_blocking(change, by).await;
-        outcome.map_err(|error| if action.is_none() { self.with_advice(error, &place) } else { error })
     }
 
     /// The address of a client of a group.

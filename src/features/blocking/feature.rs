@@ -13,7 +13,7 @@ use super::{change, commands, filters, list_states, report, warnings};
 use crate::admin::Needs::{Admin, Editor, PolicyEditor, PolicyReader, Reader};
 use crate::admin::routes::{ApiRoute, on};
 use crate::admin::{ApiError, ConsoleFile, console_file};
-use crate::blocking::{BlockingChange, Subject};
+use crate::blocking::{BlockingChange, ListPurpose, Subject};
 use crate::cli::{CommandSpec, HelpGroup};
 use crate::cluster::{ClusterFacts, Notice, Parts, Problem, Reports, Responders, Status, Tasks};
 use crate::config::Config;
@@ -26,12 +26,13 @@ use crate::transaction::{ChangeOptions, Diagnostic, Effect};
 
 impl Feature for BlockingFeature {
     fn routes() -> Vec<ApiRoute> {
+        let names = |action| move |shared, by, origin, body| change::names(shared, by, origin, body, action);
         vec![
             on(report::BLOCKING, PolicyReader, report::blocking),
             on(report::POLICY_NAMES, Reader, report::names),
-            on(change::BLOCK, Editor, change::block).query::<ChangeOptions>().may_be_pending(),
-            on(change::ALLOW, Editor, change::allow).query::<ChangeOptions>().may_be_pending(),
-            on(change::UNBLOCK, Editor, change::unblock).query::<ChangeOptions>().may_be_pending(),
+            on(change::BLOCK, Editor, names(Some(ListPurpose::Block))).query::<ChangeOptions>().may_be_pending(),
+            on(change::ALLOW, Editor, names(Some(ListPurpose::Allow))).query::<ChangeOptions>().may_be_pending(),
+            on(change::UNBLOCK, Editor, names(None)).query::<ChangeOptions>().may_be_pending(),
             on(change::PAUSE, PolicyEditor, change::pause).query::<ChangeOptions>().may_be_pending(),
             on(change::SET_GROUP, PolicyEditor, change::set_group).query::<ChangeOptions>().may_be_pending(),
             on(change::REMOVE_GROUP, PolicyEditor, change::remove_group).query::<ChangeOptions>().may_be_pending(),
