@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 /// The last refresh of a blocklist, as the responsible node reports it.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct ListState {
     /// The name of the list.
     pub name: String,

@@ -90,7 +90,7 @@ impl Feature for BlockingFeature {
         let InheritedFiles(inherited) = parts.take();
         tasks.spawn_job(ApproveFilesJob { cluster: self.cluster.clone(), inherited: inherited.clone() });
         tasks.spawn_job(UnpackJob { cluster: self.cluster.clone() });
-        tasks.spawn_job(ListJob::new(&self, parts.get(), inherited));
+        tasks.spawn_job(ListJob::new(Arc::clone(&self), parts.get(), inherited));
         parts.component::<Reports>().follow(self.lists.subscribe(), tasks);
     }
 

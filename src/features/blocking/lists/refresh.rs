@@ -7,7 +7,6 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use parking_lot::Mutex;
-use tokio::sync::watch;
 use ureq::http::HeaderValue;
 
 use super::download::{Downloaded, download};
@@ -21,7 +20,7 @@ use crate::blocklist::{ConvertedList, convert};
 use crate::cluster::jobs::{Job, Owner};
 use crate::cluster::{Cluster, CommandFailed};
 use crate::cluster_state::{ClusterSnapshot, EntryChange};
-use crate::encryption::{KeySealer, LockedUrl};
+use crate::encryption::LockedUrl;
 use crate::features::blocking::state::BlockingFeature;
 use crate::host::{spawn_blocking, wall_ms};
 use crate::jobs::{Backoff, Limits};
@@ -42,18 +41,13 @@ const MAX_LISTS: usize = 1024;
 
 /// Downloads or reads the subscribed lists, and deploys their zones.
 pub(crate) struct ListJob {
-    cluster: Cluster,
-    /// Decrypts the URLs of private lists.
-    sealer: Arc<KeySealer>,
-    /// The setting `resolver.filter-source`.
-    filter_source: watch::Receiver<String>,
+    feature: Arc<BlockingFeature>,
     secrets: SecretFiles,
     /// The files that need no approval.
     inherited: BTreeSet<String>,
     /// The rules of lists for all clients that disable other rules.
     disabling: Mutex<Arc<[String]>>,
     limits: ReadingLimits,
-    states: watch::Sender<Vec<ListState>>,
 }
 
 /// The state that a list's owner keeps.
@@ -62,13 +56,8 @@ pub(crate) struct RefreshState {
     input: ListInput,
     /// The ETag of the known version.
     tag: Option<HeaderValue>,
-    /// When the source was last read, in milliseconds since 1970.
-    read_ms: Option<u64>,
-    /// The list's format and a summary of skipped lines.
-    read: Option<String>,
-    rules: Option<usize>,
-    /// Why the last attempt failed.
-    problem: Option<String>,
+    /// The result of the last attempt. The name is added when it is published.
+    report: ListState,
 }
 
 /// The inputs of a list besides its source. It is read again when they change.
@@ -91,10 +80,8 @@ struct ListInput {
 
 impl ListJob {
     /// `secrets` are never read.
-    pub(crate) fn new(feature: &BlockingFeature, secrets: SecretFiles, inherited: BTreeSet<String>) -> ListJob {
-        let (cluster, sealer, states) = (feature.cluster.clone(), feature.sealer.clone(), feature.lists.clone());
-        let (filter_source, (disabling, limits)) = (feature.filter_source.subscribe(), Default::default());
-        ListJob { cluster, sealer, filter_source, secrets, inherited, disabling, limits, states }
+    pub(crate) fn new(feature: Arc<BlockingFeature>, secrets: SecretFiles, inherited: BTreeSet<String>) -> ListJob {
+        ListJob { feature, secrets, inherited, disabling: Mutex::default(), limits: ReadingLimits::default() }
     }
 
     fn input_of(&self, list: &Blocklist, zones: &ClusterSnapshot) -> ListInput {
@@ -107,7 +94,7 @@ impl ListJob {
         let (may_pack, has_zone) = (may_pack(list, zones), zones.get(&list.zone).is_some());
         // The row has the source as it is stored, which can be encrypted.
         let restriction = zones.state().blocking().list(&list.name).map(|it| RestrictedList::new(&it.name, &it.source));
-        let filter_url = filter_url(&list.name, &list.source, &self.filter_source.borrow());
+        let filter_url = filter_url(&list.name, &list.source, &self.feature.filter_source.borrow());
         let is_restricted = filter_url.is_none()
             && restriction.is_none_or(|it| zones.state().tables().get::<RestrictedList>(&it.key()).is_some());
         ListInput { disabling, modified, lacks_approval, is_restricted, filter_url, may_pack, has_zone }
@@ -143,11 +130,11 @@ impl ListJob {
         let ConvertedList { zone: content, rules, read, .. } = spawn_blocking(converted).await??;
         let records = content.written_count();
         let note = format!("{}: {}", list.shown_source(), without_quote(&read));
-        let applied = declare(&self.cluster, &list, content, may_shrink, note).await?;
+        let applied = declare(&self.feature.cluster, &list, content, may_shrink, note).await?;
         if applied.changed {
             tracing::info!(list = list.name, records, read = without_quote(&read), "blocklist refreshed");
         }
-        (state.tag, state.rules, state.read) = (tag, Some(rules), Some(read));
+        (state.tag, state.report.rules, state.report.read) = (tag, Some(rules), Some(read));
         Ok(())
     }
 }
@@ -169,7 +156,7 @@ impl Job for ListJob {
         }
         let decrypted = |list: &Blocklist| {
             // A URL that cannot be decrypted stays as it is, and the list's state says so.
-            let source = self.sealer.open_url(&list.source).unwrap_or_else(|| list.source.clone());
+            let source = self.feature.sealer.open_url(&list.source).unwrap_or_else(|| list.source.clone());
             // A list is read in the same way for any group.
             Blocklist { source, groups: Vec::new(), ..list.clone() }
         };
@@ -189,20 +176,20 @@ impl Job for ListJob {
     }
 
     fn publish(&self, states: Vec<(&Blocklist, &RefreshState)>) {
-        let state = |(list, state): (&Blocklist, &RefreshState)| {
-            let RefreshState { read_ms, read, rules, problem, .. } = state.clone();
-            ListState { name: list.name.clone(), read_ms, read, rules, problem }
-        };
+        let state =
+            |(list, it): (&Blocklist, &RefreshState)| ListState { name: list.name.clone(), ..it.report.clone() };
         let mut states: Vec<ListState> = states.into_iter().map(state).collect();
         states.sort_by(|a, b| a.name.cmp(&b.name));
-        crate::ports::publish(&self.states, states);
+        crate::ports::publish(&self.feature.lists, states);
     }
 
     async fn run(&self, list: &Blocklist, state: &mut RefreshState) -> Result<Duration, RefreshError> {
-        let input = self.input_of(list, &self.cluster.zones.load());
+        let cluster = &self.feature.cluster;
+        let input = self.input_of(list, &cluster.zones.load());
         if input.lacks_approval {
             let error = RefreshError::NotApproved(list.name.clone());
-            *state = RefreshState { input, problem: Some(error.to_string()), ..RefreshState::default() };
+            let report = ListState { problem: Some(error.to_string()), ..ListState::default() };
+            *state = RefreshState { input, tag: None, report };
             return Err(error);
         }
         // With other inputs, or without its zone, the list is needed even if it has not changed.
@@ -211,24 +198,25 @@ impl Job for ListJob {
         }
         state.input = input;
         // A concurrent unpacking would bring back the rules that this refresh removes.
-        if !state.input.may_pack && is_packed(list, &self.cluster.zones.load()) {
+        if !state.input.may_pack && is_packed(list, &cluster.zones.load()) {
             return Ok(RECHECK_AFTER);
         }
-        let last = LastDownload::of(list, &self.cluster.zones.load());
-        state.read_ms = state.read_ms.max(Some(last.read_ms).filter(|ms| *ms > 0 && state.input.has_zone));
+        let last = LastDownload::of(list, &cluster.zones.load());
+        state.report.read_ms =
+            state.report.read_ms.max(Some(last.read_ms).filter(|ms| *ms > 0 && state.input.has_zone));
         let (may_shrink, last) = (last.is_requested(list), LastDownload { served: list.wanted.clone(), ..last });
         if may_shrink {
-            last.store(list, &self.cluster).await;
+            last.store(list, cluster).await;
         }
         let result = self.read(list, state, may_shrink).await;
-        state.problem = result.as_ref().err().map(ToString::to_string);
+        state.report.problem = result.as_ref().err().map(ToString::to_string);
         result.inspect_err(|error| {
             let message = error.to_string();
             let (name, source, problem) = (&list.name, list.shown_source(), without_quote(&message));
             tracing::warn!(list = name, source, problem, "a blocklist was not refreshed and stays as it is");
         })?;
-        (state.read_ms, state.input.has_zone) = (Some(wall_ms()), true);
-        LastDownload { read_ms: wall_ms(), ..last }.store(list, &self.cluster).await;
+        (state.report.read_ms, state.input.has_zone) = (Some(wall_ms()), true);
+        LastDownload { read_ms: wall_ms(), ..last }.store(list, cluster).await;
         Ok(REFRESH_EVERY)
     }
 }
