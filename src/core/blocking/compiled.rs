@@ -6,12 +6,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use hashbrown::HashMap;
 use regex::bytes::RegexSet;
 use smallvec::SmallVec;
 
 use super::name_pattern::NamePattern;
-use crate::zone::MAX_NAME;
-use hashbrown::HashMap;
+use crate::zone::{MAX_NAME, rdata};
 
 /// Smaller sets are always merged with new rules. Compiling this many takes a few milliseconds.
 const SMALL: usize = 256;
@@ -143,14 +143,12 @@ fn literal_suffix(expression: &str) -> Option<String> {
 /// The name in lower case, with dots between its labels.
 fn dotted(name: &[u8]) -> SmallVec<u8, MAX_NAME> {
     let mut text = SmallVec::<u8, MAX_NAME>::new();
-    let mut rest = name;
-    while let Some((length, tail)) = rest.split_first().filter(|(length, _)| **length > 0) {
-        let (label, below) = tail.split_at(usize::from(*length).min(tail.len()));
+    // Labels are encoded like character strings.
+    for label in rdata::strings(name).take_while(|label| !label.is_empty()) {
         if !text.is_empty() {
             text.push(b'.');
         }
         text.extend_from_slice_copy(label);
-        rest = below;
     }
     text.make_ascii_lowercase();
     text

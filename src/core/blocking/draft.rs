@@ -43,7 +43,6 @@ pub struct BlockingDraft {
     /// The owners of each client's device rules. Built on first use.
     pub(super) rule_owners: Option<BTreeMap<GroupMember, BTreeSet<Name>>>,
     edits: BTreeMap<Name, ZoneEdit>,
-    policy_zone: Name,
 }
 
 /// The new values of rows, by key. `None` removes one.
@@ -100,7 +99,6 @@ impl BlockingDraft {
             clients: None,
             rule_owners: None,
             edits: BTreeMap::new(),
-            policy_zone: policy_zone(),
         }
     }
 
@@ -157,7 +155,7 @@ impl BlockingDraft {
             (zone, CheckedChange { records: records.finish(), note: notes.join(", "), said })
         };
         let mut edits: BTreeMap<Name, CheckedChange> = self.edits.into_iter().map(finish).collect();
-        if let Some(edit) = edits.get_mut(&self.policy_zone) {
+        if let Some(edit) = edits.get_mut(&policy_zone()) {
             edit.records.extend(writer.finish());
         }
         Ok(edits)
@@ -196,7 +194,7 @@ impl BlockingDraft {
 
     /// Whether a zone is the cluster's policy zone, or that of a list or a group.
     pub(super) fn is_managed(&self, origin: &Name) -> bool {
-        *origin == self.policy_zone || self.before.has_zone(origin) || self.new_zones.contains(origin)
+        *origin == policy_zone() || self.before.has_zone(origin) || self.new_zones.contains(origin)
     }
 }
 

@@ -135,11 +135,9 @@ impl Hours {
 
     /// Parses such a label.
     pub fn of_label(label: &str) -> Option<Hours> {
-        let time = |text: &str| -> Option<u16> {
-            let digits = text.len() == 4 && text.bytes().all(|byte| byte.is_ascii_digit());
-            let (hour, minute): (u16, u16) =
-                digits.then(|| Some((text[..2].parse().ok()?, text[2..].parse().ok()?)))??;
-            (hour < 24 && minute < 60).then_some(hour * 60 + minute)
+        let time = |text: &str| {
+            let (hour, minute) = text.split_at_checked(2)?;
+            read_time(&format!("{hour}:{minute}")).ok().filter(|minute| *minute < DAY)
         };
         let mut parts = label.split('-');
         let (from, to) = (time(parts.next()?)?, time(parts.next()?)?);
@@ -152,7 +150,6 @@ impl Hours {
     }
 }
 
-/// `from 20:00 to 07:00 on weekdays`
 impl serde::Serialize for Hours {
     fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.serialize_str(&self.to_label())
@@ -165,6 +162,7 @@ impl<'de> serde::Deserialize<'de> for Hours {
     }
 }
 
+/// `from 20:00 to 07:00 on weekdays`
 impl fmt::Display for Hours {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Hours { from, to, days } = *self;
@@ -202,9 +200,8 @@ fn read_days(text: &str) -> Result<u8, HoursError> {
             _ => {
                 let (first, last) = part.split_once('-').unwrap_or((part, part));
                 let (first, last) = day(first).zip(day(last)).ok_or_else(problem)?;
-                (0..7)
-                    .take_while(|ahead| *ahead <= (last + 7 - first) % 7)
-                    .fold(0, |days, ahead| days | 1 << ((first + ahead) % 7))
+                let count = (last + 7 - first) % 7 + 1;
+                (first..first + count).fold(0, |days, day| days | 1 << (day % 7))
             }
         };
     }

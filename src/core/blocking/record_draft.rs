@@ -3,6 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use indexmap::IndexMap;
+
 use super::generated_zone::POLICY_TTL;
 use crate::zone::{Change, Name, Rdata, Record, RecordKey, RecordType, Zone};
 
@@ -14,8 +16,7 @@ pub(super) struct RecordDraft {
     /// `None` if the zone does not exist yet.
     base: Option<Arc<Zone>>,
     /// The names that were accessed, in that order, with all their RRsets.
-    owners: Vec<(Name, Rrsets)>,
-    positions: BTreeMap<Name, usize>,
+    owners: IndexMap<Name, Rrsets>,
     /// The owners of rules with schedules, `NAME.SCHEDULE.rpz-time.ORIGIN`, by the labels of their names. Otherwise removing
     /// a name would cost a lookup for each schedule. It can have owners whose records were removed since.
     timed_owners: BTreeMap<Vec<Vec<u8>>, BTreeSet<Name>>,
@@ -35,11 +36,7 @@ impl RecordDraft {
 
     /// All RRsets of a name, to read or change.
     fn at(&mut self, owner: &Name) -> &mut Rrsets {
-        let position = *self.positions.entry(owner.clone()).or_insert(self.owners.len());
-        if position == self.owners.len() {
-            self.owners.push((owner.clone(), stored(self.base.as_deref(), owner)));
-        }
-        &mut self.owners[position].1
+        self.owners.entry(owner.clone()).or_insert_with(|| stored(self.base.as_deref(), owner))
     }
 
     /// The TXT records of a name, to read or change.
@@ -55,7 +52,7 @@ impl RecordDraft {
     /// Removes all records of a name. Returns whether it had any.
     pub(super) fn clear(&mut self, owner: &Name) -> bool {
         let is_stored = self.base.as_ref().is_some_and(|zone| zone.get(owner.as_wire()).is_some());
-        (is_stored || self.positions.contains_key(owner))
+        (is_stored || self.owners.contains_key(owner))
             && std::mem::take(self.at(owner)).values().any(|rdatas| !rdatas.is_empty())
     }
 

@@ -1,5 +1,6 @@
 //! The rules of a policy zone besides plain names: regular expressions, and rules that affect other lists.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::compiled::CompiledRules;
@@ -31,7 +32,7 @@ pub(crate) struct ZoneRules {
     /// The lines that disable rules, also those of other lists.
     pub(crate) disabling: Arc<[String]>,
     /// The schedules that it has names for.
-    pub(super) hours: Vec<Hours>,
+    pub(super) hours: BTreeSet<Hours>,
     /// Only the cluster's policy zone has device rules.
     pub(super) of_devices: RulesByClient,
 }
@@ -113,11 +114,8 @@ pub(super) fn hours_owner(origin: &Name) -> Option<Name> {
 }
 
 /// The schedules of a policy zone.
-pub(super) fn hours_of(zone: &Zone) -> Vec<Hours> {
+fn hours_of(zone: &Zone) -> BTreeSet<Hours> {
     let texts = texts_at(zone, hours_owner(zone.origin()));
     let words = texts.flat_map(rdata::strings).filter_map(|word| std::str::from_utf8(word).ok());
-    let mut hours: Vec<Hours> = words.filter_map(Hours::of_label).collect();
-    hours.sort_unstable();
-    hours.dedup();
-    hours
+    words.filter_map(Hours::of_label).collect()
 }

@@ -6,7 +6,7 @@
 use std::collections::HashMap;
 use std::net::IpAddr;
 
-use super::disabled::MAX_SHARED;
+use super::disabled::{MAX_SHARED, domains_of};
 use super::omitted::OmittedLines;
 use super::policy_zone;
 use super::read::read;
@@ -134,8 +134,7 @@ fn zone_of(origin: &Name, mut list: Rules, is_packed: bool) -> Zone {
     add_names(&mut builder, set.as_mut(), origin, std::mem::take(&mut list.names), &list);
     add_patterns(&mut builder, origin, &list.patterns);
     if let Some(owner) = disabled_owner(origin) {
-        let lines = list.disabling.iter().take(MAX_SHARED);
-        for line in lines {
+        for line in list.disabling.iter().take(MAX_SHARED) {
             builder.add(owner.as_wire(), RecordType::TXT, POLICY_TTL, txt(&[line]).as_wire());
         }
     }
@@ -246,8 +245,7 @@ fn drop_outranked(rules: &mut Vec<NameRule>, text: &str) {
         return;
     }
     rules.retain(|rule| {
-        let above = std::iter::successors(rule.name(text).split_once('.'), |(_, domain)| domain.split_once('.'));
-        let mut above = above.filter_map(|(_, domain)| strong.get(domain));
+        let mut above = domains_of(rule.name(text)).skip(1).filter_map(|domain| strong.get(domain));
         !above.any(|first| *first < rule.action && !(first.is_answer() && rule.action.is_answer()))
     });
 }

@@ -13,7 +13,7 @@ use crate::blocking::NamedDevice;
 use crate::devices::ValidLease;
 use crate::net::HardwareAddress;
 use crate::tables::{Kind, RowChange};
-use crate::zone::{Name, Record, RecordKey, Zone, address_record};
+use crate::zone::{Name, Zone, address_record};
 
 /// Clients send their traffic to hosts with these names (CERT VU#598349).
 const RESERVED: [&str; 3] = ["wpad", "isatap", "localhost"];
@@ -175,8 +175,7 @@ pub fn device_records(domain: &Name, names: &[DeviceName]) -> DeviceRecords {
     // The strongest claim comes last, and so has the PTR record.
     for device in names.iter().rev().filter(|device| device.refusal.is_none()) {
         let Ok(name) = domain.child(device.host.as_bytes()) else { continue };
-        let keys = device.addresses.iter().map(|address| address_record(&name, *address));
-        let records = keys.map(|RecordKey { owner, rtype, rdata }| Record { owner, rtype, ttl: DEFAULT_TTL, rdata });
+        let records = device.addresses.iter().map(|address| address_record(&name, *address).with_ttl(DEFAULT_TTL));
         zone.set(&name, rrsets(&Vec::from_iter(records)));
         device.addresses.iter().for_each(|address| set_ptr(&mut zone, *address, Some(&name)));
         leased.extend((!device.is_given).then(|| name.as_wire().into()));

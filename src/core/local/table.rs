@@ -33,12 +33,8 @@ impl LocalRecord {
     pub fn record(&self) -> Option<Record> {
         let (rtype, data) = self.data.split_once(' ')?;
         let rtype: RecordType = rtype.parse().ok()?;
-        Some(Record {
-            owner: self.name.clone(),
-            rtype,
-            ttl: self.ttl,
-            rdata: parse_rdata(rtype, data, &Name::root()).ok()?,
-        })
+        let rdata = parse_rdata(rtype, data, &Name::root()).ok()?;
+        Some(Record { owner: self.name.clone(), rtype, ttl: self.ttl, rdata })
     }
 }
 

@@ -227,10 +227,6 @@ fn content(rrset: Rrset<'_>) -> Content {
 }
 
 fn records(owner: &Name, rrset: Rrset<'_>) -> impl Iterator<Item = Record> {
-    rrset.rdatas().map(move |it| Record {
-        owner: owner.clone(),
-        rtype: rrset.rtype,
-        ttl: rrset.ttl,
-        rdata: Rdata::new(it),
-    })
+    let Rrset { rtype, ttl, .. } = rrset;
+    rrset.rdatas().map(move |it| Record { owner: owner.clone(), rtype, ttl, rdata: Rdata::new(it) })
 }

@@ -42,6 +42,8 @@ pub(crate) fn reason(name: &Name, rule: &PolicyRule) -> String {
         (None, None) if zone.to_string() == POLICY_ZONE => String::new(),
         (None, None) => format!(" --zone {zone}"),
     };
+    let name = name.to_string();
+    let name = name.trim_end_matches('.');
     match effect {
         PolicyEffect::Allowed => format!("{who} allows it: {shown}"),
         PolicyEffect::Canary => {
@@ -54,15 +56,10 @@ pub(crate) fn reason(name: &Name, rule: &PolicyRule) -> String {
         PolicyEffect::Replaced => format!("{who} has another answer: {shown}"),
         PolicyEffect::Blocked if is_about_clients => format!("{who} blocks everything for this client: {rule}"),
         PolicyEffect::Blocked if rule == "*" && list.is_none() => {
-            let (when, name) = (&shown[1..], name.to_string());
-            format!(
-                "{who} blocks all names{when}; `grapevine allow {}{place}` excepts this one",
-                name.trim_end_matches('.')
-            )
+            format!("{who} blocks all names{}; `grapevine allow {name}{place}` excepts this one", &shown[1..])
         }
         PolicyEffect::Blocked if list.is_some() => {
-            let name = name.to_string();
-            format!("{who} blocks it: {shown}; `grapevine allow {}` overrides that", name.trim_end_matches('.'))
+            format!("{who} blocks it: {shown}; `grapevine allow {name}` overrides that")
         }
         PolicyEffect::Blocked => {
             let blocked = rule.trim_start_matches("*.");

@@ -322,16 +322,12 @@ impl KnownDevices {
 
     /// The leases and the clients of this node, and all released addresses, for a member that may have missed some.
     pub(super) fn own_news(&self) -> Vec<DeviceNews> {
-        let (leases, mut ends) = (self.leases.borrow().clone().unwrap_or_default(), self.ends());
-        ends.retain(|(_, end)| *end == AddressEnd::Released);
+        let leases = self.leases.borrow().clone().unwrap_or_default();
+        let released = self.ends().into_iter().filter(|(_, end)| *end == AddressEnd::Released);
         let is_own =
             |it: &Sighting| has_address(&leases, it.address) || it.hardware.is_some() && self.has_asked(it.address);
-        self.all()
-            .into_iter()
-            .filter(is_own)
-            .map(|seen| (seen, None))
-            .chain(ends.into_iter().map(|(seen, end)| (seen, Some(end))))
-            .collect()
+        let own = self.all().into_iter().filter(is_own).map(|seen| (seen, None));
+        own.chain(released.map(|(seen, end)| (seen, Some(end)))).collect()
     }
 
     /// Records another member's sightings.
@@ -376,8 +372,7 @@ impl KnownDevices {
 
     /// The problems that limit device discovery, each with its remedy.
     pub fn problems(&self) -> Vec<String> {
-        let problems = self.problems.lock();
-        let mut problems: Vec<String> = problems.values().cloned().collect();
+        let mut problems: Vec<String> = self.problems.lock().values().cloned().collect();
         problems.sort_unstable();
         problems
     }

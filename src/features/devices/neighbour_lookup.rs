@@ -19,7 +19,7 @@ const LINKS_AGE: Duration = Duration::from_secs(10);
 const MAX_LOOKUPS: u32 = 2000;
 
 /// The connection to the kernel, and the machine's interfaces.
-#[derive(Default)]
+#[derive(Debug, Default)]
 pub(super) struct NeighbourLookup {
     netlink: Option<Netlink>,
     links: Vec<Link>,
@@ -28,12 +28,6 @@ pub(super) struct NeighbourLookup {
     lookups: u32,
     /// The clients that were not found in this second.
     missing: HashSet<IpAddr>,
-}
-
-impl std::fmt::Debug for NeighbourLookup {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("NeighbourLookup").field("links", &self.links).finish_non_exhaustive()
-    }
 }
 
 impl NeighbourLookup {

@@ -1,5 +1,6 @@
 //! Watches the kernel's neighbour table.
 
+use std::convert::Infallible;
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,21 +21,16 @@ const PLACE: &str = "neighbours";
 pub(crate) async fn follow_neighbours(devices: Arc<KnownDevices>) {
     // A simulated machine has no neighbours.
     while simulation().is_none() {
-        let problem = match follow_until_error(&devices).await {
-            // Many devices have changed at once.
-            Err(error) if error.raw_os_error() == Some(libc::ENOBUFS) => None,
-            Err(error) => {
-                Some(format!("the neighbour table cannot be read, so devices are identified by address: {error}"))
-            }
-            Ok(()) => None,
-        };
-        devices.note_problem(PLACE, problem);
+        let Err(error) = follow_until_error(&devices).await;
+        let problem = format!("the neighbour table cannot be read, so devices are identified by address: {error}");
+        // ENOBUFS only means that many devices have changed at once.
+        devices.note_problem(PLACE, (error.raw_os_error() != Some(libc::ENOBUFS)).then_some(problem));
         sleep(AGAIN).await;
     }
     std::future::pending::<()>().await;
 }
 
-async fn follow_until_error(devices: &KnownDevices) -> io::Result<()> {
+async fn follow_until_error(devices: &KnownDevices) -> io::Result<Infallible> {
     let mut events = NeighbourEvents::listen()?;
     let mut all = neighbours()?;
     // The address that a device got last counts for it.

@@ -224,14 +224,8 @@ pub(crate) async fn queries(
     State(shared): Ctx,
     Query(query): Query<QueriesQuery>,
 ) -> Result<Json<QueriesReport>, ApiError> {
-    let wrong = |message: String| ApiError::new(StatusCode::BAD_REQUEST, message);
-    let after: Option<BTreeMap<String, u64>> = match &query.after {
-        Some(after) => {
-            let after = serde_json::from_str(after);
-            Some(after.map_err(|_| wrong("`after` is not the `newest` of an earlier answer".to_owned()))?)
-        }
-        None => None,
-    };
+    let wrong = |_| ApiError::new(StatusCode::BAD_REQUEST, "`after` is not the `newest` of an earlier answer");
+    let after = query.after.as_deref().map(serde_json::from_str::<BTreeMap<String, u64>>).transpose().map_err(wrong)?;
     let limit = query.limit.unwrap_or(USUAL_LIMIT).clamp(1, MAX_LIMIT);
     let QueriesQuery { name, client, answers, from, until, .. } = query;
     shared.devices.prepare_filter(client.as_deref()).await;

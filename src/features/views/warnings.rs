@@ -26,9 +26,6 @@ impl ViewsFeature {
         let zones = self.cluster.zones.load();
         let overlays = Vec::from_iter(zones.overlays().filter(|zone| zone.written_count() > 0));
         let orphans = names_without_view(&zones).take(MAX_WARNINGS);
-        if overlays.is_empty() && zones.views().names().is_empty() {
-            return Problem::Views.says_all(orphans).collect();
-        }
         let of_overlay = |overlay: &Name| Some(self.flaws(overlay, &*self.served_zone(overlay)?));
         let flaws = BTreeSet::from_iter(overlays.iter().filter_map(|overlay| of_overlay(overlay.origin())).flatten());
         let conflicts = zones.views().conflicts().take(MAX_WARNINGS).map(|(network, [first, other])| {
@@ -39,8 +36,7 @@ impl ViewsFeature {
             Problem::ViewOverlap { network: network.to_string(), view: first.to_string(), other: other.to_string() }
                 .says(text)
         });
-        let secondary = zones.state().secondaries().clone();
-        let obstacle = |overlay| overlay_obstacle(overlay, &zones, zones.views(), &secondary);
+        let obstacle = |overlay| overlay_obstacle(overlay, &zones, zones.views(), zones.state().secondaries());
         let unserved =
             BTreeMap::from_iter(overlays.into_iter().filter_map(|it| Some((it.origin(), obstacle(it)?.with_remedy()))));
         let unserved = unserved.into_iter().take(MAX_WARNINGS).map(|(origin, reason)| {
@@ -215,11 +211,7 @@ fn remaining_overlays(zones: &ClusterSnapshot, origin: &Name) -> Option<String> 
 
 fn name_server_warnings(zone: &Zone) -> Vec<String> {
     let rdatas = zone.apex().get(RecordType::NS).into_iter().flat_map(Rrset::rdatas);
-    let records = Vec::from_iter(rdatas.map(|it| Record {
-        owner: zone.origin().clone(),
-        rtype: RecordType::NS,
-        ttl: 0,
-        rdata: Rdata::new(it),
-    }));
+    let record = |it| Record { owner: zone.origin().clone(), rtype: RecordType::NS, ttl: 0, rdata: Rdata::new(it) };
+    let records = Vec::from_iter(rdatas.map(record));
     record_warnings(zone, &Vec::from_iter(&records))
 }

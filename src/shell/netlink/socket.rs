@@ -9,6 +9,7 @@ use netlink_packet_route::RouteNetlinkMessage;
 use netlink_sys::{Socket, SocketAddr};
 
 /// A connection to the kernel.
+#[derive(Debug)]
 pub struct Netlink {
     socket: Socket,
     sequence: u32,
