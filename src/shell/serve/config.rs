@@ -69,8 +69,6 @@ pub struct TcpLimits {
     pub idle_timeout: Duration,
     /// How long a client may take to read the data of one write, about 64 KiB.
     pub write_timeout: Duration,
-    /// The longest query in bytes. Ordinary queries are much shorter.
-    pub max_query_bytes: usize,
     /// The most zone transfers at once over all listeners.
     pub max_transfers: usize,
 }
@@ -121,7 +119,6 @@ impl Default for TcpLimits {
             max_connections_per_client: 256,
             idle_timeout: Duration::from_secs(10),
             write_timeout: Duration::from_secs(10),
-            max_query_bytes: u16::MAX.into(),
             max_transfers: 16,
         }
     }

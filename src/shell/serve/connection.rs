@@ -19,7 +19,7 @@ use tokio::time::{Instant, sleep_until};
 
 use super::TcpLimits;
 use super::clients::Clients;
-use super::frames::{self, Frames, HEADER, MessageTooLong};
+use super::frames::{self, Frames, HEADER};
 use super::origin::AnswerOrigin;
 use super::query_log::wire_question;
 use super::responder::{Client, ClientAccess, Responder};
@@ -98,14 +98,13 @@ impl<S: ClientStream> Connection<S> {
         responder: Arc<Responder>,
         clients: Arc<Clients>,
     ) -> Connection<S> {
-        let limits = clients.limits();
         Connection {
             stream,
             client,
             destination,
             responder,
-            input: Frames::new(limits.max_query_bytes),
-            limits,
+            input: Frames::new(),
+            limits: clients.limits(),
             clients,
             input_ended: false,
             output: Vec::new(),
@@ -230,7 +229,7 @@ impl<S: ClientStream> Connection<S> {
         let client = self.responder.stream_client(S::TRANSPORT, self.client.ip());
         let (mut queries, mut dropped, mut unanswered) = (0, 0, None);
         while self.output.len() < OUTPUT_BYTES
-            && let Some(query) = self.input.next().map_err(|MessageTooLong| End::NotDns)?
+            && let Some(query) = self.input.next()
         {
             if query.len() < HEADER {
                 return Err(End::NotDns);

@@ -12,35 +12,25 @@ const PREFIX: usize = 2;
 /// The bytes of a stream that have arrived and were not used yet.
 #[derive(Debug)]
 pub(super) struct Frames {
-    bytes: Box<[u8]>,
+    bytes: Vec<u8>,
     start: usize,
     end: usize,
-    max_message: usize,
 }
 
-/// A message is longer than allowed. The stream cannot be used any more.
-#[derive(Debug, PartialEq, Eq)]
-pub(super) struct MessageTooLong;
-
 impl Frames {
-    /// An empty stream for messages of up to `max_message` bytes.
-    pub(super) fn new(max_message: usize) -> Frames {
-        let max_message = max_message.min(usize::from(u16::MAX));
-        Frames { bytes: vec![0; INITIAL_BYTES].into(), start: 0, end: 0, max_message }
+    /// An empty stream.
+    pub(super) fn new() -> Frames {
+        Frames { bytes: vec![0; INITIAL_BYTES], start: 0, end: 0 }
     }
 
     /// The next message, if it has arrived completely.
-    pub(super) fn next(&mut self) -> Result<Option<&[u8]>, MessageTooLong> {
-        let Some(length) = self.next_len() else { return Ok(None) };
-        if length > self.max_message {
-            return Err(MessageTooLong);
-        }
-        let message = self.start + PREFIX..self.start + PREFIX + length;
+    pub(super) fn next(&mut self) -> Option<&[u8]> {
+        let message = self.start + PREFIX..self.start + PREFIX + self.next_len()?;
         if message.end > self.end {
-            return Ok(None);
+            return None;
         }
         self.start = message.end;
-        Ok(Some(&self.bytes[message]))
+        Some(&self.bytes[message])
     }
 
     /// The buffer for the next data. It is never empty after [`Frames::next`] found no message.
@@ -48,15 +38,14 @@ impl Frames {
         if self.start == self.end {
             (self.start, self.end) = (0, 0);
         }
-        let wanted = PREFIX + self.next_len().unwrap_or(0).min(self.max_message);
+        let wanted = PREFIX + self.next_len().unwrap_or(0);
         if self.start + wanted > self.bytes.len() || self.end == self.bytes.len() {
             self.bytes.copy_within(self.start..self.end, 0);
             (self.start, self.end) = (0, self.end - self.start);
         }
         if wanted > self.bytes.len() {
-            let mut larger = vec![0; wanted];
-            larger[..self.end].copy_from_slice(&self.bytes[..self.end]);
-            self.bytes = larger.into();
+            self.bytes.reserve_exact(wanted - self.bytes.len());
+            self.bytes.resize(wanted, 0);
         }
         &mut self.bytes[self.end..]
     }
@@ -93,7 +82,7 @@ mod tests {
         ) {
             let mut stream = Vec::new();
             messages.iter().for_each(|message| push(&mut stream, message));
-            let (mut frames, mut out, mut cuts) = (Frames::new(9000), Vec::new(), cuts.iter().cycle());
+            let (mut frames, mut out, mut cuts) = (Frames::new(), Vec::new(), cuts.iter().cycle());
             while !stream.is_empty() {
                 let room = frames.room();
                 prop_assert!(!room.is_empty());
@@ -101,19 +90,11 @@ mod tests {
                 room[..count].copy_from_slice(&stream[..count]);
                 stream.drain(..count);
                 frames.filled(count);
-                while let Some(message) = frames.next().unwrap() {
+                while let Some(message) = frames.next() {
                     out.push(message.to_vec());
                 }
             }
             prop_assert_eq!(out, messages);
         }
-    }
-
-    #[test]
-    fn a_length_beyond_the_limit_is_refused_before_the_message_arrives() {
-        let mut frames = Frames::new(100);
-        frames.room()[..2].copy_from_slice(&101u16.to_be_bytes());
-        frames.filled(2);
-        assert_eq!(frames.next(), Err(MessageTooLong));
     }
 }

@@ -147,8 +147,7 @@ impl HttpsClient {
             }
             Method::POST => {
                 let is_message = request.headers().get(CONTENT_TYPE).is_some_and(|kind| kind == MESSAGE);
-                let body = read_body(request.into_body(), self.limits.max_query_bytes);
-                let body = timeout(self.limits.idle_timeout, body).await;
+                let body = timeout(self.limits.idle_timeout, read_body(request.into_body())).await;
                 let body = body.map_err(|_| StatusCode::REQUEST_TIMEOUT)??;
                 if is_message { Ok(body) } else { Err(StatusCode::UNSUPPORTED_MEDIA_TYPE) }
             }
@@ -170,13 +169,13 @@ impl HttpsClient {
     }
 }
 
-/// Reads a body to its end, because clients may not see a response that comes before. Keeps at most `most` bytes.
-async fn read_body(mut body: Incoming, most: usize) -> Result<Bytes, StatusCode> {
+/// Reads a body to its end, because clients may not see a response that comes before. It must fit a DNS message.
+async fn read_body(mut body: Incoming) -> Result<Bytes, StatusCode> {
     let (mut read, mut is_too_long) = (Vec::new(), false);
     while let Some(frame) = body.frame().await {
         let frame = frame.map_err(|_| StatusCode::BAD_REQUEST)?;
         let data = frame.data_ref().map_or(&[][..], |data| data);
-        is_too_long |= read.len() + data.len() > most;
+        is_too_long |= read.len() + data.len() > usize::from(u16::MAX);
         read.extend_from_slice(if is_too_long { &[] } else { data });
     }
     if is_too_long { Err(StatusCode::PAYLOAD_TOO_LARGE) } else { Ok(read.into()) }

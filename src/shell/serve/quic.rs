@@ -15,6 +15,7 @@ use quinn::{
     AsyncTimer, AsyncUdpSocket, Connection, Endpoint, EndpointConfig, Incoming, RecvStream, SendStream, TokioRuntime,
     TransportConfig, VarInt,
 };
+use tokio::io::AsyncReadExt;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until, timeout};
@@ -26,7 +27,7 @@ use super::clients::Clients;
 use super::responder::Responder;
 use super::tickets::SharedTickets;
 use super::tls::Certificate;
-use super::{ListenError, ServeError, TcpLimits, frames};
+use super::{ListenError, ServeError, frames};
 use crate::admission::{Admitted, ClientTask, charge};
 use crate::answer::Transport;
 
@@ -223,13 +224,13 @@ async fn serve(
         responder.metrics.tcp_limited.inc();
     }
     let Some(admitted) = admitted else { return connection.close(EXCESSIVE_LOAD, b"too many connections") };
-    let client = QuicClient { responder, admitted: admitted.into(), source: connection.remote_address() };
-    converse(&connection, &client, &clients.limits()).await;
+    let client = QuicClient { responder, admitted, source: connection.remote_address() };
+    converse(&connection, &client, clients.limits().idle_timeout).await;
     connection.close(NO_ERROR, b"");
 }
 
 /// Answers the queries of a connection, each on its own stream, until there is none for too long.
-async fn converse(connection: &Connection, client: &QuicClient, limits: &TcpLimits) {
+async fn converse(connection: &Connection, client: &QuicClient, idle_timeout: Duration) {
     let mut queries = FuturesUnordered::new();
     let mut waiting_since = Instant::now();
     loop {
@@ -238,24 +239,22 @@ async fn converse(connection: &Connection, client: &QuicClient, limits: &TcpLimi
             Some(_) = queries.next() => waiting_since = Instant::now(),
             stream = connection.accept_bi() => match stream {
                 Ok((send, receive)) => {
-                    let answer = QuicStream { send, receive }.answer(client.clone(), limits.max_query_bytes);
                     // The limit is for a whole query, so a client cannot stay by sending single bytes.
-                    queries.push(timeout(limits.idle_timeout, answer));
+                    queries.push(timeout(idle_timeout, client.serve_stream(send, receive)));
                 }
                 Err(_) => return,
             },
             () = client.admitted.replaced() => return,
             () = client.admitted.stop().cancelled(), if queries.is_empty() => return,
-            () = sleep_until(waiting_since + limits.idle_timeout), if queries.is_empty() => return,
+            () = sleep_until(waiting_since + idle_timeout), if queries.is_empty() => return,
         }
     }
 }
 
 /// The other end of a connection.
-#[derive(Clone)]
 struct QuicClient {
     responder: Arc<Responder>,
-    admitted: Arc<Admitted>,
+    admitted: Admitted,
     source: SocketAddr,
 }
 
@@ -267,37 +266,27 @@ impl QuicClient {
         charge(QUERY_COST).await;
         self.responder.answer_alone(Transport::Quic, query, self.source).await
     }
-}
 
-/// A query and its response (RFC 9250 §4.2).
-struct QuicStream {
-    send: SendStream,
-    receive: RecvStream,
-}
-
-impl QuicStream {
-    async fn answer(mut self, client: QuicClient, max_query_bytes: usize) {
-        let Some(query) = self.read_query(max_query_bytes).await else {
+    /// Reads the query of a stream, and writes its response (RFC 9250 §4.2).
+    async fn serve_stream(&self, mut send: SendStream, mut receive: RecvStream) {
+        let Some(query) = read_query(&mut receive).await else {
             // The client may be gone.
-            let _ = (self.receive.stop(PROTOCOL_ERROR), self.send.reset(PROTOCOL_ERROR));
+            let _ = (receive.stop(PROTOCOL_ERROR), send.reset(PROTOCOL_ERROR));
             return;
         };
-        let Some(response) = client.answer(&query).await else { return drop(self.send.reset(PROTOCOL_ERROR)) };
+        let Some(response) = self.answer(&query).await else { return drop(send.reset(PROTOCOL_ERROR)) };
         let mut framed = Vec::with_capacity(2 + response.len());
         frames::push(&mut framed, &response);
-        if self.send.write_all(&framed).await.is_ok() {
+        if send.write_all(&framed).await.is_ok() {
             // The client may be gone.
-            let _ = self.send.finish();
+            let _ = send.finish();
         }
     }
+}
 
-    /// Reads the query, which follows its length.
-    async fn read_query(&mut self, max_query_bytes: usize) -> Option<Vec<u8>> {
-        let mut length = [0; 2];
-        self.receive.read_exact(&mut length).await.ok()?;
-        let length = usize::from(u16::from_be_bytes(length));
-        let mut query = vec![0; Some(length).filter(|length| *length <= max_query_bytes)?];
-        self.receive.read_exact(&mut query).await.ok()?;
-        Some(query)
-    }
+/// Reads the query, which follows its length.
+async fn read_query(receive: &mut RecvStream) -> Option<Vec<u8>> {
+    let mut query = vec![0; receive.read_u16().await.ok()?.into()];
+    receive.read_exact(&mut query).await.ok()?;
+    Some(query)
 }
