@@ -8,10 +8,11 @@ use domain::rdata::Ptr;
 use tokio::time::Instant;
 
 use super::outside::OwnSources;
-use super::responder::{Client, Responder};
-use crate::answer::{Outcome, PolicyRule, Server, Trace, TraceStep, Transport};
+use super::responder::Responder;
+use crate::answer::{Context, FindsDevices, Outcome, PolicyRule, Server, Trace, TraceStep, Transport};
 use crate::local::DeviceRecords;
 use crate::net::reverse_zones;
+use crate::ports::DevicesAtRest;
 use crate::querylog::Modification;
 use crate::resolver::is_special_use;
 use crate::zone::{Name, RecordType, ViewName};
@@ -79,10 +80,17 @@ impl ClientAnswers {
     }
 
     fn look_up(&self, query: &[u8], client: Option<IpAddr>, trace: &Trace, response: &mut Vec<u8>) -> Outcome {
-        let may_resolve = client.is_none() && self.0.policy.load().resolver.is_some();
-        let mut client = self.0.stream_client(Transport::Tcp, client.unwrap_or(Ipv4Addr::LOCALHOST.into()));
-        client.rights.may_resolve |= may_resolve;
-        self.0.look_up(&self.0.now(), query, Client { is_trial: true, trace: Some(trace), ..client }, response)
+        let now = self.0.now();
+        let usual = now.context(Transport::Tcp, client.unwrap_or(Ipv4Addr::LOCALHOST.into()));
+        // The query is simulated, so it must not count as a use of the client's device.
+        let devices = now.policy.devices.as_deref().map(DevicesAtRest);
+        let context = Context {
+            may_resolve: usual.may_resolve || client.is_none() && now.policy.resolver.is_some(),
+            devices: devices.as_ref().map(|devices| devices as &dyn FindsDevices),
+            trace: Some(trace),
+            ..usual
+        };
+        self.0.look_up(&now, query, &context, response)
     }
 
     /// Uses these records of devices in all answers.

@@ -22,10 +22,10 @@ use super::clients::Clients;
 use super::frames::{self, Frames, HEADER};
 use super::origin::AnswerOrigin;
 use super::query_log::wire_question;
-use super::responder::{Client, ClientAccess, Responder};
+use super::responder::Responder;
 use super::stream::ClientStream;
 use crate::admission::{Admitted, Answering, charge};
-use crate::answer::{Deferred, Outcome, Transfer, Transport};
+use crate::answer::{Context, Deferred, Outcome, Transfer, Transport};
 use crate::host::spawn_blocking;
 use crate::update::ResponseSigner;
 use crate::zone::RecordType;
@@ -226,7 +226,7 @@ impl<S: ClientStream> Connection<S> {
     /// response from the node's zones is in `self.response`.
     fn answer_received(&mut self) -> Result<Option<Unanswered>, End> {
         let (now, began) = (self.responder.now(), Instant::now());
-        let client = self.responder.stream_client(S::TRANSPORT, self.client.ip());
+        let context = now.context(S::TRANSPORT, self.client.ip());
         let (mut queries, mut dropped, mut unanswered) = (0, 0, None);
         while self.output.len() < OUTPUT_BYTES
             && let Some(query) = self.input.next()
@@ -239,10 +239,10 @@ impl<S: ClientStream> Connection<S> {
                 unanswered = Some(Unanswered::Transfer(query.to_vec()));
                 break;
             }
-            match self.responder.respond(&now, query, client, &mut self.response) {
+            match self.responder.respond(&now, query, &context, &mut self.response) {
                 outcome @ (Outcome::Respond | Outcome::Blocked(_) | Outcome::Modified(_)) => {
-                    let source = now.source_of(&outcome, query, client.address);
-                    let origin = AnswerOrigin::new(&now, query, client.address, source, Some(began));
+                    let source = now.source_of(&outcome, query, context.client);
+                    let origin = AnswerOrigin::new(&now, query, context.client, source, Some(began));
                     self.responder.note_answer(S::TRANSPORT, self.client, &self.response, origin);
                     frames::push(&mut self.output, &self.response);
                 }
@@ -284,14 +284,15 @@ impl<S: ClientStream> Connection<S> {
         let (query, mut signer, key) = (checked.message.into_owned(), checked.signer, checked.requester.key);
         let responder = Arc::clone(&self.responder);
         let mut response = std::mem::take(&mut self.response);
-        let may_transfer = permit.is_some();
-        let rights = ClientAccess { may_transfer, may_resolve: false };
-        let client = Client { rights, ..Client::new(S::TRANSPORT, self.client.ip()) };
+        let (may_transfer, client) = (permit.is_some(), self.client.ip());
         // Preparing a transfer takes time in proportion to the zone, and other connections must not wait for it. The
         // permits also limit the threads that do it.
         let prepare = move || {
-            let client = Client { key: key.as_ref(), ..client };
-            let mut outcome = responder.respond(&responder.now(), &query, client, &mut response);
+            let now = responder.now();
+            let context =
+                Context { key: key.as_ref(), may_transfer, may_resolve: false, ..now.context(S::TRANSPORT, client) };
+            let mut outcome = responder.respond(&now, &query, &context, &mut response);
+            drop(now);
             if let Outcome::Transfer(transfer) = &mut outcome {
                 responder.prepare(transfer);
             }

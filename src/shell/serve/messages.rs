@@ -10,10 +10,10 @@ use tokio::time::Instant;
 
 use super::connection::asks_for_transfer;
 use super::hickory::answer_notify;
-use super::responder::{Client, ClientAccess, Responder};
+use super::responder::Responder;
 use super::updates::Updates;
 use crate::access::{ClientAction, Requester};
-use crate::answer::{Outcome, Transport};
+use crate::answer::{Context, Outcome, Transport};
 use crate::update::{self, ResponseSigner, SignatureCheck, message_id};
 use crate::zone::Name;
 
@@ -70,7 +70,7 @@ impl Responder {
         let zone = name.map(|name| {
             zones.find(name.as_wire()).filter(|_| !is_origin(&name)).map_or(name, |zone| zone.origin().clone())
         });
-        self.rights(checked.requester.address).may_transfer
+        self.policy.load().allow_transfer.contains(checked.requester.address)
             || self.updates().zip(zone).is_some_and(|(updates, zone)| has_rule(&updates, &zone))
     }
 
@@ -129,10 +129,13 @@ impl Responder {
             let requester = &checked.requester;
             self.may_transfer(checked, |updates, zone| updates.access().allows(requester, ClientAction::Transfer, zone))
         };
-        let rights = ClientAccess { may_transfer, ..self.rights(client.ip()) };
-        let client = Client { rights, key: checked.requester.key.as_ref(), ..Client::new(transport, client.ip()) };
         let mut response = Vec::new();
-        match self.respond(&self.now(), &checked.message, client, &mut response) {
+        let outcome = {
+            let (now, key) = (self.now(), checked.requester.key.as_ref());
+            let context = Context { key, may_transfer, ..now.context(transport, client.ip()) };
+            self.respond(&now, &checked.message, &context, &mut response)
+        };
+        match outcome {
             // Over UDP a transfer begins with the SOA, which is in the response already.
             Outcome::Respond | Outcome::Blocked(_) | Outcome::Modified(_) | Outcome::Transfer(_) => {}
             Outcome::Deferred(question) => drop(self.complete(&mut response, &question, Instant::now()).await),

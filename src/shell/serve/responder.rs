@@ -24,13 +24,13 @@ use super::served_versions::ServedVersions;
 use super::updates::Updates;
 use crate::access::{ClientAction, Requester};
 use crate::answer::{
-    Context, Cookies, Deferred, FindsDevices, Limited, Outcome, PolicyRule, Server, Trace, Transfer, TransferAcl,
-    Transport, answer, client_behind, client_view,
+    Context, Cookies, Deferred, FindsDevices, Outcome, PolicyRule, Server, Trace, Transfer, TransferAcl, Transport,
+    answer, client_behind, client_view,
 };
 use crate::host::{random, spawn_blocking, unix_time};
 use crate::metrics::{AnswerTable, Metrics};
 use crate::net::HardwareAddress;
-use crate::ports::{DeviceLookup, DevicesAtRest, Published, PublishedZones};
+use crate::ports::{DeviceLookup, Published, PublishedZones};
 use crate::query_store::{QueryStore, QueryTap};
 use crate::querylog::{AnswerSource, Modification};
 use crate::replica::last_restore_ms;
@@ -44,7 +44,7 @@ const OUTSIDE_TIME: Duration = Duration::from_secs(10);
 #[derive(Debug)]
 pub(super) struct Responder {
     pub(super) zones: Arc<Published>,
-    pub(super) policy: Arc<ArcSwap<AnswerPolicy>>,
+    pub(super) policy: ArcSwap<AnswerPolicy>,
     pub(super) metrics: Arc<Metrics>,
     /// The counts of answers that the UDP threads do not give.
     other_answers: Arc<AnswerTable>,
@@ -61,7 +61,7 @@ pub(super) struct Responder {
 #[derive(Clone, Debug)]
 pub(super) struct AnswerPolicy {
     pub(super) server: Arc<Server>,
-    allow_transfer: Networks,
+    pub(super) allow_transfer: Networks,
     versions: Option<ServedVersions>,
     /// Executes updates, and knows the keys and rules.
     updates: Option<Arc<Updates>>,
@@ -105,14 +105,6 @@ impl AnswerPolicy {
             query_log,
         }
     }
-
-    /// The permissions of a client.
-    pub(super) fn rights(&self, client: IpAddr) -> ClientAccess {
-        ClientAccess {
-            may_transfer: self.allow_transfer.contains(client),
-            may_resolve: self.resolver.is_some() && self.allow_resolve.contains(client),
-        }
-    }
 }
 
 impl TransferAcl for AnswerPolicy {
@@ -123,26 +115,34 @@ impl TransferAcl for AnswerPolicy {
     }
 }
 
-/// The permissions of a client. Clients with different permissions can get different responses.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub(super) struct ClientAccess {
-    /// Whether the client may transfer zones, and see those that are only visible in transfers.
-    pub(super) may_transfer: bool,
-    /// Whether names outside the node's zones are resolved for it.
-    pub(super) may_resolve: bool,
-}
-
 /// The data for answers at one moment. It must only be held for a batch and not while waiting, so that old snapshots
 /// can be freed.
 pub(super) struct AnswerData {
     zones: Guard<Arc<PublishedZones>>,
-    policy: Guard<Arc<AnswerPolicy>>,
+    pub(super) policy: Guard<Arc<AnswerPolicy>>,
     cookies: Option<Guard<Arc<Current>>>,
     pub(super) unix_s: u64,
     pub(super) unix_ms: u64,
 }
 
 impl AnswerData {
+    /// The context of a client's query. The client may resolve other names if its address allows that. Transfers are
+    /// admitted separately.
+    #[inline]
+    pub(super) fn context(&self, transport: Transport, client: IpAddr) -> Context<'_> {
+        let policy = &**self.policy;
+        let now_s = self.unix_s;
+        Context {
+            transfer_acl: Some(policy),
+            devices: policy.devices.as_deref().map(|devices| devices as &dyn FindsDevices),
+            may_resolve: policy.resolver.is_some() && policy.allow_resolve.contains(client),
+            takes_messages: policy.updates.is_some(),
+            now_s,
+            cookies: self.cookies.as_ref().map(|current| Cookies { now_s: now_s as u32, secrets: &current.secrets }),
+            ..Context::new(&policy.server, transport, client)
+        }
+    }
+
     /// The client of a query, with the MAC address of its device if a forwarder tells it.
     pub(super) fn asking_client(&self, query: &[u8], sender: IpAddr) -> (IpAddr, Option<HardwareAddress>) {
         let server = &self.policy.server;
@@ -192,39 +192,6 @@ impl AnswerData {
     }
 }
 
-/// The source of a query, and the permissions of its sender.
-#[derive(Clone, Copy)]
-pub(super) struct Client<'k> {
-    pub(super) transport: Transport,
-    pub(super) address: IpAddr,
-    /// The TSIG key that has signed its query.
-    pub(super) key: Option<&'k Name>,
-    pub(super) rights: ClientAccess,
-    pub(super) limited: Option<Limited>,
-    /// Whether the query is simulated, to show a user what this client would get.
-    pub(super) is_trial: bool,
-    /// Records the lookup for that user.
-    pub(super) trace: Option<&'k Trace>,
-    /// Whether the client's query can wait until its device is known.
-    pub(super) may_wait: bool,
-}
-
-impl Client<'_> {
-    /// A client that is not limited and has no special permissions.
-    pub(super) fn new(transport: Transport, address: IpAddr) -> Client<'static> {
-        Client {
-            transport,
-            address,
-            key: None,
-            rights: ClientAccess::default(),
-            limited: None,
-            is_trial: false,
-            trace: None,
-            may_wait: false,
-        }
-    }
-}
-
 impl Responder {
     pub(super) fn new(
         zones: Arc<Published>,
@@ -233,7 +200,7 @@ impl Responder {
         metrics: Arc<Metrics>,
     ) -> Responder {
         let (wants_reverse_names, _) = watch::channel(config.reverse_names);
-        let policy = Arc::new(ArcSwap::from_pointee(AnswerPolicy::new(config, server, None)));
+        let policy = ArcSwap::from_pointee(AnswerPolicy::new(config, server, None));
         let other_answers = metrics.answers.new_table();
         let refused_networks = RefusedNetworks::default();
         let queries = config.queries.clone();
@@ -318,24 +285,13 @@ impl Responder {
         }
     }
 
-    /// The permissions of a client.
-    pub(super) fn rights(&self, client: IpAddr) -> ClientAccess {
-        self.policy.load().rights(client)
-    }
-
-    /// A client on a stream. It may resolve other names if its address allows that. Transfers are admitted separately.
-    pub(super) fn stream_client(&self, transport: Transport, address: IpAddr) -> Client<'static> {
-        let rights = ClientAccess { may_transfer: false, may_resolve: self.rights(address).may_resolve };
-        Client { rights, ..Client::new(transport, address) }
-    }
-
     /// The response to a query that nothing else waits for, such as the only one of an encrypted stream. `None` if there is none, which is counted.
     pub(super) async fn answer_alone(&self, transport: Transport, query: &[u8], source: SocketAddr) -> Option<Vec<u8>> {
-        let client = self.stream_client(transport, source.ip());
+        let client = source.ip();
         let (mut response, now, asked) = (Vec::new(), self.now(), Instant::now());
-        let outcome = self.respond(&now, query, client, &mut response);
-        let own_source = now.source_of(&outcome, query, client.address);
-        let mut origin = AnswerOrigin::new(&now, query, client.address, own_source, Some(asked));
+        let outcome = self.respond(&now, query, &now.context(transport, client), &mut response);
+        let own_source = now.source_of(&outcome, query, client);
+        let mut origin = AnswerOrigin::new(&now, query, client, own_source, Some(asked));
         drop(now);
         match outcome {
             Outcome::Respond | Outcome::Blocked(_) | Outcome::Modified(_) => {}
@@ -417,15 +373,15 @@ impl Responder {
         &self,
         now: &AnswerData,
         query: &[u8],
-        client: Client<'_>,
+        context: &Context<'_>,
         response: &mut Vec<u8>,
     ) -> Outcome {
-        let outcome = self.look_up(now, query, client, response);
+        let outcome = self.look_up(now, query, context, response);
         if let Outcome::Blocked(zone) = &outcome {
             self.metrics.blocked.count(&zone.to_string());
         }
-        if now.policy.resolver.is_some() && !client.rights.may_resolve && is_refusal(response) {
-            self.refused_networks.log(client.address, response, &now.zones, now.unix_s);
+        if now.policy.resolver.is_some() && !context.may_resolve && is_refusal(response) {
+            self.refused_networks.log(context.client, response, &now.zones, now.unix_s);
         }
         outcome
     }
@@ -436,34 +392,11 @@ impl Responder {
         &self,
         now: &AnswerData,
         query: &[u8],
-        client: Client<'_>,
+        context: &Context<'_>,
         response: &mut Vec<u8>,
     ) -> Outcome {
-        let Client { transport, address, key, rights, limited, is_trial, trace, may_wait } = client;
-        let devices = now.policy.devices.as_deref();
-        let at_rest = devices.map(DevicesAtRest);
-        let devices = devices.map(|devices| devices as &dyn FindsDevices).filter(|_| !is_trial);
-        let cookies =
-            now.cookies.as_ref().map(|current| Cookies { now_s: now.unix_s as u32, secrets: &current.secrets });
-        let (server, now_s) = (&*now.policy.server, now.unix_s);
-        let context = Context {
-            server,
-            transport,
-            client: address,
-            key,
-            may_transfer: rights.may_transfer,
-            transfer_acl: Some(&**now.policy),
-            devices: devices.or(at_rest.as_ref().map(|devices| devices as &dyn FindsDevices)),
-            may_wait,
-            may_resolve: rights.may_resolve,
-            takes_messages: now.policy.updates.is_some(),
-            now_s,
-            cookies,
-            limited,
-            trace,
-        };
         // Unwind safety: the snapshot is immutable and `answer` clears the buffer before it writes to it.
-        let outcome = catch_unwind(AssertUnwindSafe(|| answer(&now.zones, query, &context, response)));
+        let outcome = catch_unwind(AssertUnwindSafe(|| answer(&now.zones, query, context, response)));
         outcome.unwrap_or_else(|_| {
             self.count_panic(query);
             Outcome::Drop

@@ -17,7 +17,6 @@ use std::sync::{Arc, Weak};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-use arc_swap::{ArcSwap, Cache};
 use socket2::Socket;
 use tokio::sync::mpsc;
 use tokio::task::yield_now;
@@ -29,9 +28,9 @@ use super::frames::HEADER;
 use super::origin::AnswerOrigin;
 use super::query_log::wire_question;
 use super::resolving::{OutsideQuery, ResolvingHere};
-use super::responder::{AnswerPolicy, Client, Responder};
+use super::responder::Responder;
 use super::sys::{BATCH, PacketBatch, ReceiveMode, ReceivedPacket};
-use crate::answer::{Deferred, Limited, Outcome, Transport};
+use crate::answer::{Context, Deferred, Limited, Outcome, Transport};
 use crate::metrics::AnswerTable;
 use crate::query_store::QueryTap;
 use crate::querylog::AnswerSource;
@@ -158,19 +157,18 @@ struct UdpTally {
 impl Worker {
     fn run(self) -> io::Result<()> {
         let mut batch = PacketBatch::new(self.address.ip().is_unspecified());
-        let mut policy = Cache::new(Arc::clone(&self.responder.policy));
         while !self.is_stopped() {
             if let Some(runtime) = self.resolving.runtime() {
-                runtime.block_on(self.reply_meanwhile(&mut batch, &mut policy))?;
+                runtime.block_on(self.reply_meanwhile(&mut batch))?;
             } else if batch.receive(&*self.socket, ReceiveMode::ForOne)? > 0 {
-                self.reply(policy.load(), &mut batch);
+                self.reply(&mut batch);
             }
         }
         for _ in 0..MAX_DRAIN_BATCHES {
             if batch.receive(&*self.socket, ReceiveMode::No)? == 0 {
                 break;
             }
-            self.reply(policy.load(), &mut batch);
+            self.reply(&mut batch);
         }
         Ok(())
     }
@@ -180,11 +178,7 @@ impl Worker {
     }
 
     /// Answers queries while names are being resolved, and for a moment after that, as more of them may come.
-    async fn reply_meanwhile(
-        &self,
-        batch: &mut PacketBatch,
-        policy: &mut Cache<Arc<ArcSwap<AnswerPolicy>>, Arc<AnswerPolicy>>,
-    ) -> io::Result<()> {
+    async fn reply_meanwhile(&self, batch: &mut PacketBatch) -> io::Result<()> {
         let socket = watch_to_read(self.socket.as_fd())?;
         // As it is due before all other times, the runtime need not wake itself for them.
         let mut look = interval_at(Instant::now() + LOOK_EVERY, LOOK_EVERY);
@@ -195,7 +189,7 @@ impl Worker {
                 ready = socket.readable() => {
                     let received = batch.receive(&*self.socket, ReceiveMode::No)?;
                     if received > 0 {
-                        self.reply(policy.load(), batch);
+                        self.reply(batch);
                     }
                     if received < BATCH {
                         // If another one has come since, this does nothing.
@@ -216,8 +210,9 @@ impl Worker {
         Ok(())
     }
 
-    fn reply(&self, policy: &AnswerPolicy, batch: &mut PacketBatch) {
+    fn reply(&self, batch: &mut PacketBatch) {
         let now = self.responder.now();
+        let policy = &**now.policy;
         let limiter = policy.rate_limiter.as_ref().map(|limiter| (limiter, limiter.now_us()));
         let mut tally = UdpTally::default();
         let received = batch.len() as u64;
@@ -230,10 +225,10 @@ impl Worker {
             let address = datagram.source.ip();
             let is_own = self.responder.metrics.own_queries.have(datagram.source);
             tally.own += u64::from(is_own);
-            let rights = policy.rights(address);
+            let may_transfer = policy.allow_transfer.contains(address);
             let mut limited = limiter.and_then(|(limiter, now_us)| limiter.charge(address, now_us));
-            let client = Client { rights, limited, may_wait: true, ..Client::new(Transport::Udp, address) };
-            let mut outcome = self.responder.respond(&now, datagram.bytes, client, response);
+            let context = Context { may_transfer, limited, may_wait: true, ..now.context(Transport::Udp, address) };
+            let mut outcome = self.responder.respond(&now, datagram.bytes, &context, response);
             let mut source = AnswerSource::Own;
             if let Outcome::Deferred(question) = &mut outcome {
                 question.destination = Some(datagram.destination.unwrap_or(self.address.ip()).to_canonical());
@@ -247,7 +242,7 @@ impl Worker {
                 && limiter.charge_large(address, question(datagram.bytes), now_us)
             {
                 limited = Some(Limited::Slip);
-                outcome = self.responder.respond(&now, datagram.bytes, Client { limited, ..client }, response);
+                outcome = self.responder.respond(&now, datagram.bytes, &Context { limited, ..context }, response);
             }
             match outcome {
                 Outcome::Respond | Outcome::Blocked(_) | Outcome::Modified(_) if is_own => true,
