@@ -8,7 +8,7 @@ use std::net::{SocketAddr, TcpListener, UdpSocket};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use socket2::{Domain, Protocol, SockRef, Socket, Type};
+use socket2::{Domain, Protocol, Socket, Type};
 
 use super::{Listener, sys};
 use crate::late_address;
@@ -105,8 +105,7 @@ pub(super) struct Bound {
 pub(super) fn bind(listener: Listener, udp_workers: usize) -> Result<Bound, ListenError> {
     let mut attempts = 1;
     loop {
-        let tcp = bind_tcp(listener, "tcp")?;
-        let address = local_address(&SockRef::from(&tcp), listener.address, "tcp")?;
+        let (address, tcp) = bind_tcp(listener, "tcp")?;
         let exclusive = !listener.shared || listener.address.port() == 0;
         match bind_udp(address, exclusive, udp_workers) {
             Ok(udp) => return Ok(Bound { address, udp, tcp }),
@@ -118,8 +117,8 @@ pub(super) fn bind(listener: Listener, udp_workers: usize) -> Result<Bound, List
     }
 }
 
-/// Opens a listening TCP socket. Its connections inherit its options.
-pub(super) fn bind_tcp(listener: Listener, protocol: &'static str) -> Result<TcpListener, ListenError> {
+/// Opens a listening TCP socket. Its connections inherit its options. Returns its address with the real port too.
+pub(super) fn bind_tcp(listener: Listener, protocol: &'static str) -> Result<(SocketAddr, TcpListener), ListenError> {
     let open = || {
         let socket = open(listener.address, Type::STREAM, Protocol::TCP)?;
         // Connections in TIME_WAIT must not prevent a restart. On Linux, another listening socket still does.
@@ -132,7 +131,7 @@ pub(super) fn bind_tcp(listener: Listener, protocol: &'static str) -> Result<Tcp
         socket.set_tcp_user_timeout(Some(UNREAD_TIME))?;
         socket.set_tcp_notsent_lowat(UNSENT_BYTES)?;
         socket.listen(TCP_BACKLOG)?;
-        Ok(socket.into())
+        with_address(socket)
     };
     open().map_err(|error| ListenError::new(listener.address, protocol, error))
 }
@@ -143,10 +142,9 @@ pub(super) fn bind_quic(address: SocketAddr) -> Result<(SocketAddr, UdpSocket), 
         let socket = open(address, Type::DGRAM, Protocol::UDP)?;
         late_address::bind(&socket, address)?;
         socket.set_nonblocking(true)?;
-        Ok(UdpSocket::from(socket))
+        with_address(socket)
     };
-    let socket = open().map_err(|error| ListenError::new(address, "quic", error))?;
-    Ok((local_address(&SockRef::from(&socket), address, "quic")?, socket))
+    open().map_err(|error| ListenError::new(address, "quic", error))
 }
 
 /// Opens a group of UDP sockets. The kernel distributes clients among them.
@@ -191,7 +189,7 @@ fn set_udp_options(socket: &Socket, address: SocketAddr) -> io::Result<()> {
     socket.set_write_timeout(Some(SEND_TIMEOUT))
 }
 
-fn local_address(socket: &Socket, wanted: SocketAddr, protocol: &'static str) -> Result<SocketAddr, ListenError> {
-    let address = socket.local_addr().map_err(|error| ListenError::new(wanted, protocol, error))?;
-    Ok(address.as_socket().expect("the socket was opened for an internet address"))
+fn with_address<S: From<Socket>>(socket: Socket) -> io::Result<(SocketAddr, S)> {
+    let address = socket.local_addr()?.as_socket().expect("the socket was opened for an internet address");
+    Ok((address, socket.into()))
 }

@@ -19,9 +19,9 @@ pub(super) struct Clients {
 }
 
 impl Clients {
-    pub(super) fn new(limits: TcpLimits) -> Arc<Clients> {
+    pub(super) fn new(limits: TcpLimits) -> Clients {
         let transfers = Arc::new(Semaphore::new(limits.max_transfers.min(Semaphore::MAX_PERMITS)));
-        Arc::new(Clients { limits: ArcSwap::from_pointee(limits), connections: Admission::new(), transfers })
+        Clients { limits: ArcSwap::from_pointee(limits), connections: Admission::new(), transfers }
     }
 
     /// The present limits.

@@ -18,7 +18,6 @@ use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::{Instant, sleep_until};
 
 use super::TcpLimits;
-use super::clients::Clients;
 use super::frames::{self, Frames, HEADER};
 use super::origin::AnswerOrigin;
 use super::query_log::wire_question;
@@ -45,7 +44,6 @@ pub(super) struct Connection<S> {
     /// The address that the client has connected to.
     destination: Option<IpAddr>,
     responder: Arc<Responder>,
-    clients: Arc<Clients>,
     limits: Arc<TcpLimits>,
     input: Frames,
     /// Whether the client has closed its side. It may still read.
@@ -96,16 +94,14 @@ impl<S: ClientStream> Connection<S> {
         stream: S,
         (client, destination): (SocketAddr, Option<IpAddr>),
         responder: Arc<Responder>,
-        clients: Arc<Clients>,
     ) -> Connection<S> {
         Connection {
             stream,
             client,
             destination,
+            limits: responder.clients.limits(),
             responder,
             input: Frames::new(),
-            limits: clients.limits(),
-            clients,
             input_ended: false,
             output: Vec::new(),
             response: Vec::new(),
@@ -280,7 +276,7 @@ impl<S: ClientStream> Connection<S> {
                 return Ok(());
             }
         };
-        let permit = self.clients.admit_transfer().filter(|_| self.responder.admits_transfer(&checked));
+        let permit = self.responder.clients.admit_transfer().filter(|_| self.responder.admits_transfer(&checked));
         let (query, mut signer, key) = (checked.message.into_owned(), checked.signer, checked.requester.key);
         let responder = Arc::clone(&self.responder);
         let mut response = std::mem::take(&mut self.response);

@@ -11,7 +11,6 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use super::ServeError;
-use super::clients::Clients;
 use super::responder::Responder;
 use crate::admission::charge;
 use crate::answer::{Transfer, Transport};
@@ -57,7 +56,6 @@ pub(super) struct ReplyPath {
 pub(super) async fn run(
     mut queue: mpsc::Receiver<DeferredQuery>,
     responder: Arc<Responder>,
-    clients: Arc<Clients>,
     stop: CancellationToken,
 ) -> Result<(), ServeError> {
     let (places, differences) = (Arc::new(Semaphore::new(MAX_RUNNING)), Arc::new(Semaphore::new(MAX_DIFFERENCES)));
@@ -68,7 +66,7 @@ pub(super) async fn run(
     };
     while let Some(Some((query, place))) = stop.run_until_cancelled(next()).await {
         let (responder, differences) = (Arc::clone(&responder), Arc::clone(&differences));
-        let (task, stop) = (clients.task(query.reply_path.client.ip()), stop.clone());
+        let (task, stop) = (responder.clients.task(query.reply_path.client.ip()), stop.clone());
         task.run(running.track_future(async move {
             stop.run_until_cancelled(query.answer(&responder, &differences)).await;
             drop(place);

@@ -64,11 +64,10 @@ pub(super) async fn serve(
     stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
     client: SocketAddr,
     responder: Arc<Responder>,
-    limits: Arc<TcpLimits>,
     admitted: Admitted,
     task: ClientTask,
 ) {
-    let (running, idle_since) = (AtomicUsize::new(0), Mutex::new(Instant::now()));
+    let (limits, running, idle_since) = (responder.clients.limits(), AtomicUsize::new(0), Mutex::new(Instant::now()));
     let client = Arc::new(HttpsClient { client, responder, limits, admitted, running, idle_since });
     let answers = Arc::clone(&client);
     let service = service_fn(move |request| {

@@ -23,16 +23,13 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use super::bind::bind_quic;
-use super::clients::Clients;
 use super::responder::Responder;
-use super::tickets::SharedTickets;
-use super::tls::Certificate;
 use super::{ListenError, ServeError, frames};
 use crate::admission::{Admitted, ClientTask, charge};
 use crate::answer::Transport;
 
 /// The name of DNS over QUIC in the handshake (RFC 9250 §4.1.1).
-const ALPN: &[u8] = b"doq";
+pub(super) const ALPN: &str = "doq";
 /// Error codes (RFC 9250 §4.3).
 const NO_ERROR: VarInt = VarInt::from_u32(0);
 const PROTOCOL_ERROR: VarInt = VarInt::from_u32(2);
@@ -52,27 +49,22 @@ const QUERY_COST: usize = 16;
 /// How long connections may take to send their remaining answers when the server stops.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Bound sockets with their certificate.
+/// Bound sockets with their TLS configuration.
 pub(super) struct QuicServer {
     sockets: Vec<(SocketAddr, UdpSocket)>,
-    certificate: Arc<Certificate>,
-    tickets: Option<Arc<SharedTickets>>,
+    tls: Arc<rustls::ServerConfig>,
 }
 
 impl QuicServer {
-    pub(super) fn bind(
-        addresses: &[SocketAddr],
-        certificate: Arc<Certificate>,
-        tickets: Option<Arc<SharedTickets>>,
-    ) -> Result<QuicServer, ListenError> {
+    pub(super) fn bind(addresses: &[SocketAddr], tls: Arc<rustls::ServerConfig>) -> Result<QuicServer, ListenError> {
         let sockets = addresses.iter().map(|&address| bind_quic(address)).collect::<Result<_, ListenError>>()?;
-        Ok(QuicServer { sockets, certificate, tickets })
+        Ok(QuicServer { sockets, tls })
     }
 
     /// A server on another address, with the same port and certificate. `None` if there is none on any address.
     pub(super) fn at(&self, ip: IpAddr) -> Option<Result<QuicServer, ListenError>> {
         let address = SocketAddr::new(ip, self.sockets.first()?.0.port());
-        Some(QuicServer::bind(&[address], Arc::clone(&self.certificate), self.tickets.clone()))
+        Some(QuicServer::bind(&[address], Arc::clone(&self.tls)))
     }
 
     /// The addresses with their real ports.
@@ -85,38 +77,24 @@ impl QuicServer {
         &self,
         tasks: &mut JoinSet<Result<(), ServeError>>,
         responder: &Arc<Responder>,
-        clients: &Arc<Clients>,
         stop: &CancellationToken,
     ) -> Result<(), ServeError> {
         for (address, socket) in &self.sockets {
-            let (address, socket) =
-                (*address, socket.try_clone().map_err(|source| ServeError::Quic { address: *address, source })?);
-            let config =
-                server_config(Arc::clone(&self.certificate), self.tickets.clone(), clients.limits().idle_timeout);
-            let runtime = Arc::new(QuicRuntime);
-            let endpoint = Endpoint::new(EndpointConfig::default(), Some(config), socket, runtime)
-                .map_err(|source| ServeError::Quic { address, source })?;
-            let (responder, clients) = (Arc::clone(responder), Arc::clone(clients));
+            let failed = |source| ServeError::Socket { server: "server for DNS over QUIC", address: *address, source };
+            let socket = socket.try_clone().map_err(failed)?;
+            let config = server_config(Arc::clone(&self.tls), responder.clients.limits().idle_timeout);
+            let endpoint = Endpoint::new(EndpointConfig::default(), Some(config), socket, Arc::new(QuicRuntime))
+                .map_err(failed)?;
             let handshakes = Arc::new(Semaphore::new(MAX_HANDSHAKES));
-            tasks.spawn(QuicListener { endpoint, responder, clients, handshakes, stop: stop.clone() }.run());
+            tasks.spawn(
+                QuicListener { endpoint, responder: Arc::clone(responder), handshakes, stop: stop.clone() }.run(),
+            );
         }
         Ok(())
     }
 }
 
-fn server_config(
-    certificate: Arc<Certificate>,
-    tickets: Option<Arc<SharedTickets>>,
-    idle_timeout: Duration,
-) -> quinn::ServerConfig {
-    let builder = rustls::ServerConfig::builder_with_provider(crate::tls_server_provider())
-        .with_protocol_versions(&[&rustls::version::TLS13])
-        .expect("the provider has cipher suites for TLS 1.3");
-    let mut tls = builder.with_no_client_auth().with_cert_resolver(certificate);
-    tls.alpn_protocols = vec![ALPN.to_vec()];
-    if let Some(tickets) = tickets {
-        tls.ticketer = tickets;
-    }
+fn server_config(tls: Arc<rustls::ServerConfig>, idle_timeout: Duration) -> quinn::ServerConfig {
     let crypto = QuicServerConfig::try_from(tls).expect("the provider has the cipher suite that QUIC begins with");
     let mut transport = TransportConfig::default();
     transport.max_concurrent_bidi_streams(MAX_STREAMS.into()).max_concurrent_uni_streams(VarInt::from_u32(0));
@@ -159,7 +137,6 @@ impl quinn::Runtime for QuicRuntime {
 struct QuicListener {
     endpoint: Endpoint,
     responder: Arc<Responder>,
-    clients: Arc<Clients>,
     handshakes: Arc<Semaphore>,
     stop: CancellationToken,
 }
@@ -179,7 +156,7 @@ impl QuicListener {
         }
         connections.close();
         if timeout(DRAIN_TIMEOUT, connections.wait()).await.is_err() {
-            self.clients.cut();
+            self.responder.clients.cut();
         }
         self.endpoint.close(NO_ERROR, b"");
         // So that clients are told.
@@ -199,9 +176,8 @@ impl QuicListener {
             self.responder.metrics.tcp_limited.inc();
             return incoming.refuse();
         };
-        let (responder, clients) = (Arc::clone(&self.responder), Arc::clone(&self.clients));
-        let task = clients.task(incoming.remote_address().ip());
-        let served = serve(incoming, permit, responder, clients, self.stop.clone());
+        let task = self.responder.clients.task(incoming.remote_address().ip());
+        let served = serve(incoming, permit, Arc::clone(&self.responder), self.stop.clone());
         task.run(connections.track_future(CLIENT_TASK.scope(task.clone(), served)));
     }
 }
@@ -211,7 +187,6 @@ async fn serve(
     incoming: Incoming,
     handshake: OwnedSemaphorePermit,
     responder: Arc<Responder>,
-    clients: Arc<Clients>,
     stop: CancellationToken,
 ) {
     let connecting = async { incoming.accept()?.await };
@@ -219,18 +194,19 @@ async fn serve(
         return responder.metrics.tls_refused.inc();
     };
     drop(handshake);
-    let admitted = clients.admit(connection.remote_address().ip(), &stop).await;
+    let admitted = responder.clients.admit(connection.remote_address().ip(), &stop).await;
     if admitted.as_ref().is_none_or(|admitted| admitted.takes_place) {
         responder.metrics.tcp_limited.inc();
     }
     let Some(admitted) = admitted else { return connection.close(EXCESSIVE_LOAD, b"too many connections") };
     let client = QuicClient { responder, admitted, source: connection.remote_address() };
-    converse(&connection, &client, clients.limits().idle_timeout).await;
+    converse(&connection, &client).await;
     connection.close(NO_ERROR, b"");
 }
 
 /// Answers the queries of a connection, each on its own stream, until there is none for too long.
-async fn converse(connection: &Connection, client: &QuicClient, idle_timeout: Duration) {
+async fn converse(connection: &Connection, client: &QuicClient) {
+    let idle_timeout = client.responder.clients.limits().idle_timeout;
     let mut queries = FuturesUnordered::new();
     let mut waiting_since = Instant::now();
     loop {

@@ -1,4 +1,5 @@
-//! The part that all transports share: the snapshot of zones, the clock for cookies, and the guarded call of `answer`.
+//! The part that all transports share: the snapshot of zones, the clock for cookies, the limits on clients, and the
+//! guarded call of `answer`.
 //!
 //! This module does not know about sockets.
 
@@ -13,6 +14,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};
 
 use super::ServeConfig;
+use super::clients::Clients;
 use super::cookies::{CookieRoots, Current};
 use super::networks::Networks;
 use super::origin::AnswerOrigin;
@@ -45,6 +47,7 @@ const OUTSIDE_TIME: Duration = Duration::from_secs(10);
 pub(super) struct Responder {
     pub(super) zones: Arc<Published>,
     pub(super) policy: ArcSwap<AnswerPolicy>,
+    pub(super) clients: Clients,
     pub(super) metrics: Arc<Metrics>,
     /// The counts of answers that the UDP threads do not give.
     other_answers: Arc<AnswerTable>,
@@ -199,21 +202,16 @@ impl Responder {
         config: &ServeConfig,
         metrics: Arc<Metrics>,
     ) -> Responder {
-        let (wants_reverse_names, _) = watch::channel(config.reverse_names);
-        let policy = ArcSwap::from_pointee(AnswerPolicy::new(config, server, None));
-        let other_answers = metrics.answers.new_table();
-        let refused_networks = RefusedNetworks::default();
-        let queries = config.queries.clone();
-        let other_queries = queries.as_ref().map(|store| store.new_tap());
         Responder {
             zones,
-            policy,
+            policy: ArcSwap::from_pointee(AnswerPolicy::new(config, server, None)),
+            clients: Clients::new(config.tcp.clone()),
+            other_answers: metrics.answers.new_table(),
             metrics,
-            other_answers,
-            refused_networks,
-            queries,
-            other_queries,
-            wants_reverse_names,
+            refused_networks: RefusedNetworks::default(),
+            queries: config.queries.clone(),
+            other_queries: config.queries.as_ref().map(|store| store.new_tap()),
+            wants_reverse_names: watch::Sender::new(config.reverse_names),
         }
     }
 

@@ -11,25 +11,11 @@ pub enum ServeError {
     /// An address that was added later could not be opened.
     #[error(transparent)]
     Bind(#[from] ListenError),
-    /// A UDP socket failed, or its thread could not be started.
-    #[error("the UDP server on {address} failed: {source}")]
-    Udp {
-        /// The address served.
-        address: SocketAddr,
-        /// The error of the system.
-        source: io::Error,
-    },
-    /// A listening TCP socket failed.
-    #[error("the TCP server on {address} failed: {source}")]
-    Tcp {
-        /// The address served.
-        address: SocketAddr,
-        /// The error of the system.
-        source: io::Error,
-    },
-    /// The transport for QUIC failed.
-    #[error("the server for DNS over QUIC on {address} failed: {source}")]
-    Quic {
+    /// A socket or the transport for QUIC failed, or a UDP thread could not be started.
+    #[error("the {server} on {address} failed: {source}")]
+    Socket {
+        /// The kind of server, such as `UDP server`.
+        server: &'static str,
         /// The address served.
         address: SocketAddr,
         /// The error of the system.

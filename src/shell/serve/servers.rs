@@ -14,9 +14,8 @@ use tokio_util::sync::CancellationToken;
 
 use super::bind::{Bound, bind, bind_tcp};
 use super::client_answers::ClientAnswers;
-use super::clients::Clients;
 use super::connection::Connection;
-use super::quic::QuicServer;
+use super::quic::{self, QuicServer};
 use super::responder::Responder;
 use super::serve_error::ServeError;
 use super::tcp::TcpServer;
@@ -63,7 +62,6 @@ impl LaterListeners {
 #[derive(Clone)]
 pub struct LiveSettings {
     pub(super) responder: Arc<Responder>,
-    clients: Arc<Clients>,
     certificate: Option<Arc<Certificate>>,
 }
 
@@ -73,7 +71,7 @@ impl LiveSettings {
     /// an error nothing has changed.
     pub fn change(&self, config: &ServeConfig, server: Arc<Server>) -> Result<bool, ListenError> {
         let is_new = config.encrypted.as_ref().map_or(Ok(false), |encrypted| self.reload_certificate(encrypted))?;
-        self.clients.set_limits(config.tcp.clone());
+        self.responder.clients.set_limits(config.tcp.clone());
         self.responder.change_policy(config, server);
         Ok(is_new)
     }
@@ -85,9 +83,9 @@ impl LiveSettings {
 
     /// Serves a client on a pipe as if it had connected over TCP.
     pub async fn serve_pipe(self, pipe: DuplexStream, client: SocketAddr) {
-        let Some(admitted) = self.clients.admit(client.ip(), &CancellationToken::new()).await else { return };
+        let Some(admitted) = self.responder.clients.admit(client.ip(), &CancellationToken::new()).await else { return };
         // The client sees the end of the stream.
-        let _ = Connection::new(pipe, (client, None), self.responder, self.clients).serve(&admitted).await;
+        let _ = Connection::new(pipe, (client, None), self.responder).serve(&admitted).await;
     }
 
     /// The TLS configuration for other services of the node over HTTP, if there is a certificate. It follows the
@@ -122,11 +120,14 @@ impl Servers {
             for (addresses, protocol) in [(&encrypted.tls, TlsProtocol::Dns), (&encrypted.https, TlsProtocol::Http)] {
                 tls.push(tls::bind(addresses, Arc::clone(&loaded), tickets.clone(), protocol)?);
             }
-            quic = Some(QuicServer::bind(&encrypted.quic, Arc::clone(&loaded), tickets)?);
+            quic = Some(QuicServer::bind(
+                &encrypted.quic,
+                tls::server_config(Arc::clone(&loaded), tickets, &[quic::ALPN]),
+            )?);
             certificate = Some(loaded);
         }
         let responder = Arc::new(Responder::new(zones, server, &config, metrics));
-        let settings = LiveSettings { responder, clients: Clients::new(config.tcp), certificate };
+        let settings = LiveSettings { responder, certificate };
         Ok(Servers { bound, tls, quic, udp_workers: config.udp_workers, settings })
     }
 
@@ -163,7 +164,7 @@ impl Servers {
         stop: CancellationToken,
     ) -> Result<(), ServeError> {
         let stop = stop.child_token();
-        let LiveSettings { responder, clients, .. } = self.settings;
+        let responder = self.settings.responder;
         let (deferred, queue) = mpsc::channel(deferred::MAX_WAITING);
         let workers = UdpWorkers::new(Arc::clone(&responder), deferred);
         let encrypted = self.tls.iter().filter_map(|bound| {
@@ -173,7 +174,6 @@ impl Servers {
         let encrypted = encrypted.collect();
         let mut running = Running {
             responder,
-            clients,
             stop: stop.clone(),
             tasks: JoinSet::new(),
             workers,
@@ -221,7 +221,6 @@ impl Servers {
 /// The servers while they run. Its methods that spawn tasks are not async: the caller's crate would compile those, for size.
 struct Running {
     responder: Arc<Responder>,
-    clients: Arc<Clients>,
     stop: CancellationToken,
     tasks: JoinSet<Result<(), ServeError>>,
     workers: UdpWorkers,
@@ -252,7 +251,7 @@ impl Running {
         }
         for (port, acceptor, protocol) in self.encrypted.clone() {
             let address = SocketAddr::new(ip, port);
-            if let Ok(listener) = bind_tcp(Listener { address, shared: true }, "tls") {
+            if let Ok((_, listener)) = bind_tcp(Listener { address, shared: true }, "tls") {
                 self.accept(address, listener, Some((acceptor, protocol)));
             }
         }
@@ -260,11 +259,11 @@ impl Running {
     }
 
     fn serve_deferred(&mut self, queue: mpsc::Receiver<deferred::DeferredQuery>) {
-        self.tasks.spawn(deferred::run(queue, self.responder.clone(), self.clients.clone(), self.stop.clone()));
+        self.tasks.spawn(deferred::run(queue, self.responder.clone(), self.stop.clone()));
     }
 
     fn serve_quic(&mut self, quic: &QuicServer) -> Result<(), ServeError> {
-        quic.start(&mut self.tasks, &self.responder, &self.clients, &self.stop)
+        quic.start(&mut self.tasks, &self.responder, &self.stop)
     }
 
     fn serve(&mut self, bound: Bound) -> Result<(), ServeError> {
@@ -278,8 +277,8 @@ impl Running {
         listener: std::net::TcpListener,
         tls: Option<(tokio_rustls::TlsAcceptor, TlsProtocol)>,
     ) {
-        let (responder, clients) = (Arc::clone(&self.responder), Arc::clone(&self.clients));
-        self.tasks.spawn(TcpServer { address, responder, clients, tls }.run(listener, self.stop.clone()));
+        let responder = Arc::clone(&self.responder);
+        self.tasks.spawn(TcpServer { address, responder, tls }.run(listener, self.stop.clone()));
     }
 
     async fn end(mut self, first: Result<(), ServeError>) -> Result<(), ServeError> {

@@ -12,7 +12,6 @@ use tokio_rustls::server::TlsStream;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use super::clients::Clients;
 use super::connection::Connection;
 use super::responder::Responder;
 use super::tls::TlsProtocol;
@@ -30,7 +29,6 @@ const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 pub(super) struct TcpServer {
     pub(super) address: SocketAddr,
     pub(super) responder: Arc<Responder>,
-    pub(super) clients: Arc<Clients>,
     /// The TLS configuration and the protocol, if the socket is not for plain DNS.
     pub(super) tls: Option<(TlsAcceptor, TlsProtocol)>,
 }
@@ -38,7 +36,7 @@ pub(super) struct TcpServer {
 impl TcpServer {
     /// Serves until `stop`, then answers the queries that have arrived.
     pub(super) async fn run(self, listener: TcpListener, stop: CancellationToken) -> Result<(), ServeError> {
-        let failed = |source| ServeError::Tcp { address: self.address, source };
+        let failed = |source| ServeError::Socket { server: "TCP server", address: self.address, source };
         let listener = tokio::net::TcpListener::from_std(listener).map_err(failed)?;
         let connections = TaskTracker::new();
         loop {
@@ -69,32 +67,31 @@ impl TcpServer {
         connections.close();
         if tokio::time::timeout(DRAIN_TIMEOUT, connections.wait()).await.is_err() {
             tracing::debug!(count = connections.len(), "TCP connections were cut at shutdown");
-            self.clients.cut();
+            self.responder.clients.cut();
             connections.wait().await;
         }
         Ok(())
     }
 
     async fn admit(&self, connections: &TaskTracker, stream: TcpStream, client: SocketAddr, stop: &CancellationToken) {
-        let admitted = self.clients.admit(client.ip(), stop).await;
+        let admitted = self.responder.clients.admit(client.ip(), stop).await;
         if admitted.as_ref().is_none_or(|admitted| admitted.takes_place) {
             self.responder.metrics.tcp_limited.inc();
         }
         let Some(admitted) = admitted else { return };
-        let (responder, clients) = (Arc::clone(&self.responder), Arc::clone(&self.clients));
-        let (tls, task) = (self.tls.clone(), admitted.task());
+        let (responder, tls, task) = (Arc::clone(&self.responder), self.tls.clone(), admitted.task());
         let (in_turn, ends) = (task.clone(), (client, stream.local_addr().ok().map(|own| own.ip().to_canonical())));
         task.run(connections.track_future(async move {
             let ended = match tls {
-                None => Connection::new(stream, ends, responder, clients).serve(&admitted).await,
+                None => Connection::new(stream, ends, responder).serve(&admitted).await,
                 Some((tls, protocol)) => {
-                    let greeted = greet(&tls, stream, &responder, &clients, admitted.stop()).await;
+                    let greeted = greet(&tls, stream, &responder, admitted.stop()).await;
                     let Some(stream) = greeted else { return };
                     charge(HANDSHAKE_COST).await;
                     if protocol == TlsProtocol::Http {
-                        return https::serve(stream, client, responder, clients.limits(), admitted, in_turn).await;
+                        return https::serve(stream, client, responder, admitted, in_turn).await;
                     }
-                    Connection::new(stream, ends, responder, clients).serve(&admitted).await
+                    Connection::new(stream, ends, responder).serve(&admitted).await
                 }
             };
             if let Err(end) = ended {
@@ -110,10 +107,9 @@ async fn greet(
     tls: &TlsAcceptor,
     stream: TcpStream,
     responder: &Responder,
-    clients: &Clients,
     stop: &CancellationToken,
 ) -> Option<TlsStream<TcpStream>> {
-    let handshake = tokio::time::timeout(clients.limits().idle_timeout, tls.accept(stream));
+    let handshake = tokio::time::timeout(responder.clients.limits().idle_timeout, tls.accept(stream));
     let error = match stop.run_until_cancelled(handshake).await? {
         Ok(Ok(stream)) => return Some(stream),
         Ok(Err(error)) => error.to_string(),

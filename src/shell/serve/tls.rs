@@ -32,10 +32,10 @@ pub(super) enum TlsProtocol {
 
 impl TlsProtocol {
     /// Its names in the handshake (IANA's registry of ALPN ids), the preferred one first.
-    fn alpn(self) -> Vec<Vec<u8>> {
+    fn alpn(self) -> &'static [&'static str] {
         match self {
-            TlsProtocol::Dns => vec![b"dot".to_vec()],
-            TlsProtocol::Http => vec![b"h2".to_vec(), b"http/1.1".to_vec()],
+            TlsProtocol::Dns => &["dot"],
+            TlsProtocol::Http => &["h2", "http/1.1"],
         }
     }
 }
@@ -81,39 +81,33 @@ pub(super) fn bind(
     tickets: Option<Arc<SharedTickets>>,
     protocol: TlsProtocol,
 ) -> Result<BoundTls, ListenError> {
-    let listeners = addresses.iter().map(|&address| {
-        let listener = bind_tcp(Listener { address, shared: false }, "tls")?;
-        let address =
-            listener.local_addr().map_err(|source| ListenError::Socket { address, protocol: "tls", source })?;
-        Ok((address, listener))
-    });
+    let listeners = addresses.iter().map(|&address| bind_tcp(Listener { address, shared: false }, "tls"));
     let listeners = listeners.collect::<Result<_, ListenError>>()?;
-    let acceptor = TlsAcceptor::from(Arc::new(server_config(certificate, tickets, protocol)));
+    let acceptor = TlsAcceptor::from(server_config(certificate, tickets, protocol.alpn()));
     Ok(BoundTls { listeners, acceptor, protocol })
 }
 
 /// Accepts HTTP/1.1 over TLS.
 pub(super) fn http_acceptor(certificate: Arc<Certificate>) -> TlsAcceptor {
-    let mut config = server_config(certificate, None, TlsProtocol::Http);
-    config.alpn_protocols = vec![b"http/1.1".to_vec()];
-    TlsAcceptor::from(Arc::new(config))
+    TlsAcceptor::from(server_config(certificate, None, &["http/1.1"]))
 }
 
-fn server_config(
+/// The configuration for the protocols with these ALPN ids. Within QUIC, rustls accepts only TLS 1.3.
+pub(super) fn server_config(
     certificate: Arc<Certificate>,
     tickets: Option<Arc<SharedTickets>>,
-    protocol: TlsProtocol,
-) -> ServerConfig {
+    alpn: &[&str],
+) -> Arc<ServerConfig> {
     // RFC 7858 §3.2 requires TLS 1.2 or later. rustls supports no earlier version.
     let builder = ServerConfig::builder_with_provider(crate::tls_server_provider())
         .with_safe_default_protocol_versions()
         .expect("the provider has cipher suites for every version");
     let mut config = builder.with_no_client_auth().with_cert_resolver(certificate);
-    config.alpn_protocols = protocol.alpn();
+    config.alpn_protocols = alpn.iter().map(|id| id.as_bytes().to_vec()).collect();
     if let Some(tickets) = tickets {
         config.ticketer = tickets;
     }
-    config
+    Arc::new(config)
 }
 
 /// The first name in a certificate that stands for one server, or else `dns` in place of its wildcard. Clients get the addresses

@@ -74,6 +74,7 @@ impl UdpWorkers {
 
     /// Starts a thread for each socket.
     pub(super) fn add(&mut self, address: SocketAddr, sockets: Vec<Socket>) -> Result<(), ServeError> {
+        let failed = move |source| ServeError::Socket { server: "UDP server", address, source };
         for socket in sockets {
             let socket = Arc::new(socket);
             self.sockets.push(Arc::downgrade(&socket));
@@ -87,10 +88,10 @@ impl UdpWorkers {
                 let result = catch_unwind(AssertUnwindSafe(|| worker.run()));
                 let result = result.unwrap_or_else(|_| Err(io::Error::other("the thread panicked")));
                 // Without a receiver, nobody waits for the thread any more.
-                let _ = report.send(result.map_err(|source| ServeError::Udp { address, source }));
+                let _ = report.send(result.map_err(failed));
             };
             let thread = std::thread::Builder::new().name("dns-udp".into()).spawn(run);
-            self.threads.push(thread.map_err(|source| ServeError::Udp { address, source })?);
+            self.threads.push(thread.map_err(failed)?);
             self.running += 1;
         }
         Ok(())
