@@ -85,46 +85,38 @@ impl TapCollector {
     /// Sends one answer. The collector has it after the next [`TapCollector::flush`].
     pub(super) fn send(&mut self, answer: &LoggedAnswer) {
         let frame = self.message(answer).encode_to_vec();
-        let sent = match self.stream() {
-            None => Ok(false),
-            Some(Err(error)) => Err(error),
-            Some(Ok(stream)) => write_frame(stream, &frame).map(|()| true),
-        };
-        self.missed += u64::from(!self.succeeded(sent).unwrap_or_default());
+        if self.stream.is_none() && self.retry_at.is_none_or(|time| Instant::now() >= time) {
+            self.reconnect();
+        }
+        if !self.write(|stream| write_frame(stream, &frame)) {
+            self.missed += 1;
+        }
     }
 
     /// Sends everything that is waiting.
     pub(super) fn flush(&mut self) {
-        if let Some(stream) = &mut self.stream {
-            let flushed = stream.flush();
-            self.succeeded(flushed);
-        }
+        self.write(Write::flush);
     }
 
-    /// The connection, opened if necessary. `None` if it failed a moment ago.
-    fn stream(&mut self) -> Option<io::Result<&mut BufWriter<Socket>>> {
-        if self.stream.is_none() {
-            if self.retry_at.is_some_and(|time| Instant::now() < time) {
-                return None;
-            }
-            match connect(&self.address) {
-                Ok(stream) => self.stream = Some(stream),
-                Err(error) => return Some(Err(error)),
-            }
-            if self.retry_at.take().is_some() {
-                tracing::info!(collector = %self.address, missed = self.missed, "the dnstap collector is back");
-            }
-            self.missed = 0;
+    /// Writes to the connection, if there is one. Returns whether that succeeded.
+    fn write(&mut self, write: impl FnOnce(&mut BufWriter<Socket>) -> io::Result<()>) -> bool {
+        let Some(stream) = &mut self.stream else { return false };
+        write(stream).inspect_err(|error| self.close_after(error)).is_ok()
+    }
+
+    fn reconnect(&mut self) {
+        match connect(&self.address) {
+            Ok(stream) => self.stream = Some(stream),
+            Err(error) => return self.close_after(&error),
         }
-        self.stream.as_mut().map(Ok)
+        if self.retry_at.take().is_some() {
+            tracing::info!(collector = %self.address, missed = self.missed, "the dnstap collector is back");
+        }
+        self.missed = 0;
     }
 
     /// Closes the connection after an error. Only the first one in a row is logged.
-    fn succeeded<T>(&mut self, result: io::Result<T>) -> Option<T> {
-        let error = match result {
-            Ok(value) => return Some(value),
-            Err(error) => error,
-        };
+    fn close_after(&mut self, error: &io::Error) {
         if self.retry_at.is_none() {
             tracing::warn!(collector = %self.address, %error, "the dnstap collector cannot be reached; answers are left out until it is back");
         }
@@ -133,7 +125,6 @@ impl TapCollector {
             drop(stream.into_parts());
         }
         self.retry_at = Some(Instant::now() + RETRY_AFTER);
-        None
     }
 
     fn message(&self, answer: &LoggedAnswer) -> Dnstap {
