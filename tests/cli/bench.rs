@@ -279,7 +279,9 @@ pub(crate) fn admin(zones: Vec<ZoneStatus>, stop: CancellationToken) -> (Registr
     let (barriers_in, barriers) = mpsc::channel(4);
     let (members, inquiries) = mpsc::channel(4);
     let (zones, metrics) = (Arc::new(Published::from(zone_set())), Arc::new(Metrics::default()));
-    let servers = Servers::bind(ServeConfig::default(), zones.clone(), Arc::default(), metrics.clone());
+    let allow_transfer = ["127.0.0.0/8", "::1/128"].map(|network| network.parse().expect("a network")).into();
+    let config = ServeConfig { allow_transfer, ..ServeConfig::default() };
+    let servers = Servers::bind(config, zones.clone(), Arc::default(), metrics.clone());
     let resolver = Arc::new(ResolverSlot::new(mpsc::channel(1).0, Arc::default()));
     let cluster = Cluster {
         status_handle: StatusHandle::new(node_status.clone(), status_requests),

@@ -266,7 +266,8 @@ struct Ours {
 impl Ours {
     fn start(zones: ZoneSet) -> Ours {
         let listener = Listener { address: ports::free_address(), shared: false };
-        let config = ServeConfig { listeners: vec![listener], udp_workers: 1, ..ServeConfig::default() };
+        let allow_transfer = ["127.0.0.0/8", "::1/128"].map(|network| network.parse().expect("a network")).into();
+        let config = ServeConfig { listeners: vec![listener], udp_workers: 1, allow_transfer, ..ServeConfig::default() };
         let zones = Arc::new(Published::from(zones));
         let servers = Servers::bind(config, zones, Arc::new(server()), Arc::new(Metrics::default()));
         let servers = servers.expect("a port is free");

@@ -573,7 +573,8 @@ fn any_port() -> Vec<SocketAddr> {
 
 fn listening(addresses: &[(&str, bool)]) -> ServeConfig {
     let listeners = addresses.iter().map(|&(text, shared)| Listener { address: text.parse().unwrap(), shared });
-    ServeConfig { listeners: listeners.collect(), udp_workers: 2, ..ServeConfig::default() }
+    let allow_transfer = ["127.0.0.0/8", "::1/128"].map(|network| network.parse().expect("a network")).into();
+    ServeConfig { listeners: listeners.collect(), udp_workers: 2, allow_transfer, ..ServeConfig::default() }
 }
 
 /// The zones, created once because the large one takes a while.

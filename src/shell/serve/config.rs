@@ -14,7 +14,7 @@ use crate::query_store::QueryStore;
 use crate::resolver::Resolver;
 
 /// The input of [`super::Servers::bind`]. `Default` listens on nothing.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct ServeConfig {
     /// The addresses for DNS over UDP and TCP.
     pub listeners: Vec<Listener>,
@@ -86,30 +86,6 @@ pub struct EncryptedConfig {
     pub certificate: PathBuf,
     /// The private key in PEM: PKCS#8, PKCS#1 or SEC1.
     pub key: PathBuf,
-}
-
-impl Default for ServeConfig {
-    fn default() -> ServeConfig {
-        ServeConfig {
-            listeners: Vec::new(),
-            udp_workers: std::thread::available_parallelism().map_or(1, usize::from),
-            tcp: TcpLimits::default(),
-            allow_transfer: vec![
-                IpNet::new_assert([127, 0, 0, 0].into(), 8),
-                IpNet::new_assert(std::net::Ipv6Addr::LOCALHOST.into(), 128),
-            ],
-            versions: None,
-            resolver: None,
-            devices: None,
-            reverse_names: false,
-            encrypted: None,
-            cookies: None,
-            rate_limit: None,
-            counts_answers: false,
-            query_log: None,
-            queries: None,
-        }
-    }
 }
 
 impl Default for TcpLimits {
