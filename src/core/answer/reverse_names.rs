@@ -7,7 +7,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use crate::cluster_state::{ClusterSnapshot, ZoneOperation};
-use crate::net::reverse_zones;
+use crate::net::reverse_name;
 use crate::zone::{
     ADDRESS_TYPES, Name, NameEntry, Rdata, RecordType, RrsetBuf, Soa, WILDCARD, Zone, ZoneSet, address_in,
 };
@@ -75,7 +75,7 @@ impl ReverseNames {
 
     /// Adds or removes names of an address, as the zones have them now.
     fn set(&mut self, address: IpAddr, touched: BTreeSet<Name>) {
-        let owner = reverse(address);
+        let owner = reverse_name(address);
         let known = self.names.get(owner.as_wire()).and_then(|node| node.get(RecordType::PTR));
         let mut names: BTreeSet<Rdata> = known.into_iter().flat_map(|ptr| ptr.rdatas().map(Rdata::new)).collect();
         for name in touched {
@@ -126,11 +126,6 @@ pub(super) fn addresses(node: NameEntry<'_>) -> impl Iterator<Item = IpAddr> {
     rrsets.flat_map(|rrset| rrset.rdatas().filter_map(move |rdata| address_in(rrset.rtype, rdata)))
 }
 
-/// The reverse name of an address (RFC 1035 §3.5, RFC 3596 §2.5).
-fn reverse(address: IpAddr) -> Name {
-    reverse_zones(address.into()).pop().expect("a single address has one")
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -156,7 +151,7 @@ mod tests {
     }
 
     fn names(reverse: &ReverseNames, address: &str) -> Vec<String> {
-        let owner = super::reverse(address.parse().expect("an address"));
+        let owner = super::reverse_name(address.parse().expect("an address"));
         let zone = reverse.zone();
         let ptr = zone.get(owner.as_wire()).and_then(|node| node.get(RecordType::PTR));
         let names = ptr.into_iter().flat_map(|ptr| ptr.rdatas());

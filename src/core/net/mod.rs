@@ -9,6 +9,6 @@ mod public;
 pub use dns64::Dns64;
 pub use mac_address::HardwareAddress;
 pub use nat64::Nat64Prefix;
-pub use network::{allowed_networks, network, reverse_zones, unmapped};
+pub use network::{allowed_networks, network, reverse_name, reverse_zones, unmapped};
 pub(crate) use public::reached_by;
 pub use public::{is_private, is_public};

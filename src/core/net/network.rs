@@ -34,6 +34,11 @@ pub fn allowed_networks(allow: &[IpNet], deny: &[IpNet]) -> Vec<IpNet> {
     allowed
 }
 
+/// The reverse name of an address (RFC 1035 §3.5, RFC 3596 §2.5).
+pub fn reverse_name(address: IpAddr) -> Name {
+    reverse_zones(address.into()).pop().expect("a single address has one")
+}
+
 /// The reverse zones of a network. There are several if its prefix ends within a label.
 pub fn reverse_zones(network: IpNet) -> Vec<Name> {
     // The labels of reverse names: bytes (RFC 1035 §3.5) or half bytes (RFC 3596 §2.5), the last one first.

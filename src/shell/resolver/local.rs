@@ -1,7 +1,7 @@
 //! Names that have no meaning outside this machine or network (RFC 6761, RFC 6303). Upstreams are not queried about them:
 //! they do not know them, and should not see them.
 
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+use std::net::{Ipv4Addr, Ipv6Addr};
 use std::sync::LazyLock;
 
 use domain::base::iana::{Class, Rcode, Rtype};
@@ -11,15 +11,15 @@ use domain::rdata::{A, Aaaa, Ptr, Soa};
 use hashbrown::HashSet;
 
 use super::message_records::answer_to;
+use crate::net::{reverse_name, reverse_zones};
 use crate::zone::{Name as ZoneName, wire_parent};
 
-/// The domains without any data. Those for private addresses are in RFC 6303 §4 and RFC 7793.
-const EMPTY: &str = "invalid test onion local home.arpa resolver.arpa \
-    0.in-addr.arpa 127.in-addr.arpa 254.169.in-addr.arpa 2.0.192.in-addr.arpa 100.51.198.in-addr.arpa \
-    113.0.203.in-addr.arpa 255.255.255.255.in-addr.arpa 10.in-addr.arpa 168.192.in-addr.arpa \
-    d.f.ip6.arpa 8.e.f.ip6.arpa 9.e.f.ip6.arpa a.e.f.ip6.arpa b.e.f.ip6.arpa 8.b.d.0.1.0.0.2.ip6.arpa";
-/// The reverse zones of 172.16.0.0/12 and of 100.64.0.0/10.
-const EMPTY_BY_NUMBER: [(std::ops::Range<u8>, &str); 2] = [(16..32, "172"), (64..128, "100")];
+/// The domains without any data.
+const EMPTY: &str = "invalid test onion local home.arpa resolver.arpa";
+/// The networks whose reverse zones have none (RFC 6303 §4, RFC 7793).
+const EMPTY_NETWORKS: &str = "0.0.0.0/8 127.0.0.0/8 169.254.0.0/16 192.0.2.0/24 198.51.100.0/24 203.0.113.0/24 \
+    255.255.255.255/32 10.0.0.0/8 172.16.0.0/12 192.168.0.0/16 100.64.0.0/10 \
+    ::/128 ::1/128 fd00::/8 fe80::/10 2001:db8::/32";
 
 /// The domain of names that machines find by multicast (RFC 6762 §22.1), in wire form.
 pub(super) const MULTICAST: &[u8] = b"\x05local\0";
@@ -34,21 +34,13 @@ const CONTACT: &[u8] = b"\x06nobody\x07invalid\0";
 
 /// The domains in wire form.
 static DOMAINS: LazyLock<HashSet<Vec<u8>>> = LazyLock::new(|| {
-    let by_number = |(range, net): (std::ops::Range<u8>, &'static str)| {
-        range.map(move |number| format!("{number}.{net}.in-addr.arpa"))
-    };
-    let by_address = [Ipv6Addr::UNSPECIFIED, Ipv6Addr::LOCALHOST].map(|address| reverse(address.into()).to_string());
-    let names = EMPTY.split_whitespace().map(str::to_owned).chain(EMPTY_BY_NUMBER.into_iter().flat_map(by_number));
-    let wire = |text: String| text.parse::<ZoneName>().expect("a name").as_wire().to_vec();
-    names.chain(by_address).map(wire).collect()
+    let domains = EMPTY.split_whitespace().map(|text| text.parse::<ZoneName>().expect("a name"));
+    let networks = EMPTY_NETWORKS.split_whitespace().map(|text| text.parse().expect("a network"));
+    domains.chain(networks.flat_map(reverse_zones)).map(|name| name.as_wire().to_vec()).collect()
 });
 const LOCALHOST: &[u8] = b"\x09localhost\0";
-static LOOPBACK: LazyLock<[Name<Vec<u8>>; 2]> =
-    LazyLock::new(|| [Ipv4Addr::LOCALHOST.into(), Ipv6Addr::LOCALHOST.into()].map(reverse));
-
-fn reverse(address: IpAddr) -> Name<Vec<u8>> {
-    Name::reverse_from_addr(address).expect("the reverse name of an address is short")
-}
+static LOOPBACK: LazyLock<[ZoneName; 2]> =
+    LazyLock::new(|| [Ipv4Addr::LOCALHOST.into(), Ipv6Addr::LOCALHOST.into()].map(reverse_name));
 
 /// Whether one of the domains has this name, in wire form and lower case.
 pub(super) fn is_domain(name: &[u8]) -> bool {
@@ -67,7 +59,7 @@ pub(super) fn answer(name: &[u8], rtype: u16) -> Option<Message<Vec<u8>>> {
     let rtype = Rtype::from_int(rtype);
     let mut answer = answer_to((&owner, rtype))?;
     let is_localhost = apex == LOCALHOST;
-    let is_loopback = LOOPBACK.contains(&owner);
+    let is_loopback = LOOPBACK.iter().any(|loopback| loopback.as_wire() == name);
     match rtype {
         Rtype::A if is_localhost => answer.push((&owner, Class::IN, TTL, A::new(Ipv4Addr::LOCALHOST))).ok()?,
         Rtype::AAAA if is_localhost => answer.push((&owner, Class::IN, TTL, Aaaa::new(Ipv6Addr::LOCALHOST))).ok()?,

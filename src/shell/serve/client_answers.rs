@@ -11,7 +11,7 @@ use super::outside::OwnSources;
 use super::responder::Responder;
 use crate::answer::{Context, FindsDevices, Outcome, PolicyRule, Server, Trace, TraceStep, Transport};
 use crate::local::DeviceRecords;
-use crate::net::reverse_zones;
+use crate::net::reverse_name;
 use crate::ports::DevicesAtRest;
 use crate::querylog::Modification;
 use crate::resolver::is_special_use;
@@ -62,7 +62,7 @@ impl ClientAnswers {
 
     /// The name in the PTR record of a client. No upstream learns of the address, except by a route.
     pub async fn host_name(&self, address: IpAddr) -> Option<Name> {
-        let reverse = reverse_zones(address.into()).pop().filter(|_| !address.is_loopback())?;
+        let reverse = (!address.is_loopback()).then(|| reverse_name(address))?;
         if !is_special_use(&reverse) && !self.0.now().sources().server.local.is_routed(reverse.as_wire()) {
             return None;
         }
