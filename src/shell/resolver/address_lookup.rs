@@ -6,10 +6,9 @@ use std::time::Duration;
 
 use domain::base::iana::Rtype;
 use domain::base::{Message, Name as WireName};
-use domain::rdata::{A, Aaaa};
 use tokio::time::timeout;
 
-use super::message_records::{answer_to, is_answer};
+use super::message_records::{addresses, answer_to, is_answer};
 use super::resolver::Resolver;
 use super::response::Answer;
 use crate::answer::Deferred;
@@ -64,12 +63,9 @@ fn addresses_in(answer: &Answer, name: &Name, rtype: RecordType) -> Option<Found
     if !is_answer(response.header().rcode()) {
         return None;
     }
-    let answers = response.answer().ok()?;
-    let v4 = answers.limit_to::<A>().flatten().map(|record| record.data().addr().into());
-    let v6 = answers.limit_to::<Aaaa>().flatten().map(|record| record.data().addr().into());
-    let addresses: Vec<IpAddr> = v4.chain(v6).collect();
+    let answers = response.for_slice().answer().ok()?;
     let ttl = answers.flatten().map(|record| record.ttl().as_secs()).min();
-    Some(FoundAddresses { addresses, ttl, next: None })
+    Some(FoundAddresses { addresses: addresses(answers).collect(), ttl, next: None })
 }
 
 /// All addresses of a name, by the system's resolver. `None` if nobody can tell.

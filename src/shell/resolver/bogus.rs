@@ -3,7 +3,7 @@
 use std::time::{Duration, UNIX_EPOCH};
 
 use bytes::Bytes;
-use domain::base::iana::{ExtendedErrorCode, Rtype};
+use domain::base::iana::ExtendedErrorCode;
 use domain::base::name::ToName;
 use domain::base::{Message, Name};
 use domain::rdata::AllRecordData;
@@ -63,12 +63,9 @@ pub(super) fn is_about_time(reason: &Reason) -> bool {
     matches!(reason.code, ExtendedErrorCode::SIGNATURE_EXPIRED | ExtendedErrorCode::SIGNATURE_NOT_YET_VALID)
 }
 
-/// The type of the records with a zone's keys. Their signatures can have expired alone.
-pub(super) const KEYS: Rtype = Rtype::DNSKEY;
-
 #[cfg(test)]
 mod tests {
-    use domain::base::iana::{Class, SecurityAlgorithm};
+    use domain::base::iana::{Class, Rtype, SecurityAlgorithm};
     use domain::base::{MessageBuilder, Ttl};
     use domain::rdata::Rrsig;
     use domain::rdata::dnssec::Timestamp;

@@ -165,13 +165,7 @@ impl NamedTransport {
     async fn look_up_at(&self, server: &UpstreamAddress) -> Result<Vec<IpAddr>, Fault> {
         let (name, transport) =
             (self.host.parse::<Name>().map_err(|_| Fault::NoAddress)?, self.factory.transport(server));
-        let query = |rtype: RecordType| UpstreamQuery {
-            name: name.as_wire().into(),
-            rtype: rtype.0,
-            checking_disabled: false,
-            is_recursive: true,
-        };
-        let (v4, v6) = (query(RecordType::A), query(RecordType::AAAA));
+        let [v4, v6] = [RecordType::A, RecordType::AAAA].map(|rtype| UpstreamQuery::new(name.as_wire(), rtype));
         let responses =
             join_all([timeout(LOOKUP_TIME, transport.ask(&v4)), timeout(LOOKUP_TIME, transport.ask(&v6))]).await;
         let answers = responses.iter().flatten().flatten().flat_map(|response| response.for_slice().answer());

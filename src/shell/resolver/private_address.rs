@@ -13,8 +13,6 @@ use crate::net::is_private;
 
 /// IPv4 addresses after this prefix are translated (RFC 6052 §2.1).
 const NAT64: [u16; 6] = [0x64, 0xff9b, 0, 0, 0, 0];
-/// The keys of the parameters with addresses (RFC 9460 §14.3.2).
-const HINTS: [u16; 2] = [4, 6];
 
 /// Whether an address leads to a machine of the client's network, in whatever form it is written.
 fn is_internal(address: IpAddr) -> bool {
@@ -49,11 +47,7 @@ pub(super) fn private_address(message: &Message<[u8]>, settings: &ResolverSettin
         }
     };
     records(message.answer().ok()?).flatten().find_map(|record| {
-        let hint = |params: &[u8]| {
-            let hints = parameters(params).filter(|(key, _)| HINTS.contains(key));
-            let mut addresses = hints.flat_map(|(key, value)| addresses(key, value));
-            addresses.find(|address| is_internal(*address))
-        };
+        let hint = |params: &[u8]| parameters(params).flat_map(hinted_addresses).find(|address| is_internal(*address));
         match record.data() {
             AllRecordData::A(data) => Some(IpAddr::V4(data.addr())).filter(|address| is_internal(*address)),
             AllRecordData::Aaaa(data) => Some(IpAddr::V6(data.addr())).filter(|address| is_internal(*address)),
@@ -64,10 +58,12 @@ pub(super) fn private_address(message: &Message<[u8]>, settings: &ResolverSettin
     })
 }
 
-fn addresses(key: u16, value: &[u8]) -> Vec<IpAddr> {
+/// The addresses in a parameter, if its key is `ipv4hint` or `ipv6hint` (RFC 9460 §14.3.2).
+fn hinted_addresses((key, value): (u16, &[u8])) -> Vec<IpAddr> {
     match key {
         4 => value.as_chunks::<4>().0.iter().map(|octets| IpAddr::from(*octets)).collect(),
-        _ => value.as_chunks::<16>().0.iter().map(|octets| IpAddr::from(*octets)).collect(),
+        6 => value.as_chunks::<16>().0.iter().map(|octets| IpAddr::from(*octets)).collect(),
+        _ => Vec::new(),
     }
 }
 

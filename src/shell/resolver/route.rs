@@ -250,8 +250,7 @@ impl Upstreams {
 
 /// A query about a domain that its upstreams can answer.
 pub(super) fn first_question(domain: &[u8]) -> UpstreamQuery {
-    let rtype = if domain == [0] { RecordType::NS } else { RecordType::SOA };
-    UpstreamQuery { name: domain.into(), rtype: rtype.0, checking_disabled: false, is_recursive: true }
+    UpstreamQuery::new(domain, if domain == [0] { RecordType::NS } else { RecordType::SOA })
 }
 
 fn all_fail(list: &[Arc<Upstream>]) -> bool {

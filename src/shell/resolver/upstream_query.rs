@@ -11,6 +11,7 @@ use domain::net::client::request::{ComposeRequest, Error, RequestMessage};
 use super::fault::Fault;
 use super::wire_answer::{HEADER, TYPE_AND_CLASS};
 use crate::resolution::OutsideQuestion;
+use crate::zone::RecordType;
 
 /// How long to wait for a response over TCP, TLS or HTTPS.
 pub(super) const STREAM_TIMEOUT: Duration = Duration::from_secs(4);
@@ -40,6 +41,11 @@ impl From<&OutsideQuestion> for UpstreamQuery {
 }
 
 impl UpstreamQuery {
+    /// A recursive query without the CD bit. The name is in wire form.
+    pub(super) fn new(name: &[u8], rtype: RecordType) -> UpstreamQuery {
+        UpstreamQuery { name: name.into(), rtype: rtype.0, checking_disabled: false, is_recursive: true }
+    }
+
     /// The message, with the id 0. It asks for responses up to this size, or has no OPT record.
     pub(super) fn message(&self, payload: Option<u16>) -> Vec<u8> {
         let mut header = Header::new();
@@ -72,12 +78,8 @@ impl UpstreamQuery {
     pub(super) fn of_validator(request: &RequestMessage<Vec<u8>>) -> Result<UpstreamQuery, Error> {
         let message = request.to_message()?;
         let question = message.sole_question().map_err(|_| Error::MessageParseError)?;
-        Ok(UpstreamQuery {
-            name: question.qname().to_vec().as_slice().into(),
-            rtype: question.qtype().to_int(),
-            checking_disabled: request.header().cd(),
-            is_recursive: true,
-        })
+        let query = UpstreamQuery::new(question.qname().to_vec().as_slice(), RecordType(question.qtype().to_int()));
+        Ok(UpstreamQuery { checking_disabled: request.header().cd(), ..query })
     }
 }
 

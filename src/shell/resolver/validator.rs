@@ -22,6 +22,7 @@ use super::reason::Reason;
 use super::transport::UpstreamTransport;
 use super::upstream_query::UpstreamQuery;
 use crate::host::unix_time;
+use crate::zone::RecordType;
 
 /// The number of zones whose keys each upstream's validator keeps.
 const MAX_ZONES: u64 = 10_000;
@@ -92,8 +93,8 @@ impl Validator {
         let now = now_s();
         let (reason, signer) = bogus::reason(message, now);
         let Some(signer) = signer.filter(|_| !bogus::is_about_time(&reason)) else { return reason };
-        let (name, rtype) = (signer.as_slice().into(), bogus::KEYS.to_int());
-        let query = UpstreamQuery { name, rtype, checking_disabled: true, is_recursive: true };
+        let query =
+            UpstreamQuery { checking_disabled: true, ..UpstreamQuery::new(signer.as_slice(), RecordType::DNSKEY) };
         let keys = timeout(KEYS_TIME, self.upstream.ask(&query)).await;
         let of_keys = keys.ok().and_then(Result::ok).map(|keys| bogus::reason(&keys, now).0);
         of_keys.filter(bogus::is_about_time).unwrap_or(reason)
