@@ -7,6 +7,7 @@ use ipnet::IpNet;
 use super::community::Community;
 use super::message::{self, Message, Open};
 use super::notification::Notification;
+use super::path_watch::PathEvent;
 use super::update::{self, Attributes, Demotion, NextHops};
 
 /// The hold times that are offered by default, in seconds: the next one after each refusal.
@@ -64,7 +65,7 @@ pub enum SessionEnd {
 
 /// Something that happened to the session.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum SessionEvent<'a> {
+pub enum SessionEvent {
     /// Time has passed. This comes every some ten milliseconds.
     Tick,
     /// The connection is open.
@@ -72,13 +73,11 @@ pub enum SessionEvent<'a> {
     /// The connection has ended or could not be opened, for this reason.
     Disconnected(String),
     /// The router has sent these bytes.
-    Received(&'a [u8]),
+    Received(Vec<u8>),
     /// The routes to announce.
     Routes(Advertisement),
-    /// BFD has found the router.
-    PathUp,
-    /// BFD has lost the router.
-    PathDown,
+    /// BFD has found or lost the router.
+    Path(PathEvent),
     /// The session ends for good.
     End(SessionEnd),
 }
@@ -157,7 +156,7 @@ impl Session {
     }
 
     /// Handles an event. Returns the effects in the order in which they are to be executed.
-    pub fn handle(&mut self, event: SessionEvent<'_>, now_ms: u64) -> Vec<SessionEffect> {
+    pub fn handle(&mut self, event: SessionEvent, now_ms: u64) -> Vec<SessionEffect> {
         let mut effects = Vec::new();
         match event {
             SessionEvent::Tick => self.look_at_time(now_ms, &mut effects),
@@ -179,11 +178,13 @@ impl Session {
                 self.wanted = routes;
                 self.announce(&mut effects);
             }
-            SessionEvent::PathDown if matches!(self.phase, Phase::Established { .. }) => {
+            SessionEvent::Path(PathEvent::Down) if matches!(self.phase, Phase::Established { .. }) => {
                 self.refuse(Notification::PATH_DOWN, "BFD has detected a failure of the path", now_ms, &mut effects);
             }
-            SessionEvent::PathUp if matches!(self.phase, Phase::Pausing(_)) => self.phase = Phase::Pausing(now_ms),
-            SessionEvent::PathUp | SessionEvent::PathDown => {}
+            SessionEvent::Path(PathEvent::Up) if matches!(self.phase, Phase::Pausing(_)) => {
+                self.phase = Phase::Pausing(now_ms)
+            }
+            SessionEvent::Path(_) => {}
             SessionEvent::End(end) => self.end(end, &mut effects),
         }
         effects
@@ -240,13 +241,8 @@ impl Session {
             };
             (prefix, format!("{prefix} is not announced to it, because {reason}"))
         };
-        self.wanted
-            .prefixes
-            .keys()
-            .copied()
-            .filter(|prefix| !self.announced.contains_key(prefix))
-            .map(explain)
-            .collect()
+        let missing = self.wanted.prefixes.keys().filter(|prefix| !self.announced.contains_key(prefix));
+        missing.copied().map(explain).collect()
     }
 
     fn is_connected(&self) -> bool {

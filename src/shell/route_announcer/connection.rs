@@ -8,7 +8,7 @@ use socket2::{Domain, Protocol, Socket, Type};
 
 use super::socket_options::{MAX_PASSWORD, send_with_highest_ttl, set_password, take_direct_packets_only};
 use super::target::Target;
-use crate::bgp::Neighbour;
+use crate::bgp::{Neighbour, SessionEvent};
 use crate::named_file::read_soon;
 
 const PORT: u16 = 179;
@@ -25,15 +25,6 @@ pub(super) struct Connection {
     unsent: Vec<u8>,
     /// The read buffer. Its memory is reused.
     buffer: Box<[u8]>,
-}
-
-/// An event on a connection since the last poll.
-#[derive(Debug)]
-pub(super) enum TcpEvent {
-    Nothing,
-    Opened,
-    Received(Vec<u8>),
-    Ended(String),
 }
 
 /// Why a file has no password for a BGP session.
@@ -116,27 +107,25 @@ impl Connection {
     }
 
     /// Sends what is left, and looks for something new.
-    pub(super) fn look(&mut self, to: &Neighbour) -> TcpEvent {
+    pub(super) fn look(&mut self, to: &Neighbour) -> Option<SessionEvent> {
+        let failed = |error| SessionEvent::Disconnected(explained(error, to).to_string());
         if !self.is_open {
-            return match self.socket.take_error() {
-                Ok(Some(error)) | Err(error) => TcpEvent::Ended(explained(error, to).to_string()),
-                Ok(None) if self.socket.peer_addr().is_ok() => {
-                    self.is_open = true;
-                    TcpEvent::Opened
-                }
-                Ok(None) => TcpEvent::Nothing,
-            };
+            if let Ok(Some(error)) | Err(error) = self.socket.take_error() {
+                return Some(failed(error));
+            }
+            self.is_open = self.socket.peer_addr().is_ok();
+            return self.is_open.then_some(SessionEvent::Connected);
         }
         self.send(&[]);
         match self.socket.read(&mut self.buffer) {
             // BIRD does this for a minute after each error, unless its `error wait time` is shorter.
-            Ok(0) => TcpEvent::Ended(format!(
+            Ok(0) => Some(SessionEvent::Disconnected(format!(
                 "the router has closed the connection; it may pause after an error, or not know this node's address{}",
                 self.own_address().map(|own| format!(" {own} (the option source sets another)")).unwrap_or_default()
-            )),
-            Ok(length) => TcpEvent::Received(self.buffer[..length].to_vec()),
-            Err(error) if matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::Interrupted) => TcpEvent::Nothing,
-            Err(error) => TcpEvent::Ended(explained(error, to).to_string()),
+            ))),
+            Ok(length) => Some(SessionEvent::Received(self.buffer[..length].to_vec())),
+            Err(error) if matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::Interrupted) => None,
+            Err(error) => Some(failed(error)),
         }
     }
 

@@ -6,7 +6,7 @@ use std::net::{IpAddr, Ipv6Addr, SocketAddr, UdpSocket};
 
 use ipnet::IpNet;
 
-use super::connection::{Connection, TcpEvent};
+use super::connection::Connection;
 use super::next_hop::next_hops;
 use super::path_link::{PathReceivers, default_source, sender};
 use super::target::{Target, TargetError};
@@ -172,10 +172,8 @@ impl Peer {
         let (Some((packet, event)), Some(bfd)) = (result, &self.bfd) else { return };
         // A lost packet is followed by the next one.
         let _ = packet.map(|packet| bfd.socket.send(packet.as_ref()));
-        match event {
-            Some(PathEvent::Up) => self.event(SessionEvent::PathUp, now_ms),
-            Some(PathEvent::Down) => self.event(SessionEvent::PathDown, now_ms),
-            None => {}
+        if let Some(event) = event {
+            self.event(SessionEvent::Path(event), now_ms);
         }
     }
 
@@ -197,14 +195,11 @@ impl Peer {
             communities: self.neighbour.communities.clone(),
         };
         self.event(SessionEvent::Routes(advertisement), now_ms);
-        match self.connection.as_mut().map_or(TcpEvent::Nothing, |connection| connection.look(&self.neighbour)) {
-            TcpEvent::Nothing => {}
-            TcpEvent::Opened => {
+        if let Some(event) = self.connection.as_mut().and_then(|connection| connection.look(&self.neighbour)) {
+            if event == SessionEvent::Connected {
                 self.choose_next_hops();
-                self.event(SessionEvent::Connected, now_ms);
             }
-            TcpEvent::Received(bytes) => self.event(SessionEvent::Received(&bytes), now_ms),
-            TcpEvent::Ended(reason) => self.event(SessionEvent::Disconnected(reason), now_ms),
+            self.event(event, now_ms);
         }
         if !lacks_bfd || now_ms >= self.began_ms + BFD_WAIT_MS {
             self.event(SessionEvent::Tick, now_ms);
@@ -212,7 +207,7 @@ impl Peer {
         self.log_routes(offers);
     }
 
-    fn event(&mut self, event: SessionEvent<'_>, now_ms: u64) {
+    fn event(&mut self, event: SessionEvent, now_ms: u64) {
         let is_planned = matches!(event, SessionEvent::End(_));
         for effect in self.session.handle(event, now_ms) {
             match effect {
@@ -316,14 +311,10 @@ impl Peer {
 
     fn problem(&self, carried: &BTreeSet<IpNet>, now_ms: u64) -> Option<String> {
         let is_far = |target: &Target| !self.neighbour.is_distant && target.egress.is_some_and(|it| it.has_gateway);
+        let is_lost = |(prefix, _): &(IpNet, String)| !carried.contains(prefix);
         let of_bgp = match &self.target {
             // Routers often have one session for each address family.
-            _ if self.since_ms.is_some() => self
-                .session
-                .left_out()
-                .into_iter()
-                .find(|(prefix, _)| !carried.contains(prefix))
-                .map(|(_, reason)| reason),
+            _ if self.since_ms.is_some() => self.session.left_out().into_iter().find(is_lost).map(|(_, reason)| reason),
             Err(error) => Some(error.to_string()),
             Ok(target) if is_far(target) => {
                 Some("it is in no network of this machine; if routers are in between, add the word multihop".to_owned())

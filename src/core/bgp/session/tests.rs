@@ -26,13 +26,13 @@ fn established() -> Session {
     let greeting = [ROUTER.encode(), message::keep_alive()].concat();
     // The bytes arrive one by one.
     for byte in greeting {
-        session.handle(SessionEvent::Received(&[byte]), 2);
+        session.handle(SessionEvent::Received(vec![byte]), 2);
     }
     assert_eq!(session.since_ms(), Some(2));
     session
 }
 
-fn routes(prefix: &str, is_leaving: bool) -> SessionEvent<'static> {
+fn routes(prefix: &str, is_leaving: bool) -> SessionEvent {
     SessionEvent::Routes(Advertisement {
         prefixes: [(prefix.parse().expect("a prefix"), is_leaving.then_some(Demotion::LastResort))].into(),
         next_hops: NextHops { v4: Some([10, 0, 0, 1].into()), ..NextHops::default() },
@@ -47,7 +47,7 @@ fn a_router_is_told_what_changes_and_all_of_it_if_it_asks() {
     assert_eq!(session.handle(routes("192.0.2.53/32", false), 4), []);
     assert_eq!(session.handle(routes("192.0.2.53/32", true), 5).len(), 1);
     let refresh = [&[0xff; 16][..], &[0, 23, 5, 0, 1, 0, 1]].concat();
-    assert_eq!(session.handle(SessionEvent::Received(&refresh), 6).len(), 1);
+    assert_eq!(session.handle(SessionEvent::Received(refresh.to_vec()), 6).len(), 1);
     let gone = session.handle(routes("2001:db8::/48", false), 7);
     assert_eq!(gone, [SessionEffect::Send(update::withdraw("192.0.2.53/32".parse().expect("a prefix")))]);
     assert!(matches!(&session.left_out()[..], [(_, reason)] if reason.contains("no IPv6 routes")));
@@ -77,7 +77,7 @@ fn a_refused_hold_time_is_raised_unless_the_operator_has_set_it() {
         let offered = [0, 1, 2, 3, 4].map(|attempt| {
             session.handle(SessionEvent::Tick, attempt * 10_000);
             let effects = session.handle(SessionEvent::Connected, attempt * 10_000);
-            session.handle(SessionEvent::Received(&refusal), attempt * 10_000);
+            session.handle(SessionEvent::Received(refusal.to_vec()), attempt * 10_000);
             let [SessionEffect::Send(open)] = &effects[..] else { panic!("{effects:?}") };
             u16::from_be_bytes([open[22], open[23]])
         });
@@ -98,7 +98,7 @@ fn whatever_goes_wrong_is_named_and_tried_again_later_each_time() {
         (b"HTTP/1.1 400 Bad Request\r\n".to_vec(), "does not understand"),
     ] {
         let mut session = connected();
-        let effects = session.handle(SessionEvent::Received(&bytes), 5);
+        let effects = session.handle(SessionEvent::Received(bytes.to_vec()), 5);
         assert_eq!(effects.last(), Some(&SessionEffect::Close), "{reason}");
         assert!(session.problem().is_some_and(|problem| problem.contains(reason)), "{reason}: {session:?}");
         assert_eq!(session.handle(SessionEvent::Tick, 5 + PAUSE_MS - 1), []);
@@ -118,7 +118,7 @@ fn a_silent_router_is_left_and_a_full_table_is_skipped() {
     let mut session = established();
     let update = [&[0xff; 16][..], &[0x10, 0, 2], &[0; 4077]].concat();
     for round in 0..1000 {
-        assert_eq!(session.handle(SessionEvent::Received(&update), 10 + round), []);
+        assert_eq!(session.handle(SessionEvent::Received(update.to_vec()), 10 + round), []);
     }
     assert!(session.received.len() < 4096);
     let signs = (1..9).flat_map(|second| session.handle(SessionEvent::Tick, second * 1000)).count();
