@@ -32,7 +32,7 @@ pub(super) enum Message {
 }
 
 /// The greeting with which each side begins a session.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct Open {
     pub(super) asn: u32,
     /// After this time without a message the session has ended, in seconds. 0 for never.
@@ -114,10 +114,7 @@ impl Open {
             asn: u16::from_be_bytes([as_high, as_low]).into(),
             hold_s: u16::from_be_bytes([hold_high, hold_low]),
             router_id: u32::from_be_bytes(id),
-            takes_v4: false,
-            takes_v6: false,
-            has_long_numbers: false,
-            has_extended_next_hop: false,
+            ..Open::default()
         };
         // Longer parameters begin with a mark, and have lengths of two bytes (RFC 9072).
         let is_wide = length == 255 && rest.first() == Some(&255);

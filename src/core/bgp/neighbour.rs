@@ -169,33 +169,6 @@ impl Neighbour {
             == (other.asn, &other.password, other.is_distant, other.is_direct_only, other.source, other.hold_s)
     }
 
-    fn parse(text: &str) -> Result<Neighbour, NeighbourError> {
-        let mut words = text.split_whitespace();
-        let router = RouterAddress::parse(&mut words)?;
-        let asn = match (words.next(), words.next().map(str::parse::<u32>)) {
-            (Some("as"), Some(Ok(asn))) if !matches!(asn, 0 | u32::MAX) => asn,
-            _ => return Err(NeighbourError::NoAsNumber(router)),
-        };
-        let mut neighbour = Neighbour {
-            router,
-            asn,
-            password: None,
-            is_distant: false,
-            is_direct_only: false,
-            source: None,
-            next_hops: Vec::new(),
-            hold_s: None,
-            bfd: None,
-            is_backup: false,
-            is_probed: true,
-            communities: Vec::new(),
-        };
-        while let Some(word) = words.next() {
-            neighbour.set(word, || words.next().unwrap_or_default())?;
-        }
-        neighbour.contradiction().map_or(Ok(neighbour), |reason| Err(NeighbourError::Contradiction(reason)))
-    }
-
     fn set<'t>(&mut self, option: &str, value: impl FnOnce() -> &'t str) -> Result<(), NeighbourError> {
         let address = |text: &str| {
             let address = text.parse::<IpAddr>().ok().filter(|ip| !ip.is_unspecified() && !ip.is_multicast());
@@ -265,7 +238,30 @@ impl FromStr for Neighbour {
     type Err = NeighbourError;
 
     fn from_str(text: &str) -> Result<Neighbour, NeighbourError> {
-        Neighbour::parse(text)
+        let mut words = text.split_whitespace();
+        let router = RouterAddress::parse(&mut words)?;
+        let asn = match (words.next(), words.next().map(str::parse::<u32>)) {
+            (Some("as"), Some(Ok(asn))) if !matches!(asn, 0 | u32::MAX) => asn,
+            _ => return Err(NeighbourError::NoAsNumber(router)),
+        };
+        let mut neighbour = Neighbour {
+            router,
+            asn,
+            password: None,
+            is_distant: false,
+            is_direct_only: false,
+            source: None,
+            next_hops: Vec::new(),
+            hold_s: None,
+            bfd: None,
+            is_backup: false,
+            is_probed: true,
+            communities: Vec::new(),
+        };
+        while let Some(word) = words.next() {
+            neighbour.set(word, || words.next().unwrap_or_default())?;
+        }
+        neighbour.contradiction().map_or(Ok(neighbour), |reason| Err(NeighbourError::Contradiction(reason)))
     }
 }
 

@@ -11,9 +11,6 @@ pub(super) struct Notification {
     pub(super) text: String,
 }
 
-/// The longest text that is shown. RFC 9003 permits 255 bytes.
-const MAX_TEXT: usize = 255;
-
 impl Notification {
     /// A message that this side cannot read.
     pub(super) const MALFORMED: Notification = Notification::of(1, 0);
@@ -39,7 +36,7 @@ impl Notification {
         let (&[code, subcode], data) = body.split_first_chunk()?;
         // Only an administrator's end and reset carry a text, after its length.
         let text = match (code, subcode, data) {
-            (6, 2 | 4, [length, text @ ..]) => &text[..text.len().min((*length).into()).min(MAX_TEXT)],
+            (6, 2 | 4, [length, text @ ..]) => &text[..text.len().min((*length).into())],
             _ => &[],
         };
         let text = String::from_utf8_lossy(text).chars().filter(|letter| !letter.is_control()).collect();
