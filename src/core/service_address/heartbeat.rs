@@ -32,9 +32,10 @@ pub struct Claim {
 }
 
 /// The part of a node in holding an address.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub enum AddressPart {
     /// It can take the address.
+    #[default]
     Ready,
     /// It holds the address.
     Holds(Claim),
@@ -80,11 +81,9 @@ impl Heartbeat {
 
     /// Reads a heartbeat. Later releases may add something at its end.
     pub fn decode(bytes: &[u8]) -> Result<Heartbeat, HeartbeatError> {
-        if bytes.first() != Some(&VERSION) {
-            return Err(HeartbeatError);
+        match codec::decode_datagram_prefix(bytes) {
+            Ok(((VERSION, heartbeat), _)) => Ok(heartbeat),
+            _ => Err(HeartbeatError),
         }
-        let ((_, heartbeat), _): ((u8, Heartbeat), _) =
-            codec::decode_datagram_prefix(bytes).map_err(|_| HeartbeatError)?;
-        Ok(heartbeat)
     }
 }

@@ -95,7 +95,7 @@ pub struct Holder {
 }
 
 /// An address as this node sees it.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 struct Own {
     part: AddressPart,
     /// True from a handover to this node until its machine has set the address.
@@ -145,20 +145,6 @@ impl Neighbour {
 }
 
 impl Own {
-    fn new(now_ms: u64) -> Own {
-        Own {
-            part: AddressPart::Ready,
-            is_arriving: false,
-            term: 0,
-            since_ms: now_ms,
-            taken_over_ms: None,
-            orphaned_ms: None,
-            announce_until_ms: 0,
-            next_announcement_ms: 0,
-            others: OtherMachines::default(),
-        }
-    }
-
     /// The part that heartbeats state. The previous holder removes the address soon after it hears a claim, so the claim waits until
     /// this machine has the address.
     fn stated_part(&self) -> AddressPart {
@@ -249,12 +235,11 @@ impl Holder {
 
     fn set_addresses(&mut self, addresses: &BTreeSet<IpAddr>, now_ms: u64, effects: &mut Vec<HolderEffect>) {
         let removed = self.addresses.extract_if(.., |address, _| !addresses.contains(address));
-        effects.extend(
-            removed.filter(|(_, own)| own.part.claim().is_some()).map(|(address, _)| HolderEffect::Release(address)),
-        );
+        let held = removed.filter(|(_, own)| own.part.claim().is_some());
+        effects.extend(held.map(|(address, _)| HolderEffect::Release(address)));
         for address in addresses {
             if !self.addresses.contains_key(address) {
-                self.addresses.insert(*address, Own::new(now_ms));
+                self.addresses.insert(*address, Own::default());
                 self.listens_until_ms = self.listens_until_ms.max(now_ms + LISTEN_MS);
             }
         }
@@ -365,13 +350,13 @@ impl Holder {
             AddressPart::Ready if self.stands_back(address) => self.own(address).orphaned_ms = None,
             AddressPart::Ready => self.decide_to_take(address, now_ms, effects),
             AddressPart::Holds(_) if self.is_forced && self.better_holder(address, now_ms).is_none() => {
-                self.release(address, now_ms, effects);
+                self.release(address, effects);
             }
             AddressPart::Holds(claim) => match rival {
                 Some(rival) if rival > (claim, self.name.clone()) => {
                     // The other one has to know that clients may have this machine's MAC address.
                     effects.push(HolderEffect::Send(self.heartbeat(now_ms)));
-                    self.release(address, now_ms, effects);
+                    self.release(address, effects);
                 }
                 rival => {
                     let taken_ms = self.addresses[&address].since_ms;
@@ -404,7 +389,7 @@ impl Holder {
                 let own = self.own(address);
                 let has_rival = rival.is_some_and(|(taken, _)| taken.term > claim.term);
                 if has_rival && now_ms >= *own.taken_over_ms.get_or_insert(now_ms) + OVERLAP_MS {
-                    self.release(address, now_ms, effects);
+                    self.release(address, effects);
                 } else if !has_rival && now_ms >= own.since_ms + HANDOVER_MS {
                     // It does not take it. Another one is chosen if this one is gone.
                     own.part = AddressPart::Holds(claim);
@@ -440,9 +425,9 @@ impl Holder {
         }
     }
 
-    fn release(&mut self, address: IpAddr, now_ms: u64, effects: &mut Vec<HolderEffect>) {
+    fn release(&mut self, address: IpAddr, effects: &mut Vec<HolderEffect>) {
         let own = self.own(address);
-        *own = Own { term: own.term, ..Own::new(now_ms) };
+        *own = Own { term: own.term, ..Own::default() };
         effects.push(HolderEffect::Release(address));
     }
 
