@@ -146,27 +146,21 @@ impl ServiceAddressFeature {
             return Ok(());
         }
         // An address can be in the LAN of another site.
-        for MemberReply { node, reply, .. } in
-            self.cluster.members.ask_each(&node_status, |_| ValidateAddresses(new.clone()), TRIAL_TIME).await
-        {
+        let replies = self.cluster.members.ask_each(&node_status, |_| ValidateAddresses(new.clone()), TRIAL_TIME).await;
+        for MemberReply { node, reply, .. } in replies {
             if let Ok(Err(reason)) = reply {
                 return Err(TrialError::Member { node, reason });
             }
         }
         Ok(())
     }
-}
 
-impl ServiceAddressFeature {
     /// Checks the addresses that another member wants to add, as far as this node would hold them as virtual IPs.
     pub(crate) async fn try_for_member(&self, mut addresses: Vec<IpAddr>) -> Result<(), TrialError> {
         let plan = self.service.plan.borrow().clone();
         addresses.retain(|address| !plan.addresses.contains(address) && plan.prefix(*address).is_none());
-        try_here(
-            addresses.into_iter().take(MAX_TRIED).map(|address| (address, true)),
-            &*self.cluster.node_status().await,
-        )
-        .await
+        let checks = addresses.into_iter().take(MAX_TRIED).map(|address| (address, true));
+        try_here(checks, &*self.cluster.node_status().await).await
     }
 }
 
@@ -227,12 +221,10 @@ fn joined(
 
 /// Notices about the service addresses.
 pub(crate) fn notices(addresses: &[ServiceAddress], is_drained: impl Fn(&str) -> bool) -> Vec<Notice> {
-    let mut notices = Vec::new();
-    for ServiceAddress { address, .. } in addresses.iter().filter(|address| address.holders.is_empty()) {
-        notices.push(
-            Problem::AddressUnheld { address: *address }.says(format!("no node holds the service address {address}")),
-        );
-    }
+    let unheld = |&ServiceAddress { address, .. }: &ServiceAddress| {
+        Problem::AddressUnheld { address }.says(format!("no node holds the service address {address}"))
+    };
+    let mut notices = Vec::from_iter(addresses.iter().filter(|address| address.holders.is_empty()).map(unheld));
     notices.extend(addresses.iter().flat_map(about_conflicts));
     for address in addresses.iter().filter(|address| address.is_virtual_ip) {
         notices.extend(address.routers.iter().filter(|it| it.is_announced).map(|NodeSession { node, .. }| {

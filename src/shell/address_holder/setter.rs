@@ -130,10 +130,8 @@ impl Setter {
                 outcome.failures.push((*address, reason));
                 continue;
             }
-            match self
-                .netlink
-                .change(RouteNetlinkMessage::NewAddress(message(*address, *link)), NLM_F_CREATE | NLM_F_REPLACE)
-            {
+            let request = RouteNetlinkMessage::NewAddress(message(*address, *link));
+            match self.netlink.change(request, NLM_F_CREATE | NLM_F_REPLACE) {
                 Ok(()) => drop(self.held.insert(*address, (*link, Instant::now()))),
                 Err(error) => {
                     self.held.remove(address);
@@ -150,12 +148,9 @@ impl Setter {
         outcome.reached = self.probes.exchange(&orders.route_probes);
         if !orders.unnumbered.is_empty() && self.greeted.is_none_or(|at| at.elapsed() >= GREET_EVERY) {
             self.greeted = Some(Instant::now());
-            let links = links().unwrap_or_default();
+            let unnumbered = links().into_iter().flatten().filter(|link| orders.unnumbered.contains(&link.index));
             // The session reports it if the router stays unknown.
-            links
-                .iter()
-                .filter(|link| orders.unnumbered.contains(&link.index))
-                .for_each(|link| drop(greet_router(link)));
+            unnumbered.for_each(|link| drop(greet_router(&link)));
         }
         outcome
     }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
-use std::io::{self, ErrorKind};
+use std::io::ErrorKind;
 use std::net::IpAddr;
 use std::path::PathBuf;
 
@@ -26,9 +26,10 @@ impl StateFiles {
         let path = self.0.join(DRAINED);
         let changed = if is_drained { File::create(&path).map(drop) } else { fs::remove_file(&path) };
         let verb = if is_drained { "create" } else { "remove" };
+        let sync = |()| File::open(&self.0)?.sync_all();
         match changed {
             Err(error) if !is_drained && error.kind() == ErrorKind::NotFound => Ok(()),
-            changed => changed.and_then(|()| self.sync()).map_err(|error| DrainError::Marker { verb, path, error }),
+            changed => changed.and_then(sync).map_err(|error| DrainError::Marker { verb, path, error }),
         }
     }
 
@@ -43,9 +44,5 @@ impl StateFiles {
     pub fn remove_lan_addresses(&self) {
         // If it stays, it is removed after the next start.
         let _ = fs::remove_file(self.0.join(LAN_ADDRESSES));
-    }
-
-    fn sync(&self) -> io::Result<()> {
-        File::open(&self.0)?.sync_all()
     }
 }

@@ -104,10 +104,8 @@ impl ServicePart {
             let states = held.borrow().clone();
             let state = |address: &IpAddr| state_of(*address, &now[address], &states, &anycast);
             publish(&handle.in_lan, in_lan);
-            publish(
-                &handle.report,
-                ServiceReport { heartbeats: Vec::new(), addresses: plan.addresses.iter().map(state).collect() },
-            );
+            let addresses = plan.addresses.iter().map(state).collect();
+            publish(&handle.report, ServiceReport { heartbeats: Vec::new(), addresses });
             tokio::time::sleep_until(next_poll(TICK)).await;
         }
     }
