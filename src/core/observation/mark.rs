@@ -3,7 +3,6 @@
 //! Members must derive the same zone from the same marks. So a new variant of any type here needs a new protocol version.
 
 use std::collections::BTreeSet;
-use std::fmt;
 use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
@@ -110,18 +109,6 @@ impl ProbeFailure {
     /// Whether the server accepted the connection. A refusal can come from a firewall on the prober's machine.
     pub fn has_connected(self) -> bool {
         !matches!(self, ProbeFailure::Refused | ProbeFailure::Unreachable | ProbeFailure::ConnectTimeout)
-    }
-}
-
-/// As in the notes of the legacy form.
-impl fmt::Display for AliasTarget {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            AliasTarget::Answers => f.write_str("answers"),
-            AliasTarget::Silent(since_s) => write!(f, "silent={since_s}"),
-            AliasTarget::Missing(since_s) => write!(f, "missing={since_s}"),
-            AliasTarget::Circular => f.write_str("circular"),
-        }
     }
 }
 

@@ -185,13 +185,14 @@ mod tests {
     fn the_golden_notes_of_aliases() {
         let mut golden = crate::codec::golden::Golden::lasting("aliases");
         let name = |text: &str| text.parse::<Name>().expect("a name");
-        for state in [AliasTarget::Answers, AliasTarget::Silent(7), AliasTarget::Missing(8), AliasTarget::Circular] {
+        let states = [AliasTarget::Answers, AliasTarget::Silent(7), AliasTarget::Missing(8), AliasTarget::Circular];
+        for (state, word) in states.into_iter().zip(["answers", "silent=7", "missing=8", "circular"]) {
             let addresses = vec![IpAddr::from([192, 0, 2, 1]), "2001:db8::1".parse().expect("an address")];
             let (zone, owner, target) =
                 (name("shop.example."), name("www.shop.example."), name("www.provider.example."));
             let note = AliasNote { zone, owner, target, state, addresses };
-            let text = format!("shop.example. www.shop.example. www.provider.example. {state} 192.0.2.1 2001:db8::1");
-            golden.text(&format!("AliasNote, {state}"), &text);
+            let text = format!("shop.example. www.shop.example. www.provider.example. {word} 192.0.2.1 2001:db8::1");
+            golden.text(&format!("AliasNote, {word}"), &text);
             assert_eq!(text.parse(), Ok(note));
         }
         golden.check();
