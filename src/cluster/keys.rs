@@ -7,7 +7,7 @@ use crate::gossip::{KeyError, KeyStepError};
 use crate::ports::CredentialCheck;
 
 /// The cluster's keys on this node.
-pub trait ClusterKeys: std::fmt::Debug + Send + Sync {
+pub trait ClusterKeys: Send + Sync {
     /// Whether the cluster has a key. Without one, anyone could decrypt the stored secrets.
     fn is_secret(&self) -> bool;
     /// Creates a time-limited invitation. New machines need other names than these, and the permission to hold service

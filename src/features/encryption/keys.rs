@@ -1,6 +1,5 @@
 //! The cluster keys on this node: loaded from their file, and rotated together with the other members.
 
-use std::fmt;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -76,13 +75,6 @@ impl NodeKeys {
     }
 }
 
-/// Omits the keys, to keep them out of logs.
-impl fmt::Debug for NodeKeys {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("NodeKeys").finish_non_exhaustive()
-    }
-}
-
 impl ClusterKeys for NodeKeys {
     fn is_secret(&self) -> bool {
         self.state.lock().file.is_some()
@@ -99,9 +91,8 @@ impl ClusterKeys for NodeKeys {
         let file = state.file.as_ref().ok_or(ClusterKeysError::NoKey)?;
         // The key file may have been replaced since it was last read.
         let loaded = Keyring::load(file)?;
-        self.secrets
-            .invite(&loaded.keyring, valid, names, service, self.inherited, inviter)
-            .map_err(ClusterKeysError::Key)
+        let invitation = self.secrets.invite(&loaded.keyring, valid, names, service, self.inherited, inviter);
+        invitation.map_err(ClusterKeysError::Key)
     }
 
     fn change(&self, change: &KeyChange) -> Result<(), ClusterKeysError> {

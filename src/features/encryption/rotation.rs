@@ -75,11 +75,8 @@ pub(crate) async fn invite(State(shared): Ctx, caller: Caller, body: Bytes) -> R
     let service: BTreeSet<String> =
         service_addresses_wanted(&shared.cluster).into_iter().chain(held).map(|address| address.to_string()).collect();
     let service: Vec<String> = service.into_iter().collect();
-    shared
-        .keys
-        .invite(valid, &names, &service, caller.credential())
-        .map(Json)
-        .map_err(|error| refused(error.to_string()))
+    let invitation = shared.keys.invite(valid, &names, &service, caller.credential());
+    invitation.map(Json).map_err(|error| refused(error.to_string()))
 }
 
 pub(crate) const ROTATE_KEY: ApiRequest<(), KeyRotation> =
@@ -128,9 +125,7 @@ impl EncryptionFeature {
         let keys = Arc::clone(&self.keys);
         spawn_blocking(move || keys.change(&change)).await.unwrap_or(Err(ClusterKeysError::Stopping))
     }
-}
 
-impl EncryptionFeature {
     /// Runs one step on all members, and returns their names. It fails if one of them is unreachable or refuses.
     async fn change_keys(&self, change: &KeyChange) -> Result<Vec<String>, RotationError> {
         let node_status = self.cluster.node_status().await;
