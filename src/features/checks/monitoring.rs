@@ -44,9 +44,9 @@ impl ChecksFeature {
     }
 
     /// Warnings about the checks and addresses that an edit has added, and that are not probed.
-    pub(crate) fn unprobed(&self, zone: &Zone, added: &[Record]) -> Vec<String> {
+    pub(super) fn unprobed(&self, zone: &Zone, added: &[Record]) -> Vec<String> {
         let types = [RecordType::A, RecordType::AAAA, RecordType::ALIAS, RecordType::CHECK];
-        let added = added.iter().filter(|record| zone.has_checks() && types.contains(&record.rtype));
+        let added = added.iter().filter(|record| types.contains(&record.rtype));
         let names: BTreeSet<&Name> = added.map(|record| &record.owner).collect();
         let checks = self.reports_in(zone, zone.checked_names().filter(|name| names.contains(name)), &BTreeSet::new());
         checks.iter().filter_map(CheckReport::unlisted_warning).take(MAX_NOTICES).collect()
@@ -70,10 +70,8 @@ impl ChecksFeature {
             "check_hidden_addresses_down",
             "Dead addresses outside maintenance that the caller may not see.",
         );
-        hidden_addresses.add(
-            &[],
-            hidden.iter().flat_map(|check| &check.addresses).filter(|it| is_unexpectedly_down(it)).count() as u64,
-        );
+        let of_hidden = hidden.iter().flat_map(|check| &check.addresses);
+        hidden_addresses.add(&[], of_hidden.filter(|it| is_unexpectedly_down(it)).count() as u64);
         for check in readable {
             let of_name = [("zone", check.zone.to_string()), ("name", check.name.to_string())];
             if let Some(is_up) = is_name_up(&check) {

@@ -1,7 +1,7 @@
 //! One probe of one address. It follows no redirect, and reads no more of a response than its header.
 
 use std::io;
-use std::net::{Ipv6Addr, SocketAddr, UdpSocket};
+use std::net::SocketAddr;
 
 use rustls::pki_types::ServerName;
 use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
@@ -11,6 +11,7 @@ use tokio_rustls::TlsConnector;
 use super::certificate::{handshake_failure, tls_config};
 use crate::checks::ProbeTarget;
 use crate::host::connect;
+use crate::netlink::source_towards;
 use crate::observation::ProbeFailure;
 use crate::zone::{Probe, ProbeProtocol};
 
@@ -56,9 +57,10 @@ fn connect_error(error: io::Error, address: SocketAddr) -> ProbeError {
         Some(libc::ECONNREFUSED) => ProbeFailure::Refused,
         Some(libc::ECONNRESET) => ProbeFailure::Closed,
         Some(libc::ETIMEDOUT) => ProbeFailure::ConnectTimeout,
-        // Nodes without IPv6 must not remove the AAAA records of working servers.
+        // Nodes without IPv6 must not remove the AAAA records of working servers. A router's "no route" causes the same
+        // error as a missing local route.
         Some(libc::ENETUNREACH | libc::EADDRNOTAVAIL | libc::EAFNOSUPPORT)
-            if address.is_ipv6() && !has_ipv6_route(address) =>
+            if address.is_ipv6() && source_towards(address).is_err() =>
         {
             return ProbeError::Local(io::Error::other("this machine has no IPv6 route to them"));
         }
@@ -69,11 +71,6 @@ fn connect_error(error: io::Error, address: SocketAddr) -> ProbeError {
         Some(_) => ProbeFailure::Unreachable,
     };
     failure.into()
-}
-
-/// A router's "no route" causes the same error as a missing local route. Connecting a UDP socket sends nothing.
-fn has_ipv6_route(address: SocketAddr) -> bool {
-    UdpSocket::bind((Ipv6Addr::UNSPECIFIED, 0)).and_then(|socket| socket.connect(address)).is_ok()
 }
 
 /// Sends a GET request, and checks the status of the response. hyper's client fails if a server responds before it has read the

@@ -10,8 +10,7 @@ use crate::cluster::jobs::{Job, Owner};
 use crate::cluster::{Cluster, CommandFailed};
 use crate::cluster_state::ClusterSnapshot;
 use crate::node::Command;
-use crate::zone::Name;
-use crate::zone::Zone;
+use crate::zone::{Name, Zone};
 
 /// The pause after a run. A zone runs earlier as soon as it needs changes.
 const PAUSE: Duration = Duration::from_secs(3600);

@@ -183,7 +183,7 @@ pub(crate) fn is_link_local(ip: IpAddr) -> bool {
 }
 
 /// The source address that the kernel uses for a destination. Connecting a UDP socket sends nothing.
-pub(crate) fn source_towards(target: SocketAddr) -> io::Result<IpAddr> {
+pub fn source_towards(target: SocketAddr) -> io::Result<IpAddr> {
     let socket = UdpSocket::bind(if target.is_ipv6() { "[::]:0" } else { "0.0.0.0:0" })?;
     socket.connect(target)?;
     Ok(socket.local_addr()?.ip())

@@ -4,10 +4,10 @@ mod links;
 mod neighbours;
 mod socket;
 
+pub(crate) use links::is_link_local;
 pub use links::{
     Egress, LOOPBACK, Link, ask_for, gateways, hardware_beside, interfaces, is_local, links, machine_with, route_to,
-    text_of,
+    source_towards, text_of,
 };
-pub(crate) use links::{is_link_local, source_towards};
 pub use neighbours::{Neighbour, NeighbourChange, NeighbourEvents, neighbour_at, neighbours, routers_on};
 pub use socket::Netlink;
