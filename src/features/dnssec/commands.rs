@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use anyhow::{anyhow, ensure};
 
 use super::handlers::{ROLL_KEY, RollKey, SIGN, SIGNED_ZONES, SignZone, UNSIGN, UnsignZone};
-use super::key_files::KeyFiles;
+use super::key_files::read_keys;
 use super::report::SignedZone;
 use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, OutputArgs, ZoneArg, print, span, wrap};
 use crate::host::wall_ms;
@@ -106,14 +106,9 @@ pub(crate) struct UnsignArgs {
 pub(crate) fn run(command: &DnssecCommand) -> Result<Exit, CommandFailure> {
     match command {
         DnssecCommand::Sign(SignArgs { zone, keys, more_keys, algorithm, zone_key, denial }) => {
-            let files = KeyFiles::read(&zone.zone.without_view(), keys.iter().chain(more_keys))?;
-            let request = SignZone {
-                keys: files.texts,
-                key_names: files.names,
-                algorithm: algorithm.clone(),
-                zone_key: *zone_key,
-                denial: denial.as_ref().map(|denial| denial.to_ascii_lowercase()),
-            };
+            let files = read_keys(&zone.zone.without_view(), keys.iter().chain(more_keys))?;
+            let denial = denial.as_deref().map(str::to_ascii_lowercase);
+            let request = SignZone { algorithm: algorithm.clone(), zone_key: *zone_key, denial, ..files };
             show(&zone.control.ask(SIGN.with(&Some(request)).of(&zone.zone))?, &zone.json)?;
         }
         DnssecCommand::Roll(RollArgs { zone, finish, algorithm, zone_key, every }) => {

@@ -3,6 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use super::handlers::SignZone;
 use crate::cli::{CommandFailure, Exit};
 use crate::named_file;
 use crate::text::text_of;
@@ -13,47 +14,38 @@ const BESIDE: [&str; 2] = ["key", "state"];
 /// The maximum size of a key file. RSA keys take a few KiB.
 const MAX_KEY_FILE: u64 = 64 << 10;
 
-/// Keys with the names of their files.
-#[derive(Debug, Default)]
-pub(super) struct KeyFiles {
-    pub(super) texts: Vec<String>,
-    pub(super) names: Vec<String>,
-}
-
-impl KeyFiles {
-    /// Reads these files, and those of the zone in these directories.
-    pub(super) fn read<'p>(
-        zone: &Name,
-        paths: impl IntoIterator<Item = &'p PathBuf>,
-    ) -> Result<KeyFiles, CommandFailure> {
-        let mut private = Vec::new();
-        for path in paths {
-            let found = if path.is_dir() { in_directory(zone, path)? } else { vec![private_of(path)?] };
-            private.extend(found);
-        }
-        let mut read = KeyFiles::default();
-        for path in private {
-            let name = path.file_name().unwrap_or(path.as_os_str()).to_string_lossy().into_owned();
-            if read.names.contains(&name) {
-                continue;
-            }
-            if let Some(other) = zone_of_key(&path).filter(|other| other != zone) {
-                return Err(usage(format!(
-                    "{} is a key of {other}, and not of {zone}; `--key DIRECTORY` takes only those of the zone",
-                    path.display()
-                )));
-            }
-            let text =
-                named_file::read(&path, MAX_KEY_FILE).map_err(|error| usage(format!("{}: {error}", path.display())))?;
-            let beside = BESIDE.iter().filter(|_| path.extension().is_some_and(|end| end == "private"));
-            let beside = beside.filter_map(|end| named_file::read(&path.with_extension(end), MAX_KEY_FILE).ok());
-            let beside = beside.map(|bytes| text_of(&bytes).to_string());
-            let texts: Vec<String> = [text_of(&text).to_string()].into_iter().chain(beside).collect();
-            read.texts.push(texts.join("\n"));
-            read.names.push(name);
-        }
-        Ok(read)
+/// A request with the keys in these files, and with those of the zone in these directories.
+pub(super) fn read_keys<'p>(
+    zone: &Name,
+    paths: impl IntoIterator<Item = &'p PathBuf>,
+) -> Result<SignZone, CommandFailure> {
+    let mut private = Vec::new();
+    for path in paths {
+        let found = if path.is_dir() { in_directory(zone, path)? } else { vec![private_of(path)?] };
+        private.extend(found);
     }
+    let mut read = SignZone::default();
+    for path in private {
+        let name = path.file_name().unwrap_or(path.as_os_str()).to_string_lossy().into_owned();
+        if read.key_names.contains(&name) {
+            continue;
+        }
+        if let Some(other) = zone_of_key(&path).filter(|other| other != zone) {
+            return Err(usage(format!(
+                "{} is a key of {other}, and not of {zone}; `--key DIRECTORY` takes only those of the zone",
+                path.display()
+            )));
+        }
+        let text =
+            named_file::read(&path, MAX_KEY_FILE).map_err(|error| usage(format!("{}: {error}", path.display())))?;
+        let beside = BESIDE.iter().filter(|_| path.extension().is_some_and(|end| end == "private"));
+        let beside = beside.filter_map(|end| named_file::read(&path.with_extension(end), MAX_KEY_FILE).ok());
+        let beside = beside.map(|bytes| text_of(&bytes).to_string());
+        let texts: Vec<String> = [text_of(&text).to_string()].into_iter().chain(beside).collect();
+        read.keys.push(texts.join("\n"));
+        read.key_names.push(name);
+    }
+    Ok(read)
 }
 
 /// The private keys of a zone in a directory. Knot's file names do not contain the zone.
@@ -124,15 +116,15 @@ mod tests {
         let zone: Name = "corp.example.".parse().expect("a name");
         let whole = [directory.path().to_owned()];
         for given in [&of_zone[..], &whole] {
-            let read = KeyFiles::read(&zone, given).expect("they are keys");
-            assert_eq!(read.names, ["Kcorp.example.+013+00001.private"]);
-            let text = &read.texts[0];
+            let read = read_keys(&zone, given).expect("they are keys");
+            assert_eq!(read.key_names, ["Kcorp.example.+013+00001.private"]);
+            let text = &read.keys[0];
             assert!(text.find(".private") < text.find(".key") && text.find(".key") < text.find(".state"), "{text}");
         }
-        let refused = |path: &PathBuf| KeyFiles::read(&zone, [path]).expect_err("it cannot be used").to_string();
+        let refused = |path: &PathBuf| read_keys(&zone, [path]).expect_err("it cannot be used").to_string();
         assert!(refused(&public).contains("00002.private does not exist"));
         assert!(refused(&other).contains("is a key of other.example."));
-        let unknown = KeyFiles::read(&"test.".parse().expect("a name"), &whole).expect_err("it has none");
+        let unknown = read_keys(&"test.".parse().expect("a name"), &whole).expect_err("it has none");
         assert!(unknown.to_string().contains("Ktest.+013+"), "{unknown}");
     }
 }
