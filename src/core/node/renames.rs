@@ -66,14 +66,14 @@ impl Renames {
 }
 
 fn zones_of(state: &NodeState) -> Option<[&ZoneReplica; 2]> {
-    Some([state.replica.get(state.replica.catalog_id())?, state.replica.serving(&policy_zone())?])
+    Some([state.replica.catalog_zone(), state.replica.serving(&policy_zone())?])
 }
 
 fn late_changes([catalog, policy]: [&ZoneReplica; 2], blocking: &Blocking, tables: &Tables) -> LateChanges {
     let mut renames = [Vec::new(), Vec::new()];
     for batch in catalog.newest_batches() {
         // A rename counts once both of its edits have arrived.
-        let Some((of_rules, _)) = batch.source.request.as_ref().and_then(|it| policy.requested(it)) else { continue };
+        let Some(of_rules) = batch.source.request.as_ref().and_then(|it| policy.requested(it)) else { continue };
         let new_names = names_in(batch.adds.iter(), tables);
         for (name, addresses) in tables.devices_in(batch.removes.iter().map(|(key, _)| key)) {
             let new_name = addresses.first().and_then(|address| new_names.get(address)).cloned();

@@ -30,7 +30,7 @@ impl Replica {
     /// Records those that a crash kept from the history.
     pub(super) fn record_missed_decisions(&mut self) -> Vec<Write> {
         let told = self.heads.get(&catalog_name()).map(|head| head.version.clone());
-        let missed = told.and_then(|told| self.get(self.catalog_id())?.delta(&told)).unwrap_or_default();
+        let missed = told.and_then(|told| self.catalog_zone().delta(&told)).unwrap_or_default();
         if missed.is_empty() { Vec::new() } else { self.record_decisions(&self.catalog_snapshot().clone(), &missed) }
     }
 

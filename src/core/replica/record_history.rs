@@ -125,7 +125,7 @@ impl Replica {
 
     /// The edit of the catalog that added a record, if it is recent.
     fn batch_adding(&self, key: &RecordKey) -> Option<Arc<Batch>> {
-        let catalog = self.get(self.catalog_id())?;
+        let catalog = self.catalog_zone();
         catalog.batch(catalog.state().stamps(key).last()?.dot).cloned()
     }
 
@@ -135,7 +135,7 @@ impl Replica {
         let of_stub = self.catalog().stub_key(origin).and_then(|key| self.batch_adding(&key));
         let is_listing = |key: &RecordKey| key.rtype == RecordType::PTR && key.rdata.as_wire() == origin.as_wire();
         let is_later = |batch: &&Arc<Batch>| of_stub.as_ref().is_none_or(|it| it.dot != batch.dot);
-        let mut later = self.get(self.catalog_id())?.newest_batches().take_while(is_later);
+        let mut later = self.catalog_zone().newest_batches().take_while(is_later);
         let last = later.find(|batch| batch.adds.iter().chain(batch.removes.iter().map(|it| &it.0)).any(is_listing));
         last.filter(|batch| !batch.adds.iter().any(is_listing)).cloned().or(of_stub.clone())
     }

@@ -249,6 +249,16 @@ impl Replica {
         &self.listed
     }
 
+    /// The catalog as a zone.
+    pub fn catalog_zone(&self) -> &ZoneReplica {
+        &self.catalog
+    }
+
+    /// Like [`Replica::serving`], and also for the catalog, which is replicated but not served.
+    pub fn serving_or_catalog(&self, origin: &Name) -> Option<&ZoneReplica> {
+        if *origin == catalog_name() { Some(&self.catalog) } else { self.serving(origin) }
+    }
+
     /// An incarnation, or the catalog.
     pub fn get(&self, incarnation: IncarnationId) -> Option<&ZoneReplica> {
         if incarnation == self.catalog_id { Some(&self.catalog) } else { self.listed_zone(incarnation) }

@@ -70,7 +70,7 @@ impl Replica {
     pub fn has_yielded(&self, origin: &Name) -> bool {
         let is_listing =
             |key: &RecordKey| Catalog::member(&key.owner, key.rtype, &key.rdata).is_some_and(|it| it.origin == *origin);
-        let mut batches = self.get(self.catalog_id()).into_iter().flat_map(ZoneReplica::newest_batches);
+        let mut batches = self.catalog_zone().newest_batches();
         let removal = batches.find(|batch| batch.removes.iter().any(|(key, _)| is_listing(key)));
         removal.is_some_and(|batch| batch.adds.is_empty() && batch.source.origin == EditOrigin::System)
             && self.catalog().of(origin).next().is_some()

@@ -379,12 +379,11 @@ impl ZoneReplica {
         known.is_some_and(|known| **known != *batch)
     }
 
-    /// The batch of a client's request and its serial, if it is recent.
-    pub fn requested(&self, request: &ClientRequest) -> Option<(&Arc<Batch>, u64)> {
+    /// The batch of a client's request, if it is recent.
+    pub fn requested(&self, request: &ClientRequest) -> Option<&Arc<Batch>> {
         // An edit of an old form becomes a set if it concerns rows. That can differ between its attempts.
         let in_other_form = || self.log().requested(&request.other_id()).filter(|batch| batch.answers(request));
-        let batch = self.log().requested(&request.id).or_else(in_other_form)?;
-        Some((batch, batch.serial))
+        self.log().requested(&request.id).or_else(in_other_form)
     }
 
     /// Whether only observations have followed a serial. The log knows that also for a state that has just arrived.

@@ -13,7 +13,7 @@ use crate::node::wait::Wait;
 use crate::node::{Applied, Command, CommandError, Detail, DirectEdit, Edit, Ticket};
 use crate::replica::{Batch, EditRequest, EditSource, IncarnationId, Stated, StrandedUpdates, VersionVector};
 use crate::view::overlay_changes;
-use crate::zone::{Change, Name, Record, RecordKey, RecordType, Soa, Zone, catalog_name};
+use crate::zone::{Change, Name, RecordKey, RecordType, Soa, Zone};
 
 impl Edits {
     /// Sorts a request for staging. It is answered instead if it was executed before, is a dry run, or leaves a missing overlay
@@ -31,13 +31,13 @@ impl Edits {
         let source = state.source_of(&edit);
         if let Some(request) = &source.request
             && let Some(zone) = state.replica.serving(&edit.zone)
-            && let Some((batch, serial)) = zone.requested(request)
+            && let Some(batch) = zone.requested(request)
         {
             // A translated update has another hash, but its ID identifies the message.
             if !is_translated && !batch.answers(request) {
-                return Err(CommandError::RequestReused { id: request.id.clone(), serial });
+                return Err(CommandError::RequestReused { id: request.id.clone(), serial: batch.serial });
             }
-            let (batch, version) = (batch.clone(), batch.version_after().hash());
+            let (batch, serial, version) = (batch.clone(), batch.serial, batch.version_after().hash());
             let detail = Detail { repeated: true, changes: state.changes(&batch), ..Detail::default() };
             let applied = Applied { serial, version, changed: false, is_served: true, detail: Some(Arc::new(detail)) };
             let version = Some((version_with(&batch), Stated { is_retry: true, ..Stated::default() }.after(&batch)));
@@ -83,13 +83,10 @@ impl Edits {
         let mut applied = applied(state, zone, batch.is_some());
         // A new zone is listed by a batch of the catalog.
         let batch = batch.filter(|batch| batch.zone == *zone);
-        let served = state.replica.serving(zone);
-        if let (Some(batch), Some(_)) = (&batch, served) {
+        if let (Some(batch), Some(_)) = (&batch, state.replica.serving(zone)) {
             applied.serial = batch.serial;
         }
-        // The catalog is replicated, but not served.
-        let catalog = state.replica.get(state.replica.catalog_id()).filter(|_| *zone == catalog_name());
-        let version = served.or(catalog).map(|zone| match &batch {
+        let version = state.replica.serving_or_catalog(zone).map(|zone| match &batch {
             Some(batch) => version_with(batch),
             None => (zone.state().incarnation(), zone.state().version().clone()),
         });
@@ -186,7 +183,7 @@ impl NodeState {
             let rrset = (&key.owner, key.rtype);
             added.insert(rrset);
             let ttl = ttls.get(&rrset).copied().unwrap_or_default();
-            Change::Add(Record { owner: key.owner.clone(), rtype: key.rtype, ttl, rdata: key.rdata.clone() })
+            Change::Add(key.clone().with_ttl(ttl))
         }));
         changes.extend(batch.ttls.iter().filter_map(|write| {
             let ttl = write.ttl.filter(|_| !added.contains(&(&write.owner, write.rtype)))?;

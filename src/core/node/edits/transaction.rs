@@ -12,9 +12,7 @@ use crate::blocking::{
 use crate::cluster_state::{ClusterChange, EntryChange, EntryDraft};
 use crate::node::state::NodeState;
 use crate::node::{Applied, Command, CommandError, Declare, Detail, Part, Ticket, Transaction};
-use crate::replica::{
-    Author, Batch, CatalogDraft, ChangeKind, EditMode, EditRequest, EditSource, EditTerms, Staged, ZoneReplica,
-};
+use crate::replica::{Author, Batch, CatalogDraft, ChangeKind, EditMode, EditRequest, EditSource, EditTerms, Staged};
 use crate::tables::Recreation;
 use crate::zone::{Change, Name, Zone, catalog_name, served_serial};
 
@@ -86,27 +84,17 @@ impl NodeState {
     fn earlier_set(&self, transaction: &Transaction) -> Option<Result<Applied, CommandError>> {
         let request = transaction.source.request.as_ref()?;
         let zones: BTreeSet<Name> = transaction.parts.iter().map(Part::zone).chain([catalog_name()]).collect();
-        let replica = |zone: &Name| -> Option<&ZoneReplica> {
-            if *zone == catalog_name() {
-                self.replica.get(self.replica.catalog_id())
-            } else {
-                self.replica.serving(zone)
-            }
-        };
-        let known = |zone: Name| {
-            let (batch, serial) = replica(&zone)?.requested(request)?;
-            Some((zone, batch.clone(), serial))
-        };
-        let known: Vec<_> = zones.into_iter().filter_map(known).collect();
-        let (_, first, serial) = known.first()?;
+        let known =
+            Vec::from_iter(zones.iter().filter_map(|zone| self.replica.serving_or_catalog(zone)?.requested(request)));
+        let first = known.first()?;
         if !first.answers(request) {
-            return Some(Err(CommandError::RequestReused { id: request.id.clone(), serial: *serial }));
+            return Some(Err(CommandError::RequestReused { id: request.id.clone(), serial: first.serial }));
         }
-        let part = |(zone, batch, _): (Name, Arc<Batch>, u64)| {
+        let part = |batch: &Arc<Batch>| {
             // The catalog's own records mean nothing to users.
-            let changes = if zone == catalog_name() { Vec::new() } else { self.changes(&batch) };
+            let changes = if batch.zone == catalog_name() { Vec::new() } else { self.changes(batch) };
             let detail = Detail { repeated: true, changes, ..Detail::default() };
-            PartResult { zone, changed: false, detail }
+            PartResult { zone: batch.zone.clone(), changed: false, detail }
         };
         Some(Ok(self.set_result(known.into_iter().map(part).collect(), Detail { repeated: true, ..Detail::default() })))
     }
