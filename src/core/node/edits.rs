@@ -139,7 +139,7 @@ impl Edits {
             Ok(()) if !staged.iter().any(|staged| state.is_disowned(staged)) => {
                 let batches: Vec<Arc<Batch>> = staged.iter().flat_map(Staged::batches).collect();
                 let commit = |staged| state.replica.commit(staged);
-                let changed = staged.into_iter().filter(|staged| !staged.batches().is_empty()).map(commit);
+                let changed = staged.into_iter().filter(|staged| !staged.is_empty()).map(commit);
                 let changed = changed.reduce(|mut all, next| {
                     all.append(next);
                     all

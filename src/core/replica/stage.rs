@@ -66,6 +66,11 @@ pub enum DropRefused {
 }
 
 impl Staged {
+    /// Whether there is nothing to commit.
+    pub fn is_empty(&self) -> bool {
+        self.batches.is_empty() && self.created.is_empty()
+    }
+
     /// The batches in the order of their edits.
     pub fn batches(&self) -> Vec<Arc<Batch>> {
         self.batches.iter().map(|(_, batch)| batch.clone()).collect()

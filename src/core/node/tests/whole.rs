@@ -134,6 +134,22 @@ fn the_same_version_pushed_to_all_nodes_at_once_is_one_incarnation() {
 }
 
 #[test]
+fn a_pushed_version_is_served_although_only_its_listing_has_arrived_from_another_node() {
+    let (mut world, pushed) = (World::new(2), signed(21, 9, 1));
+    world.cut = true;
+    world.command(0, replace(pushed.clone())).expect("it is accepted");
+    let have = world.nodes[1].replica().catalog_zone().state().version();
+    for batch in world.nodes[0].replica().catalog_zone().delta(have).expect("the edits are recent") {
+        let changed = world.nodes[1].state.replica.ingest(batch);
+        world.nodes[1].state.changes.push_back((changed, Some(world.addresses[0])));
+    }
+    world.tell(1, Event::Tick);
+    assert!(world.nodes[1].replica().serving(&name(ZONE)).is_none(), "the listed version has not arrived");
+    world.command(1, replace(pushed.clone())).expect("it is accepted");
+    assert!(world.serves(1, &pushed));
+}
+
+#[test]
 fn of_two_versions_pushed_at_once_the_higher_serial_is_served_everywhere_and_the_other_leaves_the_catalog() {
     let mut world = World::new(3);
     world.cut = true;
