@@ -132,6 +132,7 @@ impl Durability {
     }
 
     /// The bytes of all writes that are not stored.
+    #[cfg(any(test, feature = "testing"))]
     pub(super) fn waiting_bytes(&self) -> usize {
         self.bytes + self.backlog.size()
     }

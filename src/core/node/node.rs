@@ -4,11 +4,8 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
-
 use super::authorship::{repeat_edits, repeat_in_catalog};
-use super::bootstrap::{Bootstrap, CHECK_PERIOD};
+use super::bootstrap::CHECK_PERIOD;
 use super::edits::Edits;
 use super::inquiries::Inquiries;
 use super::outbox::Timer;
@@ -22,9 +19,9 @@ use super::{
     Applied, Command, Effect, Event, InboundId, NodeConfig, PersistId, RequestId, Severity, SharedMembership, Ticket,
 };
 use crate::clock::Now;
-use crate::membership::{Identity, LEVEL, MemberEventKind, Membership, Output, next_generation};
+use crate::membership::{Identity, LEVEL, MemberEventKind, Output};
 use crate::readiness::{Readiness, ReadinessState};
-use crate::replica::{Changed, Facts, Replica, StoredState, VersionName, Write};
+use crate::replica::{Changed, Replica, StoredState, VersionName, Write};
 use crate::report::WriteFailure;
 use crate::zone::{Name, Zone, ZoneSet};
 
@@ -52,22 +49,9 @@ pub struct Node {
 impl Node {
     /// Creates a node from the contents of its store. The first event starts it.
     pub fn new(config: NodeConfig, saved: StoredState, now: Now) -> Node {
-        let mut rng = StdRng::seed_from_u64(config.seed);
-        let facts = Facts { generation: next_generation(saved.facts.generation, now.wall_ms), ..saved.facts.clone() };
-        let me =
-            Identity { addr: config.gossip, generation: facts.generation, name: config.name.clone(), id: config.id };
-        let (seeds, peers) = (config.seeds.clone(), [&facts.peers[..], &saved.former_peers].concat());
-        let bootstrap = Bootstrap::new(&config, saved.former_peers.clone(), facts.initialised);
-        let membership_rng = StdRng::seed_from_u64(rng.next_u64());
-        let membership = Membership::new(me, config.settings.clone(), seeds, peers, membership_rng);
-        let edits = Edits::new(&saved.file_notes);
-        let (mut replica, alarms) = Replica::load(saved);
-        replica.set_history_bytes(config.history_bytes);
-        let mut state = NodeState::new(config, facts, bootstrap, membership, replica, rng, now);
-        alarms.into_iter().for_each(|alarm| state.out.report(Severity::Error, alarm));
         Node {
-            state,
-            edits,
+            edits: Edits::new(&saved.file_notes),
+            state: NodeState::new(config, saved, now),
             upkeep: TableUpkeep::default(),
             sync: Synchronisation::new(now.mono),
             versions: Versions::default(),
@@ -136,6 +120,7 @@ impl Node {
     }
 
     /// The approximate memory of all writes that the disk has not stored.
+    #[cfg(any(test, feature = "testing"))]
     pub fn waiting_bytes(&self) -> usize {
         self.state.durability.waiting_bytes()
     }
@@ -465,7 +450,7 @@ impl Node {
         let result = self.state.check_new_cluster(self.sync.peers()).map(|()| {
             self.state.out.report(Severity::Info, "this node starts a new cluster from its zone files".to_owned());
             self.end_bootstrap();
-            Applied { serial: 0, version: [0; 8], changed: true, is_served: true, detail: None }
+            Applied { changed: true, is_served: true, ..Applied::default() }
         });
         self.state.out.push(Effect::Done { ticket, result });
     }

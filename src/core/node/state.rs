@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use rand::rngs::StdRng;
+use rand::{Rng, SeedableRng};
 
 use super::bootstrap::Bootstrap;
 use super::durability::Durability;
@@ -17,9 +18,9 @@ use super::snapshot::Snapshot;
 use super::wire::WireError;
 use super::{Applied, CommandError, Effect, NodeConfig, RequestId, Severity, Ticket};
 use crate::clock::Now;
-use crate::membership::{LEVEL, LOWEST_LEVEL, Member, Membership, Output};
+use crate::membership::{Identity, LEVEL, LOWEST_LEVEL, Member, Membership, Output, next_generation};
 use crate::readiness::ReadinessHistory;
-use crate::replica::{ActorId, Changed, EditSource, Facts, IncarnationId, Replica, Write, ZoneReplica};
+use crate::replica::{ActorId, Changed, EditSource, Facts, IncarnationId, Replica, StoredState, Write, ZoneReplica};
 use crate::tables::Tables;
 use crate::zone::{Name, ZoneSet};
 
@@ -69,15 +70,19 @@ pub(super) struct NodeState {
 }
 
 impl NodeState {
-    pub(super) fn new(
-        config: NodeConfig,
-        facts: Facts,
-        bootstrap: Bootstrap,
-        membership: Membership,
-        replica: Replica,
-        rng: StdRng,
-        now: Now,
-    ) -> NodeState {
+    pub(super) fn new(config: NodeConfig, saved: StoredState, now: Now) -> NodeState {
+        let mut rng = StdRng::seed_from_u64(config.seed);
+        let facts = Facts { generation: next_generation(saved.facts.generation, now.wall_ms), ..saved.facts.clone() };
+        let me =
+            Identity { addr: config.gossip, generation: facts.generation, name: config.name.clone(), id: config.id };
+        let (seeds, peers) = (config.seeds.clone(), [&facts.peers[..], &saved.former_peers].concat());
+        let bootstrap = Bootstrap::new(&config, saved.former_peers.clone(), facts.initialised);
+        let membership_rng = StdRng::seed_from_u64(rng.next_u64());
+        let membership = Membership::new(me, config.settings.clone(), seeds, peers, membership_rng);
+        let (mut replica, alarms) = Replica::load(saved);
+        replica.set_history_bytes(config.history_bytes);
+        let mut out = Outbox::new(now);
+        alarms.into_iter().for_each(|alarm| out.report(Severity::Error, alarm));
         let rejoins_until = if facts.peers.is_empty() { Duration::ZERO } else { now.mono + REJOIN_TIME };
         let (swim, membership) = SharedMembership::new(membership, now);
         NodeState {
@@ -98,7 +103,7 @@ impl NodeState {
             membership,
             replica,
             rng,
-            out: Outbox::new(now),
+            out,
             member_events: VecDeque::new(),
             changes: VecDeque::new(),
             disowned: BTreeSet::new(),
@@ -225,7 +230,7 @@ impl NodeState {
             self.save_peers();
         }
         let result = match is_known {
-            true => Ok(Applied { serial: 0, version: [0; 8], changed: true, is_served: true, detail: None }),
+            true => Ok(Applied { changed: true, is_served: true, ..Applied::default() }),
             false => Err(CommandError::NoSuchMember(member.to_owned())),
         };
         self.out.push(Effect::Done { ticket, result });

@@ -55,6 +55,7 @@ impl WaitingWrites {
     }
 
     /// The bytes of all waiting writes.
+    #[cfg(any(test, feature = "testing"))]
     pub(super) fn size(&self) -> usize {
         self.queues.values().map(|queue| queue.bytes).sum()
     }
