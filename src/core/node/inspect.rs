@@ -115,9 +115,6 @@ pub struct Incarnation {
 
 /// The RRsets about which clients disagree, each with the records served now.
 fn contested(serving: &ZoneReplica) -> Vec<(Vec<LiveStatement>, Vec<Record>)> {
-    if serving.state().contested_count() == 0 {
-        return Vec::new();
-    }
     let zone = serving.snapshot();
     let with_records = |statements: Vec<LiveStatement>| {
         let about = &statements.first()?.statement;
@@ -181,7 +178,7 @@ impl Node {
             let (mut incarnations, id) = (self.incarnations(origin), serving.state().incarnation());
             let conflicts = ZoneConflicts {
                 origin: origin.clone(),
-                shadowed: serving.shadowed_records(if serving.shadowed() > 0 { MAX_SHADOWED } else { 0 }),
+                shadowed: serving.shadowed_records(MAX_SHADOWED),
                 shadowed_count: serving.shadowed(),
                 contested: contested(serving),
                 contested_count: serving.state().contested_count(),

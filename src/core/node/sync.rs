@@ -139,7 +139,6 @@ impl Synchronisation {
             return;
         }
         self.peers.note(from, gossip.root, gossip.initialised, &state.recent_roots);
-        self.peers.entry(from).actor = gossip.actor;
         state.compare_actor(gossip.actor);
         if state.bootstrap.is_done() {
             let whole = gossip.batches.into_iter().map(|batch| (batch, None));

@@ -52,9 +52,7 @@ impl Versions {
         self.last += 1;
         SearchId(self.last)
     }
-}
 
-impl Versions {
     /// Searches for an older version of a zone, and answers with [`Effect::VersionFound`].
     pub(super) fn find(&mut self, state: &mut NodeState, ticket: Ticket, zone: Name, wanted: VersionName) {
         let id = self.next_id();
@@ -80,13 +78,7 @@ impl Versions {
 
     fn search(&self, state: &mut NodeState, id: SearchId, task: Task) {
         let Some(Lookup { zone, wanted, .. }) = self.lookups.get(&id) else { return };
-        let search = VersionSearch {
-            zone: zone.clone(),
-            served: state.replica.served().get(zone).cloned(),
-            wanted: *wanted,
-            task,
-        };
-        state.out.push(Effect::ReadVersion { id, search });
+        state.read_version(id, zone.clone(), *wanted, task);
     }
 
     /// Searches the history for a version that a member asks for, and then answers the member.
@@ -104,9 +96,7 @@ impl Versions {
         }
         let id = self.next_id();
         self.for_members.insert(id, inbound);
-        let served = state.replica.served().get(&zone).cloned();
-        let search = VersionSearch { zone, served, wanted, task: Task::ForMember(known) };
-        state.out.push(Effect::ReadVersion { id, search });
+        state.read_version(id, zone, wanted, Task::ForMember(known));
     }
 
     /// Handles the result of a search in this node's history.
@@ -208,6 +198,12 @@ impl Versions {
 }
 
 impl NodeState {
+    /// Has the shell search the history, back from the served version.
+    fn read_version(&mut self, id: SearchId, zone: Name, wanted: VersionName, task: Task) {
+        let served = self.replica.served().get(&zone).cloned();
+        self.out.push(Effect::ReadVersion { id, search: VersionSearch { zone, served, wanted, task } });
+    }
+
     /// The nodes that may have a version: the unsettled ones, members that are down, and by their addresses those that
     /// this node has not heard of since it started.
     fn may_have_it(&self, unsettled: &BTreeSet<SocketAddr>) -> Vec<String> {

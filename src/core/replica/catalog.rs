@@ -350,9 +350,7 @@ impl Catalog {
 
     /// Adds a record of the catalog.
     pub(super) fn take_in(&mut self, owner: &Name, rtype: RecordType, rdata: &Rdata) {
-        if rtype == RecordType::PTR
-            && let Some(member) = ListedZone::read(owner, rdata)
-        {
+        if let Some(member) = Catalog::member(owner, rtype, rdata) {
             let listed = self.by_origin.entry(member.origin.clone()).or_default();
             if let Err(at) = listed.binary_search(&member.incarnation) {
                 listed.insert(at, member.incarnation);
@@ -496,12 +494,8 @@ pub(crate) fn zone_label(origin: &Name) -> String {
 }
 
 fn read_stub(owner: &Name, rdata: &Rdata) -> Option<(Name, Stub)> {
-    let (mut strings, mut rest) = (Vec::new(), rdata.as_wire());
-    while let Some((&length, tail)) = rest.split_first() {
-        let (text, tail) = tail.split_at_checked(length.into())?;
-        strings.push(std::str::from_utf8(text).ok()?);
-        rest = tail;
-    }
+    let strings: Vec<&str> =
+        rdata::strings(rdata.as_wire()).map(|it| str::from_utf8(it).ok()).collect::<Option<_>>()?;
     let [origin @ .., generation, serial] = &strings[..] else { return None };
     let origin: Name = origin.concat().parse().ok()?;
     let stub = Stub { generation: number(generation)?, serial: number(serial)? };

@@ -82,7 +82,7 @@ impl Replica {
 
     /// The generation and the replica that a new zone with this content would have.
     pub(super) fn next_incarnation(&self, content: &Zone) -> Result<(u64, ZoneReplica), StageError> {
-        let generation = self.catalog().stub(content.origin()).map_or(1, |stub| stub.generation + 1);
+        let generation = self.next_generation(content.origin());
         let state = ZoneState::genesis(content, generation, self.first_serial(content)?);
         Ok((generation, ZoneReplica::new(state, false)))
     }

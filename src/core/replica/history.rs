@@ -333,7 +333,6 @@ impl HistoryWalk {
             }
             // An entry names the version after it, so the name of the version reached by the last step is known only
             // now.
-            self.version = entry.version;
             if let Some(zone) = &mut self.zone {
                 zone.set_version(entry.version);
             }

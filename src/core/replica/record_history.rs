@@ -55,11 +55,7 @@ impl Replica {
 
     /// Records the change of a name, if another version is served now.
     pub(super) fn record_change(&mut self, origin: &Name, before: Option<&Arc<Zone>>) -> Vec<Write> {
-        let now = self.served.get(origin);
-        let same = match (before, now) {
-            (Some(before), Some(now)) => Arc::ptr_eq(before, now),
-            (before, now) => before.is_none() && now.is_none(),
-        };
+        let same = before.map(Arc::as_ptr) == self.served.get(origin).map(Arc::as_ptr);
         let before = before.map(|zone| &**zone);
         let told = self.heads.get(origin).and_then(|head| head.incarnation);
         let served = self.served_incarnation(origin).map(|(id, _)| id);

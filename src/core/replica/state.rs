@@ -11,6 +11,7 @@
 //!
 //! Invariant: two states with equal version vectors are equal, whatever the order of their batches.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::digest::Accumulator;
@@ -202,10 +203,8 @@ impl ZoneState {
     }
 
     /// The owners of live records that are not served, in order.
-    pub fn shadowed_owners(&self) -> Vec<Name> {
-        let mut owners: Vec<Name> = self.shadowed.keys().cloned().collect();
-        owners.sort_unstable();
-        owners
+    pub fn shadowed_owners(&self) -> BTreeSet<Name> {
+        self.shadowed.keys().cloned().collect()
     }
 
     /// The number of RRsets that several clients stated differently, and about which nobody has decided.
@@ -214,10 +213,8 @@ impl ZoneState {
     }
 
     /// The names with marks about such RRsets, in order.
-    pub(super) fn contested_owners(&self) -> Vec<Name> {
-        let mut owners: Vec<Name> = self.contested.keys().cloned().collect();
-        owners.sort_unstable();
-        owners
+    pub(super) fn contested_owners(&self) -> BTreeSet<Name> {
+        self.contested.keys().cloned().collect()
     }
 
     /// The digest of the live content.
@@ -336,10 +333,8 @@ impl ZoneState {
         let differs = |block: &&Block, there: &ZoneState| there.served.block(block.owner()) != Some(block);
         let mine = self.live_blocks().filter(|block| differs(block, other));
         let theirs = other.live_blocks().filter(|block| differs(block, self));
-        let mut owners: Vec<Name> = mine.chain(theirs).map(|block| Name::from_valid_wire(block.owner())).collect();
-        owners.sort_unstable();
-        owners.dedup();
-        owners.retain(|owner| *owner != self.zone);
+        let mut owners = BTreeSet::from_iter(mine.chain(theirs).map(|block| Name::from_valid_wire(block.owner())));
+        owners.remove(&self.zone);
         for owner in owners {
             let mut live = self.take(&owner);
             live.merge(&self.version, &other.live(&owner), &other.version);

@@ -340,10 +340,7 @@ impl ZoneReplica {
         self.state.merge(other);
         self.merges += 1;
         self.publish_and_record();
-        match self.take_ready() {
-            Some(batch) => self.ingest(batch),
-            None => Ingested::default(),
-        }
+        self.take_ready().map_or_default(|batch| self.ingest(batch))
     }
 
     /// Adds batches to the log without applying them: those that the state `theirs` brings to the version `mine`. They displace none

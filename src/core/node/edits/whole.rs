@@ -1,9 +1,7 @@
 //! Whole zones: zones that are made elsewhere and replaced as a whole, such as signed ones. Their new versions, the
 //! edits that they refuse, and how one becomes a merged zone.
 
-use std::sync::Arc;
-
-use super::{applied, refusal};
+use super::{detailed, refusal};
 use crate::cluster_state::ClusterChange;
 use crate::node::state::NodeState;
 use crate::node::{Applied, Command, CommandError, ConfigChange, Detail, DirectEdit, Edit, Severity};
@@ -11,7 +9,7 @@ use crate::replica::{EditOrigin, EditSource, Replacement, Staged, WholeSource};
 use crate::secondary::{MirroredZone, member_nodes};
 use crate::tables::RowId;
 use crate::view::ViewRefusal;
-use crate::zone::{Change, Name, Record, RecordKey, RecordType, Zone};
+use crate::zone::{Change, Name, RecordType, Zone};
 
 impl NodeState {
     /// Refuses a command that may not edit its zone: the disk refuses it, or the zone may not be edited by records, because it is
@@ -113,7 +111,7 @@ impl NodeState {
     pub(super) fn try_replace(&self, content: &Zone, from: WholeSource) -> Result<Applied, CommandError> {
         let zone = content.origin();
         let changed = self.replica.may_replace(content, from).map_err(|error| refusal(error, zone))?;
-        Ok(Applied { detail: Some(Arc::new(self.replacement_detail(content))), ..applied(self, zone, changed) })
+        Ok(detailed(self, zone, changed, self.replacement_detail(content)))
     }
 
     /// The changes that a new version of a whole zone makes, without the records that signing adds.
@@ -122,12 +120,7 @@ impl NodeState {
             return Detail { created: true, ..Detail::default() };
         };
         let mut changes = current.snapshot().diff(content);
-        changes.retain(|change| match change {
-            Change::Add(Record { rtype, .. }) | Change::Remove(RecordKey { rtype, .. }) | Change::Ttl { rtype, .. } => {
-                !rtype.belongs_to_signing()
-            }
-            _ => true,
-        });
+        changes.retain(|change| !change.rtype().is_some_and(RecordType::belongs_to_signing));
         Detail { changes, ..Detail::default() }
     }
 

@@ -6,15 +6,13 @@ use std::time::Duration;
 
 use super::tally::Tally;
 use crate::node::recent_roots::RecentRoots;
-use crate::replica::{ActorId, ChangeNumber, Digest, IncarnationId, Replica, Summary, VersionHash, ZoneState};
+use crate::replica::{ChangeNumber, Digest, IncarnationId, Replica, Summary, VersionHash, ZoneState};
 
 /// The zones of one member, as it last reported them.
 #[derive(Clone, Debug, Default)]
 pub(in crate::node) struct Peer {
     /// The digest over all zones that it serves.
     pub(in crate::node) root: Option<Digest>,
-    /// The actor of its edits.
-    pub(in crate::node) actor: Option<ActorId>,
     /// Whether the peer has compared its zones with the cluster's, or has started the cluster.
     pub(in crate::node) initialised: bool,
     /// Whether the peer has reported a digest that this node has had, so that this node had all its edits then.

@@ -109,12 +109,8 @@ impl Sessions {
         first_skipped.map(|first| self.waiting.split_off(&first)).unwrap_or_default()
     }
 
-    /// A peer whose turn has come.
-    pub(super) fn next_waiting(&mut self) -> Option<SocketAddr> {
-        let next = self.waiting.iter().copied().find(|peer| !self.active.contains_key(peer))?;
-        (self.active.len() < MAX_SESSIONS).then(|| {
-            self.waiting.remove(&next);
-            next
-        })
+    /// The next waiting peer that has no session. It waits until [`Sessions::admit`] has room for it.
+    pub(super) fn next_waiting(&self) -> Option<SocketAddr> {
+        self.waiting.iter().copied().find(|peer| !self.active.contains_key(peer))
     }
 }
