@@ -41,11 +41,12 @@ pub(super) const SETTLED_MS: u64 = 1500;
 const DAY_MS: u64 = 86_400_000;
 
 /// The statistics that are stored beside the blocks.
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 struct StoredStats {
+    /// Since when all queries are there, in milliseconds since 1970, but for gaps.
     since_ms: u64,
     figures: Figures,
-    /// The number of the block that grew, and its rows that are in them.
+    /// The number of the block that grows, and its rows that are in the statistics.
     counted: (u64, usize),
     gaps: VecDeque<QueryGap>,
 }
@@ -73,12 +74,7 @@ pub(super) struct Journal {
     pub(super) open: OpenBlock,
     /// The oldest first.
     pub(super) sealed: VecDeque<Arc<LogBlock>>,
-    /// Since when all queries are there, in milliseconds since 1970, but for gaps.
-    since_ms: u64,
-    figures: Figures,
-    /// The number of the block that grows, and its rows that are in the statistics.
-    counted: (u64, usize),
-    gaps: VecDeque<QueryGap>,
+    stats: StoredStats,
     /// Empty, with room for answers.
     pub(super) spare: Vec<NotedAnswer>,
     /// The logged form of recent clients.
@@ -98,7 +94,8 @@ impl Journal {
 
     fn empty(settings: QuerySettings, now_ms: u64) -> Journal {
         let clock = ExpiryClock::new(now_ms, now_ms, Instant::now());
-        Journal { settings, since_ms: now_ms, clock, ..Journal::default() }
+        let stats = StoredStats { since_ms: now_ms, ..StoredStats::default() };
+        Journal { settings, stats, clock, ..Journal::default() }
     }
 
     fn read(settings: QuerySettings, now_ms: u64) -> Journal {
@@ -106,9 +103,9 @@ impl Journal {
         let Some(files) = journal.files() else { return journal };
         let stored = files.figures().and_then(|bytes| StoredStats::decode(&bytes));
         let StoredStats { since_ms, figures, counted, gaps } = stored.unwrap_or_default();
-        (journal.figures, journal.gaps) = (figures, gaps);
+        (journal.stats.figures, journal.stats.gaps) = (figures, gaps);
         if since_ms > 0 {
-            journal.since_ms = since_ms;
+            journal.stats.since_ms = since_ms;
         }
         let blocks = files.read();
         let trusted_ms = files.clock().or(blocks.last().map(|block| block.head.span.last_ms)).unwrap_or(now_ms);
@@ -125,13 +122,13 @@ impl Journal {
                 Ordering::Equal => counted.1,
                 Ordering::Greater => 0,
             };
-            block.content().and_then(|content| journal.figures.add(&content, rows..usize::MAX));
-            journal.figures.tidy(journal.expiry_ms(block.head.span.last_ms.min(now_ms)), journal.keep_ms());
+            block.content().and_then(|content| journal.stats.figures.add(&content, rows..usize::MAX));
+            journal.stats.figures.tidy(journal.expiry_ms(block.head.span.last_ms.min(now_ms)), journal.keep_ms());
             if since_ms == 0 {
                 // The statistics were lost.
-                journal.since_ms = journal.since_ms.min(block.head.span.first_ms);
+                journal.stats.since_ms = journal.stats.since_ms.min(block.head.span.first_ms);
             }
-            journal.counted = (block.number + 1, 0);
+            journal.stats.counted = (block.number + 1, 0);
             journal.sealed.push_back(Arc::new(block));
         }
         journal
@@ -147,8 +144,12 @@ impl Journal {
         let in_block = |block: &Arc<LogBlock>| {
             block.content().is_some_and(|content| content.clients().is_some_and(|all| all.iter().any(is_too_detailed)))
         };
-        self.figures.clients().any(is_too_detailed)
-            || self.gaps.iter().any(|gap| matches!(&gap.cause, GapCause::Flood(client) if is_too_detailed(client)))
+        self.stats.figures.clients().any(is_too_detailed)
+            || self
+                .stats
+                .gaps
+                .iter()
+                .any(|gap| matches!(&gap.cause, GapCause::Flood(client) if is_too_detailed(client)))
             || self.sealed.iter().any(in_block)
     }
 
@@ -194,21 +195,21 @@ impl Journal {
 
     pub(super) fn add_upstreams(&mut self, times: Vec<UpstreamTime>) {
         for UpstreamTime { at_ms, address, took_us } in times {
-            self.figures.add_upstream(at_ms, &address, took_us);
+            self.stats.figures.add_upstream(at_ms, &address, took_us);
         }
     }
 
     /// Notes queries that are missing.
     pub(super) fn note_gap(&mut self, (from_ms, until_ms): (u64, u64), queries: u64, cause: GapCause) {
         let is_same = |gap: &&mut QueryGap| gap.cause == cause && gap.until_ms + SAME_GAP_MS >= from_ms;
-        if let Some(gap) = self.gaps.iter_mut().find(is_same) {
+        if let Some(gap) = self.stats.gaps.iter_mut().find(is_same) {
             (gap.from_ms, gap.until_ms) = (gap.from_ms.min(from_ms), gap.until_ms.max(until_ms));
             gap.queries += queries;
             return;
         }
-        self.gaps.push_back(QueryGap { from_ms, until_ms, queries, cause });
-        if self.gaps.len() > MAX_GAPS {
-            self.gaps.pop_front();
+        self.stats.gaps.push_back(QueryGap { from_ms, until_ms, queries, cause });
+        if self.stats.gaps.len() > MAX_GAPS {
+            self.stats.gaps.pop_front();
         }
     }
 
@@ -218,9 +219,9 @@ impl Journal {
         if open.is_empty() {
             return;
         }
-        let (number, rows) = self.counted;
-        self.figures.add(&open, rows..usize::MAX);
-        self.counted = (number + 1, 0);
+        let (number, rows) = self.stats.counted;
+        self.stats.figures.add(&open, rows..usize::MAX);
+        self.stats.counted = (number + 1, 0);
         self.sealed.push_back(Arc::new(LogBlock::new(&open, number)));
         self.trim(open.span().last_ms);
     }
@@ -250,13 +251,13 @@ impl Journal {
         // Either clock may be the wrong one, so queries from the future stay until they have certainly expired.
         let has_outlasted = self.clock.steady_for() >= self.settings.keep;
         let newest = if has_outlasted { now_ms.max(self.clock.trusted_ms()).saturating_add(DAY_MS) } else { u64::MAX };
-        self.figures.forget_after(newest);
-        self.figures.tidy(self.expiry_ms(now_ms), self.keep_ms());
+        self.stats.figures.forget_after(newest);
+        self.stats.figures.tidy(self.expiry_ms(now_ms), self.keep_ms());
         let is_over = |block: &Arc<LogBlock>| block.head.span.last_ms < oldest || block.head.span.first_ms > newest;
         while let Some(index) = self.sealed.iter().position(is_over) {
             self.remove(index);
         }
-        self.gaps.retain(|gap| gap.until_ms >= oldest);
+        self.stats.gaps.retain(|gap| gap.until_ms >= oldest);
         self.make_room(self.settings.bytes, |_| true, None);
     }
 
@@ -277,7 +278,7 @@ impl Journal {
                     self.note_gap(times, (span.rows - rows).into(), GapCause::Flood(client));
                 }
                 (_, Some(cause)) => self.note_gap(times, span.rows.into(), cause.clone()),
-                _ => self.since_ms = self.since_ms.max(span.last_ms + 1),
+                _ => self.stats.since_ms = self.stats.since_ms.max(span.last_ms + 1),
             }
             match others {
                 Some(others) => {
@@ -306,15 +307,11 @@ impl Journal {
         }
         self.count(now_ms);
         self.trim(now_ms);
-        let stored = || {
-            let (figures, counted, gaps) = (self.figures.clone(), self.counted, self.gaps.clone());
-            StoredStats { since_ms: self.since_ms, figures, counted, gaps }.encode()
-        };
         Some(Unwritten {
             files: self.files()?,
             blocks: self.sealed.iter().filter(|block| block.is_in_memory()).cloned().collect(),
             open: if self.open.is_empty() { None } else { seal(&self.open) },
-            figures: with_stats.then(stored),
+            figures: with_stats.then(|| self.stats.clone().encode()),
             trusted_ms: self.clock.trusted_ms(),
         })
     }
@@ -322,9 +319,9 @@ impl Journal {
     /// Counts the rows that do not grow any more.
     fn count(&mut self, now_ms: u64) {
         let rows = rows_before(&self.open, now_ms.saturating_sub(SETTLED_MS));
-        if rows > self.counted.1 {
-            self.figures.add(&self.open, self.counted.1..rows);
-            self.counted.1 = rows;
+        if rows > self.stats.counted.1 {
+            self.stats.figures.add(&self.open, self.stats.counted.1..rows);
+            self.stats.counted.1 = rows;
         }
     }
 
@@ -333,7 +330,7 @@ impl Journal {
         /// The expiry clock advances only when the log is tidied.
         const USUAL_LAG_MS: u64 = 300_000;
         self.count(now_ms);
-        let mut figures = Cow::Borrowed(&self.figures);
+        let mut figures = Cow::Borrowed(&self.stats.figures);
         // Expired names and clients are not shown, even if they are not deleted yet.
         if self.expiry_ms(now_ms) + USUAL_LAG_MS < now_ms {
             figures.to_mut().forget_details(self.oldest_ms(now_ms));
@@ -360,8 +357,8 @@ impl Journal {
     /// The coverage of the query log.
     pub(super) fn span(&self, now_ms: u64) -> KeptSpan {
         let oldest = self.oldest_ms(now_ms);
-        let since_ms = self.settings.is_on().then(|| self.since_ms.max(oldest));
-        KeptSpan { since_ms, now_ms, problem: None, gaps: self.gaps.iter().cloned().collect() }
+        let since_ms = self.settings.is_on().then(|| self.stats.since_ms.max(oldest));
+        KeptSpan { since_ms, now_ms, problem: None, gaps: self.stats.gaps.iter().cloned().collect() }
     }
 
     /// The newest results in the block that grows, and the other blocks, for [`find`].
