@@ -99,7 +99,7 @@ impl BlockingDraft {
     /// Registers a schedule in a policy zone, so that nodes look up its names.
     fn note_hours(&mut self, origin: &Name, hours: Hours) -> Result<(), ChangeRefused> {
         let Some(owner) = hours_owner(origin) else {
-            return refuse(BlockingRefusal::ZoneTooLongForHours(origin.clone()));
+            return refuse(BlockingRefusal::ZoneTooLong(origin.clone()));
         };
         let schedules = self.records_of(origin).texts(&owner);
         if schedules.insert(txt(&[hours.to_label()])) && schedules.len() > MAX_SCHEDULES {
@@ -159,7 +159,7 @@ impl BlockingDraft {
         action: Option<ListPurpose>,
     ) -> Result<bool, ChangeRefused> {
         let Some(owner) = expression_owner(expression, origin) else {
-            return refuse(BlockingRefusal::ZoneTooLongForExpressions(origin.clone()));
+            return refuse(BlockingRefusal::ZoneTooLong(origin.clone()));
         };
         let action = action.map(|action| match action {
             ListPurpose::Block => PatternAction::Block,

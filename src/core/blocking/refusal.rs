@@ -47,12 +47,6 @@ pub enum BlockingRefusal {
         /// The group, unless the rule is for all clients.
         group: Option<String>,
     },
-    /// The origin of this policy zone leaves no room for schedules.
-    #[error("the name {0} is too long for a policy zone with hours")]
-    ZoneTooLongForHours(Name),
-    /// The origin of this policy zone leaves no room for expressions.
-    #[error("the name {0} is too long for a policy zone with expressions")]
-    ZoneTooLongForExpressions(Name),
     /// The origin of this policy zone leaves no room for rules.
     #[error("the name {0} is too long for a policy zone")]
     ZoneTooLong(Name),
