@@ -1,6 +1,6 @@
 //! Held files for users: one line for each with its node, and the reason below it.
 
-use crate::cli::{Alignment, TextTable, ago, wrap};
+use crate::cli::{TextTable, ago, wrap};
 use crate::working_copy::{HeldFile, HeldOn};
 use crate::zone::Name;
 
@@ -12,7 +12,7 @@ pub(crate) fn render(files: &[HeldOn], now_ms: u64) -> String {
     if files.is_empty() {
         return String::new();
     }
-    let mut table = TextTable::new(&["NODE", "HELD ZONE", "SINCE", "FILE"].map(|title| (title, Alignment::Left)));
+    let mut table = TextTable::new(&["NODE", "HELD ZONE", "SINCE", "FILE"]);
     for HeldOn { node, held } in files {
         // The directory itself, or a file whose name contains no zone's name.
         let names_none = held.origin.is_root() && held.path.file_stem().is_none_or(|stem| stem != "root");

@@ -32,5 +32,5 @@ pub(crate) use outcome::{
 pub(crate) use output::{Colour, WIDTH, eprint, paint, print, print_json, print_update, warn, wrap};
 pub(crate) use show::ShowArgs;
 pub(crate) use spec::{CommandSpec, HelpGroup};
-pub(crate) use table::{Alignment, TextTable};
+pub(crate) use table::TextTable;
 pub(crate) use zone_arg::{NameArg, ZoneArg};

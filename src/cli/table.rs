@@ -1,26 +1,24 @@
 //! Tables for the terminal. Columns are as wide as their content, two spaces apart.
 
-/// The side of the column to which a cell is aligned.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Alignment {
-    /// For words.
-    Left,
-    /// For numbers.
-    Right,
-}
-
 /// A table with a head.
 #[derive(Debug)]
 pub(crate) struct TextTable {
-    sides: Vec<Alignment>,
+    /// Whether each column is aligned to the right.
+    is_right: Vec<bool>,
     rows: Vec<Vec<String>>,
 }
 
 impl TextTable {
-    /// A table with these columns and no rows.
-    pub(crate) fn new(columns: &[(&str, Alignment)]) -> TextTable {
-        let head = columns.iter().map(|(title, _)| (*title).to_owned()).collect();
-        TextTable { sides: columns.iter().map(|(_, side)| *side).collect(), rows: vec![head] }
+    /// A table with these columns, aligned to the left, and no rows.
+    pub(crate) fn new(titles: &[&str]) -> TextTable {
+        let head = titles.iter().map(|title| (*title).to_owned()).collect();
+        TextTable { is_right: vec![false; titles.len()], rows: vec![head] }
+    }
+
+    /// Aligns the columns with these titles to the right, as for numbers.
+    pub(crate) fn right(self, titles: &[&str]) -> TextTable {
+        debug_assert!(titles.iter().all(|title| self.rows[0].iter().any(|it| it == title)));
+        TextTable { is_right: self.rows[0].iter().map(|title| titles.contains(&title.as_str())).collect(), ..self }
     }
 
     /// Adds a row with a cell for each column.
@@ -30,19 +28,19 @@ impl TextTable {
 
     /// The same for a number of columns that the caller does not know in advance.
     pub(crate) fn cells(&mut self, cells: Vec<String>) {
-        debug_assert_eq!(cells.len(), self.sides.len());
+        debug_assert_eq!(cells.len(), self.is_right.len());
         self.rows.push(cells);
     }
 
     /// The text. Each line ends with a newline.
     pub(crate) fn render(&self) -> String {
         let width = |column: usize| self.rows.iter().map(|row| row[column].chars().count()).max().unwrap_or(0);
-        let widths: Vec<usize> = (0..self.sides.len()).map(width).collect();
+        let widths: Vec<usize> = (0..self.is_right.len()).map(width).collect();
         let mut text = String::new();
         for row in &self.rows {
-            let cells = row.iter().zip(&widths).zip(&self.sides).map(|((cell, &width), side)| match side {
-                Alignment::Left => format!("{cell:<width$}"),
-                Alignment::Right => format!("{cell:>width$}"),
+            let cells = row.iter().zip(&widths).zip(&self.is_right).map(|((cell, &width), is_right)| match is_right {
+                false => format!("{cell:<width$}"),
+                true => format!("{cell:>width$}"),
             });
             text.push_str(cells.collect::<Vec<_>>().join("  ").trim_end());
             text.push('\n');
@@ -57,8 +55,7 @@ mod tests {
 
     #[test]
     fn columns_align_and_lines_end_without_spaces() {
-        let mut table =
-            TextTable::new(&[("NAME", Alignment::Left), ("N", Alignment::Right), ("NOTE", Alignment::Left)]);
+        let mut table = TextTable::new(&["NAME", "N", "NOTE"]).right(&["N"]);
         table.row(["a".into(), "7".into(), "".into()]);
         table.row(["längster".into(), "1000".into(), "x".into()]);
         assert_eq!(table.render(), "NAME         N  NOTE\na            7\nlängster  1000  x\n");

@@ -8,7 +8,7 @@ use anyhow::{anyhow, bail};
 
 use super::bind_advice::{is_solved_by_transfer, why_skipped, with_advice};
 use super::bind_views;
-use crate::cli::{Alignment, CommandFailure, ConfirmArgs, ControlArgs, Exit, TextTable, ask, print, warn};
+use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, TextTable, ask, print, warn};
 use crate::client::ControlClient;
 use crate::features::access::{ADD_RULE, ADD_TSIG_KEYS, AddKeys, SharedKey};
 use crate::features::history::commands::apply;
@@ -71,7 +71,7 @@ pub(crate) fn run(args: &ZoneImportArgs) -> Result<Exit, CommandFailure> {
     let restricted = server.zones.iter().filter(|zone| zone.is_restricted || is_view_lost);
     let restricted: HashSet<Name> = restricted.map(|zone| zone.origin.clone()).collect();
     let steps = with_bases(server.zones.into_iter().map(|zone| args.step(zone, &directory)).collect());
-    let mut table = TextTable::new(&[("ZONE", Alignment::Left), ("ACTION", Alignment::Left)]);
+    let mut table = TextTable::new(&["ZONE", "ACTION"]);
     for (origin, step) in &steps {
         table.row([origin.to_string(), step.describe()]);
     }

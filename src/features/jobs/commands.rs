@@ -1,7 +1,7 @@
 //! `grapevine job list`.
 
 use super::handlers::{JOBS, JobsReport};
-use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, span, warn};
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, span, warn};
 use crate::host::wall_ms;
 
 /// Lists the background jobs that have run on each node, with their last results
@@ -26,13 +26,8 @@ pub(super) fn list(args: &JobListArgs) -> Result<Exit, CommandFailure> {
 }
 
 fn render(report: &JobsReport, now_ms: u64) -> String {
-    let mut table = TextTable::new(&[
-        ("NODE", Alignment::Left),
-        ("JOB", Alignment::Left),
-        ("ITEMS", Alignment::Right),
-        ("FAILING", Alignment::Right),
-        ("LAST RUN", Alignment::Right),
-    ]);
+    let titles = ["NODE", "JOB", "ITEMS", "FAILING", "LAST RUN"];
+    let mut table = TextTable::new(&titles).right(&["ITEMS", "FAILING", "LAST RUN"]);
     let mut errors = String::new();
     for (node, jobs) in &report.nodes {
         for job in jobs {

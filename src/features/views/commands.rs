@@ -4,8 +4,7 @@ use std::collections::BTreeSet;
 
 use super::handlers::{LIST_VIEWS, ViewReport, ViewRequest, ViewVerb};
 use crate::cli::{
-    Alignment, CommandFailure, ConfirmArgs, Exit, OutputArgs, TextTable, ask, change_set, print, print_json, print_set,
-    warn,
+    CommandFailure, ConfirmArgs, Exit, OutputArgs, TextTable, ask, change_set, print, print_json, print_set, warn,
 };
 use crate::client::{ClientError, ControlClient};
 use crate::cluster::ZONES;
@@ -107,12 +106,7 @@ fn list(output: &OutputArgs) -> Result<(), CommandFailure> {
     if report.views.is_empty() {
         return print("there are no views; `grapevine view add inside 10.0.0.0/8` creates one\n");
     }
-    let mut table = TextTable::new(&[
-        ("VIEW", Alignment::Left),
-        ("RECORDS", Alignment::Right),
-        ("LOCAL NAMES", Alignment::Right),
-        ("NETWORKS", Alignment::Left),
-    ]);
+    let mut table = TextTable::new(&["VIEW", "RECORDS", "LOCAL NAMES", "NETWORKS"]).right(&["RECORDS", "LOCAL NAMES"]);
     for ViewReport { name, networks, zones, local_names } in &report.views {
         let networks = match networks.split_at(networks.len().min(LISTED_NETWORKS)) {
             ([], _) => "none".to_owned(),

@@ -5,24 +5,18 @@ use serde::de::DeserializeOwned;
 
 use crate::access::CredentialKind;
 use crate::admin::ApiCall;
-use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, TextTable, ago, ask, print, print_json};
+use crate::cli::{CommandFailure, ControlArgs, Exit, TextTable, ago, ask, print, print_json};
 use crate::features::access::credentials::{
     CREDENTIALS, CredentialReport, CredentialsReport, LastUse, MadeBy, SilentMember,
 };
 use crate::host::wall_ms;
 use crate::transaction::Confirmation;
 
+/// The flags of a list whose JSON is older than authors and last uses.
 #[derive(clap::Args, Debug)]
 pub(crate) struct ListArgs {
     #[command(flatten)]
     pub(super) control: ControlArgs,
-    #[command(flatten)]
-    pub(super) output: LongArgs,
-}
-
-/// The flags of a list whose JSON is older than authors and last uses.
-#[derive(clap::Args, Debug)]
-pub(super) struct LongArgs {
     /// Print JSON instead of text
     #[arg(long)]
     pub(super) json: bool,
@@ -41,18 +35,17 @@ pub(crate) fn find(args: &ControlArgs, kind: CredentialKind) -> Result<Credentia
 impl ListArgs {
     /// Prints the long JSON if that is wanted. Returns whether it was.
     pub(super) fn print_long(&self, kind: CredentialKind) -> Result<bool, CommandFailure> {
-        if self.output.long {
+        if self.long {
             print_json(&find(&self.control, kind)?)?;
         }
-        Ok(self.output.long)
+        Ok(self.long)
     }
 }
 
 /// A table of entries with these columns, then the creation and the last use of each. The first column has the
 /// names.
 pub(crate) fn table<const N: usize>(columns: [&str; N], rows: Vec<[String; N]>, report: &CredentialsReport) -> String {
-    let columns: Vec<(&str, Alignment)> =
-        columns.into_iter().chain(["CREATED", "LAST USED"]).map(|title| (title, Alignment::Left)).collect();
+    let columns = Vec::from_iter(columns.into_iter().chain(["CREATED", "LAST USED"]));
     let (mut table, now_ms) = (TextTable::new(&columns), wall_ms());
     for row in rows {
         let entry = report.credentials.iter().find(|entry| entry.name == row[0]);

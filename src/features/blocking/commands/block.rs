@@ -7,7 +7,7 @@ use super::policy_zone::{GroupArg, read, zone_of_group};
 use crate::admin::ApiRequest;
 use crate::blocking::{GroupMember, POLICY_ZONE, Schedule, Subject};
 use crate::cli::{
-    Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, ask_policy, change_policy, print, print_json,
+    CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, ask_policy, change_policy, print, print_json,
     show_policy_change, warn,
 };
 use crate::client::ControlClient;
@@ -120,7 +120,7 @@ fn list(place: &PolicyPlace) -> Result<Exit, CommandFailure> {
         print(&format!("no name is blocked or allowed{whom}; `grapevine blocklist list` shows the lists\n"))?;
     } else {
         warn_of_local_names(names.iter().flat_map(|it| &it.local_name));
-        let mut table = TextTable::new(&[("NAME", Alignment::Left), ("CLIENTS GET", Alignment::Left)]);
+        let mut table = TextTable::new(&["NAME", "CLIENTS GET"]);
         for NameReport { rule: listed, .. } in names {
             let when = listed.hours.map_or(String::new(), |hours| format!(", {hours}"));
             table.row([listed.name, format!("{}{when}", listed.action)]);
@@ -145,7 +145,7 @@ fn warn_of_local_names<'n>(names: impl Iterator<Item = &'n Name>) {
 
 fn print_device_rules(rules: &[DeviceRuleReport]) -> Result<(), CommandFailure> {
     warn_of_local_names(rules.iter().flat_map(|it| &it.local_name));
-    let mut table = TextTable::new(&["DEVICE", "NAME", "RULE"].map(|title| (title, Alignment::Left)));
+    let mut table = TextTable::new(&["DEVICE", "NAME", "RULE"]);
     for DeviceRuleReport { device, name, allow, hours, .. } in rules {
         let when = hours.as_ref().map_or(String::new(), |hours| format!(" {hours}"));
         table.row([device.clone(), name.clone(), format!("{}{when}", if *allow { "allowed" } else { "blocked" })]);

@@ -1,6 +1,6 @@
 //! `grapevine check list` and `grapevine check show`.
 
-use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, NameArg, TextTable, print, print_json, span};
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, NameArg, TextTable, print, print_json, span};
 use crate::features::checks::handlers::{CHECK, CHECKS};
 use crate::features::checks::report::{AddressHealth, CheckReport, CheckedAddress};
 use crate::host::wall_ms;
@@ -56,8 +56,7 @@ pub(crate) fn show(args: &CheckShowArgs) -> Result<Exit, CommandFailure> {
 
 /// A line with the name and its probe, a table of its addresses, and its warnings.
 pub(crate) fn render_check(check: &CheckReport) -> String {
-    let columns = ["ADDRESS", "STATE", "FOR", "ANSWERED", "SEEN BY", "DETAILS"];
-    let mut table = TextTable::new(&columns.map(|title| (title, Alignment::Left)));
+    let mut table = TextTable::new(&["ADDRESS", "STATE", "FOR", "ANSWERED", "SEEN BY", "DETAILS"]);
     for it in &check.addresses {
         let time = it.since_ms.map_or("-".to_owned(), |since_ms| span(wall_ms().saturating_sub(since_ms) / 1000));
         let answered = if it.is_answered { "yes" } else { "no" };

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::cli::{
-    Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, ShowArgs, TextTable, ago, ask, print, print_json,
+    CommandFailure, ControlArgs, Exit, JsonArgs, OutputArgs, ShowArgs, TextTable, ago, ask, print, print_json,
 };
 use crate::cluster::{HealthReport, STATUS};
 use crate::features::members::handlers::{FORGET_MEMBER, MEMBER_EVENTS, MEMBERS, NEW_CLUSTER};
@@ -19,13 +19,13 @@ pub(crate) struct MemberArgs {
     #[command(subcommand)]
     command: Option<MemberCommand>,
     #[command(flatten)]
-    list: MemberListArgs,
+    list: OutputArgs,
 }
 
 #[derive(clap::Subcommand, Debug)]
 enum MemberCommand {
     /// Lists the members with their state, latency, version and site
-    List(MemberListArgs),
+    List(OutputArgs),
     /// Shows one entry of the list of members
     Show(ShowArgs),
     /// Lists joins, suspicions, failures, recoveries and address moves since this node started, with reasons and
@@ -37,15 +37,7 @@ enum MemberCommand {
     ///
     /// Use it only if no node with the cluster's data is left. If such a node returns later, zones that were deleted after these
     /// files were written come back.
-    NewCluster(NewClusterArgs),
-}
-
-#[derive(clap::Args, Debug)]
-struct MemberListArgs {
-    #[command(flatten)]
-    control: ControlArgs,
-    #[command(flatten)]
-    json: JsonArgs,
+    NewCluster(ControlArgs),
 }
 
 #[derive(clap::Args, Debug)]
@@ -65,12 +57,6 @@ struct EventsArgs {
 struct RemoveArgs {
     /// The member's name
     name: String,
-    #[command(flatten)]
-    control: ControlArgs,
-}
-
-#[derive(clap::Args, Debug)]
-struct NewClusterArgs {
     #[command(flatten)]
     control: ControlArgs,
 }
@@ -102,8 +88,8 @@ fn remove(args: &RemoveArgs) -> Result<Exit, CommandFailure> {
     Ok(Exit::Ok)
 }
 
-fn new_cluster(args: &NewClusterArgs) -> Result<Exit, CommandFailure> {
-    args.control.ask(NEW_CLUSTER)?;
+fn new_cluster(control: &ControlArgs) -> Result<Exit, CommandFailure> {
+    control.ask(NEW_CLUSTER)?;
     print("this node has started a new cluster and imports its zone files; `grapevine status` shows the result\n")?;
     print(
         "zone files have no users, tokens, TSIG keys, rules, settings, DNSSEC keys, secondary or catalog zones, or approvals of local \
@@ -119,7 +105,7 @@ fn show(args: &ShowArgs) -> Result<Exit, CommandFailure> {
     args.print("member", member, |member| render(&[member], &status.overview.health, wall_ms()))
 }
 
-fn list(args: &MemberListArgs) -> Result<Exit, CommandFailure> {
+fn list(args: &OutputArgs) -> Result<Exit, CommandFailure> {
     let client = args.control.client()?;
     if args.json.json {
         print_json(&ask(client.send(MEMBERS))?)?
@@ -133,16 +119,9 @@ fn list(args: &MemberListArgs) -> Result<Exit, CommandFailure> {
 /// The table of members. Forgotten ones are not shown.
 pub(crate) fn render(members: &[MemberStatus], health: &BTreeMap<String, HealthReport>, now_ms: u64) -> String {
     let has_sites = members.iter().any(|member| member.site != DEFAULT_SITE);
-    let mut table = TextTable::new(&[
-        ("MEMBER", Alignment::Left),
-        ("STATE", Alignment::Left),
-        ("SINCE", Alignment::Left),
-        ("GOSSIP", Alignment::Left),
-        ("DISTANCE", Alignment::Right),
-        ("VERSION", Alignment::Left),
-        ("ZONES", Alignment::Left),
-        (if has_sites { "SITE" } else { "" }, Alignment::Left),
-    ]);
+    let titles =
+        ["MEMBER", "STATE", "SINCE", "GOSSIP", "DISTANCE", "VERSION", "ZONES", if has_sites { "SITE" } else { "" }];
+    let mut table = TextTable::new(&titles).right(&["DISTANCE"]);
     for member in members.iter().filter(|member| !member.is_forgotten()) {
         let report = health.get(&member.name);
         let distance = report.and_then(|report| report.latency_us);
@@ -166,7 +145,7 @@ fn render_events(events: &[MemberEvent], now_ms: u64) -> String {
     if events.is_empty() {
         return "no events\n".to_owned();
     }
-    let mut table = TextTable::new(&["WHEN", "MEMBER", "EVENT", "REASON"].map(|title| (title, Alignment::Left)));
+    let mut table = TextTable::new(&["WHEN", "MEMBER", "EVENT", "REASON"]);
     for event in events {
         table.row([ago(event.at_ms, now_ms), event.member.clone(), event.kind.to_string(), event.to_string()]);
     }

@@ -2,7 +2,7 @@
 
 use super::queries::count;
 use super::time_span::ClockTimes;
-use crate::cli::{Alignment, TextTable, wrap};
+use crate::cli::{TextTable, wrap};
 use crate::features::querylog::handlers::{FiguresReport, KeptOnNode};
 
 /// The most lines of each list.
@@ -73,9 +73,8 @@ pub(crate) fn render(report: &FiguresReport, time: &str) -> String {
         (short(&client.device.clone().unwrap_or_else(address)), client.queries)
     });
     let lists = [names(&report.names), names(&report.blocked_names), clients.collect()];
-    let titles = ["MOST QUERIED", "MOST BLOCKED", "BUSIEST CLIENTS"];
-    let columns = titles.iter().flat_map(|title| [(*title, Alignment::Left), ("", Alignment::Right)]);
-    let mut table = TextTable::new(&columns.collect::<Vec<_>>());
+    // The counts have no title.
+    let mut table = TextTable::new(&["MOST QUERIED", "", "MOST BLOCKED", "", "BUSIEST CLIENTS", ""]).right(&[""]);
     let rows = lists.iter().map(Vec::len).max().unwrap_or(0).min(MAX_ROWS);
     for row in 0..rows {
         let cells = lists.iter().flat_map(|list| {
@@ -88,13 +87,8 @@ pub(crate) fn render(report: &FiguresReport, time: &str) -> String {
     text.push('\n');
     text.push_str(&table.render());
     if !report.upstreams.is_empty() {
-        let mut table = TextTable::new(&[
-            ("UPSTREAM", Alignment::Left),
-            ("ASKED", Alignment::Right),
-            ("FAILED", Alignment::Right),
-            ("HALF WITHIN", Alignment::Right),
-            ("99 % WITHIN", Alignment::Right),
-        ]);
+        let titles = ["UPSTREAM", "ASKED", "FAILED", "HALF WITHIN", "99 % WITHIN"];
+        let mut table = TextTable::new(&titles).right(&["ASKED", "FAILED", "HALF WITHIN", "99 % WITHIN"]);
         for upstream in report.upstreams.iter().take(MAX_ROWS) {
             table.row([
                 upstream.address.clone(),

@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, span};
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, span};
 use crate::features::resolver::handlers::RESOLVER;
 use crate::host::wall_ms;
 use crate::resolution::{ResolverReport, UpstreamProblem};
@@ -23,13 +23,8 @@ pub(crate) fn run(args: &UpstreamsArgs) -> Result<Exit, CommandFailure> {
 }
 
 fn render(report: &ResolverReport, now_ms: u64) -> String {
-    let mut table = TextTable::new(&[
-        ("UPSTREAM", Alignment::Left),
-        ("DOMAIN", Alignment::Left),
-        ("LATENCY", Alignment::Right),
-        ("QUERIES", Alignment::Right),
-        ("FAILED", Alignment::Right),
-    ]);
+    let titles = ["UPSTREAM", "DOMAIN", "LATENCY", "QUERIES", "FAILED"];
+    let mut table = TextTable::new(&titles).right(&["LATENCY", "QUERIES", "FAILED"]);
     for upstream in &report.upstreams {
         table.row([
             upstream.address.clone(),

@@ -1,6 +1,5 @@
 //! `grapevine zone mirror`: serves a zone whose primary is outside the cluster.
 
-use crate::cli::Alignment::{Left, Right};
 use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, ask, print};
 use crate::features::secondary::handlers::{MIRROR, MIRRORS, MirrorReport, MirrorRequest};
 use crate::zone::Name;
@@ -46,7 +45,7 @@ fn render(mirrors: &[MirrorReport]) -> String {
     if mirrors.is_empty() {
         return "no secondary zones; add one with `grapevine zone mirror ZONE ADDRESS`\n".to_owned();
     }
-    let mut table = TextTable::new(&[("ZONE", Left), ("SERIAL", Right), ("PRIMARIES", Left), ("PROBLEM", Left)]);
+    let mut table = TextTable::new(&["ZONE", "SERIAL", "PRIMARIES", "PROBLEM"]).right(&["SERIAL"]);
     for MirrorReport { origin, primaries, serial, problem, remark } in mirrors {
         let serial = serial.map_or("not yet".to_owned(), |serial| serial.to_string());
         let problem = problem.as_ref().or(remark.as_ref()).cloned().unwrap_or_default();

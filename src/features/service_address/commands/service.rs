@@ -7,7 +7,7 @@ use std::process::Command;
 use ipnet::IpNet;
 
 use crate::cli::{
-    Alignment, CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, OrExit, ShowArgs, TextTable, ago, ask, print,
+    CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, OrExit, ShowArgs, TextTable, ago, ask, print,
 };
 use crate::client::ControlClient;
 use crate::features::service_address::conflicts::about_conflicts;
@@ -169,8 +169,7 @@ fn list(args: &HolderArgs) -> Result<Exit, CommandFailure> {
 }
 
 fn render(addresses: &[ServiceAddress], now_ms: u64) -> String {
-    let columns = ["ADDRESS", "HELD BY", "SINCE", "NEXT"].map(|title| (title, Alignment::Left));
-    let mut table = TextTable::new(&columns);
+    let mut table = TextTable::new(&["ADDRESS", "HELD BY", "SINCE", "NEXT"]);
     for address in addresses {
         let next = address.next.clone().unwrap_or("-".to_owned());
         let nobody = ["nobody".to_owned(), "-".to_owned()];
@@ -208,8 +207,7 @@ fn render(addresses: &[ServiceAddress], now_ms: u64) -> String {
 
 /// The routers to which nodes announce the addresses.
 fn render_sessions(sessions: &[NodeSession], now_ms: u64) -> String {
-    let columns = ["NODE", "ROUTER", "AS", "SESSION", "BFD", "ANNOUNCED"].map(|title| (title, Alignment::Left));
-    let mut table = TextTable::new(&columns);
+    let mut table = TextTable::new(&["NODE", "ROUTER", "AS", "SESSION", "BFD", "ANNOUNCED"]);
     for state @ NodeSession { node, session, prefixes, .. } in sessions {
         let is_covered =
             |address: &IpAddr| prefixes.iter().any(|it| it.parse().is_ok_and(|it: IpNet| it.contains(address)));

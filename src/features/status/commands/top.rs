@@ -6,9 +6,7 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use super::status::glance;
-use crate::cli::{
-    Alignment, CommandFailure, ControlArgs, Exit, TextTable, ago, ask, parse_timeout, print, print_update, wrap,
-};
+use crate::cli::{CommandFailure, ControlArgs, Exit, TextTable, ago, ask, parse_timeout, print, print_update, wrap};
 use crate::cluster::{HealthReport, STATUS, Status};
 use crate::features::querylog::commands::traffic;
 use crate::features::querylog::{FIGURES, SpanArgs};
@@ -80,13 +78,7 @@ pub(crate) fn run(args: &TopArgs) -> Result<Exit, CommandFailure> {
 }
 
 fn render(status: &Status, before: &Status, now_ms: u64) -> String {
-    let mut table = TextTable::new(&[
-        ("MEMBER", Alignment::Left),
-        ("STATE", Alignment::Left),
-        ("QUERIES/S", Alignment::Right),
-        ("STARTED", Alignment::Left),
-        ("ZONES", Alignment::Left),
-    ]);
+    let mut table = TextTable::new(&["MEMBER", "STATE", "QUERIES/S", "STARTED", "ZONES"]).right(&["QUERIES/S"]);
     let rates = rates(status, before);
     let mut members: Vec<_> = status.node_status.members.iter().filter(|member| !member.is_forgotten()).collect();
     members.sort_by_key(|member| std::cmp::Reverse(rates.get(member.name.as_str()).copied()));

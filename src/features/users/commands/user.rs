@@ -2,8 +2,8 @@
 
 use std::net::SocketAddr;
 
-use super::password::{ask_new, hashed};
-use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, OutputArgs, ShowArgs, TextTable, ago, print, warn};
+use super::password::ask_new_hash;
+use crate::cli::{CommandFailure, ControlArgs, Exit, OutputArgs, ShowArgs, TextTable, ago, print, warn};
 use crate::cluster::STATUS;
 use crate::features::access::revoke;
 use crate::features::users::handlers::{ADD_USER, CHANGE_USER, REMOVE_USER, SetUser, USERS, UserReport};
@@ -73,14 +73,14 @@ pub(crate) struct UserArgs {
 pub(crate) fn run(command: &UserCommand) -> Result<Exit, CommandFailure> {
     match command {
         UserCommand::Add(UserAddArgs { name, rights, control }) => {
-            let hash = Some(hashed(&ask_new(name)?)?);
+            let hash = Some(ask_new_hash(name)?);
             let (name, rights) = (name.clone(), Some(rights.to_string()));
             control.ask(ADD_USER.with(&SetUser { name: name.clone(), hash, rights, password: None }))?;
             warn_of_scope(control, &name)?;
             print(&format!("{name} can log in {}\n", where_to(control)?))?;
         }
         UserCommand::Set(UserSetCommand::Password(UserArgs { name, control })) => {
-            let hash = Some(hashed(&ask_new(name)?)?);
+            let hash = Some(ask_new_hash(name)?);
             let change = SetUser { name: name.clone(), hash, ..SetUser::default() };
             let done = |(), nodes: &str| format!("{name} has a new password, and must log in again on {nodes}");
             return revoke(control, CHANGE_USER.with(&change), done);
@@ -115,8 +115,7 @@ fn render(users: &[UserReport]) -> String {
     if users.is_empty() {
         return "no users yet; `grapevine user add NAME` creates one\n".to_owned();
     }
-    let columns = [("USER", Alignment::Left), ("SCOPE", Alignment::Left), ("LAST LOGIN", Alignment::Left)];
-    let mut table = TextTable::new(&columns);
+    let mut table = TextTable::new(&["USER", "SCOPE", "LAST LOGIN"]);
     for UserReport { name, rights, last_use, has_conflict, .. } in users {
         let last = last_use.as_ref().map_or_else(
             || "never".to_owned(),

@@ -1,6 +1,6 @@
 //! `grapevine zone list`: lists the zones that a node serves, or shows one of them in detail.
 
-use crate::cli::{Alignment, CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, held, wrap};
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, held, wrap};
 use crate::cluster::{ZONES, ZoneReport};
 use crate::features::zones::handlers::ZONE;
 use crate::host::wall_ms;
@@ -38,14 +38,8 @@ pub(crate) fn run(args: &ZonesArgs) -> Result<Exit, CommandFailure> {
 
 /// The table of zones.
 pub(crate) fn render(zones: &[ZoneStatus]) -> String {
-    let mut table = TextTable::new(&[
-        ("ZONE", Alignment::Left),
-        ("SERIAL", Alignment::Right),
-        ("RECORDS", Alignment::Right),
-        ("DIGEST", Alignment::Left),
-        ("SAME ON", Alignment::Left),
-        ("NOTES", Alignment::Left),
-    ]);
+    let titles = ["ZONE", "SERIAL", "RECORDS", "DIGEST", "SAME ON", "NOTES"];
+    let mut table = TextTable::new(&titles).right(&["SERIAL", "RECORDS"]);
     for zone in zones {
         table.row([
             zone.origin.to_string(),
