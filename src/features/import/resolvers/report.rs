@@ -22,6 +22,14 @@ pub(super) const NO_FIREWALL: &str =
     "nodes do not change the firewall; route these domains to the old server with resolver.routes";
 pub(super) const OWN_TLS: &str =
     "each node has its own listeners and certificate for DoT, DoH and DoQ; set dns.tls in its file";
+pub(super) const OWN_LISTENERS: &str = "each node has its own listeners; set dns.listen in its file";
+pub(super) const STALE_ANSWERS: &str =
+    "nodes serve stale answers only if no upstream responds; resolver.min-ttl caches for longer";
+pub(super) const UDP_FIRST: &str = "nodes try UDP first, and TCP if that fails; tls:// uses only TCP";
+pub(super) const NO_CATCH_ALL: &str =
+    "a rule for all names is not imported; the record `*` in a policy zone has that effect";
+pub(super) const NAMES_EXIST: &str =
+    "other record types and the names above it get NODATA instead of NXDOMAIN, as RFC 8020 requires";
 pub(super) const LOCAL_FILE: &str =
     "it is a file on the old machine; copy it to a node, and run `grapevine blocklist add NAME /PATH` there";
 pub(super) const NO_ADDRESS_FILTER: &str =

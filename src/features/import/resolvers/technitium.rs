@@ -12,7 +12,7 @@ use super::error::ImportError;
 use super::imported::Imported;
 use super::includes::ConfigFile;
 use super::option_tree::OptionTree;
-use super::report::{NO_ECS, OWN_TLS, OptionTable};
+use super::report::{NO_ECS, OWN_LISTENERS, OWN_TLS, OptionTable, UDP_FIRST};
 use super::rules::{Pattern, Rank, Scope};
 use super::settings::{LOG_FILE_AGE, PRIVATE_NETWORKS};
 
@@ -26,7 +26,7 @@ const OTHERS: OptionTable = OptionTable {
          concurrentForwarding forwarderRetries forwarderTimeout forwarderConcurrency forwarderProtocol enableLogging loggingType ignoreResolverLogs useLocalTime logFolder \
          enableInMemoryStats maxStatFileDays recursionNetworkACL recursionDeniedNetworks recursionAllowedNetworks",
     reported: &[
-        ("dnsServerLocalEndPoints", "each node has its own listeners; set dns.listen in its file"),
+        ("dnsServerLocalEndPoints", OWN_LISTENERS),
         ("proxy.type", "nodes query upstreams directly, without the proxy; use a DoT or DoH upstream for privacy"),
         ("eDnsClientSubnet", NO_ECS),
         ("qpmLimitErrors=0", "errors have no rate limit of their own; set dns.rrl.rate"),
@@ -71,7 +71,7 @@ fn forwarders(tree: &mut OptionTree, imported: &mut Imported) {
     let scheme = match tree.text("forwarderProtocol", &mut imported.report).as_deref() {
         None | Some("Udp") => "",
         Some("Tcp") => {
-            imported.report.note("nodes try UDP first, and TCP if that fails; tls:// uses only TCP");
+            imported.report.note(UDP_FIRST);
             ""
         }
         Some("Https" | "HttpsJson") => "https://",

@@ -2,7 +2,7 @@
 
 use crate::features::import::resolvers::option_tree::OptionTree;
 use crate::features::import::resolvers::report::{
-    BLOCKING_OFF, NO_ADDRESS_FILTER, NO_DHCP, NO_ECS, NO_FIREWALL, OWN_TLS, OptionTable,
+    BLOCKING_OFF, NO_ADDRESS_FILTER, NO_DHCP, NO_ECS, NO_FIREWALL, OWN_LISTENERS, OWN_TLS, OptionTable, STALE_ANSWERS,
 };
 
 pub(super) const BY_LIST: &str = "parental control and safe browsing need a list \
@@ -20,10 +20,7 @@ pub(super) const OTHERS: OptionTable = OptionTable {
          filtering.safe* filtering.parental_* filtering.blocked_services.* filtering.protection_disabled_until \
          filtering.filters_update_interval filtering.cache_time filtering.max_http_size",
     reported: &[
-        (
-            "dns.port=53 dns.bind_host dns.bind_hosts dns.serve_plain_dns=yes",
-            "each node has its own listeners; set dns.listen in its file",
-        ),
+        ("dns.port=53 dns.bind_host dns.bind_hosts dns.serve_plain_dns=yes", OWN_LISTENERS),
         ("users auth_name", "passwords are not copied; create users with `grapevine user add`"),
         ("http_proxy", "set https_proxy in the nodes' environment for the download of lists"),
         ("tls.enabled", OWN_TLS),
@@ -39,10 +36,7 @@ pub(super) const OTHERS: OptionTable = OptionTable {
             "AdGuard Home leaves validation to its upstreams; \
              `grapevine settings set resolver.validate true` validates here",
         ),
-        (
-            "dns.cache_optimistic",
-            "nodes serve stale answers only if no upstream responds; resolver.min-ttl caches for longer",
-        ),
+        ("dns.cache_optimistic", STALE_ANSWERS),
         ("dns.hostsfile_enabled", "nodes do not answer from /etc/hosts; add its names with `grapevine local add`"),
         (
             "filtering.blocked_response_ttl=10",

@@ -5,6 +5,7 @@ use std::net::Ipv6Addr;
 use crate::features::import::resolvers::imported::Imported;
 use crate::features::import::resolvers::includes::Includes;
 use crate::features::import::resolvers::option_tree::OptionTree;
+use crate::features::import::resolvers::report::UDP_FIRST;
 use crate::features::import::resolvers::settings::DEFAULT_UPSTREAMS;
 
 const DEFAULT: &str = "https://dns10.quad9.net:443/dns-query";
@@ -86,7 +87,7 @@ fn upstream(text: &str, imported: &mut Imported) -> Option<String> {
     let (scheme, rest) = text.split_once("://").unwrap_or(("udp", text));
     let (scheme, note) = match scheme {
         "udp" => ("", None),
-        "tcp" => ("", Some("nodes try UDP first, and TCP if that fails; tls:// uses only TCP")),
+        "tcp" => ("", Some(UDP_FIRST)),
         "tls" => ("tls://", None),
         "https" => ("https://", None),
         "h3" => ("https://", Some("nodes use DoH over HTTP/2, not HTTP/3; check `grapevine upstream list`")),

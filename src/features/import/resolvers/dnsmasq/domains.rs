@@ -7,7 +7,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use super::syntax::Line;
 use crate::features::import::resolvers::imported::{BLOCKED, Imported, above, address_data, at_or_above};
-use crate::features::import::resolvers::report::OptionId;
+use crate::features::import::resolvers::report::{NAMES_EXIST, NO_CATCH_ALL, OptionId};
 use crate::features::import::resolvers::settings::{DEFAULT_UPSTREAMS, endpoint};
 use crate::net::{network, reverse_zones};
 use crate::zone::Name;
@@ -81,9 +81,7 @@ impl Domains {
             ("." | "#" | "*", Action::Server(upstream)) => imported.add_to("resolver.upstreams", [upstream]),
             ("", Action::Server(upstream)) => imported.add_to("resolver.single-label", [upstream]),
             ("", Action::Local | Action::Denied) => imported.set("resolver.domain-needed", true),
-            ("" | "." | "#" | "*", _) => imported
-                .report
-                .note("a rule for all names is not imported; the record `*` in a policy zone has that effect"),
+            ("" | "." | "#" | "*", _) => imported.report.note(NO_CATCH_ALL),
             (_, action) => {
                 let Some(name) = imported
                     .domain_name(domain.trim_start_matches('*').trim_start_matches('.'))
@@ -149,9 +147,7 @@ impl Domains {
         };
         for (_, actions) in self.0.iter().filter(|(it, _)| above(it).any(denies_subdomains)) {
             for (_, option) in actions.iter().filter(|(it, _)| matches!(it, Action::Address(_) | Action::Null)) {
-                imported.report.at(*option).note(
-                    "other record types and the names above it get NODATA instead of NXDOMAIN, as RFC 8020 requires",
-                );
+                imported.report.at(*option).note(NAMES_EXIST);
             }
         }
     }

@@ -1,6 +1,8 @@
 //! The options of dnsmasq 2.91 that are not imported.
 
-use crate::features::import::resolvers::report::{NO_ADDRESS_FILTER, NO_DHCP, NO_ECS, NO_FIREWALL, OptionTable};
+use crate::features::import::resolvers::report::{
+    NO_ADDRESS_FILTER, NO_DHCP, NO_ECS, NO_FIREWALL, OWN_LISTENERS, OptionTable, STALE_ANSWERS,
+};
 
 pub(super) const OTHERS: OptionTable = OptionTable {
     without_effect: "user group bind-interfaces bind-dynamic pid-file keep-in-foreground no-daemon log-facility \
@@ -10,7 +12,7 @@ pub(super) const OTHERS: OptionTable = OptionTable {
          no-0x20-encode do-0x20-encode max-tcp-connections dns-loop-detect dumpfile dumpmask conntrack help version \
          test",
     reported: &[
-        ("port=53", "each node has its own listeners; set dns.listen in its file"),
+        ("port=53", OWN_LISTENERS),
         (
             "dhcp-* no-dhcp* bootp-dynamic bridge-interface shared-network tag-if no-ping leasefile-ro read-ethers \
              script-* enable-ra ra-param enable-tftp tftp-* pxe-*",
@@ -32,10 +34,7 @@ pub(super) const OTHERS: OptionTable = OptionTable {
             "no-negcache neg-ttl",
             "negative answers are cached for the time in their SOA record; resolver.max-ttl limits that",
         ),
-        (
-            "use-stale-cache",
-            "nodes serve stale answers only if no upstream responds; resolver.min-ttl caches for longer",
-        ),
+        ("use-stale-cache", STALE_ANSWERS),
         ("proxy-dnssec", "only the AD bit of an upstream on loopback is passed on; set resolver.validate instead"),
         (
             "dnssec-debug dnssec-check-unsigned=",

@@ -7,7 +7,7 @@ use std::ops::RangeInclusive;
 use super::syntax::{Line, Lines};
 use crate::features::import::resolvers::imported::Imported;
 use crate::features::import::resolvers::includes::Includes;
-use crate::features::import::resolvers::report::NO_DHCP;
+use crate::features::import::resolvers::report::{NAMES_EXIST, NO_DHCP};
 use crate::net::{HardwareAddress, network};
 use crate::zone::Name;
 
@@ -183,8 +183,7 @@ pub(super) fn note_differences(imported: &mut Imported) {
         let report = imported.report.at(imported.origins[name]);
         // dnsmasq forgets these types when it checks whether a name exists.
         if is_closed && !["A ", "AAAA ", "CNAME ", "TXT ", "MX ", "SRV ", "PTR ", "NAPTR "].into_iter().any(has) {
-            report
-                .note("other record types and the names above it get NODATA instead of NXDOMAIN, as RFC 8020 requires");
+            report.note(NAMES_EXIST);
         }
         if answers.iter().all(|data| matches!(data.as_str(), "A 0.0.0.0" | "AAAA ::")) && !is_closed {
             report.note("the name is blocked for all record types; dnsmasq forwards the others");

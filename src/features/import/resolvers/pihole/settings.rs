@@ -5,7 +5,9 @@ use std::time::Duration;
 use crate::features::import::resolvers::dnsmasq::Lines;
 use crate::features::import::resolvers::imported::Imported;
 use crate::features::import::resolvers::option_tree::OptionTree;
-use crate::features::import::resolvers::report::{BLOCKING_OFF, NO_DHCP, OptionTable, Report};
+use crate::features::import::resolvers::report::{
+    BLOCKING_OFF, NO_DHCP, OWN_LISTENERS, OptionTable, Report, STALE_ANSWERS,
+};
 use crate::features::import::resolvers::rules::{Pattern, Rank, Scope};
 
 const DEFAULT_LOG_DAYS: u32 = 91;
@@ -20,7 +22,7 @@ pub(super) const OTHERS: OptionTable = OptionTable {
          ADDR2LINE CHECK_* BLOCK_ESNI SHOW_DNSSEC ANALYZE_ONLY_A_AND_AAAA REPLY_* LOCAL_IPV* SOCKET* FTLPORT \
          AAAA_QUERY_ANALYSIS CONDITIONAL_FORWARDING_*",
     reported: &[
-        ("dns.port=53", "each node has its own listeners; set dns.listen in its file"),
+        ("dns.port=53", OWN_LISTENERS),
         ("dhcp.active", NO_DHCP),
         ("dns.blocking.active=yes", BLOCKING_OFF),
         ("dns.blockTTL=10", "blocked answers always have a TTL of 10 seconds"),
@@ -31,10 +33,7 @@ pub(super) const OTHERS: OptionTable = OptionTable {
             "nodes have no name pi.hole; give them names with `grapevine local add`",
         ),
         ("dns.localise", "clients get all addresses of a name; `grapevine view add` gives each network its own"),
-        (
-            "dns.cache.optimizer=-1",
-            "nodes serve stale answers only if no upstream responds; resolver.min-ttl caches for longer",
-        ),
+        ("dns.cache.optimizer=-1", STALE_ANSWERS),
         (
             "webserver.api.excludeClients webserver.api.excludeDomains",
             "it only hides entries there; queries.ignore-clients and queries.ignore-names omit them",

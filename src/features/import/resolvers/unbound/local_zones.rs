@@ -6,6 +6,7 @@ use std::net::IpAddr;
 
 use super::syntax::{Clause, Statement};
 use crate::features::import::resolvers::imported::{Imported, NO_DATA, at_or_above};
+use crate::features::import::resolvers::report::NO_CATCH_ALL;
 use crate::net::reverse_zones;
 use crate::resolver::is_special_use;
 use crate::zone::Name;
@@ -33,9 +34,7 @@ pub(super) fn import(server: &Clause, imported: &mut Imported) {
         imported.report.at(statement.id);
         match (imported.domain_name(statement.value(0)), statement.value(1)) {
             (None, _) => {}
-            (Some(name), _) if name.is_root() => imported
-                .report
-                .note("a rule for all names is not imported; the record `*` in a policy zone has that effect"),
+            (Some(name), _) if name.is_root() => imported.report.note(NO_CATCH_ALL),
             (Some(name), "nodefault") => {
                 note_unrouted(&name, imported);
                 opened.insert(name);

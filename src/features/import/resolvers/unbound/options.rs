@@ -1,6 +1,8 @@
 //! The options of Unbound 1.24 that are not imported.
 
-use crate::features::import::resolvers::report::{NO_ADDRESS_FILTER, NO_ECS, NO_FIREWALL, OWN_TLS, OptionTable};
+use crate::features::import::resolvers::report::{
+    NO_ADDRESS_FILTER, NO_ECS, NO_FIREWALL, OWN_LISTENERS, OWN_TLS, OptionTable, STALE_ANSWERS, UDP_FIRST,
+};
 
 pub(super) const VIEWS: &str = "recreate views with `grapevine view add` and `grapevine local add --view`";
 
@@ -25,15 +27,12 @@ pub(super) const OTHERS: OptionTable = OptionTable {
          for-downstream",
     reported: &[
         ("harden-algo-downgrade qname-minimisation-strict", "nodes accept the answers that this option rejects"),
-        ("port=53 interface ip-address", "each node has its own listeners; set dns.listen in its file"),
+        ("port=53 interface ip-address", OWN_LISTENERS),
         ("interface-action", "nodes limit clients by address; use resolver.allow and resolver.deny"),
         ("outgoing-interface", "the routing table chooses the source address; add routes for the upstreams"),
         ("tls-service-key= tls-service-pem= dnscrypt-enable proxy-protocol-port", OWN_TLS),
         ("tls-cert-bundle=", "nodes trust the system's CAs; SSL_CERT_FILE in their environment names others"),
-        (
-            "tcp-upstream forward-tcp-upstream stub-tcp-upstream",
-            "nodes try UDP first, and TCP if that fails; tls:// uses only TCP",
-        ),
+        ("tcp-upstream forward-tcp-upstream stub-tcp-upstream", UDP_FIRST),
         ("tcp-connection-limit", "set dns.tcp.max-connections-per-client in each node's file"),
         (
             "forward-first stub-first",
@@ -43,7 +42,7 @@ pub(super) const OTHERS: OptionTable = OptionTable {
             "forward-no-cache stub-no-cache serve-original-ttl cache-max-negative-ttl=3600 cache-min-negative-ttl=0",
             "all answers are cached for their TTL, negative ones for at most an hour; resolver.max-ttl limits that",
         ),
-        ("serve-expired", "nodes serve stale answers only if no upstream responds; resolver.min-ttl caches for longer"),
+        ("serve-expired", STALE_ANSWERS),
         ("root-hints=", "nodes know the public root servers; for a private root, set resolver.root-hints"),
         (
             "hide-identity hide-version identity= version= nsid",
