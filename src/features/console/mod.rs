@@ -8,7 +8,7 @@ pub(crate) mod find;
 pub(crate) mod page;
 mod state;
 #[cfg(test)]
-mod types;
+mod tests;
 
 pub use find::{FoundReport, ZonesPage};
 pub(crate) use state::ConsoleFeature;

@@ -1,4 +1,4 @@
-// Made from the OpenAPI document by `types.rs`.
+// Made from the OpenAPI document by `tests.rs`.
 export type AbsentNode = { is_near: boolean, node: string, problem: string };
 export type AddKeys = { algorithm?: string | null, keys?: (SharedKey)[], new?: DomainName | null };
 export type AddToken = { name: string, scope: string };

@@ -61,7 +61,7 @@ fn object(schema: &Value) -> String {
 #[test]
 fn the_scripts_are_checked_against_the_types_of_the_api() {
     let document = document(&routes());
-    let mut text = "// Made from the OpenAPI document by `types.rs`.\n".to_owned();
+    let mut text = "// Made from the OpenAPI document by `tests.rs`.\n".to_owned();
     for (name, schema) in document["components"]["schemas"].as_object().expect("the document has types") {
         let _ = writeln!(text, "export type {name} = {};", type_of(schema));
     }
