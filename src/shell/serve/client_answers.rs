@@ -119,6 +119,9 @@ impl ClientAnswers {
 
     /// The rule of a policy zone that decides about such a name for this client, as a CNAME target or as the queried name.
     pub fn policy_rule(&self, name: &Name, is_target: bool, client: IpAddr) -> Option<PolicyRule> {
-        self.0.now().policy_rule((name, is_target), client)
+        let now = self.0.now();
+        let OwnSources { zones, server } = now.sources();
+        let device = now.policy.devices.as_ref().and_then(|devices| devices.known(client));
+        server.policies.rule(zones.of_client(client), (name, is_target), client, device.as_deref(), now.unix_s)
     }
 }

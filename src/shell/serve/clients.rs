@@ -8,13 +8,13 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio_util::sync::CancellationToken;
 
 use super::TcpLimits;
-use crate::admission::{Admission, Admitted, ClientTask, Limits};
+use crate::admission::{Admission, Admitted, Limits};
 
 /// Counts connections and transfers.
 #[derive(Debug)]
 pub(super) struct Clients {
     limits: ArcSwap<TcpLimits>,
-    connections: Arc<Admission>,
+    pub(super) connections: Arc<Admission>,
     transfers: Arc<Semaphore>,
 }
 
@@ -38,16 +38,6 @@ impl Clients {
     pub(super) async fn admit(&self, client: IpAddr, stop: &CancellationToken) -> Option<Admitted> {
         let TcpLimits { max_connections: total, max_connections_per_client: per_client, .. } = **self.limits.load();
         self.connections.admit_in_time(client, Limits { total, per_client }, stop).await
-    }
-
-    /// The task for the work of a client that has no connection yet.
-    pub(super) fn task(&self, client: IpAddr) -> ClientTask {
-        self.connections.task(client)
-    }
-
-    /// Ends all connections, however busy they are.
-    pub(super) fn cut(&self) {
-        self.connections.cut();
     }
 
     /// Admits a transfer unless there are too many.

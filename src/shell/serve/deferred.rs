@@ -66,7 +66,7 @@ pub(super) async fn run(
     };
     while let Some(Some((query, place))) = stop.run_until_cancelled(next()).await {
         let (responder, differences) = (Arc::clone(&responder), Arc::clone(&differences));
-        let (task, stop) = (responder.clients.task(query.reply_path.client.ip()), stop.clone());
+        let (task, stop) = (responder.clients.connections.task(query.reply_path.client.ip()), stop.clone());
         task.run(running.track_future(async move {
             stop.run_until_cancelled(query.answer(&responder, &differences)).await;
             drop(place);

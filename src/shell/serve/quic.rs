@@ -156,7 +156,7 @@ impl QuicListener {
         }
         connections.close();
         if timeout(DRAIN_TIMEOUT, connections.wait()).await.is_err() {
-            self.responder.clients.cut();
+            self.responder.clients.connections.cut();
         }
         self.endpoint.close(NO_ERROR, b"");
         // So that clients are told.
@@ -176,7 +176,7 @@ impl QuicListener {
             self.responder.metrics.tcp_limited.inc();
             return incoming.refuse();
         };
-        let task = self.responder.clients.task(incoming.remote_address().ip());
+        let task = self.responder.clients.connections.task(incoming.remote_address().ip());
         let served = serve(incoming, permit, Arc::clone(&self.responder), self.stop.clone());
         task.run(connections.track_future(CLIENT_TASK.scope(task.clone(), served)));
     }

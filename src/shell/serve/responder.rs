@@ -26,8 +26,8 @@ use super::served_versions::ServedVersions;
 use super::updates::Updates;
 use crate::access::{ClientAction, Requester};
 use crate::answer::{
-    Context, Cookies, Deferred, FindsDevices, Outcome, PolicyRule, Server, Trace, Transfer, TransferAcl, Transport,
-    answer, client_behind, client_view,
+    Context, Cookies, Deferred, FindsDevices, Outcome, Server, Trace, Transfer, TransferAcl, Transport, answer,
+    client_behind, client_view,
 };
 use crate::host::{random, spawn_blocking, unix_time};
 use crate::metrics::{AnswerTable, Metrics};
@@ -176,12 +176,6 @@ impl AnswerData {
         }
         let zones = client_view(&self.zones, query, &self.policy.server, sender);
         zones.view().cloned().map_or(AnswerSource::Own, AnswerSource::View)
-    }
-
-    /// The rule of a policy zone that decides about a name outside the node's zones for a client.
-    pub(super) fn policy_rule(&self, name: (&Name, bool), client: IpAddr) -> Option<PolicyRule> {
-        let device = self.policy.devices.as_ref().and_then(|devices| devices.known(client));
-        self.policy.server.policies.rule(self.zones.of_client(client), name, client, device.as_deref(), self.unix_s)
     }
 
     /// Whether a zone can block names for some client.

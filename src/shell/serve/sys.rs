@@ -4,7 +4,6 @@
 //! elsewhere.
 #![expect(unsafe_code, reason = "system calls over whole batches and ancillary data have no safe wrapper")]
 
-use std::alloc::{Layout, alloc_zeroed, handle_alloc_error};
 use std::io;
 use std::mem::size_of;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, SocketAddrV4, SocketAddrV6};
@@ -85,10 +84,7 @@ struct Control([u8; CONTROL]);
 impl PacketBatch {
     /// An empty batch. `destinations` is true if [`receive_destination`] was called on the socket.
     pub(super) fn new(destinations: bool) -> PacketBatch {
-        let layout = Layout::new::<Slots>();
-        // SAFETY: the layout is not empty.
-        let slots = unsafe { alloc_zeroed(layout) }.cast::<Slots>();
-        let Some(slots) = NonNull::new(slots) else { handle_alloc_error(layout) };
+        let slots = NonNull::from(Box::leak(Box::<Slots>::new_zeroed())).cast::<Slots>();
         let control_length = if destinations { CONTROL } else { 0 };
         let all = slots.as_ptr();
         for i in 0..BATCH {
@@ -186,8 +182,8 @@ impl PacketBatch {
 
 impl Drop for PacketBatch {
     fn drop(&mut self) {
-        // SAFETY: allocated in `new` with this layout; `Slots` has nothing to drop.
-        unsafe { std::alloc::dealloc(self.slots.as_ptr().cast(), Layout::new::<Slots>()) }
+        // SAFETY: `new` leaked this box, and nothing uses it after the batch.
+        drop(unsafe { Box::from_raw(self.slots.as_ptr()) });
     }
 }
 

@@ -67,7 +67,7 @@ impl TcpServer {
         connections.close();
         if tokio::time::timeout(DRAIN_TIMEOUT, connections.wait()).await.is_err() {
             tracing::debug!(count = connections.len(), "TCP connections were cut at shutdown");
-            self.responder.clients.cut();
+            self.responder.clients.connections.cut();
             connections.wait().await;
         }
         Ok(())
