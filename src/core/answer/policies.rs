@@ -200,7 +200,7 @@ impl BlockedReply {
     pub const MAX_TTL: u32 = 10;
 
     /// The response code.
-    pub(super) fn rcode(self) -> OptRcode {
+    pub fn rcode(self) -> OptRcode {
         match self {
             BlockedReply::NoName => OptRcode::NXDOMAIN,
             BlockedReply::Refused => OptRcode::REFUSED,

@@ -295,9 +295,7 @@ impl Answer {
         let Blocked { zone, reply } = blocked;
         let answer = match reply.address(question.rtype) {
             Some(address) => replacement(question, &address),
-            None if reply == BlockedReply::NoName => absence(zone, Rcode::NXDOMAIN),
-            None if reply == BlockedReply::Refused => absence(zone, Rcode::REFUSED),
-            None => absence(zone, Rcode::NOERROR),
+            None => absence(zone, reply.rcode().rcode()),
         };
         let error = Reason { code: ExtendedErrorCode::BLOCKED, text: zone.origin().to_string().into() };
         Answer { error: Some(error), ..answer.unwrap_or_else(Answer::unreachable) }
