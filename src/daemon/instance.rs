@@ -54,7 +54,6 @@ pub(super) struct InstanceOptions {
 /// A node whose tasks do not run yet.
 pub(super) struct Instance {
     pub(super) config: Config,
-    pub(super) overrides: Overrides,
     /// The cluster's settings in the store.
     pub(super) cluster_values: ValuesToUse,
     pub(super) node: LoadedNode,
@@ -88,12 +87,12 @@ impl Instance {
         // The zones are published before the sockets are open, so that a restarted node never refuses queries for its
         // own zones.
         let zones = Arc::new(Published::new(sealer.clone()));
-        let signer = Arc::new(Signer::new(signed_zones::source(&sealer)));
+        let signer = Arc::new(Signer::new(sealer.clone()));
         let served = signed_zones::served(&zones, signer.clone(), former.signed.clone());
         zones.publish(node.served());
         let cluster_values = ValuesToUse::all(zones.load().state().decisions().settings().values());
         let (config, refused) = config.with_cluster(&overrides, &cluster_values.values)?;
-        let settings = SettingsInUse::new(overrides.clone(), config.clone(), &cluster_values, &refused);
+        let settings = SettingsInUse::new(overrides, config.clone(), &cluster_values, &refused);
 
         let mut parts = Parts::default();
         parts.provide(metrics.clone()).provide(secrets).provide(sealer).provide(zones).provide(signer);
@@ -115,7 +114,7 @@ impl Instance {
         parts.provide(queries).provide(servers.client_answers()).provide(process(&config, &addresses));
 
         let node = LoadedNode { node, clock, is_joining, is_offer_wanted, notes };
-        Ok(Instance { config, overrides, cluster_values, node, servers, server_parts, shares, parts })
+        Ok(Instance { config, cluster_values, node, servers, server_parts, shares, parts })
     }
 }
 

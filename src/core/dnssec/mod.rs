@@ -43,6 +43,6 @@ pub use period::{PARTS, Period};
 pub use plan::{KeyUse, PlanId, PlannedKey, SigningPlan};
 pub use providers::Unserved;
 pub use rollover::{Memory, RolloverStep, begin, end, finish, wanted_keys};
-pub use signer::{ClosedPlan, PlanSource, Preparation, SignedVersion, Signer, Unsealer};
+pub use signer::{ClosedPlan, Preparation, SignedVersion, Signer};
 pub use table::SigningKeys;
 pub use upkeep::{Situation, new_keys, next_plan, next_step};

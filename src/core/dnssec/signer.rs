@@ -13,26 +13,18 @@ use super::chain::nsec_ttl;
 use super::plan::{PlanId, SigningPlan};
 use super::signed_zone;
 use super::zone_signer::{SignatureTable, ZoneSigner};
+use crate::encryption::KeySealer;
+use crate::replica::signing_plans;
 use crate::zone::{Name, Zone, ZoneSet};
 
 /// The number of signatures generated per batch. A batch takes a few milliseconds.
 const AT_ONCE: usize = 50;
 
 /// Holds the plans, and the newest signed version of each signed zone.
+#[derive(Default)]
 pub struct Signer {
-    source: PlanSource,
+    sealer: Arc<KeySealer>,
     state: Mutex<SignerState>,
-}
-
-/// Decrypts a string. `None` if this node has another key.
-pub type Unsealer = Box<dyn Fn(&str) -> Option<String> + Send + Sync>;
-
-/// How to read the plans that a version of a zone has.
-pub struct PlanSource {
-    /// The plans, as [`SigningPlan::in_zone`] made them.
-    pub in_zone: fn(&Zone) -> Vec<Vec<u8>>,
-    /// Decrypts a string.
-    pub open: Unsealer,
 }
 
 /// This node cannot decrypt the plan of a version.
@@ -80,17 +72,10 @@ impl fmt::Debug for Signer {
     }
 }
 
-/// No zone has a plan of its own.
-impl Default for Signer {
-    fn default() -> Signer {
-        Signer::new(PlanSource { in_zone: |_| Vec::new(), open: Box::new(|_| None) })
-    }
-}
-
 impl Signer {
-    /// A signer without plans.
-    pub fn new(source: PlanSource) -> Signer {
-        Signer { source, state: Mutex::default() }
+    /// A signer without plans. `sealer` decrypts those in the versions of zones.
+    pub fn new(sealer: Arc<KeySealer>) -> Signer {
+        Signer { sealer, state: Mutex::default() }
     }
 
     /// Parses all plans. `None` for one that is damaged.
@@ -117,7 +102,7 @@ impl Signer {
     /// The plans for the versions of all zones that are signed.
     pub fn plans(&self, zones: &ZoneSet) -> Vec<SigningPlan> {
         let state = self.state.lock();
-        let plan = |origin: &Name| state.plan(zones.get(origin)?, &self.source).ok()?;
+        let plan = |origin: &Name| state.plan(zones.get(origin)?, &self.sealer).ok()?;
         let mut present: Vec<SigningPlan> = state.plans.keys().filter_map(plan).collect();
         present.sort_by(|a, b| a.origin.cmp(&b.origin));
         present
@@ -125,7 +110,7 @@ impl Signer {
 
     /// The plan for the version of one zone, if it is signed.
     pub fn plan(&self, zones: &ZoneSet, origin: &Name) -> Result<Option<SigningPlan>, ClosedPlan> {
-        zones.get(origin).map_or(Ok(None), |zone| self.state.lock().plan(zone, &self.source))
+        zones.get(origin).map_or(Ok(None), |zone| self.state.lock().plan(zone, &self.sealer))
     }
 
     /// The zones as they are served: those with a plan are replaced by their signed versions. If this node cannot
@@ -140,7 +125,7 @@ impl Signer {
         }
         for origin in origins.iter().filter(|origin| !origin.has_view()) {
             let Some(zone) = zones.get(origin) else { continue };
-            if let Some(version) = state.refresh(zone, zone, &self.source) {
+            if let Some(version) = state.refresh(zone, zone, &self.sealer) {
                 served.get_or_insert_with(|| ZoneSet::clone(zones)).insert(version.signed_zone);
             }
         }
@@ -153,7 +138,7 @@ impl Signer {
     pub fn signed_view(&self, overlay: &Zone, composed: &Arc<Zone>) -> Option<Arc<Zone>> {
         let mut state = self.state.lock();
         let is_known = state.plans.contains_key(overlay.origin()) || state.signed_zones.contains_key(overlay.origin());
-        Some(is_known.then(|| state.refresh(overlay, composed, &self.source))??.signed_zone)
+        Some(is_known.then(|| state.refresh(overlay, composed, &self.sealer))??.signed_zone)
     }
 
     /// The origins of the signed zones, in order.
@@ -250,7 +235,7 @@ impl Preparation {
 
 impl SignerState {
     /// Signs the newest version of a zone. `owner` has its plans: the zone itself, or the overlay that it is composed of.
-    fn refresh(&mut self, owner: &Zone, zone: &Arc<Zone>, source: &PlanSource) -> Option<SignedVersion> {
+    fn refresh(&mut self, owner: &Zone, zone: &Arc<Zone>, sealer: &KeySealer) -> Option<SignedVersion> {
         let (known, failed) = (self.signed_zones.remove(owner.origin()), self.failed.remove(owner.origin()));
         // Most edits are of other zones.
         let is_same = known.as_ref().is_some_and(|known| {
@@ -258,7 +243,7 @@ impl SignerState {
                 && known.generation == self.generation
                 && known.signer.table.suffices_for(self.signatures(zone))
         });
-        let version = match (!is_same).then(|| self.plan(owner, source)) {
+        let version = match (!is_same).then(|| self.plan(owner, sealer)) {
             None => known,
             // After a restart there is no earlier version.
             Some(Err(ClosedPlan)) => {
@@ -276,8 +261,8 @@ impl SignerState {
     }
 
     /// The plan for a version of a zone that is served now, if it is signed.
-    fn plan(&self, zone: &Zone, source: &PlanSource) -> Result<Option<SigningPlan>, ClosedPlan> {
-        let in_zone = (source.in_zone)(zone);
+    fn plan(&self, zone: &Zone, sealer: &KeySealer) -> Result<Option<SigningPlan>, ClosedPlan> {
+        let in_zone = signing_plans(zone);
         if in_zone.is_empty() {
             return Ok(self.plan_for_serial(zone));
         }
@@ -285,7 +270,7 @@ impl SignerState {
         let read = |plan: &Vec<u8>| {
             let (id, sealed) = plan.split_first_chunk()?;
             let known = known.and_then(|known| known.get(id)).cloned();
-            known.or_else(|| (source.open)(std::str::from_utf8(sealed).ok()?)?.parse().ok())
+            known.or_else(|| sealer.open_text(std::str::from_utf8(sealed).ok()?)?.parse().ok())
         };
         let plans: Option<Vec<SigningPlan>> = in_zone.iter().map(read).collect();
         let plan = SigningPlan::concurrent(&plans.ok_or(ClosedPlan)?);

@@ -9,8 +9,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;
 
 use crate::cluster_state::ClusterSnapshot;
-use crate::dnssec::{PlanSource, Signer, SigningKeys};
-use crate::encryption::KeySealer;
+use crate::dnssec::{Signer, SigningKeys};
 use crate::host::spawn_blocking;
 use crate::observation::DerivedZones;
 use crate::pace::next_poll;
@@ -24,12 +23,6 @@ use crate::zone::Name;
 /// core.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 const PAUSE: u32 = 3;
-
-/// Reads the plans in the versions of zones.
-pub(crate) fn source(sealer: &Arc<KeySealer>) -> PlanSource {
-    let sealer = Arc::clone(sealer);
-    PlanSource { in_zone: signing_plans, open: Box::new(move |sealed| sealer.open_text(sealed)) }
-}
 
 /// The signed zones whose keys this node cannot decrypt, such as after a backup was restored into another cluster.
 pub(super) fn closed(zones: &ClusterSnapshot, signing: &Signer) -> Vec<Name> {
