@@ -6,15 +6,13 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::sync::OnceCell;
-use tokio::time::Instant;
 
 use super::target::TargetResolver;
 use crate::alias::{AliasEnd, AliasFollower, AliasStep, TargetLookup, alias_end, stale_alias_observations};
-use crate::clock::Now;
 use crate::cluster::jobs::{Job, Owner};
 use crate::cluster::{Cluster, CommandFailed};
 use crate::cluster_state::ClusterSnapshot;
-use crate::host::wall_ms;
+use crate::gossip::SystemClock;
 use crate::jobs::Limits;
 use crate::observation::{AliasObservation, Observation, replace_observations};
 use crate::zone::{Alias, Change, Name, Zone};
@@ -41,7 +39,7 @@ pub(crate) struct AliasJob {
     cluster: Cluster,
     resolver: TargetResolver,
     commit: GroupCommit,
-    began: Instant,
+    clock: SystemClock,
 }
 
 /// The state that an alias's owner keeps.
@@ -126,7 +124,7 @@ impl Job for AliasJob {
 
 impl AliasJob {
     pub(super) fn new(cluster: Cluster, resolver: TargetResolver) -> AliasJob {
-        AliasJob { cluster, resolver, commit: GroupCommit::default(), began: Instant::now() }
+        AliasJob { cluster, resolver, commit: GroupCommit::default(), clock: SystemClock::start() }
     }
 
     /// `None` if the alias has been removed or changed.
@@ -144,7 +142,7 @@ impl AliasJob {
         input: &mut AliasInput,
         follower: &mut AliasFollower,
     ) -> Result<Option<Duration>, CommandFailed> {
-        let now = Now { mono: self.began.elapsed(), wall_ms: wall_ms() };
+        let now = self.clock.now();
         let wanted = match follower.step(alias, &input.observations, found, now) {
             AliasStep::Replace(wanted) => wanted,
             AliasStep::Keep => return Ok(None),

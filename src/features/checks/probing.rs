@@ -11,9 +11,8 @@ use tokio::time::{Instant, sleep_until};
 use super::probe::{ProbeError, probe};
 use super::state::{ChecksFeature, ProbeSockets};
 use crate::checks::{Probers, TargetId, Vote};
-use crate::clock::Now;
 use crate::cluster_state::ClusterSnapshot;
-use crate::host::wall_ms;
+use crate::gossip::SystemClock;
 use crate::node::NodeStatus;
 use crate::pace::next_poll_after;
 use crate::ports::{RecentStatus, StatusScope};
@@ -33,7 +32,7 @@ const FAULT_TIME: Duration = Duration::from_secs(30);
 struct Probing {
     checks: Arc<ChecksFeature>,
     sockets: usize,
-    began: Instant,
+    clock: SystemClock,
     recent: RecentStatus,
     status: Arc<NodeStatus>,
     probes: JoinSet<(TargetId, Result<(), ProbeError>)>,
@@ -53,7 +52,7 @@ pub(super) async fn run_probes(checks: Arc<ChecksFeature>, ProbeSockets(sockets)
         recent: RecentStatus::new(handle, StatusScope::Members),
         checks,
         sockets,
-        began,
+        clock: SystemClock::start(),
         probes: JoinSet::new(),
         questions: JoinSet::new(),
         writing: JoinSet::new(),
@@ -77,10 +76,6 @@ pub(super) async fn run_probes(checks: Arc<ChecksFeature>, ProbeSockets(sockets)
 }
 
 impl Probing {
-    fn now(&self) -> Now {
-        Now { mono: self.began.elapsed(), wall_ms: wall_ms() }
-    }
-
     /// Passes the zones, the members and the setting to the monitor. Returns the time that it took, without waiting.
     async fn read_cluster(&mut self) -> Duration {
         let zones = ClusterSnapshot::clone(&self.checks.cluster.zones.load());
@@ -88,7 +83,7 @@ impl Probing {
             self.status = self.recent.get().await;
         }
         let (began, networks) = (Instant::now(), self.checks.networks.lock().clone());
-        self.checks.monitor.lock().update(&zones, Probers::of(&self.status), networks, self.began.elapsed());
+        self.checks.monitor.lock().update(&zones, Probers::of(&self.status), networks, self.clock.now().mono);
         if began >= self.faults_end {
             *self.checks.faults.lock() = Default::default();
         }
@@ -97,7 +92,7 @@ impl Probing {
 
     /// Starts the probes, requests and writes that are due. Returns whether this node has no targets.
     fn tick(&mut self) -> bool {
-        let (checks, now) = (Arc::clone(&self.checks), self.now());
+        let (checks, now) = (Arc::clone(&self.checks), self.clock.now());
         let (zones, mut monitor) = (checks.cluster.zones.load(), checks.monitor.lock());
         let room = self.sockets.saturating_sub(self.probes.len());
         for (id, target) in std::iter::from_fn(|| monitor.start_probe(&zones, now)).take(room.min(STARTS_PER_TICK)) {
@@ -128,7 +123,7 @@ impl Probing {
     }
 
     fn on_result(&mut self, id: TargetId, result: Result<(), ProbeError>) {
-        let (now, zones) = (self.now(), self.checks.cluster.zones.load());
+        let (now, zones) = (self.clock.now(), self.checks.cluster.zones.load());
         match result {
             Ok(()) => self.checks.monitor.lock().on_result(id, None, &zones, now),
             Err(ProbeError::Failed(failure)) => self.checks.monitor.lock().on_result(id, Some(failure), &zones, now),
@@ -141,7 +136,8 @@ impl Probing {
     }
 
     fn on_votes(&self, member: &str, votes: Vec<(TargetId, Vote)>) {
-        let (now, zones, mut monitor) = (self.now(), self.checks.cluster.zones.load(), self.checks.monitor.lock());
+        let (now, checks) = (self.clock.now(), &self.checks);
+        let (zones, mut monitor) = (checks.cluster.zones.load(), checks.monitor.lock());
         votes.into_iter().for_each(|(id, vote)| monitor.on_vote(id, member, vote, &zones, now));
     }
 

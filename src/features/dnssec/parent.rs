@@ -53,7 +53,7 @@ impl DnssecFeature {
         known: Option<&ParentNote>,
     ) -> Option<(ParentNote, ParentRecords)> {
         let found = self.find_parent_records(origin).await?;
-        let now = self.now();
+        let now = self.clock.now();
         let next = ParentNote::next(known, origin, &found, self.key_ttl(origin), (now.wall_ms / 1000) as u32);
         let note = next.or_else(|| known.cloned())?;
         let mut timers = self.parents.lock();

@@ -93,7 +93,7 @@ impl DnssecFeature {
     ) -> Duration {
         let plans = self.present_plans();
         for plan in &plans {
-            observed.entry(plan.origin.clone()).or_default().see(plan, self.now());
+            observed.entry(plan.origin.clone()).or_default().see(plan, self.clock.now());
         }
         let node_status = self.cluster.node_status().await;
         let is_mine = |zone: &Name| choose_member(zone, node_status.names_alive()) == Some(&node_status.name);
@@ -110,7 +110,7 @@ impl DnssecFeature {
             let Some(observed) = observed.get_mut(&plan.origin) else { continue };
             let situation = Situation {
                 now_s: now_s(),
-                age_s: observed.see(&plan, self.now()),
+                age_s: observed.see(&plan, self.clock.now()),
                 is_responsible: is_mine(&plan.origin),
                 is_complete,
                 parent: parents.get(&plan.origin),

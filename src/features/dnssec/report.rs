@@ -90,7 +90,7 @@ impl DnssecFeature {
         let now_s = now_s();
         let situation = Situation {
             now_s,
-            age_s: ChangeTimer::default().age_s(plan.changed_s, self.now()),
+            age_s: ChangeTimer::default().age_s(plan.changed_s, self.clock.now()),
             is_responsible: true,
             is_complete: missing.is_empty(),
             parent: parent.as_ref(),

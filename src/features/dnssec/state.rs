@@ -4,13 +4,12 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use tokio::time::Instant;
 
-use crate::clock::Now;
 use crate::cluster::{Cluster, Component, Parts, ServedZones};
 use crate::dnssec::{ChangeTimer, Signer};
 use crate::encryption::KeySealer;
 use crate::features::secondary::SecondaryFeature;
+use crate::gossip::SystemClock;
 use crate::host::wall_ms;
 use crate::resolver::ResolverSlot;
 use crate::zone::Name;
@@ -24,7 +23,7 @@ pub(crate) struct DnssecFeature {
     pub(super) sealer: Arc<KeySealer>,
     /// The age of each zone's DS records at its parent.
     pub(super) parents: Mutex<HashMap<Name, ChangeTimer>>,
-    began: Instant,
+    pub(super) clock: SystemClock,
 }
 
 impl Component for DnssecFeature {
@@ -37,14 +36,8 @@ impl Component for DnssecFeature {
             resolver: parts.get(),
             sealer: parts.get(),
             parents: Mutex::default(),
-            began: Instant::now(),
+            clock: SystemClock::start(),
         }
-    }
-}
-
-impl DnssecFeature {
-    pub(super) fn now(&self) -> Now {
-        Now { mono: self.began.elapsed(), wall_ms: wall_ms() }
     }
 }
 
