@@ -92,12 +92,11 @@ pub(super) fn field<'t>(text: &'t str, name: &str) -> Option<&'t str> {
 type ReadSecret = (Vec<Algorithm>, Vec<u8>);
 
 fn from_pem(text: &str) -> Result<ReadSecret, KeyFileError> {
+    let rsa = |secret: &[u8]| (vec![Algorithm::Rsa, Algorithm::RsaSha512], secret.to_vec());
     let read = || {
         let (label, document) = SecretDocument::from_pem(text.trim()).ok()?;
         match label {
-            "RSA PRIVATE KEY" => {
-                return Some((vec![Algorithm::Rsa, Algorithm::RsaSha512], document.as_bytes().to_vec()));
-            }
+            "RSA PRIVATE KEY" => return Some(rsa(document.as_bytes())),
             "EC PRIVATE KEY" => {
                 let key = EcPrivateKey::from_der(document.as_bytes()).ok()?;
                 key.parameters?.named_curve().filter(|curve| *curve == P256)?;
@@ -108,7 +107,7 @@ fn from_pem(text: &str) -> Result<ReadSecret, KeyFileError> {
         let info = PrivateKeyInfoRef::from_der(document.as_bytes()).ok()?;
         let secret = info.private_key.as_bytes();
         Some(match info.algorithm.oid {
-            RSA => (vec![Algorithm::Rsa, Algorithm::RsaSha512], secret.to_vec()),
+            RSA => rsa(secret),
             ED25519 => (vec![Algorithm::Ed25519], <&OctetStringRef>::from_der(secret).ok()?.as_bytes().to_vec()),
             _ => {
                 info.algorithm.parameters_oid().ok().filter(|curve| *curve == P256)?;
@@ -145,9 +144,7 @@ fn from_fields(text: &str) -> Result<ReadSecret, KeyFileError> {
     }
     let known = algorithm.split(' ').next().and_then(|number| Algorithm::with_number(number.parse().ok()?));
     let secret = match known {
-        None => {
-            return Err(KeyFileError::Algorithm(algorithm.to_owned()));
-        }
+        None => return Err(KeyFileError::Algorithm(algorithm.to_owned())),
         Some(Algorithm::Rsa | Algorithm::RsaSha512) => {
             let numbers: Vec<Vec<u8>> = RSA_FIELDS.iter().map(|name| bytes(name)).collect::<Result<_, _>>()?;
             rsa_der(&numbers).ok_or(KeyFileError::RsaTooLong)?

@@ -25,7 +25,6 @@ pub enum Unserved {
 }
 
 /// The apex records besides the records of the cluster's own keys.
-#[derive(Default)]
 pub(super) struct OtherRecords {
     pub(super) dnskeys: Vec<Rdata>,
     pub(super) cdnskeys: Vec<Rdata>,
@@ -40,24 +39,17 @@ impl OtherRecords {
             rdatas.filter(|rdata| unserved(zone, own, rtype, rdata).is_none()).map(Rdata::new).collect()
         };
         let dnskeys = served(RecordType::DNSKEY);
-        if dnskeys.is_empty() {
-            return OtherRecords::default();
-        }
-        let mut records =
-            OtherRecords { cdnskeys: served(RecordType::CDNSKEY), cds: served(RecordType::CDS), dnskeys: Vec::new() };
+        let (mut cdnskeys, mut cds) = (served(RecordType::CDNSKEY), served(RecordType::CDS));
         // The parent zone takes exactly the keys that all providers name (RFC 8901 §7).
         for dnskey in dnskeys.iter().filter(|dnskey| dnskey.as_wire()[1] & NAMED != 0) {
-            let named = [
-                (&mut records.cdnskeys, dnskey.clone()),
-                (&mut records.cds, Rdata::new(ds(zone.origin(), dnskey.as_wire()))),
-            ];
-            for (known, new) in named {
+            let digest = Rdata::new(ds(zone.origin(), dnskey.as_wire()));
+            for (known, new) in [(&mut cdnskeys, dnskey.clone()), (&mut cds, digest)] {
                 if !known.contains(&new) {
                     known.push(new);
                 }
             }
         }
-        OtherRecords { dnskeys, ..records }
+        OtherRecords { dnskeys, cdnskeys, cds }
     }
 }
 

@@ -52,7 +52,7 @@ pub(super) fn build(zone: &Zone, signer: Arc<ZoneSigner>) -> Zone {
     }
     let first = members.first().map(|(place, _)| place.clone()).unwrap_or_default();
     let next = members.iter().skip(1).map(|(place, _)| place).chain([&first]);
-    let mut records = members.iter().zip(next).map(|((place, types), next)| (place, denial.record(zone, next, types)));
+    let records = members.iter().zip(next).map(|((place, types), next)| (place, denial.record(zone, next, types)));
     let mut signed_zone = match denial {
         Denial::Nsec => {
             let mut records = records.peekable();
@@ -64,7 +64,7 @@ pub(super) fn build(zone: &Zone, signer: Arc<ZoneSigner>) -> Zone {
         Denial::Nsec3 => {
             let mut blocks: Vec<Block> = blocks.iter().map(|(owner, rrsets)| block(owner, rrsets)).collect();
             // A user may have given a name the hash of another one.
-            let (taken, free): (Vec<_>, Vec<_>) = records.by_ref().partition(|(place, _)| zone.get(place).is_some());
+            let (taken, free): (Vec<_>, Vec<_>) = records.partition(|(place, _)| zone.get(place).is_some());
             blocks.extend(free.iter().map(|(place, record)| block(place, std::slice::from_ref(record))));
             let mut signed_zone = from_blocks(zone, blocks);
             taken.into_iter().for_each(|(place, record)| put(&mut signed_zone, place, denial.rtype(), Some(record)));

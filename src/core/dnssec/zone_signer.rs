@@ -38,10 +38,9 @@ impl SignatureTable {
     /// A larger table with the same entries.
     pub(super) fn grown(&self, signatures: usize) -> SignatureTable {
         let table = SignatureTable::new(signatures);
-        self.0
-            .iter()
-            .filter_map(ArcSwapOption::load_full)
-            .for_each(|known| drop(table.get(known.0, || known.1.clone())));
+        for known in self.0.iter().filter_map(ArcSwapOption::load_full) {
+            table.get(known.0, || known.1.clone());
+        }
         table
     }
 

@@ -6,6 +6,7 @@ use axum::Json;
 use axum::body::Bytes;
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
+use futures_util::{StreamExt, stream};
 use serde::{Deserialize, Serialize};
 
 use super::nesting::denied_zones;
@@ -20,6 +21,9 @@ use crate::node::NodeStatus;
 use crate::replica::{EditSource, TAKEN_OVER};
 use crate::transaction::refuse_packed;
 use crate::zone::Name;
+
+/// The number of zones reported concurrently. Each report queries the parent's servers.
+const REPORTS_AT_ONCE: usize = 32;
 
 /// The options for signing a zone.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
@@ -81,7 +85,7 @@ pub(crate) async fn list(
         let origin = dnssec.requested_zone(&origin.to_string()).unwrap_or(origin);
         plans.retain(|plan| plan.origin == origin);
     }
-    Json(dnssec.reports(plans).await)
+    Json(stream::iter(plans).map(|plan| dnssec.report(plan)).buffered(REPORTS_AT_ONCE).collect().await)
 }
 
 pub(crate) const SIGN: ApiRequest<Option<SignZone>, SignedZone> =

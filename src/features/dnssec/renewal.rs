@@ -8,7 +8,6 @@ use futures_util::{StreamExt, stream};
 use tokio::time::{Instant, sleep};
 
 use super::handlers::refused;
-
 use super::state::{DnssecFeature, now_s};
 use crate::admin::ApiError;
 use crate::clock::Now;

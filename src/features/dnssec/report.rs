@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use data_encoding::HEXUPPER;
-use futures_util::{StreamExt, stream};
 use serde::{Deserialize, Serialize};
 
 use super::signed_zones;
@@ -16,8 +15,6 @@ use crate::zone::Name;
 
 /// If signatures expire in less time than this, their renewal has failed for a day.
 const EARLY_S: u64 = 6 * 86_400;
-/// The number of zones reported concurrently. Each report queries the parent's servers.
-const REPORTS_AT_ONCE: usize = 32;
 
 /// A zone that the cluster signs.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
@@ -71,11 +68,6 @@ pub struct ZoneKeyReport {
 }
 
 impl DnssecFeature {
-    /// The states of signed zones.
-    pub(super) async fn reports(&self, plans: Vec<SigningPlan>) -> Vec<SignedZone> {
-        stream::iter(plans).map(|plan| self.report(plan)).buffered(REPORTS_AT_ONCE).collect().await
-    }
-
     /// The state of a signed zone.
     pub(super) async fn report(&self, plan: SigningPlan) -> SignedZone {
         let parent = self.parent_records(&plan.origin).await;
