@@ -5,8 +5,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use super::TargetLookup;
-use crate::cluster_state::ClusterSnapshot;
-use crate::cluster_state::ZoneOperation;
+use crate::cluster_state::{ClusterSnapshot, ZoneOperation};
 use crate::local::LocalSettings;
 use crate::net::is_public;
 use crate::observation::{MAX_HOPS, NameAddresses, OwnName, next_name};

@@ -69,11 +69,8 @@ impl CheckUpkeep {
         };
         let mut add =
             |origin: Name, owner: Name, lost| all.entry(origin).or_default().entry(owner).or_default().extend(lost);
-        for (origin, owner, targets) in self
-            .0
-            .iter()
-            .flat_map(|(origin, it)| it.targets.iter().map(move |(owner, targets)| (origin, owner, targets)))
-        {
+        let owners = self.0.iter().flat_map(|(origin, it)| it.targets.iter().map(move |of_owner| (origin, of_owner)));
+        for (origin, (owner, targets)) in owners {
             let lost = lost_in(origin.view().as_ref(), targets);
             for view in views.iter().filter(|_| !origin.has_view()).map(Some) {
                 let mut in_view = lost_in(view, targets);

@@ -204,9 +204,7 @@ impl Zone {
         let marks = self.observation_marks(owner);
         let start = if marks.is_empty() { Vec::new() } else { mark_of(start) };
         let first = marks.partition_point(|mark| mark.as_wire() < &start[..]);
-        marks[first..]
-            .iter()
-            .take_while(move |mark| mark.as_wire().starts_with(&start))
-            .filter_map(Observation::from_mark)
+        let matching = marks[first..].iter().take_while(move |mark| mark.as_wire().starts_with(&start));
+        matching.filter_map(Observation::from_mark)
     }
 }

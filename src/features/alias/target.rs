@@ -58,10 +58,8 @@ impl TargetResolver {
                 return TargetLookup::Missing;
             }
             let lookup = async { Ok::<_, Infallible>(Box::pin(self.resolve(zones, view.as_ref(), &name)).await) };
-            let Ok(mut both) = self
-                .recent
-                .get_or_insert_async(&(view.clone(), name.clone(), wall_ms() / 1000 / SHARED_S), lookup)
-                .await;
+            let shared = (view.clone(), name.clone(), wall_ms() / 1000 / SHARED_S);
+            let Ok(mut both) = self.recent.get_or_insert_async(&shared, lookup).await;
             for found in both.iter_mut().flatten() {
                 found.addresses.retain(|address| !is_of_other_view(zones, view.as_ref(), &name, *address));
             }

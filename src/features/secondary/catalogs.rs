@@ -16,8 +16,7 @@ use crate::access::{ClientAction, Requester};
 use crate::admin::ApiError;
 use crate::cluster::Cluster;
 use crate::cluster::jobs::{Job, Owner};
-use crate::cluster_state::ClusterSnapshot;
-use crate::cluster_state::ZoneOperation;
+use crate::cluster_state::{ClusterSnapshot, ZoneOperation};
 use crate::node::{Command, Edit, Part};
 use crate::ports::PublishedZones;
 use crate::readiness::ReadinessState;
@@ -56,9 +55,8 @@ impl Job for CatalogJob {
     }
 
     fn has_changed(&self, _: &Name, seen: &Self::State, _: &ClusterSnapshot) -> bool {
-        seen.is_some_and(|(generation, at)| {
-            generation != self.0.zones.load().generation() && at.elapsed() >= LEAST_PAUSE
-        })
+        let present = self.0.zones.load().generation();
+        seen.is_some_and(|(generation, at)| generation != present && at.elapsed() >= LEAST_PAUSE)
     }
 
     async fn run(&self, origin: &Name, seen: &mut Self::State) -> Result<Duration, ApiError> {
@@ -76,11 +74,7 @@ impl Job for CatalogJob {
         // The catalog can arrive before its members.
         let awaited = Vec::from_iter(awaited_zones(zones.zones()));
         for part in parts_of(origin, &zones) {
-            let lacks = |owner: &Name| {
-                zones
-                    .get(&part)
-                    .is_some_and(|it| it.get(owner.as_wire()).is_none_or(|it| it.get(RecordType::PTR).is_none()))
-            };
+            let lacks = |owner: &Name| zones.get(&part).is_some_and(|it| !has_member(it, owner));
             for (_, zone) in members.get(&part).into_iter().flatten().filter(|(owner, _)| lacks(owner)) {
                 restore_properties(&self.0, origin, &zone.in_view(part.view().as_ref()).unwrap_or(zone.clone()))
                     .await?;
@@ -208,11 +202,15 @@ fn command_for(
         }
     }));
     for (owner, zone) in members {
-        if present.get(owner.as_wire()).and_then(|entry| entry.get(RecordType::PTR)).is_none() {
+        if !has_member(present, &owner) {
             changes.push(Change::Add(record(owner, RecordType::PTR, zone.as_wire())));
         }
     }
     (!changes.is_empty()).then(|| Command::Edit(Edit { zone: origin.clone(), changes, serial: None, source: source() }))
+}
+
+fn has_member(catalog: &Zone, owner: &Name) -> bool {
+    catalog.get(owner.as_wire()).is_some_and(|entry| entry.get(RecordType::PTR).is_some())
 }
 
 /// A view inherits the members and the properties of the base, so each can have the properties of the other's members.

@@ -84,10 +84,8 @@ impl Feature for SecondaryFeature {
     }
 
     fn notices(&self, status: &Status, _: &ClusterFacts, notices: &mut Vec<Notice>) {
-        let now = unix_time();
-        notices.extend(Problem::Zones.says_all(mirror_notices(&status.not_refreshed, &self.cluster.zones.load(), now)));
-        notices.extend(
-            missing_keys(&self.settings.borrow(), &self.cluster.zones.load()).into_iter().map(Notice::restricted),
-        );
+        let zones = self.cluster.zones.load();
+        notices.extend(Problem::Zones.says_all(mirror_notices(&status.not_refreshed, &zones, unix_time())));
+        notices.extend(missing_keys(&self.settings.borrow(), &zones).into_iter().map(Notice::restricted));
     }
 }

@@ -62,9 +62,8 @@ pub(crate) async fn mirror(
     let key = request.key.map(|key| format!(" key={key}")).unwrap_or_default();
     let catalog = if request.catalog { " catalog" } else { "" };
     let text = format!("{origin} {}{key}{catalog}", request.primaries.join(","));
-    let mirror: MirroredZone = text
-        .parse()
-        .map_err(|error: MirroredZoneError| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, error.to_string()))?;
+    let invalid = |error: MirroredZoneError| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, error.to_string());
+    let mirror = text.parse().map_err(invalid)?;
     shared.transactions.commit_config(&caller, EntryChange::Follow(mirror), None).await.map(|_| Json(()))
 }
 

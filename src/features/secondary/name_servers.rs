@@ -32,11 +32,8 @@ pub(super) struct NameServers {
 pub(super) fn names(zone: &Zone) -> Vec<Name> {
     let primary = Name::from_wire(zone.soa().mname.as_wire()).ok();
     let servers = zone.apex().get(RecordType::NS).into_iter().flat_map(Rrset::rdatas);
-    servers
-        .filter_map(|name| Name::from_wire(name).ok())
-        .filter(|name| Some(name) != primary.as_ref())
-        .take(MAX_NAMES)
-        .collect()
+    let names = servers.filter_map(|name| Name::from_wire(name).ok());
+    names.filter(|name| Some(name) != primary.as_ref()).take(MAX_NAMES).collect()
 }
 
 /// The addresses of a name in the node's own zones, also by an alias or below a delegation.

@@ -48,14 +48,11 @@ pub(crate) fn mirror_notices(not_refreshed: &[MirrorState], zones: &ClusterSnaps
         let left = (since + Duration::from_secs(zone.soa().expire.into())).saturating_sub(now);
         if expired.contains(zone.origin()) { Duration::ZERO } else { left.max(Duration::from_secs(1)) }
     };
-    let mut late: Vec<Late<'_>> = not_refreshed
-        .iter()
-        .map(|state| Late {
-            zone: &state.origin,
-            reason: state.problem.as_deref().unwrap_or("unknown reason"),
-            left: zones.get(&state.origin).map(|zone| left(zone)),
-        })
-        .collect();
+    let mut late = Vec::from_iter(not_refreshed.iter().map(|state| Late {
+        zone: &state.origin,
+        reason: state.problem.as_deref().unwrap_or("unknown reason"),
+        left: zones.get(&state.origin).map(|zone| left(zone)),
+    }));
     late.sort_by_key(|late| (late.left, late.reason));
     let mut reasons: Vec<Vec<Late<'_>>> = Vec::new();
     for late in late {
@@ -80,8 +77,7 @@ pub(crate) fn mirror_notices(not_refreshed: &[MirrorState], zones: &ClusterSnaps
             named(&abandoned.iter().collect::<Vec<_>>())
         ));
     }
-    let catalogs =
-        zones.state().decisions().mirrors().filter(|it| it.is_catalog).filter_map(|it| zones.get(&it.origin));
+    let catalogs = decisions.mirrors().filter(|it| it.is_catalog).filter_map(|it| zones.get(&it.origin));
     for catalog in catalogs {
         let (origin, clashing) = (catalog.origin(), clashing_zones(zones, catalog));
         let own = Vec::from_iter(clashing.iter().filter(|zone| !is_reserved(zone)));

@@ -150,11 +150,8 @@ impl Notifier {
         let zones = snapshots.flat_map(|it| it.of_kinds(ZoneKind::is_zone));
         let serials = zones.map(|zone| (zone.overlay().unwrap_or(zone).origin().clone(), zone.serial()));
         let before = std::mem::replace(&mut self.serials, serials.collect());
-        self.serials
-            .iter()
-            .filter(|(zone, serial)| before.get(zone) != Some(serial))
-            .map(|(zone, _)| zone.clone())
-            .collect()
+        let changed = self.serials.iter().filter(|(zone, serial)| before.get(zone) != Some(serial));
+        changed.map(|(zone, _)| zone.clone()).collect()
     }
 
     /// Whether a recipient's transfer rule selects this view's zone.

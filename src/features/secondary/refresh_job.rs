@@ -321,10 +321,8 @@ impl LateZonesJob {
         }
         // One that is listed again may leave in another way.
         all_mirrored_zones(&zones).iter().for_each(|zone| drop(gone.zones.remove(&zone.origin)));
-        abandoned_zones(&zones)
-            .into_iter()
-            .filter_map(|zone| Some((zone.clone(), gone.zones.get(&zone)?.1.clone())))
-            .collect()
+        let with_source = |zone: Name| gone.zones.get(&zone).map(|(_, source)| (zone, source.clone()));
+        abandoned_zones(&zones).into_iter().filter_map(with_source).collect()
     }
 }
 
