@@ -7,7 +7,7 @@ use std::process::Command;
 use ipnet::IpNet;
 
 use crate::cli::{
-    CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, OrExit, ShowArgs, TextTable, ago, ask, print,
+    CommandFailure, ConfirmArgs, ControlArgs, Exit, OrExit, OutputArgs, ShowArgs, TextTable, ago, ask, print,
 };
 use crate::client::ControlClient;
 use crate::features::service_address::conflicts::about_conflicts;
@@ -30,7 +30,7 @@ pub(crate) enum ServiceCommand {
     /// Removes service addresses from the cluster
     Remove(AddressArgs),
     /// Lists each address with its holder, the next node in line, and the nodes that cannot hold it
-    List(HolderArgs),
+    List(OutputArgs),
     /// Shows one address with its holder, the next node in line, and the nodes that cannot hold it
     Show(ShowArgs),
     /// Grants the packaged systemd service the capabilities for service addresses, and restarts it
@@ -58,14 +58,6 @@ pub(crate) struct AddArgs {
     /// Remove the site limit of the addresses
     #[arg(long, conflicts_with = "site")]
     all_sites: bool,
-}
-
-#[derive(clap::Args, Debug)]
-pub(crate) struct HolderArgs {
-    #[command(flatten)]
-    control: ControlArgs,
-    #[command(flatten)]
-    json: JsonArgs,
 }
 
 pub(crate) fn run(command: &ServiceCommand) -> Result<Exit, CommandFailure> {
@@ -118,11 +110,8 @@ fn add(AddArgs { addresses: args, site, all_sites }: &AddArgs) -> Result<Exit, C
         return Err(CommandFailure::say(Exit::Refused, problem));
     }
     let set_limits = |add: &[SiteLimit], remove: &[SiteLimit]| {
-        change_as(
-            &client,
-            &args.confirm,
-            &ChangeSetting { add: texts(add), remove: texts(remove), ..ChangeSetting::of(SITES) },
-        )
+        let request = ChangeSetting { add: texts(add), remove: texts(remove), ..ChangeSetting::of(SITES) };
+        change_as(&client, &args.confirm, &request)
     };
     for node in set_limits(&new, &old)?.others {
         let reason = node.problem.as_deref().unwrap_or("its file has another value");
@@ -159,7 +148,7 @@ fn edit(client: &ControlClient, args: &AddressArgs, request: &ChangeSetting) -> 
     Ok(Exit::Ok)
 }
 
-fn list(args: &HolderArgs) -> Result<Exit, CommandFailure> {
+fn list(args: &OutputArgs) -> Result<Exit, CommandFailure> {
     let addresses = args.control.ask(SERVICE_ADDRESSES)?;
     args.json.print(&addresses, || match addresses.is_empty() {
         true => "no service addresses; add one with `grapevine service add ADDRESS`\n".to_owned(),
