@@ -11,12 +11,11 @@ use std::path::{Path, PathBuf};
 
 use redb::backends::InMemoryBackend;
 use redb::{
-    Builder, Database, Key, ReadTransaction, ReadableDatabase, ReadableTable, TableDefinition, TableError, Value,
-    WriteTransaction,
+    Builder, Database, Key, ReadTransaction, ReadableDatabase, ReadableTable, TableDefinition, Value, WriteTransaction,
 };
 use serde::{Deserialize, Serialize};
 
-use super::rows::{FILE_NOTES, ForEachTable, META, META_FACTS, META_HOME, RowKey, for_each_table};
+use super::rows::{FILE_NOTES, ForEachTable, META, META_FACTS, META_HOME, RowKey, existing, for_each_table, transact};
 use super::{FORMAT, StoreError, database, home, load, migrate};
 use crate::codec;
 use crate::replica::{Facts, Replica};
@@ -183,11 +182,7 @@ impl ForEachTable for CopyOut<'_> {
         tag: u8,
         definition: TableDefinition<'static, K, V>,
     ) -> Result<(), BackupError> {
-        let table = match self.transaction.open_table(definition) {
-            // The table is created with its first row.
-            Err(TableError::TableDoesNotExist(_)) => return Ok(()),
-            table => table.map_err(snapshot_error)?,
-        };
+        let Some(table) = existing(self.transaction, definition).map_err(snapshot_error)? else { return Ok(()) };
         for entry in table.iter().map_err(snapshot_error)? {
             let (key, value) = entry.map_err(snapshot_error)?;
             let (key, value) = (key.value(), value.value());
@@ -269,7 +264,7 @@ impl Backup {
         let made = (|| -> Result<(), BackupError> {
             let database = Builder::new().create(&unfinished).map_err(snapshot_error)?;
             fill(&self.path, &database)?;
-            renew(&database).map_err(snapshot_error)?;
+            transact(&database, renew).map_err(snapshot_error)?;
             database.close().map_err(snapshot_error)?;
             fs::rename(&unfinished, data_dir.join(database::FILE)).map_err(|error| failed("write to", error))?;
             home::sync_directory(data_dir).map_err(|error| failed("write to", error))
@@ -283,18 +278,15 @@ impl Backup {
 }
 
 /// Removes from a restored store the facts that belong to the old node only.
-fn renew(database: &Database) -> Result<(), redb::Error> {
-    let transaction = database.begin_write()?;
-    {
-        let mut meta = transaction.open_table(META)?;
-        let facts: Option<Facts> = meta.get(META_FACTS)?.and_then(|row| RowKey::Facts.decode(row.value()).ok());
-        let facts = Facts { actor: None, peers: Vec::new(), ..facts.unwrap_or_default() };
-        meta.insert(META_FACTS, RowKey::Facts.with_checksum(&codec::encode(&facts)).as_slice())?;
-        meta.remove(META_HOME)?;
-    }
+fn renew(transaction: &WriteTransaction) -> Result<(), redb::Error> {
+    let mut meta = transaction.open_table(META)?;
+    let facts: Option<Facts> = meta.get(META_FACTS)?.and_then(|row| RowKey::Facts.decode(row.value()).ok());
+    let facts = Facts { actor: None, peers: Vec::new(), ..facts.unwrap_or_default() };
+    meta.insert(META_FACTS, RowKey::Facts.with_checksum(&codec::encode(&facts)).as_slice())?;
+    meta.remove(META_HOME)?;
     // The zone files are elsewhere now, or gone.
     transaction.delete_table(FILE_NOTES)?;
-    Ok(transaction.commit()?)
+    Ok(())
 }
 
 /// Reads a backup into an empty database, in one transaction.
@@ -319,15 +311,10 @@ fn fill(path: &Path, database: &Database) -> Result<BackupHead, BackupError> {
         let row: Row = codec::decode_own(&block).map_err(|error| blocks.damaged(&error.to_string()))?;
         rows.entry(row.tag).or_default().push(row);
     }
-    insert(database, &rows).map_err(|error| blocks.damaged(&error.to_string()))?;
+    transact(database, |transaction| for_each_table(&mut CopyIn { transaction, rows: &rows }))
+        .map_err(|error| blocks.damaged(&error.to_string()))?;
     database::read_format(path, database)?;
     Ok(head)
-}
-
-fn insert(database: &Database, rows: &BTreeMap<u8, Vec<Row>>) -> Result<(), redb::Error> {
-    let transaction = database.begin_write()?;
-    for_each_table(&mut CopyIn { transaction: &transaction, rows })?;
-    Ok(transaction.commit()?)
 }
 
 /// Creates the tables with the rows of a backup.

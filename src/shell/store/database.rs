@@ -8,14 +8,16 @@ use std::time::Duration;
 
 use redb::{
     Builder, CompactionMode, Database, DatabaseError, Key, ReadTransaction, ReadableDatabase, ReadableTable,
-    StorageError, TableDefinition, TableError, TableHandle, Value, WriteTransaction,
+    StorageError, TableDefinition, TableHandle, Value, WriteTransaction,
 };
 use rustix::io::Errno;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
 use super::room::{self, Refusal};
-use super::rows::{CHUNKS, ForEachTable, HEADS, JOURNAL, META, META_FORMAT, META_LIST_FILES, for_each_table};
+use super::rows::{
+    CHUNKS, ForEachTable, HEADS, JOURNAL, META, META_FORMAT, META_LIST_FILES, existing, for_each_table, transact,
+};
 use super::{BackupError, Retention, StoreError, StoreSnapshot, commit, history, home, load, migrate};
 use crate::expiry_clock::ExpiryClock;
 use crate::host::wall_ms;
@@ -82,7 +84,7 @@ impl Store {
             }
         }
         let (database, format) = open_existing(&path, &opener)?;
-        if format != FORMAT || !history::is_indexed(&database) {
+        if format != FORMAT {
             migrate::convert(&path, &database, format)?;
             tracing::info!(
                 file = %path.display(), from = format, to = FORMAT,
@@ -100,24 +102,19 @@ impl Store {
         }
         home::remember(&path, &database, Some(&saved.facts))?;
         let file_id = home::file_id(&path).map_err(StoreError::directory("read", &path))?;
-        let (database, retention) = (Some(database), Retention::default());
-        let facts = watch::Sender::new(saved.facts.clone());
-        let clock = ExpiryClock::new(0, wall_ms(), Instant::now());
-        Ok((
-            Store {
-                path,
-                file_id,
-                refusal: None,
-                database,
-                opener,
-                retention,
-                oldest: None,
-                clock,
-                facts,
-                _claim: claim,
-            },
-            saved,
-        ))
+        let store = Store {
+            path,
+            file_id,
+            refusal: None,
+            database: Some(database),
+            opener,
+            retention: Retention::default(),
+            oldest: None,
+            clock: ExpiryClock::new(0, wall_ms(), Instant::now()),
+            facts: watch::Sender::new(saved.facts.clone()),
+            _claim: claim,
+        };
+        Ok((store, saved))
     }
 
     /// Writes all groups, in order, in one transaction. After `Ok` all of them are on disk, after an error none is.
@@ -172,12 +169,8 @@ impl Store {
     /// Replaces that note.
     pub fn set_list_files(&mut self, note: &[u8]) -> Result<(), StoreError> {
         let database = self.take_database()?;
-        let write = || -> Result<(), redb::Error> {
-            let transaction = database.begin_write()?;
-            transaction.open_table(META)?.insert(META_LIST_FILES, note)?;
-            Ok(transaction.commit()?)
-        };
-        write().map_err(|error| StoreError::Write { path: self.path.clone(), source: Box::new(error) })?;
+        transact(&database, |transaction| Ok(transaction.open_table(META)?.insert(META_LIST_FILES, note).map(drop)?))
+            .map_err(|error| StoreError::Write { path: self.path.clone(), source: Box::new(error) })?;
         self.database = Some(database);
         Ok(())
     }
@@ -195,7 +188,7 @@ impl Store {
     /// Reads entries of the history, the newest first, or says why that is impossible.
     pub fn history(&mut self, query: &HistoryQuery) -> Result<HistoryPage, HistoryError> {
         let database = self.take_database().map_err(|error| HistoryError::Store(error.into()))?;
-        let page = history::read(&database, query);
+        let page = history::read(&database, query).map_err(|error| HistoryError::Store(error.into()));
         self.database = Some(database);
         page
     }
@@ -289,17 +282,14 @@ fn create(
         }
         _ => {}
     }
-    let failed = |source: redb::Error| StoreError::Write { path: unfinished.clone(), source: Box::new(source) };
     let fill = || -> Result<(), redb::Error> {
         let database = Builder::new().set_cache_size(CACHE_BYTES).create(&unfinished)?;
-        let transaction = database.begin_write()?;
-        make(&transaction)?;
-        transaction.commit()?;
+        transact(&database, make)?;
         Ok(database.close()?)
     };
     // If no file can be created at all, the cause is the directory and not the disk.
     File::create(&unfinished).map_err(StoreError::directory("create", &unfinished))?;
-    fill().map_err(failed)?;
+    fill().map_err(|source| StoreError::Write { path: unfinished.clone(), source: Box::new(source) })?;
     fs::rename(&unfinished, path).map_err(StoreError::directory("create", path))?;
     home::sync_directory(data_dir).map_err(StoreError::directory("write to", data_dir))
 }
@@ -326,11 +316,7 @@ fn copy_tables(from: &Database, to: &WriteTransaction) -> Result<(), redb::Error
             _number: u8,
             definition: TableDefinition<'static, K, V>,
         ) -> Result<(), redb::Error> {
-            let from = match self.0.open_table(definition) {
-                // The table is created with its first row.
-                Err(TableError::TableDoesNotExist(_)) => return Ok(()),
-                table => table?,
-            };
+            let Some(from) = existing(&self.0, definition)? else { return Ok(()) };
             let mut to = self.1.open_table(definition)?;
             for row in from.iter()? {
                 let (key, value) = row?;
@@ -392,7 +378,7 @@ pub(super) fn read_format(path: &Path, database: &Database) -> Result<u32, Store
     let path = path.to_owned();
     match found {
         migrate::OLDEST..=FORMAT => Ok(found),
-        found if found > FORMAT => Err(StoreError::Newer { path, found, supported: FORMAT }),
+        found if found > FORMAT => Err(StoreError::Newer { path, found }),
         found => Err(StoreError::Older { path, found }),
     }
 }

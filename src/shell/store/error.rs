@@ -3,6 +3,7 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
+use super::FORMAT;
 use crate::report::{DiskFault, WriteFailure};
 
 /// How a node continues without its store.
@@ -39,15 +40,13 @@ pub enum StoreError {
         path: PathBuf,
     },
     /// The file was written by a newer version. Nothing was changed.
-    #[error("{} was written by a newer grapevine (format {found}, this binary reads {supported}): upgrade this \
+    #[error("{} was written by a newer grapevine (format {found}, this binary reads {FORMAT}): upgrade this \
         node", path.display())]
     Newer {
         /// The file.
         path: PathBuf,
         /// Its format.
         found: u32,
-        /// The format of this binary.
-        supported: u32,
     },
     /// The file was written before the first release. Nothing was changed.
     #[error("{} was written by a grapevine from before its first release (format {found}), which no release can read: \

@@ -7,7 +7,7 @@
 //! kept for IXFR. Older ones lose their deltas, and successive ones are joined into one.
 
 use redb::{
-    Database, ReadTransaction, ReadableDatabase, ReadableTable, ReadableTableMetadata, StorageError, Table, TableError,
+    Database, ReadTransaction, ReadableDatabase, ReadableTable, ReadableTableMetadata, StorageError, Table,
     WriteTransaction,
 };
 use serde::de::DeserializeOwned;
@@ -17,11 +17,10 @@ use super::commit::Rows;
 use super::name_sets;
 use super::rows::{
     HISTORY, HISTORY_HEADS, HISTORY_NAME_SETS, HISTORY_OF, HISTORY_OF_SETS, META, META_HISTORY, RowError, RowKey,
+    existing,
 };
 use crate::codec;
-use crate::replica::{
-    Cause, ChangeKey, Converted, HistoryEntry, HistoryError, HistoryHead, HistoryPage, HistoryQuery, LastEdits,
-};
+use crate::replica::{Cause, ChangeKey, Converted, HistoryEntry, HistoryHead, HistoryPage, HistoryQuery, LastEdits};
 use crate::zone::Name;
 
 /// The number of old entries that one new entry can remove. The log shrinks faster than it grows.
@@ -323,12 +322,7 @@ fn unpack(number: u64, row: &[u8]) -> Result<Vec<u8>, RowError> {
 /// The first entry of each zone's history. If a row is damaged, that zone's history begins anew. The node starts all
 /// the same, because the zones are stored elsewhere.
 pub(super) fn heads(transaction: &ReadTransaction) -> Result<Vec<(Name, HistoryHead)>, redb::Error> {
-    let table = match transaction.open_table(HISTORY_HEADS) {
-        Ok(table) => table,
-        // A store from a version without histories.
-        Err(TableError::TableDoesNotExist(_)) => return Ok(Vec::new()),
-        Err(error) => return Err(error.into()),
-    };
+    let Some(table) = existing(transaction, HISTORY_HEADS)? else { return Ok(Vec::new()) };
     let mut heads = Vec::new();
     for entry in table.iter()? {
         let (zone, row) = entry?;
@@ -398,12 +392,7 @@ pub(super) fn convert(transaction: &WriteTransaction, converted: &Converted) -> 
     Ok(())
 }
 
-/// Whether the store has the index of changes. Those of release e8373fd lack it.
-pub(super) fn is_indexed(database: &Database) -> bool {
-    database.begin_read().is_ok_and(|transaction| transaction.open_table(HISTORY_OF_SETS).is_ok())
-}
-
-/// Creates the index of changes. It omits damaged entries.
+/// Creates the index of changes, which formats before 5 lack. It omits damaged entries.
 pub(super) fn index(transaction: &WriteTransaction) -> Result<(), redb::Error> {
     let (log, mut sets) = (transaction.open_table(HISTORY)?, transaction.open_table(HISTORY_OF_SETS)?);
     for row in log.iter()? {
@@ -416,18 +405,10 @@ pub(super) fn index(transaction: &WriteTransaction) -> Result<(), redb::Error> {
 }
 
 /// Reads entries, the newest first.
-pub(super) fn read(database: &Database, query: &HistoryQuery) -> Result<HistoryPage, HistoryError> {
-    page(database, query).map_err(|error| HistoryError::Store(error.into()))
-}
-
-fn page(database: &Database, query: &HistoryQuery) -> Result<HistoryPage, redb::Error> {
+pub(super) fn read(database: &Database, query: &HistoryQuery) -> Result<HistoryPage, redb::Error> {
     let transaction = database.begin_read()?;
-    let (log, index) = match (transaction.open_table(HISTORY), transaction.open_table(HISTORY_OF)) {
-        (Ok(log), Ok(index)) => (log, index),
-        (Err(TableError::TableDoesNotExist(_)), _) | (_, Err(TableError::TableDoesNotExist(_))) => {
-            return Ok(HistoryPage::default());
-        }
-        (Err(error), _) | (_, Err(error)) => return Err(error.into()),
+    let (Some(log), Some(index)) = (existing(&transaction, HISTORY)?, existing(&transaction, HISTORY_OF)?) else {
+        return Ok(HistoryPage::default());
     };
     let end = query.older_than.unwrap_or(u64::MAX);
     let numbers: Box<dyn Iterator<Item = Result<u64, StorageError>>> = match (query.set, &query.zone) {

@@ -126,18 +126,6 @@ pub(super) fn file_id(path: &Path) -> io::Result<(u64, u64)> {
     fs::metadata(path).map(|metadata| (metadata.dev(), metadata.ino()))
 }
 
-/// The number of bytes that this process may still write in the directory. `None` if the system does not say.
-pub(super) fn free_bytes(data_dir: &Path) -> Option<u64> {
-    let system = rustix::fs::statvfs(data_dir).ok()?;
-    Some(system.f_bavail.saturating_mul(system.f_frsize))
-}
-
-/// The size of the disk in bytes. `None` if the system does not say.
-pub(super) fn disk_bytes(data_dir: &Path) -> Option<u64> {
-    let system = rustix::fs::statvfs(data_dir).ok()?;
-    Some(system.f_blocks.saturating_mul(system.f_frsize))
-}
-
 fn holder(file: &mut File) -> String {
     let mut text = String::new();
     match file.read_to_string(&mut text) {

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
-use redb::{Database, ReadTransaction, ReadableDatabase, ReadableTable, TableError};
+use redb::{Database, ReadTransaction, ReadableDatabase, ReadableTable};
 
 use super::StoreError;
-use super::rows::{CHUNKS, CheckpointHead, FILE_NOTES, HEADS, JOURNAL, META, META_FACTS, RowError, RowKey};
+use super::rows::{CHUNKS, CheckpointHead, FILE_NOTES, HEADS, JOURNAL, META, META_FACTS, RowError, RowKey, existing};
 use crate::replica::{Batch, Facts, FileNote, IncarnationId, SavedZone, StoredState};
 use crate::zone::Name;
 
@@ -59,11 +59,7 @@ fn read_facts(transaction: &ReadTransaction) -> Result<Facts, Damage> {
 
 /// The notes about zone files. A damaged one is empty, so that its file is still known to be one of this node's.
 fn read_file_notes(transaction: &ReadTransaction) -> Result<Vec<FileNote>, Damage> {
-    let table = match transaction.open_table(FILE_NOTES) {
-        // A store of an earlier version.
-        Err(TableError::TableDoesNotExist(_)) => return Ok(Vec::new()),
-        table => table?,
-    };
+    let Some(table) = existing(transaction, FILE_NOTES)? else { return Ok(Vec::new()) };
     let mut notes = Vec::new();
     for entry in table.iter()? {
         let (key, row) = entry?;

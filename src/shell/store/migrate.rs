@@ -5,7 +5,7 @@ use std::path::Path;
 
 use redb::{Database, WriteTransaction};
 
-use super::rows::{CHUNKS, JOURNAL, META, META_FORMAT, RowKey};
+use super::rows::{CHUNKS, JOURNAL, META, META_FORMAT, RowKey, transact};
 use super::{FORMAT, StoreError, history, load};
 use crate::codec;
 use crate::replica::{Converted, SavedZone, StoredState};
@@ -36,17 +36,17 @@ fn check_names(path: &Path, saved: &StoredState) -> Result<(), StoreError> {
 
 /// Writes the format, the index of changes, and the rows that were converted from format 3.
 fn commit(path: &Path, database: &Database, converted: Option<&Converted>) -> Result<(), StoreError> {
-    let write = || -> Result<(), redb::Error> {
-        let transaction = database.begin_write()?;
+    let write = |transaction: &WriteTransaction| {
         if let Some(converted) = converted {
-            converted.stored.zones.iter().try_for_each(|zone| replace_zone(&transaction, zone))?;
-            history::convert(&transaction, converted)?;
+            converted.stored.zones.iter().try_for_each(|zone| replace_zone(transaction, zone))?;
+            history::convert(transaction, converted)?;
         }
-        history::index(&transaction)?;
+        history::index(transaction)?;
         transaction.open_table(META)?.insert(META_FORMAT, FORMAT.to_be_bytes().as_slice())?;
-        Ok(transaction.commit()?)
+        Ok(())
     };
-    write().map_err(|source| StoreError::Unconverted { path: path.to_owned(), source: Box::new(source) })
+    transact(database, write)
+        .map_err(|source| StoreError::Unconverted { path: path.to_owned(), source: Box::new(source) })
 }
 
 /// Replaces the rows of an incarnation. It has the same rows as before, with other content.

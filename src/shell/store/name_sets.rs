@@ -3,10 +3,10 @@
 //! They can have tens of megabytes, and only the reconstruction of a list's old version needs them. So they are stored apart from
 //! their entry, in small rows, and a listing of changes does not read them.
 
-use redb::{ReadTransaction, ReadableTable, TableError};
+use redb::{ReadTransaction, ReadableTable};
 
 use super::history::{decode, encode};
-use super::rows::HISTORY_NAME_SETS;
+use super::rows::{HISTORY_NAME_SETS, existing};
 use crate::replica::HistoryEntry;
 use crate::zone::{Record, RecordType, ZoneDelta};
 
@@ -28,10 +28,7 @@ pub(super) fn split(number: u64, entry: &HistoryEntry) -> (Vec<u8>, Vec<Vec<u8>>
 
 /// Adds the name set to the delta of an entry, and returns the bytes that it has read.
 pub(super) fn join(transaction: &ReadTransaction, number: u64, delta: &mut ZoneDelta) -> Result<usize, redb::Error> {
-    let table = match transaction.open_table(HISTORY_NAME_SETS) {
-        Err(TableError::TableDoesNotExist(_)) => return Ok(0),
-        table => table?,
-    };
+    let Some(table) = existing(transaction, HISTORY_NAME_SETS)? else { return Ok(0) };
     let mut bytes = 0;
     for row in table.range((number, 0)..=(number, u64::MAX))? {
         let (_, row) = row?;

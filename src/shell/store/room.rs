@@ -3,9 +3,10 @@
 use std::path::Path;
 use std::time::Duration;
 
+use rustix::fs::statvfs;
 use tokio::time::Instant;
 
-use super::{Retention, home};
+use super::Retention;
 use crate::replica::Write;
 
 /// On a disk that was full, no write is attempted with less free space than this.
@@ -30,7 +31,7 @@ pub(super) struct Refusal {
 impl Refusal {
     /// Notes that writes of this size did not fit.
     pub(super) fn of(bytes: usize, data_dir: &Path) -> Refusal {
-        let free = home::free_bytes(data_dir).unwrap_or(u64::MAX);
+        let free = free_bytes(data_dir).unwrap_or(u64::MAX);
         Refusal { bytes, free, at: Instant::now(), is_last: true }
     }
 
@@ -41,7 +42,7 @@ impl Refusal {
 
     /// Whether writes of this size are hopeless now.
     pub(super) fn is_repeated_by(&self, bytes: usize, data_dir: &Path) -> bool {
-        let Some(free) = home::free_bytes(data_dir) else { return false };
+        let Some(free) = free_bytes(data_dir) else { return false };
         // With much free space the cause was another one, such as a quota.
         let was_scarce = self.free / 8 < self.bytes as u64;
         let has_no_more = free < self.free.saturating_add(MIN_FREE_BYTES) && self.at.elapsed() < TRY_AGAIN;
@@ -56,7 +57,13 @@ pub(super) fn bytes(groups: &[&[Write]]) -> usize {
 
 /// The limits of the history now. On a nearly full disk it gives way to the zones.
 pub(super) fn limit(retention: Retention, data_dir: &Path) -> Retention {
-    let part = home::disk_bytes(data_dir).unwrap_or(u64::MAX) / SCARCE;
-    let is_scarce = home::free_bytes(data_dir).is_some_and(|free| free < part);
+    let Ok(disk) = statvfs(data_dir) else { return retention };
+    let part = disk.f_blocks.saturating_mul(disk.f_frsize) / SCARCE;
+    let is_scarce = disk.f_bavail.saturating_mul(disk.f_frsize) < part;
     if is_scarce { Retention { bytes: retention.bytes.min(part), ..retention } } else { retention }
+}
+
+/// The number of bytes that this process may still write in the directory. `None` if the system does not say.
+fn free_bytes(data_dir: &Path) -> Option<u64> {
+    statvfs(data_dir).ok().map(|disk| disk.f_bavail.saturating_mul(disk.f_frsize))
 }

@@ -1,6 +1,6 @@
 //! The tables of the store. Each row has a checksum that detects changed bytes.
 
-use redb::TableDefinition;
+use redb::{Database, ReadOnlyTable, ReadTransaction, TableDefinition, TableError, WriteTransaction};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -76,6 +76,27 @@ pub(super) fn for_each_table<D: ForEachTable>(done: &mut D) -> Result<(), D::Err
     done.table(7, FILE_NOTES)?;
     done.table(8, HISTORY_OF_SETS)?;
     done.table(9, HISTORY_NAME_SETS)
+}
+
+/// Opens a table. `None` if it does not exist, as before its first row or in a store of an earlier release.
+pub(super) fn existing<K: redb::Key + 'static, V: redb::Value + 'static>(
+    transaction: &ReadTransaction,
+    table: TableDefinition<'static, K, V>,
+) -> Result<Option<ReadOnlyTable<K, V>>, TableError> {
+    match transaction.open_table(table) {
+        Err(TableError::TableDoesNotExist(_)) => Ok(None),
+        table => table.map(Some),
+    }
+}
+
+/// Makes changes in one transaction.
+pub(super) fn transact(
+    database: &Database,
+    change: impl FnOnce(&WriteTransaction) -> Result<(), redb::Error>,
+) -> Result<(), redb::Error> {
+    let transaction = database.begin_write()?;
+    change(&transaction)?;
+    Ok(transaction.commit()?)
 }
 
 /// Row of [`META`]: the number of entries that the history has had, and their bytes.
