@@ -54,10 +54,7 @@ impl GossipConfig {
 type OwnSocket = (OwnAddress, Option<u16>);
 
 impl SettingValue for OwnSocket {
-    fn wanted() -> String {
-        "an address, an interface, a network or a host name, with an optional port, such as 192.0.2.1:7946, eth0 or 192.0.2.0/24"
-            .to_owned()
-    }
+    const WANTED: &str = "an address, an interface, a network or a host name, with an optional port, such as 192.0.2.1:7946, eth0 or 192.0.2.0/24";
 
     fn parse(text: &str) -> Option<OwnSocket> {
         if let Ok(address) = text.parse::<SocketAddr>() {

@@ -28,10 +28,8 @@ enum RoutePart {
 }
 
 impl SettingValue for NamedRoute {
-    fn wanted() -> String {
-        "a domain or a network with its resolvers, such as corp.internal=192.0.2.1,192.0.2.2 or 10.0.0.0/8=192.0.2.1"
-            .to_owned()
-    }
+    const WANTED: &str =
+        "a domain or a network with its resolvers, such as corp.internal=192.0.2.1,192.0.2.2 or 10.0.0.0/8=192.0.2.1";
 
     fn parse(text: &str) -> Option<NamedRoute> {
         let (part, upstreams) = text.split_once('=')?;

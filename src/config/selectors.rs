@@ -12,9 +12,7 @@ use crate::zone::Name;
 pub(super) struct Domain(pub(super) Name);
 
 impl SettingValue for Domain {
-    fn wanted() -> String {
-        Name::wanted()
-    }
+    const WANTED: &str = Name::WANTED;
 
     fn parse(text: &str) -> Option<Domain> {
         without_wildcard(text).parse().ok().map(Domain)
@@ -30,9 +28,7 @@ impl SettingValue for Domain {
 pub(super) struct RecordNetwork(pub(super) IpNet);
 
 impl SettingValue for RecordNetwork {
-    fn wanted() -> String {
-        IpNet::wanted()
-    }
+    const WANTED: &str = IpNet::WANTED;
 
     fn parse(text: &str) -> Option<RecordNetwork> {
         network(text).filter(|it| *it == it.trunc()).map(RecordNetwork)
@@ -55,9 +51,7 @@ pub(super) enum Dns64Exception {
 }
 
 impl SettingValue for Dns64Exception {
-    fn wanted() -> String {
-        "a domain or a network, such as corp.example or 192.0.2.0/24".to_owned()
-    }
+    const WANTED: &str = "a domain or a network, such as corp.example or 192.0.2.0/24";
 
     fn parse(text: &str) -> Option<Dns64Exception> {
         match <Subject as SettingValue>::parse(text) {
@@ -78,9 +72,7 @@ impl SettingValue for Dns64Exception {
 }
 
 impl SettingValue for GroupMember {
-    fn wanted() -> String {
-        "the name of a device, a MAC address, an address or a network".to_owned()
-    }
+    const WANTED: &str = "the name of a device, a MAC address, an address or a network";
 
     fn parse(text: &str) -> Option<GroupMember> {
         GroupMember::read(text).filter(|member| *member != GroupMember::New)
@@ -92,9 +84,7 @@ impl SettingValue for GroupMember {
 }
 
 impl SettingValue for Subject {
-    fn wanted() -> String {
-        "a domain, a wildcard such as time*.example.net, or a /regular expression/".to_owned()
-    }
+    const WANTED: &str = "a domain, a wildcard such as time*.example.net, or a /regular expression/";
 
     fn parse(text: &str) -> Option<Subject> {
         let text = without_wildcard(text);

@@ -30,9 +30,7 @@ pub(super) fn read_bgp(layers: &mut Layers<'_>) -> BgpSettings {
 }
 
 impl SettingValue for Neighbour {
-    fn wanted() -> String {
-        "a router with its AS, such as \"198.51.100.1 as 65000\"".to_owned()
-    }
+    const WANTED: &str = "a router with its AS, such as \"198.51.100.1 as 65000\"";
 
     fn parse(text: &str) -> Option<Neighbour> {
         text.parse().ok()
@@ -52,9 +50,7 @@ impl SettingValue for Neighbour {
 }
 
 impl SettingValue for RouterId {
-    fn wanted() -> String {
-        "an IPv4 address other than 0.0.0.0".to_owned()
-    }
+    const WANTED: &str = "an IPv4 address other than 0.0.0.0";
 
     fn parse(text: &str) -> Option<RouterId> {
         text.parse().ok().filter(|id: &Ipv4Addr| !id.is_unspecified()).map(RouterId)
@@ -66,9 +62,7 @@ impl SettingValue for RouterId {
 }
 
 impl SettingValue for SiteLimit {
-    fn wanted() -> String {
-        "a service address with the names of its sites, such as 192.0.2.53=berlin,paris".to_owned()
-    }
+    const WANTED: &str = "a service address with the names of its sites, such as 192.0.2.53=berlin,paris";
 
     fn parse(text: &str) -> Option<SiteLimit> {
         SiteLimit::parse(text).filter(|limit| limit.sites.iter().all(|site| Label::parse(site).is_some()))

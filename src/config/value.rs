@@ -42,9 +42,13 @@ impl ValueKind {
 pub(super) trait SettingValue: Sized + Clone {
     /// Its type in the file.
     const KIND: ValueKind = ValueKind::Text;
-
     /// A description of valid values, to follow "is not".
-    fn wanted() -> String;
+    const WANTED: &str;
+
+    /// The same with the bounds of a type that has them as parameters.
+    fn wanted() -> String {
+        Self::WANTED.to_owned()
+    }
 
     /// Reads the value. `None` if it is invalid.
     fn parse(text: &str) -> Option<Self>;
@@ -65,14 +69,12 @@ pub(super) trait SettingValue: Sized + Clone {
 
 /// A value that is a string, which `FromStr` reads and `Display` writes.
 trait TextValue: FromStr + Display + Clone {
-    /// See [`SettingValue::wanted`].
+    /// See [`SettingValue::WANTED`].
     const WANTED: &str;
 }
 
 impl<T: TextValue> SettingValue for T {
-    fn wanted() -> String {
-        T::WANTED.to_owned()
-    }
+    const WANTED: &str = <T as TextValue>::WANTED;
 
     fn parse(text: &str) -> Option<T> {
         text.parse().ok()
@@ -122,9 +124,7 @@ impl TextValue for SecondaryAddress {
 macro_rules! words {
     ($($type:ident: $wanted:literal { $($word:literal => $value:ident),+ })+) => {$(
         impl SettingValue for $type {
-            fn wanted() -> String {
-                $wanted.to_owned()
-            }
+            const WANTED: &str = $wanted;
 
             fn parse(text: &str) -> Option<$type> {
                 match text {
@@ -153,9 +153,7 @@ words! {
 pub(super) struct Label(pub String);
 
 impl SettingValue for Label {
-    fn wanted() -> String {
-        "a label: 1 to 63 letters, digits, hyphens and underscores, such as ns1".to_owned()
-    }
+    const WANTED: &str = "a label: 1 to 63 letters, digits, hyphens and underscores, such as ns1";
 
     fn parse(text: &str) -> Option<Label> {
         let fits = (1..=63).contains(&text.len())
@@ -171,9 +169,7 @@ impl SettingValue for Label {
 }
 
 impl SettingValue for PathBuf {
-    fn wanted() -> String {
-        "a path".to_owned()
-    }
+    const WANTED: &str = "a path";
 
     fn parse(text: &str) -> Option<PathBuf> {
         (!text.is_empty()).then(|| PathBuf::from(text))
@@ -189,9 +185,7 @@ impl SettingValue for PathBuf {
 }
 
 impl SettingValue for IpNet {
-    fn wanted() -> String {
-        "a network or an address, such as 192.0.2.0/24 or 2001:db8::1".to_owned()
-    }
+    const WANTED: &str = "a network or an address, such as 192.0.2.0/24 or 2001:db8::1";
 
     fn parse(text: &str) -> Option<IpNet> {
         let network = network(text)?;
@@ -221,9 +215,7 @@ impl SettingValue for IpNet {
 pub(super) struct DirectoryUrl(pub(super) String);
 
 impl SettingValue for DirectoryUrl {
-    fn wanted() -> String {
-        "the URL of a directory without parameters, such as https://lists.example.net/assets".to_owned()
-    }
+    const WANTED: &str = "the URL of a directory without parameters, such as https://lists.example.net/assets";
 
     fn parse(text: &str) -> Option<DirectoryUrl> {
         let url = crate::blocking::checked_source(text).ok()?;
@@ -238,10 +230,7 @@ impl SettingValue for DirectoryUrl {
 
 impl SettingValue for bool {
     const KIND: ValueKind = ValueKind::Switch;
-
-    fn wanted() -> String {
-        "true or false".to_owned()
-    }
+    const WANTED: &str = "true or false";
 
     fn parse(text: &str) -> Option<bool> {
         text.parse().ok()
@@ -277,11 +266,8 @@ impl NamedUpstream {
 }
 
 impl SettingValue for NamedUpstream {
-    fn wanted() -> String {
-        "a resolver's address or host name, such as 192.0.2.53, [2001:db8::53]:5353, \
-         tls://192.0.2.53#dns.example.net or https://192.0.2.53/dns-query#dns.example.net, or system, or root"
-            .to_owned()
-    }
+    const WANTED: &str = "a resolver's address or host name, such as 192.0.2.53, [2001:db8::53]:5353, \
+         tls://192.0.2.53#dns.example.net or https://192.0.2.53/dns-query#dns.example.net, or system, or root";
 
     fn parse(text: &str) -> Option<NamedUpstream> {
         if text == "system" { Some(NamedUpstream::System) } else { text.parse().ok().map(NamedUpstream::One) }
@@ -326,9 +312,7 @@ pub(super) fn upstream_advice(text: &str) -> Option<String> {
 }
 
 impl SettingValue for BlockedReply {
-    fn wanted() -> String {
-        "nxdomain, nodata, refused, or an address such as 0.0.0.0 or 192.0.2.1,2001:db8::1".to_owned()
-    }
+    const WANTED: &str = "nxdomain, nodata, refused, or an address such as 0.0.0.0 or 192.0.2.1,2001:db8::1";
 
     fn parse(text: &str) -> Option<BlockedReply> {
         match text {
@@ -369,9 +353,10 @@ pub(super) struct Number<const LEAST: u32, const MOST: u32>(pub u32);
 
 impl<const LEAST: u32, const MOST: u32> SettingValue for Number<LEAST, MOST> {
     const KIND: ValueKind = ValueKind::Number;
+    const WANTED: &str = "a number";
 
     fn wanted() -> String {
-        format!("a number from {LEAST} to {MOST}")
+        format!("{} from {LEAST} to {MOST}", Self::WANTED)
     }
 
     fn parse(text: &str) -> Option<Self> {
@@ -384,9 +369,7 @@ impl<const LEAST: u32, const MOST: u32> SettingValue for Number<LEAST, MOST> {
 }
 
 impl SettingValue for Duration {
-    fn wanted() -> String {
-        "a time from 100ms to 1h, such as 10s".to_owned()
-    }
+    const WANTED: &str = "a time from 100ms to 1h, such as 10s";
 
     fn parse(text: &str) -> Option<Duration> {
         let time = humantime::parse_duration(text).ok()?;
@@ -403,8 +386,11 @@ impl SettingValue for Duration {
 pub(super) struct Age<const LEAST_S: u64>(pub Duration);
 
 impl<const LEAST_S: u64> SettingValue for Age<LEAST_S> {
+    const WANTED: &str = "a time";
+
     fn wanted() -> String {
-        format!("a time from {} to 100years, such as 90d", humantime::format_duration(Duration::from_secs(LEAST_S)))
+        let least = humantime::format_duration(Duration::from_secs(LEAST_S));
+        format!("{} from {least} to 100years, such as 90d", Self::WANTED)
     }
 
     fn parse(text: &str) -> Option<Self> {
@@ -426,9 +412,7 @@ impl<const LEAST_S: u64> SettingValue for Age<LEAST_S> {
 pub(super) struct QueryAge(pub Duration);
 
 impl SettingValue for QueryAge {
-    fn wanted() -> String {
-        format!("{}, or off", Age::<3600>::wanted())
-    }
+    const WANTED: &str = "a time from 1h to 100years, such as 90d, or off";
 
     fn parse(text: &str) -> Option<QueryAge> {
         let is_off = matches!(text, "off" | "0" | "0s" | "none");
@@ -452,9 +436,7 @@ pub(super) struct Size(pub u64);
 const SIZE_UNITS: [(&str, u32); 4] = [("KiB", 10), ("MiB", 20), ("GiB", 30), ("TiB", 40)];
 
 impl SettingValue for Size {
-    fn wanted() -> String {
-        "a size from 1MiB to 1024TiB, such as 256MiB".to_owned()
-    }
+    const WANTED: &str = "a size from 1MiB to 1024TiB, such as 256MiB";
 
     fn parse(text: &str) -> Option<Size> {
         let (digits, shift) = SIZE_UNITS.iter().find_map(|(unit, shift)| Some((text.strip_suffix(unit)?, *shift)))?;
@@ -478,9 +460,8 @@ impl SettingValue for Size {
 pub(super) struct LogFilter(pub String);
 
 impl SettingValue for LogFilter {
-    fn wanted() -> String {
-        "error, warn, info, debug or trace, or a filter by module such as info,grapevine::gossip=debug".to_owned()
-    }
+    const WANTED: &str =
+        "error, warn, info, debug or trace, or a filter by module such as info,grapevine::gossip=debug";
 
     fn parse(text: &str) -> Option<LogFilter> {
         // The filter treats any other word as the name of a module, and then logs nothing.
