@@ -22,18 +22,16 @@ use crate::node::{Wait, WaitFor};
 use crate::query_store::{ClientDetail, QuerySettings};
 use crate::report::DEFAULT_SITE;
 use crate::resolver::ResolverSettings;
-use crate::secondary::{NotifyMode, SecondaryAddress};
+use crate::secondary::{DNS_PORT, NotifyMode, SecondaryAddress};
 use crate::serve::{EncryptedConfig, QueryLogSettings, RateLimit, TcpLimits};
 use crate::service_address::{ServicePlan, SiteLimit};
-
+use crate::store::Retention;
 use crate::zone::Name;
 
 /// The file beside the data directory with settings for the first start of a cluster.
 pub const FIRST_SETTINGS: &str = "first-settings";
 /// The key there for the first user, with the password hash.
 pub const FIRST_USER: &str = "person";
-/// The port of DNS.
-const DNS_PORT: u16 = 53;
 /// The name of the control socket in the data directory.
 const SOCKET: &str = "grapevine.sock";
 
@@ -101,8 +99,8 @@ pub struct Config {
     pub counts_answers: bool,
     /// The settings for the communication with other nodes.
     pub gossip: GossipConfig,
-    /// The history of zones.
-    pub history: HistoryConfig,
+    /// The limits of the history of zones.
+    pub history: Retention,
     /// Logging.
     pub log: LogConfig,
     /// The configuration file, if there is one.
@@ -181,17 +179,6 @@ pub struct HttpConfig {
     pub hosts: Vec<String>,
     /// Whether clients without a token may read.
     pub anonymous: bool,
-}
-
-/// The limits of the history of zones.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct HistoryConfig {
-    /// The age of entries.
-    pub keep: Duration,
-    /// The number of edits of each zone.
-    pub edits: u32,
-    /// The bytes of all zones together.
-    pub bytes: u64,
 }
 
 /// The settings for the log.
@@ -482,11 +469,11 @@ fn read_queries(layers: &mut Layers<'_>, data: &Path) -> QuerySettings {
     }
 }
 
-fn read_history(layers: &mut Layers<'_>) -> HistoryConfig {
+fn read_history(layers: &mut Layers<'_>) -> Retention {
     // Users rarely need more than a quarter of a year. The other two limits apply to many edits by scripts.
-    HistoryConfig {
-        keep: layers.one(HISTORY_KEEP, Age::<3600>(Duration::from_secs(90 * 86_400))).0,
-        edits: layers.one(HISTORY_EDITS, Number::<1, 100_000_000>(10_000)).0,
+    Retention {
+        keep_ms: layers.one(HISTORY_KEEP, Age::<3600>(Duration::from_secs(90 * 86_400))).0.as_millis() as u64,
+        edits: layers.one(HISTORY_EDITS, Number::<1, 100_000_000>(10_000)).0.into(),
         bytes: layers.one(HISTORY_BYTES, Size(256 << 20)).0,
     }
 }

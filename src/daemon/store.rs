@@ -14,7 +14,7 @@ use crate::dnssec::Signer;
 use crate::host::{spawn_blocking, wall_ms};
 use crate::ports::{BackupRequest, HistoryRequest};
 use crate::replica::{Facts, StoredState};
-use crate::store::{BackupHead, KnownCluster, PeerRecord, Retention, SnapshotReply, Store, Writer};
+use crate::store::{BackupHead, KnownCluster, PeerRecord, SnapshotReply, Store, Writer};
 
 /// The size of the pieces in which a backup is sent.
 const BACKUP_PIECE: usize = 256 << 10;
@@ -29,9 +29,7 @@ pub(super) fn open(config: &Config) -> anyhow::Result<(Store, StoredState, Known
     let (mut store, mut saved) = Store::open(&config.data)?;
     super::zone_files::take_over(&config.data, &mut store, &mut saved)
         .with_context(|| format!("cannot convert {}", config.data.join("bases").display()))?;
-    let history = config.history;
-    let keep_ms = u64::try_from(history.keep.as_millis()).unwrap_or(u64::MAX / 2);
-    store.retain(Retention { keep_ms, edits: history.edits.into(), bytes: history.bytes });
+    store.retain(config.history);
     let former = if saved.facts.initialised { KnownCluster::default() } else { peer_record(config).read() };
     Ok((store, saved, former))
 }
