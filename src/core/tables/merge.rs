@@ -26,8 +26,6 @@ pub struct Overruled {
     pub field: &'static str,
     /// The value.
     pub value: Value,
-    /// Its author.
-    pub author: Author,
 }
 
 /// The instance, the field and the element of a [`Register`].
@@ -199,7 +197,7 @@ impl<'c> Registers<'c> {
                 {
                     alternatives.push((*name, other.clone()));
                 }
-                image.overruled.push(Overruled { field: name, value: other, author: cell.author.clone() });
+                image.overruled.push(Overruled { field: name, value: other });
             }
             image.fields.insert((*name).to_owned(), value);
         }

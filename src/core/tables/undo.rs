@@ -40,8 +40,7 @@ pub struct Reversal {
 impl Reversal {
     /// The present row and the restored one, if they are of this kind.
     pub fn rows<K: Kind>(&self) -> Option<(Option<K>, Option<K>)> {
-        let restored = self.change.row.as_ref().and_then(|(_, fields)| from_fields(fields));
-        (self.change.id.table == K::TABLE).then(|| (self.present.as_ref().and_then(from_fields), restored))
+        (self.change.id.table == K::TABLE).then(|| (self.present.as_ref().and_then(from_fields), self.change.written()))
     }
 
     /// The row.
