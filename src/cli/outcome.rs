@@ -1,6 +1,5 @@
 //! The text and the exit code for the outcome of a change. No command words them itself.
 
-use std::fmt::Write;
 use std::time::Duration;
 
 use super::changes::SPREAD_TIME;
@@ -77,10 +76,9 @@ pub(crate) fn exit_of_set(changed: &ChangedSet) -> Exit {
 
 /// Names the members that lack a change.
 pub(crate) fn warn_of_missing(members: &Confirmation) {
-    members
-        .missing()
-        .iter()
-        .for_each(|names| warn(format_args!("not confirmed by {names}; a member gets the change when it returns")));
+    if let Some(names) = members.missing() {
+        warn(format_args!("not confirmed by {names}; a member gets the change when it returns"));
+    }
 }
 
 /// The changed records of a zone, those that stay, and the result, as complete lines.
@@ -93,7 +91,7 @@ pub(crate) fn summary(edited: &Edited) -> String {
 pub(crate) fn render_changes(edited: &Edited) -> String {
     let mut text: String = edited.changes.iter().take(SHOWN).map(|change| format!("{change}\n")).collect();
     if edited.changes.len() > SHOWN {
-        writeln!(text, "… and {} more", edited.changes.len() - SHOWN).expect("writing to a string does not fail");
+        text += &format!("… and {} more\n", edited.changes.len() - SHOWN);
     }
     text
 }
@@ -136,26 +134,19 @@ pub(crate) fn unsettled(edited: &Edited, waited: Duration) -> String {
     }
     let mut text = if edited.is_complete() { outcome(edited) } else { incomplete(edited, waited) };
     if edited.overtaken {
-        text.push_str(
-            "
-another node stored the whole zone with other content at the same time, and one of the two is served",
-        );
+        text +=
+            "\nanother node stored the whole zone with other content at the same time, and one of the two is served";
     }
     let side = |records: &[String]| if records.is_empty() { "no record".to_owned() } else { records.join("\n    ") };
     for found in edited.contested.iter().take(SHOWN) {
         let By { who, node, .. } = &found.by;
         let who = if who.is_empty() { "another client" } else { who };
-        write!(
-            text,
-            "\n{} was changed at the same time by {who} on {node}:\n    {}\n  yours:\n    {}",
-            found.rrset,
-            side(&found.other),
-            side(&found.own)
-        )
-        .expect("writing to a string does not fail");
+        let (rrset, other, own) = (&found.rrset, side(&found.other), side(&found.own));
+        text +=
+            &format!("\n{rrset} was changed at the same time by {who} on {node}:\n    {other}\n  yours:\n    {own}");
     }
     if edited.contested.len() > SHOWN {
-        write!(text, "\n… and {} more", edited.contested.len() - SHOWN).expect("writing to a string does not fail");
+        text += &format!("\n… and {} more", edited.contested.len() - SHOWN);
     }
     text + "\n`grapevine conflict list` shows how to settle it, and `grapevine zone log` what is served now"
 }

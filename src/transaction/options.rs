@@ -78,11 +78,14 @@ pub(crate) fn parse_wait(level: WaitFor, timeout: Option<&str>) -> Result<Option
     if level == WaitFor::Local {
         return Ok(None);
     }
-    let parse = |text| {
-        let message = |error| format!("timeout {text:?}: {error}; write it as 30s or 2m");
-        humantime::parse_duration(text).map_err(|error| ApiError::new(StatusCode::BAD_REQUEST, message(error)))
-    };
-    Ok(Some(Wait { level, timeout: timeout.map_or(Ok(DEFAULT_WAIT), parse)?.min(MAX_WAIT) }))
+    Ok(Some(Wait { level, timeout: timeout.map_or(Ok(DEFAULT_WAIT), parse_time_limit)? }))
+}
+
+/// The time limit in a request, up to [`MAX_WAIT`].
+pub(crate) fn parse_time_limit(text: &str) -> Result<Duration, ApiError> {
+    let invalid =
+        |error| ApiError::new(StatusCode::BAD_REQUEST, format!("timeout {text:?}: {error}; write it as 30s or 2m"));
+    Ok(humantime::parse_duration(text).map_err(invalid)?.min(MAX_WAIT))
 }
 
 /// The source of a client's edit, with the author and the note in its request. The history also has the user that it runs as.

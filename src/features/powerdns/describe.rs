@@ -21,8 +21,7 @@ use super::rules::clients;
 use super::settings::{KeptSettings, primaries};
 use super::state::{Ctx, PowerDnsFeature};
 use crate::admin::{ApiError, Caller, JSON, streamed, unescaped};
-use crate::cluster_state::ZoneOperation;
-use crate::cluster_state::{ClusterSnapshot, TRANSFER_KEYS};
+use crate::cluster_state::{ClusterSnapshot, TRANSFER_KEYS, ZoneOperation};
 use crate::replica::without_alias_addresses;
 use crate::secondary::{MirroredZone, all_mirrored_zones};
 use crate::zone::{Block, Name, NameEntry, Rdata, Zone, ZoneSet};
@@ -217,11 +216,8 @@ impl PowerDnsFeature {
     pub(super) fn power_zone(&self, id: &str) -> Result<Arc<Zone>, ApiError> {
         let name = name_of(id);
         let zones = self.cluster.zones.load();
-        let found = name
-            .parse()
-            .ok()
-            .and_then(|origin| zones.get(&origin))
-            .filter(|zone| zones.state().allows(zone, ZoneOperation::PowerDns));
+        let zone = name.parse().ok().and_then(|origin| zones.get(&origin));
+        let found = zone.filter(|zone| zones.state().allows(zone, ZoneOperation::PowerDns));
         let missing = || ApiError::new(StatusCode::NOT_FOUND, format!("Could not find domain '{name}'"));
         // Its clients deploy aliases, and not the addresses that these have.
         found.map(|zone| without_alias_addresses(&zones, zone)).ok_or_else(missing)
@@ -231,11 +227,6 @@ impl PowerDnsFeature {
 /// The name in an id. It has an equals sign instead of the percent sign.
 pub(super) fn name_of(id: &str) -> String {
     unescaped(&id.replace('=', "%")).unwrap_or_default()
-}
-
-/// Whether an id, with or without the trailing dot, is that of a zone.
-pub(super) fn is_id_of(id: &str, origin: &Name) -> bool {
-    name_of(id).parse::<Name>().is_ok_and(|name| name == *origin)
 }
 
 #[cfg(test)]

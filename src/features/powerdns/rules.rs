@@ -94,10 +94,8 @@ pub(super) fn orphaned_rules(zones: &ClusterSnapshot) -> BTreeSet<String> {
             )
         } else {
             let replaced = last_deletion(zones, &zone).filter(|it| !it.is_restored)?;
-            KeptSettings::read(zones, &zone)
-                .deleted_generations
-                .into_values()
-                .find(|known| *known < replaced.generation)?;
+            let generations = KeptSettings::read(zones, &zone).deleted_generations;
+            generations.into_values().find(|known| *known < replaced.generation)?;
             format!(
                 "{zone} has inherited access rules that the PowerDNS API set for a deleted zone with its name; remove \
                  them, or confirm them by setting the metadata again"

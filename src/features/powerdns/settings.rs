@@ -65,11 +65,8 @@ pub(super) struct PowerSettings {
 impl KeptSettings {
     /// Concurrent changes leave several versions, of which the last applies.
     pub(super) fn read(zones: &ZoneSet, origin: &Name) -> KeptSettings {
-        zone_notes(zones, origin)
-            .iter()
-            .rev()
-            .find_map(|note| serde_json::from_str(&note.text).ok())
-            .unwrap_or_default()
+        let versions = zone_notes(zones, origin);
+        versions.iter().rev().find_map(|note| serde_json::from_str(&note.text).ok()).unwrap_or_default()
     }
 
     /// Replaces the values of a kind of metadata.

@@ -15,7 +15,7 @@ use super::change::{lines_of, owner_of, parts_of, type_of, whole_name};
 use super::comments::Comments;
 use super::content::with_short_strings;
 use super::deadline::{Deadline, outcome_headers};
-use super::describe::{ZoneQuery, id_of, is_id_of, mirrors};
+use super::describe::{ZoneQuery, id_of, mirrors, name_of};
 use super::forms::{PowerRrset, or_default, refusal};
 use super::rules::clients;
 use super::settings::{KeptSettings, PowerSettings};
@@ -23,10 +23,9 @@ use super::state::Ctx;
 use crate::admin::{ApiError, Caller, read};
 use crate::cluster_state::TRANSFER_KEYS;
 use crate::features::zones::handlers;
-use crate::master::ZoneFile;
+use crate::master::{Diagnostic, ZoneFile};
 use crate::node::Part;
 use crate::replica::{NO_SERVER, zone_notes};
-use crate::secondary::all_mirrored_zones;
 use crate::zone::{Name, RecordType, Zone, catalog_name};
 
 #[derive(Debug, Default, Deserialize)]
@@ -79,32 +78,22 @@ pub(crate) async fn create(
         [vec![Part::Create(Box::new(content))], parts_of(&origin, Vec::new(), None, (Vec::new(), notes))].concat();
     let headers = shared.commit(&caller, &origin, parts, deadline).await?;
     // The creation can have removed rules of an earlier zone with this name.
-    let rules = plan_rules(&mut kept)?;
-    shared
-        .change_rules(rules.unwrap_or_default(), &caller)
-        .await
-        .map_err(|error| error.after("the zone is created"))?;
+    let rules = plan_rules(&mut kept)?.unwrap_or_default();
+    shared.change_rules(rules, &caller).await.map_err(|error| error.after("the zone is created"))?;
     let described = shared.zone_response(&id_of(&origin.to_string()), &caller, ZoneQuery::default()).await?;
     Ok((StatusCode::CREATED, headers, described))
 }
 
 /// Errors have line numbers if the text is the client's after its first line, and otherwise only the record.
 fn parse(origin: &Name, text: &str, is_sent: bool) -> Result<Zone, ApiError> {
-    let file = ZoneFile::parse("zone", text.as_bytes(), origin, &mut |_| Err(String::new())).map_err(|found| {
-        let reasons: Vec<String> = found
-            .iter()
-            .map(|it| {
-                let line = if is_sent {
-                    format!("line {} of the zone data: ", it.line.saturating_sub(1))
-                } else {
-                    String::new()
-                };
-                format!("{line}{} in '{}'", it.message, it.source_line)
-            })
-            .collect();
-        refusal(reasons.join("; "))
-    })?;
-    Ok(file.zone().clone())
+    let reason = |Diagnostic { line, message, source_line, .. }: &Diagnostic| match is_sent {
+        true => format!("line {} of the zone data: {message} in '{source_line}'", line.saturating_sub(1)),
+        false => format!("{message} in '{source_line}'"),
+    };
+    match ZoneFile::parse("zone", text.as_bytes(), origin, &mut |_| Err(String::new())) {
+        Ok(file) => Ok(file.zone().clone()),
+        Err(found) => Err(refusal(Vec::from_iter(found.iter().map(reason)).join("; "))),
+    }
 }
 
 /// The text of a new zone. Without a SOA or name servers it gets defaults.
@@ -193,11 +182,8 @@ pub(crate) async fn configure(
     let zones = Arc::clone(&shared.cluster.zones.load());
     let old = KeptSettings::read(&zones, origin);
     let mut kept = request.settings.applied_to(old.clone(), mirrors(&zones).get(origin))?;
-    let keys = request
-        .settings
-        .master_tsig_key_ids
-        .as_ref()
-        .filter(|keys| **keys != clients(TRANSFER_KEYS, &zones, origin, &caller));
+    let sent_keys = request.settings.master_tsig_key_ids.as_ref();
+    let keys = sent_keys.filter(|keys| **keys != clients(TRANSFER_KEYS, &zones, origin, &caller));
     let rules = keys.map(|keys| shared.plan_rules(TRANSFER_KEYS, origin, keys, &mut kept, &caller)).transpose()?;
     let mut notes =
         if kept == old { (Vec::new(), Vec::new()) } else { (zone_notes(&zones, origin), vec![kept.note()]) };
@@ -229,8 +215,8 @@ pub(crate) async fn delete(
         Ok(zone) => zone.origin().clone(),
         // A secondary zone can be deleted before its first transfer.
         Err(missing) => {
-            let mirrored = all_mirrored_zones(&shared.cluster.zones.load());
-            mirrored.into_iter().map(|mirror| mirror.origin).find(|origin| is_id_of(&id, origin)).ok_or(missing)?
+            let mirrors = mirrors(&shared.cluster.zones.load());
+            name_of(&id).parse::<Name>().ok().filter(|origin| mirrors.contains_key(origin)).ok_or(missing)?
         }
     };
     let deletion = handlers::delete(State(shared.zones.clone()), caller, Path(origin.to_string()));

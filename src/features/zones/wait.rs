@@ -18,7 +18,7 @@ use crate::admin::{ApiCall, ApiError, Caller, parse_origin};
 use crate::cluster::{WaitReport, shown_held};
 use crate::node::NodeStatus;
 use crate::ports::Stopped;
-use crate::transaction::MAX_WAIT;
+use crate::transaction::parse_time_limit;
 use crate::working_copy::HeldOn;
 use crate::zone::{Name, serial_gt};
 
@@ -82,12 +82,7 @@ pub(crate) async fn wait(
     Query(query): Query<WaitQuery>,
 ) -> Result<Json<WaitReport>, ApiError> {
     let origin = parse_origin(&origin)?;
-    let limit = match &query.timeout {
-        None => DEFAULT_WAIT,
-        Some(text) => humantime::parse_duration(text).map_err(|error| {
-            ApiError::new(StatusCode::BAD_REQUEST, format!("timeout {text:?}: {error}; write it as 30s or 2m"))
-        })?,
-    };
+    let limit = query.timeout.as_deref().map_or(Ok(DEFAULT_WAIT), parse_time_limit)?;
     let converged = query.converged.is_some_and(|value| value != "false");
     let condition = Condition { converged, live: query.live, serial: query.serial };
     if condition == Condition::default() {
@@ -98,7 +93,7 @@ pub(crate) async fn wait(
     let outcome = tokio::select! {
         biased;
         () = shared.stop.cancelled() => return Err(ApiError::stopping()),
-        outcome = timeout(limit.min(MAX_WAIT), until(&shared, condition, &origin, &mut silent)) => outcome,
+        outcome = timeout(limit, until(&shared, condition, &origin, &mut silent)) => outcome,
     };
     let (reached, held) = match outcome {
         Ok(Ok(held)) => (held.is_none(), held),

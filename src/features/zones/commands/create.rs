@@ -2,10 +2,7 @@
 
 use std::time::Duration;
 
-use crate::cli::{
-    CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg, ask, exit_of, os_user, outcome, print, print_json, unsettled,
-    warn,
-};
+use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg, ask, os_user, print, print_edit, warn};
 use crate::cluster::{STATUS, ZONES};
 use crate::features::zones::declare::{DECLARE_ZONE, DeclareRequest};
 use crate::features::zones::template::{TemplateError, address_of, check_origin, content, is_usual, named};
@@ -61,15 +58,10 @@ pub(crate) fn run(args: &ZoneCreateArgs) -> Result<Exit, CommandFailure> {
         ..DeclareRequest::default()
     };
     let created = ask(client.send(DECLARE_ZONE.with(&request).of(zone).longer_by(WAIT)))?;
+    let exit = print_edit(&created, &args.json, WAIT, "")?;
     if args.json.json {
-        print_json(&created)?;
-        return Ok(exit_of(&created));
+        return Ok(exit);
     }
-    created.warnings.iter().for_each(warn);
-    if exit_of(&created) != Exit::Ok {
-        return Err(CommandFailure::say(exit_of(&created), unsettled(&created, WAIT)));
-    }
-    print(&format!("{}\n", outcome(&created)))?;
     let servers = named(origin, &args.servers).map_err(usage)?;
     for server in servers.iter().filter(|server| server.is_at_or_below(origin)) {
         match address {
