@@ -13,6 +13,12 @@ pub(super) const MAX_DEPTH: usize = 16;
 /// The named lists of a configuration.
 pub(super) type Acls<'s> = BTreeMap<&'s str, &'s [Statement]>;
 
+/// The lists that a view can name. Its own hide those of the configuration.
+pub(super) fn acls_of<'s>(statements: &'s [Statement], view: &'s [Statement]) -> Acls<'s> {
+    let lists = statements.iter().chain(view).filter(|statement| statement.name() == "acl");
+    lists.filter_map(|list| Some((list.word(1)?, list.block()))).collect()
+}
+
 /// The clients in a list, in the words of a rule, and the parts of the list that a rule cannot say.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct ClientList {

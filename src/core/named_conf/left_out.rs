@@ -109,7 +109,7 @@ impl fmt::Display for LeftOut {
 /// Collects them. The same statement in many zones becomes one line.
 #[derive(Debug, Default)]
 pub(super) struct LeftOuts {
-    found: Vec<LeftOut>,
+    pub(super) found: Vec<LeftOut>,
     known: BTreeMap<(String, LeftOutReason), usize>,
 }
 
@@ -132,10 +132,6 @@ impl LeftOuts {
         } else if !HANDLED.contains(&name) && !is_default {
             self.add(&statement.place, name, zone, LeftOutReason::Unsupported);
         }
-    }
-
-    pub(super) fn finish(self) -> Vec<LeftOut> {
-        self.found
     }
 }
 

@@ -2,7 +2,7 @@
 
 use super::clients::{Acls, clients};
 use super::left_out::{LeftOutReason, LeftOuts};
-use super::syntax::{Statement, last};
+use super::syntax::{Statement, inherited, last};
 use crate::access::AccessRule;
 use crate::zone::Name;
 
@@ -24,7 +24,7 @@ pub(super) fn rules(
         Err(error) => left_out.add(&statement.place, statement.name(), Some(origin), LeftOutReason::InvalidRule(error)),
     };
     for (list, action) in RIGHTS {
-        let Some(statement) = settings.iter().find_map(|of| last(of, &[list])) else { continue };
+        let Some(statement) = inherited(settings, list) else { continue };
         let clients = clients(statement.block(), acls);
         for client in clients.allowed {
             add(format!("{client} {action} {origin}"), statement, left_out);
@@ -89,8 +89,6 @@ fn granted(words: &[&str], origin: &Name) -> Result<Vec<String>, LeftOutReason> 
         "selfwild" => vec![below(&key)],
         other => return Err(LeftOutReason::RuleType(other.to_owned())),
     };
-    Ok(names
-        .iter()
-        .map(|names| format!("{key} update {origin} {names} {}", types.join(",")).trim_end().to_owned())
-        .collect())
+    let rule = |names| format!("{key} update {origin} {names} {}", types.join(",")).trim_end().to_owned();
+    Ok(names.iter().map(rule).collect())
 }

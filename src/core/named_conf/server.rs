@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use super::clients::Acls;
+use super::clients::acls_of;
 use super::key::KeyFile;
 use super::left_out::{LeftOut, LeftOutReason, LeftOuts};
 use super::match_clients::MatchClients;
 use super::rules::rules;
-use super::syntax::{Statement, last, value};
+use super::syntax::{Statement, inherited, last, value};
 use super::zones::{BindZone, Remote, Remotes, ZoneSource, source};
 use crate::access::AccessRule;
 use crate::zone::Name;
@@ -74,12 +74,9 @@ impl BindServer {
         let options = last(statements, &["options"]).map(Statement::block).unwrap_or_default();
         let of_view = view.map(Statement::block).unwrap_or_default();
         let mut remotes = Remotes::default();
-        let mut acls = Acls::new();
-        for level in [statements, of_view] {
-            remotes.collect(level);
-            let lists = level.iter().filter(|statement| statement.name() == "acl");
-            acls.extend(lists.filter_map(|list| Some((list.word(1)?, list.block()))));
-        }
+        remotes.collect(statements);
+        remotes.collect(of_view);
+        let acls = acls_of(statements, of_view);
         let clients = MatchClients::of_view(of_view, &acls).ok();
         let is_for_all = clients.as_ref().is_some_and(|clients| MatchClients::all().are_within(clients));
         let restricted_view = view.filter(|_| !is_for_all).and_then(|view| view.word(1)).map(str::to_owned);
@@ -102,7 +99,7 @@ impl BindServer {
             if !matches!(source, ZoneSource::Nothing(_)) {
                 found.push(rules(&origin, &settings, &acls, &mut left_out));
                 zone.block().iter().for_each(|statement| left_out.add_statement(statement, Some(&origin)));
-                if let Some(list) = settings.iter().find_map(|of| last(of, &["also-notify"])) {
+                if let Some(list) = inherited(&settings, "also-notify") {
                     let servers: Vec<String> = remotes.servers(list).iter().map(notified).collect();
                     let reason = LeftOutReason::AlsoNotify(servers);
                     left_out.add(&list.place, "also-notify", Some(&origin), reason);
@@ -113,13 +110,10 @@ impl BindServer {
                 statements.iter().find(|it| template.is_some() && it.name() == "template" && it.word(1) == template);
             let settings = [zone.block(), template.map(Statement::block).unwrap_or_default(), of_view, options];
             let restricts = |name, clients: &MatchClients| {
-                settings
-                    .iter()
-                    .find_map(|of| last(of, &[name]))
-                    .is_some_and(|it| !clients.are_admitted_by(it.block(), &acls))
+                inherited(&settings, name).is_some_and(|it| !clients.are_admitted_by(it.block(), &acls))
             };
             let is_restricted = restricts("allow-query", &clients) || restricts("allow-query-on", &MatchClients::all());
-            zones.push(BindZone { origin, place: zone.place.clone(), source, is_restricted });
+            zones.push(BindZone { origin, source, is_restricted });
         }
         let unnamed = statements.iter().filter(|statement| !matches!(statement.name(), "server" | "include"));
         unnamed.chain(options).chain(of_view).for_each(|statement| left_out.add_statement(statement, None));
@@ -130,13 +124,8 @@ impl BindServer {
         }
         for (other, only) in only_elsewhere(statements, view, &zones) {
             let name = other.word(1).unwrap_or_default();
-            let reason = LeftOutReason::OtherView(name.to_owned());
-            left_out.add(
-                &other.place,
-                format!("the zones that only view {name} has, {}", only.join(", ")),
-                None,
-                reason,
-            );
+            let what = format!("the zones that only view {name} has, {}", only.join(", "));
+            left_out.add(&other.place, what, None, LeftOutReason::OtherView(name.to_owned()));
         }
         for include in statements.iter().filter(|statement| statement.name() == "include") {
             let words: Vec<&str> = include.words().collect();
@@ -150,7 +139,7 @@ impl BindServer {
             keys,
             rules: join_rules(found),
             zones,
-            left_out: left_out.finish(),
+            left_out: left_out.found,
             restricted_view,
         })
     }

@@ -103,6 +103,11 @@ pub(super) fn last<'s>(statements: &'s [Statement], names: &[&str]) -> Option<&'
     statements.iter().rev().find(|statement| names.iter().any(|name| name.eq_ignore_ascii_case(statement.name())))
 }
 
+/// The statement that applies to a zone. `levels` are its own statements, then those of its view and of the server.
+pub(super) fn inherited<'s>(levels: &[&'s [Statement]], name: &str) -> Option<&'s Statement> {
+    levels.iter().find_map(|level| last(level, &[name]))
+}
+
 /// The word after the name of the last statement with this name.
 pub(super) fn value<'s>(statements: &'s [Statement], name: &str) -> Option<&'s str> {
     last(statements, &[name])?.word(1)

@@ -54,7 +54,9 @@ fn included_files_take_the_place_of_their_statement_and_missing_ones_are_named()
     let found = expand(parse("named.conf", text).expect("well-formed"), &mut load).expect("no error");
     assert_eq!(asked, ["zones /var", "body /var", "gone /var"]);
     let server = BindServer::read(&found, None).expect("no views");
-    assert_eq!(server.zones.iter().map(|zone| zone.place.to_string()).collect::<Vec<_>>(), ["zones:1", "named.conf:1"]);
+    let zones = found.iter().filter(|statement| statement.name() == "zone");
+    assert_eq!(Vec::from_iter(zones.map(|zone| zone.place.to_string())), ["zones:1", "named.conf:1"]);
+    assert_eq!(Vec::from_iter(server.zones.iter().map(|zone| zone.origin.to_string())), ["a.example.", "b.example."]);
     assert!(shown(&server.left_out)[0].ends_with("include \"gone\""), "{:?}", server.left_out);
     assert!(
         matches!(&server.left_out[0].reason, LeftOutReason::MissingInclude(why) if why.starts_with("no such file"))

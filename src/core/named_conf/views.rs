@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ipnet::IpNet;
 
-use super::clients::Acls;
+use super::clients::acls_of;
 use super::left_out::{LeftOut, LeftOutReason};
 use super::match_clients::{ANY, MatchClients, uniform_parts};
 use super::server::{BindServer, Choice, is_internet};
@@ -75,9 +75,7 @@ impl BindView {
     fn read(statements: &[Statement], view: &Statement) -> Result<BindView, Choice> {
         let written = view.word(1).unwrap_or_default();
         let unsupported = |what: String| Choice::Unsupported { view: written.to_owned(), what };
-        let lists = statements.iter().chain(view.block()).filter(|statement| statement.name() == "acl");
-        let acls: Acls<'_> = lists.filter_map(|list| Some((list.word(1)?, list.block()))).collect();
-        let clients = MatchClients::of_view(view.block(), &acls).map_err(unsupported)?;
+        let clients = MatchClients::of_view(view.block(), &acls_of(statements, view.block())).map_err(unsupported)?;
         let name = written.replace(['.', ' '], "-").parse().map_err(|_| unsupported("an unusual name".to_owned()))?;
         let mut server = BindServer::read_with(statements, Some(written), |of_zones| of_zones.concat())?;
         server
@@ -91,27 +89,19 @@ impl BindView {
     }
 
     fn leave_out(&self, what: String, reason: LeftOutReason, server: &mut BindServer) {
-        server.left_out.push(LeftOut {
-            place: self.place.clone(),
-            what: format!("{what} in the view {}", self.name),
-            zones: Vec::new(),
-            reason,
-        });
+        let what = format!("{what} in the view {}", self.name);
+        server.left_out.push(LeftOut { place: self.place.clone(), what, zones: Vec::new(), reason });
     }
 
     fn add_zones(&self, base: Option<&BindView>, server: &mut BindServer) {
-        server
-            .left_out
-            .extend(Vec::from_iter(self.server.left_out.iter().filter(|it| !server.left_out.contains(it)).cloned()));
+        let new = Vec::from_iter(self.server.left_out.iter().filter(|it| !server.left_out.contains(it)).cloned());
+        server.left_out.extend(new);
         if base.is_some_and(|base| base.name == self.name) {
             return server.zones.extend(self.server.zones.iter().cloned());
         }
         for zone in &self.server.zones {
-            match (
-                &zone.source,
-                base.and_then(|base| base.source_of(&zone.origin)),
-                zone.origin.in_view(Some(&self.name)),
-            ) {
+            let of_base = base.and_then(|base| base.source_of(&zone.origin));
+            match (&zone.source, of_base, zone.origin.in_view(Some(&self.name))) {
                 (own, Some(shared), _) if own == shared => {}
                 (ZoneSource::Nothing(_), ..) => server.zones.push(zone.clone()),
                 (ZoneSource::File(_), None | Some(ZoneSource::File(_) | ZoneSource::Nothing(_)), Ok(origin)) => {
@@ -142,10 +132,8 @@ impl BindView {
                 rule.zone().is_some_and(|zone| base.and_then(|base| base.source_of(zone)) == self.source_of(zone));
             let view = (!is_base && (!is_shared || is_transfer)).then_some(&self.name);
             let source = rule.zone().and_then(|zone| self.source_of(zone));
-            let others = all
-                .iter()
-                .filter(|it| it.name != self.name && it.server.rules.contains(rule))
-                .map(|it| it.source_of(rule.zone()?));
+            let with_rule = all.iter().filter(|it| it.name != self.name && it.server.rules.contains(rule));
+            let others = with_rule.map(|it| it.source_of(rule.zone()?));
             if view.is_some() && !is_transfer && others.clone().any(|it| it == source) {
                 self.leave_out(format!("the shared zone of the rule `{rule}`"), LeftOutReason::SharedZone, server);
             }
@@ -188,11 +176,8 @@ impl BindView {
             }
         }
         for key in widened {
-            self.leave_out(
-                format!("the restriction of the key {key} to some addresses"),
-                LeftOutReason::KeyInView,
-                server,
-            );
+            let what = format!("the restriction of the key {key} to some addresses");
+            self.leave_out(what, LeftOutReason::KeyInView, server);
         }
         let mut known = BTreeSet::from_iter(server.rules.iter().map(AccessRule::to_string));
         server.rules.extend(rules.into_iter().filter(|rule| known.insert(rule.to_string())));

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 
 use super::left_out::{LeftOutReason, LeftOuts};
-use super::syntax::{Place, Statement, last, value};
+use super::syntax::{Statement, inherited, last, value};
 use crate::zone::Name;
 
 /// The port of DNS.
@@ -17,8 +17,6 @@ const MAX_DEPTH: usize = 16;
 pub struct BindZone {
     /// Its name.
     pub origin: Name,
-    /// Its statement.
-    pub place: Place,
     /// Where its content comes from.
     pub source: ZoneSource,
     /// Whether BIND may refuse some clients of its view, such as by `allow-query`.
@@ -145,7 +143,7 @@ pub(super) fn source(
     let own = zone.block();
     match value(own, "type") {
         Some("primary" | "master") => {
-            let format = settings.iter().find_map(|of| last(of, &["masterfile-format"]));
+            let format = inherited(settings, "masterfile-format");
             if let Some(format) = format.and_then(|it| it.word(1)).filter(|format| *format != "text") {
                 return ZoneSource::Nothing(NoContent::BinaryFile(format.to_owned()));
             }
