@@ -4,7 +4,8 @@ use std::path::PathBuf;
 
 use serde_json::json;
 
-use super::detect::{self, Place};
+use super::detect;
+use super::includes::Includes;
 use super::prepare::{IMPORT_TIMEOUT, Prepared, silent_upstreams};
 use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ask, exit_of_set, print, print_json, print_set};
 use crate::features::history::COMMIT_SET;
@@ -33,7 +34,7 @@ pub(crate) fn run(args: &ImportArgs) -> Result<Exit, CommandFailure> {
     let shown = args.file.display();
     let bytes = read(&args.file)
         .map_err(|error| CommandFailure::say(Exit::Usage, format_args!("cannot read {shown}: {error}")))?;
-    let mut imported = detect::read(&args.file, &bytes, Place::Disk)
+    let mut imported = detect::read(&args.file, &bytes, &mut Includes::beside(&args.file))
         .map_err(|error| CommandFailure::say(Exit::Usage, format_args!("{shown}: {error}")))?;
     let client = args.control.client()?;
     let prepared = ask(Prepared::new(&client, &mut imported, &shown.to_string(), args.dry_run))?;

@@ -12,17 +12,8 @@ use crate::features::zones::{include, origin_by_name};
 use crate::master::{ZoneFile, render};
 use crate::text::text_of;
 
-/// Where a file comes from.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Place {
-    /// This machine. The files that it includes are read too.
-    Disk,
-    /// A request. It must not read the node's files.
-    Upload,
-}
-
 /// Reads a file with the reader of its product.
-pub(super) fn read(path: &Path, bytes: &[u8], place: Place) -> Result<Imported, ImportError> {
+pub(super) fn read(path: &Path, bytes: &[u8], includes: &mut Includes) -> Result<Imported, ImportError> {
     match bytes {
         [b'P', b'K', 3 | 5, ..] => return Ok(Backup::of_zip(bytes)?.imported()?),
         [0x1f, 0x8b, ..] => return Ok(Backup::of_tar(bytes)?.imported()?),
@@ -30,10 +21,7 @@ pub(super) fn read(path: &Path, bytes: &[u8], place: Place) -> Result<Imported, 
     }
     let file =
         ConfigFile { name: path.file_name().unwrap_or_default().to_string_lossy().into_owned(), text: text_of(bytes) };
-    let (lines, includes) = (
-        || file.text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#')),
-        &mut if place == Place::Disk { Includes::beside(path) } else { Includes::default() },
-    );
+    let lines = || file.text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'));
     if lines().next().is_some_and(|first| first.starts_with('{')) {
         return technitium::read(&file.text);
     }
@@ -50,7 +38,7 @@ pub(super) fn read(path: &Path, bytes: &[u8], place: Place) -> Result<Imported, 
     if lines().any(unbound::is_typical) {
         return Ok(unbound::read(&file, includes));
     }
-    if let Some(imported) = exported_zone(path, bytes, place) {
+    if let Some(imported) = exported_zone(path, bytes, includes) {
         return Ok(imported);
     }
     let names = lines().filter(|line| !line.contains(['=', ' ', '\t', ':', '/']) && line.contains('.')).count();
@@ -65,9 +53,9 @@ pub(super) fn read(path: &Path, bytes: &[u8], place: Place) -> Result<Imported, 
 }
 
 /// A zone that another server has exported.
-fn exported_zone(path: &Path, bytes: &[u8], place: Place) -> Option<Imported> {
+fn exported_zone(path: &Path, bytes: &[u8], includes: &Includes) -> Option<Imported> {
     let zone = origin_by_name(path).ok()?;
-    let mut include = |path: &str| if place == Place::Disk { include(path) } else { Err(String::new()) };
+    let mut include = |path: &str| if includes.reads_files() { include(path) } else { Err(String::new()) };
     let file = ZoneFile::parse(&path.to_string_lossy(), bytes, &zone, &mut include).ok()?;
     let content = text_of(&render(file.zone(), None));
     let declare = DeclareOne { zone, content, source: None, prune: false, may_shrink: true, expect: None };

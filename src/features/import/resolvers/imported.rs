@@ -140,10 +140,8 @@ impl Imported {
         if !source.starts_with("http://") && !source.starts_with("https://") {
             return self.report.note_part(source, LOCAL_FILE);
         }
-        self.lists.push((
-            ListRequest { name: title.to_owned(), source: source.to_owned(), allow, groups, hours: None },
-            self.report.current,
-        ));
+        let list = ListRequest { name: title.to_owned(), source: source.to_owned(), allow, groups, hours: None };
+        self.lists.push((list, self.report.current));
     }
 
     /// Names a device by its MAC or IP address.
@@ -157,10 +155,8 @@ impl Imported {
         let usual = if is_foreign { "group" } else { "unfiltered" };
         let name = short_name(title, usual, |name| self.groups.iter().any(|(group, _)| group.name == name));
         if is_foreign {
-            self.report.note_part(
-                format!("the group {title}"),
-                format!("its name is {name} here, because names are in ASCII"),
-            );
+            let reason = format!("its name is {name} here, because names are in ASCII");
+            self.report.note_part(format!("the group {title}"), reason);
         }
         let group =
             GroupRequest { name: name.clone(), clients: None, add, remove: Vec::new(), exempt: Some(is_exempt) };
@@ -170,11 +166,9 @@ impl Imported {
 
     /// Denies the other names of closed domains.
     fn close_domains(&mut self) {
-        for domain in std::mem::take(&mut self.closed) {
-            for owner in domain.child(b"*").into_iter().chain([domain]) {
-                if !self.names.contains_key(&owner) {
-                    self.answer(&owner.to_string(), BLOCKED);
-                }
+        for owner in std::mem::take(&mut self.closed).into_iter().flat_map(with_wildcard) {
+            if !self.names.contains_key(&owner) {
+                self.answer(&owner.to_string(), BLOCKED);
             }
         }
     }
@@ -225,14 +219,8 @@ impl Imported {
         owners.retain(|owner| existing.get(owner.as_wire()).is_some_and(|entry| entry.rrsets().len() > 0));
         let removals = owners.iter().map(|owner| format!("remove {owner}\n"));
         let lines: String = removals.chain(records.iter().map(|record| format!("add {record}"))).collect();
-        let edit = EditOne {
-            zone,
-            verb: RecordVerb::Batch,
-            lines,
-            ttl: Some(existing.soa().ttl),
-            expect: None,
-            declare: true,
-        };
+        let ttl = Some(existing.soa().ttl);
+        let edit = EditOne { zone, verb: RecordVerb::Batch, lines, ttl, expect: None, declare: true };
         (!edit.lines.is_empty()).then_some(OneChange::Records(edit))
     }
 }
@@ -247,7 +235,12 @@ pub(super) fn above(name: &Name) -> impl Iterator<Item = Name> + use<> {
     successors(name.parent(), Name::parent)
 }
 
-/// The wildcards of those domains.
+/// The wildcard of a domain, and the domain.
+pub(super) fn with_wildcard(domain: Name) -> impl Iterator<Item = Name> {
+    domain.child(b"*").into_iter().chain([domain])
+}
+
+/// The wildcards of the domains above a name.
 pub(super) fn wildcards_above(name: &Name) -> impl Iterator<Item = Name> + use<> {
     above(name).flat_map(|domain| domain.child(b"*"))
 }

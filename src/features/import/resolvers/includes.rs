@@ -20,7 +20,7 @@ pub(super) struct ConfigFile {
     pub(super) text: String,
 }
 
-/// Reads included files. The default is for a backup, whose lines must not read files of this machine.
+/// Reads included files. The default is for a backup or an upload, whose lines must not read files of this machine.
 #[derive(Debug, Default)]
 pub(super) struct Includes {
     main: Option<PathBuf>,
@@ -33,11 +33,14 @@ impl Includes {
         Includes { main: std::path::absolute(main).ok(), ..Includes::default() }
     }
 
+    pub(super) fn reads_files(&self) -> bool {
+        self.main.is_some()
+    }
+
     /// The path of a file or directory with this name beside the main file, if there is one.
     pub(super) fn sibling(&self, name: &str) -> Option<String> {
-        Some(self.main.as_ref()?.with_file_name(name))
-            .filter(|it| it.exists())
-            .map(|it| it.to_string_lossy().into_owned())
+        let path = self.main.as_ref()?.with_file_name(name);
+        path.exists().then(|| path.to_string_lossy().into_owned())
     }
 
     /// Reads a file, the matches of a pattern, or the wanted files of a directory. Failures are reported.
@@ -109,13 +112,8 @@ fn copies(main: &Path, named: &Path, is_wanted: &dyn Fn(&str) -> bool) -> Option
     let directory = named.parent().and_then(Path::file_name);
     let is_same_directory = is_pattern && [base.file_name(), main.file_stem()].contains(&directory);
     let last = is_same_directory.then(|| base.join(parts[parts.len() - 1]));
-    written
-        .into_iter()
-        .chain(in_tree)
-        .chain(beside)
-        .chain(last)
-        .filter(|path| path != main)
-        .find_map(|path| files_at(&path, is_wanted))
+    let candidates = written.into_iter().chain(in_tree).chain(beside).chain(last);
+    candidates.filter(|path| path != main).find_map(|path| files_at(&path, is_wanted))
 }
 
 fn files_at(path: &Path, is_wanted: &dyn Fn(&str) -> bool) -> Option<Vec<PathBuf>> {
@@ -124,10 +122,9 @@ fn files_at(path: &Path, is_wanted: &dyn Fn(&str) -> bool) -> Option<Vec<PathBuf
         let is_leftover =
             |name: &str| name.starts_with('.') || name.ends_with('~') || name.starts_with('#') && name.ends_with('#');
         let entries = path.read_dir().ok()?.flatten();
-        entries
-            .filter(|it| it.file_name().to_str().is_some_and(|name| !is_leftover(name) && is_wanted(name)))
-            .map(|it| it.path())
-            .collect()
+        let wanted =
+            entries.filter(|it| it.file_name().to_str().is_some_and(|name| !is_leftover(name) && is_wanted(name)));
+        wanted.map(|it| it.path()).collect()
     } else if path.exists() {
         vec![path.to_owned()]
     } else {

@@ -4,7 +4,7 @@ use std::cmp::min_by_key;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use super::imported::{BLOCKED, Imported, NO_DATA, REAL_ANSWER, above, at_or_above, wildcards_above};
+use super::imported::{BLOCKED, Imported, NO_DATA, REAL_ANSWER, above, at_or_above, wildcards_above, with_wildcard};
 use super::report::OptionId;
 use crate::features::local::{LocalRequest, MAX_RECORDS};
 use crate::local::{DomainMode, LocalDomain, LocalRecord};
@@ -70,19 +70,14 @@ impl Imported {
         self.names.extend(generated.into_iter().map(|name| (name, Vec::new())));
         lines.extend(names.iter().map(|name| (name, self.take_lines(name))));
         // Earlier releases imported local-only domains as rules that block.
-        for owner in only.into_iter().flat_map(|domain| domain.child(b"*").into_iter().chain([domain.clone()])) {
+        for owner in only.into_iter().cloned().flat_map(with_wildcard) {
             self.names.entry(owner).or_default();
         }
         let origin = |name: &Name| self.origins.get(name).copied().unwrap_or_default();
         let records =
             lines.into_iter().map(|(name, lines)| (LocalRequest { lines, ..LocalRequest::default() }, origin(name)));
-        records
-            .chain(
-                domains.iter().map(|it| {
-                    (LocalRequest { domains: vec![it.clone()], ..LocalRequest::default() }, origin(&it.name))
-                }),
-            )
-            .collect()
+        let request = |domain: &LocalDomain| LocalRequest { domains: vec![domain.clone()], ..LocalRequest::default() };
+        records.chain(domains.iter().map(|domain| (request(domain), origin(&domain.name)))).collect()
     }
 
     /// Takes the answers of a name, as the lines of a batch that replaces its RRsets.
@@ -117,10 +112,8 @@ impl Imported {
             }
         };
         let is_catch_all = |name: &Name| name.is_wildcard() && name.label_count() == 1;
-        let local = self
-            .names
-            .iter()
-            .filter(|(name, all)| !all.iter().all(|data| blocks(data) || leads_to_block(data)) && !is_catch_all(name));
+        let is_rule = |answers: &[String]| answers.iter().all(|data| blocks(data) || leads_to_block(data));
+        let local = self.names.iter().filter(|(name, answers)| !is_rule(answers) && !is_catch_all(name));
         local.map(|(name, _)| name.clone()).collect()
     }
 
@@ -193,7 +186,7 @@ impl Imported {
         let routed = self.settings.routes.keys().filter_map(|domain| domain.parse().ok());
         let has_rule = |wildcard: Name| self.names.get(&wildcard).is_some_and(|it| !it.is_empty());
         let open = self.forwarded.iter().cloned().chain(routed).filter(|domain| wildcards_above(domain).any(has_rule));
-        let owners: Vec<Name> = open.flat_map(|domain| domain.child(b"*").into_iter().chain([domain])).collect();
+        let owners: Vec<Name> = open.flat_map(with_wildcard).collect();
         for owner in owners {
             // A local name has no answers left here, and needs the rule for its other record types.
             let answers = self.names.entry(owner.clone()).or_default();

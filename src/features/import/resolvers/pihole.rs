@@ -96,11 +96,8 @@ impl Backup {
         }
         for (name, kind) in NAMES {
             let Some(file) = backup.files.remove(name) else { continue };
-            let new = reader.rows(&file, name)?.into_iter().map(|mut row| {
-                row.set("type", kind.into());
-                row
-            });
-            let new: Vec<Row> = new.collect();
+            let mut new = reader.rows(&file, name)?;
+            new.iter_mut().for_each(|row| row.set("type", kind.into()));
             backup.tables.entry("domainlist".to_owned()).or_default().extend(new);
         }
         backup.checked()

@@ -41,11 +41,8 @@ pub(super) struct Existing {
 impl Existing {
     /// The value of a setting in TOML, and whether the cluster has set it.
     fn setting(&self, key: &str) -> (Option<&str>, bool) {
-        self.settings
-            .settings
-            .iter()
-            .find(|it| it.key == key)
-            .map_or((None, false), |it| (it.value.as_deref(), it.change.is_some()))
+        let setting = self.settings.settings.iter().find(|it| it.key == key);
+        setting.map_or((None, false), |it| (it.value.as_deref(), it.change.is_some()))
     }
 
     /// Whether a group of the cluster has clients, but none of these.
@@ -65,7 +62,7 @@ impl Existing {
 
 impl Imported {
     /// Converts the import to changes, dependencies first.
-    pub(super) fn take_pieces(&mut self, mut existing: Existing) -> Vec<Piece> {
+    pub(super) fn take_pieces(&mut self, existing: Existing) -> Vec<Piece> {
         self.separate_groups(&existing);
         let rules = self.take_rules(&existing.local.iter().map(|record| &record.name).collect());
         let local = self.take_local_names(&existing.local);
@@ -83,9 +80,8 @@ impl Imported {
         pieces.extend(self.filter_pieces(&existing));
         pieces.extend(rules.into_iter().filter(|rule| !existing.rules.contradict(rule, &mut self.report)));
         pieces.extend(local.into_iter().map(|(request, option)| (OneChange::Local(request), option)));
-        let policy = (has_rules || existing.zone.is_some() && !self.names.is_empty())
-            .then(|| self.policy_change(existing.zone.take()))
-            .flatten();
+        let edits_policy = has_rules || existing.zone.is_some() && !self.names.is_empty();
+        let policy = if edits_policy { self.policy_change(existing.zone) } else { None };
         pieces
             .extend(self.zones.drain(..).map(OneChange::Declare).chain(policy).map(|zone| (zone, OptionId::default())));
         pieces

@@ -200,11 +200,8 @@ impl Lists {
         }
         for (reason, (_, options)) in by_reason {
             for Listed { option, place, .. } in options.iter().take(MAX_SHOWN) {
-                text += &format!(
-                    "  {}{}\n",
-                    place.as_ref().map(|it| format!("{it}: ")).unwrap_or_default(),
-                    option.replace('\n', " ")
-                );
+                let place = place.as_ref().map(|it| format!("{it}: ")).unwrap_or_default();
+                text += &format!("  {place}{}\n", option.replace('\n', " "));
             }
             if options.len() > MAX_SHOWN {
                 text += &format!("  and {} more, which --json lists\n", options.len() - MAX_SHOWN);

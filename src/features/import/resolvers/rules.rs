@@ -124,10 +124,8 @@ impl Pattern {
         // A space stands for a literal dot here.
         let text = text.replace(r"\.", " ").to_ascii_lowercase();
         let body = text.strip_suffix('$').filter(|body| !body.contains(['|', '\\'])).unwrap_or_default();
-        body.rsplit(|it: char| !it.is_ascii_alphanumeric() && !" -_".contains(it))
-            .next()
-            .unwrap_or_default()
-            .replace(' ', ".")
+        let is_special = |it: char| !it.is_ascii_alphanumeric() && !" -_".contains(it);
+        body.rsplit(is_special).next().unwrap_or_default().replace(' ', ".")
     }
 }
 
@@ -162,18 +160,9 @@ impl<'r> RuleIndex<'r> {
     fn overlapping(&self, pattern: &Pattern) -> Vec<&'r Rule> {
         let name = pattern.name().cloned().unwrap_or_else(Name::root);
         let above = above(&name).filter_map(|domain| self.by_name.get(&domain));
-        let below = self
-            .by_name
-            .range::<Name, _>(&name..)
-            .take_while(|(it, _)| it.is_at_or_below(&name))
-            .map(|(_, rules)| rules);
-        above
-            .chain(below)
-            .flatten()
-            .chain(&self.expressions)
-            .copied()
-            .filter(|rule| rule.pattern.overlaps(pattern))
-            .collect()
+        let below = self.by_name.range::<Name, _>(&name..).take_while(|(it, _)| it.is_at_or_below(&name));
+        let named = above.chain(below.map(|(_, rules)| rules)).flatten();
+        named.chain(&self.expressions).copied().filter(|rule| rule.pattern.overlaps(pattern)).collect()
     }
 }
 
@@ -185,11 +174,10 @@ impl Imported {
 
     /// Compiles a regular expression, or reports why it cannot be a rule.
     pub(super) fn expression(&mut self, text: &str) -> Option<Pattern> {
-        Subject::read(&format!("/{text}/"))
-            .map_err(|error| {
-                self.report.note(format!("{error}; correct it, or refuse a whole client with resolver.deny"))
-            })
-            .ok()?;
+        if let Err(error) = Subject::read(&format!("/{text}/")) {
+            self.report.note(format!("{error}; correct it, or refuse a whole client with resolver.deny"));
+            return None;
+        }
         NamePattern::compile([text]).ok().map(|set| Pattern::Expression(text.to_owned(), set))
     }
 

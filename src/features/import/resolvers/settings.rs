@@ -77,11 +77,8 @@ impl Imported {
     }
 
     pub(super) fn add_to(&mut self, key: &'static str, elements: impl IntoIterator<Item = impl ToString>) {
-        self.settings
-            .lists
-            .entry(key)
-            .or_default()
-            .extend(elements.into_iter().map(|it| (it.to_string(), self.report.current)));
+        let list = self.settings.lists.entry(key).or_default();
+        list.extend(elements.into_iter().map(|it| (it.to_string(), self.report.current)));
     }
 
     /// Checks an upstream in Grapevine's syntax, and returns its canonical form.
@@ -202,14 +199,12 @@ impl Imported {
 
     /// Sets the retention of the query log. Zero turns it off.
     pub(super) fn query_log(&mut self, age: Duration, is_on_disk: bool) {
-        self.set(
-            "queries.keep",
-            match age.as_secs().div_ceil(3600) {
-                0 => "off".to_owned(),
-                hours @ 1..24 => format!("{hours}h"),
-                hours => format!("{}d", hours.div_ceil(24)),
-            },
-        );
+        let keep = match age.as_secs().div_ceil(3600) {
+            0 => "off".to_owned(),
+            hours @ 1..24 => format!("{hours}h"),
+            hours => format!("{}d", hours.div_ceil(24)),
+        };
+        self.set("queries.keep", keep);
         self.enable("queries.disk", Some(is_on_disk && !age.is_zero()));
     }
 

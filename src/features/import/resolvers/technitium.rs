@@ -119,14 +119,11 @@ fn access(tree: &mut OptionTree, imported: &mut Imported) {
             for path in ["recursionDeniedNetworks", "recursionAllowedNetworks", "recursionNetworkACL"] {
                 for text in tree.texts(path, &mut imported.report) {
                     // The first match decides, so an entry within an earlier one has no effect.
-                    let network = imported.client_network(text.trim_start_matches('!'));
-                    let network =
-                        network.filter(|_| !successors(network, IpNet::supernet).any(|it| entries.contains_key(&it)));
-                    entries.extend(
-                        network.map(|it| {
-                            (it, (!text.starts_with('!') && !path.contains("Denied"), imported.report.current))
-                        }),
-                    );
+                    let Some(network) = imported.client_network(text.trim_start_matches('!')) else { continue };
+                    if !successors(Some(network), IpNet::supernet).any(|it| entries.contains_key(&it)) {
+                        let is_allowed = !text.starts_with('!') && !path.contains("Denied");
+                        entries.insert(network, (is_allowed, imported.report.current));
+                    }
                 }
             }
             imported.access_list(&entries);
@@ -172,12 +169,8 @@ fn blocking(tree: &mut OptionTree, imported: &mut Imported) {
             continue;
         }
         let title = url.split('?').next().unwrap_or(url).trim_end_matches('/').rsplit('/').next().unwrap_or_default();
-        imported.subscribe(
-            title.trim_end_matches(".txt"),
-            url.trim_start_matches('!'),
-            url.starts_with('!'),
-            Vec::new(),
-        );
+        let is_allowlist = url.starts_with('!');
+        imported.subscribe(title.trim_end_matches(".txt"), url.trim_start_matches('!'), is_allowlist, Vec::new());
         imported.report.note(
             "a plain name in a list does not cover its subdomains here; use the list's wildcard or Adblock edition",
         );

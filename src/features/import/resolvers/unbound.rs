@@ -138,10 +138,8 @@ fn setting(statement: &Statement, modules: &Modules<'_>, imported: &mut Imported
     match (statement.key.as_str(), value.parse::<u32>()) {
         ("private-address", _) => {
             imported.set("resolver.no-rebinding", true);
-            imported.add_to(
-                "resolver.private-networks",
-                [network(value).map_or(value.to_owned(), |it| it.trunc().to_string())],
-            );
+            let private = network(value).map_or(value.to_owned(), |it| it.trunc().to_string());
+            imported.add_to("resolver.private-networks", [private]);
         }
         ("private-domain", _) => imported.add_to("resolver.private-domains", [value]),
         ("cache-min-ttl", Ok(seconds)) => imported.ttl_limit("resolver.min-ttl", Some(seconds)),
@@ -237,6 +235,7 @@ fn forward(clause: &Clause, needs_tls: bool, imported: &mut Imported) -> bool {
 
 /// Imports a policy zone with a URL as a list.
 fn policy_zone(clause: &Clause, imported: &mut Imported) {
+    let title = clause.value("name").unwrap_or("policy");
     let action = clause.value("rpz-action-override").unwrap_or_default();
     for statement in &clause.statements {
         imported.report.at(statement.id);
@@ -244,12 +243,7 @@ fn policy_zone(clause: &Clause, imported: &mut Imported) {
             (_, "disabled") | ("zonefile" | "primary" | "master" | "allow-notify", _) => {
                 imported.report.without_effect()
             }
-            ("url", _) => imported.subscribe(
-                clause.value("name").unwrap_or("policy"),
-                statement.value(0),
-                action == "passthru",
-                Vec::new(),
-            ),
+            ("url", _) => imported.subscribe(title, statement.value(0), action == "passthru", Vec::new()),
             ("name", _) | ("rpz-action-override", "passthru" | "nxdomain") => {}
             (key, _) => imported.report.classify(&OTHERS, key, statement.value(0)),
         }
@@ -258,10 +252,8 @@ fn policy_zone(clause: &Clause, imported: &mut Imported) {
 
 fn other_clause(clause: &Clause, imported: &mut Imported) {
     let name = shell_word(clause.value("name").unwrap_or("ZONE"));
-    let primary = clause
-        .value("primary")
-        .or(clause.value("master"))
-        .map(|it| shell_word(&endpoint(it.split('#').next().unwrap_or(it), '@')));
+    let primary = clause.value("primary").or(clause.value("master"));
+    let primary = primary.map(|it| shell_word(&endpoint(it.split('#').next().unwrap_or(it), '@')));
     let advice = match (clause.kind.as_str(), primary) {
         ("view", _) => Some(VIEWS.to_owned()),
         ("auth-zone", _) if clause.value("name") == Some(".") => {

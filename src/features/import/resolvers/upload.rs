@@ -10,7 +10,8 @@ use axum::http::StatusCode;
 use data_encoding::BASE64;
 use serde::{Deserialize, Serialize};
 
-use super::detect::{self, Place};
+use super::detect;
+use super::includes::Includes;
 use super::prepare::{Prepared, silent_upstreams};
 use super::report::Lists;
 use crate::admin::api_request::{ApiRequest, post_body};
@@ -56,8 +57,9 @@ pub(crate) async fn import(State(shared): Ctx, caller: Caller, body: Bytes) -> R
         let refuse = |reason: String| ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, format!("{name}: {reason}"));
         let bytes =
             BASE64.decode(content.as_bytes()).map_err(|error| refuse(format!("it is not in Base64: {error}")))?;
-        let mut imported =
-            detect::read(Path::new(&name), &bytes, Place::Upload).map_err(|it| refuse(it.to_string()))?;
+        // An upload must not read the node's files.
+        let detected = detect::read(Path::new(&name), &bytes, &mut Includes::default());
+        let mut imported = detected.map_err(|it| refuse(it.to_string()))?;
         let prepared = block_on(Prepared::new(&client, &mut imported, &name, dry_run));
         Ok::<_, ApiError>((prepared.map_err(unavailable)?, imported.report.into_lists()))
     };

@@ -12,12 +12,8 @@ use crate::zone::Name;
 
 pub(super) fn import(lines: &[String], clients: &[Client], imported: &mut Imported) {
     let is_disabling = |line: &&String| line.contains("$badfilter") || line.contains(",badfilter");
-    let disabled = BTreeSet::from_iter(
-        lines
-            .iter()
-            .filter(is_disabling)
-            .map(|it| it.replace("$badfilter,", "$").replace("$badfilter", "").replace(",badfilter", "")),
-    );
+    let target = |it: &String| it.replace("$badfilter,", "$").replace("$badfilter", "").replace(",badfilter", "");
+    let disabled = BTreeSet::from_iter(lines.iter().filter(is_disabling).map(target));
     let mut hosts = Vec::new();
     let rewritten = BTreeSet::from_iter(imported.names.keys().cloned());
     for line in lines.iter().filter(|line| !line.starts_with(['!', '#']) && !disabled.contains(*line)) {
@@ -70,17 +66,14 @@ fn rule(line: &str, clients: &[Client], rewritten: &BTreeSet<Name>, imported: &m
     let (is_exception, rest) = line.strip_prefix("@@").map_or((false, line), |rest| (true, rest));
     let is_expression = rest.starts_with('/') && rest.ends_with('/');
     let (text, modifiers) = rest.rsplit_once('$').filter(|_| !is_expression).unwrap_or((rest, ""));
+    let fits_list = !["client=", "ctag=", "dnstype="].into_iter().any(|it| modifiers.contains(it));
     let (mut is_important, mut limit, mut answer) = (false, None, None);
     for modifier in split(modifiers, ',') {
         match modifier.split_once('=').unwrap_or((modifier, "")) {
             ("important", _) => is_important = true,
             (kind @ ("client" | "ctag"), values) if limit.is_none() => limit = Some((kind, values)),
             ("dnsrewrite", value) if !is_exception => answer = Some(value),
-            ("denyallow" | "dnsrewrite", _)
-                if !modifiers.contains("client=")
-                    && !modifiers.contains("ctag=")
-                    && !modifiers.contains("dnstype=") =>
-            {
+            ("denyallow" | "dnsrewrite", _) if fits_list => {
                 return imported.report.note(
                     "only a list can have this modifier; put the rule into a file, and run `grapevine \
                      blocklist add NAME /PATH`",
@@ -147,10 +140,8 @@ pub(super) fn pattern(text: &str, is_whole_rule: bool, imported: &mut Imported) 
         imported.report.note("it is about an address, a URL or a page element; `grapevine block` takes domains");
         return None;
     }
-    let name = body
-        .parse::<Name>()
-        .ok()
-        .filter(|it| !it.is_root() && !body.contains('*') && !body.ends_with(['.', '-']) && !body.starts_with('-'));
+    let is_plain = !body.contains('*') && !body.ends_with(['.', '-']) && !body.starts_with('-');
+    let name = body.parse::<Name>().ok().filter(|it| is_plain && !it.is_root());
     match (start, end, name) {
         ("", "", Some(name)) if is_whole_rule => Some(Pattern::Exact(name)),
         ("^", "$", Some(name)) => Some(Pattern::Exact(name)),

@@ -103,9 +103,6 @@ fn upstream(text: &str, imported: &mut Imported) -> Option<String> {
     // These were the ports of the drafts of DoQ.
     let rest = if text.starts_with("quic") { rest.trim_end_matches(":784").trim_end_matches(":8853") } else { rest };
     let rest = if scheme == "https://" { rest } else { rest.trim_end_matches('/') };
-    imported.upstream(&if rest.parse::<Ipv6Addr>().is_ok() {
-        format!("{scheme}[{rest}]")
-    } else {
-        format!("{scheme}{rest}")
-    })
+    let host = if rest.parse::<Ipv6Addr>().is_ok() { &format!("[{rest}]") } else { rest };
+    imported.upstream(&format!("{scheme}{host}"))
 }

@@ -6,7 +6,9 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use super::syntax::Line;
-use crate::features::import::resolvers::imported::{BLOCKED, Imported, above, address_data, at_or_above};
+use crate::features::import::resolvers::imported::{
+    BLOCKED, Imported, above, address_data, at_or_above, with_wildcard,
+};
 use crate::features::import::resolvers::report::{NAMES_EXIST, NO_CATCH_ALL, OptionId};
 use crate::features::import::resolvers::settings::{DEFAULT_UPSTREAMS, endpoint};
 use crate::net::{network, reverse_zones};
@@ -83,12 +85,8 @@ impl Domains {
             ("", Action::Local | Action::Denied) => imported.set("resolver.domain-needed", true),
             ("" | "." | "#" | "*", _) => imported.report.note(NO_CATCH_ALL),
             (_, action) => {
-                let Some(name) = imported
-                    .domain_name(domain.trim_start_matches('*').trim_start_matches('.'))
-                    .filter(|it| !it.is_root())
-                else {
-                    return;
-                };
+                let bare = domain.trim_start_matches('*').trim_start_matches('.');
+                let Some(name) = imported.domain_name(bare).filter(|it| !it.is_root()) else { return };
                 let is_wildcard = domain.starts_with("*.") && !matches!(action, Action::Server(_) | Action::Local);
                 if domain.starts_with('*') && !is_wildcard {
                     imported.report.note(WHOLE_DOMAIN);
@@ -156,7 +154,7 @@ impl Domains {
     fn widen_nested_denials(&mut self, imported: &mut Imported) {
         for wildcard in Vec::from_iter(self.0.keys().filter(|it| it.is_wildcard()).cloned()) {
             let Some(domain) = wildcard.parent() else { continue };
-            let mut above = at_or_above(&domain).flat_map(|it| it.child(b"*").into_iter().chain([it]));
+            let mut above = at_or_above(&domain).flat_map(with_wildcard);
             let has_others = self.0[&wildcard].iter().any(|(it, _)| *it != Action::Denied);
             if !has_others
                 && !above.any(|it| it != wildcard && self.0.contains_key(&it))
@@ -180,7 +178,7 @@ impl Domains {
             if imported.has_answer(name, rtype) {
                 continue;
             }
-            let above = above(name).flat_map(|domain| domain.child(b"*").into_iter().chain([domain]));
+            let above = above(name).flat_map(with_wildcard);
             let mut rules = [name.clone()].into_iter().chain(above).filter_map(|domain| self.0.get(&domain));
             let applies =
                 |(action, _): &(Action, _)| !matches!(action, Action::Address(it) if it.is_ipv4() != null.is_ipv4());

@@ -116,11 +116,8 @@ impl Records {
                 ),
                 Some(Ok(address)) => {
                     let domain = self.domain_of(Some(address)).filter(|_| self.expands_hosts);
-                    imported.machine(
-                        address,
-                        &Vec::from_iter(names.into_iter().flat_map(|name| expanded(name, domain))),
-                        self.ttl,
-                    );
+                    let names = Vec::from_iter(names.into_iter().flat_map(|name| expanded(name, domain)));
+                    imported.machine(address, &names, self.ttl);
                 }
             }
         }
@@ -152,10 +149,9 @@ impl Records {
                 && !is_time(part)
         };
         let Some(name) = line.parts.iter().find(is_name) else { return imported.report.note(NO_DHCP) };
-        line.parts
-            .iter()
-            .flat_map(|part| part.parse::<HardwareAddress>())
-            .for_each(|hardware| imported.device(&hardware, name));
+        for hardware in line.parts.iter().flat_map(|part| part.parse::<HardwareAddress>()) {
+            imported.device(&hardware, name);
+        }
         // `[::56]` is only the host part of an address.
         for address in
             line.parts.iter().filter(|it| !it.starts_with("[::")).flat_map(|it| it.trim_matches(['[', ']']).parse())
@@ -198,12 +194,10 @@ pub(super) fn note_differences(imported: &mut Imported) {
 }
 
 fn expanded(name: &str, domain: Option<&str>) -> Vec<String> {
-    domain
-        .filter(|_| !name.contains('.'))
-        .map(|domain| format!("{name}.{domain}"))
-        .into_iter()
-        .chain([name.to_owned()])
-        .collect()
+    match domain {
+        Some(domain) if !name.contains('.') => vec![format!("{name}.{domain}"), name.to_owned()],
+        _ => vec![name.to_owned()],
+    }
 }
 
 /// A name as in a zone file. The instance names of DNS-SD have spaces and punctuation (RFC 6763 §4.1.1).

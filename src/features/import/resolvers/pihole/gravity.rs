@@ -50,21 +50,16 @@ impl Gravity<'_> {
     fn combinations(&self, imported: &mut Imported) -> Vec<Combination> {
         let (assigned, mut sets) = (self.groups_of("client"), BTreeMap::<BTreeSet<i64>, Vec<String>>::new());
         // A client of only the default group needs a group if a network with other groups has its address.
-        let networks = Vec::from_iter(
-            self.rows("client")
-                .iter()
-                .filter_map(|row| network(text(row, "ip")))
-                .filter(|it| it.prefix_len() < it.max_prefix_len()),
-        );
-        let has_addresses = self.rows("client").iter().any(|row| network(text(row, "ip")).is_some());
+        let mut networks = Vec::from_iter(self.rows("client").iter().filter_map(|row| network(text(row, "ip"))));
+        let has_addresses = !networks.is_empty();
+        networks.retain(|it| it.prefix_len() < it.max_prefix_len());
         for row in self.rows("client") {
             let (client, comment) = (text(row, "ip"), text(row, "comment"));
             imported.report.begin("client", None, &format!("the client {client}"));
             let (hardware, network) = (client.parse::<HardwareAddress>().ok(), network(client));
-            hardware
-                .filter(|_| !comment.is_empty())
-                .into_iter()
-                .for_each(|hardware| imported.device(&hardware, comment));
+            if let Some(hardware) = hardware.filter(|_| !comment.is_empty()) {
+                imported.device(&hardware, comment);
+            }
             let groups = number(row, "id").and_then(|id| assigned.get(&id)).cloned().unwrap_or_default();
             let is_nested = network.is_some_and(|inner| networks.iter().any(|it| *it != inner && it.contains(&inner)));
             if hardware.is_some() && has_addresses {

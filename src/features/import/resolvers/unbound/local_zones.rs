@@ -5,7 +5,7 @@ use std::iter::successors;
 use std::net::IpAddr;
 
 use super::syntax::{Clause, Statement};
-use crate::features::import::resolvers::imported::{Imported, NO_DATA, at_or_above};
+use crate::features::import::resolvers::imported::{Imported, NO_DATA, at_or_above, with_wildcard};
 use crate::features::import::resolvers::report::NO_CATCH_ALL;
 use crate::net::reverse_zones;
 use crate::resolver::is_special_use;
@@ -69,11 +69,8 @@ fn add_record(statement: &Statement, zones: &LocalZones<'_>, imported: &mut Impo
     while let (word, rest) = first_word(data)
         && !rest.is_empty()
     {
-        match word
-            .parse()
-            .ok()
-            .or_else(|| humantime::parse_duration(&word.to_ascii_lowercase()).ok()?.as_secs().try_into().ok())
-        {
+        let with_units = || humantime::parse_duration(&word.to_ascii_lowercase()).ok()?.as_secs().try_into().ok();
+        match word.parse().ok().or_else(with_units) {
             Some(seconds) => ttl = Some(seconds),
             None if word.eq_ignore_ascii_case("IN") => {}
             None => break,
@@ -120,11 +117,7 @@ fn add_zone(name: &Name, kind: &str, imported: &mut Imported) {
             imported.forwarded.insert(name.clone());
             imported.domain(name, NO_DATA, None);
         }
-        ("always_null", _) => {
-            for owner in name.child(b"*").iter().chain([name]) {
-                add_null(owner, imported);
-            }
-        }
+        ("always_null", _) => with_wildcard(name.clone()).for_each(|owner| add_null(&owner, imported)),
         ("redirect" | "inform_redirect", Some(false)) => {}
         ("static" | "redirect" | "inform_redirect", _) => {
             imported.closed.insert(name.clone());

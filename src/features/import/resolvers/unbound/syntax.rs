@@ -54,11 +54,8 @@ impl Clause {
 
 impl Clauses {
     pub(super) fn read(file: &ConfigFile, includes: &mut Includes, report: &mut Report) -> Clauses {
-        let mut clauses = Clauses {
-            all: vec![Clause { kind: "server".to_owned(), statements: Vec::new() }],
-            current: 0,
-            open: Vec::new(),
-        };
+        let server = Clause { kind: "server".to_owned(), statements: Vec::new() };
+        let mut clauses = Clauses { all: vec![server], current: 0, open: Vec::new() };
         clauses.add_file(file, includes, report);
         clauses
     }
@@ -75,12 +72,9 @@ impl Clauses {
                 continue;
             }
             let id = report.begin(key, Some(format!("{}:{line}", file.name)), &format!("{key}: {}", values.join(" ")));
+            let values = values.into_iter().map(str::to_owned).collect();
             // Each option for TLS has an older name.
-            let statement = Statement {
-                key: key.replace("ssl-", "tls-"),
-                values: values.into_iter().map(str::to_owned).collect(),
-                id,
-            };
+            let statement = Statement { key: key.replace("ssl-", "tls-"), values, id };
             if matches!(key, "include" | "include-toplevel") {
                 for file in includes.read(statement.value(0), &|_| false, report) {
                     self.add_file(&file, includes, report.at(id));
@@ -132,11 +126,8 @@ fn statements(text: &str) -> Vec<(usize, &str, Vec<&str>)> {
 fn keyword(word: &str) -> Option<&str> {
     let (key, rest) = word.split_once(':')?;
     let is_address = word.split(['/', '@', '#', '%']).next()?.parse::<Ipv6Addr>().is_ok();
-    (!key.is_empty()
-        && key.bytes().all(|it| it.is_ascii_alphanumeric() || it == b'-')
-        && !is_address
-        && !rest.starts_with("//"))
-    .then_some(key)
+    let is_word = !key.is_empty() && key.bytes().all(|it| it.is_ascii_alphanumeric() || it == b'-');
+    (is_word && !is_address && !rest.starts_with("//")).then_some(key)
 }
 
 /// Splits at the closing quote. Escapes stay as they are.
