@@ -233,30 +233,6 @@ pub struct Driver {
     ending: Option<Instant>,
 }
 
-/// The event that ended a wait.
-enum Wake {
-    Event(Event),
-    Written((PersistId, Result<(), WriteFailure>)),
-    Files(Vec<Zone>),
-    Inbound(InboundRequest),
-    Command(CommandRequest),
-    Question(InspectionRequest),
-    Version(VersionRequest),
-    NodeStatus(StatusRequest),
-    /// Something changed that needs no event: the store has space, or a datagram was dropped.
-    Nothing,
-    StatusStale,
-    Stop,
-    Ended(DriverError),
-}
-
-impl Wake {
-    /// A datagram that has arrived, or `None` if it was dropped.
-    fn datagram(received: Option<(SocketAddr, Vec<u8>)>) -> Wake {
-        received.map_or(Wake::Nothing, |(from, payload)| Wake::Event(Event::Datagram { from, payload }))
-    }
-}
-
 impl Driver {
     /// Creates a driver and its ports. Nothing happens before [`Driver::run`].
     pub fn new(core: Box<dyn Core>, network: Network, options: DriverOptions) -> (Driver, Ports) {
@@ -344,46 +320,12 @@ impl Driver {
                 // The tasks that wait for this thread are next, even if more events have happened already.
                 tokio::task::yield_now().await;
             }
-            let ready = if in_a_row < AT_ONCE { self.ready(in_a_row) } else { None };
-            in_a_row = if ready.is_some() { in_a_row + 1 } else { 0 };
-            let wake = match ready {
-                Some(wake) => wake,
-                None => {
-                    membership.iter().for_each(MembershipThread::note_progress);
-                    self.wake().await
-                }
-            };
-            match wake {
-                Wake::Event(event) => self.feed(event)?,
-                Wake::Written((id, result)) => {
-                    self.unwritten = self.unwritten.saturating_sub(1);
-                    self.feed(Event::Persisted { id, result })?;
-                }
-                Wake::Files(files) => self.take_files(files)?,
-                Wake::Inbound(request) => self.take_request(request)?,
-                Wake::Command((command, outcome)) => {
-                    let ticket = Ticket(self.next_id());
-                    self.tickets.insert(ticket, outcome);
-                    self.feed(Event::Command { ticket, command })?;
-                }
-                Wake::Question((question, answer)) => {
-                    // The client may have stopped waiting.
-                    let _ = answer.send(self.core.inspect(&question));
-                }
-                Wake::Version((zone, VersionName { serial, hash: version }, answer)) => {
-                    let ticket = Ticket(self.next_id());
-                    self.lookups.insert(ticket, answer);
-                    self.feed(Event::FindVersion { ticket, zone, serial, version })?;
-                }
-                Wake::NodeStatus((scope, reply)) => drop(reply.send(self.current_status(scope))),
-                Wake::Nothing => {}
-                Wake::StatusStale => self.publish_status(),
-                Wake::Stop => {
-                    self.ending = Some(Instant::now() + DRAIN_TIME);
-                    self.commands.close();
-                    self.feed(Event::Leave)?;
-                }
-                Wake::Ended(error) => return Err(error),
+            if in_a_row < AT_ONCE && self.take_ready(in_a_row)? {
+                in_a_row += 1;
+            } else {
+                in_a_row = 0;
+                membership.iter().for_each(MembershipThread::note_progress);
+                self.take_next().await?;
             }
             if self.drained() {
                 self.publish_status();
@@ -404,81 +346,102 @@ impl Driver {
         thread.map(Some).map_err(DriverError::NoThread)
     }
 
-    /// Returns an event that has happened already, of the frequent kinds. Waiting for each of them like for a new event
-    /// costs more than handling many of them. Datagrams and commands take turns, so that a flood of datagrams does not
-    /// keep users waiting.
-    fn ready(&mut self, turn: usize) -> Option<Wake> {
+    /// Handles an event that has happened already, of the frequent kinds, and returns whether there was one. Waiting
+    /// for each of them like for a new event costs more than handling many of them. Datagrams and commands take turns,
+    /// so that a flood of datagrams does not keep users waiting.
+    fn take_ready(&mut self, turn: usize) -> Result<bool, DriverError> {
         if let Ok(written) = self.written.try_recv() {
-            return Some(Wake::Written(written));
+            return self.take_written(written).map(|()| true);
         }
-        if turn.is_multiple_of(2) {
-            self.ready_datagram().or_else(|| self.ready_command())
-        } else {
-            self.ready_command().or_else(|| self.ready_datagram())
+        if !turn.is_multiple_of(2) && self.take_ready_command()? {
+            return Ok(true);
         }
+        Ok(self.take_ready_datagram()? || self.take_ready_command()?)
     }
 
-    fn ready_datagram(&mut self) -> Option<Wake> {
-        let passed_on = self.passed_on.try_recv().ok().map(Wake::Event);
-        let Transport::Real(sockets) = &mut self.transport else { return passed_on };
-        passed_on.or_else(|| sockets.datagrams.try_receive().ok().map(Wake::datagram))
+    fn take_ready_datagram(&mut self) -> Result<bool, DriverError> {
+        if let Ok(event) = self.passed_on.try_recv() {
+            return self.feed(event).map(|()| true);
+        }
+        let Transport::Real(sockets) = &mut self.transport else { return Ok(false) };
+        let Ok(received) = sockets.datagrams.try_receive() else { return Ok(false) };
+        self.take_datagram(received).map(|()| true)
     }
 
-    fn ready_command(&mut self) -> Option<Wake> {
+    fn take_ready_command(&mut self) -> Result<bool, DriverError> {
         if !self.takes_commands() {
-            return None;
+            return Ok(false);
         }
-        self.commands.try_recv().ok().map(Wake::Command)
+        let Ok(command) = self.commands.try_recv() else { return Ok(false) };
+        self.take_command(command).map(|()| true)
     }
 
     fn takes_commands(&self) -> bool {
         self.ending.is_none() && self.tickets.len() < MAX_COMMANDS && self.backlog.is_empty()
     }
 
-    /// Waits for the next event. Every branch can be dropped without losing anything.
-    async fn wake(&mut self) -> Wake {
+    /// Waits for the next event, and handles it. Every branch can be dropped without losing anything.
+    async fn take_next(&mut self) -> Result<(), DriverError> {
         let (ending, clock) = (self.ending, self.clock);
         let tick = self.core.next_deadline().map(|mono| clock.start + mono);
         let node_status = self.is_status_wanted().then_some(self.next_status);
         let takes_commands = self.takes_commands();
         let keeps_up = self.backlog.len() < MAX_BACKLOG;
         tokio::select! {
-            () = self.shutdown.cancelled(), if ending.is_none() => Wake::Stop,
-            () = or_never(ending.map(sleep_until)) => Wake::Nothing,
-            () = or_never(tick.map(sleep_until)) => Wake::Event(Event::Tick),
-            () = or_never(node_status.map(sleep_until)) => Wake::StatusStale,
-            received = self.transport.receive() => Wake::datagram(received),
-            Some(event) = self.passed_on.recv() => Wake::Event(event),
-            Some(request) = self.inbound.recv(), if keeps_up => Wake::Inbound(request),
-            Some(done) = self.requests.join_next(), if keeps_up => match done {
-                Ok((id, result)) => Wake::Event(Event::Response { id, result }),
-                Err(_) => Wake::Ended(DriverError::TaskEnded("a request to a peer")),
-            },
-            Some(done) = self.searches.join_next() => match done {
-                Ok((id, result)) => Wake::Event(Event::VersionRead { id, result }),
-                Err(_) => Wake::Ended(DriverError::TaskEnded("a search of the history")),
-            },
-            written = self.written.recv() => written.map_or(Wake::Ended(DriverError::StoreEnded), Wake::Written),
-            room = self.writes.reserve(), if !self.backlog.is_empty() => match room {
-                Ok(room) => {
-                    if let Some(writes) = self.backlog.pop_front() {
-                        room.send(writes);
-                    }
-                    Wake::Nothing
-                }
-                Err(_) => Wake::Ended(DriverError::StoreEnded),
-            },
-            Some(command) = self.commands.recv(), if takes_commands => Wake::Command(command),
-            Some(question) = self.questions.recv() => Wake::Question(question),
-            event = self.inquiries.next() => Wake::Event(event),
-            Some(request) = self.versions.recv(), if self.lookups.len() < MAX_LOOKUPS => Wake::Version(request),
-            Some(request) = self.status_handle.recv() => Wake::NodeStatus(request),
-            Some(files) = self.files.recv() => Wake::Files(files),
-            Some(event) = self.events.recv() => Wake::Event(event),
-            Some(ended) = self.services.join_next() => {
-                Wake::Ended(DriverError::TaskEnded(ended.unwrap_or("a gossip task")))
+            () = self.shutdown.cancelled(), if ending.is_none() => {
+                self.ending = Some(Instant::now() + DRAIN_TIME);
+                self.commands.close();
+                self.feed(Event::Leave)?;
             }
+            () = or_never(ending.map(sleep_until)) => {}
+            () = or_never(tick.map(sleep_until)) => self.feed(Event::Tick)?,
+            () = or_never(node_status.map(sleep_until)) => self.publish_status(),
+            received = self.transport.receive() => self.take_datagram(received)?,
+            Some(event) = self.passed_on.recv() => self.feed(event)?,
+            Some(request) = self.inbound.recv(), if keeps_up => self.take_request(request)?,
+            Some(done) = self.requests.join_next(), if keeps_up => {
+                let (id, result) = done.map_err(|_| DriverError::TaskEnded("a request to a peer"))?;
+                self.feed(Event::Response { id, result })?;
+            }
+            Some(done) = self.searches.join_next() => {
+                let (id, result) = done.map_err(|_| DriverError::TaskEnded("a search of the history"))?;
+                self.feed(Event::VersionRead { id, result })?;
+            }
+            written = self.written.recv() => self.take_written(written.ok_or(DriverError::StoreEnded)?)?,
+            () = async { drop(self.writes.reserve().await) }, if !self.backlog.is_empty() => self.hand_over_writes()?,
+            Some(command) = self.commands.recv(), if takes_commands => self.take_command(command)?,
+            // The client may have stopped waiting.
+            Some((question, answer)) = self.questions.recv() => drop(answer.send(self.core.inspect(&question))),
+            event = self.inquiries.next() => self.feed(event)?,
+            Some(request) = self.versions.recv(), if self.lookups.len() < MAX_LOOKUPS => self.take_lookup(request)?,
+            Some((scope, reply)) = self.status_handle.recv() => drop(reply.send(self.current_status(scope))),
+            Some(files) = self.files.recv() => self.take_files(files)?,
+            Some(event) = self.events.recv() => self.feed(event)?,
+            Some(end) = self.services.join_next() => return Err(DriverError::TaskEnded(end.unwrap_or("a gossip task"))),
         }
+        Ok(())
+    }
+
+    /// Takes a datagram that has arrived, or `None` if it was dropped.
+    fn take_datagram(&mut self, received: Option<(SocketAddr, Vec<u8>)>) -> Result<(), DriverError> {
+        received.map_or(Ok(()), |(from, payload)| self.feed(Event::Datagram { from, payload }))
+    }
+
+    fn take_written(&mut self, (id, result): (PersistId, Result<(), WriteFailure>)) -> Result<(), DriverError> {
+        self.unwritten = self.unwritten.saturating_sub(1);
+        self.feed(Event::Persisted { id, result })
+    }
+
+    fn take_command(&mut self, (command, outcome): CommandRequest) -> Result<(), DriverError> {
+        let ticket = Ticket(self.next_id());
+        self.tickets.insert(ticket, outcome);
+        self.feed(Event::Command { ticket, command })
+    }
+
+    fn take_lookup(&mut self, (zone, VersionName { serial, hash }, answer): VersionRequest) -> Result<(), DriverError> {
+        let ticket = Ticket(self.next_id());
+        self.lookups.insert(ticket, answer);
+        self.feed(Event::FindVersion { ticket, zone, serial, version: hash })
     }
 
     fn next_id(&mut self) -> u64 {
