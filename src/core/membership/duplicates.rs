@@ -21,6 +21,7 @@ use rand::{RngExt, SeedableRng};
 
 use super::codec::PacketCodec;
 use super::notice::Notice;
+use super::settings::ANNOUNCE_PERIOD_ALONE;
 use super::{Identity, Membership, Output};
 use crate::clock::Now;
 
@@ -169,12 +170,12 @@ impl Membership {
         self.foca =
             Foca::new(me.clone(), self.settings.foca_config(1), StdRng::from_seed(self.rng.random()), PacketCodec);
         out.push(Output::Renewed(me));
-        self.arm_announce(now, self.settings.announce_period_alone, out);
+        self.arm_announce(now, ANNOUNCE_PERIOD_ALONE, out);
     }
 
     /// Whether this node may announce itself: no other node has its address or name at the moment.
     pub(super) fn may_announce(&mut self, now: Now) -> bool {
-        let silence = self.settings.announce_period_alone * SILENT_PERIODS;
+        let silence = ANNOUNCE_PERIOD_ALONE * SILENT_PERIODS;
         if self.duplicates.found.as_ref().is_some_and(|other| now.mono.saturating_sub(other.heard) >= silence) {
             self.duplicates.found = None;
         }

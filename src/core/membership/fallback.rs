@@ -12,6 +12,7 @@ use super::member_event::MemberEventKind;
 use super::notice::{Echo, EchoKind, Notice};
 use super::paths::{Fault, PathTest, StreamDemand};
 use super::runtime::{TimerKind, after};
+use super::settings::PROBE_PERIOD;
 use super::{MAX_PAYLOAD, Malformed, Membership, Output};
 use crate::clock::Now;
 
@@ -60,7 +61,7 @@ impl Membership {
         }
         // That member reports the fault itself.
         if demand == StreamDemand::Host && !self.paths.is_own_fault {
-            self.paths.end_test(from);
+            self.paths.tests.remove(&from);
         }
     }
 
@@ -100,7 +101,7 @@ impl Membership {
         };
         let has_room = paths.tests.len() < MAX_TESTS && !paths.tests.contains_key(&member);
         if has_room && !is_explained && !self.left && self.roster.get(member).is_some() {
-            self.send_echoes(member, PathTest::default(), kinds, self.settings.probe_period, now, out);
+            self.send_echoes(member, PathTest::default(), kinds, PROBE_PERIOD, now, out);
         }
     }
 
@@ -114,7 +115,6 @@ impl Membership {
         out: &mut Vec<Output>,
     ) {
         let number = self.rng.random();
-        self.paths.numbers.insert(number, member);
         self.paths.tests.insert(member, PathTest { number, has_small: false, has_stream: false, ..test });
         for &kind in kinds {
             let padding = vec![0; if kind == EchoKind::Large { PADDING } else { 0 }];
@@ -135,13 +135,14 @@ impl Membership {
             }
             return;
         }
-        let Some(&member) = self.paths.numbers.get(&echo.number) else { return };
-        match (echo.kind, self.paths.tests.get_mut(&member)) {
-            (EchoKind::Small, Some(test)) => test.has_small = true,
-            (EchoKind::Stream, Some(test)) => test.has_stream = true,
-            _ => {
+        let tested = self.paths.tests.iter_mut().find(|(_, test)| test.number == echo.number);
+        let Some((&member, test)) = tested else { return };
+        match echo.kind {
+            EchoKind::Small => test.has_small = true,
+            EchoKind::Stream => test.has_stream = true,
+            EchoKind::Large => {
                 (self.paths.faults_in_a_row, self.paths.is_own_fault) = (0, false);
-                if self.paths.end_test(member).is_some_and(|test| test.is_reported) {
+                if self.paths.tests.remove(&member).is_some_and(|test| test.is_reported) {
                     let reason = "datagrams arrive again".to_owned();
                     out.push(self.log_notable(member, MemberEventKind::UdpRestored, reason, now));
                 }
@@ -151,10 +152,8 @@ impl Membership {
 
     /// Evaluates a test whose large echo has not returned, and repeats it.
     pub(super) fn on_path_timer(&mut self, member: SocketAddr, number: u64, now: Now, out: &mut Vec<Output>) {
-        if !self.paths.numbers.contains_key(&number) {
-            return;
-        }
-        let Some(mut test) = self.paths.end_test(member) else { return };
+        let due = self.paths.tests.extract_if(member..=member, |_, test| test.number == number).next();
+        let Some((_, mut test)) = due else { return };
         test.silent_rounds = if test.has_stream { 0 } else { test.silent_rounds + 1 };
         if test.silent_rounds > SILENT_ROUNDS || !self.is_live(member) {
             return;
@@ -172,7 +171,7 @@ impl Membership {
         }
         let time = match test.is_reported {
             true => RETEST * (1 + self.paths.tests.len() as u32 / 8),
-            false => self.health.stretch(self.settings.probe_period),
+            false => self.health.stretch(PROBE_PERIOD),
         };
         self.send_echoes(member, test, &[EchoKind::Small, EchoKind::Large, EchoKind::Stream], time, now, out);
         if is_new {

@@ -27,8 +27,6 @@ pub(super) enum Fault {
 #[derive(Debug, Default)]
 pub(super) struct Paths {
     pub(super) tests: BTreeMap<SocketAddr, PathTest>,
-    /// The member of each test, by its number.
-    pub(super) numbers: BTreeMap<u64, SocketAddr>,
     /// Each with its end.
     pub(super) demands: BTreeMap<SocketAddr, (StreamDemand, Duration)>,
     /// The faults that were found since a large datagram last returned.
@@ -57,12 +55,6 @@ impl Paths {
 
     pub(super) fn demand_of(&self, member: SocketAddr, now: Now) -> Option<StreamDemand> {
         self.demands.get(&member).filter(|(_, until)| now.mono < *until).map(|(demand, _)| *demand)
-    }
-
-    pub(super) fn end_test(&mut self, member: SocketAddr) -> Option<PathTest> {
-        let test = self.tests.remove(&member)?;
-        self.numbers.remove(&test.number);
-        Some(test)
     }
 }
 

@@ -12,6 +12,7 @@ use super::codec::Packet;
 use super::notice::{Notice, Payload};
 use super::probes::Probe;
 use super::runtime::{TimerKind, after};
+use super::settings::{PROBE_PERIOD, PROBE_RTT};
 use super::source::Grounds;
 use super::{Identity, Membership, Output, ProtocolTimer};
 use crate::clock::Now;
@@ -76,7 +77,7 @@ impl Membership {
             &Message::PingReq { probe_number: probe, .. } if self.settings.lifeguard => {
                 let origin = header.src.addr;
                 if self.probes.relayed.insert((origin, probe)) {
-                    after(out, now, self.settings.probe_rtt, TimerKind::Nack { origin, probe });
+                    after(out, now, PROBE_RTT, TimerKind::Nack { origin, probe });
                 }
                 return;
             }
@@ -152,16 +153,16 @@ impl Membership {
     /// that judge them are due. Returns how long to postpone the timer; each timer is postponed once.
     pub(super) fn stalled(&mut self, timer: &ProtocolTimer, now: Now) -> Option<Duration> {
         let lateness = now.mono.saturating_sub(timer.due);
-        if timer.postponed || lateness <= self.settings.probe_rtt || !self.settings.lifeguard {
+        if timer.postponed || lateness <= PROBE_RTT || !self.settings.lifeguard {
             return None;
         }
         match &timer.kind {
-            TimerKind::Foca { timer: Timer::SendIndirectProbe { .. }, .. } => Some(self.settings.probe_rtt),
+            TimerKind::Foca { timer: Timer::SendIndirectProbe { .. }, .. } => Some(PROBE_RTT),
             TimerKind::Foca { timer: Timer::ProbeRandomMember(_), .. } => {
                 self.health.worsen();
-                Some(self.settings.probe_period)
+                Some(PROBE_PERIOD)
             }
-            TimerKind::PathTest { .. } => Some(self.settings.probe_period),
+            TimerKind::PathTest { .. } => Some(PROBE_PERIOD),
             _ => None,
         }
     }

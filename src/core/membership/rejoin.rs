@@ -13,6 +13,7 @@ use rand::seq::IteratorRandom;
 
 use super::member_state::MemberState;
 use super::runtime::{TimerKind, after};
+use super::settings::{ANNOUNCE_PERIOD, ANNOUNCE_PERIOD_ALONE};
 use super::{Identity, Member, Membership, Output, Roster};
 use crate::clock::Now;
 use crate::readiness::ReadinessState;
@@ -45,7 +46,7 @@ impl Membership {
         self.look_for_duplicates(now, out);
         let was_out = self.duplicate().is_some();
         if !self.may_announce(now) {
-            return self.arm_announce(now, self.settings.announce_period_alone, out);
+            return self.arm_announce(now, ANNOUNCE_PERIOD_ALONE, out);
         }
         if was_out {
             out.push(Output::DuplicateGone);
@@ -76,7 +77,7 @@ impl Membership {
         if let Some((to, payload)) = by_stream.into_iter().choose(&mut self.rng) {
             out.push(Output::Stream { to, payload });
         }
-        let period = if alone { self.settings.announce_period_alone } else { self.settings.announce_period };
+        let period = if alone { ANNOUNCE_PERIOD_ALONE } else { ANNOUNCE_PERIOD };
         self.arm_announce(now, period, out);
     }
 

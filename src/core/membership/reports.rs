@@ -5,18 +5,13 @@
 
 use std::net::IpAddr;
 use std::sync::Arc;
-use std::time::Duration;
 
 use super::member_event::MemberEventKind;
 use super::notice::Notice;
-use super::runtime::{TimerKind, after};
 use super::versioned_report::encode_within_limit;
 use super::{Malformed, Membership, Output, VersionedReport};
 use crate::clock::Now;
 use crate::report::NodeReport;
-
-/// After this time, gossip has told the other members about a new node, and they accept its report.
-const AFTER_JOINING: Duration = Duration::from_secs(3);
 
 impl Membership {
     /// Replaces this node's report, and sends it if it has changed.
@@ -47,10 +42,6 @@ impl Membership {
         if let Some(report) = self.report.clone() {
             self.spread(&Notice::Report(report), now, out);
         }
-    }
-
-    pub(super) fn spread_report_after_joining(&self, now: Now, out: &mut Vec<Output>) {
-        after(out, now, AFTER_JOINING, TimerKind::SpreadReport);
     }
 
     pub(super) fn receive_report(

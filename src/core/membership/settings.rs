@@ -16,29 +16,29 @@ const UNCONFIRMED: u32 = 6;
 /// of the size.
 const SMALL_CLUSTER: usize = 8;
 
-/// The protocol's settings. The defaults suit a LAN and work over a WAN.
+/// The time between two probes, each of another member. A shorter one finds a failure sooner, and each probe costs two
+/// datagrams.
+pub(super) const PROBE_PERIOD: Duration = Duration::from_secs(1);
+/// How long to wait for an answer before other members are asked to probe. At most a third of the period, so that their
+/// answers can still arrive in it.
+pub(super) const PROBE_RTT: Duration = Duration::from_millis(300);
+/// The shortest time that a member has to refute a suspicion, with up to ten nodes. Longer means fewer false alarms.
+const SUSPECT_TO_DOWN: Duration = Duration::from_secs(3);
+/// How often news about members is sent, besides the news in probes.
+const GOSSIP_PERIOD: Duration = Duration::from_millis(200);
+/// How often seeds and members that are not alive are tried again.
+pub(super) const ANNOUNCE_PERIOD: Duration = Duration::from_secs(5);
+/// The same while no other member is alive.
+pub(super) const ANNOUNCE_PERIOD_ALONE: Duration = Duration::from_secs(1);
+/// The number of members that are asked to probe another one on behalf of this node, and that receive each round of
+/// gossip.
+const INDIRECT_PROBES: NonZeroUsize = NonZeroUsize::new(3).expect("3 is not 0");
+/// How often each piece of news is sent, in a small cluster. With less than 8 times, news dies out when packets are lost.
+const MAX_TRANSMISSIONS: NonZeroU8 = NonZeroU8::new(10).expect("10 is not 0");
+
+/// The protocol's options. Its timing suits a LAN and works over a WAN.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Settings {
-    /// The time between two probes, each of another member. A shorter one finds a failure sooner, and each probe costs
-    /// two datagrams.
-    pub probe_period: Duration,
-    /// How long to wait for an answer before other members are asked to probe. At most a third of the period, so that
-    /// their answers can still arrive in it.
-    pub probe_rtt: Duration,
-    /// The shortest time that a member has to refute a suspicion, with up to ten nodes. Longer means fewer false alarms.
-    pub suspect_to_down: Duration,
-    /// How often news about members is sent, besides the news in probes.
-    pub gossip_period: Duration,
-    /// How often seeds and members that are not alive are tried again.
-    pub announce_period: Duration,
-    /// The same while no other member is alive.
-    pub announce_period_alone: Duration,
-    /// The number of members that are asked to probe another one on behalf of this node, and that receive each round of
-    /// gossip.
-    pub indirect_probes: NonZeroUsize,
-    /// How often each piece of news is sent, in a small cluster. With less than 8 times, news dies out when packets are
-    /// lost.
-    pub max_transmissions: NonZeroU8,
     /// Whether local health, nacks and dynamic suspicion timeouts are used. Only measurements turn them off.
     pub lifeguard: bool,
     /// Whether the node announces itself to its LAN.
@@ -47,25 +47,14 @@ pub struct Settings {
 
 impl Default for Settings {
     fn default() -> Settings {
-        Settings {
-            probe_period: Duration::from_secs(1),
-            probe_rtt: Duration::from_millis(300),
-            suspect_to_down: Duration::from_secs(3),
-            gossip_period: Duration::from_millis(200),
-            announce_period: Duration::from_secs(5),
-            announce_period_alone: Duration::from_secs(1),
-            indirect_probes: NonZeroUsize::new(3).expect("3 is not 0"),
-            max_transmissions: NonZeroU8::new(10).expect("10 is not 0"),
-            lifeguard: true,
-            discover: false,
-        }
+        Settings { lifeguard: true, discover: false }
     }
 }
 
 impl Settings {
     /// The shortest suspicion timeout in a cluster of this size. The time that gossip needs grows with the logarithm.
     pub(super) fn min_suspicion(&self, members: usize) -> Duration {
-        self.suspect_to_down.mul_f64((members as f64).log10().max(1.0))
+        SUSPECT_TO_DOWN.mul_f64((members as f64).log10().max(1.0))
     }
 
     /// The timeout of a suspicion with some of the expected confirmations, as in Lifeguard.
@@ -80,27 +69,22 @@ impl Settings {
 
     /// foca's configuration for a cluster with this number of live members.
     pub fn foca_config(&self, members: usize) -> Config {
-        let growth = growth(members);
-        let least = self.max_transmissions.max(NonZeroU8::new(8).expect("8 is not 0"));
-        let max_transmissions = least.saturating_add(u8::try_from(2 * growth).unwrap_or(u8::MAX));
+        let max_transmissions = MAX_TRANSMISSIONS.saturating_add(u8::try_from(2 * growth(members)).unwrap_or(u8::MAX));
         Config {
-            probe_period: self.probe_period,
-            probe_rtt: self.probe_rtt,
-            num_indirect_probes: self.indirect_probes,
+            probe_period: PROBE_PERIOD,
+            probe_rtt: PROBE_RTT,
+            num_indirect_probes: INDIRECT_PROBES,
             max_transmissions,
             // The roster decides when a member is down, and remembers it.
-            suspect_to_down_after: self.suspect_to_down,
+            suspect_to_down_after: SUSPECT_TO_DOWN,
             remove_down_after: None,
             // One byte distinguishes a SWIM packet from a notice.
             max_packet_size: NonZeroUsize::new(MAX_PAYLOAD - 1).expect("MAX_PAYLOAD is more than 1"),
             notify_down_members: false,
-            periodic_announce: Some(PeriodicParams {
-                frequency: self.announce_period * 6,
-                num_members: NonZeroUsize::MIN,
-            }),
+            periodic_announce: Some(PeriodicParams { frequency: ANNOUNCE_PERIOD * 6, num_members: NonZeroUsize::MIN }),
             // `Membership` does this itself, together with seeds and saved peers.
             periodic_announce_to_down_members: None,
-            periodic_gossip: Some(PeriodicParams { frequency: self.gossip_period, num_members: self.indirect_probes }),
+            periodic_gossip: Some(PeriodicParams { frequency: GOSSIP_PERIOD, num_members: INDIRECT_PROBES }),
         }
     }
 }
@@ -127,11 +111,5 @@ mod tests {
     fn each_confirmation_shortens_a_suspicion() {
         let timeout = |(expected, got)| Settings::default().suspicion_timeout(10, expected, got).as_secs();
         assert_eq!([(2, 0), (2, 1), (2, 2), (1, 0), (1, 1), (0, 0)].map(timeout), [36, 15, 3, 18, 3, 3]);
-    }
-
-    #[test]
-    fn news_is_sent_at_least_eight_times() {
-        let settings = Settings { max_transmissions: NonZeroU8::MIN, ..Settings::default() };
-        assert_eq!(settings.foca_config(3).max_transmissions.get(), 8);
     }
 }

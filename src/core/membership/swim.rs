@@ -16,7 +16,8 @@ use super::member_state::MemberState;
 use super::notice::{Notice, Payload, packet_payload};
 use super::paths::Paths;
 use super::probes::Probes;
-use super::runtime::{Collector, FocaRequests, TimerKind};
+use super::runtime::{Collector, FocaRequests, TimerKind, after};
+use super::settings::ANNOUNCE_PERIOD_ALONE;
 use super::source::Source;
 use super::suspicions::Suspicion;
 use super::{
@@ -31,6 +32,8 @@ const SEND_TO_ALL: usize = 64;
 const ORIGIN_FANOUT: usize = 16;
 /// The number of members that each receiver forwards it to. It then reaches 99 % of them.
 const FORWARD_FANOUT: usize = 5;
+/// After this time, gossip has told the other members about a new node, and they accept its report.
+const AFTER_JOINING: Duration = Duration::from_secs(3);
 
 pub(super) type Swim = Foca<Identity, PacketCodec, StdRng, NoCustomBroadcast>;
 
@@ -361,10 +364,10 @@ impl Membership {
             // Only probes lower the score, and there are none now.
             self.health = Health::new(self.settings.lifeguard);
             // The present timer is set for longer than a node that is alone should wait.
-            self.arm_announce(now, self.settings.announce_period_alone, out);
+            self.arm_announce(now, ANNOUNCE_PERIOD_ALONE, out);
         } else if before == 0 {
             self.lonely_announcements = 0;
-            self.spread_report_after_joining(now, out);
+            after(out, now, AFTER_JOINING, TimerKind::SpreadReport);
         }
         if let Err(error) = self.foca.set_config(self.settings.foca_config(alive + 1)) {
             tracing::debug!(%error, "settings");
