@@ -4,16 +4,16 @@
 //! responses and clients that do not read are evicted first.
 
 use std::convert::Infallible;
-use std::pin::{Pin, pin};
+use std::pin::pin;
 use std::sync::Arc;
-use std::task::{Context, Poll};
 use std::time::Duration;
 
 use axum::Router;
 use axum::body::Body;
 use axum::extract::{ConnectInfo, Request};
 use axum::http::Response;
-use hyper::body::{Body as HttpBody, Bytes, Frame, Incoming, SizeHint};
+use http_body_util::BodyExt;
+use hyper::body::{Bytes, Frame, Incoming};
 use hyper::server::conn::http1;
 use hyper::service::{Service, service_fn};
 use hyper_util::rt::{TokioIo, TokioTimer};
@@ -46,7 +46,8 @@ pub(crate) async fn converse(
         async move {
             let response: Response<Body> = response.await?;
             drop(answering);
-            Ok::<_, Infallible>(response.map(|body| WatchedBody { body, admitted }))
+            let note_read = move |_: &Frame<Bytes>| admitted.set_idle(Instant::now());
+            Ok::<_, Infallible>(response.map(|body| Body::new(body.inspect_frame(note_read))))
         }
     });
     let mut builder = http1::Builder::new();
@@ -60,34 +61,4 @@ pub(crate) async fn converse(
     }
     connection.as_mut().graceful_shutdown();
     let _ = timeout(DRAIN_TIME, connection).await;
-}
-
-/// A response body that records when the client last read from it.
-struct WatchedBody {
-    body: Body,
-    admitted: Arc<Admitted>,
-}
-
-impl HttpBody for WatchedBody {
-    type Data = Bytes;
-    type Error = axum::Error;
-
-    fn poll_frame(
-        mut self: Pin<&mut Self>,
-        context: &mut Context<'_>,
-    ) -> Poll<Option<Result<Frame<Bytes>, axum::Error>>> {
-        let frame = Pin::new(&mut self.body).poll_frame(context);
-        if frame.is_ready() {
-            self.admitted.set_idle(Instant::now());
-        }
-        frame
-    }
-
-    fn is_end_stream(&self) -> bool {
-        self.body.is_end_stream()
-    }
-
-    fn size_hint(&self) -> SizeHint {
-        self.body.size_hint()
-    }
 }
