@@ -7,6 +7,7 @@ use axum::extract::{ConnectInfo, Request, State};
 use axum::http::{Method, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
+use percent_encoding::percent_decode_str;
 
 use super::revocable::run_while_valid;
 use crate::access::{CredentialKind, RefusalReason};
@@ -308,22 +309,9 @@ fn name_in<'p>(path: &'p str, form: &str) -> Option<&'p str> {
     parts.next().is_none().then_some(name.unwrap_or_default())
 }
 
-/// Percent-decodes a path segment.
+/// Percent-decodes a path segment like the router, so that the gate checks the name that the handler gets.
 pub(crate) fn unescaped(part: &str) -> Option<String> {
-    let mut bytes = Vec::new();
-    let mut rest = part.as_bytes();
-    while let Some((&byte, after)) = rest.split_first() {
-        rest = after;
-        bytes.push(match byte {
-            b'%' => {
-                let digits = std::str::from_utf8(rest.get(..2)?).ok()?;
-                rest = &rest[2..];
-                u8::from_str_radix(digits, 16).ok()?
-            }
-            byte => byte,
-        });
-    }
-    String::from_utf8(bytes).ok()
+    percent_decode_str(part).decode_utf8().ok().map(String::from)
 }
 
 #[cfg(test)]
@@ -352,7 +340,8 @@ mod tests {
                 "/v1/zones/0%2f25.2.0.192.in-addr.arpa/delete",
                 of(Needs::Editor, "0/25.2.0.192.in-addr.arpa."),
             ),
-            (Method::POST, "/v1/zones/a%zz/delete", (Needs::Admin, None)),
+            (Method::POST, "/v1/zones/a%zz/delete", of(Needs::Editor, "a%zz.")),
+            (Method::POST, "/v1/zones/a%ff/delete", (Needs::Admin, None)),
             (Method::POST, "/v1/zones/a.example./approve", of(Needs::Editor, "a.example.")),
             (Method::POST, "/v1/zones/a.example./drop", of(Needs::Editor, "a.example.")),
             (Method::PUT, "/api/v1/servers/localhost/zones/a.example.", of(Needs::Editor, "a.example.")),
@@ -385,6 +374,7 @@ mod tests {
             "/v1/zones/\\114pz/blame",
             "/v1/ask/rpz",
             "/v1/explain/https:%2F%2Frpz%2Fx",
+            "/v1/explain/https:%2F%2Frpz%2F%zz",
             "/v1/resolver/cache/rpz",
             "/api/v1/servers/localhost/zones/rpz.",
             "/api/v1/servers/localhost/zones/=72pz/export",
