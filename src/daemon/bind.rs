@@ -77,8 +77,8 @@ impl Daemon {
         tasks.spawn(store::back_up(names, ports.backups, snapshots_in, tasks.stop()));
         let locator = locator.run(reload.locator.subscribe(), Sealer::new(registry.get()), ports.events);
         tasks.spawn_until_stop("the locator", locator);
-        let reporting = service_manager::keep_reporting(status_handle.clone(), tasks.stop());
-        tasks.spawn_named("the reports to the service manager", reporting);
+        let reporting = service_manager::keep_reporting(status_handle.clone());
+        tasks.spawn_until_stop("the reports to the service manager", reporting);
         if !http.is_empty() {
             let options = HttpOptions {
                 listeners: http,

@@ -13,7 +13,7 @@ use super::dns::ServerParts;
 use super::log::LogLevel;
 use super::settings::{SettingsInUse, ValuesToUse};
 use super::{descriptors, dns};
-use crate::config::{Config, Overrides, RefusedValues};
+use crate::config::{Config, RefusedValues};
 use crate::features::all::Features;
 use crate::features::encryption::NodeKeys;
 use crate::gossip::LocatorSettings;
@@ -24,8 +24,6 @@ use crate::serve::{LiveSettings, ServeConfig, Updates};
 
 /// Everything that a reload can change.
 pub(super) struct Reload {
-    /// The flags from the command line.
-    pub(super) overrides: Overrides,
     /// The configuration that the daemon started with.
     pub(super) started: Config,
     /// The configuration that was read last.
@@ -93,8 +91,8 @@ impl Reload {
 
     /// Reads everything again and logs the result. If something has an error, its old state stays.
     pub(super) fn run(&mut self) {
-        let loaded = Config::load(&self.overrides);
-        let loaded = loaded.and_then(|config| config.with_cluster(&self.overrides, &self.cluster.values));
+        let loaded = Config::load(&self.in_use.overrides);
+        let loaded = loaded.and_then(|config| config.with_cluster(&self.in_use.overrides, &self.cluster.values));
         let (config, refused) = match loaded {
             Ok(loaded) => loaded,
             Err(errors) => {
@@ -138,7 +136,7 @@ impl Reload {
     /// Uses these settings of the cluster.
     pub(super) fn follow(&mut self, cluster: ValuesToUse) {
         self.cluster = cluster;
-        match self.last.with_cluster(&self.overrides, &self.cluster.values) {
+        match self.last.with_cluster(&self.in_use.overrides, &self.cluster.values) {
             Ok((config, refused)) => {
                 for (key, reason) in refused.iter().chain(&self.cluster.failed) {
                     tracing::warn!("this node does not use the cluster's value of {key}: {reason}");

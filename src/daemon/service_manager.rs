@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use sd_notify::NotifyState;
 use tokio::time::{sleep, timeout};
-use tokio_util::sync::CancellationToken;
 
 use crate::ports::StatusHandle;
 
@@ -19,11 +18,12 @@ pub(super) fn tell(state: NotifyState<'static>) -> Option<JoinHandle<()>> {
 }
 
 /// Reports regularly that the node still works, if the service manager wants to know. Otherwise it restarts the node.
-pub(super) async fn keep_reporting(status_handle: StatusHandle, stop: CancellationToken) {
-    let Some(limit) = sd_notify::watchdog_enabled() else { return stop.cancelled().await };
+pub(super) async fn keep_reporting(status_handle: StatusHandle) {
+    let Some(limit) = sd_notify::watchdog_enabled() else { return std::future::pending().await };
     let part: Duration = limit / 3;
     let mut last: Option<JoinHandle<()>> = None;
-    while stop.run_until_cancelled(sleep(part)).await.is_some() {
+    loop {
+        sleep(part).await;
         if timeout(part, status_handle.members()).await.is_ok() && last.as_ref().is_none_or(JoinHandle::is_finished) {
             last = tell(NotifyState::Watchdog);
         }

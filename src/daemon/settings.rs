@@ -7,9 +7,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, sleep_until, timeout};
-use tokio_util::sync::CancellationToken;
 
-use crate::cluster::Ended;
 use crate::cluster_state::Decisions;
 use crate::config::{ClusterValues, Config, Overrides, RefusedValues, SETTINGS, SettingError, SettingPlace};
 use crate::features::settings::SharedSettings;
@@ -49,7 +47,8 @@ impl ValuesToUse {
 /// The configuration in use, for requests about settings.
 #[derive(Debug)]
 pub(super) struct SettingsInUse {
-    overrides: Overrides,
+    /// The flags from the command line.
+    pub(super) overrides: Overrides,
     state: Mutex<Arc<Config>>,
     own: watch::Sender<Arc<Vec<NodeSetting>>>,
     /// The cluster's values that were considered last.
@@ -139,15 +138,13 @@ fn describe(config: &Config, used: &ValuesToUse, refused: &RefusedValues) -> Vec
 pub(super) struct SettingsFollower {
     pub(super) published: watch::Receiver<Arc<ZoneSet>>,
     pub(super) zones: Arc<Published>,
-
     pub(super) in_use: Arc<SettingsInUse>,
     pub(super) used: ValuesToUse,
     pub(super) to_use: mpsc::Sender<ValuesToUse>,
 }
 
 impl SettingsFollower {
-    pub(super) async fn run(mut self, stop: CancellationToken) -> Ended {
-        const NAME: &str = "the cluster's settings";
+    pub(super) async fn run(mut self) {
         // A node that joins takes over what the others use.
         let mut has_joined = self.published.borrow().get(&catalog_name()).is_some();
         let mut try_again = Instant::now();
@@ -176,12 +173,10 @@ impl SettingsFollower {
             read = Some(newest);
 
             tokio::select! {
-                () = stop.cancelled() => return Ok(NAME),
                 () = sleep_until(try_again), if !self.used.failed.is_empty() => {}
                 changed = self.published.changed() => if changed.is_err() {
                     // The driver has ended, and says why.
-                    stop.cancelled().await;
-                    return Ok(NAME);
+                    std::future::pending::<()>().await;
                 }
             }
         }

@@ -70,7 +70,7 @@ struct RunningNode {
 
 impl Instance {
     pub(super) fn start(self, network: Network, log: Option<LogLevel>, permission: AddressPermission) -> Running {
-        let Instance { config, overrides, cluster_values, node, servers, server_parts, mut parts, .. } = self;
+        let Instance { config, cluster_values, node, servers, server_parts, mut parts, .. } = self;
         let is_joining = node.is_joining;
         let RunningNode { mut tasks, ports, inquiries, offered } = start_node(node, network, &config, &mut parts);
         let live = servers.settings();
@@ -79,7 +79,7 @@ impl Instance {
         let ((values, to_use), used) = (mpsc::channel(1), cluster_values.clone());
         let follower =
             SettingsFollower { published: parts.get(), zones: parts.get(), in_use: parts.get(), used, to_use: values };
-        tasks.spawn(follower.run(tasks.stop()));
+        tasks.spawn_until_stop("the cluster's settings", follower.run());
         let (later, later_listeners) = mpsc::channel::<LaterListeners>(1);
         parts.provide(later).provide(permission);
 
@@ -98,7 +98,6 @@ impl Instance {
             addresses::tell_system_resolvers(&config);
         }
         let reload = Reload {
-            overrides,
             started: config.clone(),
             last: config.clone(),
             features,
