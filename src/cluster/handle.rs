@@ -12,7 +12,7 @@ use crate::admin::{ApiError, Remedy};
 use crate::cluster_state::Decisions;
 use crate::inquiry::ServedZone;
 use crate::node::{Applied, Command, CommandError, Edit, Inspection, InspectionResult, NodeStatus};
-use crate::ports::{CommandRequest, HistoryRequest, InspectionRequest, Published, StatusHandle};
+use crate::ports::{CommandRequest, HistoryRequest, InspectionRequest, Published, StatusHandle, exchange};
 use crate::replica::{ChangeKey, EditSource, HistoryEntry, HistoryPage, HistoryQuery};
 use crate::zone::{Change, Name};
 
@@ -170,13 +170,6 @@ impl Cluster {
 
 /// How long the node may take for a command. No disk should need as long.
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(30);
-
-/// Sends a request to another task and waits for its answer. `None` if that task has stopped.
-pub(super) async fn exchange<Q, A>(task: &mpsc::Sender<(Q, oneshot::Sender<A>)>, request: Q) -> Option<A> {
-    let (reply, answer) = oneshot::channel();
-    task.send((request, reply)).await.ok()?;
-    answer.await.ok()
-}
 
 /// Like [`exchange`], for a client. `longer` extends the time limit.
 async fn ask<Q, A>(task: &mpsc::Sender<(Q, oneshot::Sender<A>)>, request: Q, longer: Duration) -> Result<A, ApiError> {

@@ -6,10 +6,10 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::state::{LastReport, Reports};
-use crate::cluster::handle::exchange;
 use crate::host::wall_ms;
 use crate::node::{Event, Inspection, InspectionResult};
 use crate::pace::next_poll;
+use crate::ports::exchange;
 use crate::report::{CAPABILITIES, DiskFault, NodeDetails, NodeReport};
 
 /// How often the facts without a notification are read, such as the state of upstreams.

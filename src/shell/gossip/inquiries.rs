@@ -9,7 +9,7 @@ use tokio::time::timeout;
 
 use crate::inquiry::{AskError, Inquiry, Reply};
 use crate::node::{Event, InboundId, REQUEST_TIMEOUT, Ticket};
-use crate::ports::{IncomingInquiry, OutgoingInquiry};
+use crate::ports::{IncomingInquiry, OutgoingInquiry, exchange};
 
 /// The most inquiries that wait in each channel. More have to wait outside.
 const MAX_WAITING: usize = 64;
@@ -62,12 +62,8 @@ impl InquiryChannels {
     pub(super) fn answer(&mut self, inbound: InboundId, inquiry: Inquiry) {
         let incoming = self.incoming.clone();
         self.replies.spawn(async move {
-            let (reply, answer) = oneshot::channel();
-            let exchange = async {
-                incoming.send((inquiry, reply)).await.ok()?;
-                answer.await.ok()
-            };
-            Some((inbound, timeout(REQUEST_TIMEOUT, exchange).await.ok()??))
+            let reply = timeout(REQUEST_TIMEOUT, exchange(&incoming, inquiry)).await.ok()??;
+            Some((inbound, reply))
         });
     }
 }

@@ -22,13 +22,16 @@ pub type InspectionRequest = (Inspection, oneshot::Sender<Result<InspectionResul
 /// A request about the history of a zone.
 pub type HistoryRequest = (HistoryQuery, oneshot::Sender<Result<HistoryPage, HistoryError>>);
 
+/// Sends a request to another task and waits for its answer. `None` if that task has stopped.
+pub async fn exchange<Q, A>(task: &mpsc::Sender<(Q, oneshot::Sender<A>)>, request: Q) -> Option<A> {
+    let (reply, answer) = oneshot::channel();
+    task.send((request, reply)).await.ok()?;
+    answer.await.ok()
+}
+
 /// Reads a page of the history from the store. Blocks the thread.
 pub fn read_history(store: &mpsc::Sender<HistoryRequest>, query: HistoryQuery) -> Result<HistoryPage, HistoryError> {
-    let (reply, page) = oneshot::channel();
-    block_on(async {
-        store.send((query, reply)).await.map_err(|_| HistoryError::Stopping)?;
-        page.await.map_err(|_| HistoryError::Stopping)?
-    })
+    block_on(exchange(store, query)).ok_or(HistoryError::Stopping)?
 }
 
 /// A request for a backup: the channel that receives its bytes. An error ends it. Without a regular end the backup is

@@ -7,6 +7,7 @@ use std::time::Duration;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::Instant;
 
+use super::requests::exchange;
 use crate::node::NodeStatus;
 use crate::pace::next_poll_after;
 
@@ -56,13 +57,13 @@ impl StatusHandle {
     /// The present status. It includes everything that was acknowledged before the call. After the node has ended, this
     /// is the last status.
     pub async fn now(&self) -> Arc<NodeStatus> {
-        self.request(StatusScope::Whole).await.unwrap_or_else(|| self.last())
+        exchange(&self.requests, StatusScope::Whole).await.unwrap_or_else(|| self.last())
     }
 
     /// Like [`StatusHandle::now`], but the zones may be missing.
     pub async fn members(&self) -> Arc<NodeStatus> {
         let after = Arc::downgrade(&self.last());
-        let Some(status) = self.request(StatusScope::Members).await else { return self.last_members() };
+        let Some(status) = exchange(&self.requests, StatusScope::Members).await else { return self.last_members() };
         self.members.send_replace(Some(MembersStatus { status: Arc::clone(&status), after }));
         status
     }
@@ -74,12 +75,6 @@ impl StatusHandle {
             Some(members) if members.after.as_ptr() == Arc::as_ptr(&whole) => Arc::clone(&members.status),
             _ => whole,
         }
-    }
-
-    async fn request(&self, scope: StatusScope) -> Option<Arc<NodeStatus>> {
-        let (reply, status) = oneshot::channel();
-        self.requests.send((scope, reply)).await.ok()?;
-        status.await.ok()
     }
 
     /// Waits until the predicate holds, or for ever if the node has ended.
