@@ -77,7 +77,7 @@ fn list(args: &ListArgs) -> Result<(), CommandFailure> {
         return Ok(());
     }
     let rules = args.control.ask(RULES)?;
-    if args.output.json {
+    if args.json {
         return print_json(&rules);
     }
     if rules.is_empty() {

@@ -112,7 +112,7 @@ fn list(args: &ListArgs) -> Result<Exit, CommandFailure> {
         return Ok(Exit::Ok);
     }
     let keys = args.control.ask(TSIG_KEYS)?;
-    if args.output.json {
+    if args.json {
         let names: Vec<_> = keys.iter().map(|key| (key.name.to_string(), key.algorithm.clone())).collect();
         print_json(&names)?;
     } else if keys.is_empty() {
