@@ -9,7 +9,7 @@ pub(crate) mod session;
 mod state;
 pub(crate) mod token;
 
-pub(crate) use commands::password::{ask_new, hashed};
+pub(crate) use commands::password::ask_new_hash;
 pub(crate) use commands::user::page_url;
 pub(crate) use handlers::ADD_USER;
 pub use handlers::{SetUser, UserReport};

@@ -17,7 +17,7 @@ use crate::cli::{CommandFailure, ControlArgs, Exit, OrExit, ask, parse_timeout, 
 use crate::config::{Config, FIRST_SETTINGS, FIRST_USER, GOSSIP_PORT, Overrides, query_age};
 use crate::features::encryption::INVITE;
 use crate::features::service_address::{allow_service, has_service};
-use crate::features::users::{ask_new, hashed, page_url};
+use crate::features::users::{ask_new_hash, page_url};
 use crate::gossip::{AddressChoice, ClusterKey, InheritedSettings, Keyring, OwnAddress, accept_invitation};
 use crate::net::network;
 use crate::users::User;
@@ -132,10 +132,7 @@ pub(crate) fn init(args: &InitArgs) -> Result<Exit, CommandFailure> {
         settings: InheritedSettings { is_reachable: has_page, is_anonymous: true, discover },
     };
     node.refuse_existing()?;
-    let password = match &user {
-        Some(name) => Some(hashed(&ask_new(name)?)?),
-        None => None,
-    };
+    let password = user.as_deref().map(ask_new_hash).transpose()?;
     node.make_directory()?;
     let allow = if networks.is_empty() { Vec::new() } else { this_machine(address).chain(networks).collect() };
     let list = |values: Vec<String>| (!values.is_empty()).then(|| format!("{values:?}"));

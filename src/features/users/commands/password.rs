@@ -6,8 +6,12 @@ use crate::cli::{CommandFailure, Exit, OrExit, eprint};
 use crate::features::users::password::hash_password;
 use crate::host::simulation;
 
-/// The new password of a user.
-pub(crate) fn ask_new(name: &str) -> Result<String, CommandFailure> {
+/// The hash of a user's new password. Only that leaves this process.
+pub(crate) fn ask_new_hash(name: &str) -> Result<String, CommandFailure> {
+    hash_password(&ask_new(name)?).map_err(|problem| CommandFailure::say(Exit::Usage, problem))
+}
+
+fn ask_new(name: &str) -> Result<String, CommandFailure> {
     if let Some(simulation) = simulation() {
         return Ok(String::from_utf8_lossy(&simulation.read_stdin()).trim_end().to_owned());
     }
@@ -28,9 +32,4 @@ pub(crate) fn ask_new(name: &str) -> Result<String, CommandFailure> {
         }
         eprint("the passwords do not match\n");
     }
-}
-
-/// Its hash. Only that leaves this process.
-pub(crate) fn hashed(password: &str) -> Result<String, CommandFailure> {
-    hash_password(password).map_err(|problem| CommandFailure::say(Exit::Usage, problem))
 }
