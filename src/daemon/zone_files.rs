@@ -211,30 +211,22 @@ impl FilesTask {
     fn open(&self, listed: &Arc<AtomicUsize>) -> Opening {
         let (mut opening, declared) = (JoinSet::new(), DeclaredPaths::default());
         for (number, (zones, kind, cache)) in (FIRST..).zip(self.directories()) {
-            let (node, secrets) = (self.start.config.name.clone(), self.start.secrets.clone());
-            let (include, notes, stored) =
-                (self.start.config.include.clone(), self.start.notes.clone(), self.start.stored.clone());
-            let (metrics, is_new) = (self.start.metrics.clone(), self.start.is_offer_wanted);
-            let (listed, cluster, declared) = (Arc::clone(listed), Arc::clone(&self.start.cluster), declared.clone());
-            spawn_blocking_in(&mut opening, move || {
-                let (zones, include, cache, notes, stored) = (&*zones, &include[..], &*cache, &notes[..], &*stored);
-                let options = DirectoryOptions {
-                    node: &node,
-                    zones,
-                    kind,
-                    include,
-                    secrets,
-                    declared,
-                    cache,
-                    notes,
-                    stored,
-                    is_new,
-                    cluster,
-                    metrics,
-                    listed,
-                };
-                ZoneFiles::open(options).map(|files| (number, files))
-            });
+            let options = DirectoryOptions {
+                node: self.start.config.name.clone(),
+                zones,
+                kind,
+                include: self.start.config.include.clone(),
+                secrets: self.start.secrets.clone(),
+                declared: declared.clone(),
+                cache,
+                notes: Arc::clone(&self.start.notes),
+                stored: Arc::clone(&self.start.stored),
+                is_new: self.start.is_offer_wanted,
+                cluster: Arc::clone(&self.start.cluster),
+                metrics: Arc::clone(&self.start.metrics),
+                listed: Arc::clone(listed),
+            };
+            spawn_blocking_in(&mut opening, move || ZoneFiles::open(options).map(|files| (number, files)));
         }
         opening
     }

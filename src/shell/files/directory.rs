@@ -19,9 +19,9 @@ use super::delays::{PLACED, QUIET, UNDERWAY, UNSEEN};
 use super::file_index::FileIndex;
 use super::held::HeldFiles;
 use super::link::{DeclaredPaths, LinkTarget};
-use super::listing::view_of_directory;
+use super::listing::{ExistingZones, KnownZones, view_of_directory};
 use super::origin::FileNameKind;
-use super::rescan::{ExistingZones, FoundIn, LinkedViews, Rescan, Rescans, ZonesFound, ZonesWanted};
+use super::rescan::{FoundIn, LinkedViews, Rescan, Rescans, ZonesFound, ZonesWanted};
 use super::schedule::Schedule;
 use super::warnings::Warnings;
 use super::watcher::FileChange as Touch;
@@ -38,25 +38,25 @@ use crate::zone::{Name, ViewName, ZoneSet};
 
 /// The arguments of [`ZoneFiles::open`].
 #[derive(Debug)]
-pub struct DirectoryOptions<'a> {
+pub struct DirectoryOptions {
     /// The name of the node.
-    pub node: &'a str,
+    pub node: String,
     /// The directory.
-    pub zones: &'a Path,
+    pub zones: PathBuf,
     /// The kind of directory.
     pub kind: DirectoryKind,
     /// Other directories from which its files may include files.
-    pub include: &'a [PathBuf],
+    pub include: Vec<PathBuf>,
     /// The files that are never read.
     pub secrets: SecretFiles,
     /// The files that are never written. All directories of a node have the same.
     pub declared: DeclaredPaths,
     /// The directory of the cache.
-    pub cache: &'a Path,
+    pub cache: PathBuf,
     /// The store's notes about the files.
-    pub notes: &'a [FileNote],
+    pub notes: Arc<[FileNote]>,
     /// The zones in the store at the start of the node.
-    pub stored: &'a ZoneSet,
+    pub stored: Arc<ZoneSet>,
     /// Whether the node has never had zones. Then the directory is created if it is missing.
     pub is_new: bool,
     /// The cluster's configuration, for its views.
@@ -123,32 +123,19 @@ fn views_of(cluster: &PublishedZones) -> BTreeSet<ViewName> {
 impl ZoneFiles {
     /// Opens a directory of zone files and lists it. On a node that has had zones, a missing directory is reported, and no
     /// zone is deleted. This can take long.
-    pub fn open(options: DirectoryOptions<'_>) -> Result<ZoneFiles, FilesError> {
-        let DirectoryOptions {
-            node,
-            zones,
-            kind,
-            include,
-            secrets,
-            declared,
-            cache,
-            notes,
-            stored,
-            is_new,
-            cluster,
-            metrics,
-            listed,
-        } = options;
-        let unusable = |source| FilesError::Directory { path: zones.to_owned(), source };
-        let cache = Cache::open(cache.to_owned()).map_err(|source| FilesError::Cache { path: cache.into(), source })?;
-        let named = std::path::absolute(zones).map_err(unusable)?;
-        if is_new && kind == DirectoryKind::Edited {
+    pub fn open(options: DirectoryOptions) -> Result<ZoneFiles, FilesError> {
+        let DirectoryOptions { zones, kind, declared, cache, stored, cluster, metrics, .. } = options;
+        let unusable = |source| FilesError::Directory { path: zones.clone(), source };
+        let cache = Cache::open(cache.clone()).map_err(|source| FilesError::Cache { path: cache, source })?;
+        let named = std::path::absolute(&zones).map_err(unusable)?;
+        if options.is_new && kind == DirectoryKind::Edited {
             fs::create_dir_all(&named).map_err(unusable)?;
             fs::read_dir(&named).map_err(unusable)?;
         }
         let directory = named.canonicalize().unwrap_or_else(|_| named.clone());
         declared.extend((kind == DirectoryKind::Declared).then_some(&*directory));
-        let (includable, started) = (Includable { directories: include.into(), secrets }, Instant::now());
+        let includable = Includable { directories: options.include.into(), secrets: options.secrets };
+        let started = Instant::now();
         let mut files = ZoneFiles {
             named,
             wanted_views: views_of(&cluster.load()),
@@ -157,7 +144,7 @@ impl ZoneFiles {
             linked_views: Vec::new(),
             may_share: false,
             context: Arc::new(DirectoryContext { directory, kind, includable, cache, metrics, started }),
-            copy: WorkingCopy::new(node, kind, notes, stored),
+            copy: WorkingCopy::new(&options.node, kind, &options.notes, &stored),
             entries: FileIndex::new(declared),
             held: HeldFiles::new(),
             warnings: Warnings::default(),
@@ -182,10 +169,11 @@ impl ZoneFiles {
             tracing::error!(%zone, "the note about a zone file cannot be read: the file is handled as if it had been written \
                 while this node did not run");
         }
-        let wanted = ZonesWanted { listed, ..files.zones_wanted() };
+        let mut wanted = files.zones_wanted();
+        wanted.known.listed = options.listed;
         let rescan = Rescan::new(files.context.directory.clone(), Duration::ZERO, Vec::new(), Some(wanted), None);
         files.rescanned(rescan);
-        files.remember_missing(stored);
+        files.remember_missing(&stored);
         Ok(files)
     }
 
@@ -241,13 +229,8 @@ impl ZoneFiles {
         let zones = self.existing.get_or_init(|| Arc::new(ExistingZones::new(self.copy.known().cloned().collect())));
         let mut files = HashMap::with_capacity(self.entries.len());
         files.extend(self.entries.paths().map(|(zone, path)| (path.into(), zone.clone())));
-        ZonesWanted {
-            named: self.named.clone(),
-            files,
-            zones: Arc::clone(zones),
-            listed: Arc::default(),
-            views: self.wanted_views.clone(),
-        }
+        let known = KnownZones { files, zones: Arc::clone(zones), listed: Arc::default() };
+        ZonesWanted { named: self.named.clone(), known, views: self.wanted_views.clone() }
     }
 
     /// Takes what was found in a directory, or in a new file.

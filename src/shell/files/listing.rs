@@ -1,15 +1,19 @@
 //! Lists the zone directory.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::OsString;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::{fs, io};
 
 use hashbrown::hash_map::Entry;
+use hashbrown::{HashMap, HashSet};
 
 use super::copies::is_conflict;
 use super::file_head::head;
 use super::naming::{OriginError, likely_zone};
-use super::origin::{FileNameKind, file_name, form_of, origin_before, origin_of, stated_origin};
+use super::origin::{FileNameKind, file_name, form_of, is_too_long, origin_before, origin_of, stated_origin};
 use crate::master::is_binary_zone;
 use crate::zone::{Name, NameMap, ViewName};
 
@@ -25,34 +29,55 @@ pub struct Listing {
     pub ignored: BTreeMap<PathBuf, String>,
 }
 
-/// The node's existing knowledge of the zones of files.
-pub(super) trait KnownZones {
-    /// The zone of a file that was listed before. A file keeps its zone.
-    fn of_file(&self, path: &Path) -> Option<Name>;
-    /// Whether the zone exists.
-    fn exists(&self, zone: &Name) -> bool;
+/// The node's existing knowledge of the zones of files. A command has none.
+#[derive(Default)]
+pub(super) struct KnownZones {
+    /// The zones of the files that were found before.
+    pub files: HashMap<OsString, Name>,
+    pub zones: Arc<ExistingZones>,
+    /// Counts the files, so that others see the progress in a very large directory.
+    pub listed: Arc<AtomicUsize>,
 }
 
-/// Nothing is known, as to a command.
-struct NoneKnown;
+/// The zones that exist, or that had a file when the node started.
+#[derive(Default)]
+pub(super) struct ExistingZones {
+    all: HashSet<Name>,
+    /// Those whose names are too long for a file.
+    long_names: Vec<Name>,
+}
 
-impl KnownZones for NoneKnown {
-    fn of_file(&self, _: &Path) -> Option<Name> {
-        None
+impl ExistingZones {
+    pub(super) fn new(all: HashSet<Name>) -> ExistingZones {
+        ExistingZones { long_names: all.iter().filter(|zone| is_too_long(zone)).cloned().collect(), all }
+    }
+}
+
+impl KnownZones {
+    pub(super) fn count(&self) {
+        self.listed.fetch_add(1, Ordering::Relaxed);
     }
 
-    fn exists(&self, _: &Name) -> bool {
-        false
+    /// The zone of a file that was listed before. A file keeps its zone.
+    fn of_file(&self, path: &Path) -> Option<Name> {
+        self.count();
+        let with_long_name = || self.zones.long_names.iter().find(|zone| path.ends_with(file_name(zone)));
+        self.files.get(path.as_os_str()).or_else(with_long_name).cloned()
+    }
+
+    /// Whether the zone exists.
+    fn exists(&self, zone: &Name) -> bool {
+        self.zones.all.contains(zone)
     }
 }
 
 /// Lists the directory, and the subdirectories of these views. After an error nothing is known about its files.
 pub fn list(directory: &Path, views: &BTreeSet<ViewName>) -> io::Result<Listing> {
-    list_with(directory, views, &NoneKnown)
+    list_with(directory, views, &KnownZones::default())
 }
 
 /// Like [`list`], with what the node knows already.
-pub(super) fn list_with(directory: &Path, views: &BTreeSet<ViewName>, known: &dyn KnownZones) -> io::Result<Listing> {
+pub(super) fn list_with(directory: &Path, views: &BTreeSet<ViewName>, known: &KnownZones) -> io::Result<Listing> {
     let mut listing = Listing::default();
     let mut found = Vec::new();
     for entry in fs::read_dir(directory)? {
@@ -105,7 +130,7 @@ pub(super) fn list_with(directory: &Path, views: &BTreeSet<ViewName>, known: &dy
 }
 
 /// A file with its zone, or with the reason why it is not used. `None` if it is no zone file.
-fn zone_in(path: PathBuf, known: &dyn KnownZones) -> Option<(PathBuf, Result<Name, OriginError>)> {
+fn zone_in(path: PathBuf, known: &KnownZones) -> Option<(PathBuf, Result<Name, OriginError>)> {
     if let Some(zone) = known.of_file(&path) {
         return Some((path, Ok(zone)));
     }
@@ -149,10 +174,10 @@ pub fn view_of_directory(directory: &Path, views: &BTreeSet<ViewName>) -> Option
 }
 
 /// Like [`zone_in`], in the directory of a view. A file needs no SOA record if it is named after an existing zone.
-fn overlay_in(path: PathBuf, view: &ViewName, known: &dyn KnownZones) -> Option<(PathBuf, Result<Name, OriginError>)> {
+fn overlay_in(path: PathBuf, view: &ViewName, known: &KnownZones) -> Option<(PathBuf, Result<Name, OriginError>)> {
     let (path, zone) = match known.of_file(&path).or_else(|| origin_before(&path).filter(|zone| known.exists(zone))) {
         Some(zone) => (path, Ok(zone)),
-        None => zone_in(path, &NoneKnown)?,
+        None => zone_in(path, &KnownZones::default())?,
     };
     Some((path, zone.and_then(|zone| zone.without_view().in_view(Some(view)).map_err(|_| OriginError::TooLongForView))))
 }
@@ -174,7 +199,7 @@ fn misplaced(directory: &Path, listing: &mut Listing) {
 
 /// The zone of this file, if it is a zone file.
 pub(super) fn zone_of(path: &Path, view: Option<&ViewName>) -> Option<Name> {
-    zone_in(path.to_owned(), &NoneKnown)?.1.ok()?.in_view(view).ok()
+    zone_in(path.to_owned(), &KnownZones::default())?.1.ok()?.in_view(view).ok()
 }
 
 /// Whether a file has the SOA record of a zone in its first lines, as a master file does, or is a zone in a binary format.
@@ -204,18 +229,6 @@ fn lines_of(text: &[u8]) -> impl Iterator<Item = &[u8]> {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    struct Before(Name);
-
-    impl KnownZones for Before {
-        fn of_file(&self, _: &Path) -> Option<Name> {
-            None
-        }
-
-        fn exists(&self, zone: &Name) -> bool {
-            *zone == self.0
-        }
-    }
 
     const RELATIVE: &str = "$TTL 60\n@ SOA ns1 hm 1 2 3 4 5\n@ NS ns1\n";
 
@@ -280,7 +293,8 @@ mod tests {
     fn a_zone_that_an_earlier_release_made_keeps_its_file() {
         let directory = directory(&[("db.192.0.2", RELATIVE)]);
         let before: Name = "192.0.2.".parse().expect("a name");
-        let listing = list_with(directory.path(), &BTreeSet::new(), &Before(before.clone())).expect("it can be read");
+        let known = KnownZones { zones: Arc::new(ExistingZones::new([before.clone()].into())), ..Default::default() };
+        let listing = list_with(directory.path(), &BTreeSet::new(), &known).expect("it can be read");
         assert_eq!(listing.files.keys().collect::<Vec<_>>(), [&before]);
     }
 }

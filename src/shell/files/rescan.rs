@@ -4,20 +4,16 @@
 //! Each directory is looked at on a thread of its own. If one does not answer, the others still do.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ffi::OsString;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use hashbrown::{HashMap, HashSet};
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 use super::link::LinkTarget;
 use super::listing::{self, KnownZones, Listing};
-use super::origin::{file_name, is_too_long};
 use super::read::SourceFile;
 use super::tasks::next_result;
 use super::watcher::{FileChange, WatchedDirectories};
@@ -70,45 +66,9 @@ pub(super) struct ZonesFound {
 pub(super) struct ZonesWanted {
     /// The directory as configured. If it is a link, its target can change.
     pub named: PathBuf,
-    /// The zones of the files that were found before.
-    pub files: HashMap<OsString, Name>,
-    pub zones: Arc<ExistingZones>,
+    pub known: KnownZones,
     /// The views whose directories to list.
     pub views: BTreeSet<ViewName>,
-    /// Counts the files, so that others see the progress in a very large directory.
-    pub listed: Arc<AtomicUsize>,
-}
-
-/// The zones that exist, or that had a file when the node started.
-#[derive(Default)]
-pub(super) struct ExistingZones {
-    all: HashSet<Name>,
-    /// Those whose names are too long for a file.
-    long_names: Vec<Name>,
-}
-
-impl ExistingZones {
-    pub(super) fn new(all: HashSet<Name>) -> ExistingZones {
-        ExistingZones { long_names: all.iter().filter(|zone| is_too_long(zone)).cloned().collect(), all }
-    }
-}
-
-impl ZonesWanted {
-    fn count(&self) {
-        self.listed.fetch_add(1, Ordering::Relaxed);
-    }
-}
-
-impl KnownZones for ZonesWanted {
-    fn of_file(&self, path: &Path) -> Option<Name> {
-        self.count();
-        let with_long_name = || self.zones.long_names.iter().find(|zone| path.ends_with(file_name(zone)));
-        self.files.get(path.as_os_str()).or_else(with_long_name).cloned()
-    }
-
-    fn exists(&self, zone: &Name) -> bool {
-        self.zones.all.contains(zone)
-    }
 }
 
 impl Rescan {
@@ -131,15 +91,11 @@ impl Rescan {
             for view in &wanted.views {
                 watched.iter().for_each(|watched| watched.watch(&path.join(view.as_str())));
             }
-            let listing = listing::list_with(&path, &wanted.views, &wanted);
-            let new = listing
-                .iter()
-                .flat_map(|listing| &listing.files)
-                .filter(|(_, file)| !wanted.files.contains_key(file.as_os_str()));
-            let links = new
-                .inspect(|_| wanted.count())
-                .filter_map(|(zone, file)| Some((zone.clone(), LinkTarget::of(file)?)))
-                .collect();
+            let listing = listing::list_with(&path, &wanted.views, &wanted.known);
+            let files = listing.iter().flat_map(|listing| &listing.files);
+            let new = files.filter(|(_, file)| !wanted.known.files.contains_key(file.as_os_str()));
+            let counted = new.inspect(|_| wanted.known.count());
+            let links = counted.filter_map(|(zone, file)| Some((zone.clone(), LinkTarget::of(file)?))).collect();
             ZonesFound { linked_views: linked_views(&path, &wanted.views), path, listing, links, views: wanted.views }
         });
         // A zone with one text is here because of that text.
@@ -220,16 +176,12 @@ impl Rescans {
 
     /// Waits for a result, or for ever if nothing is being looked at.
     pub(super) async fn next(&mut self) -> FoundIn {
-        match next_result(&mut self.running).await {
-            FoundIn::Directory(rescan) => {
-                self.busy.remove(&rescan.directory);
-                FoundIn::Directory(rescan)
-            }
-            FoundIn::File { path, change, zone, link } => {
-                let change = self.files.remove(&path).unwrap_or(change);
-                FoundIn::File { path, change, zone, link }
-            }
+        let mut found = next_result(&mut self.running).await;
+        match &mut found {
+            FoundIn::Directory(rescan) => _ = self.busy.remove(&rescan.directory),
+            FoundIn::File { path, change, .. } => *change = self.files.remove(path).unwrap_or(*change),
         }
+        found
     }
 
     /// The directories that have not answered after this time, with the time since which they are looked at.

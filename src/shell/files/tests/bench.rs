@@ -73,18 +73,17 @@ pub(super) async fn open(
     stored: &ZoneSet,
 ) -> Result<(ZoneFiles, Vec<Zone>), FilesError> {
     let (kind, metrics) = (DirectoryKind::Edited, Arc::<Metrics>::default());
-    let include = &[];
     let mut files = ZoneFiles::open(DirectoryOptions {
-        node: "ns1",
+        node: "ns1".to_owned(),
         cluster: Arc::default(),
         secrets: Default::default(),
         declared: Default::default(),
-        zones,
+        zones: zones.to_owned(),
         kind,
-        include,
-        cache,
-        notes,
-        stored,
+        include: Vec::new(),
+        cache: cache.to_owned(),
+        notes: notes.into(),
+        stored: Arc::new(stored.clone()),
         is_new,
         metrics,
         listed: Arc::default(),

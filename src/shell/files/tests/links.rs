@@ -162,13 +162,7 @@ async fn a_link_that_was_replaced_during_a_scan_is_looked_at_again() {
     fs::create_dir(&zones).expect("a directory");
     fs::write(&main, EXAMPLE).expect("a file");
     symlink(&main, &own).expect("a link");
-    let wanted = ZonesWanted {
-        views: Default::default(),
-        named: zones.clone(),
-        files: Default::default(),
-        zones: Default::default(),
-        listed: Default::default(),
-    };
+    let wanted = ZonesWanted { views: Default::default(), named: zones.clone(), known: Default::default() };
     let late = Rescan::new(zones.clone(), Duration::ZERO, Vec::new(), Some(wanted), None);
     fs::remove_file(&own).expect("a link");
     fs::write(&own, EXAMPLE).expect("a file");
