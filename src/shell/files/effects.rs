@@ -48,15 +48,6 @@ impl FileWork {
         None
     }
 
-    /// Passes on that a file was restored, or why not.
-    pub(super) fn restored(&mut self, result: io::Result<(String, FileEvent)>) {
-        let reply = result.map(|(told, event)| {
-            self.tell(event);
-            told
-        });
-        self.outcome.replies.push(reply.map_err(|error| error.to_string()));
-    }
-
     /// Keeps a text that was accepted.
     fn accepted(&mut self) {
         if let Some(entry) = &mut self.entry

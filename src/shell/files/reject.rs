@@ -17,7 +17,7 @@ use crate::zone::Zone;
 
 impl FileWork {
     /// Writes the zone into its file and keeps a copy of the user's text. Returns a description of the result.
-    pub(super) fn restore(&mut self) -> Result<io::Result<(String, FileEvent)>, TooLong> {
+    pub(super) fn restore(&mut self) -> Result<io::Result<String>, TooLong> {
         let Some(zone) = self.copy.served(&self.origin) else {
             return Ok(Err(io::Error::other(
                 "no such zone is served, so there is nothing to restore the file from: correct the file, or remove it",
@@ -29,7 +29,7 @@ impl FileWork {
         Ok(composed.and_then(|composed| self.replace(&path, &zone, composed)))
     }
 
-    fn replace(&mut self, path: &Path, zone: &Arc<Zone>, mut composed: Composed) -> io::Result<(String, FileEvent)> {
+    fn replace(&mut self, path: &Path, zone: &Arc<Zone>, mut composed: Composed) -> io::Result<String> {
         let mut kept = Vec::new();
         composed.before = BTreeMap::new();
         for name in composed.texts.keys() {
@@ -47,11 +47,9 @@ impl FileWork {
             kept.push(atomic_write::copy_aside(Path::new(name), text, "rejected")?.display().to_string());
         }
         // A save of a shared file may still have to be merged into the restored text.
-        let is_current = composed
-            .reading
-            .parsed
-            .as_ref()
-            .is_ok_and(|file| file.marker() == Some(self.copy.marker(zone)) && file.zone().has_same_content(zone));
+        let file = composed.reading.parsed.as_ref();
+        let is_current =
+            file.is_ok_and(|file| file.marker() == Some(self.copy.marker(zone)) && file.zone().has_same_content(zone));
         if is_current {
             self.record_bases(None, &composed.reading)?;
         }
@@ -63,16 +61,16 @@ impl FileWork {
                 "the file is open for writing, or was saved again at this moment; look at `grapevine status` again",
             ));
         };
+        self.tell(if is_current { event } else { FileEvent::Unchanged });
         let restored = if is_anew && !kept.is_empty() {
             "the file is written anew without its comments, because its last accepted text is not known"
         } else {
             "the file is restored"
         };
-        let told = match kept.is_empty() {
+        Ok(match kept.is_empty() {
             true => restored.to_owned(),
             false => format!("{restored}; its text is kept in {}", kept.join(", ")),
-        };
-        Ok((told, if is_current { event } else { FileEvent::Unchanged }))
+        })
     }
 
     /// The zone as a text, based on the last accepted text with its comments, or else new.

@@ -141,9 +141,7 @@ pub(super) struct FileWork {
 impl Steps {
     pub(super) fn is_empty(&self) -> bool {
         let Steps { events, offer, check, reload, decision, restore, write, first_text: _ } = self;
-        events.is_empty()
-            && decision.is_none()
-            && ![offer, check, reload, restore, write].into_iter().any(|wanted| *wanted)
+        events.is_empty() && decision.is_none() && !(offer | check | reload | restore | write)
     }
 
     /// Whether none of the steps can make the node accept a text.
@@ -173,13 +171,13 @@ impl FileWork {
         self.read_notes();
         // The cluster needs what was read for it.
         let is_offer = self.steps.offer;
-        self.run_steps();
+        let _ = self.run_steps();
         // In a batch, an accepted text gets its marker at once. Thousands of parsed files would otherwise wait for that.
         let FollowUps { is_awaited, is_outdated, reload_at, .. } = self.outcome;
         let is_quiet = reload_at.is_none() && self.steps.is_empty() && !self.budget.is_outdated();
         if self.is_in_batch && !self.is_staged() && is_awaited && is_outdated && is_quiet {
             self.steps.write = true;
-            self.run_steps();
+            let _ = self.run_steps();
         }
         self.outcome.is_outdated &= self.copy.to_write(&self.origin).is_some();
         let is_asked = self.copy.is_busy(&self.origin) || !self.steps.is_empty();
@@ -199,44 +197,35 @@ impl FileWork {
         entry.formerly_included = is_pending.then(|| entry.formerly_included.clone().unwrap_or_else(load));
     }
 
-    fn run_steps(&mut self) {
-        while let Some(Ok(())) = self.next() {}
-    }
-
-    /// Does the first step. `None` if there is none.
-    fn next(&mut self) -> Option<Result<(), TooLong>> {
-        let result = if let Some(event) = self.steps.events.pop_front() {
-            self.tell(event);
-            Ok(())
-        } else if self.steps.offer {
-            self.read_offer().map(|()| self.steps.offer = false)
-        } else if self.steps.check {
-            self.steps.check = false;
-            self.check();
-            Ok(())
-        } else if self.steps.reload {
-            self.reload().map(|event| {
+    /// Does the steps in their order. One that takes too long stays pending, with those after it.
+    fn run_steps(&mut self) -> Result<(), TooLong> {
+        loop {
+            if let Some(event) = self.steps.events.pop_front() {
+                self.tell(event);
+            } else if self.steps.offer {
+                self.read_offer()?;
+                self.steps.offer = false;
+            } else if std::mem::take(&mut self.steps.check) {
+                self.check();
+            } else if self.steps.reload {
+                let event = self.reload()?;
                 self.steps.reload = false;
                 self.outcome.is_read |= event.is_some();
                 self.steps.events.extend(event);
-            })
-        } else if let Some(decision) = self.steps.decision.take() {
-            self.tell(FileEvent::Decided(decision));
-            Ok(())
-        } else if self.steps.restore {
-            self.restore().map(|result| {
+            } else if let Some(decision) = self.steps.decision.take() {
+                self.tell(FileEvent::Decided(decision));
+            } else if self.steps.restore {
+                let reply = self.restore()?;
                 self.steps.restore = false;
-                self.restored(result);
-            })
-        } else if self.steps.write {
-            self.write_back().map(|event| {
+                self.outcome.replies.push(reply.map_err(|error| error.to_string()));
+            } else if self.steps.write {
+                let event = self.write_back()?;
                 self.steps.write = false;
                 self.steps.events.extend(event);
-            })
-        } else {
-            return None;
-        };
-        Some(result)
+            } else {
+                return Ok(());
+            }
+        }
     }
 
     /// Reads the last known state of the file from the notes of the node's last run, and completes a write that a crash
