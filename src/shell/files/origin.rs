@@ -45,18 +45,17 @@ pub(super) fn is_too_long(origin: &Name) -> bool {
 }
 
 fn whole_stem(origin: &Name) -> String {
-    let labels: Vec<&[u8]> = origin.labels().collect();
-    if labels.is_empty() {
+    if origin.is_root() {
         return ROOT.to_owned();
     }
     let reverse = is_reverse(origin);
     let mut text = String::new();
-    for label in &labels {
+    for label in origin.labels() {
         if !text.is_empty() {
             text.push('.');
         }
-        let slash = label.iter().position(|&byte| byte == b'/').filter(|&at| reverse && classless(label, at));
-        let underscore = label.iter().position(|&byte| byte == b'_').filter(|&at| reverse && classless(label, at));
+        let slash = classless(label, b'/').filter(|_| reverse);
+        let underscore = classless(label, b'_').filter(|_| reverse);
         for (index, &byte) in label.iter().enumerate() {
             if Some(index) == slash {
                 text.push('_');
@@ -146,15 +145,16 @@ pub(super) fn of_stem(stem: &str) -> Option<Name> {
     if stem == ROOT {
         return Some(Name::root());
     }
-    let mut wire = Vec::new();
-    for label in stem.strip_suffix('.').unwrap_or(stem).split('.') {
-        let label = unescape(label)?.to_ascii_lowercase();
-        wire.push(u8::try_from(label.len()).ok().filter(|&length| length > 0)?);
-        wire.extend_from_slice(&label);
+    let mut name = Name::root();
+    for written in stem.strip_suffix('.').unwrap_or(stem).rsplit('.') {
+        let mut label = unescape(written)?;
+        // An underscore that was written as %5f stays one.
+        if let Some(at) = classless(&label, b'_').filter(|_| is_reverse(&name) && written.contains('_')) {
+            label[at] = b'/';
+        }
+        name = name.child(&label).ok()?;
     }
-    wire.push(0);
-    let name = Name::from_wire(&wire).ok()?;
-    Some(if is_reverse(&name) { with_slashes(&name, stem) } else { name })
+    Some(name)
 }
 
 /// Whether the name of a zone file is a short form, which does not contain the zone's whole name.
@@ -180,27 +180,10 @@ fn named_inside(path: &Path, name: &str) -> Option<Name> {
     })
 }
 
-/// Replaces the underscore in the name of a classless reverse zone by a slash.
-fn with_slashes(name: &Name, stem: &str) -> Name {
-    let mut wire = Vec::new();
-    for (label, written) in name.labels().zip(stem.split('.')) {
-        wire.push(label.len() as u8);
-        let at = label.iter().position(|&byte| byte == b'_').filter(|&at| classless(label, at));
-        let start = wire.len();
-        wire.extend_from_slice(label);
-        // An underscore that was written as %5f stays one.
-        if let Some(at) = at.filter(|_| written.contains('_')) {
-            wire[start + at] = b'/';
-        }
-    }
-    wire.push(0);
-    Name::from_wire(&wire).unwrap_or_else(|_| name.clone())
-}
-
-/// Whether a label consists of digits, one separator at `at`, and digits: `0/25` or `0_25`.
-fn classless(label: &[u8], at: usize) -> bool {
+/// The position of the separator, if a label consists of digits, that separator, and digits: `0/25` or `0_25`.
+fn classless(label: &[u8], separator: u8) -> Option<usize> {
     let digits = |part: &[u8]| !part.is_empty() && part.iter().all(u8::is_ascii_digit);
-    digits(&label[..at]) && digits(&label[at + 1..])
+    label.iter().position(|&byte| byte == separator).filter(|&at| digits(&label[..at]) && digits(&label[at + 1..]))
 }
 
 fn is_reverse(name: &Name) -> bool {
