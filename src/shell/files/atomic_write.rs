@@ -193,9 +193,7 @@ fn rename(from: &Path, to: &Path, flags: RenameFlags) -> io::Result<bool> {
 
 /// Whether the file system does not support the flags of renameat2(2). Then nothing was renamed.
 fn is_unsupported(error: &io::Error) -> bool {
-    [Errno::INVAL, Errno::NOSYS, Errno::OPNOTSUPP]
-        .iter()
-        .any(|errno| error.raw_os_error() == Some(errno.raw_os_error()))
+    matches!(Errno::from_io_error(error), Some(Errno::INVAL | Errno::NOSYS | Errno::OPNOTSUPP))
 }
 
 /// Like [`swap`] for file systems that only support a plain rename, such as NFS. The check comes just before the

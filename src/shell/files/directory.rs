@@ -146,7 +146,7 @@ impl ZoneFiles {
             context: Arc::new(DirectoryContext { directory, kind, includable, cache, metrics, started }),
             copy: WorkingCopy::new(&options.node, kind, &options.notes, &stored),
             entries: FileIndex::new(declared),
-            held: HeldFiles::new(),
+            held: HeldFiles::default(),
             warnings: Warnings::default(),
             workers: Workers::default(),
             rescans: Rescans::default(),

@@ -91,7 +91,7 @@ impl ZoneFiles {
 
     /// Whether the state of the directory is known well enough to write into it.
     fn may_write(&self) -> bool {
-        !self.held.directory_is_lost() && self.wanted_views == self.views
+        self.held.directory().is_none() && self.wanted_views == self.views
     }
 
     /// Everything that can be done for a file now.

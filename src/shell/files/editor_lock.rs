@@ -23,9 +23,13 @@ const MACHINE: std::ops::Range<usize> = 68..108;
 /// The greatest age of a lock from another machine. This machine cannot see whether that editor is still running.
 const OLD: Duration = Duration::from_secs(24 * 3600);
 
-/// Whether an editor has this file open and is still running.
+/// Whether an editor has this file open and is still running. The lock file of vim and nano is `.NAME.swp`, that of a second vim
+/// `.NAME.swo`, and that of emacs `.#NAME`.
 pub(super) fn is_locked(path: &Path) -> bool {
-    locks(&followed(path)).iter().any(|lock| is_alive(lock))
+    let path = followed(path);
+    let Some(name) = path.file_name().map(|name| name.to_string_lossy()) else { return false };
+    let locks = [format!(".{name}.swp"), format!(".{name}.swo"), format!(".#{name}")];
+    locks.iter().any(|lock| is_alive(&path.with_file_name(lock)))
 }
 
 /// The file to which a lock file belongs, if this is the path of one.
@@ -38,12 +42,6 @@ pub(super) fn file_of(lock: &Path) -> Option<PathBuf> {
     Some(lock.with_file_name(stem))
 }
 
-/// The lock files of editors: vim and nano use `.NAME.swp`, a second vim `.NAME.swo`, emacs `.#NAME`.
-fn locks(path: &Path) -> Vec<PathBuf> {
-    let Some(name) = path.file_name().map(|name| name.to_string_lossy().into_owned()) else { return Vec::new() };
-    [format!(".{name}.swp"), format!(".{name}.swo"), format!(".#{name}")].map(|name| path.with_file_name(name)).to_vec()
-}
-
 fn is_alive(lock: &Path) -> bool {
     let Ok(metadata) = lock.symlink_metadata() else { return false };
     let is_recent = || {
@@ -54,11 +52,8 @@ fn is_alive(lock: &Path) -> bool {
     let here = uname();
     let here = here.nodename().to_string_lossy();
     match machine.is_empty() || machine == here {
-        true => Pid::from_raw(process).is_some_and(|process| match test_kill_process(process) {
-            Ok(()) => true,
-            // The process belongs to another user.
-            Err(error) => error == rustix::io::Errno::PERM,
-        }),
+        // Without permission, the process belongs to another user.
+        true => matches!(Pid::from_raw(process).map(test_kill_process), Some(Ok(()) | Err(rustix::io::Errno::PERM))),
         false => is_recent(),
     }
 }

@@ -13,7 +13,7 @@ use crate::working_copy::{HeldDiagnostic, HeldFile, Hold, HoldReason};
 use crate::zone::Name;
 
 /// The files that are held.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct HeldFiles {
     held: BTreeMap<Name, HeldFile>,
     /// The directory itself, if it cannot be read.
@@ -28,12 +28,6 @@ pub(super) struct HeldFiles {
 }
 
 impl HeldFiles {
-    pub(super) fn new() -> HeldFiles {
-        let shown = watch::Sender::new(Arc::default());
-        let (held, ignored, kept, slow) = Default::default();
-        HeldFiles { held, directory: None, ignored, kept, slow, shown }
-    }
-
     /// The list, for tasks that wait for changes.
     pub(super) fn watch(&self) -> watch::Receiver<Arc<Vec<HeldFile>>> {
         self.shown.subscribe()
@@ -47,7 +41,7 @@ impl HeldFiles {
             }
             return false;
         };
-        let mut held = HeldFile {
+        let held = HeldFile {
             origin: origin.clone(),
             path: path.to_owned(),
             reason: hold.reason.clone(),
@@ -56,12 +50,9 @@ impl HeldFiles {
             diagnostics: hold.diagnostics.iter().map(shown).collect(),
             since_ms: wall_ms(),
         };
-        if let Some(before) = self.held.get(origin) {
-            let since_ms = std::mem::replace(&mut held.since_ms, before.since_ms);
-            if *before == held {
-                return false;
-            }
-            held.since_ms = since_ms;
+        let is_same = |before: &HeldFile| *before == HeldFile { since_ms: before.since_ms, ..held.clone() };
+        if self.held.get(origin).is_some_and(is_same) {
+            return false;
         }
         self.held.insert(origin.clone(), held);
         self.show();
@@ -135,20 +126,10 @@ impl HeldFiles {
         self.directory.as_ref()
     }
 
-    /// Whether the directory cannot be read.
-    pub(super) fn directory_is_lost(&self) -> bool {
-        self.directory.is_some()
-    }
-
     fn show(&self) {
-        let list = self
-            .directory
-            .iter()
-            .chain(self.held.values())
-            .chain(self.kept.values())
-            .chain(self.ignored.values())
-            .chain(self.slow.values())
-            .cloned();
+        let by_zone = self.held.values().chain(self.kept.values());
+        let by_path = self.ignored.values().chain(self.slow.values());
+        let list = self.directory.iter().chain(by_zone).chain(by_path).cloned();
         self.shown.send_replace(Arc::new(list.collect()));
     }
 }

@@ -136,14 +136,11 @@ impl ZoneFiles {
         let released = barriers.waiting.extract_if(.., |one| one.request.reply.is_closed() || !is_open(one));
         for Barrier { request, .. } in released {
             // If a zone cannot be written into its file, or differs from a declared one, no save is missing.
-            let is_kept_out = self
-                .copy
-                .held(&request.zone)
-                .is_some_and(|hold| !matches!(hold.cause, HoldReason::Unwritable | HoldReason::Drift));
+            let cause = self.copy.held(&request.zone).map(|hold| &hold.cause);
+            let is_kept_out = !matches!(cause, None | Some(HoldReason::Unwritable | HoldReason::Drift));
+            let held = self.held.get(&request.zone).filter(|_| is_kept_out).or(self.held.directory());
             // The client may have stopped waiting.
-            let _ = request
-                .reply
-                .send(self.held.get(&request.zone).filter(|_| is_kept_out).or(self.held.directory()).cloned());
+            let _ = request.reply.send(held.cloned());
         }
     }
 
