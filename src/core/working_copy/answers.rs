@@ -10,9 +10,6 @@ use crate::node::{Applied, CommandError, Part};
 use crate::replica::{EditOrigin, EditSource};
 use crate::zone::Name;
 
-/// How often a version is looked up again if no reachable member knew it. A member that returns may know it.
-const SEEK_LATER: Duration = Duration::from_secs(5);
-
 impl WorkingCopy {
     /// Handles the node's answer to a command for a text.
     pub(super) fn answered(&mut self, origin: &Name, result: Result<Applied, CommandError>) -> Vec<FileEffect> {
@@ -77,7 +74,7 @@ impl WorkingCopy {
                 let hold = self.file(&origin).checked_again.take();
                 return self.decide_again(saved, hold);
             }
-            _ => (Hold::refused(Some(hash), error.to_string()), false),
+            _ => (Hold::new(HoldReason::Refused, Some(hash), error.to_string()), false),
         };
         let reply = decides.then(|| FileEffect::Reply(Err(format!("the file is still held: {}", hold.reason))));
         let mut effects = self.hold(&origin, hold, Some(saved));
@@ -119,11 +116,6 @@ impl WorkingCopy {
             file.checked_again = hold;
         }
         effects
-    }
-
-    /// How long to wait before the version of a held file is looked up again.
-    pub(super) fn seek_later(&self) -> FileEffect {
-        FileEffect::Wait(SEEK_LATER)
     }
 
     /// Executes a user's decision about a held file.

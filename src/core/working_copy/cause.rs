@@ -185,10 +185,6 @@ impl Hold {
         Hold::new(HoldReason::Drift, hash, reason)
     }
 
-    pub(super) fn refused(hash: Option<TextHash>, reason: String) -> Hold {
-        Hold::new(HoldReason::Refused, hash, reason)
-    }
-
     pub(super) fn unreadable(error: &str) -> Hold {
         let reason = format!("the file cannot be read: {error}; the zone does not change");
         Hold::new(HoldReason::Unreadable, None, reason)

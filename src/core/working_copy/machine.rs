@@ -17,6 +17,9 @@ use crate::zone::{Change, Name, NameMap, RecordKey, Zone, ZoneSet, serial_gt};
 /// How soon the command is repeated if the node accepts no edits at the moment.
 pub(super) const RETRY: Duration = Duration::from_secs(1);
 
+/// How often a version is looked up again if no reachable member knew it. A member that returns may know it.
+const SEEK_LATER: Duration = Duration::from_secs(5);
+
 /// How long a file must be missing or have errors before this node acts on it. It is longer than any tool takes that
 /// removes a file and writes it anew.
 const GRACE_PERIOD: Duration = Duration::from_millis(400);
@@ -417,11 +420,8 @@ impl WorkingCopy {
                 return self.deleted(&origin);
             }
             Some(true) if saved.text.marker.is_some() || self.is_shared(&origin) => {
-                return self.hold(
-                    &origin,
-                    Hold::deleted(&origin, saved.text.hash, self.is_shared(&origin)),
-                    Some(saved),
-                );
+                let hold = Hold::deleted(&origin, saved.text.hash, self.is_shared(&origin));
+                return self.hold(&origin, hold, Some(saved));
             }
             Some(_) => {
                 if let Some(why) = unlikely(&origin).filter(|_| !is_approved) {
@@ -447,7 +447,7 @@ impl WorkingCopy {
         if signature.is_some() && signature == soa_signature(served) {
             // The zone was signed once and has been changed by hand since.
             let reason = CommandError::Whole(origin.clone()).to_string();
-            return self.hold(&origin, Hold::refused(Some(saved.text.hash), reason), Some(saved));
+            return self.hold(&origin, Hold::new(HoldReason::Refused, Some(saved.text.hash), reason), Some(saved));
         }
         let content = saved.text.zone.clone();
         let command =
@@ -634,7 +634,7 @@ impl WorkingCopy {
                 }
                 let hold = Hold::unknown_version(origin, saved.text.hash, &why.to_string());
                 let mut effects = self.hold(origin, hold, Some(saved));
-                effects.push(self.seek_later());
+                effects.push(FileEffect::Wait(SEEK_LATER));
                 effects
             }
         }

@@ -71,11 +71,8 @@ impl WorkingCopy {
         let offset = match &saved.offset {
             Ok(offset) => offset,
             Err(unknown) => {
-                return self.hold(
-                    &origin,
-                    Hold::unknown_version(&origin, text.hash, &unknown.to_string()),
-                    Some(saved),
-                );
+                let hold = Hold::unknown_version(&origin, text.hash, &unknown.to_string());
+                return self.hold(&origin, hold, Some(saved));
             }
         };
         let base = self.last_save(&saved, version).as_ref().unwrap_or(version).without_name_set();

@@ -11,6 +11,7 @@ use crate::zone::{Name, Zone, ZoneSet, catalog_name};
 
 impl WorkingCopy {
     /// Takes the new zones that are served. Returns the actions for each file.
+    #[cfg(any(test, feature = "testing"))]
     pub fn publish(&mut self, zones: Arc<ZoneSet>, now: Duration) -> Vec<(Name, Vec<FileEffect>)> {
         let changed = self.serve(zones).into_iter();
         changed
@@ -82,15 +83,24 @@ impl WorkingCopy {
         self.files.extend(lent.files);
     }
 
+    /// Handles a new version of the zone, or its deletion.
     pub(super) fn served_anew(&mut self, origin: &Name, before: Option<u64>, now: Duration) -> Vec<FileEffect> {
         let Some(served) = self.served(origin) else { return self.deleted(origin) };
-        if Some(served.serial()) < before
-            && let Some(file) = self.files.get_mut(origin)
-        {
+        let Some(file) = self.files.get_mut(origin) else { return vec![FileEffect::Outdated] };
+        if Some(served.serial()) < before {
             // The zone was repaired to a lower serial, so serials before and after it cannot be compared.
             file.applied = 0;
         }
-        self.changed(origin, now)
+        if let FileState::Waiting { saved } = &file.state {
+            let saved = saved.clone();
+            return self.handle(origin, FileEvent::Read(saved), now);
+        }
+        file.is_served(&served);
+        let has_kept = !file.taken_out.is_empty();
+        let mut effects = self.look_for_drift(origin);
+        effects.extend(has_kept.then_some(FileEffect::Shown));
+        effects.push(FileEffect::Outdated);
+        effects
     }
 
     /// Handles the deletion of the zone. Its file must not create it again.
@@ -114,23 +124,6 @@ impl WorkingCopy {
         if matches!(file.state, FileState::Asked { decides: true, .. }) {
             effects.push(FileEffect::Reply(Ok("the zone is deleted".to_owned())));
         }
-        effects
-    }
-
-    /// Handles a new version of the zone.
-    fn changed(&mut self, origin: &Name, now: Duration) -> Vec<FileEffect> {
-        let Some(file) = self.files.get_mut(origin) else { return vec![FileEffect::Outdated] };
-        if let FileState::Waiting { saved } = &file.state {
-            let saved = saved.clone();
-            return self.handle(origin, FileEvent::Read(saved), now);
-        }
-        if let Some(served) = self.zones.get(origin) {
-            file.is_served(served);
-        }
-        let has_kept = !file.taken_out.is_empty();
-        let mut effects = self.look_for_drift(origin);
-        effects.extend(has_kept.then_some(FileEffect::Shown));
-        effects.push(FileEffect::Outdated);
         effects
     }
 }

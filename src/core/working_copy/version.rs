@@ -10,8 +10,7 @@ pub fn is_replicated(zone: &Zone) -> bool {
 
 /// The signature of the SOA. Another program makes a zone that has one as a whole.
 pub(super) fn soa_signature(zone: &Zone) -> Option<&[u8]> {
-    let covered = RecordType::SOA.0.to_be_bytes();
-    zone.apex().get(RecordType::RRSIG)?.rdatas().find(|rdata| rdata.starts_with(&covered))
+    zone.apex().signatures(RecordType::SOA).next()
 }
 
 /// The marker in the file of a zone.
