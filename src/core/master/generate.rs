@@ -63,7 +63,7 @@ impl Parser<'_> {
         while let Some(value) = next.filter(|&value| value <= range.stop && self.count()) {
             next = value.checked_add(range.step);
             let text = expand(&owner_parts, value);
-            read_owner(&Token { text: &text, at: owner.at, quoted: false, glued: false }, &place.origin, &mut name)?;
+            read_owner(&Token { text: &text, at: owner.at, quoted: false }, &place.origin, &mut name)?;
             if !is_wire_at_or_below(&name, self.origin.as_wire()) {
                 self.report_out_of_zone(place, (extent.start, extent.line), owner.at, &Name::from_valid_wire(&name));
                 continue;
@@ -136,33 +136,23 @@ enum Part<'a> {
 fn parts(text: &[u8]) -> Result<Vec<Part<'_>>, TextError> {
     let (mut found, mut from, mut at) = (Vec::new(), 0, 0);
     while at < text.len() {
-        match text[at] {
-            // Escapes are copied, so `\$` remains a dollar sign in the name.
-            b'\\' => at += 2,
-            b'$' => {
-                found.push(Part::Text(&text[from..at]));
-                let tail = &text[at + 1..];
-                let used = match tail.first() {
-                    Some(b'$') => {
-                        found.push(Part::Text(b"\\$"));
-                        1
-                    }
-                    Some(b'{') => {
-                        let close = tail.iter().position(|&byte| byte == b'}');
-                        let close = close.ok_or_else(|| TextError::new("${ without a closing }"))?;
-                        found.push(modifiers(&tail[1..close])?);
-                        close + 1
-                    }
-                    _ => {
-                        found.push(Part::Number { offset: 0, width: 0, base: b'd' });
-                        0
-                    }
-                };
-                at += 1 + used;
-                from = at;
+        let (part, length) = match &text[at..] {
+            [b'$', b'$', ..] => (Some(Part::Text(b"\\$")), 2),
+            [b'$', b'{', tail @ ..] => {
+                let close = tail.iter().position(|&byte| byte == b'}');
+                let close = close.ok_or_else(|| TextError::new("${ without a closing }"))?;
+                (Some(modifiers(&tail[..close])?), close + 3)
             }
-            _ => at += 1,
+            [b'$', ..] => (Some(Part::Number { offset: 0, width: 0, base: b'd' }), 1),
+            // Escapes are copied, so `\$` remains a dollar sign in the name.
+            [b'\\', ..] => (None, 2),
+            _ => (None, 1),
+        };
+        if let Some(part) = part {
+            found.extend([Part::Text(&text[from..at]), part]);
+            from = at + length;
         }
+        at += length;
     }
     found.push(Part::Text(&text[from..]));
     Ok(found)
@@ -232,7 +222,7 @@ mod tests {
     #[test]
     fn escaped_quotes_are_quotes_in_the_lines() {
         let unquoted = |text: &[u8], quoted| {
-            let text = without_quotes(&Token { text, at: 0, quoted, glued: false }).into_owned();
+            let text = without_quotes(&Token { text, at: 0, quoted }).into_owned();
             String::from_utf8(text).expect("ASCII")
         };
         assert_eq!(unquoted(br#"\"rack $ left\""#, true), r#""rack $ left""#);

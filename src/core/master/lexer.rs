@@ -16,8 +16,6 @@ pub(super) struct Token<'a> {
     pub(super) at: usize,
     /// Whether the token was quoted.
     pub(super) quoted: bool,
-    /// Whether nothing separates it from the token before (`alpn="h2"`).
-    pub(super) glued: bool,
 }
 
 impl Token<'_> {
@@ -115,7 +113,7 @@ impl<'a> Lexer<'a> {
     }
 
     fn scan(&mut self, tokens: &mut Vec<Token<'a>>) -> Result<(), LexError> {
-        let (mut open, mut glued) = (None, false);
+        let mut open = None;
         loop {
             let Some(&byte) = self.text.get(self.at) else {
                 let message = "this parenthesis is never closed";
@@ -125,7 +123,6 @@ impl<'a> Lexer<'a> {
                 b'\n' => {
                     self.at += 1;
                     self.line += 1;
-                    glued = false;
                     if open.is_none() {
                         return Ok(());
                     }
@@ -136,36 +133,25 @@ impl<'a> Lexer<'a> {
                     self.has_bare_return = true;
                     return Ok(());
                 }
-                b' ' | b'\t' | b'\r' => {
-                    self.at += 1;
-                    glued = false;
-                }
+                b' ' | b'\t' | b'\r' => self.at += 1,
                 b';' => self.skip_comment(),
                 b'(' if open.is_some() => return Err(self.error("parentheses do not nest")),
                 b'(' => {
                     open = Some((self.at, self.line));
                     self.at += 1;
-                    glued = false;
                 }
                 b')' if open.is_none() => return Err(self.error("a closing parenthesis without an opening one")),
                 b')' => {
                     open = None;
                     self.at += 1;
-                    glued = false;
                 }
-                b'"' => {
-                    tokens.push(self.quoted(glued)?);
-                    glued = true;
-                }
-                _ => {
-                    tokens.push(self.word(glued)?);
-                    glued = true;
-                }
+                b'"' => tokens.push(self.quoted()?),
+                _ => tokens.push(self.word()?),
             }
         }
     }
 
-    fn word(&mut self, glued: bool) -> Result<Token<'a>, LexError> {
+    fn word(&mut self) -> Result<Token<'a>, LexError> {
         let at = self.at;
         loop {
             while self.text.get(self.at).is_some_and(|&byte| PLAIN[usize::from(byte)]) {
@@ -174,12 +160,12 @@ impl<'a> Lexer<'a> {
             match self.text.get(self.at) {
                 Some(b'\\') => self.escape()?,
                 Some(0) => return Err(self.error("a NUL byte; the file is damaged, or no text")),
-                _ => return Ok(Token { text: &self.text[at..self.at], at, quoted: false, glued }),
+                _ => return Ok(Token { text: &self.text[at..self.at], at, quoted: false }),
             }
         }
     }
 
-    fn quoted(&mut self, glued: bool) -> Result<Token<'a>, LexError> {
+    fn quoted(&mut self) -> Result<Token<'a>, LexError> {
         let at = self.at;
         let opening = self.error("this quote is not closed on its line");
         self.at += 1;
@@ -187,7 +173,7 @@ impl<'a> Lexer<'a> {
             match self.text.get(self.at) {
                 Some(b'"') => {
                     self.at += 1;
-                    return Ok(Token { text: &self.text[at + 1..self.at - 1], at, quoted: true, glued });
+                    return Ok(Token { text: &self.text[at + 1..self.at - 1], at, quoted: true });
                 }
                 Some(b'\\') => self.escape()?,
                 None | Some(b'\n') => return Err(opening),

@@ -30,6 +30,11 @@ impl<'a, 't> RdataReader<'a, 't> {
         self.next == self.tokens.len()
     }
 
+    /// The end of the last token that was read.
+    pub(super) fn previous_end(&self) -> Option<usize> {
+        self.tokens.get(self.next.checked_sub(1)?).map(Token::end)
+    }
+
     /// The next token. `what` describes it in the error if it is missing.
     pub(super) fn token(&mut self, what: &str) -> Result<Token<'a>, TextError> {
         let token = self.tokens.get(self.next).copied().ok_or_else(|| self.missing(what));
@@ -107,13 +112,9 @@ impl<'a, 't> RdataReader<'a, 't> {
 
     /// Refuses further tokens.
     pub(super) fn finish(&self) -> Result<(), TextError> {
-        match self.peek() {
-            None => Ok(()),
-            Some(token) => Err(TextError {
-                at: Some(token.at),
-                message: "text is left over at the end of the record; a string with blanks needs quotes".into(),
-            }),
-        }
+        let Some(token) = self.peek() else { return Ok(()) };
+        let message = "text is left over at the end of the record; a string with blanks needs quotes";
+        Err(TextError::new(message).or_at(token.at))
     }
 }
 

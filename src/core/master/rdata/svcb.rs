@@ -17,15 +17,16 @@ pub(super) fn read(reader: &mut RdataReader<'_, '_>, out: &mut Vec<u8>) -> Resul
     let mut params: Vec<(u16, Vec<u8>)> = Vec::new();
     let start = reader.peek().map(|token| token.at);
     while !reader.is_empty() {
+        let end = reader.previous_end();
         let token = reader.token("a parameter")?;
-        if token.glued {
+        if end == Some(token.at) {
             return Err(TextError::new("a blank is missing between the parameters").or_at(token.at));
         }
         let equals = token.text.iter().position(|&byte| byte == b'=').filter(|_| !token.quoted);
         let (key_text, value_text) = match equals {
             // In `key="value"` the lexer ends a token at the quote.
             Some(at) if at + 1 == token.text.len() => {
-                let quoted = reader.token_if(|next| next.quoted && next.glued);
+                let quoted = reader.token_if(|next| next.quoted && next.at == token.end());
                 (&token.text[..at], Some(quoted.map_or(&[][..], |next| next.text)))
             }
             Some(at) => (&token.text[..at], Some(&token.text[at + 1..])),
