@@ -1,11 +1,12 @@
 //! Times in RRSIG: seconds since 1970 or `YYYYMMDDHHmmSS` in UTC (RFC 4034 §3.2).
 
 use jiff::Timestamp;
+use jiff::civil::Date;
 
 use super::TextError;
 use super::reader::{ascii, number};
 
-const DAY: i64 = 86_400;
+const EPOCH: Date = Date::constant(1970, 1, 1);
 
 /// Reads either form. Years outside 1970 to 2106 are reduced modulo 2^32 seconds, as in BIND and NSD.
 pub(super) fn read(text: &[u8]) -> Result<u32, TextError> {
@@ -18,28 +19,15 @@ pub(super) fn read(text: &[u8]) -> Result<u32, TextError> {
         let value = ascii(digits).parse::<i64>().ok().filter(|_| digits.iter().all(u8::is_ascii_digit));
         value.filter(|value| (least..=most).contains(value)).ok_or_else(wrong)
     };
-    let (year, month) = (part(0..4, 0, 9999)?, part(4..6, 1, 12)?);
-    let day = part(6..8, 1, days_in_month(year, month))?;
+    let (year, month, day) = (part(0..4, 0, 9999)?, part(4..6, 1, 12)?, part(6..8, 1, 31)?);
+    let date = Date::new(year as i16, month as i8, day as i8).map_err(|_| wrong())?;
     let seconds = part(8..10, 0, 23)? * 3600 + part(10..12, 0, 59)? * 60 + part(12..14, 0, 60)?;
-    Ok((days_from_civil(year, month, day) * DAY + seconds) as u32)
+    Ok((date.duration_since(EPOCH).as_secs() + seconds) as u32)
 }
 
 /// `YYYYMMDDHHmmSS`.
 pub(super) fn write(value: u32) -> String {
     Timestamp::from_second(value.into()).expect("32 bits end in 2106").strftime("%Y%m%d%H%M%S").to_string()
-}
-
-fn days_in_month(year: i64, month: i64) -> i64 {
-    let next = if month == 12 { (year + 1, 1) } else { (year, month + 1) };
-    days_from_civil(next.0, next.1, 1) - days_from_civil(year, month, 1)
-}
-
-/// Days since 1970-01-01 in the Gregorian calendar, for years after 0 (Hinnant, "chrono-compatible date algorithms").
-fn days_from_civil(year: i64, month: i64, day: i64) -> i64 {
-    let year = if month <= 2 { year - 1 } else { year };
-    let (era, of_era) = (year / 400, year % 400);
-    let of_year = (153 * ((month + 9) % 12) + 2) / 5 + day - 1;
-    era * 146_097 + of_era * 365 + of_era / 4 - of_era / 100 + of_year - 719_468
 }
 
 #[cfg(test)]
