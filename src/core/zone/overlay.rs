@@ -5,6 +5,7 @@
 use super::content::{Change, Soa};
 use super::name::{Name, NameError};
 use super::name_entry::{Block, NameEntry};
+use super::rdata::bitmap_windows;
 use super::record::Rdata;
 use super::rrset::Rrset;
 use super::rtype::RecordType;
@@ -94,17 +95,10 @@ impl<'z> NameEntry<'z> {
 }
 
 /// Whether a type bitmap has a type (RFC 4034 §4.1.2).
-fn lists(mut bitmap: &[u8], rtype: RecordType) -> bool {
+fn lists(bitmap: &[u8], rtype: RecordType) -> bool {
     let [high, low] = rtype.0.to_be_bytes();
-    while let [window, length, rest @ ..] = bitmap
-        && let Some((bits, rest)) = rest.split_at_checked(usize::from(*length))
-    {
-        if *window == high {
-            return bits.get(usize::from(low / 8)).is_some_and(|byte| byte & (0x80 >> (low % 8)) != 0);
-        }
-        bitmap = rest;
-    }
-    false
+    let bits = bitmap_windows(bitmap).find(|(window, _)| *window == high).map(|(_, bits)| bits);
+    bits.and_then(|bits| bits.get(usize::from(low / 8))).is_some_and(|byte| byte & (0x80 >> (low % 8)) != 0)
 }
 
 impl Change {

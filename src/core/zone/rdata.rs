@@ -47,8 +47,6 @@ pub enum Field {
     Base64OrDash,
     /// All bytes up to the end, hexadecimal in text. May not be empty.
     Hex,
-    /// All bytes up to the end, hexadecimal in text, possibly none.
-    HexOrEmpty,
     /// A length byte and bytes, hexadecimal in text, `-` if none (NSEC3 salt, RFC 5155 §3.3).
     Salt,
     /// A length byte and bytes, base32hex in text (NSEC3 next owner, RFC 5155 §3.3).
@@ -223,6 +221,16 @@ pub fn strings(mut rdata: &[u8]) -> impl Iterator<Item = &[u8]> {
     })
 }
 
+/// The number and the bits of each window of a type bitmap (RFC 4034 §4.1.2).
+pub fn bitmap_windows(mut bitmap: &[u8]) -> impl Iterator<Item = (u8, &[u8])> {
+    std::iter::from_fn(move || {
+        let [window, length, rest @ ..] = bitmap else { return None };
+        let (bits, rest) = rest.split_at_checked(usize::from(*length))?;
+        bitmap = rest;
+        Some((*window, bits))
+    })
+}
+
 /// TXT rdata. Strings of more than 255 bytes are split (RFC 1035 §3.3).
 pub fn txt<S: AsRef<str>>(strings: &[S]) -> super::Rdata {
     let parts = strings.iter().flat_map(|string| string.as_ref().as_bytes().chunks(usize::from(u8::MAX)));
@@ -294,7 +302,7 @@ fn field_len(field: Field, rest: &[u8]) -> Result<usize, &'static str> {
         OptionalCharString if rest.is_empty() => Ok(0),
         OptionalCharString => counted(0),
         Base64 | Hex | Nsap if rest.is_empty() => Err("a field is empty"),
-        Base64 | Hex | Nsap | Base64OrEmpty | Base64OrDash | HexOrEmpty | Text | Opaque => Ok(rest.len()),
+        Base64 | Hex | Nsap | Base64OrEmpty | Base64OrDash | Text | Opaque => Ok(rest.len()),
         Atma => match rest {
             [0, _, ..] => Ok(rest.len()),
             [1, digits @ ..] if !digits.is_empty() && digits.iter().all(u8::is_ascii_digit) => Ok(rest.len()),

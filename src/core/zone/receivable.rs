@@ -3,7 +3,7 @@
 //! BIND checks the length of digests, the expressions of NAPTR records, the values of service parameters and the like when it
 //! receives them; NSD and Knot do not.
 
-use super::rdata::{Field, fields};
+use super::rdata::{bitmap_windows, fields, strings};
 use super::{RecordType, service_params, wire_name_len};
 
 /// Why a secondary would refuse this data; `None` if none does. The data fits its type.
@@ -63,11 +63,7 @@ fn digest(rdata: &[u8], kind_at: usize, at: usize, lengths: &[(u8, usize)]) -> O
 
 /// The third character string of a NAPTR record.
 fn naptr_expression(rdata: &[u8]) -> Option<&[u8]> {
-    let mut rest = rdata.get(4..)?;
-    for _ in 0..2 {
-        rest = rest.get(1 + usize::from(*rest.first()?)..)?;
-    }
-    rest.get(1..=usize::from(*rest.first()?))
+    strings(rdata.get(4..)?).nth(2)
 }
 
 /// Checks a substitution: a delimiter, an extended regular expression, a replacement, and flags (RFC 3402 §3.2).
@@ -171,20 +167,8 @@ fn address_prefixes(mut rdata: &[u8]) -> Option<String> {
 
 /// Whether the last byte of a list of types is empty (RFC 4034 §4.1.2).
 fn has_empty_types(rtype: RecordType, rdata: &[u8]) -> bool {
-    let fields = fields(rtype, rdata).unwrap_or_default();
-    let Some(mut rest) =
-        fields.last().filter(|last| last.0 == Field::TypeBitmap).and_then(|last| rdata.get(last.1.clone()))
-    else {
-        return false;
-    };
-    while let [_, length, tail @ ..] = rest {
-        let Some((types, after)) = tail.split_at_checked(usize::from(*length)) else { return false };
-        if types.last() == Some(&0) {
-            return true;
-        }
-        rest = after;
-    }
-    false
+    let Some((_, bitmap)) = fields(rtype, rdata).unwrap_or_default().pop() else { return false };
+    bitmap_windows(&rdata[bitmap]).any(|(_, types)| types.last() == Some(&0))
 }
 
 /// The position after a bracket expression whose opening bracket is before `at`. It can contain `[:alpha:]`, and `]` as its

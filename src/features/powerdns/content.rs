@@ -26,7 +26,7 @@ pub(super) fn content_text(rtype: RecordType, rdata: &[u8]) -> String {
     if text.starts_with(r"\#") {
         return text;
     }
-    let is_hex = |field: &Field| matches!(field, Field::Hex | Field::HexOrEmpty | Field::Groups64);
+    let is_hex = |field: &Field| matches!(field, Field::Hex | Field::Groups64);
     match rtype {
         RecordType::SVCB | RecordType::HTTPS => without_quotes(text, " alpn=\""),
         // The salt. The hash after it is in capitals there too.

@@ -2,6 +2,7 @@
 
 use super::reader::RdataReader;
 use super::{TextError, mnemonic};
+use crate::zone::rdata::bitmap_windows;
 use crate::zone::{RecordType, type_bitmap};
 
 /// Reads the remaining types as a bitmap.
@@ -14,14 +15,11 @@ pub(super) fn read(reader: &mut RdataReader<'_, '_>, out: &mut Vec<u8>) -> Resul
     Ok(())
 }
 
-/// Writes the types of a bitmap, each after a blank; `None` if it is malformed.
-pub(super) fn write(mut rest: &[u8], out: &mut String) -> Option<()> {
-    while let [window, length, tail @ ..] = rest {
-        let (bits, tail) = tail.split_at_checked(usize::from(*length))?;
-        rest = tail;
-        out.extend(ones(bits).map(|bit| format!(" {}", RecordType(u16::from(*window) << 8 | bit as u16))));
+/// Writes the types of a bitmap, each after a blank.
+pub(super) fn write(bitmap: &[u8], out: &mut String) {
+    for (window, bits) in bitmap_windows(bitmap) {
+        out.extend(ones(bits).map(|bit| format!(" {}", RecordType(u16::from(window) << 8 | bit as u16))));
     }
-    rest.is_empty().then_some(())
 }
 
 /// Sets a bit, and extends the bitmap up to it. Bit 0 is the highest bit of the first byte.

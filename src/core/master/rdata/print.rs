@@ -96,12 +96,12 @@ fn write_field(field: Field, bytes: &[u8], origin: Option<&Name>, out: &mut Stri
         Field::Base64 | Field::Base64OrEmpty | Field::Base64OrDash => {
             out.push_str(&data_encoding::BASE64.encode(bytes))
         }
-        Field::Hex | Field::HexOrEmpty => out.push_str(&data_encoding::HEXUPPER.encode(bytes)),
+        Field::Hex => out.push_str(&data_encoding::HEXUPPER.encode(bytes)),
         Field::Salt if bytes.len() == 1 => out.push('-'),
         Field::Salt => out.push_str(&data_encoding::HEXUPPER.encode(bytes.get(1..)?)),
         Field::HashedOwner => out.push_str(&data_encoding::BASE32HEX_NOPAD.encode(bytes.get(1..)?)),
         Field::Type => number(RecordType(u16::from_be_bytes(bytes.try_into().ok()?)), out),
-        Field::TypeBitmap => bitmap::write(bytes, out)?,
+        Field::TypeBitmap => bitmap::write(bytes, out),
         Field::SvcParams => svcb::write(bytes, out),
         Field::AplItems => address_prefix::write(bytes, out)?,
         Field::Location => location::write(bytes, out)?,

@@ -122,8 +122,8 @@ fn read_field(
         }
         Field::Base64OrDash if reader.token_if(|token| token.text == b"-").is_some() => {}
         Field::Base64 | Field::Base64OrEmpty | Field::Base64OrDash => out.extend(reader.rest(base64)?),
-        Field::Hex | Field::HexOrEmpty if reader.is_empty() => return Err(reader.missing("hexadecimal data")),
-        Field::Hex | Field::HexOrEmpty => out.extend(reader.rest(hex)?),
+        Field::Hex if reader.is_empty() => return Err(reader.missing("hexadecimal data")),
+        Field::Hex => out.extend(reader.rest(hex)?),
         Field::Salt => counted(out, &reader.parse("a salt", salt)?)?,
         Field::HashedOwner => counted(out, &reader.parse("a hashed name", base32hex)?)?,
         Field::Type => push_u16(out, reader.parse("a record type", mnemonic::record_type)?.0),
