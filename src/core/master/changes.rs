@@ -15,46 +15,51 @@ use super::parser::{Parser, ReadState, StatedOwner, read_owner};
 use super::{Hunk, ZoneFile};
 use crate::zone::{Name, Rdata, RecordType, RrsetBuf, Zone, rdata};
 
-pub(super) fn parse(path: &str, text: Arc<[u8]>, before: &Zone, hunks: &[Hunk]) -> Option<ZoneFile> {
-    if text.starts_with(BOM) {
-        return None;
+impl ZoneFile {
+    /// Reads a new version of a plain text whose zone was `before`, by the lines that differ. `hunks` are in the order
+    /// of the text, and the first one covers everything before [`ZoneFile::plain_from`] in both versions. `None` if the
+    /// whole text must be read, because there is something to report or the meaning of other lines may have changed.
+    pub fn parse_changes(path: &str, text: Arc<[u8]>, before: &Zone, hunks: &[Hunk]) -> Option<ZoneFile> {
+        if text.starts_with(BOM) {
+            return None;
+        }
+        let (mut no_include, mut none_either) = (no_include, no_include);
+        let (mut old, mut new) = (
+            VersionReader::new(path, before.origin(), &mut no_include),
+            VersionReader::new(path, before.origin(), &mut none_either),
+        );
+        let (head, others) = hunks.split_first().filter(|(head, _)| head.new.start == 0)?;
+        old.read(&head.old, 0..head.old.len())?;
+        new.read(&text, head.new.clone())?;
+        if old.in_force() != new.in_force() {
+            return None;
+        }
+        let plain = (old.parser.plain_from, new.parser.plain_from);
+        let mut end = head.new.end;
+        for hunk in others {
+            pass(text.get(end..hunk.new.start)?, &mut old, &mut new)?;
+            old.read(&hunk.old, 0..hunk.old.len())?;
+            new.read(&text, hunk.new.clone())?;
+            end = hunk.new.end;
+        }
+        pass(text.get(end..)?, &mut old, &mut new)?;
+        if (old.parser.plain_from, new.parser.plain_from) != plain || !new.parser.is_plain() {
+            return None;
+        }
+        let soa = new.parser.soa.clone()?;
+        let (gone, come) = only_in_one(old.records()?, new.records()?);
+        let mut zone = before.clone();
+        let owners = replace(&mut zone, gone, come)?;
+        let serial = soa.serial.into();
+        zone.set_soa(soa, serial);
+        zone.set_version([0; 8]);
+        // Any change can outdate a ZONEMD record.
+        if zone.apex().get(RecordType::ZONEMD).is_some() || !is_still_sound(before, &zone, &owners) {
+            return None;
+        }
+        new.parser.sources[0].text = text;
+        Some(new.parser.finish(zone, Vec::new()))
     }
-    let (mut no_include, mut none_either) = (no_include, no_include);
-    let (mut old, mut new) = (
-        VersionReader::new(path, before.origin(), &mut no_include),
-        VersionReader::new(path, before.origin(), &mut none_either),
-    );
-    let (head, others) = hunks.split_first().filter(|(head, _)| head.new.start == 0)?;
-    old.read(&head.old, 0..head.old.len())?;
-    new.read(&text, head.new.clone())?;
-    if old.in_force() != new.in_force() {
-        return None;
-    }
-    let plain = (old.parser.plain_from, new.parser.plain_from);
-    let mut end = head.new.end;
-    for hunk in others {
-        pass(text.get(end..hunk.new.start)?, &mut old, &mut new)?;
-        old.read(&hunk.old, 0..hunk.old.len())?;
-        new.read(&text, hunk.new.clone())?;
-        end = hunk.new.end;
-    }
-    pass(text.get(end..)?, &mut old, &mut new)?;
-    if (old.parser.plain_from, new.parser.plain_from) != plain || !new.parser.is_plain() {
-        return None;
-    }
-    let soa = new.parser.soa.clone()?;
-    let (gone, come) = only_in_one(old.records()?, new.records()?);
-    let mut zone = before.clone();
-    let owners = replace(&mut zone, gone, come)?;
-    let serial = soa.serial.into();
-    zone.set_soa(soa, serial);
-    zone.set_version([0; 8]);
-    // Any change can outdate a ZONEMD record.
-    if zone.apex().get(RecordType::ZONEMD).is_some() || !is_still_sound(before, &zone, &owners) {
-        return None;
-    }
-    new.parser.sources[0].text = text;
-    Some(new.parser.finish(zone, Vec::new()))
 }
 
 fn no_include(_: &str) -> Result<Vec<u8>, String> {
@@ -209,7 +214,7 @@ mod tests {
         }
         text += &old[at..].concat();
         let plain = before.plain_from().is_some_and(|from| from <= heads.0.len());
-        let file = plain.then(|| parse("z", text.as_bytes().into(), before.zone(), &hunks)).flatten();
+        let file = plain.then(|| ZoneFile::parse_changes("z", text.as_bytes().into(), before.zone(), &hunks)).flatten();
         (text, file)
     }
 

@@ -22,33 +22,43 @@ use super::ttl::{MAX_TTL, TtlState};
 use super::{Marker, ZoneFile, rdata};
 use crate::zone::{Name, Rdata, Record, RecordType, Soa, Zone};
 
-pub(super) fn patch(
-    file: &ZoneFile,
-    target: &Zone,
-    marker: Option<Marker>,
-    shared: &BTreeSet<String>,
-    saved: &BTreeSet<String>,
-) -> Vec<(String, Vec<u8>)> {
-    let unqualified = target.is_overlay().then(|| target.without_view());
-    let target = unqualified.as_ref().unwrap_or(target);
-    let mut plan = Plan::new(file, target, shared);
-    plan.drop_duplicates(file, target, saved);
-    let same_but_serial = file.zone.soa().is_same_but_serial(target.soa());
-    // In most cases only the serial differs. Then no entry after the SOA changes.
-    let only_soa = plan.changes.is_empty() && file.exclusions.is_empty() && same_but_serial && !file.soa_repeats;
-    let to_soa = only_soa.then(|| file.entries_to_soa());
-    let entries = to_soa.as_deref().unwrap_or_else(|| file.entries());
-    let mut inlined = HashSet::new();
-    // Each failed walk names one more `$INCLUDE` to replace, so the loop ends.
-    let mut edits = loop {
-        match PatchWalk::new(file, entries, target, &plan, shared).run(&inlined) {
-            Ok(edits) => break edits,
-            Err(include) => inlined.insert(include),
+impl ZoneFile {
+    /// The texts that must change so that the file has `target` under `marker`. Without a marker, an existing one is
+    /// removed. All other lines stay byte for byte, and so does the serial in an included text.
+    pub fn patch(&self, target: &Zone, marker: Option<Marker>) -> Vec<(String, Vec<u8>)> {
+        self.patch_beside(target, marker, &BTreeSet::new(), &BTreeSet::new())
+    }
+
+    /// Like [`ZoneFile::patch`], but the texts in `shared` stay as they are, because other zones include them too. The main
+    /// file excludes their records that differ. It drops its replacements of them that the `saved` texts have too.
+    pub fn patch_beside(
+        &self,
+        target: &Zone,
+        marker: Option<Marker>,
+        shared: &BTreeSet<String>,
+        saved: &BTreeSet<String>,
+    ) -> Vec<(String, Vec<u8>)> {
+        let unqualified = target.is_overlay().then(|| target.without_view());
+        let target = unqualified.as_ref().unwrap_or(target);
+        let mut plan = Plan::new(self, target, shared);
+        plan.drop_duplicates(self, target, saved);
+        let same_but_serial = self.zone.soa().is_same_but_serial(target.soa());
+        // In most cases only the serial differs. Then no entry after the SOA changes.
+        let only_soa = plan.changes.is_empty() && self.exclusions.is_empty() && same_but_serial && !self.soa_repeats;
+        let to_soa = only_soa.then(|| self.entries_to_soa());
+        let entries = to_soa.as_deref().unwrap_or_else(|| self.entries());
+        let mut inlined = HashSet::new();
+        // Each failed walk names one more `$INCLUDE` to replace, so the loop ends.
+        let mut edits = loop {
+            match PatchWalk::new(self, entries, target, &plan, shared).run(&inlined) {
+                Ok(edits) => break edits,
+                Err(include) => inlined.insert(include),
+            };
         };
-    };
-    set_marker(file, marker, &mut edits[0]);
-    let changed = file.sources.iter().zip(edits);
-    changed.filter_map(|(source, edits)| Some((source.path.clone(), edits.apply(&source.text)?))).collect()
+        set_marker(self, marker, &mut edits[0]);
+        let changed = self.sources.iter().zip(edits);
+        changed.filter_map(|(source, edits)| Some((source.path.clone(), edits.apply(&source.text)?))).collect()
+    }
 }
 
 fn set_marker(file: &ZoneFile, marker: Option<Marker>, edits: &mut TextEdits) {

@@ -1,4 +1,4 @@
-//! The ways to read a master file and to change it: what [`ZoneFile`] offers to others.
+//! The ways to read a master file and to inspect it. `changes` reads it again, and `patch` changes it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::entry::{Entry, EntryKind};
 use super::exclusion::excluded_record;
 use super::parser::Parser;
-use super::{Diagnostic, Hunk, Marker, ZoneFile, changes, patch};
+use super::{Diagnostic, ZoneFile};
 use crate::zone::{Change, Name, Rdata, RecordKey, RecordType, Zone};
 
 impl ZoneFile {
@@ -37,13 +37,6 @@ impl ZoneFile {
         parser.run(path, text)
     }
 
-    /// Reads a new version of a plain text whose zone was `before`, by the lines that differ. `hunks` are in the order
-    /// of the text, and the first one covers everything before [`ZoneFile::plain_from`] in both versions. `None` if the
-    /// whole text must be read, because there is something to report or the meaning of other lines may have changed.
-    pub fn parse_changes(path: &str, text: Arc<[u8]>, before: &Zone, hunks: &[Hunk]) -> Option<ZoneFile> {
-        changes::parse(path, text, before, hunks)
-    }
-
     /// All entries in the order in which they take effect.
     pub(super) fn entries(&self) -> &[Entry] {
         self.entries.get_or_init(|| Parser::entries_of(&self.sources, self.zone().origin(), false))
@@ -52,24 +45,6 @@ impl ZoneFile {
     /// The entries up to the SOA, of which even a large file has few.
     pub(super) fn entries_to_soa(&self) -> Vec<Entry> {
         Parser::entries_of(&self.sources, self.zone().origin(), true)
-    }
-
-    /// The texts that must change so that the file has `target` under `marker`. Without a marker, an existing one is
-    /// removed. All other lines stay byte for byte, and so does the serial in an included text.
-    pub fn patch(&self, target: &Zone, marker: Option<Marker>) -> Vec<(String, Vec<u8>)> {
-        self.patch_beside(target, marker, &BTreeSet::new(), &BTreeSet::new())
-    }
-
-    /// Like [`ZoneFile::patch`], but the texts in `shared` stay as they are, because other zones include them too. The main
-    /// file excludes their records that differ. It drops its replacements of them that the `saved` texts have too.
-    pub fn patch_beside(
-        &self,
-        target: &Zone,
-        marker: Option<Marker>,
-        shared: &BTreeSet<String>,
-        saved: &BTreeSet<String>,
-    ) -> Vec<(String, Vec<u8>)> {
-        patch::patch(self, target, marker, shared, saved)
     }
 
     /// Whether an included text is one of `shared`, or is included more than once.

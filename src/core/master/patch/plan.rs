@@ -63,15 +63,8 @@ impl Plan {
                 Change::Add(record) => (record.owner, record.rtype, Some(record.rdata), None),
                 Change::Remove(key) => (key.owner, key.rtype, None, Some(key.rdata)),
                 Change::Ttl { owner, rtype, .. } => (owner, rtype, None, None),
-                // The difference of two zones consists of records.
-                Change::Soa(_)
-                | Change::AddDefault(_)
-                | Change::RemoveRrset { .. }
-                | Change::RemoveOwner { .. }
-                | Change::SignBy(_)
-                | Change::Observe(_)
-                | Change::Contest(_)
-                | Change::Disinherit(_) => continue,
+                // Apart from the SOA, the difference of two zones consists of records.
+                _ => continue,
             };
             let key = (owner, rtype);
             let ttl_in = |zone: &Zone| Some(zone.get(key.0.as_wire())?.get(key.1)?.ttl);
