@@ -309,8 +309,7 @@ impl Checks<'_> {
         if !zone.has_cuts() {
             return;
         }
-        let has_dname =
-            |name: &Name| zone.get(name.as_wire()).is_some_and(|node| node.get(RecordType::DNAME).is_some());
+        let has_dname = |name: &Name| zone.rrset(name, RecordType::DNAME).is_some();
         let hashed = node.get(RecordType::NSEC3).is_some();
         let of_hash = |rtype| hashed && matches!(rtype, RecordType::NSEC3 | RecordType::RRSIG);
         let owner = node.name();
@@ -582,7 +581,7 @@ impl Checks<'_> {
         if self.is_overlay || target.is_root() || !target.is_at_or_below(origin) {
             return TargetStatus::Fine;
         }
-        let has = |name: &Name, rtype| self.zone.get(name.as_wire()).is_some_and(|node| node.get(rtype).is_some());
+        let has = |name: &Name, rtype| self.zone.rrset(name, rtype).is_some();
         let addresses = |name: &Name| ADDRESS_TYPES.into_iter().any(|rtype| has(name, rtype));
         if addresses(target) {
             return TargetStatus::Fine;

@@ -83,8 +83,7 @@ impl IncludeBases {
         // The author of a shared file has seen the records that the zone excludes, and may have replaced them too.
         changes.extend(file.unused_exclusions().into_iter().map(Change::AddDefault));
         // A generator that still writes its own value of an RRset has not tried to remove the newer one.
-        let lacks_rrset =
-            |key: &RecordKey| file.zone().get(key.owner.as_wire()).and_then(|it| it.get(key.rtype)).is_none();
+        let lacks_rrset = |key: &RecordKey| file.zone().rrset(&key.owner, key.rtype).is_none();
         let newer = changes.iter().filter_map(|change| if let Change::Remove(key) = change { Some(key) } else { None });
         let kept = newer.filter(|key| is_unmarked && lacks_rrset(key)).cloned().collect();
         let previous = (!outputs.is_empty()).then(|| file.zone_with(&outputs)).flatten().map(Box::new);

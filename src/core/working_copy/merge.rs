@@ -86,9 +86,7 @@ impl WorkingCopy {
         changes.retain(|change| !matches!(change, Change::Remove(key) if added_since(key) && version.has(key)));
         // A zone that has removed an RRset of a shared file stays without it, as with an exclusion.
         if let Some(served) = self.served(&origin).filter(|_| self.is_shared(&origin)) {
-            let has = |zone: &Zone, it: &Record| {
-                zone.get(it.owner.as_wire()).is_some_and(|entry| entry.get(it.rtype).is_some())
-            };
+            let has = |zone: &Zone, it: &Record| zone.rrset(&it.owner, it.rtype).is_some();
             changes.retain(|change| !matches!(change, Change::Add(it) if has(version, it) && !has(&served, it)));
         }
         let (lost, records) = (records_lost(&changes), base.record_count());

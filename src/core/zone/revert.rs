@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Change, Name, NameEntry, Rdata, RecordKey, RecordType, Rrset, Soa, Zone};
+use super::{Change, Name, NameEntry, Rdata, RecordKey, RecordType, Soa, Zone};
 
 /// The changes that revert an edit.
 #[derive(Debug, Default)]
@@ -26,7 +26,7 @@ impl Zone {
             }
         }
         for ((owner, rtype), rrset) in delta.rrsets() {
-            let current = rrset_of(self, owner, rtype);
+            let current = self.rrset(owner, rtype);
             let present: BTreeSet<&[u8]> = current.iter().flat_map(|current| current.rdatas()).collect();
             let has = |rdata: &&&Rdata| present.contains(rdata.as_wire());
             let added: Vec<&Rdata> = rrset.added.difference(&rrset.removed).copied().collect();
@@ -39,7 +39,7 @@ impl Zone {
                 (true, false) => gone.is_empty() && current.is_some(),
                 (false, false) => gone.len() < added.len(),
                 // The records that the edit left were replaced, or others were added where it left none.
-                (false, true) => match rrset_of(after, owner, rtype) {
+                (false, true) => match after.rrset(owner, rtype) {
                     Some(left) => !left.rdatas().any(|rdata| present.contains(rdata)),
                     None => current.is_some(),
                 },
@@ -64,17 +64,13 @@ impl Zone {
 
     /// Whether records that an earlier version lacks exclude this type: a CNAME stands alone.
     fn excludes(&self, earlier: &Zone, owner: &Name, rtype: RecordType) -> bool {
-        let is_new = |other: RecordType| rrset_of(earlier, owner, other).is_none();
+        let is_new = |other: RecordType| earlier.rrset(owner, other).is_none();
         let mut types = self.get(owner.as_wire()).into_iter().flat_map(NameEntry::rrsets).map(|rrset| rrset.rtype);
         match rtype {
             RecordType::CNAME => types.any(|other| !other.may_accompany_cname() && is_new(other)),
             _ => !rtype.may_accompany_cname() && types.any(|other| other == RecordType::CNAME && is_new(other)),
         }
     }
-}
-
-fn rrset_of<'z>(zone: &'z Zone, owner: &Name, rtype: RecordType) -> Option<Rrset<'z>> {
-    zone.get(owner.as_wire()).and_then(|entry| entry.get(rtype))
 }
 
 /// The present SOA with the values that it had before, except those that were changed later.

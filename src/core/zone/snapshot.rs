@@ -234,10 +234,14 @@ impl Zone {
         self.signer = signer;
     }
 
+    /// The RRset of an owner and a type.
+    pub fn rrset(&self, owner: &Name, rtype: RecordType) -> Option<Rrset<'_>> {
+        self.get(owner.as_wire())?.get(rtype)
+    }
+
     /// Whether the zone has a record, whatever its TTL.
     pub fn has(&self, record: &RecordKey) -> bool {
-        let rrset = self.get(record.owner.as_wire()).and_then(|node| node.get(record.rtype));
-        rrset.is_some_and(|rrset| rrset.rdatas().any(|rdata| rdata == record.rdata.as_wire()))
+        self.get(record.owner.as_wire()).is_some_and(|node| node.holds(record.rtype, record.rdata.as_wire()))
     }
 
     /// The wildcard directly below a name whose hash is known.

@@ -152,8 +152,7 @@ impl NameTable {
             self.double();
         }
         let shard = self.shard_mut(entry.hash);
-        let owner = entry.block.owner();
-        match shard.slice.iter().position(|known| known.hash == entry.hash && known.block.owner() == owner) {
+        match shard.slice.iter().position(|known| known.is_of_name_of(&entry)) {
             Some(at) => replace(shard, at, entry),
             None => {
                 let mut entries = Vec::with_capacity(shard.slice.len() + 1);
@@ -179,8 +178,7 @@ impl NameTable {
     /// Whether a name has two entries.
     pub(super) fn has_duplicates(&self) -> bool {
         let twice = |(index, entry): (usize, &NameSlot), shard: &Shard| {
-            let same = |other: &NameSlot| other.hash == entry.hash && other.block.owner() == entry.block.owner();
-            shard.slice[..index].iter().any(same)
+            shard.slice[..index].iter().any(|other| other.is_of_name_of(entry))
         };
         let mut shards = self.groups.iter().flat_map(|group| group.iter());
         shards.any(|shard| shard.slice.iter().enumerate().any(|entry| twice(entry, shard)))

@@ -46,7 +46,7 @@ impl ZoneFiles {
         // The first record of an RRset, such as an ACME token, alters no other.
         let served = self.copy.served(&zone);
         let joins_others = |record: &Record| {
-            let rrset = served.as_ref().and_then(|zone| zone.get(record.owner.as_wire())?.get(record.rtype));
+            let rrset = served.as_ref().and_then(|zone| zone.rrset(&record.owner, record.rtype));
             rrset.is_some_and(|rrset| rrset.rdatas().any(|rdata| rdata != record.rdata.as_wire()))
         };
         let may_alter = changes.iter().any(|change| !matches!(change, Change::Add(record) if !joins_others(record)));

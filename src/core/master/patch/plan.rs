@@ -67,7 +67,7 @@ impl Plan {
                 _ => continue,
             };
             let key = (owner, rtype);
-            let ttl_in = |zone: &Zone| Some(zone.get(key.0.as_wire())?.get(key.1)?.ttl);
+            let ttl_in = |zone: &Zone| Some(zone.rrset(&key.0, key.1)?.ttl);
             let (old, new) = (ttl_in(content), ttl_in(target));
             let ttl = new.unwrap_or(0).min(MAX_TTL);
             let ttl_differs = new.and(old).is_some_and(|old| old != ttl);

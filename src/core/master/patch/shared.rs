@@ -104,7 +104,7 @@ impl PatchWalk<'_> {
     /// type allows only one record.
     fn excludes_rrset(&self, owner: &Name, rtype: RecordType) -> bool {
         matches!(rtype, RecordType::SOA | RecordType::CNAME | RecordType::DNAME)
-            || self.target.get(owner.as_wire()).is_none_or(|entry| entry.get(rtype).is_none())
+            || self.target.rrset(owner, rtype).is_none()
             || self.keeps_rrset_excluded(owner, rtype)
     }
 
