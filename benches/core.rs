@@ -29,7 +29,8 @@ fn parsing(criterion: &mut Criterion) {
     group.throughput(Throughput::Bytes(text.len() as u64)).sample_size(20);
     group.bench_function("10,000 names", |bencher| bencher.iter(|| questions::parse(black_box(&text))));
     let file = questions::parse(&text);
-    group.bench_function("to a snapshot", |bencher| bencher.iter(|| Zone::from_content(black_box(file.content()))));
+    let content = file.zone().to_content();
+    group.bench_function("to a snapshot", |bencher| bencher.iter(|| Zone::from_content(black_box(&content))));
 }
 
 fn merging(criterion: &mut Criterion) {

@@ -88,7 +88,12 @@ fn a_file_means_what_bind_takes_it_to_mean() {
         assert_eq!(ours, theirs, "{} as rendered", path.display());
         // In the other direction: reading BIND's output gives the same zone.
         fs::write(&rendered, &expected).expect("the temporary directory is writable");
-        assert_eq!(read_good(&rendered, &origin).content(), file.content(), "{} as compiled", path.display());
+        assert_eq!(
+            read_good(&rendered, &origin).zone().to_content(),
+            file.zone().to_content(),
+            "{} as compiled",
+            path.display()
+        );
     }
 }
 
@@ -97,7 +102,7 @@ fn a_file_that_is_not_edited_is_not_touched() {
     for (path, origin) in good_files() {
         let file = read_good(&path, &origin);
         assert!(file.patch(file.zone(), file.marker()).is_empty(), "{}", path.display());
-        let mut newer = file.content().clone();
+        let mut newer = file.zone().to_content();
         newer.soa.serial += 1;
         let changed = file.patch(&Zone::from_content(&newer), None);
         assert_eq!(changed.len(), 1, "{}", path.display());

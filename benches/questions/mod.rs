@@ -47,7 +47,7 @@ pub(crate) fn parse(text: &str) -> ZoneFile {
 
 /// The zone as it is served.
 pub(crate) fn zones() -> ClusterSnapshot {
-    ZoneSet::new([Arc::new(Zone::from_content(parse(&text(1000)).content()))]).into()
+    ZoneSet::new([Arc::new(Zone::from_content(&parse(&text(1000)).zone().to_content()))]).into()
 }
 
 /// A question with EDNS.

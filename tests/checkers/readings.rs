@@ -75,7 +75,7 @@ pub(crate) fn compare(directory: &Path, index: usize) -> (usize, Vec<Difference>
 fn read(text: &[u8]) -> Option<ZoneContent> {
     let origin: Name = ORIGIN.parse().expect("a name");
     let file = ZoneFile::parse(FILE, text, &origin, &mut |path| Err(format!("{path}: no includes"))).ok()?;
-    Some(file.content().clone())
+    Some(file.zone().to_content())
 }
 
 /// Each record with its rdata in canonical form: not every tool keeps the case of names.

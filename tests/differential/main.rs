@@ -253,7 +253,7 @@ fn zone(origin: &str, text: &[u8]) -> Arc<Zone> {
     let name: Name = absolute(origin).parse().expect("an origin");
     let file = ZoneFile::parse(origin, text, &name, &mut |path| Err(format!("{path}: no includes")));
     let file = file.unwrap_or_else(|errors| panic!("{origin}: {errors:?}\n{}", String::from_utf8_lossy(text)));
-    Arc::new(Zone::from_content(file.content()))
+    Arc::new(Zone::from_content(&file.zone().to_content()))
 }
 
 /// Grapevine's own servers on real sockets.
@@ -267,7 +267,8 @@ impl Ours {
     fn start(zones: ZoneSet) -> Ours {
         let listener = Listener { address: ports::free_address(), shared: false };
         let allow_transfer = ["127.0.0.0/8", "::1/128"].map(|network| network.parse().expect("a network")).into();
-        let config = ServeConfig { listeners: vec![listener], udp_workers: 1, allow_transfer, ..ServeConfig::default() };
+        let config =
+            ServeConfig { listeners: vec![listener], udp_workers: 1, allow_transfer, ..ServeConfig::default() };
         let zones = Arc::new(Published::from(zones));
         let servers = Servers::bind(config, zones, Arc::new(server()), Arc::new(Metrics::default()));
         let servers = servers.expect("a port is free");

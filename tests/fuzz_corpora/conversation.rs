@@ -223,5 +223,5 @@ fn record_of(line: &str) -> Record {
 
 fn zone(origin: &str, text: &str) -> ZoneContent {
     let file = ZoneFile::parse("zone", text.as_bytes(), &name(origin), &mut |_| Err("none".to_owned()));
-    file.expect("the zone is good").content().clone()
+    file.expect("the zone is good").zone().to_content()
 }

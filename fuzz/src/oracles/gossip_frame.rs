@@ -336,7 +336,7 @@ fn first_zone() -> ZoneContent {
         let origin: Name = "other.".parse().expect("an origin");
         let text = include_bytes!("zones/other.zone");
         let file = ZoneFile::parse("zone", text, &origin, &mut |_| Err("none".to_owned()));
-        file.expect("the zone is good").content().clone()
+        file.expect("the zone is good").zone().to_content()
     };
     CONTENT.get_or_init(read).clone()
 }

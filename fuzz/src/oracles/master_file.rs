@@ -31,17 +31,18 @@ pub fn check(data: &[u8]) {
         assert_eq!(files[path], text, "{path} was read as it is");
     }
     assert!(file.patch(file.zone(), file.marker()).is_empty(), "an unedited file is not touched");
-    if file.content().record_count() > MAX_RECORDS {
+    if file.zone().record_count() > MAX_RECORDS {
         return;
     }
-    render_and_read(file.content(), file.marker());
+    let content = file.zone().to_content();
+    render_and_read(&content, file.marker());
     let stated = read(&BTreeMap::from([(MAIN.to_owned(), part(3).to_vec())]));
     // A reduced zone may lack a required record, such as the address of a name server.
     let is_legal = |target: &ZoneContent| {
         read(&BTreeMap::from([(MAIN.to_owned(), render(&Zone::from_content(target), None))])).is_some()
     };
-    let thinned = thinned(file.content()).filter(is_legal);
-    let targets = stated.map(|file| file.content().clone()).into_iter().chain(thinned);
+    let thinned = thinned(&content).filter(is_legal);
+    let targets = stated.map(|file| file.zone().to_content()).into_iter().chain(thinned);
     for (target, marker) in targets.zip([None, Some(Marker::new(7, *b"grapevin"))].into_iter().cycle()) {
         patch_and_read(&files, &file, &target, marker);
     }
@@ -100,7 +101,7 @@ fn read_again(files: &BTreeMap<String, Vec<u8>>) -> ZoneFile {
 /// A new text of a zone reads as the same zone.
 fn render_and_read(content: &ZoneContent, marker: Option<Marker>) {
     let file = read_again(&BTreeMap::from([(MAIN.to_owned(), render(&Zone::from_content(content), marker))]));
-    assert_eq!(file.content(), content, "as it was written afresh");
+    assert_eq!(file.zone().to_content(), *content, "as it was written afresh");
     assert_eq!(file.marker(), marker);
 }
 
@@ -109,7 +110,7 @@ fn patch_and_read(files: &BTreeMap<String, Vec<u8>>, file: &ZoneFile, target: &Z
     let mut patched = files.clone();
     patched.extend(file.patch(&Zone::from_content(target), marker));
     let again = read_again(&patched);
-    assert_eq!(again.content(), target, "as it was patched");
+    assert_eq!(again.zone().to_content(), *target, "as it was patched");
     assert_eq!(again.marker(), marker);
     assert!(again.patch(&Zone::from_content(target), marker).is_empty(), "once patched it is not touched");
 }

@@ -86,7 +86,7 @@ fn zones() -> &'static ClusterSnapshot {
         let read = |(origin, text): &(&str, &str)| {
             let origin: Name = origin.parse().expect("an origin");
             let file = ZoneFile::parse("zone", text.as_bytes(), &origin, &mut |_| Err("none".to_owned()));
-            Zone::from_content(file.expect("the zones are good").content())
+            Zone::from_content(&file.expect("the zones are good").zone().to_content())
         };
         let mut hidden = read(&HIDDEN);
         hidden.set_hidden(true);

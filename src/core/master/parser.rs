@@ -188,7 +188,6 @@ impl<'i> Parser<'i> {
             entries: OnceLock::new(),
             zone,
             overlay: None,
-            content: OnceLock::new(),
             warnings,
             marker,
             soa_repeats: self.soa_repeats,

@@ -6,7 +6,7 @@ use std::sync::{Arc, OnceLock};
 use super::entry::{Entry, SourceText};
 use super::exclusion::Exclusions;
 use super::{Diagnostic, Marker};
-use crate::zone::{Zone, ZoneContent};
+use crate::zone::Zone;
 
 /// A master file with everything it includes.
 #[derive(Clone, Debug)]
@@ -18,7 +18,6 @@ pub struct ZoneFile {
     pub(super) zone: Zone,
     /// The same under qualified names, if the file belongs to a view.
     pub(super) overlay: Option<Box<Zone>>,
-    pub(super) content: OnceLock<ZoneContent>,
     pub(super) warnings: Vec<Diagnostic>,
     /// The marker and the position of its line in the main file.
     pub(super) marker: Option<(Marker, Range<usize>)>,
@@ -44,11 +43,6 @@ impl ZoneFile {
     /// The zone in the file.
     pub fn zone(&self) -> &Zone {
         self.overlay.as_deref().unwrap_or(&self.zone)
-    }
-
-    /// The zone in the file as a value. For a large zone it takes far more time and memory than the zone.
-    pub fn content(&self) -> &ZoneContent {
-        self.content.get_or_init(|| self.zone().to_content())
     }
 
     /// Probable mistakes that do not prevent loading.

@@ -209,6 +209,7 @@ impl ZoneContent {
     }
 
     /// The number of records, the SOA included.
+    #[cfg(test)]
     pub fn record_count(&self) -> usize {
         1 + self.rrsets.values().map(|rrset| rrset.rdatas.len()).sum::<usize>()
     }

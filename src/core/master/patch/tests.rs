@@ -55,7 +55,7 @@ fn remove(content: &mut ZoneContent, line: &str) {
 /// Patches the files and checks the result: it has the new content, and another patch changes nothing.
 fn patched(files: &BTreeMap<String, String>, edit: impl FnOnce(&mut ZoneContent)) -> BTreeMap<String, String> {
     let file = read_all(files);
-    let mut target = file.content().clone();
+    let mut target = file.zone().to_content();
     edit(&mut target);
     let mut new = files.clone();
     for (path, text) in file.patch(&Zone::from_content(&target), file.marker()) {
@@ -63,7 +63,7 @@ fn patched(files: &BTreeMap<String, String>, edit: impl FnOnce(&mut ZoneContent)
         assert_ne!(new.insert(path, text.clone()), Some(text));
     }
     let again = read_all(&new);
-    assert_eq!(again.content(), &target, "{}", new[MAIN]);
+    assert_eq!(again.zone().to_content(), target, "{}", new[MAIN]);
     assert!(again.patch(&Zone::from_content(&target), again.marker()).is_empty());
     new
 }
@@ -101,7 +101,7 @@ fn a_repeated_soa_under_another_ttl_is_not_touched_unless_it_is_edited() {
     assert!(file.patch(file.zone(), None).is_empty());
     let new = patched(&one(zone), |content| content.soa.ttl = 90);
     assert!(read_all(&new).patch(read_all(&new).zone(), None).is_empty());
-    assert_eq!(read_all(&new).content().soa.ttl, 90);
+    assert_eq!(read_all(&new).zone().to_content().soa.ttl, 90);
 }
 
 #[test]
@@ -209,7 +209,7 @@ fn a_file_that_other_zones_include_too_stays_as_it_is() {
     let all = files(&[(MAIN, main), ("zones/hosts", "a A 192.0.2.1\nb A 192.0.2.2\n")]);
     let shared = BTreeSet::from(["zones/hosts".to_owned()]);
     let (file, with) = (read_all(&all), |change: &dyn Fn(&mut ZoneContent)| {
-        let mut target = read_all(&all).content().clone();
+        let mut target = read_all(&all).zone().to_content();
         change(&mut target);
         read_all(&all).patch_beside(&Zone::from_content(&target), None, &shared, &BTreeSet::new())
     });
@@ -234,7 +234,10 @@ fn a_zone_keeps_its_changes_of_a_shared_file_and_follows_the_rest() {
             panic!("only the main file is written")
         };
         let text = String::from_utf8_lossy(text).into_owned();
-        assert!(path == MAIN && text.contains("$INCLUDE head\n") && read(&text, head).content() == target, "{text}");
+        assert!(
+            path == MAIN && text.contains("$INCLUDE head\n") && read(&text, head).zone().to_content() == *target,
+            "{text}"
+        );
         text
     };
     let changes: [fn(&mut ZoneContent); 6] = [
@@ -246,13 +249,13 @@ fn a_zone_keeps_its_changes_of_a_shared_file_and_follows_the_rest() {
         |content| assert!(content.add(record("@ 60 MX 20 own.else."))),
     ];
     for (number, change) in changes.into_iter().enumerate() {
-        let mut original = read(main, head).content().clone();
+        let mut original = read(main, head).zone().to_content();
         let mut target = original.clone();
         (target.soa.serial, original.soa.serial) = (7, 8);
         change(&mut target);
         let changed = write(main, &target);
         let follows = read(&changed, &format!("{head}new A 192.0.2.7\n"));
-        assert!(target.add(record("new 60 A 192.0.2.7")) && *follows.content() == target, "{changed}");
+        assert!(target.add(record("new 60 A 192.0.2.7")) && follows.zone().to_content() == target, "{changed}");
         assert_eq!(follows.warnings().is_empty(), !changed.contains("excludes"), "{changed}");
         let undone = write(&changed, &original);
         assert!(matches!(number, 3..=4) || undone.ends_with(main), "{undone}");
@@ -270,26 +273,26 @@ fn a_removed_rrset_and_a_replaced_cname_stay_so_whatever_the_shared_file_gets() 
         String::from_utf8(texts.remove(0).1).expect("UTF-8")
     };
     let mut main = "$INCLUDE head\n".to_owned();
-    let mut target = read(&main, head).content().clone();
+    let mut target = read(&main, head).zone().to_content();
     for line in ["@ 0 MX 10 old.else.", "@ 0 MX 20 old.else.", "www 0 CNAME old.else."] {
         remove(&mut target, line);
     }
     for own in ["www 60 CNAME own.else.", "@ 60 MX 5 own.else."] {
         target.add(record(own));
         main = write(&main, &target);
-        assert_eq!(*read(&main, &head.replace("old", "new")).content(), target, "{main}");
+        assert_eq!(read(&main, &head.replace("old", "new")).zone().to_content(), target, "{main}");
     }
     let (without_mx, zone) = (head.replace("@ MX", "; MX"), Zone::from_content(&target));
     assert_eq!(read(&main, &without_mx).patch(&zone, None), [], "its own RRset keeps the exclusion");
     target.add(record("@ 60 MX 10 old.else."));
-    assert_eq!(*read(&write(&main, &target), head).content(), target, "one record can return");
+    assert_eq!(read(&write(&main, &target), head).zone().to_content(), target, "one record can return");
 }
 
 #[test]
 fn two_spellings_of_a_record_are_one_and_go_together() {
     let zone = "$TTL 60\n@ SOA ns hm 1 2 3 4 5\n@ NS ns.else.\nm MX 10 Ns\nm MX 10 ns\n";
     let file = read_all(&one(zone));
-    assert_eq!(file.content().record_count(), 3);
+    assert_eq!(file.zone().record_count(), 3);
     assert_eq!(file.warnings().iter().filter(|found| found.line == 5).count(), 1);
     let new = patched(&one(zone), |content| remove(content, "m 0 MX 10 Ns"));
     assert_eq!(main_of(&new), "$TTL 60\n@ SOA ns hm 1 2 3 4 5\n@ NS ns.else.\n");
@@ -297,14 +300,14 @@ fn two_spellings_of_a_record_are_one_and_go_together() {
         remove(content, "m 0 MX 10 Ns");
         content.add(record("m 60 MX 10 ns"));
     });
-    assert_eq!(read_all(&new).content().record_count(), 3);
+    assert_eq!(read_all(&new).zone().record_count(), 3);
 }
 
 #[test]
 fn records_outside_the_zone_are_left_out_and_left_alone() {
     let zone = "@ 60 SOA ns hm 1 2 3 4 5\n@ NS ns.else.\nx.test. 30 A 192.0.2.1\n  TXT out\na A 192.0.2.2\n";
     let file = read_all(&one(zone));
-    assert_eq!((file.content().record_count(), file.warnings().len()), (3, 1));
+    assert_eq!((file.zone().record_count(), file.warnings().len()), (3, 1));
     let new = patched(&one(zone), |content| content.soa.serial = 2);
     assert_eq!(main_of(&new), zone.replace("hm 1 2", "hm 2 2"));
 }
@@ -340,7 +343,7 @@ fn a_marker_inside_an_entry_is_none() {
     let zone = "$TTL 60\n@ SOA ns hm 1 2 3 4 5\n@ NS ns.else.\na TXT (\n; grapevine: 1 0000000000000000\n x )\n";
     let file = read_all(&one(zone));
     assert_eq!(file.marker(), None);
-    let mut target = file.content().clone();
+    let mut target = file.zone().to_content();
     remove(&mut target, "a 0 TXT x");
     let marker = Marker::new(2, [0; 8]);
     let text = String::from_utf8(file.patch(&Zone::from_content(&target), Some(marker)).remove(0).1).expect("UTF-8");
@@ -471,12 +474,12 @@ proptest! {
         let mut include = |path: &str| files.get(path).map(|text| text.clone().into_bytes()).ok_or_else(|| "not found".to_owned());
         let parsed = ZoneFile::parse(MAIN, files[MAIN].as_bytes(), &origin(), &mut include);
         prop_assume!(parsed.is_ok());
-        let mut content = parsed.expect("assumed").content().clone();
+        let mut content = parsed.expect("assumed").zone().to_content();
         apply(&mut content, &edits);
         let marker = Some(Marker::new(content.soa.serial, *b"abcdefgh"));
         let text = render(&Zone::from_content(&content), marker);
         let again = read_all(&one(&String::from_utf8(text).expect("UTF-8")));
-        prop_assert_eq!(again.content(), &content);
+        prop_assert_eq!(again.zone().to_content(), content);
         prop_assert_eq!(again.marker(), marker);
     }
 

@@ -44,7 +44,7 @@ pub(super) fn name(text: &str) -> Name {
 
 pub(super) fn parse(origin: &str, text: &str) -> ZoneContent {
     let file = ZoneFile::parse("text", text.as_bytes(), &name(origin), &mut |_| Err("no file".to_owned()));
-    file.unwrap_or_else(|errors| panic!("{errors:?}")).content().clone()
+    file.unwrap_or_else(|errors| panic!("{errors:?}")).zone().to_content()
 }
 
 /// The node beside the zone files: the daemon's own, with a disk in memory and a virtual clock.
@@ -403,7 +403,7 @@ impl Bench {
         let parsed = ZoneFile::parse(&path.to_string_lossy(), text.as_bytes(), &name(origin), &mut |path| {
             fs::read(path).map_err(|error| error.to_string())
         });
-        parsed.is_ok_and(|file| *file.content() == served.to_content() && file.marker() == Some(marker))
+        parsed.is_ok_and(|file| file.zone().to_content() == served.to_content() && file.marker() == Some(marker))
     }
 
     /// Waits until all earlier requests of the files are processed, by creating a new zone.
