@@ -100,8 +100,9 @@ fn give_to_service(data: &Path) -> io::Result<()> {
 
 fn write(args: &BackupArgs, part: &Path) -> Result<(), CommandFailure> {
     let failed = |error: io::Error| cannot_write(part, &error);
-    // Zones may be internal, so only the owner can read the file.
-    let file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(part).map_err(failed)?;
+    // Zones may be internal, so only the owner can read the file. One that exists could have any mode, or be a link.
+    let _ = fs::remove_file(part);
+    let file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(part).map_err(failed)?;
     let mut out = BufWriter::new(file);
     match &args.data {
         Some(data) => StoreSnapshot::of_directory(data)?.write(&BackupHead::new(wall_ms(), "", ""), &mut out)?,

@@ -16,7 +16,7 @@ use crate::codec;
 use crate::replica::Facts;
 
 /// The lock file of the directory. It contains the process number of the last holder and is not deleted.
-const LOCK_FILE: &str = "grapevine.lock";
+pub(super) const LOCK_FILE: &str = "grapevine.lock";
 
 /// How long to wait for a directory that is in use. A process that was killed just now, as before a restart, holds its
 /// locks until the system has cleaned up.

@@ -1,6 +1,7 @@
 //! Data directories that are backed up and restored, copied, or replaced by an earlier state.
 
 use std::fs;
+use std::os::unix::fs::{MetadataExt, symlink};
 
 use hickory_server::proto::rr::RecordType;
 
@@ -19,6 +20,27 @@ fn add(node: &Node, owner: &str) {
 
 fn has(node: &Node, owner: &str) -> bool {
     lookup(node.dns, &format!("{owner}.{ORIGIN}."), RecordType::A) == ["192.0.2.99"]
+}
+
+#[test]
+fn the_files_of_interrupted_attempts_neither_expose_a_backup_nor_prevent_its_restore() {
+    let scene = Scene::new();
+    let (node, mut restored) = (scene.serving_node("original"), scene.node("restored"));
+    add(&node, "before");
+    let [file, other] = ["cluster.bak", "other"].map(|name| scene.path(name));
+    fs::write(&other, "another file").expect("a file");
+    symlink(&other, scene.path("cluster.bak.part")).expect("a link");
+    node.told(&["backup", text(&file)]);
+    assert_eq!(fs::read(&other).expect("the file"), b"another file");
+    assert_eq!(fs::symlink_metadata(&file).expect("the backup").mode(), 0o100_600);
+
+    for name in ["grapevine.lock", "grapevine.new"] {
+        fs::write(restored.data.join(name), "1").expect("a file");
+    }
+    let output = run(PROGRAM, &["restore", text(&file), "--data", text(&restored.data)]);
+    assert!(output.status.success(), "{}", said(&output));
+    restored.start();
+    until("the zone to be served", || has(&restored, "before"));
 }
 
 #[test]
