@@ -219,13 +219,12 @@ impl Durability {
         if outdated.is_empty() {
             return Some(snapshot);
         }
-        let Snapshot { zones, root, is_replicated } = snapshot;
         let as_stored = |zone: &'_ Arc<Zone>| match outdated.contains(zone.origin()) {
             true => self.published(zone.origin()).cloned(),
             false => Some(zone.clone()),
         };
-        let stored = ZoneSet::new(zones.iter().filter_map(as_stored));
-        Some(Snapshot { zones: Arc::new(stored), root, is_replicated }.with_older(outdated))
+        let stored = ZoneSet::new(snapshot.zones.iter().filter_map(as_stored));
+        Some(Snapshot { zones: Arc::new(stored), ..snapshot }.with_older(outdated))
     }
 
     /// Sends an answer about a zone once that zone is served.
@@ -284,13 +283,14 @@ impl Durability {
     /// The disk has stored or refused writes. Returns whether waiting ones are stored now, so that
     /// [`Durability::catch_up`] is due.
     pub(super) fn on_written(&mut self, id: PersistId, result: &Result<(), WriteFailure>, out: &mut Outbox) -> bool {
-        let Some(InFlight { purpose, writes, bytes, taken }) = self.under_way.remove(&id) else { return false };
-        self.bytes -= bytes;
+        let Some(set) = self.under_way.remove(&id) else { return false };
+        let (purpose, has_taken) = (set.purpose, !set.taken.is_empty());
+        self.bytes -= set.bytes;
         match result {
             Ok(()) => {
-                self.backlog.remove(&taken);
+                self.backlog.remove(&set.taken);
                 // Writes requested before an earlier one failed must be repeated after it, or its retry would undo them.
-                self.backlog.add_again(id, writes);
+                self.backlog.add_again(id, set.writes);
                 if purpose == Purpose::Repetition {
                     self.attempt = (4 * self.attempt).clamp(SMALLEST_ATTEMPT, LARGEST_ATTEMPT);
                 }
@@ -298,7 +298,7 @@ impl Durability {
                     self.failure = None;
                 }
             }
-            Err(reason) => self.on_refused(id, purpose, writes, &taken, reason, out),
+            Err(reason) => self.on_refused(id, set, reason, out),
         }
         let Waiting { snapshot, answers } = self.waiting.remove(&id).unwrap_or_default();
         if let Some(snapshot) = snapshot {
@@ -313,18 +313,11 @@ impl Durability {
         if !self.is_paused || result.is_ok() && is_promising {
             self.repeat_next(out);
         }
-        result.is_ok() && !taken.is_empty()
+        result.is_ok() && has_taken
     }
 
-    fn on_refused(
-        &mut self,
-        id: PersistId,
-        purpose: Purpose,
-        writes: Vec<Write>,
-        taken: &[SetKey],
-        reason: &WriteFailure,
-        out: &mut Outbox,
-    ) {
+    fn on_refused(&mut self, id: PersistId, set: InFlight, reason: &WriteFailure, out: &mut Outbox) {
+        let InFlight { purpose, writes, taken, .. } = set;
         self.failure = Some(reason.clone());
         match purpose {
             Purpose::Edit => return,
@@ -332,7 +325,7 @@ impl Durability {
                 std::mem::take(&mut self.blocked).into_iter().for_each(|(_, answer)| send_unserved(answer, out));
                 if taken.len() > 1 {
                     // Fewer of them may fit.
-                    self.attempt = self.backlog.bytes_of(taken) / 4;
+                    self.attempt = self.backlog.bytes_of(&taken) / 4;
                     return;
                 }
             }
