@@ -190,7 +190,7 @@ fn setting(statement: &Statement) -> Option<(&'static str, Vec<String>)> {
         "notify" => {
             let mode = match statement.word(1) {
                 Some("explicit") => "explicit",
-                Some("no" | "false") => "no",
+                Some("no" | "false" | "0") => "no",
                 _ => "yes",
             };
             ("dns.notify", vec![mode.to_owned()])

@@ -112,6 +112,15 @@ fn a_view_must_be_chosen_if_there_are_several() {
 }
 
 #[test]
+fn every_spelling_of_notify_no_is_advised_as_no() {
+    for word in ["no", "false", "0"] {
+        let server = server(&format!("options {{ notify {word}; }};"), None).expect("a configuration");
+        let advice = LeftOutReason::Setting { key: "dns.notify", values: vec!["no".to_owned()] };
+        assert_eq!(server.left_out[0].reason, advice, "{word}");
+    }
+}
+
+#[test]
 fn lists_of_clients_become_rules_and_never_allow_more() {
     let text = "acl lan { 10/8; 2001:db8::/32; };
         options { allow-transfer { 192.0.2.7; }; };
