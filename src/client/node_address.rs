@@ -52,8 +52,9 @@ impl FromStr for RemoteServer {
             _ => return Err(wrong()),
         };
         let host = uri.host().filter(|host| !host.is_empty() && uri.path().len() <= 1).ok_or_else(wrong)?;
-        let host = host.trim_matches(['[', ']']).to_owned();
-        Ok(RemoteServer { host, port: uri.port_u16().unwrap_or(PORT), has_tls, token: None })
+        let has_port = uri.authority().is_some_and(|authority| !authority.as_str().ends_with(host));
+        let port = if has_port { uri.port_u16().ok_or_else(wrong)? } else { PORT };
+        Ok(RemoteServer { host: host.trim_matches(['[', ']']).to_owned(), port, has_tls, token: None })
     }
 }
 
@@ -124,7 +125,7 @@ mod tests {
         assert_eq!(shown("192.0.2.1:80").as_deref(), Ok("http://192.0.2.1:80"));
         assert_eq!(shown("https://ns1.example.net").as_deref(), Ok("https://ns1.example.net:8053"));
         assert_eq!(shown("http://[2001:db8::1]:99/").as_deref(), Ok("http://[2001:db8::1]:99"));
-        for wrong in ["", "ftp://a", "http://a/b", "http://"] {
+        for wrong in ["", "ftp://a", "http://a/b", "http://", "a:99999", "[::1]:x"] {
             assert!(shown(wrong).is_err(), "{wrong}");
         }
     }
