@@ -42,7 +42,8 @@ pub fn find_serial(
         }
         older_than = page.entries.last().map(|(number, _)| *number);
         if !page.more || older_than.is_none() {
-            return Ok(search.found);
+            // The time of the oldest version is not known.
+            return Ok(search.found.filter(|_| restore_ms.is_none()));
         }
     }
     Ok(None)
@@ -96,7 +97,10 @@ impl SerialSearch {
         let serial = self.wanted as u32;
         if self.found.is_some() {
             // The version found may have replaced a whole zone with the same serial.
-            let is_ambiguous = entry.before == entry.after || entry.at_ms < self.reused_until_ms;
+            let is_repeated = entry.before == entry.after;
+            // This node may have received it long after it was made.
+            let made_ms = entry.cause.made().map_or(0, |made| made.hlc.wall_ms());
+            let is_ambiguous = is_repeated || made_ms < self.reused_until_ms;
             return if is_ambiguous { Err(UnusableSerial::Ambiguous(serial)) } else { Ok(true) };
         }
         let changed = entry.removed + entry.added;

@@ -122,9 +122,13 @@ impl Bench {
     }
 
     fn stage(&mut self, changes: &[Change]) -> Staged {
+        self.stage_at(changes, 2_000)
+    }
+
+    fn stage_at(&mut self, changes: &[Change], wall_ms: u64) -> Staged {
         let source = EditSource { who: "alice".to_owned(), ..EditSource::new(EditOrigin::Api) };
         let request = EditRequest { changes, mode: EditMode::Unordered, serial: None, source: &source };
-        let group = self.replica.stage_edits(&origin(), &[request], self.actor, 2_000).expect("there is a zone");
+        let group = self.replica.stage_edits(&origin(), &[request], self.actor, wall_ms).expect("there is a zone");
         let staged = group.staged.expect("it changes something");
         self.disk.keep(staged.writes.clone());
         staged

@@ -113,14 +113,18 @@ fn a_serial_that_stood_for_two_contents_finds_no_version() {
 #[test]
 fn no_version_is_found_that_was_made_between_a_restore_and_the_expiry_of_the_secondaries() {
     let mut node = Bench::with_zone(1);
-    // The zone expires after one second.
+    // The zone expires after one second. The author's time counts, not that of the history entry.
+    node.replica.set_clock(9_000);
     for (last, at_ms) in [(1, 5_999), (2, 6_000), (3, 9_000)] {
-        node.replica.set_clock(at_ms);
-        node.edit(&[add("www", last, 60)]);
+        let staged = node.stage_at(&[add("www", last, 60)], at_ms);
+        node.finish(staged);
     }
     let find = |serial| find_serial(&node.served(), serial, Some(5_000), |older| Some(page(&node.disk.entries, older)));
     assert_eq!(find(8), Err(UnusableSerial::Ambiguous(8)));
     assert_eq!(find(9).map(|found| found.map(|zone| zone.serial())), Ok(Some(9)));
+    let trimmed = &node.disk.entries[node.disk.entries.len() - 2..];
+    let find = |restore_ms| find_serial(&node.served(), 8, restore_ms, |older| Some(page(trimmed, older)));
+    assert_eq!([None, Some(5_000)].map(|restore_ms| find(restore_ms).map(|it| it.is_some())), [Ok(true), Ok(false)]);
 }
 
 /// A version of a whole zone.
