@@ -83,6 +83,14 @@ impl Sorted {
         self.edits.entry(edit.zone.clone()).or_default().push(QueuedEdit { ticket, edit, mode });
     }
 
+    /// Makes later commands for the same zones wait behind this one.
+    fn block_zones_of(&mut self, command: &Command) {
+        if let Command::Commit(transaction) = command {
+            self.blocked.extend(transaction.parts.iter().map(Part::zone).chain([catalog_name()]));
+        }
+        self.blocked.insert(command.zone());
+    }
+
     /// Whether nothing is to be staged but edits of this zone.
     fn has_only(&self, zone: &Name) -> bool {
         let only_edits = self.creations.is_empty() && self.declarations.is_empty() && self.notes.is_empty();
@@ -119,6 +127,8 @@ impl Edits {
             return;
         }
         let (mut sorted, count) = (Sorted::default(), self.waiting.len());
+        // A command that waits for its overlays keeps its place.
+        self.expected.values().filter_map(|it| it.deferred.as_ref()).for_each(|command| sorted.block_zones_of(command));
         for (ticket, command) in std::mem::take(&mut self.waiting) {
             if let Err(refused) = self.sort(state, ticket, command, &mut sorted) {
                 self.done(state, ticket, Err(refused));
@@ -164,10 +174,7 @@ impl Edits {
     ) -> Result<(), CommandError> {
         let zone = command.zone();
         if !may_be_staged(state, &command, &zone, sorted) {
-            if let Command::Commit(transaction) = &command {
-                sorted.blocked.extend(transaction.parts.iter().map(Part::zone).chain([catalog_name()]));
-            }
-            sorted.blocked.insert(zone);
+            sorted.block_zones_of(&command);
             sorted.must_wait.push_back((ticket, command));
             return Ok(());
         }

@@ -3,10 +3,11 @@
 use crate::access::TsigKey;
 use crate::blocking::{BlockingChange, ListPurpose, POLICY_ZONE, RuleScope, Subject, new_policy_zone};
 use crate::cluster_state::{ClusterSnapshot, EntryChange};
-use crate::node::tests::world::{World, ZONE, a, content, name, sealer};
+use crate::node::tests::world::{World, ZONE, a, content, direct, name, sealer};
 use crate::node::{Applied, Command, CommandError, Declare, Event, Part, Ticket, Transaction};
 use crate::replica::{ClientRequest, EditOrigin, EditSource, EditTerms, Write};
 use crate::tables::RowChange;
+use crate::view::{View, ViewEdit};
 use crate::zone::{Change, Name, ZoneContent};
 
 const OTHER: &str = "other.example.";
@@ -161,6 +162,24 @@ fn zones_that_are_created_at_the_same_time_keep_their_own_authors_and_notes() {
     }
     written.dedup();
     assert_eq!(written, ["api a ", "api b x", "api b y", "file b ", "file c 3"]);
+}
+
+#[test]
+fn a_later_edit_does_not_overtake_a_transaction_that_waits_for_its_overlay() {
+    let mut world = World::new(1);
+    let view = ViewEdit::Add(View { name: "inside".parse().expect("a name"), networks: Default::default() });
+    world.make(0, transaction(vec![Part::from(EntryChange::View(view))], "view")).expect("a view");
+    let overlay = format!("{ZONE}@inside.");
+    let parts = vec![records(&overlay, "inner", 1), records(ZONE, "first", 1)];
+    let (before, later) =
+        (world.serial(0).expect("a zone"), direct(&[Change::AddDefault(a(&format!("later.{ZONE}"), 2))], None));
+    world.hung.insert(0, Vec::new());
+    let tickets = [Command::Commit(transaction(parts, "both")), Command::Direct(later)].map(|it| world.submit(0, it));
+    world.release_disk(0);
+    world.settle();
+    let [first, later] = tickets.map(|ticket| world.done.remove(&ticket).expect("an answer").expect("an edit"));
+    assert!(first.changed);
+    assert_eq!(later.serial, u64::from(before) + 2);
 }
 
 #[test]
