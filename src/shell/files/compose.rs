@@ -31,14 +31,20 @@ impl FileWork {
         patched(&self.path(), file, texts, target, marker, earlier)
     }
 
-    /// The file of a deleted zone that has returned with the same content, as after an undo. It has its comments and includes.
+    /// The file of a deleted zone that has returned with the same content, as after an undo. It has its comments, includes and
+    /// permissions.
     pub(super) fn undeleted(&self, path: &Path, target: &Zone, marker: Marker) -> Option<Composed> {
-        let text = read_own(&last_aside(path, "deleted")?).ok()?;
+        let deleted = last_aside(path, "deleted")?;
+        let text = read_own(&deleted).ok()?;
         let texts = Texts::from([(path.to_string_lossy().into_owned(), text.into())]);
         let parsed = assemble(path, &self.origin, &texts, &self.context.includable, None, &self.budget).ok()?.parsed;
         let file = parsed.ok().filter(|file| file.zone().has_same_content(target))?;
         let composed = patched(path, &file, file.patch(target, Some(marker)), target, marker, None).ok()?;
-        composed.texts.keys().eq(texts.keys()).then_some(Composed { before: Texts::new(), ..composed })
+        composed.texts.keys().eq(texts.keys()).then_some(Composed {
+            before: Texts::new(),
+            model: Some(deleted),
+            ..composed
+        })
     }
 
     /// Keeps the included texts from before and after a write, as the bases of later saves.
@@ -87,7 +93,7 @@ fn patched(
     let mut whole = before.clone();
     whole.extend(texts.clone());
     match proved(path, target, marker, whole, earlier) {
-        Some(reading) => Ok(Composed { texts, before, reading, anew: false }),
+        Some(reading) => Ok(Composed { texts, before, reading, anew: false, model: None }),
         None => {
             tracing::error!(file = %path.display(), "a zone file could not be patched and is written as a whole");
             Ok(Composed { before, ..fresh(path, target, marker)? })
@@ -99,7 +105,7 @@ fn patched(
 pub(super) fn fresh(path: &Path, target: &Zone, marker: Marker) -> io::Result<Composed> {
     let texts = Texts::from([(path.to_string_lossy().into_owned(), render(target, Some(marker)).into())]);
     match proved(path, target, marker, texts.clone(), None) {
-        Some(reading) => Ok(Composed { texts, before: Texts::new(), reading, anew: true }),
+        Some(reading) => Ok(Composed { texts, before: Texts::new(), reading, anew: true, model: None }),
         None => Err(io::Error::other("the zone cannot be written as a master file; please report it")),
     }
 }

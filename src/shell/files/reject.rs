@@ -84,7 +84,7 @@ impl FileWork {
             match read::assemble(path, origin, &texts, includable, None, &WorkBudget::default()) {
                 // Only the zone's own texts are rejected. A patch would also exclude the changes of the shared file.
                 Ok(reading) if reading.parsed.as_ref().is_ok_and(has_shared_save) => {
-                    return Ok(Ok(Composed { texts, before: BTreeMap::new(), reading, anew: false }));
+                    return Ok(Ok(Composed { texts, before: BTreeMap::new(), reading, anew: false, model: None }));
                 }
                 Ok(Reading { parsed: Ok(file), .. }) => {
                     let with_all = |it: Composed| Composed { texts: texts.into_iter().chain(it.texts).collect(), ..it };

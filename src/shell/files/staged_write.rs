@@ -34,7 +34,7 @@ impl FileWork {
 
     /// Records the write, and puts the new texts beside their files. False if a file has changed or got a hard link.
     fn stage(&self, staged: &mut StagedWrite) -> io::Result<bool> {
-        let (main, Composed { texts, before, reading, .. }) = (self.path(), &staged.composed);
+        let (main, Composed { texts, before, reading, model, .. }) = (self.path(), &staged.composed);
         if let Some(directory) = main.parent().filter(|_| self.origin.has_view())
             && let Err(error) = fs::create_dir(directory)
             && !directory.is_dir()
@@ -57,9 +57,7 @@ impl FileWork {
                 Some((_, opened)) => opened?.location,
             };
             let shares_sync = self.file_system.is_some() && target.real.parent() == Some(&self.context.directory);
-            // A zone that returns after its deletion is as private as it was.
-            let deleted = (!before.contains_key(name)).then(|| atomic_write::last_aside(path, "deleted")).flatten();
-            let model = deleted.as_ref().unwrap_or(&target.pinned);
+            let model = model.as_ref().unwrap_or(&target.pinned);
             let copied = atomic_write::prepare(&target.pinned, model, text, !shares_sync)?;
             staged.targets.push((name.clone(), target, copied));
         }

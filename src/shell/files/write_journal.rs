@@ -32,6 +32,8 @@ pub(super) struct Composed {
     pub reading: Reading,
     /// Whether nothing remains of the earlier text, not even comments.
     pub anew: bool,
+    /// The file whose permissions a new one gets.
+    pub model: Option<PathBuf>,
 }
 
 /// One text that will be written.
