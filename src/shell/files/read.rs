@@ -28,7 +28,7 @@ pub const MAX_FILE_BYTES: u64 = 1 << 30;
 /// The resolution of file times in whole seconds. If a file changed this shortly before it was read, it can change again without
 /// a new time.
 const CLOCK_STEP: Duration = Duration::from_secs(2);
-/// The same for times with a fraction of a second. They advance with each tick of a kernel, at least every 16 ms.
+/// The same for times with a fraction of a second on a local disk. They advance with each tick of the kernel, at least every 16 ms.
 const FINE_CLOCK_STEP: Duration = Duration::from_millis(50);
 
 /// The attributes of a file that show whether it has changed, without reading it.
@@ -46,7 +46,9 @@ pub(super) struct FileStamp {
 impl FileStamp {
     fn of(metadata: &Metadata) -> FileStamp {
         let age = metadata.modified().ok().and_then(|time| system_time().duration_since(time).ok());
-        let step = if metadata.mtime_nsec() == 0 { CLOCK_STEP } else { FINE_CLOCK_STEP };
+        // A file system without a device can be that of a file server, whose clock may be behind.
+        let is_fine = metadata.mtime_nsec() != 0 && rustix::fs::major(metadata.dev()) != 0;
+        let step = if is_fine { FINE_CLOCK_STEP } else { CLOCK_STEP };
         FileStamp {
             device: metadata.dev(),
             inode: metadata.ino(),
@@ -81,7 +83,7 @@ impl FileStamp {
         FileStamp::now(path).is_some_and(|now| self.was_written_to(now))
     }
 
-    /// Whether both are equal, whenever they were taken.
+    /// Compares the attributes, regardless of when they were read.
     pub(super) fn has_same_attributes(self, other: FileStamp) -> bool {
         FileStamp { fresh: self.fresh, ..other } == self
     }
@@ -412,7 +414,8 @@ mod tests {
         // Whole seconds, as on FAT.
         let second = SystemTime::UNIX_EPOCH + Duration::from_secs(unix_time().as_secs());
         assert!(!dated(&path, second).proves_unchanged(&path), "as new as this it may change unnoticed");
-        assert!(dated(&path, second - 2 * FINE_CLOCK_STEP).proves_unchanged(&path), "this clock has short steps");
+        let fine = dated(&path, second - 2 * FINE_CLOCK_STEP);
+        assert_eq!(fine.proves_unchanged(&path), rustix::fs::major(fine.device) != 0, "a local clock has short steps");
         let old = dated(&path, second - CLOCK_STEP);
         assert!(old.proves_unchanged(&path) && !old.proves_unchanged(&other));
         // With the same time and size, it can still be another file.

@@ -7,7 +7,7 @@ use std::mem::MaybeUninit;
 use std::os::fd::OwnedFd;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, Once};
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -101,7 +101,11 @@ impl Watcher {
         while let Some(inotify) = &self.directories.inotify {
             if self.registered.is_none() {
                 tokio::time::sleep(PAUSE).await;
-                self.registered = inotify.try_clone().and_then(watch_to_read).ok();
+                static WARNING: Once = Once::new();
+                let registered = inotify.try_clone().and_then(watch_to_read).inspect_err(|error| {
+                    WARNING.call_once(|| tracing::warn!(%error, "cannot wait for saves; the next scan finds them"));
+                });
+                self.registered = registered.ok();
             }
             let Some(registered) = &self.registered else { break };
             let Ok(mut ready) = poll_fn(|context| registered.poll_read_ready(context)).await else { break };
