@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use foca::{AccumulatingRuntime, Foca, Header, Member, Message, Timer};
 use grapevine::codec::encode;
-use grapevine::membership::{Identity, PacketCodec, Settings, process_id};
+use grapevine::membership::{Identity, PacketCodec, foca_config, process_id};
 use rand::SeedableRng;
 use rand::rngs::StdRng;
 
@@ -29,8 +29,7 @@ pub(crate) fn micros_per_second(nodes: usize) -> f64 {
         |index| Identity::new(addr_of(index), 1, &format!("node{index}"), process_id(1)).expect("it is valid");
     let (me, mut runtime) = (identity(0), AccumulatingRuntime::new());
     let instance = |seed| {
-        let mut foca =
-            Foca::new(me.clone(), Settings::default().foca_config(nodes), StdRng::seed_from_u64(seed), PacketCodec);
+        let mut foca = Foca::new(me.clone(), foca_config(nodes), StdRng::seed_from_u64(seed), PacketCodec);
         let members = (1..nodes).map(|index| Member::alive(identity(index)));
         foca.apply_many(members, false, AccumulatingRuntime::new()).expect("they are valid");
         foca

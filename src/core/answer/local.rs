@@ -76,7 +76,7 @@ pub fn device_name_obstacle(
     }
 }
 
-/// Whether these are the PTR record of a device whose name has other records in the client's view.
+/// Whether the records are the PTR of a device whose name has other records in the client's view.
 fn is_displaced_device(
     zones: &ZoneSet,
     state: &ClusterState,

@@ -21,7 +21,7 @@ use rand::{RngExt, SeedableRng};
 
 use super::codec::PacketCodec;
 use super::notice::Notice;
-use super::settings::ANNOUNCE_PERIOD_ALONE;
+use super::settings::{ANNOUNCE_PERIOD_ALONE, foca_config};
 use super::{Identity, Membership, Output};
 use crate::clock::Now;
 
@@ -167,8 +167,7 @@ impl Membership {
         self.incarnation = 0;
         self.foca_count += 1;
         let me = foca::Identity::renew(self.me()).unwrap_or_else(|| self.me().clone());
-        self.foca =
-            Foca::new(me.clone(), self.settings.foca_config(1), StdRng::from_seed(self.rng.random()), PacketCodec);
+        self.foca = Foca::new(me.clone(), foca_config(1), StdRng::from_seed(self.rng.random()), PacketCodec);
         out.push(Output::Renewed(me));
         self.arm_announce(now, ANNOUNCE_PERIOD_ALONE, out);
     }

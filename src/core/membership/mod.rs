@@ -53,6 +53,6 @@ pub use member_state::MemberState;
 pub use paths::StreamDemand;
 pub use roster::{Member, Roster, RosterDigest};
 pub use runtime::{Output, ProtocolTimer};
-pub use settings::{MAX_PAYLOAD, Settings};
+pub use settings::{MAX_PAYLOAD, Settings, foca_config};
 pub use swim::Membership;
 pub use versioned_report::VersionedReport;

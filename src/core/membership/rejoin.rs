@@ -13,7 +13,7 @@ use rand::seq::IteratorRandom;
 
 use super::member_state::MemberState;
 use super::runtime::{TimerKind, after};
-use super::settings::{ANNOUNCE_PERIOD, ANNOUNCE_PERIOD_ALONE};
+use super::settings::{ANNOUNCE_PERIOD, ANNOUNCE_PERIOD_ALONE, min_suspicion};
 use super::{Identity, Member, Membership, Output, Roster};
 use crate::clock::Now;
 use crate::readiness::ReadinessState;
@@ -135,7 +135,7 @@ impl Membership {
     /// their rosters would have revived it here.
     fn publish_verdicts(&mut self, now: Now) {
         let Some(connected) = self.probes.connected_since().filter(|_| self.alive_count() > 0) else { return };
-        let timeout = self.settings.min_suspicion(self.roster.len() + 1);
+        let timeout = min_suspicion(self.roster.len() + 1);
         let is_settled = |member: &&Member| member.is_private && connected.max(member.since) + timeout <= now.mono;
         let settled: Vec<SocketAddr> = self.failed().filter(is_settled).map(|member| member.identity.addr).collect();
         for addr in settled {

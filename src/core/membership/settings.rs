@@ -52,40 +52,40 @@ impl Default for Settings {
 }
 
 impl Settings {
-    /// The shortest suspicion timeout in a cluster of this size. The time that gossip needs grows with the logarithm.
-    pub(super) fn min_suspicion(&self, members: usize) -> Duration {
-        SUSPECT_TO_DOWN.mul_f64((members as f64).log10().max(1.0))
-    }
-
     /// The timeout of a suspicion with some of the expected confirmations, as in Lifeguard.
     pub(super) fn suspicion_timeout(&self, members: usize, expected: usize, confirmations: usize) -> Duration {
-        let min = self.min_suspicion(members);
+        let min = min_suspicion(members);
         if confirmations >= expected || !self.lifeguard {
             return min;
         }
         let max = min * UNCONFIRMED * expected as u32;
         max - (max - min).mul_f64((confirmations as f64 + 1.0).log(expected as f64 + 1.0))
     }
+}
 
-    /// foca's configuration for a cluster with this number of live members.
-    pub fn foca_config(&self, members: usize) -> Config {
-        let max_transmissions = MAX_TRANSMISSIONS.saturating_add(u8::try_from(2 * growth(members)).unwrap_or(u8::MAX));
-        Config {
-            probe_period: PROBE_PERIOD,
-            probe_rtt: PROBE_RTT,
-            num_indirect_probes: INDIRECT_PROBES,
-            max_transmissions,
-            // The roster decides when a member is down, and remembers it.
-            suspect_to_down_after: SUSPECT_TO_DOWN,
-            remove_down_after: None,
-            // One byte distinguishes a SWIM packet from a notice.
-            max_packet_size: NonZeroUsize::new(MAX_PAYLOAD - 1).expect("MAX_PAYLOAD is more than 1"),
-            notify_down_members: false,
-            periodic_announce: Some(PeriodicParams { frequency: ANNOUNCE_PERIOD * 6, num_members: NonZeroUsize::MIN }),
-            // `Membership` does this itself, together with seeds and saved peers.
-            periodic_announce_to_down_members: None,
-            periodic_gossip: Some(PeriodicParams { frequency: GOSSIP_PERIOD, num_members: INDIRECT_PROBES }),
-        }
+/// The shortest suspicion timeout in a cluster of this size. The time that gossip needs grows with the logarithm.
+pub(super) fn min_suspicion(members: usize) -> Duration {
+    SUSPECT_TO_DOWN.mul_f64((members as f64).log10().max(1.0))
+}
+
+/// foca's configuration for a cluster with this number of live members.
+pub fn foca_config(members: usize) -> Config {
+    let max_transmissions = MAX_TRANSMISSIONS.saturating_add(u8::try_from(2 * growth(members)).unwrap_or(u8::MAX));
+    Config {
+        probe_period: PROBE_PERIOD,
+        probe_rtt: PROBE_RTT,
+        num_indirect_probes: INDIRECT_PROBES,
+        max_transmissions,
+        // The roster decides when a member is down, and remembers it.
+        suspect_to_down_after: SUSPECT_TO_DOWN,
+        remove_down_after: None,
+        // One byte distinguishes a SWIM packet from a notice.
+        max_packet_size: NonZeroUsize::new(MAX_PAYLOAD - 1).expect("MAX_PAYLOAD is more than 1"),
+        notify_down_members: false,
+        periodic_announce: Some(PeriodicParams { frequency: ANNOUNCE_PERIOD * 6, num_members: NonZeroUsize::MIN }),
+        // `Membership` does this itself, together with seeds and saved peers.
+        periodic_announce_to_down_members: None,
+        periodic_gossip: Some(PeriodicParams { frequency: GOSSIP_PERIOD, num_members: INDIRECT_PROBES }),
     }
 }
 
@@ -100,10 +100,7 @@ mod tests {
 
     #[test]
     fn suspicion_and_transmissions_grow_slowly_with_the_cluster() {
-        let settings = Settings::default();
-        let of = |members| {
-            (settings.min_suspicion(members).as_secs(), settings.foca_config(members).max_transmissions.get())
-        };
+        let of = |members| (min_suspicion(members).as_secs(), foca_config(members).max_transmissions.get());
         assert_eq!([0, 8, 100, 1024].map(of), [(3, 10), (3, 10), (6, 16), (9, 24)]);
     }
 

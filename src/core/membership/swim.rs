@@ -17,7 +17,7 @@ use super::notice::{Notice, Payload, packet_payload};
 use super::paths::Paths;
 use super::probes::Probes;
 use super::runtime::{Collector, FocaRequests, TimerKind, after};
-use super::settings::ANNOUNCE_PERIOD_ALONE;
+use super::settings::{ANNOUNCE_PERIOD_ALONE, foca_config};
 use super::source::Source;
 use super::suspicions::Suspicion;
 use super::{
@@ -90,7 +90,7 @@ impl Membership {
         mut rng: StdRng,
     ) -> Membership {
         Membership {
-            foca: Foca::new(me, settings.foca_config(1), StdRng::from_seed(rng.random()), PacketCodec),
+            foca: Foca::new(me, foca_config(1), StdRng::from_seed(rng.random()), PacketCodec),
             foca_count: 0,
             health: Health::new(settings.lifeguard),
             settings,
@@ -369,7 +369,7 @@ impl Membership {
             self.lonely_announcements = 0;
             after(out, now, AFTER_JOINING, TimerKind::SpreadReport);
         }
-        if let Err(error) = self.foca.set_config(self.settings.foca_config(alive + 1)) {
+        if let Err(error) = self.foca.set_config(foca_config(alive + 1)) {
             tracing::debug!(%error, "settings");
         }
     }

@@ -16,6 +16,7 @@ use super::member_event::MemberEventKind;
 use super::member_state::MemberState;
 use super::notice::{Notice, Testimony};
 use super::runtime::{TimerKind, after};
+use super::settings::min_suspicion;
 use super::source::{Grounds, Source};
 use super::suspicions::{Check, PING_PERIOD, Suspicion, TICK};
 use super::{Identity, Member, Membership, Output};
@@ -62,7 +63,7 @@ impl Membership {
             (member.since, member.since_ms) = (now.mono, now.wall_ms);
         });
         // Most suspicions are refuted before every node has pinged the member. The jitter keeps the witnesses few.
-        let slack = self.settings.min_suspicion(self.alive_count() + 1).saturating_sub(PING_PERIOD * PINGS + TICK);
+        let slack = min_suspicion(self.alive_count() + 1).saturating_sub(PING_PERIOD * PINGS + TICK);
         let jitter = PING_PERIOD.mul_f64(self.rng.random());
         let delay =
             if matches!(grounds, Grounds::Suspicion(_)) { slack.saturating_sub(jitter) } else { Duration::ZERO };
