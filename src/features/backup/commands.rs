@@ -2,7 +2,7 @@
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, BufWriter, Write};
-use std::os::unix::fs::{MetadataExt, OpenOptionsExt, chown};
+use std::os::unix::fs::{MetadataExt, OpenOptionsExt, lchown};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, UNIX_EPOCH};
 
@@ -95,7 +95,7 @@ fn give_to_service(data: &Path) -> io::Result<()> {
     let Some(above) = data.parent().filter(|_| rustix::process::geteuid().is_root()) else { return Ok(()) };
     let owner = fs::metadata(above)?;
     let files = fs::read_dir(&data)?.map(|file| Ok(file?.path())).collect::<io::Result<Vec<_>>>()?;
-    files.iter().chain([&data]).try_for_each(|path| chown(path, Some(owner.uid()), Some(owner.gid())))
+    files.iter().chain([&data]).try_for_each(|path| lchown(path, Some(owner.uid()), Some(owner.gid())))
 }
 
 fn write(args: &BackupArgs, part: &Path) -> Result<(), CommandFailure> {

@@ -254,18 +254,20 @@ impl Backup {
     pub fn restore(&self, data_dir: &Path) -> Result<(), BackupError> {
         let failed = |action, source| BackupError::File { action, path: data_dir.to_owned(), source };
         let unfinished = data_dir.join(database::FILE).with_extension("new");
-        // An attempt that failed or was interrupted leaves the first two, and a new file system has the last.
-        let ignored = [unfinished.clone(), data_dir.join(home::LOCK_FILE), data_dir.join("lost+found")];
-        match fs::read_dir(data_dir).map(|mut all| all.all(|entry| entry.is_ok_and(|it| ignored.contains(&it.path()))))
-        {
+        // An attempt that failed or was interrupted leaves these files. A link is none of them.
+        let leftovers = [unfinished.clone(), data_dir.join(home::LOCK_FILE)];
+        let is_leftover =
+            |it: fs::DirEntry| leftovers.contains(&it.path()) && it.file_type().is_ok_and(|it| it.is_file());
+        match fs::read_dir(data_dir).map(|mut entries| entries.all(|entry| entry.is_ok_and(is_leftover))) {
             Ok(true) => {}
             Ok(false) => return Err(BackupError::NotEmpty { path: data_dir.to_owned() }),
             Err(error) if error.kind() == io::ErrorKind::NotFound => {}
             Err(error) => return Err(failed("read", error)),
         }
         let _claim = home::claim(data_dir)?;
+        // The usual error is that there is no such file.
+        let _ = fs::remove_file(&unfinished);
         let made = (|| -> Result<(), BackupError> {
-            File::create(&unfinished).map_err(|error| failed("write to", error))?;
             let database = Builder::new().create(&unfinished).map_err(snapshot_error)?;
             fill(&self.path, &database)?;
             transact(&database, renew).map_err(snapshot_error)?;

@@ -34,8 +34,11 @@ fn the_files_of_interrupted_attempts_neither_expose_a_backup_nor_prevent_its_res
     assert_eq!(fs::read(&other).expect("the file"), b"another file");
     assert_eq!(fs::symlink_metadata(&file).expect("the backup").mode(), 0o100_600);
 
-    for name in ["grapevine.lock", "grapevine.new"] {
-        fs::write(restored.data.join(name), "1").expect("a file");
+    for leftover in ["grapevine.lock", "grapevine.new"].map(|name| restored.data.join(name)) {
+        symlink(&other, &leftover).expect("a link");
+        let refused = run(PROGRAM, &["restore", text(&file), "--data", text(&restored.data)]);
+        assert!(said(&refused).contains("is not empty"), "{}", said(&refused));
+        fs::remove_file(&leftover).and_then(|()| fs::write(&leftover, "1")).expect("a file");
     }
     let output = run(PROGRAM, &["restore", text(&file), "--data", text(&restored.data)]);
     assert!(output.status.success(), "{}", said(&output));
