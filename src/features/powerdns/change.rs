@@ -1,6 +1,6 @@
 //! Atomic RRset changes.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use axum::body::Bytes;
 use axum::extract::{Path, State};
@@ -17,8 +17,8 @@ use crate::admin::{ApiError, Caller, read};
 use crate::master::{EditLines, Verb, rdata_to_text};
 use crate::node::Part;
 use crate::replica::{EditTerms, ZoneNote};
-use crate::zone::rdata::{canonical, may_spell_differently};
-use crate::zone::{Change, Name, Rdata, RecordKey, RecordType, Zone};
+use crate::zone::rdata::canonical;
+use crate::zone::{Change, Name, Rdata, RecordKey, RecordType, Rrset, Zone};
 
 #[derive(Debug, Deserialize)]
 pub(super) struct PowerChanges {
@@ -97,13 +97,7 @@ fn read_changes(zone: &Zone, rrsets: &[PowerRrset], before: &Comments) -> Result
         let Some(new) = rrset.comments.as_ref().filter(|_| change == ChangeType::Replace) else { continue };
         comments.set(&owner, rtype, new, has_records)?;
     }
-    for change in &mut edit.changes {
-        if let Change::Remove(key) = change
-            && let Some(stored) = stored_spelling(zone, key)
-        {
-            key.rdata = stored;
-        }
-    }
+    spell_as_stored(zone, &mut edit.changes);
     let after = zone.preview(&edit.changes);
     let remains = |owner: &Name, rtype| after.get(owner.as_wire()).is_some_and(|entry| entry.get(rtype).is_some());
     let is_emptied = |change: &Change| matches!(change, Change::Remove(key) if !remains(&key.owner, key.rtype));
@@ -113,11 +107,20 @@ fn read_changes(zone: &Zone, rrsets: &[PowerRrset], before: &Comments) -> Result
     Ok((edit, comments.limited()?))
 }
 
-/// The rdata of a record as the zone has it. The names in it can have another case, and a preview compares bytes.
-fn stored_spelling(zone: &Zone, key: &RecordKey) -> Option<Rdata> {
-    let rrset = zone.get(key.owner.as_wire())?.get(key.rtype).filter(|_| may_spell_differently(key.rtype))?;
-    let wanted = canonical(key.rtype, key.rdata.as_wire());
-    rrset.rdatas().find(|rdata| canonical(key.rtype, rdata) == wanted).map(Rdata::new)
+/// Gives removals the rdata as the zone has it. The names in it can have another case, and a preview compares bytes.
+fn spell_as_stored(zone: &Zone, changes: &mut [Change]) {
+    let mut rrsets = BTreeMap::new();
+    for change in changes {
+        let Change::Remove(RecordKey { owner, rtype, rdata }) = change else { continue };
+        let stored = rrsets.entry((owner.clone(), *rtype)).or_insert_with(|| {
+            let rrset = zone.get(owner.as_wire()).and_then(|entry| entry.get(*rtype));
+            let all = rrset.into_iter().flat_map(Rrset::rdatas);
+            BTreeMap::from_iter(all.map(|stored| (canonical(*rtype, stored), stored)))
+        });
+        if let Some(stored) = stored.get(&canonical(*rtype, rdata.as_wire())) {
+            *rdata = Rdata::new(*stored);
+        }
+    }
 }
 
 impl ChangeType {
