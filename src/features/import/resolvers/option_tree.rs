@@ -56,7 +56,7 @@ impl OptionTree {
     }
 
     pub(super) fn number(&mut self, path: &str, report: &mut Report) -> Option<u32> {
-        self.typed(path, report, "a number of 0 or more", |it| scalar(it)?.parse().ok())
+        self.typed(path, report, "a number of 0 or more", number)
     }
 
     /// `None` also for an empty string.
@@ -116,10 +116,27 @@ pub(super) fn boolean(value: &Value) -> Option<bool> {
     }
 }
 
+/// A number in any spelling of YAML, such as `1_000` or `0x3c`.
+fn number(value: &Value) -> Option<u32> {
+    let text = scalar(value)?;
+    text.parse().ok().or_else(|| serde_saphyr::from_str(&text).ok())
+}
+
 fn scalar(value: &Value) -> Option<String> {
     match value {
         Value::String(text) => Some(text.trim().to_owned()),
         Value::Number(_) | Value::Bool(_) => Some(value.to_string()),
         _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_number_has_any_spelling_of_yaml() {
+        let numbers = ["60", "1_000", "0x3c", "-1", "many"].map(|text| number(&Value::from(text)));
+        assert_eq!(numbers, [Some(60), Some(1000), Some(60), None, None]);
     }
 }

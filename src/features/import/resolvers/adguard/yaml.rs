@@ -10,9 +10,14 @@ use serde_saphyr::NonFiniteFloatPolicy;
 
 /// The parser guesses the type of a scalar unless it is asked for a string. So a first pass finds out where the scalars are.
 pub(super) fn read(text: &str) -> Result<Value, serde_saphyr::Error> {
-    let options = serde_saphyr::options! { non_finite_float_policy: NonFiniteFloatPolicy::AsString };
+    let options = serde_saphyr::options! {
+        non_finite_float_policy: NonFiniteFloatPolicy::AsString,
+        strict_booleans: true,
+        leading_zero_numbers_as_strings: true,
+    };
     let shape: Value = serde_saphyr::from_str_with_options(text, options)?;
-    serde_saphyr::with_deserializer_from_str(text, |parser| Shape(&shape).deserialize(parser))
+    // A scalar with a tag such as `!!int` is no string. The types of the first pass count in such a file.
+    Ok(serde_saphyr::with_deserializer_from_str(text, |parser| Shape(&shape).deserialize(parser)).unwrap_or(shape))
 }
 
 /// A node as the first pass has read it.
@@ -69,5 +74,6 @@ mod tests {
                 json!({"one": name, "list": [{"name": name}, [name, name, null]], "none": null, "empty": []});
             assert_eq!(read(&text).ok(), Some(expected), "{name}");
         }
+        assert_eq!(read("tagged: !!int 5\nname: no\n").ok(), Some(json!({"tagged": 5, "name": "no"})));
     }
 }
