@@ -52,8 +52,9 @@ impl FromStr for RemoteServer {
             _ => return Err(wrong()),
         };
         let host = uri.host().filter(|host| !host.is_empty() && uri.path().len() <= 1).ok_or_else(wrong)?;
-        let has_port = uri.authority().is_some_and(|authority| !authority.as_str().ends_with(host));
-        let port = if has_port { uri.port_u16().ok_or_else(wrong)? } else { PORT };
+        let after_host =
+            uri.authority().and_then(|authority| authority.as_str().rsplit('@').next()?.strip_prefix(host));
+        let port = if matches!(after_host, Some("" | ":")) { PORT } else { uri.port_u16().ok_or_else(wrong)? };
         Ok(RemoteServer { host: host.trim_matches(['[', ']']).to_owned(), port, has_tls, token: None })
     }
 }
@@ -125,6 +126,7 @@ mod tests {
         assert_eq!(shown("192.0.2.1:80").as_deref(), Ok("http://192.0.2.1:80"));
         assert_eq!(shown("https://ns1.example.net").as_deref(), Ok("https://ns1.example.net:8053"));
         assert_eq!(shown("http://[2001:db8::1]:99/").as_deref(), Ok("http://[2001:db8::1]:99"));
+        assert_eq!([shown("0:8050"), shown("a:")], ["http://0:8050", "http://a:8053"].map(|it| Ok(it.to_owned())));
         for wrong in ["", "ftp://a", "http://a/b", "http://", "a:99999", "[::1]:x"] {
             assert!(shown(wrong).is_err(), "{wrong}");
         }
