@@ -87,6 +87,9 @@ impl SigningStep {
         let rollover = match (plan.has(KeyUse::Next), plan.has(KeyUse::Past)) {
             (true, _) if is_zsk_rollover => format!("A ZSK rollover is in progress. The new ZSK takes over {when}. "),
             (_, true) if is_zsk_rollover => format!("A ZSK rollover is in progress. The old ZSK is removed {when}. "),
+            (_, true) if plan.is_first() && plan.keys_for(KeyUse::Past).all(|key| !key.is_named()) => {
+                "A ZSK rollover is in progress. ".to_owned()
+            }
             _ => String::new(),
         };
         let advice = match self {
@@ -187,14 +190,16 @@ mod tests {
 
     #[test]
     fn a_zsk_rollover_is_shown_with_its_next_step() {
-        let said = |zsks: [KeyUse; 2]| {
+        let plan = |ksk_and_zsks: [KeyUse; 3]| {
             let key = |(number, is_for)| PlannedKey {
                 is_for,
                 key: ZoneKey::new(Algorithm::Ecdsa, &[number; 32], number == 1).expect("a key"),
             };
-            let keys = (1..).zip([KeyUse::Current, zsks[0], zsks[1]]).map(key).collect();
-            let plan = SigningPlan::new("corp.example.".parse().expect("a name"), 0, keys, Denial::Nsec);
-            SigningStep::Complete.advice(&plan, true, Some(86_400))
+            let keys = (1..).zip(ksk_and_zsks).map(key).collect();
+            SigningPlan::new("corp.example.".parse().expect("a name"), 0, keys, Denial::Nsec)
+        };
+        let said = |[old, new]: [KeyUse; 2]| {
+            SigningStep::Complete.advice(&plan([KeyUse::Current, old, new]), true, Some(86_400))
         };
         let expected = |step: &str| {
             format!(
@@ -203,5 +208,9 @@ mod tests {
         };
         assert_eq!(said([KeyUse::Current, KeyUse::Next]), expected("The new ZSK takes over"));
         assert_eq!(said([KeyUse::Past, KeyUse::Current]), expected("The old ZSK is removed"));
+        let first = plan([KeyUse::Next, KeyUse::Past, KeyUse::Next]);
+        assert!(
+            SigningStep::FirstKey.advice(&first, true, None).starts_with("A ZSK rollover is in progress. The parent")
+        );
     }
 }
