@@ -7,7 +7,7 @@ use std::sync::Arc;
 use grapevine::answer::{Context, Outcome, Server, Transport, answer};
 use grapevine::cluster_state::ClusterSnapshot;
 use grapevine::master::ZoneFile;
-use grapevine::zone::{Name, Zone, ZoneSet};
+use grapevine::zone::{Name, ZoneSet};
 
 /// The name of each kind of question, and its qname. All ask for an address.
 pub(crate) const QUESTIONS: [(&str, &str); 5] = [
@@ -47,7 +47,7 @@ pub(crate) fn parse(text: &str) -> ZoneFile {
 
 /// The zone as it is served.
 pub(crate) fn zones() -> ClusterSnapshot {
-    ZoneSet::new([Arc::new(Zone::from_content(&parse(&text(1000)).zone().to_content()))]).into()
+    ZoneSet::new([Arc::new(parse(&text(1000)).zone().clone())]).into()
 }
 
 /// A question with EDNS.

@@ -253,7 +253,7 @@ fn zone(origin: &str, text: &[u8]) -> Arc<Zone> {
     let name: Name = absolute(origin).parse().expect("an origin");
     let file = ZoneFile::parse(origin, text, &name, &mut |path| Err(format!("{path}: no includes")));
     let file = file.unwrap_or_else(|errors| panic!("{origin}: {errors:?}\n{}", String::from_utf8_lossy(text)));
-    Arc::new(Zone::from_content(&file.zone().to_content()))
+    Arc::new(file.zone().clone())
 }
 
 /// Grapevine's own servers on real sockets.

@@ -15,7 +15,7 @@ use grapevine::answer::{
 use grapevine::cluster_state::ClusterSnapshot;
 use grapevine::master::ZoneFile;
 use grapevine::net::Dns64;
-use grapevine::zone::{Name, RecordType, Zone, ZoneSet};
+use grapevine::zone::{Name, RecordType, ZoneSet};
 
 use super::message::{HEADER, Message, Record};
 
@@ -86,7 +86,7 @@ fn zones() -> &'static ClusterSnapshot {
         let read = |(origin, text): &(&str, &str)| {
             let origin: Name = origin.parse().expect("an origin");
             let file = ZoneFile::parse("zone", text.as_bytes(), &origin, &mut |_| Err("none".to_owned()));
-            Zone::from_content(&file.expect("the zones are good").zone().to_content())
+            file.expect("the zones are good").zone().clone()
         };
         let mut hidden = read(&HIDDEN);
         hidden.set_hidden(true);
