@@ -65,11 +65,7 @@ impl Edits {
                     } else if source.origin == EditOrigin::File {
                         restorations.push(state.restoration(&content, Recreation::File));
                     }
-                    // A note about one file would be wrong for the others.
-                    let first = common.get_or_insert_with(|| source.clone());
-                    if first.note != source.note {
-                        first.note.clear();
-                    }
+                    common.get_or_insert(source);
                     contents.push(*content);
                     waiters.push(Waiter { ticket, zone, changed: true });
                 }

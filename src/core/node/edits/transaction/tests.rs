@@ -138,14 +138,14 @@ fn each_of_the_zones_that_are_created_with_one_write_is_reported_as_changed() {
 }
 
 #[test]
-fn zones_that_are_created_at_the_same_time_keep_their_own_authors_and_notes() {
+fn zones_that_are_created_at_the_same_time_keep_their_own_authors() {
     use EditOrigin::{Api, File};
     let mut world = World::new(1);
     world.hung.insert(0, Vec::new());
-    let sources =
-        [(Api, "a", ""), (Api, "b", "x"), (Api, "b", "y"), (File, "b", "1"), (File, "b", "2"), (File, "c", "3")];
-    for (number, (origin, who, note)) in sources.into_iter().enumerate() {
-        let source = EditSource { who: who.to_owned(), note: note.to_owned(), ..EditSource::new(origin) };
+    for (number, (origin, who)) in
+        [(Api, "a"), (Api, "b"), (Api, "b"), (File, "b"), (File, "b"), (File, "c")].into_iter().enumerate()
+    {
+        let source = EditSource { who: who.to_owned(), ..EditSource::new(origin) };
         world.submit(0, Part::Create(Box::new(content(&format!("z{number}.example.")).into())).into_command(source));
     }
     let mut written = Vec::new();
@@ -161,7 +161,9 @@ fn zones_that_are_created_at_the_same_time_keep_their_own_authors_and_notes() {
         world.settle();
     }
     written.dedup();
-    assert_eq!(written, ["api a ", "api b x", "api b y", "file b ", "file c 3"]);
+    let alone = |author: &str, number: u8| format!("{author} zone z{number}.example. created");
+    let of_files = "file b 2 zones created".to_owned();
+    assert_eq!(written, [alone("api a", 0), alone("api b", 1), alone("api b", 2), of_files, alone("file c", 5)]);
 }
 
 #[test]
