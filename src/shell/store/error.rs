@@ -3,7 +3,7 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use super::FORMAT;
+use crate::replica::STORE_FORMAT;
 use crate::report::{DiskFault, WriteFailure};
 
 /// How a node continues without its store.
@@ -40,7 +40,7 @@ pub enum StoreError {
         path: PathBuf,
     },
     /// The file was written by a newer version. Nothing was changed.
-    #[error("{} was written by a newer grapevine (format {found}, this binary reads {FORMAT}): upgrade this \
+    #[error("{} was written by a newer grapevine (format {found}, this binary reads {STORE_FORMAT}): upgrade this \
         node", path.display())]
     Newer {
         /// The file.
