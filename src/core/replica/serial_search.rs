@@ -98,8 +98,8 @@ impl SerialSearch {
         if self.found.is_some() {
             // The version found may have replaced a whole zone with the same serial.
             let is_repeated = entry.before == entry.after;
-            // This node may have received it long after it was made.
-            let made_ms = entry.cause.made().map_or(0, |made| made.hlc.wall_ms());
+            // This node may have received it long after it was made, and the hybrid clock may be far ahead.
+            let made_ms = entry.cause.made().map_or(0, |made| made.hlc.wall_ms().min(entry.at_ms));
             let is_ambiguous = is_repeated || made_ms < self.reused_until_ms;
             return if is_ambiguous { Err(UnusableSerial::Ambiguous(serial)) } else { Ok(true) };
         }

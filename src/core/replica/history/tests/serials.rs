@@ -122,6 +122,9 @@ fn no_version_is_found_that_was_made_between_a_restore_and_the_expiry_of_the_sec
     let find = |serial| find_serial(&node.served(), serial, Some(5_000), |older| Some(page(&node.disk.entries, older)));
     assert_eq!(find(8), Err(UnusableSerial::Ambiguous(8)));
     assert_eq!(find(9).map(|found| found.map(|zone| zone.serial())), Ok(Some(9)));
+    let early = Vec::from_iter(node.disk.entries.iter().map(|entry| HistoryEntry { at_ms: 5_500, ..entry.clone() }));
+    let find = |serial| find_serial(&node.served(), serial, Some(5_000), |older| Some(page(&early, older)));
+    assert_eq!(find(9), Err(UnusableSerial::Ambiguous(9)), "the author's clock was ahead");
     let trimmed = &node.disk.entries[node.disk.entries.len() - 2..];
     let find = |restore_ms| find_serial(&node.served(), 8, restore_ms, |older| Some(page(trimmed, older)));
     assert_eq!([None, Some(5_000)].map(|restore_ms| find(restore_ms).map(|it| it.is_some())), [Ok(true), Ok(false)]);
