@@ -2,7 +2,8 @@
 //! never overwritten.
 
 use std::io;
-use std::path::Path;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -177,7 +178,17 @@ impl FileWork {
         let from_text = first_text.and_then(|text| adopted(path, zone, marker, &text));
         let composed =
             from_text.or_else(|| self.undeleted(path, zone, marker)).map_or_else(|| fresh(path, zone, marker), Ok);
-        let written = composed.and_then(|composed| self.write(zone, composed));
+        let written = composed.and_then(|mut composed| {
+            composed.model = composed.model.or_else(|| private_predecessor(path));
+            self.write(zone, composed)
+        });
         self.event_of_write(written)
     }
+}
+
+/// The file of a deleted zone of the same name, unless all users could read it, or others than its owner could write it. A zone
+/// that returns with other content stays private, and an unrelated one gets no former editors.
+fn private_predecessor(path: &Path) -> Option<PathBuf> {
+    atomic_write::last_aside(path, "deleted")
+        .filter(|deleted| deleted.symlink_metadata().is_ok_and(|it| it.mode() & 0o026 == 0))
 }

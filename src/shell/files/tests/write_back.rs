@@ -123,12 +123,15 @@ async fn the_file_of_a_zone_that_returns_after_its_deletion_has_its_mode_again()
 }
 
 #[tokio::test]
-async fn another_zone_of_the_same_name_does_not_get_the_mode_of_the_deleted_file() {
-    let bench = Bench::example().await;
-    fs::set_permissions(bench.path("example.zone"), fs::Permissions::from_mode(0o777)).expect("a mode");
-    bench.world().delete("example.");
-    bench.until("the file is moved aside", |bench| !bench.path("example.zone").exists()).await;
-    bench.world().insert(parse("example.", &format!("{EXAMPLE}other A 192.0.2.77\n")));
-    bench.settled("example.zone", "example.").await;
-    assert_eq!(fs::metadata(bench.path("example.zone")).expect("the file").permissions().mode() & 0o111, 0);
+async fn other_content_gets_the_mode_of_the_deleted_file_only_if_that_was_private() {
+    for (mode, is_kept) in [(0o700, true), (0o750, true), (0o770, false), (0o755, false)] {
+        let bench = Bench::example().await;
+        fs::set_permissions(bench.path("example.zone"), fs::Permissions::from_mode(mode)).expect("a mode");
+        bench.world().delete("example.");
+        bench.until("the file is moved aside", |bench| !bench.path("example.zone").exists()).await;
+        bench.world().insert(parse("example.", &format!("{EXAMPLE}other A 192.0.2.77\n")));
+        bench.settled("example.zone", "example.").await;
+        let new = fs::metadata(bench.path("example.zone")).expect("the file").permissions().mode() & 0o777;
+        assert_eq!(new == mode, is_kept, "{mode:o} became {new:o}");
+    }
 }
