@@ -2,7 +2,7 @@
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, BufWriter, Write};
-use std::os::unix::fs::{MetadataExt, OpenOptionsExt, lchown};
+use std::os::unix::fs::{MetadataExt, OpenOptionsExt, chown, lchown};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, UNIX_EPOCH};
 
@@ -82,8 +82,8 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<Exit, CommandFailure> {
     let backup = Backup::read(&args.file)?;
     let Some(data) = &args.data else { return show(&args.file, &backup, args.json.json, "whole") };
     backup.restore(data)?;
-    fs::write(data.join(RESTORE_FILE), "")
-        .and_then(|()| give_to_service(data))
+    File::create_new(data.join(RESTORE_FILE))
+        .and_then(|_| give_to_service(data))
         .map_err(|error| cannot_write(data, &error))?;
     show(&args.file, &backup, args.json.json, &format!("restored into {}", data.display()))
 }
@@ -95,7 +95,9 @@ fn give_to_service(data: &Path) -> io::Result<()> {
     let Some(above) = data.parent().filter(|_| rustix::process::geteuid().is_root()) else { return Ok(()) };
     let owner = fs::metadata(above)?;
     let files = fs::read_dir(&data)?.map(|file| Ok(file?.path())).collect::<io::Result<Vec<_>>>()?;
-    files.iter().chain([&data]).try_for_each(|path| lchown(path, Some(owner.uid()), Some(owner.gid())))
+    let (user, group) = (Some(owner.uid()), Some(owner.gid()));
+    files.iter().try_for_each(|path| lchown(path, user, group))?;
+    chown(data, user, group)
 }
 
 fn write(args: &BackupArgs, part: &Path) -> Result<(), CommandFailure> {

@@ -9,7 +9,7 @@ use std::fs::{self, File};
 use std::io::{self, BufReader, Read, Write};
 use std::path::{Path, PathBuf};
 
-use redb::backends::InMemoryBackend;
+use redb::backends::{FileBackend, InMemoryBackend};
 use redb::{
     Builder, Database, Key, ReadTransaction, ReadableDatabase, ReadableTable, TableDefinition, Value, WriteTransaction,
 };
@@ -268,7 +268,8 @@ impl Backup {
         // The usual error is that there is no such file.
         let _ = fs::remove_file(&unfinished);
         let made = (|| -> Result<(), BackupError> {
-            let database = Builder::new().create(&unfinished).map_err(snapshot_error)?;
+            let file = File::create_new(&unfinished).map_err(|error| failed("write to", error))?;
+            let database = Builder::new().create_with_backend(FileBackend::new(file)).map_err(snapshot_error)?;
             fill(&self.path, &database)?;
             transact(&database, renew).map_err(snapshot_error)?;
             database.close().map_err(snapshot_error)?;
