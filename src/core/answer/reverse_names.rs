@@ -76,7 +76,7 @@ impl ReverseNames {
     /// Adds or removes names of an address, as the zones have them now.
     fn set(&mut self, address: IpAddr, touched: BTreeSet<Name>) {
         let owner = reverse_name(address);
-        let known = self.names.get(owner.as_wire()).and_then(|node| node.get(RecordType::PTR));
+        let known = self.names.rrset(&owner, RecordType::PTR);
         let mut names: BTreeSet<Rdata> = known.into_iter().flat_map(|ptr| ptr.rdatas().map(Rdata::new)).collect();
         for name in touched {
             let target = Rdata::new(name.as_wire());
@@ -153,7 +153,7 @@ mod tests {
     fn names(reverse: &ReverseNames, address: &str) -> Vec<String> {
         let owner = super::reverse_name(address.parse().expect("an address"));
         let zone = reverse.zone();
-        let ptr = zone.get(owner.as_wire()).and_then(|node| node.get(RecordType::PTR));
+        let ptr = zone.rrset(&owner, RecordType::PTR);
         let names = ptr.into_iter().flat_map(|ptr| ptr.rdatas());
         names.map(|name| Name::from_valid_wire(name).to_string()).collect()
     }

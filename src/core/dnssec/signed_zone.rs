@@ -119,7 +119,7 @@ fn set_name(signed_zone: &mut Zone, zone: &Zone, owner: &Name, entry: Option<Nam
     let denial = signer.plan.denial;
     let mut rrsets = entry.map(|entry| content(zone, entry, signer)).unwrap_or_default();
     let types = types(&rrsets);
-    let in_chain = signed_zone.get(owner.as_wire()).and_then(|entry| entry.get(denial.rtype()).map(RrsetBuf::from));
+    let in_chain = signed_zone.rrset(owner, denial.rtype()).map(RrsetBuf::from);
     rrsets.extend(in_chain);
     signed_zone.set(owner, rrsets);
     link(signed_zone, zone, owner.as_wire(), &types, denial);
@@ -168,7 +168,7 @@ fn link(signed_zone: &mut Zone, zone: &Zone, name: &[u8], types: &[RecordType], 
 
 /// Changes the next name of a member of the chain.
 fn point(signed_zone: &mut Zone, member: &Name, next: &[u8], denial: Denial) {
-    let record = signed_zone.get(member.as_wire()).and_then(|entry| entry.get(denial.rtype()));
+    let record = signed_zone.rrset(member, denial.rtype());
     let Some(record) = record.and_then(|record| denial.pointing_to(record, next)) else { return };
     put(signed_zone, member.as_wire(), denial.rtype(), Some(record));
 }

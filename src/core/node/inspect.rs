@@ -119,7 +119,7 @@ fn contested(serving: &ZoneReplica) -> Vec<(Vec<LiveStatement>, Vec<Record>)> {
     let with_records = |statements: Vec<LiveStatement>| {
         let about = &statements.first()?.statement;
         let (owner, rtype) = (about.owner.clone(), about.rtype);
-        let served = zone.get(owner.as_wire()).and_then(|node| node.get(rtype));
+        let served = zone.rrset(&owner, rtype);
         let record = |ttl, rdata| Record { owner: owner.clone(), rtype, ttl, rdata: Rdata::new(rdata) };
         let records = served.into_iter().flat_map(|rrset| rrset.rdatas().map(move |rdata| (rrset.ttl, rdata)));
         let records = records.map(|(ttl, rdata)| record(ttl, rdata)).collect();

@@ -94,7 +94,7 @@ pub fn catalog_notes(zones: &ZoneSet, kind: NoteKind) -> Vec<String> {
 
 /// The texts of the TXT records at a name of the published catalog.
 pub(super) fn texts_at(zones: &ZoneSet, owner: &Name) -> Vec<String> {
-    let texts = zones.get(&catalog_name()).and_then(|catalog| catalog.get(owner.as_wire())?.get(RecordType::TXT));
+    let texts = zones.get(&catalog_name()).and_then(|catalog| catalog.rrset(owner, RecordType::TXT));
     texts.into_iter().flat_map(|rrset| rrset.rdatas()).filter_map(rdata::joined_strings).collect()
 }
 

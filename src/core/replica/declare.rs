@@ -143,8 +143,7 @@ impl DeclarationDraft<'_> {
             self.needed |= !live.holds(rtype, rdata);
         }
         let content = self.content;
-        let is_stated =
-            |owner: &Name, rtype| content.get(owner.as_wire()).is_some_and(|node| node.get(rtype).is_some());
+        let is_stated = |owner: &Name, rtype| content.rrset(owner, rtype).is_some();
         self.state.forget_removed(owner, &live, is_stated, &mut self.batch);
     }
 

@@ -69,7 +69,7 @@ impl ZoneReplica {
 
     fn net_changes(&self, seen: &VersionVector, is_shared: impl Fn(Dot) -> bool) -> Vec<MissedChange> {
         let (state, served) = (self.state(), self.snapshot());
-        let ttl_of = |owner: &Name, rtype| Some(served.get(owner.as_wire())?.get(rtype)?.ttl);
+        let ttl_of = |owner: &Name, rtype| Some(served.rrset(owner, rtype)?.ttl);
         let addition = |key: &RecordKey| {
             let ttl = ttl_of(&key.owner, key.rtype).filter(|_| served.has(key))?;
             Some(MissedChange::Add(key.clone().with_ttl(ttl)))

@@ -229,7 +229,7 @@ impl<'s> EditDraft<'s> {
         crate::zone::rdata::check(key.rtype, key.rdata.as_wire())
             .map_err(|error| EditError::Invalid(format!("{}: {error}", key.owner)))?;
         let new = canonical(key.rtype, key.rdata.as_wire());
-        let served = self.state.served().get(key.owner.as_wire()).and_then(|entry| entry.get(key.rtype));
+        let served = self.state.served().rrset(&key.owner, key.rtype);
         // Of several CNAME or DNAME records, one is served. Other RRsets are shadowed as a whole.
         let is_served =
             served.is_some_and(|it| it.rdatas().nth(1).is_some() || it.rdatas().any(|it| it == key.rdata.as_wire()));

@@ -206,7 +206,7 @@ impl ZoneState {
 
 /// The statement of a declared zone about an RRset. `None` if the zone lacks it.
 pub(super) fn declared(zone: &Zone, owner: &Name, rtype: RecordType) -> Option<StatedRrset> {
-    let rrset = zone.get(owner.as_wire())?.get(rtype)?;
+    let rrset = zone.rrset(owner, rtype)?;
     Some(StatedRrset::new(owner, rtype, Some(rrset.ttl), rrset.rdatas()))
 }
 

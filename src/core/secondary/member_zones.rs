@@ -264,13 +264,13 @@ fn members(catalog: &Zone) -> BTreeMap<Name, CatalogEntry> {
 
 /// Why a catalog must not be processed (RFC 9432 §4.1, §4.2.1, §4.3.1).
 pub fn catalog_defect(catalog: &Zone) -> Option<String> {
-    let texts = catalog.origin().child(b"version").ok().and_then(|it| catalog.get(it.as_wire())?.get(RecordType::TXT));
+    let texts = catalog.origin().child(b"version").ok().and_then(|it| catalog.rrset(&it, RecordType::TXT));
     let versions = Vec::from_iter(texts.into_iter().flat_map(|it| it.rdatas()).map(rdata::joined_strings));
     if versions != [Some("2".to_owned())] {
         return Some("this zone is not a catalog of version 2".to_owned());
     }
     let has_several = |owner: &Name| {
-        let pointers = catalog.get(owner.as_wire()).and_then(|entry| entry.get(RecordType::PTR));
+        let pointers = catalog.rrset(owner, RecordType::PTR);
         pointers.is_some_and(|rrset| rrset.rdatas().nth(1).is_some())
     };
     let mut zones = BTreeSet::new();

@@ -54,7 +54,7 @@ fn undelegating_parent<'z>(zones: &'z ClusterSnapshot, origin: &Name) -> Option<
 
 fn is_delegated(parent: &Zone, origin: &Name) -> bool {
     let mut between = successors(Some(origin.clone()), Name::parent).take_while(|name| name != parent.origin());
-    between.any(|name| parent.get(name.as_wire()).is_some_and(|entry| entry.get(RecordType::NS).is_some()))
+    between.any(|name| parent.rrset(&name, RecordType::NS).is_some())
 }
 
 fn denial(origin: &Name, parent: &Zone) -> Notice {

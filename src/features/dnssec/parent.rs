@@ -91,7 +91,7 @@ impl DnssecFeature {
         let name = origin.without_view();
         name.parent()?;
         if let Some(parent) = self.local_parent(origin) {
-            let ds = parent.get(name.as_wire()).and_then(|entry| entry.get(RecordType::DS));
+            let ds = parent.rrset(&name, RecordType::DS);
             let (ttl, data) = (ds.map(|ds| ds.ttl), ds.iter().flat_map(|ds| ds.rdatas().map(<[u8]>::to_vec)));
             return Some(ParentAnswer { ds: data.collect(), ttl, is_direct: true });
         }

@@ -37,7 +37,7 @@ impl DnssecFeature {
             true => Some(true),
             false => (entry.cause.made().is_none() || entry.delta.as_ref().is_none_or(concerns_ds)).then_some(false),
         };
-        let has_ds = parent.get(zone.as_wire()).is_some_and(|entry| entry.get(RecordType::DS).is_some());
+        let has_ds = parent.rrset(zone, RecordType::DS).is_some();
         let base = self.cluster.zones.load().get(parent.origin()).cloned();
         for part in [base, parent.overlay().cloned()].into_iter().flatten() {
             if self.cluster.search_history(Some(part.origin()), None, visit).await? != Some(true) {

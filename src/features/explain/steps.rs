@@ -255,7 +255,7 @@ impl ExplainFeature {
     /// The checked names that an RRset depends on: that of its addresses, or those of its targets.
     fn checked_names(&self, zone: &Name, owner: &Name, rtype: RecordType) -> BTreeSet<Name> {
         let zones = self.cluster.zones.load();
-        let rrset = zones.get(zone).and_then(|zone| zone.get(owner.as_wire())?.get(rtype));
+        let rrset = zones.get(zone).and_then(|zone| zone.rrset(owner, rtype));
         let targets = rrset.into_iter().flat_map(|rrset| rrset.rdatas()).filter_map(|it| service_target(rtype, it));
         let own = matches!(rtype, RecordType::A | RecordType::AAAA | RecordType::ANY).then(|| owner.without_view());
         targets.chain(own).filter_map(|name| Some(checked_end(&zones, zone.view().as_ref(), &name)?.1.name())).collect()

@@ -72,7 +72,7 @@ pub(super) fn parts_of(
 fn read_changes(zone: &Zone, rrsets: &[PowerRrset], before: &Comments) -> Result<(EditLines, Comments), ApiError> {
     let (mut edit, mut comments) = (EditLines::default(), before.clone());
     let mut seen = BTreeSet::new();
-    let exists = |owner: &Name, rtype| zone.get(owner.as_wire()).is_some_and(|entry| entry.get(rtype).is_some());
+    let exists = |owner: &Name, rtype| zone.rrset(owner, rtype).is_some();
     for rrset in rrsets {
         let (change, owner, rtype) = (ChangeType::of(rrset)?, owner_of(rrset)?, type_of(rrset)?);
         let is_whole = matches!(change, ChangeType::Delete | ChangeType::Replace);
@@ -99,7 +99,7 @@ fn read_changes(zone: &Zone, rrsets: &[PowerRrset], before: &Comments) -> Result
     }
     spell_as_stored(zone, &mut edit.changes);
     let after = zone.preview(&edit.changes);
-    let remains = |owner: &Name, rtype| after.get(owner.as_wire()).is_some_and(|entry| entry.get(rtype).is_some());
+    let remains = |owner: &Name, rtype| after.rrset(owner, rtype).is_some();
     let is_emptied = |change: &Change| matches!(change, Change::Remove(key) if !remains(&key.owner, key.rtype));
     if comments != *before || edit.changes.iter().any(is_emptied) {
         comments.retain(remains);
@@ -113,8 +113,7 @@ fn spell_as_stored(zone: &Zone, changes: &mut [Change]) {
     for change in changes {
         let Change::Remove(RecordKey { owner, rtype, rdata }) = change else { continue };
         let stored = rrsets.entry((owner.clone(), *rtype)).or_insert_with(|| {
-            let rrset = zone.get(owner.as_wire()).and_then(|entry| entry.get(*rtype));
-            let all = rrset.into_iter().flat_map(Rrset::rdatas);
+            let all = zone.rrset(owner, *rtype).into_iter().flat_map(Rrset::rdatas);
             BTreeMap::from_iter(all.map(|stored| (canonical(*rtype, stored), stored)))
         });
         if let Some(stored) = stored.get(&canonical(*rtype, rdata.as_wire())) {

@@ -196,7 +196,7 @@ pub(crate) async fn configure(
         (changes, serial) = (zone.diff(&new), Some(new.soa().serial));
         let before = Comments::read(&zones, origin);
         let mut after = comments_of(rrsets, before.clone())?;
-        after.retain(|owner, rtype| new.get(owner.as_wire()).is_some_and(|entry| entry.get(rtype).is_some()));
+        after.retain(|owner, rtype| new.rrset(owner, rtype).is_some());
         notes.0.extend(before.notes());
         notes.1.extend(after.notes());
     }

@@ -210,7 +210,7 @@ fn command_for(
 }
 
 fn has_member(catalog: &Zone, owner: &Name) -> bool {
-    catalog.get(owner.as_wire()).is_some_and(|entry| entry.get(RecordType::PTR).is_some())
+    catalog.rrset(owner, RecordType::PTR).is_some()
 }
 
 /// A view inherits the members and the properties of the base, so each can have the properties of the other's members.
@@ -253,7 +253,7 @@ fn version_record(origin: &Name) -> Option<Record> {
 
 /// Whether a zone states a version of the catalog format. Version 1 is that of the drafts.
 pub(super) fn has_version(zone: &Zone) -> bool {
-    let texts = zone.origin().child(b"version").ok().and_then(|owner| zone.get(owner.as_wire())?.get(RecordType::TXT));
+    let texts = zone.origin().child(b"version").ok().and_then(|owner| zone.rrset(&owner, RecordType::TXT));
     texts.is_some_and(|texts| texts.rdatas().any(|text| matches!(text, b"\x011" | b"\x012")))
 }
 

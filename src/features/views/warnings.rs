@@ -71,8 +71,7 @@ impl ViewsFeature {
         }
         let parent = origin.parent().and_then(|name| all.of_view(Some(&view))?.find(name.as_wire()));
         let is_delegated = |parent: &Zone| {
-            is_wire_occluded(parent, origin.as_wire())
-                || parent.get(origin.as_wire()).is_some_and(|it| it.get(RecordType::NS).is_some())
+            is_wire_occluded(parent, origin.as_wire()) || parent.rrset(&origin, RecordType::NS).is_some()
         };
         let parent = parent.filter(|it| it.signer().is_some() && !is_delegated(it)).map(|it| it.origin());
         Vec::from_iter(parent.map(|parent| {

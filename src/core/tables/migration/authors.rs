@@ -27,7 +27,7 @@ fn notes(record: &RecordKey, context: Context<'_>) -> Vec<RecordKey> {
 }
 
 fn txt_records(catalog: &Zone, owner: &Name) -> Vec<RecordKey> {
-    let texts = catalog.get(owner.as_wire()).and_then(|entry| entry.get(RecordType::TXT));
+    let texts = catalog.rrset(owner, RecordType::TXT);
     let record = |rdata| RecordKey { owner: owner.clone(), rtype: RecordType::TXT, rdata: Rdata::new(rdata) };
     texts.into_iter().flat_map(|texts| texts.rdatas()).map(record).collect()
 }

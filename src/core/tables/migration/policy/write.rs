@@ -89,7 +89,7 @@ impl<'d> PolicyWriter<'d> {
     }
 
     fn texts(&self, owner: &Name) -> BTreeSet<Rdata> {
-        let rrset = self.records.zone.as_ref().and_then(|zone| zone.get(owner.as_wire())?.get(RecordType::TXT));
+        let rrset = self.records.zone.as_ref().and_then(|zone| zone.rrset(owner, RecordType::TXT));
         rrset.into_iter().flat_map(|rrset| rrset.rdatas()).map(Rdata::new).collect()
     }
 }
