@@ -187,13 +187,6 @@ impl WorkingCopy {
         self.files.get(origin)?.accepted.map(|accepted| accepted.hash)
     }
 
-    /// Whether the next start must not [remember](Self::remember) the text that agreed with the zone last. The note has a later
-    /// one, or the saves of a shared file have left its marker behind.
-    pub fn has_left_agreement(&self, origin: &Name) -> bool {
-        self.ignores_marker(origin)
-            || self.files.get(origin).is_some_and(|file| self.accepted(origin) == Some(file.note.text))
-    }
-
     /// Whether the zone was written to its file, or offered to the cluster from it. Such a file is missed, not written anew.
     pub fn has_had_file(&self, origin: &Name) -> bool {
         self.files.get(origin).is_some_and(|file| file.was_the_zones())

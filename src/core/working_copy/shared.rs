@@ -74,7 +74,7 @@ impl WorkingCopy {
     }
 
     /// True for a shared file, unless it has this zone's marker and no other zone reads it. Then its saves follow the usual rules.
-    pub(super) fn ignores_marker(&self, origin: &Name) -> bool {
+    pub fn ignores_marker(&self, origin: &Name) -> bool {
         let Some(File { shared: Some(shared), accepted, .. }) = self.files.get(origin).map(Box::as_ref) else {
             return false;
         };

@@ -33,7 +33,11 @@ impl FileWork {
     fn execute(&mut self, effect: FileEffect) -> Option<FileEvent> {
         let outcome = &mut self.outcome;
         match effect {
-            FileEffect::Ask(command) => outcome.commands.push(*command),
+            FileEffect::Ask(command) => {
+                // The command's note is newer, and can be stored although a crash prevents the answer.
+                self.context.cache.end_agreement(&self.origin);
+                outcome.commands.push(*command);
+            }
             FileEffect::Find(marker) => outcome.sought.push(marker),
             FileEffect::Reload(delay) => self.reload_after(delay),
             FileEffect::Wait(delay) => outcome.retry_at = Some(Instant::now() + delay),
@@ -73,7 +77,8 @@ impl FileWork {
         {
             tracing::warn!(zone = %self.origin, %error, "cannot keep the included texts of a shared zone file");
         }
-        if self.copy.has_left_agreement(&self.origin) {
+        // The saves of a shared file leave its marker behind.
+        if self.copy.ignores_marker(&self.origin) {
             self.context.cache.end_agreement(&self.origin);
         }
         // The author wants to see the new serial in the file, and may save again on top of it.

@@ -54,6 +54,8 @@ pub(super) struct World {
     clock: Duration,
     /// The error with which the node refuses every command, as with a full disk.
     pub(super) answer: Option<CommandError>,
+    /// Whether the node crashes after it has stored a command, and before it answers.
+    pub(super) crashes: bool,
     /// A zone that another node deletes as soon as it is made from its file.
     pub(super) short_lived: Option<Name>,
     /// Every command from the files, without the notes about files.
@@ -127,6 +129,7 @@ impl World {
             disk,
             clock: Duration::ZERO,
             answer: None,
+            crashes: false,
             short_lived: None,
             commands: Vec::new(),
             answers: BTreeMap::new(),
@@ -296,7 +299,9 @@ impl Bench {
                                 world.short_lived = None;
                                 world.delete(&zone.to_string());
                             }
-                            let _ = reply.send(result);
+                            if !world.crashes {
+                                let _ = reply.send(result);
+                            }
                         }
                         Some((zone, version, reply)) = wanted.recv() => {
                             let found = world.lock().expect("no panic").find(&zone, version);

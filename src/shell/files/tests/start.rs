@@ -161,6 +161,19 @@ async fn a_file_that_agreed_with_its_zone_is_known_again_after_a_restart() {
 }
 
 #[tokio::test]
+async fn a_save_that_was_stored_just_before_a_crash_can_be_reverted_during_the_stop() {
+    let bench = Bench::example().await;
+    bench.await_saves("example.").await;
+    let written = bench.read("example.zone");
+    bench.world().crashes = true;
+    bench.sed("example.zone", "; people\n", "; people\nsaved A 192.0.2.51\n");
+    bench.until("the save is stored", |bench| bench.world().has("example.", "saved.example.")).await;
+    let bench = bench.restart(|bench| bench.write("example.zone", &written)).await;
+    bench.settled("example.zone", "example.").await;
+    assert!(!bench.world().has("example.", "saved.example."));
+}
+
+#[tokio::test]
 async fn a_save_that_a_crash_caught_in_the_middle_of_a_write_back_is_found_again() {
     let bench = Bench::example().await;
     let save = bench.read("example.zone").replace("192.0.2.10", "192.0.2.24");
