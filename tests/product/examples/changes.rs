@@ -22,6 +22,18 @@ pub(super) fn number(node: &Node, part: &str) -> String {
 }
 
 #[test]
+fn a_deployment_that_creates_a_zone_keeps_its_note() {
+    let cluster = Cluster::start(1);
+    let node = &cluster.nodes[0];
+    let file = node.home.join("shop.test.zone");
+    fs::write(&file, "$TTL 60\n@ SOA ns.test. root.test. 1 60 60 600 60\n@ NS ns.test.\n").expect("a file");
+    node.told(&["apply", text(&file), "--note", "release 7"]);
+    assert_eq!(node.lookup("shop.test.", "NS"), ["ns.test."]);
+    node.told(&["undo", "--note", "release 7", "--yes"]);
+    until("the zone to be gone", || node.lookup("shop.test.", "NS").is_empty());
+}
+
+#[test]
 fn a_change_of_any_kind_is_listed_and_taken_back() {
     let cluster = Cluster::start(2);
     let [one, two] = &cluster.nodes[..] else { panic!("two nodes") };

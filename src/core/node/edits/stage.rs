@@ -82,6 +82,10 @@ impl Edits {
         // Only a row of a later release cannot be changed. Its kept edits stay a conflict.
         catalog.extend(restored.and_then(|()| entries.finish()).map(|(edits, _)| edits).unwrap_or_default());
         let drafted = state.replica.draft_creation(&mut catalog, &contents, &declared);
+        // A group of files has one entry in the history, which the note of the first one would not describe.
+        if by.source.origin == EditOrigin::Api {
+            catalog.rename(&by.source.note);
+        }
         match drafted.and_then(|()| state.replica.stage_draft(catalog, by)) {
             Ok(staged) => self.persist(state, waiters, vec![staged]),
             Err(error) => {
