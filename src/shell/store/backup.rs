@@ -257,8 +257,10 @@ impl Backup {
         // An attempt that failed or was interrupted leaves these files. A link is none of them.
         let leftovers = [unfinished.clone(), data_dir.join(home::LOCK_FILE)];
         let is_leftover =
-            |it: fs::DirEntry| leftovers.contains(&it.path()) && it.file_type().is_ok_and(|it| it.is_file());
-        match fs::read_dir(data_dir).map(|mut entries| entries.all(|entry| entry.is_ok_and(is_leftover))) {
+            |it: &fs::DirEntry| leftovers.contains(&it.path()) && it.file_type().is_ok_and(|it| it.is_file());
+        // The root of a new ext4 volume has this directory.
+        let is_ignored = |it: fs::DirEntry| is_leftover(&it) || it.file_name() == "lost+found";
+        match fs::read_dir(data_dir).map(|mut entries| entries.all(|entry| entry.is_ok_and(is_ignored))) {
             Ok(true) => {}
             Ok(false) => return Err(BackupError::NotEmpty { path: data_dir.to_owned() }),
             Err(error) if error.kind() == io::ErrorKind::NotFound => {}

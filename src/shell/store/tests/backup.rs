@@ -75,7 +75,8 @@ fn a_backup_is_restored_into_an_empty_directory_alone() {
     assert!(matches!(error, BackupError::NotEmpty { .. }), "{error}");
     assert_eq!(fs::read_dir(other.path()).expect("it is there").count(), 1);
     fs::remove_file(other.path().join("mine")).expect("it is there");
-    backup.restore(other.path()).expect("it is empty");
+    fs::create_dir(other.path().join("lost+found")).expect("a directory");
+    backup.restore(other.path()).expect("it is as empty as a new volume");
     let error = StoreSnapshot::of_directory(&home.path().join("nowhere")).err().expect("no store");
     assert!(error.to_string().contains("nowhere"), "{error}");
     assert!(!home.path().join("nowhere").exists());
