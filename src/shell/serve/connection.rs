@@ -7,7 +7,6 @@
 
 use std::collections::VecDeque;
 use std::io;
-use std::net::{IpAddr, SocketAddr};
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,7 +20,7 @@ use super::TcpLimits;
 use super::frames::{self, Frames, HEADER};
 use super::origin::AnswerOrigin;
 use super::query_log::wire_question;
-use super::responder::Responder;
+use super::responder::{Endpoints, Responder};
 use super::stream::ClientStream;
 use crate::admission::{Admitted, Answering, charge};
 use crate::answer::{Context, Deferred, Outcome, Transfer, Transport};
@@ -40,9 +39,7 @@ const MESSAGE_COST: usize = 32;
 /// A connection with its unread input, unwritten output and running transfers.
 pub(super) struct Connection<S> {
     stream: S,
-    client: SocketAddr,
-    /// The address that the client has connected to.
-    destination: Option<IpAddr>,
+    endpoints: Endpoints,
     responder: Arc<Responder>,
     limits: Arc<TcpLimits>,
     input: Frames,
@@ -90,15 +87,10 @@ pub(super) enum End {
 }
 
 impl<S: ClientStream> Connection<S> {
-    pub(super) fn new(
-        stream: S,
-        (client, destination): (SocketAddr, Option<IpAddr>),
-        responder: Arc<Responder>,
-    ) -> Connection<S> {
+    pub(super) fn new(stream: S, endpoints: Endpoints, responder: Arc<Responder>) -> Connection<S> {
         Connection {
             stream,
-            client,
-            destination,
+            endpoints,
             limits: responder.clients.limits(),
             responder,
             input: Frames::new(),
@@ -160,14 +152,14 @@ impl<S: ClientStream> Connection<S> {
                     let asked = Instant::now();
                     let source = self.responder.complete(&mut self.response, &question, asked).await;
                     let origin = AnswerOrigin::of_outside(&question, source, asked);
-                    self.responder.note_answer(S::TRANSPORT, self.client, &self.response, origin);
+                    self.responder.note_answer(S::TRANSPORT, self.endpoints.source, &self.response, origin);
                     frames::push(&mut self.output, &self.response);
                     continue;
                 }
                 Some(Unanswered::Message(message)) => {
                     self.cost += MESSAGE_COST;
                     let _answering = admitted.answering();
-                    match self.responder.answer_message(&message, self.client, S::TRANSPORT).await {
+                    match self.responder.answer_message(&message, self.endpoints.source, S::TRANSPORT).await {
                         Some(response) => frames::push(&mut self.output, &response),
                         None => self.responder.metrics.queries_dropped.inc(),
                     }
@@ -222,7 +214,7 @@ impl<S: ClientStream> Connection<S> {
     /// response from the node's zones is in `self.response`.
     fn answer_received(&mut self) -> Result<Option<Unanswered>, End> {
         let (now, began) = (self.responder.now(), Instant::now());
-        let context = now.context(S::TRANSPORT, self.client.ip());
+        let context = now.context(S::TRANSPORT, self.endpoints.source.ip());
         let (mut queries, mut dropped, mut unanswered) = (0, 0, None);
         while self.output.len() < OUTPUT_BYTES
             && let Some(query) = self.input.next()
@@ -239,11 +231,11 @@ impl<S: ClientStream> Connection<S> {
                 outcome @ (Outcome::Respond | Outcome::Blocked(_) | Outcome::Modified(_)) => {
                     let source = now.source_of(&outcome, query, context.client);
                     let origin = AnswerOrigin::new(&now, query, context.client, source, Some(began));
-                    self.responder.note_answer(S::TRANSPORT, self.client, &self.response, origin);
+                    self.responder.note_answer(S::TRANSPORT, self.endpoints.source, &self.response, origin);
                     frames::push(&mut self.output, &self.response);
                 }
                 Outcome::Deferred(mut question) => {
-                    question.destination = self.destination;
+                    question.destination = self.endpoints.destination;
                     unanswered = Some(Unanswered::Deferred(question));
                     break;
                 }
@@ -269,7 +261,7 @@ impl<S: ClientStream> Connection<S> {
     /// Answers a query for a transfer. A client that may not transfer, or that comes when there are too many transfers,
     /// gets the same refusal. In the latter case it will ask again, or ask another node.
     async fn begin_transfer(&mut self, query: Vec<u8>, answering: Answering) -> Result<(), End> {
-        let checked = match self.responder.check_signature(&query, self.client) {
+        let checked = match self.responder.check_signature(&query, self.endpoints.source) {
             Ok(checked) => checked,
             Err(response) => {
                 response.iter().for_each(|response| frames::push(&mut self.output, response));
@@ -280,7 +272,7 @@ impl<S: ClientStream> Connection<S> {
         let (query, mut signer, key) = (checked.message.into_owned(), checked.signer, checked.requester.key);
         let responder = Arc::clone(&self.responder);
         let mut response = std::mem::take(&mut self.response);
-        let (may_transfer, client) = (permit.is_some(), self.client.ip());
+        let (may_transfer, client) = (permit.is_some(), self.endpoints.source.ip());
         // Preparing a transfer takes time in proportion to the zone, and other connections must not wait for it. The
         // permits also limit the threads that do it.
         let prepare = move || {

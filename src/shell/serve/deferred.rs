@@ -11,7 +11,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use super::ServeError;
-use super::responder::Responder;
+use super::responder::{Endpoints, Responder};
 use crate::admission::charge;
 use crate::answer::{Transfer, Transport};
 
@@ -87,7 +87,7 @@ impl DeferredQuery {
                 response = answer;
             }
             DeferredWork::UnknownClient(query) => {
-                let Some(answer) = responder.answer_unknown(&query, reply_path.client).await else { return };
+                let Some(answer) = responder.answer_unknown(&query, reply_path.endpoints()).await else { return };
                 response = answer;
             }
             DeferredWork::Difference(transfer) => {
@@ -104,6 +104,11 @@ impl DeferredQuery {
 }
 
 impl ReplyPath {
+    fn endpoints(&self) -> Endpoints {
+        let bound = || Some(self.socket.local_addr().ok()?.as_socket()?.ip());
+        Endpoints { source: self.client, destination: self.destination.or_else(bound).map(|own| own.to_canonical()) }
+    }
+
     /// Sends the response without waiting for a full send buffer.
     pub(super) fn send(&self, response: &[u8]) -> std::io::Result<()> {
         let (client, buffers) = (SockAddr::from(self.client), [IoSlice::new(response)]);

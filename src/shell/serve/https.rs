@@ -3,7 +3,6 @@
 //! The listener, the TLS handshake and the limits on connections are those of DNS over TLS.
 
 use std::convert::Infallible;
-use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -26,7 +25,7 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::time::{Instant, sleep_until, timeout};
 
 use super::TcpLimits;
-use super::responder::Responder;
+use super::responder::{Endpoints, Responder};
 use crate::admission::{Admitted, ClientTask, charge};
 use crate::answer::Transport;
 
@@ -50,7 +49,7 @@ impl<F: Future<Output = ()> + Send + 'static> Executor<F> for ClientTask {
 
 /// One connection with its requests.
 struct HttpsClient {
-    client: SocketAddr,
+    endpoints: Endpoints,
     responder: Arc<Responder>,
     limits: Arc<TcpLimits>,
     admitted: Admitted,
@@ -62,13 +61,13 @@ struct HttpsClient {
 /// Serves a connection until the client closes it, or is idle for too long.
 pub(super) async fn serve(
     stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
-    client: SocketAddr,
+    endpoints: Endpoints,
     responder: Arc<Responder>,
     admitted: Admitted,
     task: ClientTask,
 ) {
     let (limits, running, idle_since) = (responder.clients.limits(), AtomicUsize::new(0), Mutex::new(Instant::now()));
-    let client = Arc::new(HttpsClient { client, responder, limits, admitted, running, idle_since });
+    let client = Arc::new(HttpsClient { endpoints, responder, limits, admitted, running, idle_since });
     let answers = Arc::clone(&client);
     let service = service_fn(move |request| {
         let client = Arc::clone(&answers);
@@ -156,8 +155,11 @@ impl HttpsClient {
 
     async fn answer(&self, query: &[u8]) -> Result<Response<Full<Bytes>>, StatusCode> {
         self.responder.metrics.queries_https.inc();
-        let message =
-            self.responder.answer_alone(Transport::Https, query, self.client).await.ok_or(StatusCode::BAD_REQUEST)?;
+        let message = self
+            .responder
+            .answer_alone(Transport::Https, query, self.endpoints)
+            .await
+            .ok_or(StatusCode::BAD_REQUEST)?;
         // A shared cache must not pass the answer to the clients of another view (RFC 8484 §5.1).
         let scope = if self.responder.zones.load().of_views().is_empty() { "" } else { ", private" };
         let age = format!("max-age={}{scope}", lifetime(&message));

@@ -23,7 +23,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use super::bind::bind_quic;
-use super::responder::Responder;
+use super::responder::{Endpoints, Responder};
 use super::{ListenError, ServeError, frames};
 use crate::admission::{Admitted, ClientTask, charge};
 use crate::answer::Transport;
@@ -199,7 +199,9 @@ async fn serve(
         responder.metrics.tcp_limited.inc();
     }
     let Some(admitted) = admitted else { return connection.close(EXCESSIVE_LOAD, b"too many connections") };
-    let client = QuicClient { responder, admitted, source: connection.remote_address() };
+    let destination = connection.local_ip().map(|own| own.to_canonical());
+    let endpoints = Endpoints { source: connection.remote_address(), destination };
+    let client = QuicClient { responder, admitted, endpoints };
     converse(&connection, &client).await;
     connection.close(NO_ERROR, b"");
 }
@@ -231,7 +233,7 @@ async fn converse(connection: &Connection, client: &QuicClient) {
 struct QuicClient {
     responder: Arc<Responder>,
     admitted: Admitted,
-    source: SocketAddr,
+    endpoints: Endpoints,
 }
 
 impl QuicClient {
@@ -240,7 +242,7 @@ impl QuicClient {
         self.responder.metrics.queries_quic.inc();
         let _answering = self.admitted.answering();
         charge(QUERY_COST).await;
-        self.responder.answer_alone(Transport::Quic, query, self.source).await
+        self.responder.answer_alone(Transport::Quic, query, self.endpoints).await
     }
 
     /// Reads the query of a stream, and writes its response (RFC 9250 §4.2).

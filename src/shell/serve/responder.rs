@@ -60,6 +60,15 @@ pub(super) struct Responder {
     pub(super) wants_reverse_names: watch::Sender<bool>,
 }
 
+/// The addresses of a query or a connection.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Endpoints {
+    /// The client.
+    pub(super) source: SocketAddr,
+    /// The address of this node that the client has used, which a DDR answer names.
+    pub(super) destination: Option<IpAddr>,
+}
+
 /// The settings for answers. They are replaced as a whole when the configuration changes.
 #[derive(Clone, Debug)]
 pub(super) struct AnswerPolicy {
@@ -278,7 +287,13 @@ impl Responder {
     }
 
     /// The response to a query that nothing else waits for, such as the only one of an encrypted stream. `None` if there is none, which is counted.
-    pub(super) async fn answer_alone(&self, transport: Transport, query: &[u8], source: SocketAddr) -> Option<Vec<u8>> {
+    pub(super) async fn answer_alone(
+        &self,
+        transport: Transport,
+        query: &[u8],
+        endpoints: Endpoints,
+    ) -> Option<Vec<u8>> {
+        let Endpoints { source, destination } = endpoints;
         let client = source.ip();
         let (mut response, now, asked) = (Vec::new(), self.now(), Instant::now());
         let outcome = self.respond(&now, query, &now.context(transport, client), &mut response);
@@ -287,7 +302,10 @@ impl Responder {
         drop(now);
         match outcome {
             Outcome::Respond | Outcome::Blocked(_) | Outcome::Modified(_) => {}
-            Outcome::Deferred(question) => origin.source = self.complete(&mut response, &question, asked).await,
+            Outcome::Deferred(mut question) => {
+                question.destination = destination;
+                origin.source = self.complete(&mut response, &question, asked).await;
+            }
             Outcome::Message => return self.answer_message(query, source, transport).await,
             Outcome::Drop | Outcome::Transfer(_) | Outcome::Unidentified => {
                 self.metrics.queries_dropped.inc();
@@ -299,12 +317,12 @@ impl Responder {
     }
 
     /// The response to a query over UDP, once the client's device is known.
-    pub(super) async fn answer_unknown(&self, query: &[u8], source: SocketAddr) -> Option<Vec<u8>> {
+    pub(super) async fn answer_unknown(&self, query: &[u8], endpoints: Endpoints) -> Option<Vec<u8>> {
         let devices = self.policy.load().devices.clone();
         if let Some(devices) = devices {
-            devices.find_out(source.ip()).await;
+            devices.find_out(endpoints.source.ip()).await;
         }
-        self.answer_alone(Transport::Udp, query, source).await
+        self.answer_alone(Transport::Udp, query, endpoints).await
     }
 
     /// Completes a response with the answer about a name outside the node's zones. Before, it has the part from them. Returns the

@@ -16,7 +16,7 @@ use super::bind::{Bound, bind, bind_tcp};
 use super::client_answers::ClientAnswers;
 use super::connection::Connection;
 use super::quic::{self, QuicServer};
-use super::responder::Responder;
+use super::responder::{Endpoints, Responder};
 use super::serve_error::ServeError;
 use super::tcp::TcpServer;
 use super::tickets::SharedTickets;
@@ -85,7 +85,9 @@ impl LiveSettings {
     pub async fn serve_pipe(self, pipe: DuplexStream, client: SocketAddr) {
         let Some(admitted) = self.responder.clients.admit(client.ip(), &CancellationToken::new()).await else { return };
         // The client sees the end of the stream.
-        let _ = Connection::new(pipe, (client, None), self.responder).serve(&admitted).await;
+        let _ = Connection::new(pipe, Endpoints { source: client, destination: None }, self.responder)
+            .serve(&admitted)
+            .await;
     }
 
     /// The TLS configuration for other services of the node over HTTP, if there is a certificate. It follows the

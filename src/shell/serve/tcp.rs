@@ -13,7 +13,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use super::connection::Connection;
-use super::responder::Responder;
+use super::responder::{Endpoints, Responder};
 use super::tls::TlsProtocol;
 use super::{ServeError, https};
 use crate::admission::charge;
@@ -80,18 +80,19 @@ impl TcpServer {
         }
         let Some(admitted) = admitted else { return };
         let (responder, tls, task) = (Arc::clone(&self.responder), self.tls.clone(), admitted.task());
-        let (in_turn, ends) = (task.clone(), (client, stream.local_addr().ok().map(|own| own.ip().to_canonical())));
+        let destination = stream.local_addr().ok().map(|own| own.ip().to_canonical());
+        let (in_turn, endpoints) = (task.clone(), Endpoints { source: client, destination });
         task.run(connections.track_future(async move {
             let ended = match tls {
-                None => Connection::new(stream, ends, responder).serve(&admitted).await,
+                None => Connection::new(stream, endpoints, responder).serve(&admitted).await,
                 Some((tls, protocol)) => {
                     let greeted = greet(&tls, stream, &responder, admitted.stop()).await;
                     let Some(stream) = greeted else { return };
                     charge(HANDSHAKE_COST).await;
                     if protocol == TlsProtocol::Http {
-                        return https::serve(stream, client, responder, admitted, in_turn).await;
+                        return https::serve(stream, endpoints, responder, admitted, in_turn).await;
                     }
-                    Connection::new(stream, ends, responder).serve(&admitted).await
+                    Connection::new(stream, endpoints, responder).serve(&admitted).await
                 }
             };
             if let Err(end) = ended {

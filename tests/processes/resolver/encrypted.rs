@@ -80,15 +80,21 @@ fn discovery_lists_the_queried_address_of_a_node_that_has_many() {
     let addresses = Vec::from_iter((101..110).map(|host| SocketAddr::from(([10, 98, 0, host], 53))));
     addresses.iter().for_each(|it| net.ip(0, &format!("address add {}/32 dev lo", it.ip())));
     let [config, certificate, key] = ["node.toml", "server.pem", "server.key"].map(|file| scene.path(file));
-    let settings = format!("[dns.tls]\nlisten = [\"0.0.0.0:853\"]\ncertificate = {certificate:?}\nkey = {key:?}\n");
+    let settings = format!(
+        "[dns.tls]\nlisten = [\"0.0.0.0:853\"]\nhttps = [\"0.0.0.0:443\"]\ncertificate = {certificate:?}\nkey = {key:?}\n"
+    );
     std::fs::write(&config, settings).expect("it is ours");
     let mut node = scene.node("n1").flag("--config", text(&config)).flag("--allow-resolve", "10.0.0.0/8");
     node = addresses.iter().fold(node.flag("--upstream", address(1, 53)), |node, it| node.flag("--dns", it));
     net.place(&mut node, 0, 53);
     node.start();
     for server in addresses {
-        let found = || dig(server, &["+short", "+time=1", "_dns.resolver.arpa", "SVCB"]);
-        until("the queried address", || found().contains(&server.ip().to_string()));
+        for (port, transport) in [(53, "+notcp"), (853, "+tls"), (443, "+https")] {
+            let found =
+                || dig((server.ip(), port).into(), &[transport, "+short", "+time=1", "_dns.resolver.arpa", "SVCB"]);
+            let names_it = |line: &str| line.contains("ipv4hint") && line.contains(&server.ip().to_string());
+            until("the queried address", || found().lines().any(names_it));
+        }
     }
 }
 
