@@ -1,5 +1,6 @@
 //! Encrypts the secrets in the cluster's configuration with keys that are derived from the cluster key.
 
+use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use arc_swap::ArcSwap;
@@ -12,10 +13,17 @@ const NONCE: usize = 24;
 
 /// Encrypts secrets for the catalog, which is on every disk and can be transferred. All nodes have the same root keys,
 /// derived from the cluster's keys.
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub struct KeySealer {
     roots: ArcSwap<Vec<[u8; 32]>>,
     generation: AtomicU64,
+}
+
+impl fmt::Debug for KeySealer {
+    /// Omits the keys.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("KeySealer").field("generation", &self.generation).finish_non_exhaustive()
+    }
 }
 
 impl KeySealer {
