@@ -43,7 +43,7 @@ const DAY_MS: u64 = 86_400_000;
 /// The statistics that are stored beside the blocks.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 struct StoredStats {
-    /// Since when all queries are there, in milliseconds since 1970, but for gaps.
+    /// The start of the log's coverage, in milliseconds since 1970. Gaps are listed separately.
     since_ms: u64,
     figures: Figures,
     /// The number of the block that grows, and its rows that are in the statistics.
