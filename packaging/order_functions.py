@@ -4,7 +4,7 @@
     packaging/order_functions.py    after `cargo build --release` and `scripts/setup bench`; takes about three minutes
 
 The kernel maps 64 kB or more around each function that runs, so without that order most of the program is resident. The script runs
-nodes under valgrind, in a network namespace. It names the functions by their crates and by prefixes of their symbols, without the
+nodes under valgrind, in a network namespace. It names the functions by their crates and by prefixes of their sections, without the
 hashes, which change with the compiler and the dependencies. An outdated order only costs memory.
 """
 import os
@@ -31,8 +31,10 @@ IDLE_TIME = 15
 ZONE = "$TTL 60\n@ SOA ns h 1 7200 900 604800 60\n@ NS ns\nns A 192.0.2.1\n"
 # The tokens of a symbol in Rust's v0 mangling. A crate's hash varies in length, and so do the offsets in back references.
 TOKEN = re.compile(r"(?P<variable>Cs|B)[^\W_]*_|[sLG][^\W_]{0,2}_|K[a-z][0-9a-f]+_|(?P<length>[1-9]\d*)_?|.")
+# A line of nm: the crate, the symbol, its size, and the name of its section after ".text.". Assembly code has only ".text".
+SYMBOL = re.compile(r"/(lib\w+)-\w+\.rlib:[^:]+:([^ |]+) *\|\w+\| +[tTW] +\|[^|]*\|(\w*) *\| *\|\.text\.?(\S*)$", re.MULTILINE)
 
-# A crate, and the parts of a pattern for a symbol in it.
+# A crate, and the parts of a pattern for a section in it.
 Function = tuple[str, tuple[str, ...]]
 
 
@@ -71,7 +73,8 @@ def node(name: str, port: int, *options: str, settings: str = "", is_profiled: b
 def write_zone(name: str, origin: str, hosts: int) -> None:
     """Writes a zone file into the directory of a node."""
     Path(f"{name}-zones").mkdir(exist_ok=True)
-    Path(f"{name}-zones/{origin}.zone").write_text(ZONE + "".join(f"h{n} A 192.0.2.2\n" for n in range(hosts)))
+    records = "".join(f"h{n} A 192.0.2.2\n" for n in range(hosts))
+    Path(f"{name}-zones/{origin}.zone").write_text(f"$ORIGIN {origin}.\n{ZONE}{records}")
 
 
 def first_start() -> None:
@@ -119,21 +122,24 @@ def pattern_of(symbol: str) -> tuple[str, ...]:
 
 
 def read_functions() -> tuple[dict[str, list[Function]], dict[Function, int]]:
-    """Returns the functions of each symbol in the program, and their sizes. Several crates can have a copy of a symbol."""
-    crates: defaultdict[str, set[str]] = defaultdict(set)
+    """Returns the functions of each symbol in the program, and their sizes.
+
+    Several crates can have a copy of a symbol. The compiler merges equal functions, so a symbol can be in the section of another one.
+    """
+    sections: defaultdict[str, dict[tuple[str, str], int]] = defaultdict(dict)
     standard_library = Path(run("rustc", "--print", "target-libdir").strip())
-    listing = run("nm", "-A", "--defined-only", *RELEASE.glob("build/*/*/out/*.rlib"), *standard_library.glob("*.rlib"))
-    for crate, symbol in re.findall(r"/(lib\w+)-\w+\.rlib:\S+ [tT] (\S+)$", listing, re.MULTILINE):
-        crates[symbol].add(crate)
-    symbols = re.findall(r"^\w+ (\w+) [tT] (\S+)$", run("nm", "-S", PROGRAM), re.MULTILINE)
+    libraries = [*RELEASE.glob("build/*/*/out/*.rlib"), *standard_library.glob("*.rlib")]
+    for crate, symbol, size, section in SYMBOL.findall(run("nm", "-A", "--defined-only", "--format=sysv", *libraries)):
+        sections[symbol][crate, section] = int(size or "0", 16)
+    symbols = re.findall(r"^\w+ [tT] (\S+)$", run("nm", PROGRAM), re.MULTILINE)
     # The others are only for tests and macros.
-    linked = {crate for _, symbol in symbols if len(crates[symbol]) == 1 for crate in crates[symbol]}
-    functions = {symbol: [(crate, pattern_of(symbol)) for crate in crates[symbol] & linked] for _, symbol in symbols}
+    linked = {crate for symbol in symbols if len(sections[symbol]) == 1 for crate, _ in sections[symbol]}
+    present = {key: size for symbol in symbols for key, size in sections[symbol].items() if key[0] in linked}
+    function_of = {(crate, section): (crate, pattern_of(section)) for crate, section in present}
     sizes: defaultdict[Function, int] = defaultdict(int)
-    for size, symbol in symbols:
-        for function in functions[symbol]:
-            sizes[function] += int(size, 16) // len(functions[symbol])
-    return functions, sizes
+    for key, size in present.items():
+        sizes[function_of[key]] += size
+    return {symbol: [function_of[key] for key in sections[symbol] if key in present] for symbol in symbols}, sizes
 
 
 def cover(names: list[tuple[tuple[str, ...], int | None]], depth: int = 0) -> tuple[int, list[str]]:
@@ -153,7 +159,10 @@ def cover(names: list[tuple[tuple[str, ...], int | None]], depth: int = 0) -> tu
 def place(used: set[Function], unplaced: dict[Function, int]) -> Iterator[str]:
     """Yields the lines that place the used functions, and removes what they match from `unplaced`."""
     for crate in sorted({crate for crate, _ in used}):
-        own = [function for function in unplaced if function[0] == crate]
+        assembly = (crate, ())
+        if assembly in used and unplaced.pop(assembly, None) is not None:
+            yield f"*/{crate}-*.rlib:*(.text)"
+        own = [function for function in unplaced if function[0] == crate and function != assembly]
         names = [(function[1], None if function in used else unplaced[function]) for function in own]
         prefixes = tuple(cover(sorted(names, key=lambda name: name[0]))[1])
         if prefixes:
