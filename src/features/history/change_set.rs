@@ -190,6 +190,11 @@ impl HistoryFeature {
         if request.changes.is_empty() || request.changes.len() > MAX_CHANGES {
             return Err(bad(format!("a request has 1 to {MAX_CHANGES} changes")));
         }
+        if !request.dry_run && request.changes.iter().any(|it| matches!(it, OneChange::Setting(it) if it.dry_run)) {
+            return Err(bad(
+                "nothing was changed: `dry_run` applies to a whole set; put it beside `changes`".to_owned()
+            ));
+        }
         let mut source = authored(caller, request.who, request.note);
         if source.request.is_none() || request.request.is_some() {
             source.request = Some(request_of(request.request, body)?);

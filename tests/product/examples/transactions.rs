@@ -219,3 +219,14 @@ fn each_interface_a_saved_file_and_a_dynamic_update_refuse_a_cname_beside_other_
     until("the file to be held", || node.run("status").contains("CNAME"));
     assert_eq!((node.serial(ORIGIN), node.lookup(record[0], "A")), (serial, vec!["192.0.2.7".to_owned()]));
 }
+
+#[test]
+fn the_dry_run_of_a_setting_in_a_set_changes_nothing() {
+    let node = &Cluster::start(1).nodes[0];
+    let setting = json!({ "setting": { "key": "dns.allow-transfer", "add": ["192.0.2.0/24"], "dry_run": true } });
+    let statuses = [false, true].map(|dry_run| {
+        node.control("POST", "/v1/changes", &json!({ "changes": [setting], "dry_run": dry_run }).to_string()).status
+    });
+    assert_eq!(statuses, [400, 200]);
+    assert_eq!(node.ask("192.0.2.1", ORIGIN, "AXFR").rcode, "REFUSED");
+}
