@@ -121,7 +121,7 @@ impl Transactions {
         let Some((wait, deadline)) = wait.filter(|_| !results.iter().all(has_waited)) else { return results.to_vec() };
         let wait = move || Wait { timeout: remaining(deadline), ..wait };
         let of_catalog = async {
-            let is_changed = parts.iter().any(is_in_catalog);
+            let is_changed = parts.iter().any(is_in_catalog) || results.iter().any(|(zone, _)| *zone == catalog_name());
             if is_changed { self.await_zone(catalog_name(), false, wait()).await } else { None }
         };
         let of_zone = |(zone, applied): (Name, Applied)| async move {

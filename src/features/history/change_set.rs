@@ -22,6 +22,7 @@ use crate::features::settings::ChangeSetting;
 use crate::features::views::ViewRequest;
 use crate::features::zones::{RecordVerb, RecordsRequest, parse_zone};
 use crate::node::{Declare, Part, Transaction, WaitFor};
+use crate::replica::EditSource;
 use crate::settings::ClusterSetting;
 use crate::transaction::refuse_packed;
 use crate::transaction::{CHANGES_PATH, ChangedSet, CommitOptions, Diagnostic, WarningCode, authored, parse_wait};
@@ -196,7 +197,8 @@ impl HistoryFeature {
             ));
         }
         let mut source = authored(caller, request.who, request.note);
-        if source.request.is_none() || request.request.is_some() {
+        let has_id = request.request.is_some();
+        if source.request.is_none() || has_id {
             source.request = Some(request_of(request.request, body)?);
         }
         self.prepare_policy_changes(&request.changes, caller).await?;
@@ -216,7 +218,12 @@ impl HistoryFeature {
             parts.extend(self.part(change, caller, &mut draft).await?);
         }
         for (key, changes) in draft.settings {
-            let checked = self.settings.check_changes(&key, &changes, caller).await?;
+            let checked = self.settings.check_changes(&key, &changes, caller).await;
+            // The first attempt can have removed the element that the retry does not find.
+            if checked.is_err() && has_id && self.is_stored(caller, source.clone()).await? {
+                continue;
+            }
+            let checked = checked?;
             draft.warnings.extend(checked.warning);
             parts.extend(checked.entry.map(|change| Part::Config(change.into())));
         }
@@ -227,6 +234,12 @@ impl HistoryFeature {
         changed.warn(draft.warnings);
         changed.warn(WarningCode::Unconfirmed.all(self.settings.await_use(settings, request.dry_run).await));
         Ok(changed)
+    }
+
+    /// Whether a set with the request ID of this source has changed the configuration.
+    async fn is_stored(&self, caller: &Caller, source: EditSource) -> Result<bool, ApiError> {
+        let lookup = Transaction { parts: Vec::new(), dry_run: true, source };
+        Ok(self.transactions.commit(caller, lookup, None).await?.repeated)
     }
 
     /// Checks the permission to change lists, groups and devices before anything is looked up for the client. Then finds the MAC

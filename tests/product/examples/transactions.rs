@@ -230,3 +230,17 @@ fn the_dry_run_of_a_setting_in_a_set_changes_nothing() {
     assert_eq!(statuses, [400, 200]);
     assert_eq!(node.ask("192.0.2.1", ORIGIN, "AXFR").rcode, "REFUSED");
 }
+
+#[test]
+fn the_retry_of_a_set_that_removed_an_element_of_a_setting_is_repeated() {
+    let Cluster { nodes, .. } = Cluster::start(2);
+    nodes[0].run("settings add dns.allow-transfer 10.9.0.0/16");
+    let removal = json!({ "setting": { "key": "dns.allow-transfer", "remove": ["10.9.0.0/16"], "accept_loss": true } });
+    let results = ["one", "one", "two"].map(|id| {
+        let set = json!({ "changes": [removal], "request": id, "wait": "all" });
+        let response = nodes[0].control("POST", "/v1/changes", &set.to_string());
+        let outcome: Value = serde_json::from_str(&response.body).expect("JSON");
+        (response.status, outcome["repeated"].as_bool(), outcome["zones"][0]["spread"]["seen"].as_u64())
+    });
+    assert_eq!(results, [(200, Some(false), Some(2)), (200, Some(true), Some(2)), (404, None, None)]);
+}
