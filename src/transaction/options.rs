@@ -15,7 +15,7 @@ use crate::admin::{ApiError, Caller};
 use crate::blocking::BlockingChange;
 use crate::cluster::source_of;
 use crate::node::{Part, Transaction, Wait, WaitFor};
-use crate::replica::EditSource;
+use crate::replica::{EditSource, MAX_SOURCE_TEXT};
 
 /// The route for change sets.
 pub(crate) const CHANGES_PATH: &str = "/v1/changes";
@@ -91,6 +91,11 @@ pub(crate) fn parse_time_limit(text: &str) -> Result<Duration, ApiError> {
 /// The source of a client's edit, with the author and the note in its request. The history also has the user that it runs as.
 pub(crate) fn authored(caller: &Caller, who: Option<String>, note: Option<String>) -> EditSource {
     let user = caller.who();
-    let who = who.filter(|who| who != user).map_or_else(|| user.to_owned(), |who| format!("{who} (as {user})"));
+    // The history shortens a long author, and must not cut off the authenticated user.
+    let suffix = format!(" (as {user})");
+    let with_user = |who: String| {
+        format!("{}{suffix}", &who[..who.floor_char_boundary(MAX_SOURCE_TEXT.saturating_sub(suffix.len()))])
+    };
+    let who = who.filter(|who| who != user).map_or_else(|| user.to_owned(), with_user);
     EditSource { who, note: note.unwrap_or_default(), ..source_of(caller) }
 }

@@ -244,3 +244,13 @@ fn the_retry_of_a_set_that_removed_an_element_of_a_setting_is_repeated() {
     });
     assert_eq!(results, [(200, Some(false), Some(2)), (200, Some(true), Some(2)), (404, None, None)]);
 }
+
+#[test]
+fn the_history_names_the_token_after_an_author_of_any_length() {
+    let node = &Cluster::start(1).nodes[0];
+    let token = node.told(&["token", "add", "ci", "--scope", "edit"]);
+    let edit = json!({ "lines": "add new A 192.0.2.5", "who": format!("alice{}", "\u{fc}".repeat(130)) });
+    assert_eq!(node.http_as(&token, "POST", &format!("/v1/zones/{ORIGIN}/records"), &edit.to_string()).status, 200);
+    let log = node.run(&format!("zone log {ORIGIN} -n 1"));
+    assert!(log.contains("by alice") && log.contains(" (as token ci) on node1"), "{log}");
+}
