@@ -51,3 +51,22 @@ fn nothing_is_deployed_if_one_file_is_wrong_or_a_zone_would_lose_much() {
     apply(node, &path, &["--force"]);
     cluster.await_answer("h1.example.test.", "A", &[]);
 }
+
+#[test]
+fn a_new_zone_is_refused_alike_alone_in_a_set_and_in_a_dry_run() {
+    let node = &Cluster::start(1).nodes[0];
+    node.run("view add inside 127.1.0.0/16");
+    let overlay = file(&node.home.join("inside"), "@ 60 SOA ns1 hm 2100000000 2 3 4 5\n@ 60 NS ns.example.net.\n");
+    node.save("checkout/other.test.zone", "@ 60 SOA ns hm 1 2 3 4 5\n@ 60 NS ns.example.net.\n");
+    let (other, before) = (node.home.join("checkout/other.test.zone"), node.run("change list"));
+    for flags in [&[][..], &["--dry-run"], &["--together"], &["--together", "--dry-run"]] {
+        for (arguments, reason) in [
+            (&["apply", text(&other), "--expect", "other.test=1"][..], "no zone other.test."),
+            (&["apply", text(&overlay)], "the view's serial would fall"),
+        ] {
+            let output = node.ctl(&[arguments, flags].concat());
+            assert!(output.exit == Exit::Refused && output.said().contains(reason), "{flags:?}: {output:?}");
+        }
+    }
+    assert_eq!(node.run("change list"), before);
+}

@@ -29,6 +29,19 @@ impl Edits {
     }
 }
 
+impl Declare {
+    /// Refuses the deployment of a missing zone if it is based on a version of the zone.
+    pub(super) fn check_creation(&self) -> Result<(), CommandError> {
+        let zone = self.content.origin();
+        match (self.expect, self.compared_with) {
+            (Some(_), _) => Err(CommandError::NoSuchZone(zone.clone())),
+            // The zone was deleted after the comparison.
+            (None, Some(_)) => Err(CommandError::HasChanged(zone.clone())),
+            (None, None) => Ok(()),
+        }
+    }
+}
+
 impl NodeState {
     /// Whether a declaration of this zone creates it.
     pub(super) fn is_new(&self, zone: &Name) -> bool {
@@ -40,7 +53,7 @@ impl NodeState {
         self.replica.may_create(content).map_err(|error| refusal(error, content.origin()))?;
         self.refuse_secondary(content.origin())?;
         self.check_new_zone(content)?;
-        self.check_new_overlay(content)
+        self.check_new_overlay(content, content.inherits_soa())
     }
 
     /// Refuses a new zone with the name of a secondary zone that waits for its first transfer.
@@ -86,6 +99,7 @@ impl NodeState {
     pub(super) fn try_declaration(&self, declare: &Declare) -> Result<Applied, CommandError> {
         let zone = declare.content.origin();
         let (changed, detail) = if self.is_new(zone) {
+            declare.check_creation()?;
             self.may_create(&declare.content)?;
             (true, created())
         } else {

@@ -80,7 +80,7 @@ impl NodeState {
     }
 
     /// Refuses the first content of an overlay. Other zones pass.
-    pub(super) fn check_new_overlay(&self, content: &Zone) -> Result<(), CommandError> {
+    pub(super) fn check_new_overlay(&self, content: &Zone, needs_base: bool) -> Result<(), CommandError> {
         let (origin, serial) = (content.origin(), content.soa().serial);
         if origin.has_view()
             && !self.is_new(&origin.without_view())
@@ -88,7 +88,7 @@ impl NodeState {
         {
             return Err(CommandError::Decision(ViewRefusal::SerialTooHigh(serial).into()));
         }
-        self.check_overlay(origin, content.inherits_soa())
+        self.check_overlay(origin, needs_base)
     }
 
     /// Refuses an overlay that could not be served. Other zones pass.

@@ -212,14 +212,9 @@ impl Edits {
             Command::Declare(declare) if declare.dry_run => {
                 self.done_in(state, ticket, &zone, state.try_declaration(&declare));
             }
-            Command::Declare(Declare { content, source, wait, expect, compared_with, .. }) if state.is_new(&zone) => {
-                if expect.is_some() {
-                    return Err(CommandError::NoSuchZone(zone));
-                }
-                if compared_with.is_some() {
-                    // The zone was deleted after the comparison.
-                    return Err(CommandError::HasChanged(zone));
-                }
+            Command::Declare(declare) if state.is_new(&zone) => {
+                declare.check_creation()?;
+                let Declare { content, source, wait, .. } = declare;
                 self.expect_creation(ticket, wait);
                 sorted.creations.insert(zone, Creation { ticket, content, source, is_declared: true });
             }

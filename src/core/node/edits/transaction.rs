@@ -170,10 +170,11 @@ impl Draft<'_> {
                     self.edit(&zone, changes, mode, *serial, &self.by.source.clone())
                 }
                 Part::Declare(declare) if !self.state.is_new(&zone) => self.declare(declare),
-                Part::Declare(Declare { content, .. }) => {
+                Part::Declare(declare @ Declare { content, .. }) => {
                     let needs_base =
                         content.inherits_soa() && !parts.iter().any(|part| part.zone() == zone.without_view());
-                    let checked = self.state.check_overlay(&zone, needs_base);
+                    let checked =
+                        declare.check_creation().and_then(|()| self.state.check_new_overlay(content, needs_base));
                     let restoration = self.state.restoration(content, Recreation::Deployment);
                     entries.apply(&restoration)?;
                     checked.and_then(|()| self.create(&mut catalog, content, &BTreeSet::from([zone.clone()])))
