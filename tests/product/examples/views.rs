@@ -130,7 +130,8 @@ fn an_edit_without_effect_creates_no_overlay() {
         let command = format!("record {} --view inside", edit.replace("%Z", ORIGIN));
         let outcome = node.ctl(&Vec::from_iter(command.split(' ')));
         assert_eq!(node.run("change list"), before, "{outcome:?}");
-        assert!(!outcome.is_ok() || !edit.contains("--expect"), "{outcome:?}");
+        let is_refused = !outcome.is_ok() && outcome.stderr.contains("has no zone example.test.@inside.");
+        assert!(is_refused || !edit.contains("--expect"), "{outcome:?}");
     }
     let removal = json!({ "records": { "zone": format!("{ORIGIN}.@inside"), "verb": "delete", "lines": "www A" } });
     let response = node.control("POST", "/v1/changes", &json!({ "changes": [removal] }).to_string());

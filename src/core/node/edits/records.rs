@@ -165,7 +165,11 @@ impl NodeState {
             self.may_create(&empty)?;
             first_serial = self.replica.first_serial(&empty).ok();
         }
-        let batch = self.replica.preview(zone, request).map_err(|error| refusal(error, zone))?;
+        let batch = self.replica.preview(zone, request).map_err(|error| match refusal(error, zone) {
+            // A missing overlay has no history to compare the expected serial with.
+            CommandError::Outdated { zone, .. } if first_serial.is_some() => CommandError::NoSuchZone(zone),
+            other => other,
+        })?;
         let changes = batch.as_ref().map(|batch| self.changes(batch)).unwrap_or_default();
         Ok((batch.is_some(), Detail { first_serial, changes, ..Detail::default() }))
     }
