@@ -57,6 +57,9 @@ pub(crate) fn print_set(changed: &ChangedSet) -> Result<Exit, CommandFailure> {
         print(&summary(edited))?;
         edited.warnings.iter().for_each(warn);
         saves_note(edited).iter().for_each(|note| eprint(&format!("{}: {note}\n", edited.origin)));
+        if edited.is_contested() {
+            eprint(&format!("{}:{}\n", edited.origin, conflicts_note(edited)));
+        }
     }
     changed.warnings.iter().for_each(warn);
     changed.zones.iter().find_map(|zone| zone.members.as_ref()).into_iter().for_each(warn_of_missing);
@@ -69,9 +72,10 @@ pub(crate) fn print_set(changed: &ChangedSet) -> Result<Exit, CommandFailure> {
     Ok(exit_of_set(changed))
 }
 
-/// The exit code of the first zone that is not complete.
+/// The exit code of a change set. A contested zone comes before one that is not confirmed.
 pub(crate) fn exit_of_set(changed: &ChangedSet) -> Exit {
-    changed.zones.iter().map(exit_of).find(|exit| *exit != Exit::Ok).unwrap_or(Exit::Ok)
+    let occurs = |exit: &Exit| changed.zones.iter().any(|zone| exit_of(zone) == *exit);
+    [Exit::Contested, Exit::Pending].into_iter().find(occurs).unwrap_or(Exit::Ok)
 }
 
 /// Names the members that lack a change.
@@ -132,7 +136,13 @@ pub(crate) fn unsettled(edited: &Edited, waited: Duration) -> String {
     if !edited.is_contested() {
         return incomplete(edited, waited);
     }
-    let mut text = if edited.is_complete() { outcome(edited) } else { incomplete(edited, waited) };
+    let text = if edited.is_complete() { outcome(edited) } else { incomplete(edited, waited) };
+    text + &conflicts_note(edited)
+}
+
+/// Lists the concurrent edits that conflict with a contested one. It begins with a line break.
+fn conflicts_note(edited: &Edited) -> String {
+    let mut text = String::new();
     if edited.overtaken {
         text +=
             "\nanother node stored the whole zone with other content at the same time, and one of the two is served";

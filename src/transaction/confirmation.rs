@@ -98,7 +98,7 @@ impl IntoResponseParts for Confirmation {
 impl Transactions {
     /// Waits until members have a zone, or the catalog, as it is on this node.
     pub(crate) async fn await_members(&self, zone: Name, wait: Wait) -> Confirmation {
-        let detail = self.await_zone(zone, false, wait).await.unwrap_or_default();
+        let detail = self.await_zone(zone, None, wait).await.unwrap_or_default();
         Confirmation::of(&detail, &*self.members_after(detail.spread).await).unwrap_or_default()
     }
 
@@ -122,12 +122,11 @@ impl Transactions {
         let wait = move || Wait { timeout: remaining(deadline), ..wait };
         let of_catalog = async {
             let is_changed = parts.iter().any(is_in_catalog) || results.iter().any(|(zone, _)| *zone == catalog_name());
-            if is_changed { self.await_zone(catalog_name(), false, wait()).await } else { None }
+            if is_changed { self.await_zone(catalog_name(), None, wait()).await } else { None }
         };
         let of_zone = |(zone, applied): (Name, Applied)| async move {
-            let is_created = applied.detail.as_ref().is_some_and(|detail| detail.created);
-            let waited =
-                if zone == catalog_name() { None } else { self.await_zone(zone.clone(), is_created, wait()).await };
+            let edit = applied.detail.clone();
+            let waited = if zone == catalog_name() { None } else { self.await_zone(zone.clone(), edit, wait()).await };
             (zone, with_wait(applied, waited.as_deref()))
         };
         let of_zones = stream::iter(results.to_vec()).map(of_zone).buffered(AT_ONCE).collect::<Vec<_>>();
@@ -136,8 +135,8 @@ impl Transactions {
     }
 
     /// The result has no spread if the zone is deleted.
-    async fn await_zone(&self, zone: Name, is_created: bool, wait: Wait) -> Option<Arc<Detail>> {
-        match self.cluster.submit(Command::Await { zone, is_created, wait }).await {
+    async fn await_zone(&self, zone: Name, edit: Option<Arc<Detail>>, wait: Wait) -> Option<Arc<Detail>> {
+        match self.cluster.submit(Command::Await { zone, edit, wait }).await {
             Ok(applied) => applied.detail,
             // The change is stored, but the node is stopping or too busy to ask the members.
             Err(_) => {
@@ -169,6 +168,7 @@ fn with_wait(applied: Applied, waited: Option<&Detail>) -> Applied {
     detail.lagging = Vec::from_iter(BTreeSet::from_iter(detail.lagging.iter().chain(&waited.lagging).cloned()));
     let reached = spread.reached && detail.spread.is_none_or(|earlier| earlier.reached);
     detail.spread = Some(Spread { reached, seen: spread.live.saturating_sub(detail.lagging.len()).max(1), ..spread });
+    detail.rivals.extend_from_slice(&waited.rivals);
     detail.is_overtaken |= waited.is_overtaken;
     Applied { detail: Some(Arc::new(detail)), ..applied }
 }

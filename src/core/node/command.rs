@@ -7,7 +7,7 @@ use super::wait::{Spread, Wait};
 use crate::blocking::ChangeOutcome;
 use crate::cluster_state::{ClusterChange, EntryChange};
 use crate::replica::{
-    CatalogDraft, DropRefused, EditOrigin, EditSource, EditTerms, FileNote, IncarnationId, NoteKind, Rival,
+    CatalogDraft, DropRefused, EditOrigin, EditSource, EditTerms, FileNote, IncarnationId, NoteKind, Rival, Stated,
     VersionHash, WholeSource, change_catalog_notes,
 };
 use crate::tables::ChangeRefused;
@@ -30,8 +30,8 @@ pub enum Command {
     Await {
         /// The zone's origin.
         zone: Name,
-        /// Whether the client has just created the zone. Then a concurrent creation is reported.
-        is_created: bool,
+        /// The result of the client's edit. Concurrent edits or creations that conflict with it are reported.
+        edit: Option<Arc<Detail>>,
         /// The members to wait for.
         wait: Wait,
     },
@@ -271,6 +271,8 @@ pub struct Detail {
     pub spread: Option<Spread>,
     /// The live members that had not stored it by then.
     pub lagging: Vec<String>,
+    /// The statements of a part of a transaction, which [`Command::Await`] compares with concurrent ones.
+    pub stated: Option<Arc<Stated>>,
     /// Concurrent, conflicting statements about the same RRsets, if the client waited for members.
     pub rivals: Vec<Rival>,
     /// Whether another node stored the whole zone with other content at the same time, if the client waited for members.

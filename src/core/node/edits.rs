@@ -97,9 +97,10 @@ impl Edits {
             (_, Command::Config(ConfigChange { change, source, .. })) if change.edits_two_zones() => {
                 Command::Commit(Transaction::new(vec![Part::Config(change)], source))
             }
-            (Some(ticket), Command::Await { zone, is_created, wait }) => {
-                let detail = Some(Detail { created: is_created, ..Detail::default() });
-                let expected = Expected { wait: Some(wait), detail, ..Expected::default() };
+            (Some(ticket), Command::Await { zone, edit, wait }) => {
+                let stated = edit.as_ref().and_then(|it| it.stated.as_deref()).cloned().unwrap_or_default();
+                let detail = Some(Detail { created: edit.is_some_and(|it| it.created), ..Detail::default() });
+                let expected = Expected { wait: Some(wait), detail, stated, ..Expected::default() };
                 return self.answer_in_detail(state, ticket, &zone, None, expected);
             }
             (_, command) => command,

@@ -35,7 +35,7 @@ pub struct Rival {
 }
 
 /// The statements of one edit, to be compared with concurrent ones of other clients.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, PartialEq, Debug, Default)]
 pub struct Stated {
     /// The version that the edit was based on, and the edit itself.
     pub version: VersionVector,
@@ -46,6 +46,8 @@ pub struct Stated {
     /// Whether the edit is the retry of an earlier one. Then edits that had seen it are no rivals.
     pub is_retry: bool,
 }
+
+impl Eq for Stated {}
 
 impl Stated {
     /// The same after the edit was made.

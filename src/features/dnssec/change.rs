@@ -188,7 +188,7 @@ impl DnssecFeature {
             stored??;
         }
         // The plan is stored, whether the members confirm it or not.
-        let confirmed = |zone| self.cluster.submit(Command::Await { zone, is_created: false, wait: SPREAD });
+        let confirmed = |zone| self.cluster.submit(Command::Await { zone, edit: None, wait: SPREAD });
         join_all([catalog_name(), origin.clone()].map(confirmed)).await;
         Ok(true)
     }

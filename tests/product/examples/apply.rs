@@ -70,3 +70,20 @@ fn a_new_zone_is_refused_alike_alone_in_a_set_and_in_a_dry_run() {
     }
     assert_eq!(node.run("change list"), before);
 }
+
+#[test]
+fn a_set_that_waits_for_all_reports_a_contested_rrset() {
+    for (flags, report) in [(&[][..], "was changed at the same time"), (&["--json"], "\"contested\"")] {
+        let cluster = Cluster::start(2);
+        let node = &cluster.nodes[0];
+        let path = file(&node.home.join("checkout"), &ZONE.replace("192.0.2.80", "192.0.2.81"));
+        // The other edit waits for the serial of the deployment, whose client is then still waiting for the full disk.
+        cluster.nodes[1].set_disk_full(true);
+        let next = node.serial(ORIGIN).expect("the zone") + 1;
+        let rival = serde_json::json!({ "verb": "replace", "lines": "www 300 A 192.0.2.82", "expect": next });
+        node.post_in_background(&format!("/v1/zones/{ORIGIN}/records"), &rival.to_string());
+        let output = node.ctl(&[&["apply", text(&path), "--together", "--wait", "all"], flags].concat());
+        assert_eq!(output.exit, Exit::Contested, "{output:?}");
+        assert!(output.said().contains(report) && output.said().contains("192.0.2.82"), "{output:?}");
+    }
+}

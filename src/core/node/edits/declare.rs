@@ -22,7 +22,8 @@ impl Edits {
             Ok(declared) => declared,
             Err(error) => return self.done(state, ticket, Err(error)),
         };
-        let (detail, stated) = (Some(detail(declared.changes)), state.stated_by(declare));
+        let stated = declare.wait.map(|_| state.stated_by(declare)).unwrap_or_default();
+        let detail = Some(detail(declared.changes));
         self.expect(ticket, Expected { wait: declare.wait, detail, stated, ..Expected::default() });
         let staged = declared.batch.map(|batch| state.replica.stage_declared(batch));
         self.store(state, vec![Waiter { ticket, zone, changed: staged.is_some() }], staged);
@@ -85,10 +86,9 @@ impl NodeState {
         self.replica.stage_list_version(content, by).map_err(|error| refusal(error, content.origin()))
     }
 
-    /// The statements of a declaration, if its client waits for members.
-    fn stated_by(&self, declare: &Declare) -> Stated {
-        let zone = self.replica.serving(declare.content.origin()).filter(|_| declare.wait.is_some());
-        zone.map_or_else(Stated::default, |zone| Stated {
+    /// The statements of a declaration.
+    pub(super) fn stated_by(&self, declare: &Declare) -> Stated {
+        self.replica.serving(declare.content.origin()).map_or_else(Stated::default, |zone| Stated {
             version: zone.state().version().clone(),
             zone: Some((*declare.content).clone()),
             ..Stated::default()

@@ -11,7 +11,9 @@ use rand::RngExt;
 use crate::node::state::NodeState;
 use crate::node::wait::Wait;
 use crate::node::{Applied, Command, CommandError, Detail, DirectEdit, Edit, Ticket};
-use crate::replica::{Batch, EditRequest, EditSource, IncarnationId, Stated, StrandedUpdates, VersionVector};
+use crate::replica::{
+    Batch, EditRequest, EditSource, EditTerms, IncarnationId, Stated, StrandedUpdates, VersionVector,
+};
 use crate::view::overlay_changes;
 use crate::zone::{Change, Name, RecordKey, RecordType, Soa, Zone};
 
@@ -58,8 +60,7 @@ impl Edits {
             }
             return Ok(());
         }
-        let zone = state.replica.serving(&edit.zone).filter(|_| wait.is_some() && !terms.whole.is_empty());
-        let stated = zone.map_or_else(Stated::default, |zone| zone.state().stated(&terms.whole, &edit.changes));
+        let stated = wait.map(|_| state.stated_by_edit(&edit.zone, &terms, &edit.changes)).unwrap_or_default();
         self.expect(ticket, Expected { wait, stated, ..Expected::default() });
         sorted.add_edit(ticket, edit, QueuedMode::of(prerequisites, terms));
         Ok(())
@@ -128,6 +129,12 @@ impl NodeState {
         }
         let request = source.request.map(|request| request.of_edit(&edit.zone, &edit.changes, edit.serial));
         EditSource { request, ..source }
+    }
+
+    /// The statements of an edit about whole RRsets.
+    pub(super) fn stated_by_edit(&self, zone: &Name, terms: &EditTerms, changes: &[Change]) -> Stated {
+        let zone = self.replica.serving(zone).filter(|_| !terms.whole.is_empty());
+        zone.map_or_else(Stated::default, |zone| zone.state().stated(&terms.whole, changes))
     }
 
     /// Whether this node removes the records that a merge has brought back to a zone.

@@ -12,7 +12,9 @@ use crate::blocking::{
 use crate::cluster_state::{ClusterChange, EntryChange, EntryDraft};
 use crate::node::state::NodeState;
 use crate::node::{Applied, Command, CommandError, Declare, Detail, Part, Ticket, Transaction};
-use crate::replica::{Author, Batch, CatalogDraft, ChangeKind, EditMode, EditRequest, EditSource, EditTerms, Staged};
+use crate::replica::{
+    Author, Batch, CatalogDraft, ChangeKind, EditMode, EditRequest, EditSource, EditTerms, Staged, Stated,
+};
 use crate::tables::Recreation;
 use crate::zone::{Change, Name, Zone, catalog_name, served_serial};
 
@@ -93,7 +95,8 @@ impl NodeState {
         let part = |batch: &Arc<Batch>| {
             // The catalog's own records mean nothing to users.
             let changes = if batch.zone == catalog_name() { Vec::new() } else { self.changes(batch) };
-            let detail = Detail { repeated: true, changes, ..Detail::default() };
+            let stated = Some(Arc::new(Stated { is_retry: true, ..Stated::default() }.after(batch)));
+            let detail = Detail { repeated: true, changes, stated, ..Detail::default() };
             PartResult { zone: batch.zone.clone(), changed: false, detail }
         };
         Some(Ok(self.set_result(known.into_iter().map(part).collect(), Detail { repeated: true, ..Detail::default() })))
@@ -314,9 +317,13 @@ impl Draft<'_> {
             self.results.push(PartResult { zone: zone.clone(), changed, detail });
             return Ok(());
         }
+        let stated = match mode {
+            EditMode::OnTerms(terms) => self.state.stated_by_edit(zone, terms, changes),
+            _ => Stated::default(),
+        };
         let group = self.state.replica.stage_edits(zone, &[request], self.by.actor, self.by.wall_ms);
         let group = group.map_err(|error| refusal(error, zone))?;
-        self.take(zone, group.staged, None);
+        self.take(zone, group.staged, None, stated);
         let outcome = group.outcomes.into_iter().next().unwrap_or(Ok(false));
         outcome.map(drop).map_err(|error| refusal(error.into(), zone))
     }
@@ -326,16 +333,18 @@ impl Draft<'_> {
         self.state.check_edit(zone, &[])?;
         let declare = Declare { source: self.by.source.clone(), ..declare.clone() };
         let declared = self.state.declare(&declare, self.by.actor, self.by.wall_ms)?;
+        let stated = self.state.stated_by(&declare);
         let staged = declared.batch.map(|batch| self.state.replica.stage_declared(batch));
-        self.take(zone, staged, Some(declared.changes));
+        self.take(zone, staged, Some(declared.changes), stated);
         Ok(())
     }
 
     /// Keeps a staged edit with its changes. Without them, they are those of its batch.
-    fn take(&mut self, zone: &Name, staged: Option<Staged>, changes: Option<Vec<Change>>) {
+    fn take(&mut self, zone: &Name, staged: Option<Staged>, changes: Option<Vec<Change>>, stated: Stated) {
         let batch = staged.as_ref().and_then(|staged| staged.batches().into_iter().next());
         let changes = changes.or_else(|| Some(self.state.changes(batch.as_deref()?))).unwrap_or_default();
-        let (changed, detail) = (staged.is_some(), Detail { changes, ..Detail::default() });
+        let stated = Some(Arc::new(batch.iter().fold(stated, |stated, batch| stated.after(batch))));
+        let (changed, detail) = (staged.is_some(), Detail { changes, stated, ..Detail::default() });
         self.results.push(PartResult { zone: zone.clone(), changed, detail });
         self.staged.extend(staged);
     }

@@ -8,8 +8,8 @@ use anyhow::{Context, anyhow, bail};
 use serde::Serialize;
 
 use crate::cli::{
-    CommandFailure, ControlArgs, Exit, JsonArgs, WaitArgs, ask, exit_of, os_user, outcome, print, print_json,
-    print_set, render_changes, unsettled, warn,
+    CommandFailure, ControlArgs, Exit, JsonArgs, WaitArgs, ask, exit_of, exit_of_set, os_user, outcome, print,
+    print_json, print_set, render_changes, unsettled, warn,
 };
 use crate::client::ControlClient;
 use crate::features::history::change_set::{COMMIT_SET, ChangeSet, DeclareOne, OneChange};
@@ -153,7 +153,7 @@ impl ApplyArgs {
         let changed = ask(client.send(COMMIT_SET.with(&request).longer_by(self.waiting.timeout)))?;
         if self.json.json {
             print_json(&changed)?;
-            return Ok(if changed.is_complete() { Exit::Ok } else { Exit::Pending });
+            return Ok(exit_of_set(&changed));
         }
         print_set(&changed)
     }
