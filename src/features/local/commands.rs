@@ -91,7 +91,7 @@ pub(crate) fn run(command: &LocalCommand) -> Result<Exit, CommandFailure> {
         LocalCommand::Set(args) => args.send(RecordVerb::Replace),
         LocalCommand::Remove(RemoveArgs { owner, rest }) => {
             let verb = RecordVerb::Delete;
-            send(&owner.output, LocalRequest { verb, lines: owner.lines(rest, verb), ..empty })
+            send(&owner.output, LocalRequest { verb, lines: owner.lines(rest, verb)?, ..empty })
         }
         LocalCommand::Domain(DomainCommand::Add { domain: NameArgs { name, output }, forward }) => {
             let mode = if *forward { DomainMode::Forward } else { DomainMode::LocalOnly };
@@ -118,14 +118,14 @@ fn show(NameArgs { name, output }: &NameArgs) -> Result<Exit, CommandFailure> {
 }
 
 impl NameArgs {
-    fn lines(&self, rest: &[String], verb: RecordVerb) -> String {
+    fn lines(&self, rest: &[String], verb: RecordVerb) -> Result<String, CommandFailure> {
         compose(&[&[self.name.to_string()], rest].concat(), verb)
     }
 }
 
 impl RecordArgs {
     fn send(&self, verb: RecordVerb) -> Result<Exit, CommandFailure> {
-        let lines = self.owner.lines(&[&[self.rtype.to_string()], &self.data[..]].concat(), verb);
+        let lines = self.owner.lines(&[&[self.rtype.to_string()], &self.data[..]].concat(), verb)?;
         send(&self.owner.output, LocalRequest { verb, lines, ttl: self.ttl, ..LocalRequest::default() })
     }
 }

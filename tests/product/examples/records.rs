@@ -1,5 +1,7 @@
 //! Records that operators and their scripts edit directly on running nodes.
 
+use grapevine::cli::Exit;
+
 use super::fixture::*;
 
 #[test]
@@ -17,4 +19,22 @@ fn an_edit_that_waited_for_all_is_answered_by_every_node_at_once() {
     }
     cluster.await_equal();
     cluster.await_files(ORIGIN);
+}
+
+#[test]
+fn an_empty_argument_removes_nothing() {
+    let node = &Cluster::start(1).nodes[0];
+    node.run_all(&format!("local add nas.lan A 10.0.0.1\nrecord add {ORIGIN} mx A 192.0.2.9"));
+    let before = node.run("change list");
+    for words in [
+        &["record", "remove", ORIGIN, "www", "A", ""][..],
+        &["record", "remove", ORIGIN, "www", " "],
+        &["record", "remove", ORIGIN, "", "MX"],
+        &["record", "remove", ORIGIN, "", "TXT", "first"],
+        &["local", "remove", "nas.lan", "A", ""],
+    ] {
+        assert_eq!(node.ctl(words).exit, Exit::Usage, "{words:?}");
+    }
+    assert!(node.told(&["record", "remove", ORIGIN, "note", "TXT", ""]).contains("it has no such record"));
+    assert_eq!(node.run("change list"), before);
 }

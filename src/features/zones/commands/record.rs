@@ -141,7 +141,7 @@ impl RecordArgs {
                 Err(CommandFailure::say(Exit::Usage, message))
             }
             [line] => Ok(("record".to_owned(), line.clone())),
-            words => Ok(("record".to_owned(), compose(words, verb))),
+            words => Ok(("record".to_owned(), compose(words, verb)?)),
         }
     }
 }
@@ -158,28 +158,40 @@ fn lines_of(bytes: &[u8]) -> Result<String, &'static str> {
 }
 
 /// Makes lines from the arguments: one line, or one for each datum if the type allows several.
-pub(crate) fn compose(words: &[String], verb: RecordVerb) -> String {
+pub(crate) fn compose(words: &[String], verb: RecordVerb) -> Result<String, CommandFailure> {
     let is_type = |word: &String| !word.starts_with(|c: char| c.is_ascii_digit()) && !word.eq_ignore_ascii_case("IN");
     let at = words.iter().skip(1).position(is_type).map(|index| index + 1);
     let Some((at, rtype)) = at.and_then(|at| Some((at, words[at].parse::<RecordType>().ok()?))) else {
-        return words.join(" ");
+        return refuse_empty(words, verb).map(|()| words.join(" "));
     };
     let (head, data) = words.split_at(at + 1);
     let head = head.join(" ");
     let fields = shape(rtype);
     let strings = [Field::CharString, Field::CharStrings, Field::Text];
     let has_text = fields.iter().any(|field| strings.contains(field));
+    refuse_empty(if has_text { &words[..at] } else { words }, verb)?;
     let is_one_word = fields.len() == 1 && !has_text && rtype != RecordType::CHECK;
     let each_whole = !has_text && data.iter().all(|datum| datum.contains(' '));
     // Without quotes, the shell has divided a text that programs read as one, such as `v=spf1 mx -all`.
     if has_text && data.len() > 1 && data[0].starts_with("v=") && !data.concat().contains('"') {
-        return format!("{head} {}", quoted(&data.join(" ")));
+        return Ok(format!("{head} {}", quoted(&data.join(" "))));
     }
     if verb != RecordVerb::Batch && data.len() > 1 && (is_one_word || each_whole) {
-        return data.iter().map(|datum| format!("{head} {datum}\n")).collect();
+        return Ok(data.iter().map(|datum| format!("{head} {datum}\n")).collect());
     }
     let data: Vec<String> = data.iter().map(|datum| if has_text { quoted(datum) } else { datum.clone() }).collect();
-    format!("{head} {}", data.join(" "))
+    Ok(format!("{head} {}", data.join(" ")))
+}
+
+/// An empty argument would vanish from its line, and a removal would then match more records. Other commands may omit
+/// a TTL that way, but not the owner.
+fn refuse_empty(words: &[String], verb: RecordVerb) -> Result<(), CommandFailure> {
+    let checked = if matches!(verb, RecordVerb::Delete | RecordVerb::Batch) { words.len() } else { 1 };
+    if words.iter().take(checked).any(|word| word.trim().is_empty()) {
+        let message = "nothing was changed: an argument of the record is empty; check the variables in the command";
+        return Err(CommandFailure::say(Exit::Usage, message));
+    }
+    Ok(())
 }
 
 /// The shell has removed the quotes from a string. A master file needs them around blanks and other special characters.
@@ -202,7 +214,7 @@ mod tests {
 
     fn composed(words: &[&str]) -> String {
         let words: Vec<String> = words.iter().map(|word| (*word).to_owned()).collect();
-        compose(&words, RecordVerb::Replace)
+        compose(&words, RecordVerb::Replace).unwrap_or_else(|failure| panic!("{failure}"))
     }
 
     #[test]
@@ -226,5 +238,18 @@ mod tests {
         assert_eq!(composed(&["www", "CHECK", "tcp:80", "interval=1s"]), "www CHECK tcp:80 interval=1s");
         assert_eq!(composed(&["www", "A"]), "www A ");
         assert_eq!(composed(&["www", "FROB", "x"]), "www FROB x");
+    }
+
+    #[test]
+    fn a_script_may_leave_the_ttl_of_a_new_record_empty() {
+        assert_eq!(Vec::from_iter(composed(&["w", "", "A", "192.0.2.5"]).split_whitespace()), ["w", "A", "192.0.2.5"]);
+    }
+
+    #[test]
+    fn quotes_inside_an_argument_are_data() {
+        assert_eq!(composed(&["x", "TXT", r#"{"a":"b"}"#]), r#"x TXT "{\"a\":\"b\"}""#);
+        for data in [&[r#""one" "two""#][..], &[r#""one"#, r#"two""#], &[r#"{\"a\":1}"#]] {
+            assert_eq!(composed(&[&["x", "TXT"], data].concat()), format!("x TXT {}", data.join(" ")));
+        }
     }
 }
