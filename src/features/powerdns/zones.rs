@@ -90,9 +90,11 @@ fn parse(origin: &Name, text: &str, is_sent: bool) -> Result<Zone, ApiError> {
         true => format!("line {} of the zone data: {message} in '{source_line}'", line.saturating_sub(1)),
         false => format!("{message} in '{source_line}'"),
     };
-    match ZoneFile::parse("zone", text.as_bytes(), origin, &mut |_| Err(String::new())) {
-        Ok(file) => Ok(file.zone().clone()),
-        Err(found) => Err(refusal(Vec::from_iter(found.iter().map(reason)).join("; "))),
+    let file = ZoneFile::parse("zone", text.as_bytes(), origin, &mut |_| Err(String::new()))
+        .map_err(|found| refusal(Vec::from_iter(found.iter().map(reason)).join("; ")))?;
+    match file.warnings().iter().find(|found| found.is_out_of_zone) {
+        Some(found) => Err(refusal(format!("Name is out of zone {origin} in '{}'", found.source_line))),
+        None => Ok(file.zone().clone()),
     }
 }
 

@@ -1,7 +1,11 @@
 //! The PowerDNS API on several nodes.
 
+use serde_json::json;
+
 use super::fixture::*;
 use crate::world::{Node, PRIMARY};
+
+const ZONES: &str = "/api/v1/servers/localhost/zones";
 
 #[test]
 fn a_deleted_zone_is_gone_on_all_nodes_before_the_response() {
@@ -40,7 +44,7 @@ fn a_deletion_removes_the_transfer_rules_from_both_sides_of_a_partition() {
     cluster.partition_with(|side, node| set_metadata(node, "ALLOW-AXFR-FROM", &format!("10.{side}.0.0/16")));
     assert_eq!(cluster.nodes[0].run("access list").matches("transfer").count(), 2);
     cluster.nodes[0].run("zone remove example.test --yes");
-    assert_eq!(cluster.nodes[0].get("/v1/access"), serde_json::json!([]));
+    assert_eq!(cluster.nodes[0].get("/v1/access"), json!([]));
 }
 
 #[test]
@@ -175,10 +179,27 @@ fn a_restored_secondary_zone_has_its_metadata() {
     set_metadata(node, "ALLOW-AXFR-FROM", "192.0.2.0/24");
     for _ in 0..2 {
         node.run("zone remove example.test --yes");
-        assert_eq!(node.get("/v1/access"), serde_json::json!([]));
+        assert_eq!(node.get("/v1/access"), json!([]));
         scene.world.outside().dead.insert(PRIMARY.parse().expect("an address"));
         node.run_all(&format!("undo --yes\nzone mirror {ORIGIN} {PRIMARY}"));
         scene.world.outside().dead.clear();
         until("the transfer", || node.ask("192.0.2.1", ORIGIN, "AXFR").rcode == "NOERROR");
     }
+}
+
+#[test]
+fn a_whole_zone_with_a_name_outside_it_is_refused() {
+    let node = &Cluster::start(1).nodes[0];
+    let rrset = |name, rtype, data| json!({ "name": name, "type": rtype, "ttl": 60, "records": [{ "content": data }] });
+    let (soa, outside) = (rrset("example.test.", "SOA", "a. b. 1 2 3 4 5"), rrset("www.other.", "A", "192.0.2.1"));
+    let before = node.run("change list");
+    for (method, path, body) in [
+        ("POST", "", json!({ "name": "new.test.", "nameservers": ["ns."], "rrsets": [outside] })),
+        ("POST", "", json!({ "name": "new.test.", "nameservers": ["ns."], "zone": "www.other. 60 A 192.0.2.1" })),
+        ("PUT", "/example.test.", json!({ "rrsets": [soa, outside] })),
+    ] {
+        let response = node.control(method, &format!("{ZONES}{path}"), &body.to_string());
+        assert!(response.status == 422 && response.body.contains("www.other."), "{body}: {response:?}");
+    }
+    assert_eq!(node.run("change list"), before);
 }
