@@ -9,7 +9,7 @@ use crate::cluster::{ClusterFacts, Component, Gauge, Notice, Parts, ReportSource
 use crate::config::Config;
 use crate::node::Part;
 use crate::report::{NodeDetails, NodeReport};
-use crate::transaction::{Diagnostic, Effect, FollowUp, Validator};
+use crate::transaction::{Diagnostic, Effect, FollowUp, PartsOrigin, Validator};
 use crate::zone::Name;
 
 /// One feature. Its state is a [`Component`], which its handlers extract.
@@ -52,7 +52,7 @@ pub(crate) trait Feature: Component {
     fn reconfigure(&self, _config: &Config) {}
 
     /// The removal of its configuration for a zone that a client deletes. It joins that transaction.
-    fn deleted_with(&self, _zone: &Name, _caller: &Caller) -> Option<Part> {
+    fn deleted_with(&self, _zone: &Name, _caller: &Caller, _origin: PartsOrigin) -> Option<Part> {
         None
     }
 
@@ -99,8 +99,8 @@ impl<F: Feature> ReportSource for F {
 }
 
 impl<F: Feature> Validator for F {
-    fn deleted_with(&self, zone: &Name, caller: &Caller) -> Option<Part> {
-        Feature::deleted_with(self, zone, caller)
+    fn deleted_with(&self, zone: &Name, caller: &Caller, origin: PartsOrigin) -> Option<Part> {
+        Feature::deleted_with(self, zone, caller, origin)
     }
 
     fn refusal(&self, parts: &[Part]) -> Option<ApiError> {

@@ -61,7 +61,7 @@ impl Transactions {
         }
         let deleted = transaction.parts.iter().filter(|part| matches!(part, Part::Delete(_))).map(Part::zone);
         for zone in Vec::from_iter(deleted.filter(|_| matches!(origin, PartsOrigin::Request | PartsOrigin::Undo))) {
-            transaction.parts.extend(self.validators().filter_map(|it| it.deleted_with(&zone, caller)));
+            transaction.parts.extend(self.validators().filter_map(|it| it.deleted_with(&zone, caller, origin)));
         }
         for part in &mut transaction.parts {
             let zone = part.zone();

@@ -7,6 +7,7 @@ use std::time::Duration;
 use futures_util::future::{BoxFuture, join_all};
 
 use super::diagnostic::Diagnostic;
+use super::plan::PartsOrigin;
 use super::state::Transactions;
 use crate::admin::{ApiError, Caller};
 use crate::cluster_state::{ClusterSnapshot, EntryChange};
@@ -15,7 +16,7 @@ use crate::zone::{Change, Name, Record, Zone, ZoneSet};
 
 /// The methods of `Feature` that complete changes, refuse them, or warn about them.
 pub(crate) trait Validator: Send + Sync {
-    fn deleted_with(&self, zone: &Name, caller: &Caller) -> Option<Part>;
+    fn deleted_with(&self, zone: &Name, caller: &Caller, origin: PartsOrigin) -> Option<Part>;
     fn refusal(&self, parts: &[Part]) -> Option<ApiError>;
     fn warnings(&self, effect: &Effect<'_>) -> Vec<Diagnostic>;
     fn follow_up<'a>(&'a self, effect: &'a Effect<'a>, limit: Option<Duration>) -> FollowUp<'a>;

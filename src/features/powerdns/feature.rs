@@ -9,10 +9,11 @@ use crate::admin::{Caller, Needs};
 use crate::cluster::{ClusterFacts, Notice, Problem, Status};
 use crate::features::Feature;
 use crate::node::Part;
+use crate::transaction::PartsOrigin;
 use crate::zone::Name;
 
 impl Feature for PowerDnsFeature {
-    fn deleted_with(&self, zone: &Name, caller: &Caller) -> Option<Part> {
+    fn deleted_with(&self, zone: &Name, caller: &Caller, _: PartsOrigin) -> Option<Part> {
         caller.may(Needs::Admin, None).then(|| self.rule_removal(zone))?
     }
 

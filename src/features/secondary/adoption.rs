@@ -97,7 +97,7 @@ impl SecondaryFeature {
     }
 
     /// The part that removes a zone's secondary configuration and the notes about its primaries, if it has any.
-    pub(crate) fn removal_of_configuration(&self, origin: &Name) -> Option<Part> {
+    pub(super) fn removal_of_configuration(&self, origin: &Name) -> Option<Part> {
         let zones = self.cluster.zones.load();
         let known = zones.state().decisions();
         let is_noted = known.silent().contains_key(origin) || known.expired().contains(origin);

@@ -11,6 +11,7 @@ use super::state::{NotifiedZones, SecondaryFeature};
 use super::{catalog_request, commands, handlers, warnings};
 use crate::admin::Needs::{Admin, Reader};
 use crate::admin::routes::{ApiRoute, on};
+use crate::admin::{ApiError, Caller};
 use crate::cli::CommandSpec;
 use crate::cluster::{ClusterFacts, Notice, Parts, Problem, Reports, Responders, Status, Tasks};
 use crate::config::Config;
@@ -20,7 +21,8 @@ use crate::inquiry::FailingSecondaries;
 use crate::node::Part;
 use crate::report::{NodeDetails, NodeReport};
 use crate::secondary::SecondarySettings;
-use crate::transaction::{Diagnostic, Effect, FollowUp};
+use crate::transaction::{Diagnostic, Effect, FollowUp, PartsOrigin};
+use crate::zone::Name;
 
 impl Feature for SecondaryFeature {
     fn routes() -> Vec<ApiRoute> {
@@ -59,6 +61,15 @@ impl Feature for SecondaryFeature {
         let (own, shared) = (config.dns.listen.clone(), config.dns.shared());
         let (notify, also_notify) = (config.dns.notify, config.dns.also_notify.clone());
         self.settings.send_replace(SecondarySettings { notify, also_notify, own, shared });
+    }
+
+    fn deleted_with(&self, zone: &Name, _: &Caller, origin: PartsOrigin) -> Option<Part> {
+        // The undo of a creation must keep a secondary zone that was added concurrently.
+        (origin == PartsOrigin::Request).then(|| self.removal_of_configuration(zone))?
+    }
+
+    fn refusal(&self, parts: &[Part]) -> Option<ApiError> {
+        warnings::refusal(&self.cluster.zones.load(), parts)
     }
 
     fn warnings(&self, effect: &Effect<'_>) -> Vec<Diagnostic> {

@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::{Path, State};
-use axum::http::StatusCode;
 
 use super::state::Ctx;
 use crate::admin::api_request::{ApiRequest, get};
@@ -14,7 +13,7 @@ use crate::blocking::policy_zone;
 use crate::cluster::{Deleted, SoaReport, ZoneReport, shown_held, source_of};
 use crate::features::secondary::follow_command;
 use crate::node::{CommandError, Part, Transaction, ZoneStatus};
-use crate::secondary::{all_mirrored_zones, mirrored_catalog_of};
+use crate::secondary::all_mirrored_zones;
 use crate::transaction::Edited;
 use crate::working_copy::HeldOn;
 use crate::zone::{NameEntry, RecordType};
@@ -76,13 +75,6 @@ pub(crate) async fn delete(
         shared.secondary.take_over(origin.clone(), &[], &caller).await?;
         followed = None;
     }
-    if let Some(catalog) = mirrored_catalog_of(&shared.cluster.zones.load(), &origin) {
-        let message = format!(
-            "zone {origin} would return, because the catalog zone {catalog} lists it; remove it from the catalog at \
-             the primary, or stop following the catalog: `grapevine zone adopt {catalog}`"
-        );
-        return Err(ApiError::new(StatusCode::CONFLICT, message));
-    }
     let expected =
         if shared.dnssec.has_signatures(&origin) { shared.dnssec.reason_to_stay_signed(&origin).await } else { None };
     let zones = Arc::clone(&shared.cluster.zones.load());
@@ -90,8 +82,7 @@ pub(crate) async fn delete(
     let recreated = zones.state().blocking().lists.iter().find(|it| it.zone == origin).map(|list| {
         format!("the next download recreates this zone; to remove the list: `grapevine blocklist remove {}`", list.name)
     });
-    let parts = shared.secondary.removal_of_configuration(&origin).into_iter().chain([Part::Delete(origin.clone())]);
-    let transaction = Transaction::new(parts.collect(), source_of(&caller));
+    let transaction = Transaction::new(vec![Part::Delete(origin.clone())], source_of(&caller));
     let Edited { serial, served, warnings, .. } =
         shared.transactions.commit(&caller, transaction, None).await?.into_zone(&origin);
     let restore = match followed {

@@ -571,3 +571,22 @@ fn a_node_that_is_cut_off_after_a_deletion_removes_nothing_of_the_next_zone_from
         assert!(cluster.nodes.iter().all(|node| node.run("zone show cat.example").contains("signed")));
     }
 }
+
+#[test]
+fn a_change_set_ends_a_secondary_zone_and_deletes_a_member_only_with_its_catalog() {
+    let scene = Scene::new();
+    let node = scene.serving_node("one");
+    serve(&scene, 7);
+    serve_catalog(&scene, 1, 1);
+    node.run_all(&format!("zone mirror {OLD} {PRIMARY}\nzone mirror feed.example {PRIMARY} --catalog"));
+    until("the zones", || [OLD, "m0.example"].iter().all(|zone| node.serial(zone).is_some()));
+    let delete = |zones: &[&str]| {
+        let changes = Vec::from_iter(zones.iter().map(|zone| serde_json::json!({ "delete": zone })));
+        node.control("POST", "/v1/changes", &serde_json::json!({ "changes": changes }).to_string())
+    };
+    let refused = delete(&["m0.example"]);
+    assert!(refused.status == 409 && refused.body.contains("would return"), "{refused:?}");
+    assert_eq!(delete(&[OLD, "m0.example", "feed.example"]).status, 200);
+    assert_eq!(node.get("/v1/mirrors"), serde_json::json!([]));
+    assert_eq!((node.serial(OLD), node.serial("m0.example")), (None, None));
+}
