@@ -51,7 +51,7 @@ pub(crate) async fn patch(
     shared.permissions.permitted(&caller, zone.origin(), named.collect::<Result<_, ApiError>>()?)?;
     keep_server(&zone, &mut changes);
     let parts = parts_of(zone.origin(), changes, serial, (before.notes(), after.notes()));
-    Ok((StatusCode::NO_CONTENT, shared.commit(&caller, zone.origin(), parts, deadline).await?))
+    Ok((StatusCode::NO_CONTENT, shared.commit(&caller, zone.origin(), parts, deadline, None).await?))
 }
 
 /// The parts for changes of records, and for the notes about the zone before and after the request.

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
+use tokio::sync::MutexGuard;
 use tokio::time::{Instant, timeout_at};
 
 use super::state::PowerDnsFeature;
@@ -49,6 +50,11 @@ impl Deadline {
         })
     }
 
+    /// Runs a step whose result the response does not need, until the deadline.
+    pub(super) async fn attempt(self, step: impl Future) {
+        drop(timeout_at(self.0, step).await);
+    }
+
     /// Waits for all members until the deadline, because tools may query any node next.
     fn wait(self) -> Wait {
         let timeout = self.0.saturating_duration_since(Instant::now()).saturating_sub(FOR_ANSWER);
@@ -58,17 +64,21 @@ impl Deadline {
 
 impl PowerDnsFeature {
     /// Commits the parts of a request about a zone. Returns the headers with the outcome, for which the API has no fields.
+    /// `lock` is released before the wait for other members.
     pub(super) async fn commit(
         &self,
         caller: &Caller,
         zone: &Name,
         parts: Vec<Part>,
         deadline: Deadline,
+        lock: Option<MutexGuard<'_, ()>>,
     ) -> Result<HeaderMap, ApiError> {
         if parts.is_empty() {
+            drop(lock);
             return Ok(self.await_members(zone.clone(), deadline).await);
         }
-        let options = CommitOptions { wait: Some(deadline.wait()), is_deadline: true, ..CommitOptions::default() };
+        let options =
+            CommitOptions { wait: Some(deadline.wait()), is_deadline: true, lock, ..CommitOptions::default() };
         let commit = self.transactions.commit_with(caller, Transaction::new(parts, source_of(caller)), options);
         let edited = deadline.meet("the change is not stored", commit).await?.into_zone(zone);
         Ok(outcome_headers(zone, &edited.members.unwrap_or_default().pending, &edited.warnings))

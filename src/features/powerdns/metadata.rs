@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use axum::Json;
 use axum::body::Bytes;
 use axum::extract::{Path, State};
-use axum::http::StatusCode;
+use axum::http::{HeaderMap, StatusCode};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -48,7 +48,7 @@ pub(super) async fn append(
     caller: Caller,
     Path(id): Path<String>,
     body: Bytes,
-) -> Result<(StatusCode, Json<Value>), ApiError> {
+) -> Result<(StatusCode, (HeaderMap, Json<Value>)), ApiError> {
     let SentMetadata { kind, metadata } = read(&body)?;
     Ok((StatusCode::CREATED, shared.set_metadata(&id, &kind, metadata, true, &caller).await?))
 }
@@ -58,7 +58,7 @@ pub(super) async fn replace(
     caller: Caller,
     Path((id, kind)): ZoneAndKind,
     body: Bytes,
-) -> Result<Json<Value>, ApiError> {
+) -> Result<(HeaderMap, Json<Value>), ApiError> {
     shared.set_metadata(&id, &kind, read::<SentMetadata>(&body)?.metadata, false, &caller).await
 }
 
@@ -66,8 +66,9 @@ pub(super) async fn remove(
     State(shared): Ctx,
     caller: Caller,
     Path((id, kind)): ZoneAndKind,
-) -> Result<StatusCode, ApiError> {
-    shared.set_metadata(&id, &kind, Some(Vec::new()), false, &caller).await.map(|_| StatusCode::NO_CONTENT)
+) -> Result<(StatusCode, HeaderMap), ApiError> {
+    let (headers, _) = shared.set_metadata(&id, &kind, Some(Vec::new()), false, &caller).await?;
+    Ok((StatusCode::NO_CONTENT, headers))
 }
 
 impl PowerDnsFeature {
@@ -97,10 +98,11 @@ impl PowerDnsFeature {
         values: Option<Vec<String>>,
         appends: bool,
         caller: &Caller,
-    ) -> Result<Json<Value>, ApiError> {
+    ) -> Result<(HeaderMap, Json<Value>), ApiError> {
+        let deadline = Deadline::start();
         // Terraform sets several kinds of one zone at once, and they share a note.
-        let _guard = self.metadata_lock.lock().await;
-        let (zone, caller) = (self.power_zone(id)?.origin().clone(), &caller.in_one_change());
+        let lock = self.metadata_lock.lock().await;
+        let zone = self.power_zone(id)?.origin().clone();
         let new = values.ok_or_else(|| refusal("metadata is not specified or not an array".to_owned()))?;
         let old = self.metadata(&zone, caller).remove(kind).filter(|_| appends).unwrap_or_default();
         let mut seen = BTreeSet::new();
@@ -122,9 +124,8 @@ impl PowerDnsFeature {
             None => return Err(refusal(format!("Unsupported metadata kind '{kind}': {}", remedy(kind)))),
         };
         let parts = parts_of(&zone, Vec::new(), None, (zone_notes(&zones, &zone), vec![kept.note()]));
-        self.commit(caller, &zone, parts, Deadline::start()).await?;
-        self.change_rules(rules, caller).await?;
-        Ok(Json(describe(kind, &values)))
+        let headers = self.commit_with_rules(caller, &zone, parts, rules, deadline, Some(lock)).await?;
+        Ok((headers, Json(describe(kind, &values))))
     }
 }
 

@@ -2,6 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use axum::http::{HeaderMap, StatusCode};
+use tokio::sync::MutexGuard;
+
+use super::deadline::Deadline;
 use super::forms::refusal;
 use super::settings::KeptSettings;
 use super::state::PowerDnsFeature;
@@ -67,15 +71,34 @@ impl PowerDnsFeature {
             .then(|| EntryChange::Rows(removed.iter().map(|it| RowChange::discard::<Rule>(it)).collect()).into())
     }
 
-    pub(super) async fn change_rules(&self, changes: RuleChanges, caller: &Caller) -> Result<(), ApiError> {
-        let caller = &caller.in_one_change();
-        for rule in &changes.added {
-            self.transactions.commit_config(caller, EntryChange::add_rule(rule), None).await?;
-        }
-        for rule in &changes.removed {
-            self.access.revoke(RowChange::remove::<Rule>(rule).into(), caller).await?;
-        }
-        Ok(())
+    /// Like [`PowerDnsFeature::commit`], with changes of rules in the same transaction.
+    pub(super) async fn commit_with_rules(
+        &self,
+        caller: &Caller,
+        zone: &Name,
+        mut parts: Vec<Part>,
+        RuleChanges { added, removed }: RuleChanges,
+        deadline: Deadline,
+        lock: Option<MutexGuard<'_, ()>>,
+    ) -> Result<HeaderMap, ApiError> {
+        let removal = (!removed.is_empty())
+            .then(|| EntryChange::Rows(removed.iter().map(|it| RowChange::remove::<Rule>(it)).collect()));
+        let revocations = removal.as_ref().map(|it| it.revocations(&self.cluster.zones.load())).unwrap_or_default();
+        let only_removes = parts.is_empty() && added.is_empty();
+        parts.extend(added.iter().map(EntryChange::add_rule).chain(removal).map(Part::from));
+        let headers = match self.commit(caller, zone, parts, deadline, lock).await {
+            // A revocation applies although this node's disk is full.
+            Err(error) if only_removes && error.status() == StatusCode::INSUFFICIENT_STORAGE => {
+                for rule in &removed {
+                    self.access.revoke(RowChange::remove::<Rule>(rule).into(), caller).await?;
+                }
+                HeaderMap::new()
+            }
+            result => result?,
+        };
+        // A member that cannot store the removal applies it from memory.
+        deadline.attempt(self.access.confirm(revocations)).await;
+        Ok(headers)
     }
 }
 

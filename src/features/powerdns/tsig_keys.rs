@@ -3,10 +3,11 @@
 use axum::Json;
 use axum::body::Bytes;
 use axum::extract::{Path, State};
-use axum::http::StatusCode;
+use axum::http::{HeaderMap, StatusCode};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
+use super::deadline::Deadline;
 use super::describe::{id_of, name_of};
 use super::forms::{or_default, refusal};
 use super::state::{Ctx, PowerDnsFeature};
@@ -16,7 +17,7 @@ use crate::cluster_state::EntryChange;
 use crate::host::random;
 use crate::tables::RowChange;
 use crate::transaction::Confirmation;
-use crate::zone::Name;
+use crate::zone::{Name, catalog_name};
 
 #[derive(Deserialize)]
 struct NewKey {
@@ -39,7 +40,7 @@ pub(super) async fn add(
     State(shared): Ctx,
     caller: Caller,
     body: Bytes,
-) -> Result<(StatusCode, Json<Value>), ApiError> {
+) -> Result<(StatusCode, HeaderMap, Json<Value>), ApiError> {
     let NewKey { name, algorithm, key } = read(&body)?;
     if shared.cluster.decisions().key(&name).is_some() {
         return Err(ApiError::new(StatusCode::CONFLICT, format!("A TSIG key with the name '{name}' already exists")));
@@ -51,8 +52,9 @@ pub(super) async fn add(
     };
     let key = TsigKey::new(&name.to_string(), &algorithm, &secret).map_err(|error| refusal(error.to_string()))?;
     let described = describe(&key, &secret);
-    shared.transactions.commit_config(&caller, EntryChange::AddKeys(vec![key]), None).await?;
-    Ok((StatusCode::CREATED, Json(described)))
+    let parts = vec![EntryChange::AddKeys(vec![key]).into()];
+    let headers = shared.commit(&caller, &catalog_name(), parts, Deadline::start(), None).await?;
+    Ok((StatusCode::CREATED, headers, Json(described)))
 }
 
 pub(super) async fn change(State(shared): Ctx, Path(id): Path<String>) -> Result<(), ApiError> {

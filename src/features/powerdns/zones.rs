@@ -63,6 +63,7 @@ pub(crate) async fn create(
     let origin = whole_name(&request.name).ok_or_else(not_canonical)?;
     let mut kept = request.settings.applied_to(KeptSettings::default(), None)?;
     let keys = request.settings.master_tsig_key_ids.as_ref().filter(|keys| !keys.is_empty());
+    let caller = if keys.is_some() { caller.in_one_change() } else { caller };
     let plan_rules =
         |kept: &mut _| keys.map(|keys| shared.plan_rules(TRANSFER_KEYS, &origin, keys, kept, &caller)).transpose();
     plan_rules(&mut kept)?;
@@ -76,10 +77,12 @@ pub(crate) async fn create(
 
     let parts =
         [vec![Part::Create(Box::new(content))], parts_of(&origin, Vec::new(), None, (Vec::new(), notes))].concat();
-    let headers = shared.commit(&caller, &origin, parts, deadline).await?;
+    let mut headers = shared.commit(&caller, &origin, parts, deadline, None).await?;
     // The creation can have removed rules of an earlier zone with this name.
-    let rules = plan_rules(&mut kept)?.unwrap_or_default();
-    shared.change_rules(rules, &caller).await.map_err(|error| error.after("the zone is created"))?;
+    if let Some(rules) = plan_rules(&mut kept)? {
+        let of_rules = shared.commit_with_rules(&caller, &origin, Vec::new(), rules, deadline, None).await;
+        headers.extend(of_rules.map_err(|error| error.after("the zone is created"))?);
+    }
     let described = shared.zone_response(&id_of(&origin.to_string()), &caller, ZoneQuery::default()).await?;
     Ok((StatusCode::CREATED, headers, described))
 }
@@ -171,8 +174,8 @@ pub(crate) async fn configure(
     Path(id): Path<String>,
     body: Bytes,
 ) -> Result<(StatusCode, HeaderMap), ApiError> {
-    let _guard = shared.metadata_lock.lock().await;
     let deadline = Deadline::start();
+    let lock = shared.metadata_lock.lock().await;
     let zone = shared.power_zone(&id)?;
     let (origin, mut request): (&Name, ChangedPowerZone) = (zone.origin(), read(&body)?);
     // Tools send back what they have read.
@@ -202,8 +205,8 @@ pub(crate) async fn configure(
         notes.0.extend(before.notes());
         notes.1.extend(after.notes());
     }
-    let headers = shared.commit(&caller, origin, parts_of(origin, changes, serial, notes), deadline).await?;
-    shared.change_rules(rules.unwrap_or_default(), &caller).await?;
+    let (parts, rules) = (parts_of(origin, changes, serial, notes), rules.unwrap_or_default());
+    let headers = shared.commit_with_rules(&caller, origin, parts, rules, deadline, Some(lock)).await?;
     Ok((StatusCode::NO_CONTENT, headers))
 }
 

@@ -1,5 +1,7 @@
 //! The PowerDNS API on several nodes.
 
+use std::time::Duration;
+
 use serde_json::json;
 
 use super::fixture::*;
@@ -202,4 +204,35 @@ fn a_whole_zone_with_a_name_outside_it_is_refused() {
         assert!(response.status == 422 && response.body.contains("www.other."), "{body}: {response:?}");
     }
     assert_eq!(node.run("change list"), before);
+}
+
+#[test]
+fn changes_of_keys_and_rules_name_a_pending_member_within_five_seconds() {
+    let cluster = Cluster::start(2);
+    let (node, world) = (&cluster.nodes[0], &cluster.scene.world);
+    let rules = format!("{ZONES}/example.test./metadata/ALLOW-AXFR-FROM");
+    assert_eq!(node.control("PUT", &rules, r#"{"metadata":["192.0.2.1","192.0.2.2","192.0.2.3"]}"#).status, 200);
+    let transfers = || cluster.nodes[1].ask("192.0.2.1", ORIGIN, "AXFR").rcode == "NOERROR";
+    assert!(transfers());
+    cluster.nodes[1].set_disk_full(true);
+    for (method, path, body, status) in [
+        ("DELETE", &rules[..], "", 204),
+        ("POST", "/api/v1/servers/localhost/tsigkeys", r#"{"name":"k","algorithm":"hmac-sha256"}"#, 201),
+    ] {
+        let (began, response) = (world.now(), node.control(method, path, body));
+        assert_eq!((response.status, response.pending.as_deref()), (status, Some("node2")), "{path}");
+        assert!(world.now() - began < Duration::from_secs(5), "{path}");
+    }
+    assert!(!transfers());
+}
+
+#[test]
+fn one_undo_reverts_the_creation_of_a_zone_with_its_transfer_keys() {
+    let node = &Cluster::start(1).nodes[0];
+    node.run("tsig add k");
+    let zone = json!({ "name": "new.test.", "nameservers": ["ns."], "master_tsig_key_ids": ["k."] });
+    assert_eq!(node.control("POST", ZONES, &zone.to_string()).status, 201);
+    assert!(node.run("access list").contains("new.test."));
+    node.run("undo --yes");
+    assert_eq!((node.serial("new.test"), node.get("/v1/access")), (None, json!([])));
 }

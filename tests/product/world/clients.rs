@@ -52,6 +52,8 @@ pub(crate) struct Response {
     pub(crate) cookie: Option<String>,
     /// The warnings in the headers of the PowerDNS API.
     pub(crate) warnings: Vec<String>,
+    /// The members that have not confirmed the change, from the header.
+    pub(crate) pending: Option<String>,
     pub(crate) body: String,
 }
 
@@ -264,7 +266,9 @@ impl Node {
                 .get_all("x-grapevine-warning")
                 .iter()
                 .map(|it| String::from_utf8_lossy(it.as_bytes()).into_owned());
-            Response { status, cookie, warnings: warnings.collect(), body: String::from_utf8_lossy(&body).into_owned() }
+            let pending = head.headers.get("x-grapevine-pending").and_then(|it| Some(it.to_str().ok()?.to_owned()));
+            let body = String::from_utf8_lossy(&body).into_owned();
+            Response { status, cookie, warnings: warnings.collect(), pending, body }
         };
         self.on(|process| exchange(process.api.clone()).boxed()).unwrap_or_default()
     }
