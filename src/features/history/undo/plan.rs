@@ -1,6 +1,6 @@
 //! Works out the inverse of a change, or refuses. It changes nothing.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::slice;
 
 use super::change::RecordedChange;
@@ -49,6 +49,8 @@ pub(super) struct Planner<'a> {
     pub(super) removed_groups: Vec<ClientGroup>,
     /// The zones of the lists and groups in the change. They are not deployed.
     pub(super) blocking_zones: BTreeSet<Name>,
+    /// The status of each zone. It is fetched once, because the node builds it for all zones.
+    statuses: BTreeMap<&'a Name, &'a ZoneStatus>,
     /// If the current entry is from another node, its versions, unless that node's history lacks its records.
     fetched: Option<Option<&'a FetchedVersions>>,
 }
@@ -127,7 +129,7 @@ impl Planner<'_> {
         if change.entries.iter().any(|entry| entry.is_configuration() && entry.delta.is_none()) {
             return Err(not_undone("the history has only the size of this change, because the disk was full"));
         }
-        let rows = rows_of(&change.entries);
+        let (rows, node_status) = (rows_of(&change.entries), shared.cluster.node_status().await);
         let mut planner = Planner {
             shared,
             caller,
@@ -137,6 +139,7 @@ impl Planner<'_> {
             rows: &rows,
             removed_groups: Vec::new(),
             blocking_zones: blocking_zones(change, shared.cluster.zones.load().state().tables()),
+            statuses: node_status.zones.iter().map(|zone| (&zone.origin, zone)).collect(),
             fetched: None,
         };
         let secondaries = planner.rows(note).await?;
@@ -168,17 +171,16 @@ impl Planner<'_> {
             (Cause::Edit(_), ..) if serial_now.is_none() => {
                 Err(not_undone(format_args!("zone {zone} has been deleted since; undo its deletion first")))
             }
-            (Cause::Edit(_), ..) if !self.is_same_zone(entry).await => Err(not_undone(format_args!(
+            (Cause::Edit(_), ..) if !self.is_same_zone(entry) => Err(not_undone(format_args!(
                 "zone {zone} has been replaced by another zone with its name since; `grapevine zone log {zone}` shows the edit"
             ))),
             (Cause::Edit(made), Some(before), Some(after)) => {
                 self.edit(entry, [before, after].map(served_serial), made.hlc).await
             }
             (Cause::Created(Some(made)), ..) if made.source.origin == EditOrigin::Api => {
-                let node_status = self.shared.cluster.node_status().await;
                 let incarnation = entry.incarnation.map(|id| id.to_string());
                 let is_other = |it: &ZoneStatus| it.conflicts > 0 || Some(&it.incarnation) != incarnation.as_ref();
-                if node_status.zones.iter().any(|it| it.origin == *zone && is_other(it)) {
+                if self.statuses.get(zone).copied().is_some_and(is_other) {
                     return Err(not_undone(format_args!(
                         "zone {zone} has also been created by another change; `grapevine zone remove {zone}` removes the zone"
                     )));
@@ -210,12 +212,12 @@ impl Planner<'_> {
     }
 
     /// Whether the served zone is the one that an entry edited, or is restored from it.
-    async fn is_same_zone(&self, entry: &HistoryEntry) -> bool {
-        let (node_status, zones) = (self.shared.cluster.node_status().await, self.shared.cluster.zones.load());
+    fn is_same_zone(&self, entry: &HistoryEntry) -> bool {
+        let zones = self.shared.cluster.zones.load();
         let Some(edited) = entry.incarnation.map(|id| id.to_string()) else { return false };
         let deletions = zones.state().tables().with_prefix::<DeletedZone>(&format!("{} ", entry.zone));
         let mut since = deletions.iter().skip_while(|deleted| deleted.incarnation != edited).peekable();
-        node_status.zones.iter().any(|zone| zone.origin == entry.zone && zone.incarnation == edited)
+        self.statuses.get(&entry.zone).is_some_and(|zone| zone.incarnation == edited)
             || since.peek().is_some() && since.all(|deleted| deleted.is_restored)
     }
 
