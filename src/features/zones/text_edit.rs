@@ -15,8 +15,9 @@ use crate::admin::{ApiError, Caller, parse_origin, read};
 use crate::blocking::{policy_zone, row_of};
 use crate::cluster::{blocking, source_of};
 use crate::node::{CommandError, Part, Transaction, WaitFor};
+use crate::replica::EditTerms;
 use crate::transaction::{Edited, EditedResponse, WarningCode, parse_wait, refuse_packed, respond};
-use crate::zone::{Change, Name, RecordType};
+use crate::zone::{Change, Name, RecordType, serial_gt};
 
 /// The most RRsets that a refusal names.
 const MAX_NAMED: usize = 5;
@@ -57,9 +58,11 @@ pub(super) async fn edit_text(
         let mut theirs = if base.soa().serial == served.soa().serial { Vec::new() } else { base.diff(&served) };
         // The text of `rpz` has records for rows, which the zone lacks.
         theirs.retain(|change| *served.origin() != policy_zone() || row_of(change).is_none());
-        Ok::<_, ApiError>((base.diff(&content), theirs, skipped, dry_run, wait))
+        let changes = base.diff(&content);
+        let raised = serial_gt(content.soa().serial, base.soa().serial).then_some(content);
+        Ok::<_, ApiError>((changes, raised, theirs, skipped, dry_run, wait))
     };
-    let (changes, theirs, skipped, dry_run, wait) = blocking(compare).await??;
+    let (changes, raised, theirs, skipped, dry_run, wait) = blocking(compare).await??;
     let (own, theirs) = (rrsets(&origin, &changes), rrsets(&origin, &theirs));
     let both = Vec::from_iter(own.intersection(&theirs).take(MAX_NAMED).map(|(name, rtype)| format!("{name} {rtype}")));
     if !both.is_empty() {
@@ -69,12 +72,15 @@ pub(super) async fn edit_text(
         );
         return Err(ApiError::new(StatusCode::CONFLICT, message));
     }
-    let parts = vec![Part::records(origin.clone(), changes)];
+    let unused = raised.as_ref().and_then(|content| shared.permissions.unused_serial(&caller, content));
+    let serial = raised.filter(|_| unused.is_none()).map(|content| content.soa().serial);
+    let parts = vec![Part::Records { zone: origin.clone(), changes, serial, terms: EditTerms::default() }];
     let transaction = Transaction { parts, dry_run, source: source_of(&caller) };
     let mut edited =
         shared.transactions.commit(&caller, transaction, parse_wait(wait, None)?).await?.into_zone(&origin);
     let kept = "other records were changed since you opened the text; those changes stay";
     edited.warn(skipped);
+    edited.warn(WarningCode::IgnoredInput.about(&origin, unused));
     edited.warn(WarningCode::ConcurrentChange.about(&origin, (!theirs.is_empty()).then(|| kept.to_owned())));
     respond(edited)
 }

@@ -254,3 +254,17 @@ fn the_history_names_the_token_after_an_author_of_any_length() {
     let log = node.run(&format!("zone log {ORIGIN} -n 1"));
     assert!(log.contains("by alice") && log.contains(" (as token ci) on node1"), "{log}");
 }
+
+#[test]
+fn an_edit_as_text_raises_the_serial_if_the_scope_covers_the_soa_record() {
+    let node = &Cluster::start(1).nodes[0];
+    let edit = json!({ "base": ZONE, "content": ZONE.replace("2026010100", "2027010100") }).to_string();
+    for (name, scope, serial) in
+        [("weak", format!("records:{ORIGIN}:www.{ORIGIN}:A"), 2026010100), ("editor", "edit".to_owned(), 2027010100)]
+    {
+        let token = node.told(&["token", "add", name, "--scope", &scope]);
+        let response = node.http_as(&token, "POST", &format!("/v1/zones/{ORIGIN}/text"), &edit);
+        assert_eq!((response.status, node.serial(ORIGIN)), (200, Some(serial)), "{response:?}");
+        assert_eq!(response.body.contains("is not used"), name == "weak", "{response:?}");
+    }
+}
