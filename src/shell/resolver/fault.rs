@@ -39,6 +39,8 @@ pub(super) enum Fault {
     HttpStatus(u16),
     #[error("its answers are malformed")]
     Malformed,
+    #[error("does not offer recursion, and refers to other servers")]
+    Referral,
     #[error("answers {0} to everything")]
     Unusable(Rcode),
     #[error("answers SERVFAIL to everything: {0}")]
@@ -50,9 +52,22 @@ pub(super) enum Fault {
 }
 
 impl Fault {
+    /// Whether the upstream declines the query, as a server for only some names does.
+    pub(super) fn is_refusal(&self) -> bool {
+        matches!(self, Fault::Referral | Fault::Unusable(Rcode::REFUSED))
+    }
+
     /// Whether the fault lies with the upstream itself. Other faults can be specific to the queried name.
     pub(super) fn is_certain(&self) -> bool {
-        !matches!(self, Fault::Silent | Fault::Malformed | Fault::Unusable(_) | Fault::Explained(_) | Fault::Bogus)
+        !matches!(
+            self,
+            Fault::Silent
+                | Fault::Malformed
+                | Fault::Referral
+                | Fault::Unusable(_)
+                | Fault::Explained(_)
+                | Fault::Bogus
+        )
     }
 
     fn of_tls(error: &rustls::Error) -> Fault {

@@ -15,7 +15,7 @@
 //!  │       │   ├─ sockets     a random port for each query
 //!  │       │   ├─ connection  the connection that queries share
 //!  │       │   └─ fault       why there is no usable answer
-//!  │       └─ validator  DNSSEC, and why an answer is invalid (`bogus`)
+//!  │       └─ validator  DNSSEC, with `validator_input`, and why an answer is invalid (`bogus`)
 //!  └─ response  keeps the answer, and adds it to a response
 //!      ├─ addresses    the most frequent response
 //!      ├─ chain        the records that belong to the question
@@ -67,6 +67,7 @@ mod upstream;
 mod upstream_query;
 mod upstream_reply;
 mod validator;
+mod validator_input;
 mod wire_answer;
 mod without_ipv6;
 

@@ -5,7 +5,6 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use domain::base::iana::Rcode;
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use tokio::time::{Instant, sleep_until, timeout};
@@ -126,7 +125,7 @@ impl Upstream {
         match self.try_once().await {
             None => true,
             // A resolver for some names refuses the first query.
-            Some(Fault::Unusable(Rcode::REFUSED)) => self.answered.lock().is_none(),
+            Some(fault) if fault.is_refusal() => self.answered.lock().is_none(),
             Some(fault) => {
                 self.hear(HealthEvent::Fault(fault));
                 false
@@ -166,7 +165,7 @@ impl Upstream {
     pub(super) fn is_suspect(&self, order: UpstreamOrder) -> bool {
         // A resolver for some names refuses the others at once. That costs no time, and it can be the only one to know
         // the next name.
-        let keeps_place = |fault: &Fault| order == UpstreamOrder::Given && *fault == Fault::Unusable(Rcode::REFUSED);
+        let keeps_place = |fault: &Fault| order == UpstreamOrder::Given && fault.is_refusal();
         self.health.lock().trouble().is_some_and(|trouble| !keeps_place(&trouble.fault))
     }
 
@@ -209,7 +208,7 @@ impl Upstream {
     }
 
     fn is_refusing(&self) -> bool {
-        self.health.lock().trouble().is_some_and(|trouble| trouble.fault == Fault::Unusable(Rcode::REFUSED))
+        self.health.lock().trouble().is_some_and(|trouble| trouble.fault.is_refusal())
     }
 
     async fn request(&self, mut query: UpstreamQuery) -> Result<UpstreamReply, Fault> {
@@ -221,13 +220,16 @@ impl Upstream {
         if Addresses::read(&message, &query.name).is_none() && !message_records::is_complete(&message) {
             return Err(Fault::Malformed);
         }
-        let (is_authentic, invalid) = match validator {
-            None => (message.header().ad() && self.address.is_trusted(), None),
+        if message_records::is_referral(&message) {
+            return Err(Fault::Referral);
+        }
+        let (is_authentic, invalid, message) = match validator {
+            None => (message.header().ad() && self.address.is_trusted(), None, message),
             // A future of some kilobytes, which most answers do not need.
             Some(validator) => match Box::pin(validator.check(&message)).await {
-                Validity::Secure => (true, None),
-                Validity::Insecure => (false, None),
-                Validity::Bogus(reason) => (false, Some(reason)),
+                Validity::Secure(validated) => (true, None, validated),
+                Validity::Insecure => (false, None, message),
+                Validity::Bogus(reason) => (false, Some(reason), message),
             },
         };
         Ok(UpstreamReply { message, is_authentic, invalid, upstream: Arc::clone(&self.shown) })
@@ -290,7 +292,7 @@ async fn try_until_back(upstream: Weak<Upstream>) {
         sleep_until(next).await;
         let Some(upstream) = upstream.upgrade() else { return };
         // A resolver for some names refuses the probe, so only the queries of clients show whether it refuses all.
-        let counts = |fault: &Fault| *fault != Fault::Unusable(Rcode::REFUSED) || upstream.is_refusing();
+        let counts = |fault: &Fault| !fault.is_refusal() || upstream.is_refusing();
         upstream.hear(upstream.try_once().await.filter(counts).map_or(HealthEvent::Answer, HealthEvent::TrialFault));
     }
     if let Some(upstream) = upstream.upgrade() {

@@ -6,12 +6,10 @@ use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use bytes::Bytes;
-use domain::base::iana::{Class, ExtendedErrorCode, Rtype};
-use domain::base::name::ToName;
-use domain::base::{Message, Name, Serial, Ttl};
+use domain::base::Message;
+use domain::base::iana::ExtendedErrorCode;
 use domain::dnssec::validator::anchor::TrustAnchors;
 use domain::dnssec::validator::context::{Config, ValidationContext, ValidationState};
-use domain::rdata::{Cname, Soa};
 use parking_lot::Mutex;
 use tokio::time::{Instant, timeout};
 
@@ -21,6 +19,7 @@ use super::message_records;
 use super::reason::Reason;
 use super::transport::UpstreamTransport;
 use super::upstream_query::UpstreamQuery;
+use super::validator_input::{prepared, restored};
 use crate::host::unix_time;
 use crate::zone::RecordType;
 
@@ -30,8 +29,8 @@ const MAX_ZONES: u64 = 10_000;
 /// The result of a validation.
 #[derive(Debug)]
 pub(super) enum Validity {
-    /// Every signature up to a trusted key is valid.
-    Secure,
+    /// Every signature up to a trusted key is valid. The message has only the validated data.
+    Secure(Message<Bytes>),
     /// The answer is from a zone that is not signed.
     Insecure,
     /// The answer is forged, expired, or from a broken zone.
@@ -124,45 +123,18 @@ fn new_context(anchors: &Anchors, upstream: &UpstreamTransport) -> ValidationCon
     ValidationContext::with_config(anchors, upstream.clone(), config)
 }
 
-async fn validate(context: &ValidationContext<UpstreamTransport>, message: &Message<Bytes>) -> Validity {
-    let mut message = with_soa(message).unwrap_or_else(|| message.clone());
+async fn validate(context: &ValidationContext<UpstreamTransport>, response: &Message<Bytes>) -> Validity {
+    let bogus = || Validity::Bogus(ExtendedErrorCode::DNSSEC_BOGUS.into());
+    let Some(mut message) = prepared(response.for_slice()) else { return bogus() };
     match context.validate_msg::<Bytes, Vec<u8>>(&mut message).await {
-        Ok((ValidationState::Secure, _)) => Validity::Secure,
+        Ok((ValidationState::Secure, _)) => {
+            restored(message.for_slice(), response.for_slice()).map_or_else(bogus, Validity::Secure)
+        }
         Ok((ValidationState::Insecure, _)) => Validity::Insecure,
-        Ok(_) => Validity::Bogus(ExtendedErrorCode::DNSSEC_BOGUS.into()),
+        Ok(_) => bogus(),
         Err(error) => {
             tracing::debug!(%error, "an answer could not be validated");
             Validity::Bogus(ExtendedErrorCode::DNSSEC_INDETERMINATE.into())
         }
     }
-}
-
-/// A negative answer without an SOA record, with one. Unsigned zones may leave it out, but the validator finds out by it
-/// whether the zone is signed. In a signed zone it makes the answer invalid, because it has no signature. `None` if
-/// nothing is missing.
-fn with_soa(message: &Message<Bytes>) -> Option<Message<Bytes>> {
-    let question = message.sole_question().ok()?;
-    let mut name: Name<Vec<u8>> = question.qname().to_name();
-    for record in message.answer().ok()?.flatten() {
-        if record.rtype() == question.qtype() {
-            return None;
-        }
-        if let Ok(Some(alias)) = record.into_record::<Cname<_>>()
-            && alias.owner() == &name
-        {
-            name = alias.data().cname().to_name();
-        }
-    }
-    if message.authority().ok()?.flatten().any(|record| record.rtype() == Rtype::SOA) {
-        return None;
-    }
-    let mut complete = message_records::answer_to(question)?;
-    *complete.header_mut() = message.header();
-    message_records::push_all(message.for_slice().answer().ok()?, &mut complete)?;
-    let mut complete = complete.authority();
-    message_records::push_all(message.for_slice().authority().ok()?, &mut complete)?;
-    let root = Name::<Vec<u8>>::root_vec();
-    let soa = Soa::new(root.clone(), root, Serial(0), Ttl::ZERO, Ttl::ZERO, Ttl::ZERO, Ttl::ZERO);
-    complete.push((name, Class::IN, Ttl::ZERO, soa)).ok()?;
-    Message::from_octets(complete.finish().into()).ok()
 }

@@ -100,7 +100,7 @@ fn an_upstream_with_any_fault_is_passed_over() {
     let relay = internet.exec("python3", &["relay.py", UNBOUND]).stdout(Stdio::null()).spawn().expect("it runs");
     internet.servers.push(relay);
     until("the relay", || internet.dig(GOOD, &["+short", "www.good.alfa"]).contains("192.0.2.1"));
-    for fault in 2..=12 {
+    for fault in 2..=14 {
         let faulty = format!("127.54.0.{fault}");
         let ip = format!("127.0.1.{fault}");
         let _node = internet.node(&ip, &["--upstream", &faulty, "--upstream", GOOD, "--config", &config]);
@@ -113,6 +113,41 @@ fn an_upstream_with_any_fault_is_passed_over() {
         let answer = internet.dig(&ip, &["+short", "big.good.alfa", "TXT"]);
         assert!(answer.len() > 4000, "{faulty}:\n{answer}");
     }
+}
+
+/// The TTL of the first record in the answer.
+fn ttl(internet: &Internet, name: &str) -> u32 {
+    let answer = internet.dig("127.0.0.1", &["+noall", "+answer", name]);
+    answer.split_whitespace().nth(1).and_then(|ttl| ttl.parse().ok()).unwrap_or_else(|| panic!("{name}: {answer}"))
+}
+
+#[test]
+#[ignore = "needs root: makes a network namespace"]
+fn validation_bounds_the_ttl_and_accepts_any_queries_and_the_cname_of_a_dname() {
+    let mut internet = Internet::start("validated");
+    let relay = internet.exec("python3", &["relay.py", UNBOUND]).stdout(Stdio::null()).spawn().expect("it runs");
+    internet.servers.push(relay);
+    until("the relay", || internet.dig(GOOD, &["+short", "www.plain.alfa"]).contains("192.0.2."));
+    let _node = internet.node("127.0.0.1", &["--upstream", "127.54.0.15", "--config", &internet.validating()]);
+    assert!(ttl(&internet, "www.good.alfa") <= 300);
+    for (question, record) in [
+        (["good.alfa", "ANY"], "answer section"),
+        (["www.good.alfa", "ANY"], "answer section"),
+        (["host.dname.good.alfa", "CNAME"], "host.tree.good.bravo."),
+    ] {
+        let answer = internet.dig("127.0.0.1", &question).to_lowercase();
+        assert!(answer.contains("noerror") && answer.contains(" ad;") && answer.contains(record), "{answer}");
+    }
+}
+
+#[test]
+#[ignore = "needs root: makes a network namespace"]
+fn a_flush_also_empties_the_cache_of_full_recursion() {
+    let internet = Internet::start("flushed");
+    let node = internet.node("127.0.0.1", &["--upstream", "root", "--config", &internet.validating()]);
+    until("the TTL to fall", || ttl(&internet, "x.hour.plain.bravo") <= 3597);
+    node.told(&["cache", "flush", "plain.bravo"]);
+    assert!(ttl(&internet, "x.hour.plain.bravo") > 3597);
 }
 
 #[test]
