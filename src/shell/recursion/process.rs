@@ -85,6 +85,7 @@ fn start(settings: &EngineSettings) -> Result<Unbound, StartError> {
     for (option, value) in OPTIONS {
         unbound.set(option, value)?;
     }
+    unbound.set(c"cache-max-ttl:", &settings.max_ttl.to_string())?;
     for network in forbidden_networks(&settings.root_servers) {
         unbound.set(c"do-not-query-address:", network)?;
     }

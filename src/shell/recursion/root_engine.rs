@@ -8,6 +8,7 @@ use std::os::unix::net::UnixStream as StdStream;
 use std::os::unix::process::CommandExt;
 use std::process::{Child, Command, Stdio};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use domain::base::iana::Rcode;
@@ -42,6 +43,7 @@ pub struct RootEngine {
     settings: EngineSettings,
     state: AsyncMutex<EngineState>,
     servers: RootServers,
+    is_flushed: AtomicBool,
 }
 
 #[derive(Debug, Default)]
@@ -55,16 +57,21 @@ impl RootEngine {
     /// An engine that has not started yet.
     pub fn new(settings: EngineSettings) -> RootEngine {
         let servers = RootServers::new(settings.root_servers.clone());
-        RootEngine { settings, state: AsyncMutex::default(), servers }
+        RootEngine { settings, state: AsyncMutex::default(), servers, is_flushed: AtomicBool::new(false) }
+    }
+
+    /// Empties the library's caches, by starting a new child for the next query. The old one ends with its last query.
+    pub fn flush(&self) {
+        self.is_flushed.store(true, Ordering::Relaxed);
     }
 
     /// Sends a DNS query and waits for the response, which has the same id. After a failure, this finds out whether it is
     /// about all names.
     pub async fn ask(&self, query: &[u8]) -> Result<Vec<u8>, EngineError> {
-        let response = match self.connect().await?.ask(query).await? {
+        let response = match self.attempt(query).await? {
             Some(response) => response,
             // A new child is started.
-            None => self.connect().await?.ask(query).await?.ok_or(EngineError::Ended)?,
+            None => self.attempt(query).await?.ok_or(EngineError::Ended)?,
         };
         let is_failure = response.get(3).is_some_and(|code| code & 0xf == Rcode::SERVFAIL.to_int());
         match if is_failure { self.servers.problem().await } else { None } {
@@ -73,9 +80,18 @@ impl RootEngine {
         }
     }
 
+    /// `None` if the child had ended before.
+    async fn attempt(&self, query: &[u8]) -> Result<Option<Vec<u8>>, EngineError> {
+        let (link, _child) = self.connect().await?;
+        link.ask(query).await
+    }
+
     /// The connection of this runtime to the running child, or to a new one.
-    async fn connect(&self) -> Result<Arc<Link>, EngineError> {
+    async fn connect(&self) -> Result<(Arc<Link>, Arc<RunningChild>), EngineError> {
         let mut state = self.state.lock().await;
+        if self.is_flushed.swap(false, Ordering::Relaxed) {
+            state.running = None;
+        }
         match state.running.as_mut().map(EngineProcess::link) {
             Some(Ok(link)) => return Ok(link),
             Some(Err(error)) if !matches!(error.kind(), ErrorKind::BrokenPipe | ErrorKind::ConnectionReset) => {
@@ -115,10 +131,8 @@ fn unavailable(error: &io::Error) -> EngineError {
 /// A running child.
 #[derive(Debug)]
 struct EngineProcess {
-    /// Takes the child's ends of new connections.
-    control: OwnedFd,
     links: HashMap<runtime::Id, Arc<Link>>,
-    _child: RunningChild,
+    child: Arc<RunningChild>,
 }
 
 impl EngineProcess {
@@ -126,10 +140,11 @@ impl EngineProcess {
         let (ours, theirs) = pair()?;
         let mut command = Command::new(PROGRAM);
         command.arg0("grapevine").arg(COMMAND).env_clear().current_dir("/").stdin(theirs);
-        let child = RunningChild(command.stdout(Stdio::null()).stderr(Stdio::null()).spawn()?);
+        let process = command.stdout(Stdio::null()).stderr(Stdio::null()).spawn()?;
+        let child = RunningChild { process, control: ours };
         // Otherwise this process would keep the child's end open.
         drop(command);
-        let ours = StdStream::from(ours);
+        let ours = StdStream::from(child.control.try_clone()?);
         ours.set_nonblocking(true)?;
         let mut control = UnixStream::from_std(ours)?;
         control.write_all(&serde_json::to_vec(settings)?).await?;
@@ -138,15 +153,15 @@ impl EngineProcess {
         if let Some(problem) = serde_json::from_slice::<Option<String>>(&reply)? {
             return Err(io::Error::other(problem));
         }
-        tracing::info!(pid = child.0.id(), "the recursion process has started");
-        Ok(EngineProcess { control: control.into_std()?.into(), links: HashMap::new(), _child: child })
+        tracing::info!(pid = child.process.id(), "the recursion process has started");
+        Ok(EngineProcess { links: HashMap::new(), child: Arc::new(child) })
     }
 
-    /// The connection of this runtime. It is broken if the child has ended.
-    fn link(&mut self) -> io::Result<Arc<Link>> {
-        let runtime = Handle::current().id();
+    /// The connection of this runtime, and its child. It is broken if the child has ended.
+    fn link(&mut self) -> io::Result<(Arc<Link>, Arc<RunningChild>)> {
+        let (runtime, child) = (Handle::current().id(), Arc::clone(&self.child));
         if let Some(link) = self.links.get(&runtime) {
-            return if link.is_closed() { Err(ErrorKind::BrokenPipe.into()) } else { Ok(Arc::clone(link)) };
+            return if link.is_closed() { Err(ErrorKind::BrokenPipe.into()) } else { Ok((Arc::clone(link), child)) };
         }
         // A thread that has ended leaves its connection behind.
         self.links.retain(|_, link| link.last_used().elapsed() < IDLE);
@@ -155,10 +170,10 @@ impl EngineProcess {
         let mut ancillary = SendAncillaryBuffer::new(&mut space);
         let theirs = [theirs.as_fd()];
         ancillary.push(SendAncillaryMessage::ScmRights(&theirs));
-        sendmsg(&self.control, &[IoSlice::new(&[0])], &mut ancillary, SendFlags::NOSIGNAL)?;
+        sendmsg(&child.control, &[IoSlice::new(&[0])], &mut ancillary, SendFlags::NOSIGNAL)?;
         let link = Arc::new(Link::new(ours)?);
         self.links.insert(runtime, Arc::clone(&link));
-        Ok(link)
+        Ok((link, child))
     }
 }
 
@@ -167,14 +182,18 @@ fn pair() -> io::Result<(OwnedFd, OwnedFd)> {
     Ok(socketpair(AddressFamily::UNIX, SocketType::SEQPACKET, SocketFlags::CLOEXEC, None)?)
 }
 
-/// Ends the child with its owner.
+/// Ends the child with its last owner.
 #[derive(Debug)]
-struct RunningChild(Child);
+struct RunningChild {
+    process: Child,
+    /// Takes the child's ends of new connections.
+    control: OwnedFd,
+}
 
 impl Drop for RunningChild {
     fn drop(&mut self) {
         // It can have ended already. Killed processes end within milliseconds.
-        let _ = self.0.kill();
-        let _ = self.0.wait();
+        let _ = self.process.kill();
+        let _ = self.process.wait();
     }
 }

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 pub(super) const LONGEST: usize = u16::MAX as usize;
 
 /// The settings for full recursion.
-#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct EngineSettings {
     /// The trusted keys of the root zone, as DS or DNSKEY records.
     pub anchors: String,
@@ -18,4 +18,6 @@ pub struct EngineSettings {
     pub key_directory: Option<PathBuf>,
     /// The name servers of a private root zone. Without any, those of the public one are used.
     pub root_servers: Vec<IpAddr>,
+    /// The longest time in seconds for which the library caches a record.
+    pub max_ttl: u32,
 }

@@ -2,10 +2,11 @@
 
 use domain::base::iana::{Rcode, Rtype};
 use domain::base::name::ToName;
-use domain::base::{Message, MessageBuilder, Name, StaticCompressor};
+use domain::base::{Message, MessageBuilder, Name, StaticCompressor, Ttl};
 use domain::rdata::AllRecordData;
 
 use super::message_records::{AnyRecord, records};
+use super::response::MAX_ABSENCE;
 use super::wire_answer::WireAnswer;
 use crate::answer::MAX_HOPS;
 
@@ -71,7 +72,7 @@ impl<'a> AliasChain<'a> {
         let mut clean = clean.authority();
         // A negative answer lasts no longer than the MINIMUM of its SOA record (RFC 2308 §3), and neither do its proofs (RFC 9077).
         let minimum = records(self.message.authority().ok()?).flatten().find_map(|record| match record.data() {
-            AllRecordData::Soa(soa) => Some(soa.minimum()),
+            AllRecordData::Soa(soa) => Some(soa.minimum().min(Ttl::from_duration_lossy(MAX_ABSENCE))),
             _ => None,
         });
         for record in records(self.message.authority().ok()?) {

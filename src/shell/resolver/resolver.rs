@@ -5,8 +5,8 @@ mod synthesis;
 mod unfiltered;
 
 use std::net::IpAddr;
-use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use domain::base::Message;
@@ -34,7 +34,7 @@ use crate::zone::{Name as ZoneName, RecordType, is_wire_at_or_below};
 
 /// How long a query to upstreams may take in all. Clients repeat theirs after some seconds.
 const BUDGET: Duration = Duration::from_secs(9);
-/// How long it may take if there is a stale answer (RFC 8767 §5).
+/// How long a client waits if there is a stale answer (RFC 8767 §5).
 const STALE_AFTER: Duration = Duration::from_millis(1800);
 /// How long an answer is kept after its TTL, in case no upstream answers (RFC 8767).
 const STALE: Duration = Duration::from_secs(24 * 3600);
@@ -59,6 +59,8 @@ pub struct Resolver {
     locality: Mutex<Option<(Instant, bool)>>,
     /// Renews answers for threads that must not wait.
     runtime: Handle,
+    /// For the tasks that outlast a client's query.
+    this: Weak<Resolver>,
     metrics: Arc<Metrics>,
 }
 
@@ -70,7 +72,10 @@ impl Resolver {
         let cache = AnswerCache::new(settings.cache_bytes);
         let (running, owned, is_relayed, locality) = Default::default();
         let runtime = Handle::current();
-        Arc::new(Resolver { settings, routes, cache, running, owned, owners, is_relayed, locality, runtime, metrics })
+        Arc::new_cyclic(|this| {
+            let this = Weak::clone(this);
+            Resolver { settings, routes, cache, running, owned, owners, is_relayed, locality, runtime, this, metrics }
+        })
     }
 
     /// Its settings.
@@ -210,16 +215,37 @@ impl Resolver {
 
     /// Queries the upstreams. Without an answer, a stale one is used again for a while.
     async fn fetch(&self, key: &OutsideQuestion) -> Arc<Answer> {
-        let (old, upstreams) = (self.cache.get(key), self.route(key).1);
-        if upstreams.is_empty() {
+        if self.route(key).1.is_empty() {
             return self.keep(key, Answer::refused());
         }
         self.metrics.resolved_by_upstream.inc();
-        let old = old.filter(|old| !old.is_failure() && old.is_within(STALE));
+        let old = self.cache.get(key).filter(|old| !old.is_failure() && old.is_within(STALE));
         let end = Instant::now()
             + if old.is_some() { STALE_AFTER } else { self.dns64_for(key).map_or(BUDGET, |_| synthesis::AAAA_BUDGET) };
+        let answer = self.fetch_until(key, old.as_deref(), end).await;
+        match old {
+            _ if !answer.is_failure() => self.accept(key, answer),
+            Some(old) if old.is_fresh(Instant::now()) => old,
+            Some(old) => {
+                self.metrics.resolved_stale.inc();
+                let stale = self.keep(key, old.stale(STALE_AGAIN));
+                if Instant::now() >= end {
+                    self.replace_stale(key.clone(), old);
+                }
+                stale
+            }
+            None => {
+                self.metrics.resolved_failed.inc();
+                self.keep(key, answer)
+            }
+        }
+    }
+
+    /// The upstreams' answer or failure. `old` is the stale answer, if there is one.
+    async fn fetch_until(&self, key: &OutsideQuestion, old: Option<&Answer>, end: Instant) -> Answer {
+        let upstreams = self.route(key).1;
         // An old answer with the target's data is better than only the alias.
-        let reply = match old.as_ref().is_some_and(|old| old.next().is_none()) {
+        let reply = match old.is_some_and(|old| old.next().is_none()) {
             true => self.ask_within(upstreams, key, end).await,
             false => self.ask_for_answer_or_alias(upstreams, key, end).await,
         };
@@ -227,22 +253,21 @@ impl Resolver {
             .and_then(|reply| Answer::new(&reply, &key.name))
             .unwrap_or_else(|| Answer::unreachable_because(upstreams.problem()));
         // Stale real addresses are better than synthetic ones.
-        if !answer.is_failure() || old.as_ref().is_none_or(|old| old.modification == Some(Modification::Dns64)) {
+        if !answer.is_failure() || old.is_none_or(|old| old.modification == Some(Modification::Dns64)) {
             answer = self.translated(key, answer).await;
         }
-        let answer = match old {
-            _ if !answer.is_failure() => return self.accept(key, answer),
-            Some(old) if old.is_fresh(Instant::now()) => return old,
-            Some(old) => {
-                self.metrics.resolved_stale.inc();
-                old.stale(STALE_AGAIN)
+        answer
+    }
+
+    /// Gives the upstreams the full time, after a client has got the stale answer (RFC 8767 §5).
+    fn replace_stale(&self, key: OutsideQuestion, old: Arc<Answer>) {
+        let Some(resolver) = self.this.upgrade() else { return };
+        self.runtime.spawn(async move {
+            let answer = resolver.fetch_until(&key, Some(&old), Instant::now() + BUDGET).await;
+            if !answer.is_failure() {
+                resolver.accept(&key, answer);
             }
-            None => {
-                self.metrics.resolved_failed.inc();
-                answer
-            }
-        };
-        self.keep(key, answer)
+        });
     }
 
     /// A public server cannot resolve an alias of a name that only the node's zones or a route have. But it knows the alias.
@@ -334,6 +359,7 @@ impl Resolver {
         let leads_there = |name: &[u8], answer: &Answer| {
             std::iter::once(name).chain(answer.targets()).any(|name| is_wire_at_or_below(name, &domain))
         };
+        self.routes.root.flush();
         self.cache.remove(|key, answer| leads_there(&key.name, answer))
     }
 

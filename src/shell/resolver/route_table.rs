@@ -10,6 +10,7 @@ use super::route::Upstreams;
 use super::settings::{ResolverSettings, UpstreamAddress};
 use super::transport::SharedByUpstreams;
 use crate::metrics::Metrics;
+use crate::recursion::RootEngine;
 use crate::zone::wire_parent;
 
 /// The root's name in wire form.
@@ -24,6 +25,8 @@ pub(super) struct RouteTable {
     others: Arc<Upstreams>,
     /// The upstreams for single-label names, if they have their own.
     pub(super) single_label: Upstreams,
+    /// The engine of the upstream `root`, in any route.
+    pub(super) root: Arc<RootEngine>,
 }
 
 impl RouteTable {
@@ -50,7 +53,8 @@ impl RouteTable {
                 [&settings.upstreams, &settings.fallback].map(|list| upstreams(ROOT, list, settings.anchors.as_ref()));
             Arc::new(main.with_fallback(fallback))
         });
-        RouteTable { domains, others, single_label: upstreams(ROOT, &settings.single_label, None) }
+        let single_label = upstreams(ROOT, &settings.single_label, None);
+        RouteTable { domains, others, single_label, root: shared.factory.root }
     }
 
     /// The closest domain at or above a name that has upstreams, with these. The name is in lower case.

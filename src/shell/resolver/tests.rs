@@ -14,8 +14,8 @@ use std::time::Duration;
 use domain::base::iana::{Class, Rcode, Rtype};
 use domain::base::name::ToName;
 use domain::base::opt::ExtendedError;
-use domain::base::{Message, MessageBuilder, Name, Ttl};
-use domain::rdata::{A, Cname};
+use domain::base::{Message, MessageBuilder, Name, Serial, Ttl};
+use domain::rdata::{A, Cname, Soa};
 use tokio::net::UdpSocket;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
@@ -196,6 +196,37 @@ async fn while_no_upstream_answers_an_old_answer_is_used() {
     let options = stale.opt().unwrap();
     let error = options.opt().iter::<ExtendedError<_>>().flatten().next().expect("the reason");
     assert_eq!(error.code(), domain::base::iana::ExtendedErrorCode::STALE_ANSWER);
+}
+
+#[tokio::test]
+async fn a_slow_upstream_replaces_the_stale_answer() {
+    let upstream = ScriptedUpstream::start(1, Duration::from_millis(2200)).await;
+    let resolver = upstream.resolver();
+    // The stale answer alone would last for 30 seconds.
+    let end = Instant::now() + Duration::from_secs(25);
+    for is_stale in [false, true, false] {
+        while ask(&resolver, "www.example.net.").await.1.is_none_or(|ttl| (ttl == 30) != is_stale) {
+            assert!(Instant::now() < end, "stale: {is_stale}");
+            sleep(Duration::from_millis(20)).await;
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_denial_behind_an_alias_is_cached_for_at_most_an_hour() {
+    let server = scripted_server::ScriptedServer::start(|asked| {
+        let ([name, target], day) = (["a.net.", "b.net."].map(|it| it.parse::<Name<Vec<u8>>>().unwrap()), Ttl::DAY);
+        let mut response = MessageBuilder::new_vec().start_answer(asked.message, Rcode::NXDOMAIN).unwrap();
+        response.push((&name, day, Cname::new(&target))).unwrap();
+        let mut response = response.authority();
+        response.push((&target, day, Soa::new(&name, &name, Serial(1), day, day, day, day))).unwrap();
+        Some(response.finish())
+    })
+    .await;
+    let resolver = Resolver::start(settings(&[server.address]), mpsc::channel(1).0, Arc::default());
+    let (response, _) = ask(&resolver, "a.net.").await;
+    assert!(response.authority().unwrap().next().unwrap().unwrap().ttl() <= Ttl::HOUR);
+    assert!((3500..=3600).contains(&resolver.cached(&"a.net.".parse().unwrap())[0].remaining_s));
 }
 
 #[tokio::test]

@@ -16,6 +16,7 @@ use super::fault::Fault;
 use super::named_upstream::NamedTransport;
 use super::plain::PlainTransport;
 use super::requests::{HttpsTransport, https_transport};
+use super::response::MAX_TTL;
 use super::settings::{ResolverSettings, UpstreamAddress, UpstreamOrder, UpstreamProtocol};
 use super::streams::{StreamTransport, stream_transport};
 use super::upstream_query::{UDP_PAYLOAD, UpstreamQuery};
@@ -26,10 +27,13 @@ use crate::recursion::{EngineSettings, RootEngine};
 const DNS_ALPN: &[u8] = b"dot";
 const HTTP_ALPN: &[u8] = b"h2";
 
+/// With a lower limit, full recursion would query the root servers for nearly every name.
+const MIN_RECURSION_TTL: u32 = 60;
+
 /// The state that the upstreams of a resolver share.
 #[derive(Debug)]
 pub(super) struct SharedByUpstreams {
-    factory: TransportFactory,
+    pub(super) factory: TransportFactory,
     /// Which one is queried first.
     pub(super) order: UpstreamOrder,
 
@@ -44,6 +48,7 @@ impl SharedByUpstreams {
             anchors: settings.anchors.clone().unwrap_or_else(Anchors::root).as_text().to_owned(),
             key_directory: settings.root.key_directory.clone(),
             root_servers: settings.root.servers.clone(),
+            max_ttl: settings.max_ttl.clamp(MIN_RECURSION_TTL, MAX_TTL.as_secs() as u32),
         });
         let uses_system = settings.bootstrap.is_empty();
         let sources = [&settings.bootstrap, &settings.upstreams, &settings.fallback];
@@ -82,7 +87,7 @@ pub(super) enum UpstreamTransport {
 pub(super) struct TransportFactory {
     /// The most UDP sockets for each upstream.
     sockets: usize,
-    root: Arc<RootEngine>,
+    pub(super) root: Arc<RootEngine>,
     /// Whether the system's resolver is the first source for the addresses of host names.
     pub(super) uses_system: bool,
     /// See [`ResolverSettings::own`].

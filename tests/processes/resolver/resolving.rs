@@ -142,12 +142,18 @@ fn validation_bounds_the_ttl_and_accepts_any_queries_and_the_cname_of_a_dname() 
 
 #[test]
 #[ignore = "needs root: makes a network namespace"]
-fn a_flush_also_empties_the_cache_of_full_recursion() {
+fn a_flush_empties_the_cache_of_full_recursion_and_fails_no_running_query() {
     let internet = Internet::start("flushed");
     let node = internet.node("127.0.0.1", &["--upstream", "root", "--config", &internet.validating()]);
     until("the TTL to fall", || ttl(&internet, "x.hour.plain.bravo") <= 3597);
-    node.told(&["cache", "flush", "plain.bravo"]);
-    assert!(ttl(&internet, "x.hour.plain.bravo") > 3597);
+    let mut slow = internet.exec("dig", &["@127.0.0.1", "+tries=1", "+time=10", "+short", "www.slower.alfa"]);
+    let mut slow = slow.stdout(Stdio::piped()).spawn().expect("dig runs");
+    until("the end of a slow query", || {
+        node.told(&["cache", "flush", "plain.bravo"]);
+        assert!(ttl(&internet, "x.hour.plain.bravo") > 3597);
+        slow.try_wait().expect("dig runs").is_some()
+    });
+    assert_eq!(said(&slow.wait_with_output().expect("dig has ended")).trim(), "192.0.2.40");
 }
 
 #[test]
