@@ -1,9 +1,10 @@
 //! One connection over TCP (RFC 7766) or TLS (RFC 7858), with pipelined queries, transfers and time limits.
 //!
-//! A connection is one task with one output buffer. Queries are answered in order, as many as fit into the buffer, and
-//! the answers are written at once. A transfer adds one message in each round, so later queries are answered before it
-//! ends, and a client that does not read delays only itself. After some answers, others may get their turn. Memory is
-//! limited by the longest query, the output buffer and one snapshot for each transfer.
+//! A connection is one task with one output buffer. As many queries are answered as fit into the buffer, and the answers
+//! are written at once. A cache miss gets a task of its own, and its answer follows later (RFC 7766 §6.2.1.1). A
+//! transfer adds one message in each round, so later queries are answered before it ends, and a client that does not read
+//! delays only itself. After some answers, others may get their turn. Memory is limited by the longest query, the output
+//! buffer, the cache misses and one snapshot for each transfer.
 
 use std::collections::VecDeque;
 use std::io;
@@ -14,6 +15,7 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::OwnedSemaphorePermit;
+use tokio::task::{JoinError, JoinSet};
 use tokio::time::{Instant, sleep_until};
 
 use super::TcpLimits;
@@ -33,9 +35,12 @@ use crate::zone::RecordType;
 const OUTPUT_BYTES: usize = 64 * 1024;
 /// After this many answers, which take about 0.1 ms, others may get their turn.
 const ANSWERS_AT_ONCE: u64 = 32;
+/// The most cache misses of one connection at a time, as with the streams of DoH and DoQ.
+const MAX_RESOLVING: usize = 100;
 /// The costs of a round and of a message that takes time, in answers to plain queries.
 const ROUND_COST: usize = 8;
 const MESSAGE_COST: usize = 32;
+
 /// A connection with its unread input, unwritten output and running transfers.
 pub(super) struct Connection<S> {
     stream: S,
@@ -48,6 +53,8 @@ pub(super) struct Connection<S> {
     output: Vec<u8>,
     response: Vec<u8>,
     transfers: VecDeque<ActiveTransfer>,
+    /// The cache misses. Other clients can wait for the same names, so they must go on while this client does not read.
+    resolving: JoinSet<Vec<u8>>,
     /// The cost of the work that was not accounted for yet, in answers to plain queries.
     cost: usize,
 }
@@ -98,6 +105,7 @@ impl<S: ClientStream> Connection<S> {
             output: Vec::new(),
             response: Vec::new(),
             transfers: VecDeque::new(),
+            resolving: JoinSet::new(),
             cost: 0,
         }
     }
@@ -148,12 +156,8 @@ impl<S: ClientStream> Connection<S> {
                     continue;
                 }
                 Some(Unanswered::Deferred(question)) => {
-                    let _answering = admitted.answering();
-                    let asked = Instant::now();
-                    let source = self.responder.complete(&mut self.response, &question, asked).await;
-                    let origin = AnswerOrigin::of_outside(&question, source, asked);
-                    self.responder.note_answer(S::TRANSPORT, self.endpoints.source, &self.response, origin);
-                    frames::push(&mut self.output, &self.response);
+                    self.cost += MESSAGE_COST;
+                    self.begin_resolving(question, admitted.answering());
                     continue;
                 }
                 Some(Unanswered::Message(message)) => {
@@ -167,6 +171,11 @@ impl<S: ClientStream> Connection<S> {
                 }
                 None => {}
             }
+            while self.output.len() < OUTPUT_BYTES
+                && let Some(resolved) = self.resolving.try_join_next()
+            {
+                self.push_resolved(resolved)?;
+            }
             self.continue_transfer()?;
             if !self.output.is_empty() {
                 deadline = self.write(admitted).await? + idle_timeout;
@@ -178,6 +187,13 @@ impl<S: ClientStream> Connection<S> {
                 continue;
             }
             if !self.transfers.is_empty() {
+                continue;
+            }
+            let is_ending = self.input_ended || admitted.stop().is_cancelled();
+            if (is_ending || self.resolving.len() == MAX_RESOLVING)
+                && let Some(resolved) = self.resolving.join_next().await
+            {
+                self.push_resolved(resolved)?;
                 continue;
             }
             if self.input_ended {
@@ -194,8 +210,9 @@ impl<S: ClientStream> Connection<S> {
             tokio::select! {
                 biased;
                 read = self.stream.read(self.input.room()) => self.note_read(read?),
+                Some(resolved) = self.resolving.join_next() => self.push_resolved(resolved)?,
                 () = &mut stopped => {}
-                () = &mut idle => {
+                () = &mut idle, if self.resolving.is_empty() => {
                     if Instant::now() >= deadline {
                         return Err(End::Idle);
                     }
@@ -217,6 +234,7 @@ impl<S: ClientStream> Connection<S> {
         let context = now.context(S::TRANSPORT, self.endpoints.source.ip());
         let (mut queries, mut dropped, mut unanswered) = (0, 0, None);
         while self.output.len() < OUTPUT_BYTES
+            && self.resolving.len() < MAX_RESOLVING
             && let Some(query) = self.input.next()
         {
             if query.len() < HEADER {
@@ -236,8 +254,13 @@ impl<S: ClientStream> Connection<S> {
                 }
                 Outcome::Deferred(mut question) => {
                     question.destination = self.endpoints.destination;
-                    unanswered = Some(Unanswered::Deferred(question));
-                    break;
+                    let Some(source) = self.responder.complete_from_cache(&now, &question, &mut self.response) else {
+                        unanswered = Some(Unanswered::Deferred(question));
+                        break;
+                    };
+                    let origin = AnswerOrigin::of_outside(&question, source, began);
+                    self.responder.note_answer(S::TRANSPORT, self.endpoints.source, &self.response, origin);
+                    frames::push(&mut self.output, &self.response);
                 }
                 Outcome::Message => {
                     unanswered = Some(Unanswered::Message(query.to_vec()));
@@ -256,6 +279,23 @@ impl<S: ClientStream> Connection<S> {
         received.add(queries);
         metrics.queries_dropped.add(dropped);
         Ok(unanswered)
+    }
+
+    /// Starts the task that completes `self.response`.
+    fn begin_resolving(&mut self, question: Box<Deferred>, answering: Answering) {
+        let (responder, client, asked) = (Arc::clone(&self.responder), self.endpoints.source, Instant::now());
+        let (mut response, transport) = (std::mem::take(&mut self.response), S::TRANSPORT);
+        self.resolving.spawn(async move {
+            let source = responder.complete(&mut response, &question, asked).await;
+            responder.note_answer(transport, client, &response, AnswerOrigin::of_outside(&question, source, asked));
+            drop(answering);
+            response
+        });
+    }
+
+    fn push_resolved(&mut self, resolved: Result<Vec<u8>, JoinError>) -> io::Result<()> {
+        frames::push(&mut self.output, &resolved.map_err(io::Error::other)?);
+        Ok(())
     }
 
     /// Answers a query for a transfer. A client that may not transfer, or that comes when there are too many transfers,

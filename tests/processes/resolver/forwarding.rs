@@ -1,7 +1,13 @@
 //! Upstreams by host name, fallback upstreams, and the query log's account of changed answers.
 
+use std::io::Write;
+use std::net::TcpStream;
+
+use hickory_server::proto::op::{Message, MessageType, OpCode, Query};
+use hickory_server::proto::rr::{Name, RecordType};
+
 use super::encrypted::{SERVER, certify, encrypted};
-use crate::support::client::dig;
+use crate::support::client::{dig, read_message};
 use crate::support::harness::*;
 use crate::support::upstream::{Outcome, Upstream, assert_outcomes};
 use crate::zones::views::clients::command;
@@ -32,6 +38,43 @@ fn an_encrypted_upstream_is_found_by_its_host_name() {
 
     let designation = dig(node.dns, &["+rec", "+noall", "+answer", "+additional", "_dns.resolver.arpa", "SVCB"]);
     assert!(designation.contains("ipv4hint=127.0.0.1") && designation.contains("A\t127.0.0.1"), "{designation}");
+}
+
+#[test]
+fn a_cache_miss_delays_no_other_query_on_its_connection() {
+    let upstream = Upstream::start(|name, _| if name == "mute.example" { "silent" } else { "A 192.0.2.1" }.to_owned());
+    let scene = Scene::new();
+    let node = scene.serving_node("one");
+    command(&node, &format!("settings set resolver.upstreams {}", upstream.address));
+    let framed = |(id, name): (u16, &str)| {
+        let mut query = Message::new(id, MessageType::Query, OpCode::Query);
+        query.metadata.recursion_desired = true;
+        query.add_query(Query::query(Name::from_ascii(name).expect("a name"), RecordType::A));
+        let query = query.to_vec().expect("a query");
+        [&(query.len() as u16).to_be_bytes()[..], &query].concat()
+    };
+    // More misses than the node resolves at a time for one connection.
+    let misses = Vec::from_iter((0..250).map(|number| format!("h{number}.example.")));
+    let names = ["mute.example.", "www.example.test."].into_iter().chain(misses.iter().map(String::as_str));
+    let mut stream = TcpStream::connect(node.dns).expect("a connection");
+    stream.write_all(&Vec::from_iter((0..).zip(names).flat_map(framed))).expect("it is open");
+    stream.shutdown(std::net::Shutdown::Write).expect("it is open");
+    let responses = std::iter::from_fn(|| read_message(&mut stream).ok());
+    let mut ids = Vec::from_iter(responses.map(|response| u16::from_be_bytes([response[0], response[1]])));
+    assert_eq!((ids.first(), ids.last()), (Some(&1), Some(&0)), "{ids:?}");
+    ids.sort_unstable();
+    assert_eq!(ids, Vec::from_iter(0..252));
+}
+
+#[test]
+fn the_ds_query_of_a_zone_in_a_local_only_domain_is_not_forwarded() {
+    let upstream = Upstream::start(|_, _| "NXDOMAIN".to_owned());
+    let scene = Scene::new();
+    let node = scene.serving_node("one");
+    let zone = "zone create corp.lan --ns ns.example.test";
+    command(&node, &format!("settings set resolver.upstreams {}\n{zone}\nlocal domain add lan", upstream.address));
+    assert_outcomes(node.dns, &[("corp.lan DS", "NODATA"), ("example.test DS", "NXDOMAIN")]);
+    assert!(!upstream.has_seen("corp.lan"));
 }
 
 #[test]

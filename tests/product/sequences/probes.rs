@@ -94,7 +94,8 @@ impl Probes {
             let wanted =
                 queries.iter().filter(|(name, _)| if name.ends_with(".example.") { *in_zones } else { *outside });
             let probes = Vec::from_iter(wanted.map(|(name, rtype)| (*client, name.clone(), *rtype)));
-            let messages = probes.iter().map(|(_, name, rtype)| Message::query(name, rtype).with_dnssec()).collect();
+            let queries = probes.iter().map(|(_, name, rtype)| Message::query(name, rtype).with_dnssec());
+            let messages = queries.zip(0..).map(|(query, id)| query.with_id(id)).collect();
             (probes, messages)
         };
         let has_flapped =
@@ -109,7 +110,9 @@ impl Probes {
     pub(super) fn ask(&mut self, node: usize, nodes: &[Node]) -> Responses {
         let mut all = Vec::new();
         for (probes, messages) in &self.all {
-            let responses = nodes[node].exchange(probes[0].0, messages);
+            let mut responses = nodes[node].exchange(probes[0].0, messages);
+            // The responses to cache misses come later. Their IDs are their positions.
+            responses.sort_by_key(|response| [response.0[0], response.0[1]]);
             assert_eq!(responses.len(), probes.len(), "a query got no response");
             for (probe, response) in probes.iter().zip(responses) {
                 let answer = self.parsed.entry(response.0.clone()).or_insert_with(|| response.answer()).clone();
