@@ -356,6 +356,12 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
             && self.context.server.resolves == Resolves::Everything
             && name.lower().len() > 1
             && zone.origin().as_wire() == name.lower()
+            && matches!(self.local_only_from(name), None | Some(0))
+    }
+
+    /// Where the local-only domain begins in a name, if it has one.
+    fn local_only_from(&self, name: &NameBuf<'q>) -> Option<usize> {
+        local_match(self.zones, self.state, self.context.server, name.lower(), self.rtype).only_from
     }
 
     /// The closest zone above a name.
