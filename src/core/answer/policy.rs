@@ -15,9 +15,9 @@ use super::canary::is_canary;
 use super::policies::{ClientZones, Consulted, Policies};
 use crate::blocking::{DeviceRule, NamePattern, PatternAction, PolicyZone};
 use crate::local::is_exception;
-use crate::zone::is_wire_at_or_below;
 use crate::zone::{
-    Labels, MAX_NAME, Name, NameEntry, NameHash, PackedRule, RecordType, WILDCARD, Zone, ZoneSet, label_at,
+    Labels, MAX_NAME, Name, NameEntry, NameHash, PackedRule, RecordType, WILDCARD, Zone, ZoneSet, is_wire_at_or_below,
+    label_at, wire_parent,
 };
 
 /// The label below which a blocklist repeats its important rules. They count more than exceptions in other lists.
@@ -211,9 +211,7 @@ pub(super) fn rule_for_name<'z>(zone: &'z Zone, part: &[u8], name: &[u8]) -> Opt
         return trigger(zone, &below(name, part)).filter(is_rule).map(NamedRule::Records);
     }
     let (records, relative) = (trigger(zone, name), &name[..name.len() - 1]);
-    // A name that is too long for the zone matches no exception either.
-    let fits = |_: &PackedRule| relative.len() + zone.origin().as_wire().len() <= MAX_NAME;
-    let Some(packed) = zone.packed_rule(relative).filter(fits) else { return records.map(NamedRule::Records) };
+    let Some(packed) = zone.packed_rule(relative) else { return records.map(NamedRule::Records) };
     let start_of = |entry: &NameEntry<'_>| {
         let owner = entry.owner().strip_prefix(WILDCARD).unwrap_or(entry.owner());
         (relative.len() + zone.origin().as_wire().len()).saturating_sub(owner.len())
@@ -363,8 +361,11 @@ fn network_labels(client: IpAddr, prefix: u8) -> SmallVec<u8, 64> {
 /// The data at the name below the zone's origin, or else that of the closest wildcard above it. It goes down from the
 /// origin and ends at the first name that does not exist, because few lists have anything near a name.
 pub(super) fn trigger<'z>(zone: &'z Zone, name: &[u8]) -> Option<NameEntry<'z>> {
-    let relative = name.len() - 1;
-    let name = InZone::new(&name[..relative], zone)?;
+    // A name that is too long for the zone can still match the wildcards above it.
+    let fits = |name: &&[u8]| name.len() - 1 + zone.origin().as_wire().len() <= MAX_NAME;
+    let fitting = std::iter::successors(Some(name), |name| wire_parent(name)).find(fits)?;
+    let (relative, is_whole) = (fitting.len() - 1, fitting.len() == name.len());
+    let name = InZone::new(&fitting[..relative], zone)?;
     let (name, mut labels) = (name.wire(), Labels::NONE);
     labels.read_before(name, relative);
     let (mut hash, mut above, mut closest) = (zone.origin_hash(), relative, None);
@@ -372,12 +373,12 @@ pub(super) fn trigger<'z>(zone: &'z Zone, name: &[u8]) -> Option<NameEntry<'z>> 
         closest = zone.wildcard_below(hash, &name[above..]).filter(has_data).or(closest);
         hash = hash.child(label_at(name, start));
         let Some(node) = zone.find(hash, &name[start..]) else { return closest };
-        if start == 0 && has_data(&node) {
+        if start == 0 && is_whole && has_data(&node) {
             return Some(node);
         }
         above = start;
     }
-    closest
+    if is_whole { closest } else { zone.wildcard_below(hash, name).filter(has_data).or(closest) }
 }
 
 pub(super) fn action(node: NameEntry<'_>) -> PolicyAction<'_> {

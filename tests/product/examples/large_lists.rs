@@ -38,6 +38,8 @@ fn operations_that_would_unpack_a_list_are_refused() {
     }
     assert!(!is_blocked(node, "new.example") && is_blocked(node, "n7.example") && is_packed(node));
     assert_eq!(node.query("example.ads.list", "A").answer().rcode, "NOERROR", "the parent of rules exists");
+    let longest = format!("{0}.{0}.{0}.{1}.n7.example", "a".repeat(63), "b".repeat(50));
+    assert!(is_blocked(node, &longest), "a name that is too long for the list's zone is blocked too");
 }
 
 #[test]

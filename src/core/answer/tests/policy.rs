@@ -78,6 +78,18 @@ fn the_first_zone_that_has_a_name_or_a_wildcard_above_it_decides() {
 }
 
 #[test]
+fn a_wildcard_matches_names_that_are_too_long_for_the_policy_zone() {
+    // They have 245 to 255 bytes.
+    for length in 41..=51 {
+        let long = format!("{0}.{0}.{0}.{1}", "a".repeat(63), "b".repeat(length));
+        for domain in ["gone", "more"] {
+            assert_eq!(udp(&format!("{long}.{domain}.test."), "A").0, "NXDOMAIN", "{length}");
+        }
+        assert!(udp(&format!("{long}.drop.test."), "A").0.starts_with("resolves"), "that rule is for one name");
+    }
+}
+
+#[test]
 fn a_blocked_name_is_remembered_by_clients_and_the_reason_is_given() {
     let (_, reply) = udp("gone.test.", "A");
     assert_eq!(reply.authority(), ["rpz. SOA ns1.rpz. host.rpz. 7 3600 900 86400 300"]);
