@@ -22,9 +22,6 @@ pub fn answer(zones: &ClusterSnapshot, query: &[u8], context: &Context<'_>, resp
     response.clear();
     let query = match Query::parse(query) {
         Ok(query) => query,
-        Err(rejected) if context.takes_messages && context.limited.is_none() && rejected.is_message() => {
-            return Outcome::Message;
-        }
         Err(rejected) => return reject(&rejected, context, response),
     };
     let edns = query.edns.as_ref();
@@ -96,6 +93,10 @@ fn reject(rejected: &Rejected<'_>, context: &Context<'_>, response: &mut Vec<u8>
     let Rejected::With { header, question, edns, rcode } = rejected else { return Outcome::Drop };
     if context.limited == Some(Limited::Drop) && !proves_client(edns.as_ref(), context) {
         return Outcome::Drop;
+    }
+    // An update is not truncated instead: its response is small, and a client could mistake the empty one for success.
+    if context.takes_messages && rejected.is_message() {
+        return Outcome::Message;
     }
     let opt = edns.as_ref().map(|edns| OptRecord::new(edns, context));
     let mut message = Message::new(response, *header, question, opt, ERROR_LIMIT);

@@ -102,6 +102,20 @@ fn a_limited_client_gets_nothing_or_an_empty_truncated_response_unless_its_cooki
 }
 
 #[test]
+fn an_update_of_a_limited_client_is_executed_or_dropped() {
+    const UPDATE: u16 = 5 << 11;
+    let (server, cookies) = (server(), Some(Cookies { now_s: 1_000_000, secrets: &SECRETS }));
+    let outcome = |ask: Ask, limited| {
+        let context = Context::new(&server, Transport::Udp, CLIENT);
+        let context = Context { cookies, limited: Some(limited), takes_messages: true, ..context };
+        answer(&zones([example()]), &Ask { flags: UPDATE, ..ask }.bytes(), &context, &mut Vec::new())
+    };
+    assert!(matches!(outcome(question(), Limited::Drop), Outcome::Drop));
+    assert!(matches!(outcome(question(), Limited::Slip), Outcome::Message));
+    assert!(matches!(outcome(question().option(COOKIE, &good_cookie()), Limited::Drop), Outcome::Message));
+}
+
+#[test]
 fn minimal_responses_keep_what_is_needed() {
     let minimal = Server { minimal_responses: true, ..server() };
     let mx = udp(&Ask::new("example.", "MX"), &minimal);
