@@ -80,11 +80,13 @@ fn zone_for<'z>(
     query: &Query<'_>,
     context: &Context<'_>,
 ) -> Result<&'z Arc<Zone>, (OptRcode, ExtendedError)> {
-    if !context.may_transfer {
-        return Err((OptRcode::REFUSED, ExtendedError::Prohibited));
-    }
     let name = super::name_buf::NameBuf::new(query.question.name, None);
-    match zones.find(name.lower()).filter(|zone| zone.origin().as_wire() == name.lower()) {
+    let zone = zones.find(name.lower()).filter(|zone| zone.origin().as_wire() == name.lower());
+    // On a stream, `may_transfer` has the result of the rules already, and that of the limit on transfers.
+    let rules = context.transfer_acl.filter(|_| context.transport == Transport::Udp);
+    let has_rule = zone.zip(rules).is_some_and(|(zone, rules)| rules.may_transfer(context.client, zone.origin()));
+    match zone {
+        _ if !context.may_transfer && !has_rule => Err((OptRcode::REFUSED, ExtendedError::Prohibited)),
         None => Err((OptRcode::NOTAUTH, ExtendedError::NotAuthoritative)),
         Some(zone) if zones.state().is_unavailable(zone) => {
             Err((OptRcode::SERVFAIL, ExtendedError::of_unavailable(zones.state(), zone.origin())))

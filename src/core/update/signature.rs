@@ -88,6 +88,11 @@ impl ResponseSigner {
         self.sequence.key().name().to_string().parse().ok()
     }
 
+    /// The bytes that a signature adds to a message.
+    pub fn added_bytes(&self) -> usize {
+        self.sequence.key().compose_len().into()
+    }
+
     /// Signs the next message of the response.
     pub fn sign(&mut self, message: &mut Vec<u8>, now_s: u64) {
         let now = Time48::from_u64(now_s & 0xffff_ffff_ffff);

@@ -105,8 +105,8 @@ impl Responder {
             _ => update::response(&checked.message, Rcode::NOTIMP, "")?,
         };
         if let Some(mut signer) = checked.signer {
-            if transport == Transport::Udp && response.len() > payload(message) {
-                // The client asks again over TCP.
+            if response.len() + signer.added_bytes() > size_limit(message, transport) {
+                // The signature needs space too (RFC 8945 §5.3). After a datagram, the client asks again over TCP.
                 response = update::response(&checked.message, Rcode::NOERROR, "")?;
                 response[2] |= 0x02;
             }
@@ -150,7 +150,10 @@ fn question_name(message: &Message<[u8]>) -> Option<Name> {
     question.qname().to_string().parse().ok()
 }
 
-/// The largest UDP response that the client accepts.
-fn payload(message: &Message<[u8]>) -> usize {
-    message.opt().map_or(MIN_PAYLOAD, |opt| usize::from(opt.udp_payload_size()).max(MIN_PAYLOAD))
+/// The largest response that the client accepts.
+fn size_limit(message: &Message<[u8]>, transport: Transport) -> usize {
+    match transport {
+        Transport::Udp => message.opt().map_or(0, |opt| usize::from(opt.udp_payload_size())).max(MIN_PAYLOAD),
+        _ => u16::MAX.into(),
+    }
 }

@@ -2,6 +2,7 @@
 
 pub(crate) mod address_aliases;
 pub(crate) mod catalogs;
+mod datagram_limits;
 mod health_checks;
 pub(crate) mod mirrors;
 pub(crate) mod odd_primaries;
