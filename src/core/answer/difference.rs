@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::message::ttl_of;
-use crate::zone::{Name, NameEntry, Rdata, Record, RecordType, Zone, is_wire_at_or_below, moves_cut};
+use crate::zone::{Name, NameEntry, Rdata, Record, RecordType, Zone, moves_cut, wire_parent};
 
 /// The records between the first and the last SOA of the transfer: the old SOA and what is removed, then the new SOA and
 /// what is added. A record with a new TTL is removed and added.
@@ -29,12 +29,13 @@ fn signed_anew<'z>(
     old.signer().zip(new.signer()).into_iter().flat_map(move |(before, after)| {
         // Names below a delegation have no signatures, and get them when it ends.
         let moved = old.differing(new).filter(|(before, after)| moves_cut(old, *before, new, *after));
-        let moved: Vec<&[u8]> = moved.filter_map(|(before, after)| Some(before.or(after)?.owner())).collect();
+        let moved: BTreeSet<&[u8]> = moved.filter_map(|(before, after)| Some(before.or(after)?.owner())).collect();
         let is_same = Arc::ptr_eq(before, after);
         let entries = (!is_same || !moved.is_empty()).then(|| new.iter()).into_iter().flatten();
         let changed = entries.filter(move |entry| {
             let owner = entry.owner();
-            moved.iter().any(|cut| is_wire_at_or_below(owner, cut)) || before.mark(owner) != after.mark(owner)
+            let mut ancestors = std::iter::successors(Some(owner), |name| wire_parent(name));
+            ancestors.any(|name| moved.contains(name)) || before.mark(owner) != after.mark(owner)
         });
         let pairs = changed.map(|entry| (old.get(entry.owner()), Some(entry)));
         pairs.filter(|(before, after)| before.zip(*after).is_some_and(|(before, after)| after.serves_same(before)))
