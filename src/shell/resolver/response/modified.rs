@@ -4,11 +4,14 @@ use std::time::Duration;
 
 use domain::base::Message;
 use domain::base::iana::Rcode;
+use domain::rdata::AllRecordData;
 
 use super::{Answer, MAX_TTL};
+use crate::host::unix_time;
 use crate::net::Dns64;
 use crate::querylog::Modification;
 use crate::resolver::dns64::{ipv6_addresses, translated};
+use crate::resolver::message_records::records;
 use crate::resolver::without_ipv6::without_ipv6;
 
 /// The highest TTL of synthetic records if no SOA record gives one (RFC 6147 §5.1.7).
@@ -24,13 +27,15 @@ impl Answer {
         self.modification == Some(Modification::Rebinding)
     }
 
-    /// Limits the TTLs and the time in the cache. The minimum does not apply to negative or synthetic answers.
+    /// Limits the TTLs and the time in the cache. The minimum does not apply to negative or synthetic answers, and
+    /// not beyond the expiry of a signature (RFC 4035 §5.3.3).
     pub(in crate::resolver) fn with_ttls(mut self, min_s: u32, max_s: u32) -> Answer {
         if min_s == 0 && u64::from(max_s) >= MAX_TTL.as_secs() {
             return self;
         }
         let is_synthetic = self.modification == Some(Modification::Dns64);
         let min_s = if self.full.has_answers() && !self.has_soa() && !is_synthetic { min_s.min(max_s) } else { 0 };
+        let min_s = self.signature_lifetimes_s().fold(min_s, u32::min);
         for wire in [&mut self.full].into_iter().chain(&mut self.plain) {
             let mut message = std::mem::take(&mut wire.message);
             wire.set_ttls(&mut message, wire.records, |ttl| ttl.clamp(min_s, max_s));
@@ -63,7 +68,10 @@ impl Answer {
 
     /// Replaces an answer without IPv6 addresses by the translation of the A query's result (§5.1.6, §5.1.7).
     pub(in crate::resolver) fn synthesized_from(self, ipv4: &Answer, name: &[u8], dns64: &Dns64) -> Answer {
-        let Some(new) = ipv4.converted(name, |message| translated(message, dns64)) else { return ipv4.clone() };
+        let Some(new) = ipv4.converted(name, |message| translated(message, dns64)) else {
+            // The AAAA records can be too many for a message.
+            return if ipv4.is_failure() { ipv4.clone() } else { Answer::unreachable() };
+        };
         if !new.has_ipv6() {
             // A real denial can have a DNSSEC proof.
             return if self.has_soa() && !self.is_failure() && !new.is_failure() && !new.is_withheld() {
@@ -88,6 +96,15 @@ impl Answer {
         Some(Answer { full, plain, is_authentic: false, ..self.clone() })
     }
 
+    fn signature_lifetimes_s(&self) -> impl Iterator<Item = u32> {
+        let answers = self.full.parsed().and_then(|message| message.answer().ok()).into_iter().flat_map(records);
+        let now_s = unix_time().as_secs() as u32;
+        answers.flatten().filter_map(move |record| match record.data() {
+            AllRecordData::Rrsig(signature) => Some(signature.expiration().into_int().saturating_sub(now_s)),
+            _ => None,
+        })
+    }
+
     fn has_ipv6(&self) -> bool {
         self.full.parsed().is_some_and(|message| ipv6_addresses(message).next().is_some())
     }
@@ -96,5 +113,46 @@ impl Answer {
         let mut authority =
             self.full.parsed().and_then(|message| message.authority().ok()).into_iter().flatten().flatten();
         authority.any(|record| record.rtype() == domain::base::Rtype::SOA)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use domain::base::iana::{Rtype, SecurityAlgorithm};
+    use domain::base::message_builder::AnswerBuilder;
+    use domain::base::{Name, Ttl};
+    use domain::rdata::{A, Rrsig};
+
+    use super::*;
+    use crate::resolver::message_records::answer_to;
+
+    fn with_addresses(count: u32) -> AnswerBuilder<Vec<u8>> {
+        let mut message = answer_to((Name::root_ref(), Rtype::A)).expect("a question");
+        for number in 0..count {
+            message.push((Name::root_ref(), 60, A::new((0x0808_0000 + number).into()))).expect("room");
+        }
+        message
+    }
+
+    fn read(message: AnswerBuilder<Vec<u8>>) -> Answer {
+        Answer::read(message.into_message().for_slice(), &[0]).expect("it is well-formed")
+    }
+
+    #[test]
+    fn the_minimum_ttl_ends_with_the_signature() {
+        let (mut signed, root, now_s) = (with_addresses(1), Name::root_ref(), unix_time().as_secs() as u32);
+        let (algorithm, [from, to]) = (SecurityAlgorithm::ED25519, [now_s, now_s + 500].map(Into::into));
+        let signature = Rrsig::new(Rtype::A, algorithm, 0, Ttl::MINUTE, to, from, 1, &root, [0; 64]).expect("short");
+        signed.push((&root, 60, signature)).expect("room");
+        let lifetime_s = |message| read(message).with_ttls(3000, 86_400).lifetime.as_secs();
+        assert!((400..=500).contains(&lifetime_s(signed)));
+        assert_eq!(lifetime_s(with_addresses(1)), 3000);
+    }
+
+    #[test]
+    fn addresses_that_cannot_be_translated_are_not_served_as_they_are() {
+        let dns64 = Dns64::new("64:ff9b::/96".parse().expect("a prefix"));
+        let synthesized = |count| read(with_addresses(0)).synthesized_from(&read(with_addresses(count)), &[0], &dns64);
+        assert!(synthesized(2000).has_ipv6() && synthesized(3000).is_failure());
     }
 }
