@@ -20,7 +20,7 @@ use crate::gossip::LocatorSettings;
 use crate::ports::publish;
 use crate::route_announcer::read_password;
 use crate::secret_files::SecretFiles;
-use crate::serve::{LiveSettings, ServeConfig, Updates};
+use crate::serve::{ListenError, LiveSettings, Updates};
 
 /// Everything that a reload can change.
 pub(super) struct Reload {
@@ -76,7 +76,7 @@ impl Reload {
         if let Err(problem) = config.read_trust_anchor() {
             tracing::error!("the trust anchor stays as it was: {problem}");
         }
-        match self.servers.change(&self.serve_config(&config), dns::server(&self.started.name, &config)) {
+        match self.change_servers(&config) {
             Ok(true) => tracing::info!("the TLS certificate was replaced and is in use"),
             Ok(false) => {}
             // The key and the certificate are replaced one after the other.
@@ -85,8 +85,11 @@ impl Reload {
         self.last = config;
     }
 
-    fn serve_config(&self, config: &Config) -> ServeConfig {
-        dns::serve_config(config, &descriptors::share_out(config), &self.server_parts)
+    /// Returns whether the certificate is a new one. If it cannot be used, the other settings still apply.
+    fn change_servers(&self, config: &Config) -> Result<bool, ListenError> {
+        let settings = dns::serve_config(config, &descriptors::share_out(config), &self.server_parts);
+        self.servers.change(&settings, dns::server(&self.started.name, config));
+        settings.encrypted.map_or(Ok(false), |encrypted| self.servers.reload_certificate(&encrypted))
     }
 
     /// Reads everything again and logs the result. If something has an error, its old state stays.
@@ -155,10 +158,10 @@ impl Reload {
     /// Uses this configuration from now on. Returns the changes.
     fn change(&mut self, config: Config, refused: &RefusedValues) -> Vec<String> {
         let mut changed = Vec::new();
-        match self.servers.change(&self.serve_config(&config), dns::server(&self.started.name, &config)) {
+        match self.change_servers(&config) {
             Ok(true) => changed.push("the TLS certificate".to_owned()),
             Ok(false) => {}
-            Err(error) => tracing::error!("the DNS servers keep their old settings: {error}"),
+            Err(error) => tracing::error!("the TLS certificate stays as it was: {error}"),
         }
         self.secret_files.add(config.secret_files());
         self.service.send_replace(config.dns.service.clone());

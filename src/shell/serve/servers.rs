@@ -66,14 +66,11 @@ pub struct LiveSettings {
 }
 
 impl LiveSettings {
-    /// Changes the networks that may transfer zones, the limits on clients, the certificate, and the server's
-    /// description in answers. Addresses and threads stay the same. Returns whether the certificate is a new one. After
-    /// an error nothing has changed.
-    pub fn change(&self, config: &ServeConfig, server: Arc<Server>) -> Result<bool, ListenError> {
-        let is_new = config.encrypted.as_ref().map_or(Ok(false), |encrypted| self.reload_certificate(encrypted))?;
+    /// Changes the networks that may transfer zones, the limits on clients, and the server's description in answers.
+    /// Addresses, threads and the certificate stay the same.
+    pub fn change(&self, config: &ServeConfig, server: Arc<Server>) {
         self.responder.clients.set_limits(config.tcp.clone());
         self.responder.change_policy(config, server);
-        Ok(is_new)
     }
 
     /// Accepts dynamic updates and signed messages from now on.

@@ -1,11 +1,13 @@
 //! Settings of the cluster: set on one node, and used by all.
 
 use std::collections::BTreeSet;
+use std::fs;
 use std::net::SocketAddr;
 
 use hickory_server::proto::rr::RecordType;
 
-use crate::support::client::resolve;
+use crate::resolver::encrypted::certify;
+use crate::support::client::{dig, resolve};
 use crate::support::cluster::Cluster;
 use crate::support::harness::*;
 
@@ -183,4 +185,20 @@ fn what_people_add_to_a_list_on_several_nodes_at_once_all_counts() {
     assert!(said_on(&unknown).contains("is not in dns.allow-transfer"), "{unknown:?}");
     let single = nodes[0].ctl(&["settings", "add", "dns.rotate", "true"]);
     assert!(said_on(&single).contains("has a single value"), "{single:?}");
+}
+
+#[test]
+fn settings_apply_while_the_certificate_cannot_be_read() {
+    let scene = Scene::new();
+    certify(&scene);
+    let [config, certificate, key] = ["node.toml", "server.pem", "server.key"].map(|file| scene.path(file));
+    fs::write(&config, format!("[dns.tls]\ncertificate = {certificate:?}\nkey = {key:?}\n")).expect("it is ours");
+    let mut node = scene.node("ns1").flag("--config", text(&config));
+    node.save(ORIGIN, ZONE);
+    node.start();
+    let is_transferred = || dig(node.dns, &[ORIGIN, "AXFR"]).contains("192.0.2.80");
+    until("a transfer", is_transferred);
+    fs::remove_file(&key).expect("it is ours");
+    node.told(&["settings", "set", "dns.allow-transfer", "10.0.0.0/8", "--yes"]);
+    assert!(!is_transferred());
 }
