@@ -48,6 +48,11 @@ impl GossipConfig {
         let absence_timeout = layers.maybe(GOSSIP_ABSENCE_TIMEOUT).map(|Age::<1>(time)| time);
         GossipConfig { listen, advertise, join, discover, key_file, insecure, absence_timeout }
     }
+
+    /// Whether gossip without a key is forbidden, because it can leave the machine.
+    pub fn needs_key(&self) -> bool {
+        !self.insecure && !matches!(self.listen.0, OwnAddress::Literal(ip) if ip.is_loopback())
+    }
 }
 
 /// An address of this node as it is written, with the port if it has one.

@@ -37,8 +37,7 @@ fn check_gossip(config: &Config, layers: &mut Layers<'_>) {
             format!("cannot read {path}: {error}; `grapevine key generate {path}` makes a key for a new cluster");
         layers.blame(GOSSIP_KEY_FILE, message);
     }
-    let is_loopback = matches!(gossip.listen.0, OwnAddress::Literal(ip) if ip.is_loopback());
-    if gossip.key_file.is_none() && !gossip.insecure && !is_loopback {
+    if gossip.key_file.is_none() && gossip.needs_key() {
         let (setting, place) = match layers.is_set(GOSSIP_LISTEN) {
             true => (GOSSIP_LISTEN, (gossip.listen.0.clone(), Some(gossip.listen.1)).show()),
             false => (GOSSIP_DISCOVER, "the LAN".to_owned()),

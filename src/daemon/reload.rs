@@ -103,6 +103,10 @@ impl Reload {
                 return tracing::error!("nothing was reloaded: the configuration is wrong:{list}");
             }
         };
+        // The sockets stay where they were opened.
+        if config.gossip.key_file.is_none() && self.started.gossip.needs_key() {
+            return tracing::error!("nothing was reloaded: restart this node to remove gossip.key-file");
+        }
         if let Some(problem) = self.unreadable_password(&config) {
             return tracing::error!("nothing was reloaded: {problem}");
         }

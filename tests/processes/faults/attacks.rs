@@ -318,6 +318,24 @@ fn a_hangup_rereads_what_can_change_and_names_the_rest() {
 }
 
 #[test]
+fn a_hangup_does_not_remove_the_key_while_gossip_listens_beyond_loopback() {
+    let scene = Scene::new();
+    let (file, key) = (scene.path("grapevine.toml"), scene.path("key"));
+    let mut node = scene.node("node").flag("--config", text(&file));
+    (node.key, node.finds_address) = (None, true);
+    let (gossip, port) = (node.gossip, node.gossip.port());
+    let settings = format!("[gossip]\nkey-file = {key:?}\nlisten = '0.0.0.0:{port}'\nadvertise = '{gossip}'\n");
+    fs::write(&file, settings).expect("the directory is ours");
+    node.start();
+    fs::write(&file, "").expect("it is ours");
+    node.signal("HUP");
+    until("the refusal", || node.log().contains("restart this node to remove gossip.key-file"));
+    let mut member = scene.node("member").joining(&node);
+    member.start();
+    until("a node with the key to join", || node.sees_alive(2));
+}
+
+#[test]
 fn only_zones_and_files_of_one_s_own_are_published() {
     let scene = Scene::new();
     let shared = scene.path("shared");
