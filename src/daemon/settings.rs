@@ -182,15 +182,23 @@ impl SettingsFollower {
         }
     }
 
-    /// The values to use instead of the present ones. New upstreams count only if one of them answers.
+    /// The values to use instead of the present ones. A value that this node cannot use does not replace the old one, and new
+    /// upstreams count only if one of them answers.
     async fn tried(&self, wanted: ClusterValues) -> ValuesToUse {
         let mut to_use = ValuesToUse::all(wanted);
-        let old = self.used.values.get(UPSTREAMS);
-        let Some(new) = to_use.wanted.get(UPSTREAMS).filter(|new| Some(*new) != old) else { return to_use };
         let config = self.in_use.state.lock().clone();
+        let refused = config.with_cluster(&self.in_use.overrides, &to_use.wanted).map(|(_, refused)| refused);
+        for (key, reason) in refused.unwrap_or_default() {
+            if let Some(old) = self.used.values.get(&key).filter(|old| to_use.wanted.get(&key) != Some(*old)) {
+                to_use.values.insert(key.clone(), old.clone());
+                to_use.failed.insert(key, reason);
+            }
+        }
+        let old = self.used.values.get(UPSTREAMS);
+        let Some(new) = to_use.values.get(UPSTREAMS).filter(|new| Some(*new) != old) else { return to_use };
         let mut new = ClusterValues::from([(UPSTREAMS.to_owned(), new.clone())]);
         new.extend(
-            NEEDED_BY_UPSTREAMS.iter().filter_map(|key| Some(((*key).to_owned(), to_use.wanted.get(*key)?.clone()))),
+            NEEDED_BY_UPSTREAMS.iter().filter_map(|key| Some(((*key).to_owned(), to_use.values.get(*key)?.clone()))),
         );
         let resolver = match config.with_cluster(&self.in_use.overrides, &new) {
             Ok((new, refused)) if !refused.contains_key(UPSTREAMS) => new.resolver,

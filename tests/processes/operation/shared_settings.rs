@@ -202,3 +202,20 @@ fn settings_apply_while_the_certificate_cannot_be_read() {
     node.told(&["settings", "set", "dns.allow-transfer", "10.0.0.0/8", "--yes"]);
     assert!(!is_transferred());
 }
+
+#[test]
+fn a_node_that_cannot_use_a_value_keeps_the_old_one() {
+    let scene = Scene::new();
+    let outside = outsider(&scene);
+    let first = scene.serving_node("ns1");
+    let mut second = scene.node("ns2").joining(&first);
+    second.start();
+    until("the cluster", || first.sees_alive(2) && second.sees_alive(2));
+    let upstream = outside.dns.to_string();
+    first.told(&["settings", "set", "resolver.upstreams", &upstream]);
+    until("the second node to resolve", || resolves(second.dns));
+
+    let said = first.told(&["settings", "set", "resolver.upstreams", &second.dns.to_string()]);
+    assert!(said.contains(&format!("ns2 uses [\"{upstream}\"]: {} is this node itself", second.dns)), "{said}");
+    assert!(resolves(second.dns));
+}
