@@ -240,3 +240,25 @@ fn the_packaged_service_may_set_the_group_of_a_file() {
     let output = run("unshare", &["--mount", python, &wrapper, &unit, "--", python, "-c", script]);
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
 }
+
+#[test]
+fn init_refuses_settings_that_the_node_would_not_use() {
+    let scene = Scene::new();
+    let refused = set_up(&scene, 1, &["init", "--service", "127.0.0.53"]);
+    assert!(refused.status.code() == Some(2) && said(&refused).contains("cannot move"), "{}", said(&refused));
+    assert_eq!(fs::read_dir(scene.path("machine1")).expect("the directory is ours").count(), 0);
+}
+
+#[test]
+fn a_machine_that_joins_does_not_bring_the_settings_of_an_earlier_init() {
+    let scene = Scene::new();
+    assert!(set_up(&scene, 1, &["init", "--service", "192.0.2.53"]).status.success());
+    let settings = scene.path("machine1/first-settings");
+    assert!(settings.exists());
+    for file in ["machine1/grapevine.toml", "machine1/cluster.key"] {
+        fs::remove_file(scene.path(file)).expect("it is ours");
+    }
+    let node = scene.serving_node("one");
+    let joined = set_up(&scene, 1, &["join", &node.gossip.to_string(), "--token", node.told(&["invite"]).trim()]);
+    assert!(joined.status.success() && !settings.exists(), "{}", said(&joined));
+}

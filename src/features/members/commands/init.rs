@@ -14,7 +14,7 @@ use super::suggestions::{Suggestion, confirm};
 use crate::account::ids_of;
 use crate::blocking::TimeZone;
 use crate::cli::{CommandFailure, ControlArgs, Exit, OrExit, ask, parse_timeout, print};
-use crate::config::{Config, FIRST_SETTINGS, FIRST_USER, GOSSIP_PORT, Overrides, query_age};
+use crate::config::{ClusterValues, Config, FIRST_SETTINGS, FIRST_USER, GOSSIP_PORT, Overrides, query_age};
 use crate::features::encryption::INVITE;
 use crate::features::service_address::{allow_service, has_service};
 use crate::features::users::{ask_new_hash, page_url};
@@ -136,7 +136,8 @@ pub(crate) fn init(args: &InitArgs) -> Result<Exit, CommandFailure> {
     node.make_directory()?;
     let allow = if networks.is_empty() { Vec::new() } else { this_machine(address).chain(networks).collect() };
     let list = |values: Vec<String>| (!values.is_empty()).then(|| format!("{values:?}"));
-    node.set_first(&[
+    Keyring::save_new(&node.key_file(), &ClusterKey::generate()).or_exit(Exit::No)?;
+    node.write(&[
         ("dns.service", list(service.iter().map(ToString::to_string).collect())),
         ("resolver.allow", list(allow.iter().map(ToString::to_string).collect())),
         ("resolver.time-zone", machine_time_zone().map(|zone| format!("{zone:?}"))),
@@ -149,9 +150,6 @@ pub(crate) fn init(args: &InitArgs) -> Result<Exit, CommandFailure> {
     if service.is_some() {
         node.permit_service()?;
     }
-    let key = ClusterKey::generate();
-    Keyring::save_new(&node.key_file(), &key).or_exit(Exit::No)?;
-    node.write()?;
     let page = match &user {
         Some(name) => format!(
             "{name} can log in at {}; browsers warn about the certificate, which the cluster's own CA issues",
@@ -319,7 +317,7 @@ pub(crate) fn join(args: &JoinArgs) -> Result<Exit, CommandFailure> {
     if !invited.service.is_empty() {
         node.permit_service()?;
     }
-    node.write()?;
+    node.write(&[])?;
     let (start, NewNode { name, address, cluster, file, .. }) = (node.start(), &node);
     let file = file.display();
     let page = if node.settings.is_reachable {
@@ -390,14 +388,14 @@ impl NewNode {
     }
 
     /// Sets these values in TOML for the whole cluster when the node starts for the first time.
-    fn set_first(&self, settings: &[(&str, Option<String>)]) -> Result<(), CommandFailure> {
-        let wanted = settings.iter().filter_map(|(key, value)| Some((key, value.as_ref()?)));
-        let lines: String = wanted.map(|(key, value)| format!("{key} = {value}\n")).collect();
-        if lines.is_empty() {
-            return Ok(());
-        }
+    fn set_first(&self, settings: &[(String, String)]) -> Result<(), CommandFailure> {
         let directory = if self.is_system() { Path::new(SYSTEM_STATE) } else { self.directory() };
         let path = directory.join(FIRST_SETTINGS);
+        if settings.is_empty() {
+            // An earlier `init` may have left its settings and its user.
+            return if path.exists() { std::fs::remove_file(path).or_exit(Exit::No) } else { Ok(()) };
+        }
+        let lines: String = settings.iter().map(|(key, value)| format!("{key} = {value}\n")).collect();
         let mut options = std::fs::OpenOptions::new();
         let mut file = options.write(true).create(true).truncate(true).mode(0o600).open(&path).or_exit(Exit::No)?;
         file.write_all(lines.as_bytes()).or_exit(Exit::No)?;
@@ -435,8 +433,8 @@ impl NewNode {
         Ok(())
     }
 
-    /// Writes the configuration, after a check that the node can read it.
-    fn write(&self) -> Result<(), CommandFailure> {
+    /// Writes the configuration and the first settings of the cluster, if the node can use them.
+    fn write(&self, first: &[(&str, Option<String>)]) -> Result<(), CommandFailure> {
         std::fs::write(&self.file, self.text()).or_exit(Exit::No)?;
         if self.is_system()
             && let Some((user, group)) = ids_of(SERVICE_USER)
@@ -444,13 +442,19 @@ impl NewNode {
             // The service must read its key, and nobody else may.
             chown(self.key_file(), Some(user), Some(group)).or_exit(Exit::No)?;
         }
-        if let Err(errors) = Config::load(&Overrides::of_file(Some(self.file.clone()))) {
-            let list: String = errors.0.iter().map(|error| format!("\n  {error}")).collect();
+        let first = Vec::from_iter(first.iter().filter_map(|(key, value)| Some(((*key).to_owned(), value.clone()?))));
+        let values: ClusterValues = first.iter().filter(|(key, _)| key != FIRST_USER).cloned().collect();
+        let flags = Overrides::of_file(Some(self.file.clone()));
+        let list: String = match Config::load(&flags).and_then(|config| config.with_cluster(&flags, &values)) {
+            Ok((_, refused)) => refused.values().map(|reason| format!("\n  {reason}")).collect(),
+            Err(errors) => errors.0.iter().map(|error| format!("\n  {error}")).collect(),
+        };
+        if !list.is_empty() {
             let _ = std::fs::remove_file(&self.file);
             let _ = std::fs::remove_file(self.key_file());
             return Err(CommandFailure::say(Exit::Usage, format_args!("this would not work:{list}")));
         }
-        Ok(())
+        self.set_first(&first)
     }
 
     fn text(&self) -> String {
