@@ -241,6 +241,11 @@ impl FirstNode {
         let words = |key: &str| value(key).split([' ', ',']).filter(|word| !word.is_empty()).map(str::to_owned);
         let network =
             |text: String| network(&text).ok_or_else(|| anyhow!("{text:?} is not a network, such as 192.168.1.0/24"));
+        let is_on = |key: &str| match value(key).to_lowercase().as_str() {
+            "yes" | "y" | "on" | "true" => Ok(true),
+            "" | "no" | "n" | "off" | "false" => Ok(false),
+            other => Err(anyhow!("{key} takes yes or no, not {other:?}")),
+        };
         for key in ["name", "cluster"] {
             ensure!(!value(key).is_empty(), "{key} must not be empty");
         }
@@ -256,8 +261,8 @@ impl FirstNode {
                 time if query_age(time).is_some() => Some(time.to_owned()),
                 time => bail!("{time:?} is not a time of at least 1h, such as 7d"),
             },
-            discover: !matches!(value("discover"), "" | "no"),
-            has_page: !matches!(value("console"), "" | "no"),
+            discover: is_on("discover")?,
+            has_page: is_on("console")?,
             user: match value("user") {
                 "" | "no" => None,
                 name => match User::misnamed(name) {
@@ -529,4 +534,22 @@ fn own_address(seed: Option<&str>) -> Option<IpAddr> {
     let seeds = seed.and_then(|seed| seed.to_socket_addrs().ok()).into_iter().flatten();
     let seeds = Vec::from_iter(seeds.map(|seed| seed.ip()));
     Some(AddressChoice { seeds: &seeds, ..AddressChoice::default() }.choose(&OwnAddress::Automatic)?.0)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_yes_enables_the_console_and_discovery() {
+        let read = |word: &str| {
+            let lines =
+                [("name", "a"), ("cluster", "c"), ("address", "192.0.2.1"), ("console", word), ("discover", word)];
+            let lines = lines.map(|(key, value)| Suggestion { key, value: value.to_owned(), about: "" });
+            FirstNode::read(&lines).ok().map(|first| (first.has_page, first.discover))
+        };
+        assert_eq!(["off", "No", "false", ""].map(read), [Some((false, false)); 4]);
+        assert_eq!(["yes", "on"].map(read), [Some((true, true)); 2]);
+        assert_eq!(read("never"), None);
+    }
 }
