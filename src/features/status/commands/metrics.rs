@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use serde_json::Number;
+
 use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ask};
 
 /// Prints the metrics in the Prometheus text format
@@ -20,7 +22,7 @@ pub(crate) fn run(args: &MetricsArgs) -> Result<Exit, CommandFailure> {
 }
 
 /// Each sample's name with its labels, and its value.
-fn samples(page: &str) -> BTreeMap<&str, u64> {
+fn samples(page: &str) -> BTreeMap<&str, Number> {
     page.lines()
         .filter(|line| !line.starts_with('#'))
         .filter_map(|line| line.rsplit_once(' '))
@@ -35,6 +37,12 @@ mod tests {
     #[test]
     fn samples_keep_their_labels() {
         let page = "# HELP a x\n# TYPE a counter\na 1\nb{zone=\"x y.\"} 7\n";
-        assert_eq!(samples(page), BTreeMap::from([("a", 1), ("b{zone=\"x y.\"}", 7)]));
+        assert_eq!(samples(page), BTreeMap::from([("a", 1.into()), ("b{zone=\"x y.\"}", 7.into())]));
+    }
+
+    #[test]
+    fn samples_can_be_fractions_and_negative() {
+        let json = serde_json::to_string(&samples("a 0.25\nb -2\n")).expect("JSON");
+        assert_eq!(json, r#"{"a":0.25,"b":-2}"#);
     }
 }
