@@ -38,9 +38,10 @@ impl TextTable {
         let widths: Vec<usize> = (0..self.is_right.len()).map(width).collect();
         let mut text = String::new();
         for row in &self.rows {
-            let cells = row.iter().zip(&widths).zip(&self.is_right).map(|((cell, &width), is_right)| match is_right {
-                false => format!("{cell:<width$}"),
-                true => format!("{cell:>width$}"),
+            let cells = row.iter().zip(&widths).zip(&self.is_right).map(|((cell, &width), &is_right)| {
+                // `format!` panics for a width above 65,535.
+                let padding = " ".repeat(width - cell.chars().count());
+                if is_right { padding + cell } else { format!("{cell}{padding}") }
             });
             text.push_str(cells.collect::<Vec<_>>().join("  ").trim_end());
             text.push('\n');
@@ -59,5 +60,12 @@ mod tests {
         table.row(["a".into(), "7".into(), "".into()]);
         table.row(["längster".into(), "1000".into(), "x".into()]);
         assert_eq!(table.render(), "NAME         N  NOTE\na            7\nlängster  1000  x\n");
+    }
+
+    #[test]
+    fn a_cell_can_have_any_length() {
+        let (mut table, clients) = (TextTable::new(&["CLIENTS"]), "x".repeat(70_000));
+        table.row([clients.clone()]);
+        assert_eq!(table.render(), format!("CLIENTS\n{clients}\n"));
     }
 }
