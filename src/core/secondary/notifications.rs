@@ -104,6 +104,8 @@ impl Notifications {
         self.pending.entry(recipient.clone()).or_insert(new);
         self.plan(recipient, |change| {
             let due = change.sent.map_or(first, |sent| first.max(sent + COLLAPSE));
+            // A stream of edits must not postpone the message for the first one.
+            let due = if change.attempts == 0 { due.min(change.due) } else { due };
             *change = PendingChange { due, sent: change.sent, ..new };
         });
         true
@@ -265,6 +267,18 @@ mod tests {
         alone.note_answer(recipient(1, 1), s(10));
         alone.note_check(recipient(1, 1), s(10), true);
         assert_eq!(run(&mut alone, 1, 1), (vec![11], 0));
+    }
+
+    #[test]
+    fn a_stream_of_edits_causes_one_message_each_second() {
+        let (mut alone, mut sent_ms) = (member("ns1", &["ns1"]), Vec::new());
+        for now_ms in (0..3000).step_by(5) {
+            let now = Duration::from_millis(now_ms);
+            alone.note(recipient(1, 1), now);
+            sent_ms.extend(alone.take_due(now).notify.iter().map(|_| now_ms));
+        }
+        assert_eq!(sent_ms, [20, 1020, 2020]);
+        assert_eq!(run(&mut alone, 1, 1), (vec![3], 0));
     }
 
     #[test]
