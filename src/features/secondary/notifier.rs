@@ -287,7 +287,7 @@ impl Notifier {
     fn note_result(&mut self, Exchanged { recipient, sent, is_check, answer }: Exchanged) {
         if is_check {
             let served = self.served.load().served_zone(&recipient.zone).map(|zone| zone.soa().serial);
-            let has = answer.ok().and_then(|answer| serial_in(&answer));
+            let has = answer.ok().and_then(|answer| serial_in(&answer, &recipient.zone.without_view()));
             // A secondary that does not answer queries of this node was notified, and that has to be enough.
             let is_behind = served.zip(has).is_some_and(|(served, has)| serial_gt(served, has));
             return self.notifications.note_check(recipient, sent, !is_behind);

@@ -4,6 +4,7 @@ use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
+use domain::base::ToName;
 use hickory_server::proto::op::{Header, Message, MessageType, OpCode, Query};
 use hickory_server::proto::rr::rdata::SOA;
 use hickory_server::proto::rr::{self as hickory, RData};
@@ -40,11 +41,12 @@ pub(super) fn soa_query(id: u16, zone: &Name) -> Vec<u8> {
     message.to_vec().expect("a message with one question")
 }
 
-/// The serial in the answer to [`soa_query`].
-pub(super) fn serial_in(answer: &[u8]) -> Option<u32> {
-    let answer = domain::base::Message::from_slice(answer).ok()?;
-    let mut records = answer.answer().ok()?.limit_to::<domain::rdata::Soa<_>>();
-    Some(records.next()?.ok()?.data().serial().into_int())
+/// The serial in the answer to [`soa_query`], if the server is authoritative for the zone. A resolver may repeat this
+/// cluster's own SOA.
+pub(super) fn serial_in(answer: &[u8], zone: &Name) -> Option<u32> {
+    let answer = domain::base::Message::from_slice(answer).ok().filter(|it| it.header().aa() && it.no_error())?;
+    let soa = answer.answer().ok()?.limit_to::<domain::rdata::Soa<_>>().next()?.ok()?;
+    soa.owner().to_vec().as_slice().eq_ignore_ascii_case(zone.as_wire()).then(|| soa.data().serial().into_int())
 }
 
 /// The response code of an answer.
@@ -100,15 +102,17 @@ mod tests {
         let read = Message::from_slice(&message).expect("a message");
         assert_eq!((read.header().opcode(), read.header().aa()), (Opcode::NOTIFY, true));
         assert_eq!(read.sole_question().expect("a question").qtype(), Rtype::SOA);
-        assert_eq!(serial_in(&message), Some(7));
+        assert_eq!(serial_in(&message, &zone), Some(7));
+        assert_eq!(serial_in(&message, &"other.".parse().expect("a name")), None);
         let mut answer = message.clone();
         assert!(!answers(&message, &answer), "it is not an answer");
         answer[2] |= 0x80;
         answer[3] |= 5;
         assert!(answers(&message, &answer) && code_of(&answer) == 5);
+        assert_eq!(serial_in(&answer, &zone), None);
         assert!(!answers(&message, &answer[..3]) && !answers(&soa_query(0x1234, &zone), &answer));
         answer[0] += 1;
         assert!(!answers(&message, &answer));
-        assert_eq!(serial_in(&soa_query(1, &zone)), None);
+        assert_eq!(serial_in(&soa_query(1, &zone), &zone), None);
     }
 }

@@ -157,7 +157,7 @@ impl Primary<'_> {
         if let Some(mut signature) = signature {
             signature.answer(&mut answer, tsig_time()).ok()?;
         }
-        serial_in(answer.as_slice())
+        serial_in(answer.as_slice(), origin)
     }
 
     async fn attempt(

@@ -260,6 +260,34 @@ fn a_zone_whose_transfers_are_refused_is_up_to_date_while_its_serial_is_the_same
     });
 }
 
+/// A former primary that resolves the zone's names now.
+struct Resolver(&'static str);
+
+impl Script for Resolver {
+    fn respond_to_datagram(&self, query: &[u8]) -> Option<Vec<u8>> {
+        let mut response = message(&Query::parse(query), 0, &[soa(self.0, 7)]);
+        response[2..4].copy_from_slice(&[0x80, 0x80]);
+        Some(response)
+    }
+
+    fn respond_on_stream(&self, query: &[u8]) -> Reply {
+        Reply::Messages(vec![message(&Query::parse(query), 9, &[])])
+    }
+}
+
+#[test]
+fn a_serial_without_the_aa_bit_does_not_refresh_a_zone() {
+    let scene = Scene::new();
+    let node = scene.node("one");
+    node.start();
+    let zone = "retired.example.";
+    let primary = OddPrimary::start(zone, 7, |query, zone, serial| whole_with(query, zone, serial, &[]));
+    node.told(&["zone", "mirror", zone, &primary.at.to_string()]);
+    until("the first version", || www(&node, zone) == "192.0.2.7");
+    scene.world.outside().scripted.insert(primary.at, Arc::new(Resolver(zone)));
+    until("the failed refresh", || node.told(&["zone", "mirror"]).contains("NOTAUTH"));
+}
+
 #[test]
 fn the_newest_version_among_several_primaries_is_served() {
     let scene = Scene::new();
