@@ -88,7 +88,8 @@ pub fn convert(
         let is_packed = may_pack && list.rules >= MIN_PACKED;
         return Ok(ConvertedList { zone: if is_packed { policy_zone::packed(&list.zone) } else { list.zone }, ..list });
     }
-    let mut list = read(text, disabling)?;
+    // An allowlist takes precedence over all blocklists, so these must not disable its rules.
+    let mut list = read(text, if allows { &[] } else { disabling })?;
     drop(whole);
     if allows {
         list.allow_all();
@@ -334,6 +335,14 @@ mod tests {
         }
         let zone = "@ SOA localhost. root.localhost. 5 1h 1h 1h 1h\n NS localhost.\na.example CNAME .\n";
         assert!(convert(&origin, zone.to_owned(), ListPurpose::Allow, &[], true).is_err());
+    }
+
+    #[test]
+    fn other_lists_disable_no_rule_of_an_allowlist() {
+        let (origin, disabling) = ("mine.list.".parse().expect("a name"), ["||a.example^$badfilter".to_owned()]);
+        let rules =
+            |purpose| convert(&origin, "||a.example^\n".to_owned(), purpose, &disabling, true).expect("a list").rules;
+        assert_eq!([ListPurpose::Allow, ListPurpose::Block].map(rules), [1, 0]);
     }
 
     #[test]
