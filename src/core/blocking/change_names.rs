@@ -14,7 +14,7 @@ use super::zone_rules::hours_owner;
 use crate::tables::ChangeRefused;
 use crate::text::plural;
 use crate::zone::rdata::txt;
-use crate::zone::{NO_NAME, Name, Rdata, RecordType};
+use crate::zone::{NO_NAME, Name, Rdata, RecordType, Zone};
 
 /// The maximum number of distinct schedules per zone. Each costs every query a lookup.
 const MAX_SCHEDULES: usize = 1000;
@@ -108,13 +108,15 @@ impl BlockingDraft {
         Ok(())
     }
 
-    /// Policies do not apply to the node's own zones.
+    /// Policies do not apply to the node's own zones, except at and below their delegations.
     fn refuse_own(&self, subject: &Subject) -> Result<(), ChangeRefused> {
         let Subject::Domain(name) = subject else { return Ok(()) };
         // A copy of the root zone has only delegations.
         match self.zones.find(name.as_wire()).filter(|zone| zone.origin().label_count() > 0) {
-            None => Ok(()),
-            Some(zone) => refuse(BlockingRefusal::Authoritative { name: name.clone(), zone: zone.origin().clone() }),
+            Some(zone) if !is_delegated(zone, name) => {
+                refuse(BlockingRefusal::Authoritative { name: name.clone(), zone: zone.origin().clone() })
+            }
+            _ => Ok(()),
         }
     }
 
@@ -174,4 +176,10 @@ impl BlockingDraft {
         texts.extend(new.map(|rule| txt(&expression_strings(&rule))));
         Ok(had_rule)
     }
+}
+
+/// Whether a name is at or below a zone cut.
+fn is_delegated(zone: &Zone, name: &Name) -> bool {
+    let names = std::iter::successors(Some(name.clone()), Name::parent);
+    names.take_while(|name| name != zone.origin()).any(|name| zone.rrset(&name, RecordType::NS).is_some())
 }

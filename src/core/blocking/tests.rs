@@ -536,3 +536,18 @@ fn names_and_lists_count_in_some_hours_until_they_are_left_to_the_lists() {
 fn names_for_all(all: &[&str]) -> BlockingChange {
     names(RuleScope::Everybody, all, Some(ListPurpose::Block))
 }
+
+#[test]
+fn a_name_at_or_below_a_delegation_can_be_blocked() {
+    let (mut decided, origin) = (Decisions::default(), name("corp.example."));
+    let text = b"$TTL 60\n@ SOA a. b. 1 2 3 4 5\n NS a.\nsub NS a.\nmoved DNAME other.example.\n";
+    let file = ZoneFile::parse("corp", text, &origin, &mut |_| Err(String::new())).expect("a zone");
+    decided.zones.insert(origin, file.zone().to_content());
+    let block = |name: &str| names(RuleScope::Everybody, &[name], Some(ListPurpose::Block));
+    for delegated in ["sub.corp.example", "ads.x.sub.corp.example"] {
+        assert!(decided.make(block(delegated)).contains("blocked"), "{delegated}");
+    }
+    for own in ["corp.example", "www.corp.example", "www.moved.corp.example"] {
+        assert!(decided.refusal(block(own)).contains("your own zone corp.example."), "{own}");
+    }
+}
