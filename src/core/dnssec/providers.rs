@@ -54,10 +54,10 @@ impl OtherRecords {
 }
 
 impl SigningPlan {
-    /// Why a DNSSEC record at the apex is not served; `None` if it is, because it is another provider's.
+    /// Why a DNSSEC record is not served; `None` if it is, because it is another provider's, or about another zone.
     pub fn unserved(&self, zone: &Zone, owner: &Name, rtype: RecordType, rdata: &[u8]) -> Option<Unserved> {
         if owner != zone.origin() {
-            return Some(Unserved::OwnWork);
+            return zone.is_from_signing(owner.as_wire(), rtype).then_some(Unserved::OwnWork);
         }
         unserved(zone, self, rtype, rdata)
     }

@@ -23,7 +23,7 @@ const REMOVE_KEY: [u8; 5] = [0, 0, 3, 0, 0];
 pub(super) fn build(zone: &Zone, signer: Arc<ZoneSigner>) -> Zone {
     let (denial, origin) = (signer.plan.denial, zone.origin().as_wire());
     let mut sorted = zone.sorted();
-    sorted.retain(|entry| own(*entry).next().is_some());
+    sorted.retain(|entry| own(zone, *entry).next().is_some());
     let (mut cut, mut blocks) = (None::<&[u8]>, Vec::with_capacity(sorted.len()));
     // The members of the chain with their types, and those of their names that have no data.
     let (mut members, mut empty) = (Vec::new(), HashSet::<&[u8]>::new());
@@ -36,7 +36,7 @@ pub(super) fn build(zone: &Zone, signer: Arc<ZoneSigner>) -> Zone {
             members.push((denial.place(zone.origin(), owner), types(&rrsets)));
             if denial == Denial::Nsec3 {
                 let above = parents(owner).take_while(|name| name.len() > origin.len());
-                let has_data = |name: &[u8]| zone.get(name).is_some_and(|entry| own(entry).next().is_some());
+                let has_data = |name: &[u8]| zone.get(name).is_some_and(|entry| own(zone, entry).next().is_some());
                 for name in above.take_while(|name| !has_data(name)) {
                     if !empty.insert(name) {
                         break;
@@ -127,7 +127,7 @@ fn set_name(signed_zone: &mut Zone, zone: &Zone, owner: &Name, entry: Option<Nam
         // Names without data come and go with what is below them.
         let origin = zone.origin().as_wire();
         for name in parents(owner.as_wire()).take_while(|name| name.len() > origin.len()) {
-            let is_empty = zone.get(name).is_none_or(|entry| own(entry).next().is_none());
+            let is_empty = zone.get(name).is_none_or(|entry| own(zone, entry).next().is_none());
             if !is_empty || !link(signed_zone, zone, name, &[], denial) {
                 break;
             }
@@ -187,13 +187,13 @@ fn parents(name: &[u8]) -> impl Iterator<Item = &[u8]> {
 }
 
 /// The RRsets at a name that belong to the zone itself. A zone that was signed elsewhere has others.
-fn own(entry: NameEntry<'_>) -> impl Iterator<Item = Rrset<'_>> {
-    entry.rrsets().filter(|rrset| !rrset.rtype.belongs_to_signing())
+fn own<'e>(zone: &Zone, entry: NameEntry<'e>) -> impl Iterator<Item = Rrset<'e>> {
+    entry.rrsets().filter(move |rrset| !zone.is_from_signing(entry.owner(), rrset.rtype))
 }
 
 /// The records at a name, with the key records at the apex, also of other providers.
 pub(crate) fn content(zone: &Zone, entry: NameEntry<'_>, signer: &ZoneSigner) -> Vec<RrsetBuf> {
-    let mut rrsets: Vec<RrsetBuf> = own(entry).map(RrsetBuf::from).collect();
+    let mut rrsets: Vec<RrsetBuf> = own(zone, entry).map(RrsetBuf::from).collect();
     if entry.owner() == zone.origin().as_wire() {
         let (keys, others) = (&signer.plan.keys, OtherRecords::of(zone, &signer.plan));
         let is_ending = keys.iter().all(|planned| planned.is_for == KeyUse::Past);

@@ -314,3 +314,28 @@ fn keys_of_another_provider_are_served_beside_ours() {
         assert_eq!(served(&zone, plan), [vec![own()], vec![own()], vec![ds(1)]]);
     }
 }
+
+#[test]
+fn signals_for_bootstrapping_are_served_and_signed() {
+    let (plain, signal, other) = (zone(1), name("_dsboot.customer.test._signal.ns.example."), name("www.example."));
+    let (cds, cdnskey, mut zone) = (key(7).ds(&name("customer.test.")), key(7).dnskey().to_vec(), zone(2));
+    for owner in [&signal, &other] {
+        zone.set(owner, vec![set(RecordType::CDS, &cds), set(RecordType::CDNSKEY, &cdnskey)]);
+    }
+    for denial in [Denial::Nsec, Denial::Nsec3] {
+        let built = signed_zone::build(&zone, signer(denial));
+        let updated = signed_zone::update(&signed_zone::build(&plain, signer(denial)), &plain, &zone, signer(denial));
+        let of_signal = |zone: &Zone| Vec::from_iter(shown(zone).into_iter().filter(|it| it.starts_with("_dsboot.")));
+        assert_eq!(of_signal(&updated), of_signal(&built));
+        let entry = built.get(signal.as_wire()).expect("it exists");
+        for (rtype, rdata) in [(RecordType::CDS, &cds[..]), (RecordType::CDNSKEY, &cdnskey[..])] {
+            let rrset = entry.get(rtype).expect("it is served");
+            assert_eq!(Vec::from_iter(rrset.rdatas()), [rdata]);
+            assert_eq!(built.made_signatures(entry, rrset).len(), 1);
+        }
+        assert!(built.get(other.as_wire()).is_none());
+    }
+    let unserved = |owner: &Name| plan(1, current(1)).unserved(&zone, owner, RecordType::CDS, &cds);
+    assert_eq!([&signal, &other].map(unserved), [None, Some(Unserved::OwnWork)]);
+    assert_eq!(zone.without_signatures().len(), 2, "only the RRsets of the other name");
+}

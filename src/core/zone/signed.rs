@@ -8,6 +8,8 @@ use super::{Change, Class, RecordType, Rrset, Zone};
 const INCEPTION: std::ops::Range<usize> = 12..16;
 /// The position of the TTL that the signed RRset had.
 const ORIGINAL_TTL: std::ops::Range<usize> = 4..8;
+/// The first label of a signaling name for DNSSEC bootstrapping (RFC 9615 §3.2).
+const SIGNAL_LABEL: &[u8] = b"\x07_dsboot";
 
 impl RecordType {
     /// Records in which BIND notes how far it has signed a zone (its option `sig-signing-type`). They mean nothing elsewhere.
@@ -53,10 +55,18 @@ impl Zone {
         of_soa.filter_map(|rdata| Some(u32::from_be_bytes(rdata.get(INCEPTION)?.try_into().ok()?))).max()
     }
 
+    /// Whether an RRset exists only because this zone is signed. The CDS and CDNSKEY records at a signaling name are about
+    /// another zone.
+    pub fn is_from_signing(&self, owner: &[u8], rtype: RecordType) -> bool {
+        let is_signaling_name = owner.starts_with(SIGNAL_LABEL) && owner != self.origin().as_wire();
+        rtype.belongs_to_signing() && !(is_signaling_name && matches!(rtype, RecordType::CDS | RecordType::CDNSKEY))
+    }
+
     /// The changes that remove everything added by signing.
     pub fn without_signatures(&self) -> Vec<Change> {
         let owners = self.iter().flat_map(|node| node.rrsets().map(move |rrset| (node, rrset.rtype)));
-        let of_signing = owners.filter(|(_, rtype)| rtype.belongs_to_signing() || *rtype == RecordType::SIGNING_STATE);
+        let of_signing = owners
+            .filter(|(node, rtype)| self.is_from_signing(node.owner(), *rtype) || *rtype == RecordType::SIGNING_STATE);
         of_signing.map(|(node, rtype)| Change::RemoveRrset { owner: node.name(), rtype }).collect()
     }
 }

@@ -120,7 +120,8 @@ impl NodeState {
             return Detail { created: true, ..Detail::default() };
         };
         let mut changes = current.snapshot().diff(content);
-        changes.retain(|change| !change.rtype().is_some_and(RecordType::belongs_to_signing));
+        let is_from_signing = |(owner, rtype): (&Name, RecordType)| content.is_from_signing(owner.as_wire(), rtype);
+        changes.retain(|change| !change.owner().zip(change.rtype()).is_some_and(is_from_signing));
         Detail { changes, ..Detail::default() }
     }
 

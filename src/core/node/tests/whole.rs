@@ -241,6 +241,25 @@ fn single_records_of_a_signed_zone_cannot_be_edited_until_it_is_adopted() {
 }
 
 #[test]
+fn the_changes_of_a_signed_zone_include_its_signals_for_bootstrapping() {
+    let mut world = World::new(1);
+    world.command(0, replace(signed(20, 5, 1))).expect("it is accepted");
+    let cds = |owner| {
+        let rdata = Rdata::new([&[0, 1, 13, 2][..], &[7; 32]].concat());
+        Record { owner: name(owner), rtype: RecordType::CDS, ttl: 60, rdata }
+    };
+    let (signal, mut next) = (cds("_dsboot.customer.test._signal.ns.corp.example."), signed(21, 6, 1).to_content());
+    next.add(signal.clone());
+    next.add(cds(ZONE));
+    let (content, source) = (Box::new(next.into()), EditSource::new(EditOrigin::Api));
+    let dry_run = Command::Replace { from: WholeSource::Signer, content, dry_run: true, wait: None, source };
+    let applied = world.command(0, dry_run).expect("it is accepted");
+    let mut changes = applied.detail.expect("it lists the changes").changes.clone();
+    changes.retain(|change| !matches!(change, Change::Soa(_)));
+    assert_eq!(changes, [Change::Add(signal)]);
+}
+
+#[test]
 fn a_signature_over_the_soa_does_not_come_by_an_edit() {
     let mut world = World::new(1);
     let signature =
