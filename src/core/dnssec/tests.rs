@@ -339,3 +339,38 @@ fn signals_for_bootstrapping_are_served_and_signed() {
     assert_eq!([&signal, &other].map(unserved), [None, Some(Unserved::OwnWork)]);
     assert_eq!(zone.without_signatures().len(), 2, "only the RRsets of the other name");
 }
+
+#[test]
+fn a_long_rollover_interval_does_not_wrap_around() {
+    let situation = Situation {
+        now_s: NOW_S,
+        age_s: 100,
+        is_responsible: true,
+        is_complete: true,
+        parent: None,
+        memory: Memory::default(),
+    };
+    let in_s =
+        |days| next_step(&SigningPlan { roll_days: Some(days), ..plan(1, current(1)) }, &situation).map(|it| it.in_s);
+    assert_eq!([14, 49_711].map(in_s), [Some(14 * 86_400 - 100), Some(u32::MAX - 100)]);
+}
+
+#[test]
+fn a_short_rollover_interval_skips_no_waiting_time() {
+    let ds = vec![key(1).ds(&name("example."))];
+    let parent = ParentRecords { ds, settled_in_s: 0, forgotten_after_s: 0, is_direct: true };
+    let in_s = |uses: &[KeyUse], parent| {
+        let keys = (1..).zip(uses).map(|(number, is_for)| PlannedKey { is_for: *is_for, key: key(number) });
+        let memory = Memory { caches_s: 5 * 86_400, secondaries_s: 0 };
+        let situation =
+            Situation { now_s: NOW_S, age_s: 3 * 86_400, is_responsible: true, is_complete: true, parent, memory };
+        next_step(&SigningPlan { roll_days: Some(1), ..plan(1, keys.collect()) }, &situation).map(|it| it.in_s)
+    };
+    assert_eq!(in_s(&[KeyUse::Current], Some(&parent)), Some(0));
+    for uses in [&[KeyUse::Next][..], &[KeyUse::Current, KeyUse::Past], &[KeyUse::Current, KeyUse::Current]] {
+        assert_eq!(in_s(uses, Some(&parent)), Some(2 * 86_400), "{uses:?}");
+    }
+    for parent in [Some(&parent), None] {
+        assert_eq!(in_s(&[KeyUse::Past, KeyUse::Current], parent), None, "it waits for the new DS record");
+    }
+}

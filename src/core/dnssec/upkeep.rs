@@ -35,7 +35,7 @@ pub fn next_step(plan: &SigningPlan, situation: &Situation<'_>) -> Option<Rollov
     let age_s = situation.age_s;
     rollover::next_step(plan, age_s, situation.parent, situation.memory).or_else(|| {
         let days = plan.roll_days.filter(|_| !plan.has(KeyUse::Next) && !plan.has(KeyUse::Past))?;
-        Some(RolloverStep { in_s: (u32::from(days) * DAY_S).saturating_sub(age_s), keys: None })
+        Some(RolloverStep { in_s: u32::from(days).saturating_mul(DAY_S).saturating_sub(age_s), keys: None })
     })
 }
 
