@@ -20,6 +20,8 @@ use crate::text::plural;
 use crate::zone::rdata::txt;
 use crate::zone::{MAX_NAME, NO_NAME, Name, NameError, NameSetBuilder, RecordType, Zone, ZoneBuilder};
 
+/// The maximum size of a list: a few million names.
+pub const MAX_LIST_BYTES: u64 = 256 << 20;
 /// The no-break space, common in web pages.
 const NO_BREAK_SPACE: char = '\u{a0}';
 /// The CNAME target for the RPZ action NODATA.

@@ -17,5 +17,5 @@ mod targets;
 mod tests;
 mod usable_name;
 
-pub use convert::{ConvertError, ConvertedList, convert};
+pub use convert::{ConvertError, ConvertedList, MAX_LIST_BYTES, convert};
 pub use omitted::{OmittedLine, OmittedLines};

@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::net::IpAddr;
 
-use super::convert::{ConvertError, ConvertedList, IMPORTANT};
+use super::convert::{ConvertError, ConvertedList, IMPORTANT, MAX_LIST_BYTES};
 use super::omitted::OmittedLines;
 use super::read::LOOKED_AT;
 use crate::blocking::{PASSTHRU, POLICY_TTL, policy_soa};
@@ -66,8 +66,7 @@ fn completed(origin: &Name, records: &str) -> String {
 pub(super) fn take_over(origin: &Name, text: &str, form: ZoneForm) -> Result<ConvertedList, ConvertError> {
     let text = &*if form == ZoneForm::Records { completed(origin, text).into() } else { Cow::Borrowed(text) };
     let own = soa_owner(text.as_bytes()).unwrap_or_else(|| origin.clone());
-    let mut include = |_: &str| Err("a list cannot include other files".to_owned());
-    let file = ZoneFile::parse("the list", text.as_bytes(), &own, &mut include).map_err(|found| {
+    let file = ZoneFile::parse_list(text.as_bytes(), &own, MAX_LIST_BYTES as usize).map_err(|found| {
         let details = found.first().map_or_else(String::new, |diagnostic| diagnostic.to_string());
         ConvertError::InvalidZone(details)
     })?;
@@ -178,6 +177,14 @@ mod tests {
         }
         let outside = taken_over(&format!("{whole}abs.example.com. CNAME .\n"));
         assert!(outside.as_ref().is_ok_and(|(rules, _, read)| *rules == 3 && read.contains("left out")), "{outside:?}");
+    }
+
+    #[test]
+    fn a_list_generates_no_more_text_than_it_may_have() {
+        assert_eq!(taken_over("$GENERATE 1-9 ads$.example CNAME .\n"), Ok((9, 9, "a policy zone".to_owned())));
+        let large = format!("$GENERATE 1-30000 $.example TXT \"{}\"\n", "${0,255} ".repeat(40));
+        let error = taken_over(&large).expect_err("it is too long");
+        assert!(error.ends_with("the list:5:11: error: $GENERATE makes more than 268435456 bytes of text"), "{error}");
     }
 
     #[test]

@@ -16,6 +16,9 @@ use crate::zone::{Name, Rdata, RecordType, is_wire_at_or_below};
 /// `10.0.0.0/8`. It protects against a typing error in the range.
 pub(super) const MAX_GENERATED: usize = 1 << 24;
 
+/// The most bytes that their owners and data may have as text: as long as a file may be.
+pub(super) const MAX_GENERATED_BYTES: usize = 1 << 30;
+
 /// The widest padding. No name is longer.
 const MAX_WIDTH: usize = 255;
 
@@ -44,7 +47,8 @@ impl Parser<'_> {
         let ([first, .., last] | [first @ last]) = &rest[header.used..] else {
             return Err(TextError::new("the data of the records is missing").or_at(rest[header.used - 1].end()));
         };
-        self.generated += ((range.stop - range.start) / range.step) as usize + 1;
+        let count = ((range.stop - range.start) / range.step) as usize + 1;
+        self.generated += count;
         if self.generated > MAX_GENERATED {
             let message = format!("$GENERATE makes more than {MAX_GENERATED} records");
             return Err(TextError::new(message).or_at(range_token.at));
@@ -57,6 +61,20 @@ impl Parser<'_> {
         let values = without_quotes(first);
         let owner_parts = parts(owner.text).map_err(|error| error.or_at(owner.at))?;
         let value_parts = parts(&values).map_err(|error| error.or_at(first.at))?;
+        // The numbers are longest at one end of the range.
+        let length = |value| {
+            owner_parts
+                .iter()
+                .chain(&value_parts)
+                .map(|part| expand(std::slice::from_ref(part), value).len())
+                .sum::<usize>()
+        };
+        self.generated_bytes =
+            count.saturating_mul(length(range.start).max(length(range.stop))).saturating_add(self.generated_bytes);
+        if self.generated_bytes > self.max_generated_bytes {
+            let message = format!("$GENERATE makes more than {} bytes of text", self.max_generated_bytes);
+            return Err(TextError::new(message).or_at(range_token.at));
+        }
         let (mut records, mut repeats, mut excluded) = (Vec::new(), Vec::new(), Vec::new());
         let (mut name, mut data) = (Vec::new(), Vec::new());
         let mut next = Some(range.start);
@@ -247,6 +265,16 @@ mod tests {
         for text in ["${", "${x}", "${0,999}", "${0,1,q}", "${0,1,d,1}"] {
             assert!(parts(text.as_bytes()).is_err(), "{text}");
         }
+    }
+
+    #[test]
+    fn a_file_generates_no_more_text_than_it_may_have() {
+        let line = format!("$GENERATE 1-200000 h$ TXT \"{}\"\n", "${0,255} ".repeat(40));
+        let text = format!("$TTL 60\n@ SOA a. b. 1 1 1 1 1\n@ NS a.\n{line}");
+        let origin = "example.".parse().expect("a name");
+        let found = crate::master::ZoneFile::parse("z", text.as_bytes(), &origin, &mut |_| Err(String::new()));
+        let found = Vec::from_iter(found.expect_err("it is too long").iter().map(ToString::to_string));
+        assert_eq!(found, ["z:4:11: error: $GENERATE makes more than 1073741824 bytes of text"]);
     }
 
     #[test]

@@ -8,6 +8,7 @@ use std::sync::{Arc, OnceLock};
 use super::entry::{Entry, EntryKind, RecordEntry, SourceText};
 use super::exclusion::{EXCLUDES, Exclusions, exclusions, record_text, rrset_text};
 use super::foreign::foreign_form;
+use super::generate::MAX_GENERATED_BYTES;
 use super::lexer::{BOM, Extent, Lexer, Token};
 use super::rdata::{self, TextError};
 use super::ttl::{MAX_TTL, TtlState, parse_ttl};
@@ -49,6 +50,9 @@ pub(super) struct Parser<'i> {
     pub(super) ttl: TtlState,
     /// The number of records created by `$GENERATE`.
     pub(super) generated: usize,
+    /// The length of their text, and its limit.
+    pub(super) generated_bytes: usize,
+    pub(super) max_generated_bytes: usize,
     /// The number of bytes that `$INCLUDE`s have read.
     pub(super) included: usize,
     pub(super) records: ZoneBuilder,
@@ -115,6 +119,8 @@ impl<'i> Parser<'i> {
             has_bare_return: false,
             ttl: TtlState::default(),
             generated: 0,
+            generated_bytes: 0,
+            max_generated_bytes: MAX_GENERATED_BYTES,
             included: 0,
             records: ZoneBuilder::default(),
             soa: None,
@@ -155,7 +161,10 @@ impl<'i> Parser<'i> {
         {
             zone.set_soa(Soa { serial, ..zone.soa().clone() }, serial.into());
         }
-        check::check(&mut self, &zone);
+        // The checks read the text again to locate their findings, with the default limit.
+        if self.generated_bytes <= self.max_generated_bytes {
+            check::check(&mut self, &zone);
+        }
         let diagnostics = self.sorted();
         if self.soa.is_none() && self.view.is_none() || self.errors > 0 {
             let text = &self.sources[0].text;

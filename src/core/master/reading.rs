@@ -37,6 +37,14 @@ impl ZoneFile {
         parser.run(path, text)
     }
 
+    /// Reads a blocklist, which is untrusted. It cannot include files, and may generate `max_bytes` of text.
+    pub fn parse_list(text: &[u8], origin: &Name, max_bytes: usize) -> Result<ZoneFile, Vec<Diagnostic>> {
+        let mut include = |_: &str| Err("a list cannot include other files".to_owned());
+        let mut parser = Parser::new(origin.clone(), &mut include);
+        parser.max_generated_bytes = max_bytes;
+        parser.run("the list", text.into()).expect("nothing stops it")
+    }
+
     /// All entries in the order in which they take effect.
     pub(super) fn entries(&self) -> &[Entry] {
         self.entries.get_or_init(|| Parser::entries_of(&self.sources, self.zone().origin(), false))

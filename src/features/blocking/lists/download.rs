@@ -11,14 +11,13 @@ use ureq::tls::{Certificate, RootCerts, TlsConfig};
 use ureq::unversioned::resolver::{DefaultResolver, ResolvedSocketAddrs, Resolver};
 use ureq::unversioned::transport::{DefaultConnector, NextTimeout};
 
+use crate::blocklist::MAX_LIST_BYTES;
 use crate::encryption::without_secrets;
 use crate::host::simulation;
 use crate::net::is_public;
 
 /// How long a download may take.
 const TIMEOUT: Duration = Duration::from_secs(120);
-/// The maximum size of a list: a few million names.
-pub(super) const MAX_BYTES: u64 = 256 << 20;
 
 /// A list that was downloaded.
 pub(super) struct Downloaded {
@@ -54,7 +53,7 @@ pub(super) fn download(
         return Ok(None);
     }
     let tag = response.headers().get(ETAG).cloned();
-    let text = response.body_mut().with_config().limit(MAX_BYTES).read_to_vec()?;
+    let text = response.body_mut().with_config().limit(MAX_LIST_BYTES).read_to_vec()?;
     Ok(Some(Downloaded { text, tag }))
 }
 

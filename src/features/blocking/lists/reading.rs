@@ -5,12 +5,12 @@ use std::path::{Path, PathBuf};
 
 use tokio::sync::{Semaphore, SemaphorePermit};
 
-use super::download::{DownloadError, MAX_BYTES};
+use super::download::DownloadError;
 use super::services::RegistryError;
 use super::unpack::UnpackError;
 use crate::admin::Remedy;
 use crate::blocking::Blocklist;
-use crate::blocklist::ConvertError;
+use crate::blocklist::{ConvertError, MAX_LIST_BYTES};
 use crate::cluster::{Cluster, CommandFailed};
 use crate::encryption::LockedUrl;
 use crate::host::spawn_blocking;
@@ -105,7 +105,7 @@ pub(super) async fn declare(
 pub(super) fn read_file(path: &Path, secrets: &SecretFiles) -> io::Result<Vec<u8>> {
     let file = open_at_once(path)?;
     secrets.check(path, file_id(&file.metadata()?))?;
-    read_opened(&file, MAX_BYTES)
+    read_opened(&file, MAX_LIST_BYTES)
 }
 
 fn permission_advice(error: &io::Error) -> &'static str {

@@ -2,11 +2,11 @@
 
 use std::io;
 
-use super::download::{DownloadError, MAX_BYTES, download};
+use super::download::{DownloadError, download};
 use super::services::{RegistryError, selected};
 use super::unpack::{UnpackError, list_text};
 use crate::blocking::ListPurpose;
-use crate::blocklist::{ConvertError, ConvertedList, convert};
+use crate::blocklist::{ConvertError, ConvertedList, MAX_LIST_BYTES, convert};
 use crate::named_file;
 use crate::text::plural;
 use crate::zone::Name;
@@ -39,7 +39,7 @@ pub(crate) fn try_list(source: &str) -> Result<String, TrialError> {
     let text = if source.starts_with("http://") || source.starts_with("https://") {
         download(source, None, false)?.ok_or(TrialError::NotModified)?.text
     } else {
-        named_file::read(source.as_ref(), MAX_BYTES)?
+        named_file::read(source.as_ref(), MAX_LIST_BYTES)?
     };
     let origin: Name = "trial.list.".parse().expect("a name");
     let ConvertedList { rules, read, left_out, narrowed, .. } =

@@ -6,7 +6,7 @@ use std::io::{self, Read};
 use flate2::bufread::GzDecoder;
 use tar::Archive;
 
-use super::download::MAX_BYTES;
+use crate::blocklist::MAX_LIST_BYTES;
 use crate::text::{into_text, packed_with};
 
 /// The name of the domain file in SquidGuard archives, such as those of the University of Toulouse. The other files
@@ -83,8 +83,8 @@ fn unpacked(bytes: &[u8]) -> Result<Cow<'_, [u8]>, UnpackError> {
 
 fn decompressed(bytes: &[u8]) -> Result<Vec<u8>, UnpackError> {
     let mut list = Vec::new();
-    Gunzip::new(bytes).take(MAX_BYTES + 1).read_to_end(&mut list)?;
-    if list.len() as u64 > MAX_BYTES { Err(UnpackError::TooLong) } else { Ok(list) }
+    Gunzip::new(bytes).take(MAX_LIST_BYTES + 1).read_to_end(&mut list)?;
+    if list.len() as u64 > MAX_LIST_BYTES { Err(UnpackError::TooLong) } else { Ok(list) }
 }
 
 /// The list in a tar archive. If there are several, they are for different purposes, and a user has to choose.
