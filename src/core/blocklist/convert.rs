@@ -18,7 +18,7 @@ use crate::blocking::{
 };
 use crate::text::plural;
 use crate::zone::rdata::txt;
-use crate::zone::{MAX_NAME, NO_NAME, Name, NameError, NameSetBuilder, RecordType, Zone, ZoneBuilder};
+use crate::zone::{MAX_NAME, NO_NAME, Name, NameSetBuilder, RecordType, Zone, ZoneBuilder};
 
 /// The maximum size of a list: a few million names.
 pub const MAX_LIST_BYTES: u64 = 256 << 20;
@@ -55,9 +55,6 @@ pub enum ConvertError {
     /// It has no rules. It has this line, if any.
     #[error("there is no rule for names in it{}", .0.as_ref().map(|line| format!("; its lines are such as {line}")).unwrap_or_default())]
     NoRules(Option<String>),
-    /// An owner is too long below the origin of the list.
-    #[error(transparent)]
-    Name(#[from] NameError),
     /// It is HTML.
     #[error("it is a web page, not a list")]
     WebPage,

@@ -9,7 +9,8 @@ use super::read::LOOKED_AT;
 use crate::blocking::{PASSTHRU, POLICY_TTL, policy_soa};
 use crate::master::{ZoneFile, soa_owner};
 use crate::zone::{
-    NO_NAME, Name, NameEntry, NameSetBuilder, RecordType, Soa, WILDCARD, Zone, ZoneBuilder, is_wire_at_or_below, rdata,
+    MAX_NAME, NO_NAME, Name, NameEntry, NameSetBuilder, RecordType, Soa, WILDCARD, Zone, ZoneBuilder,
+    is_wire_at_or_below, rdata,
 };
 
 /// The RPZ triggers on addresses and name servers, which need more than the qname.
@@ -73,13 +74,13 @@ pub(super) fn take_over(origin: &Name, text: &str, form: ZoneForm) -> Result<Con
     let zone = file.zone();
     let (mut left_out, mut rules) = (OmittedLines::default(), 0);
     let outside = file.warnings().iter().filter(|warning| warning.is_out_of_zone);
-    outside.for_each(|warning| left_out.add(&warning.source_line, "it is not in the zone"));
+    outside.for_each(|warning| left_out.add(&warning.source_line, "its name is too long, or not in the zone"));
     let mut builder = ZoneBuilder::default();
     builder.reserve(zone.name_count(), 64 * zone.name_count());
     for entry in zone.iter() {
         let relative = &entry.owner()[..entry.owner().len() - own.as_wire().len()];
         if !relative.is_empty() && entry.rrsets().next().is_some() {
-            if let Some(reason) = unsupported(relative) {
+            if let Some(reason) = unsupported(relative, origin) {
                 left_out.add(entry.name().to_string().trim_end_matches(&format!(".{own}")), reason);
                 continue;
             }
@@ -88,13 +89,13 @@ pub(super) fn take_over(origin: &Name, text: &str, form: ZoneForm) -> Result<Con
             let is_second = name.is_some_and(|name| zone.get(&name).is_some_and(|name| name.rrsets().next().is_some()));
             rules += usize::from(!is_second);
         }
-        let owner = Name::from_wire(&[relative, origin.as_wire()].concat())?;
+        let owner = [relative, origin.as_wire()].concat();
         for rrset in entry.rrsets().filter(|rrset| rrset.rtype != RecordType::SOA) {
             for rdata in rrset.rdatas() {
                 // An alias for the name itself is the old form of `rpz-passthru.`.
                 let is_pass = rrset.rtype == RecordType::CNAME
                     && rdata.strip_suffix(b"\0").is_some_and(|target| target.eq_ignore_ascii_case(relative));
-                builder.add(owner.as_wire(), rrset.rtype, rrset.ttl, if is_pass { PASSTHRU } else { rdata });
+                builder.add(&owner, rrset.rtype, rrset.ttl, if is_pass { PASSTHRU } else { rdata });
             }
         }
     }
@@ -134,12 +135,13 @@ pub(super) fn packed(zone: &Zone) -> Zone {
     set.finish(&Zone::from_blocks(zone.origin().clone(), zone.soa().clone(), zone.serial(), plain), ttl)
 }
 
-/// Why a name in wire form without the root is not a QNAME trigger. `None` if it is one.
-fn unsupported(relative: &[u8]) -> Option<&'static str> {
+/// Why a name in wire form without the root cannot be a QNAME trigger below an origin. `None` if it can.
+fn unsupported(relative: &[u8], origin: &Name) -> Option<&'static str> {
     let name = relative.strip_prefix(WILDCARD).unwrap_or(relative);
     // Labels are encoded like character strings.
     match rdata::strings(name).last() {
         Some(last) if OTHER_TRIGGERS.contains(&last) => Some("a list cannot match addresses or name servers"),
+        Some(_) if relative.len() + origin.as_wire().len() > MAX_NAME => Some("its name is too long"),
         Some(_) => None,
         None => Some("a list cannot match all names"),
     }
@@ -185,6 +187,19 @@ mod tests {
         let large = format!("$GENERATE 1-30000 $.example TXT \"{}\"\n", "${0,255} ".repeat(40));
         let error = taken_over(&large).expect_err("it is too long");
         assert!(error.ends_with("the list:5:11: error: $GENERATE makes more than 268435456 bytes of text"), "{error}");
+    }
+
+    #[test]
+    fn a_rule_that_is_too_long_below_the_name_of_the_list_is_skipped() {
+        let long = vec!["a".repeat(59); 4].join(".");
+        for head in ["", "$ORIGIN rpz.\n"] {
+            let text = format!(
+                "{head}$TTL 60\n@ SOA a. b. 1 1 1 1 1\n NS a.\nads.example A 192.0.2.1\n{long}.example A 192.0.2.2\n A 192.0.2.3\n"
+            );
+            let list = take_over(&"ads.list.".parse().expect("a name"), &text, ZoneForm::Whole).expect("a list");
+            assert_eq!((list.rules, list.zone.record_count() - 2, list.left_out.count), (1, 1, 1), "{head}");
+            assert!(list.left_out.lines[0].reason.contains("too long"), "{head}");
+        }
     }
 
     #[test]

@@ -1,6 +1,7 @@
 //! Reads the entries of a master file and of the files it includes (RFC 1035 §5.1).
 
 use std::collections::{BTreeMap, HashMap, HashSet};
+use std::fmt::Display;
 use std::net::IpAddr;
 use std::ops::Range;
 use std::sync::{Arc, OnceLock};
@@ -14,7 +15,9 @@ use super::rdata::{self, TextError};
 use super::ttl::{MAX_TTL, TtlState, parse_ttl};
 use super::view_comment::misplaced_overlay;
 use super::{Diagnostic, Level, Marker, ZoneFile, check};
-use crate::zone::{Name, Rdata, RecordType, Soa, ViewName, Zone, ZoneBuilder, is_wire_at_or_below, serial_gt};
+use crate::zone::{
+    Name, NameError, Rdata, RecordType, Soa, ViewName, Zone, ZoneBuilder, is_wire_at_or_below, serial_gt,
+};
 
 /// The number of errors after which reading stops, and the most warnings that are kept. It is enough to repair a file,
 /// and limits the work for binary data.
@@ -53,6 +56,8 @@ pub(super) struct Parser<'i> {
     /// The length of their text, and its limit.
     pub(super) generated_bytes: usize,
     pub(super) max_generated_bytes: usize,
+    /// Whether an owner that is too long counts as outside the zone, and not as an error.
+    pub(super) skips_long_owners: bool,
     /// The number of bytes that `$INCLUDE`s have read.
     pub(super) included: usize,
     pub(super) records: ZoneBuilder,
@@ -121,6 +126,7 @@ impl<'i> Parser<'i> {
             generated: 0,
             generated_bytes: 0,
             max_generated_bytes: MAX_GENERATED_BYTES,
+            skips_long_owners: false,
             included: 0,
             records: ZoneBuilder::default(),
             soa: None,
@@ -312,7 +318,15 @@ impl<'i> Parser<'i> {
                 StatedOwner::Known(before) => before,
                 StatedOwner::None | StatedOwner::Unusable => Vec::new(),
             };
-            read_owner(&tokens[0], &place.origin, &mut owner)?;
+            if let Err(error) = read_owner(&tokens[0], &place.origin, &mut owner) {
+                if !self.skips_long_owners
+                    || Name::parse(tokens[0].text, Some(&place.origin)) != Err(NameError::NameTooLong)
+                {
+                    return Err(error);
+                }
+                self.report_out_of_zone(place, (extent.start, extent.line), tokens[0].at, &error.message);
+                return Ok(());
+            }
             place.owner = StatedOwner::Known(owner);
         }
         let mut rdata = std::mem::take(&mut self.rdata);
@@ -525,7 +539,13 @@ impl<'i> Parser<'i> {
     }
 
     /// Warns that a record is skipped because its owner is not in the zone.
-    pub(super) fn report_out_of_zone(&mut self, place: &ReadState, entry: (usize, u32), at: usize, owner: &Name) {
+    pub(super) fn report_out_of_zone(
+        &mut self,
+        place: &ReadState,
+        entry: (usize, u32),
+        at: usize,
+        owner: &dyn Display,
+    ) {
         if self.warnings < MAX_REPORTED {
             let path = &self.sources[place.source as usize].path;
             let message = format!("{owner} is not in the zone {} and is left out", self.origin);

@@ -37,11 +37,12 @@ impl ZoneFile {
         parser.run(path, text)
     }
 
-    /// Reads a blocklist, which is untrusted. It cannot include files, and may generate `max_bytes` of text.
+    /// Reads a blocklist, which is untrusted. It cannot include files, and may generate `max_bytes` of text. Records whose
+    /// owners are too long are skipped.
     pub fn parse_list(text: &[u8], origin: &Name, max_bytes: usize) -> Result<ZoneFile, Vec<Diagnostic>> {
         let mut include = |_: &str| Err("a list cannot include other files".to_owned());
         let mut parser = Parser::new(origin.clone(), &mut include);
-        parser.max_generated_bytes = max_bytes;
+        (parser.max_generated_bytes, parser.skips_long_owners) = (max_bytes, true);
         parser.run("the list", text.into()).expect("nothing stops it")
     }
 
