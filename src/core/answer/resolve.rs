@@ -22,6 +22,7 @@ use super::policies::BlockedReply;
 use super::policy::{self, NamedRule, PolicyAction};
 use super::reverse_names::{self, visible_target};
 use super::trace::{Match, StepSource, ZoneMatch};
+use crate::blocking::group_of;
 use crate::cluster_state::{ClusterState, ZoneOperation};
 use crate::encryption::without_secrets;
 use crate::local::LocalSource;
@@ -151,6 +152,8 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
         let filled = match self.zone_of_question(&name) {
             // A public name can be in a domain that has the name of a policy zone.
             _ if closed.is_some() && self.stage != Stage::Question => Ok(false),
+            // The zones of groups are in a public top-level domain.
+            _ if self.may_leave && closed.is_some_and(|zone| group_of(zone.origin()).is_some()) => Ok(false),
             Some(zone) if closed.is_some() => self.fail(zone, &name, OptRcode::REFUSED, ExtendedError::Prohibited),
             Some(zone) if self.is_about_parent(zone, &name) => return self.forward(&name, true, None),
             Some(zone) if self.state.is_unavailable(zone) => {

@@ -7,7 +7,7 @@ use super::expressions::{self, expression_owner, expression_strings};
 use super::generated_zone::PASSTHRU;
 use super::hours::Hours;
 use super::name_pattern::{NamePattern, PatternAction};
-use super::policy_zones::{group_origin, policy_zone};
+use super::policy_zones::{group_of, group_origin, policy_zone};
 use super::refusal::BlockingRefusal;
 use super::subject::Subject;
 use super::zone_rules::hours_owner;
@@ -113,6 +113,8 @@ impl BlockingDraft {
         let Subject::Domain(name) = subject else { return Ok(()) };
         // A copy of the root zone has only delegations.
         match self.zones.find(name.as_wire()).filter(|zone| zone.origin().label_count() > 0) {
+            // The zone of a group does not hide the public domain with its name.
+            Some(zone) if group_of(zone.origin()).is_some() && self.is_managed(zone.origin()) => Ok(()),
             Some(zone) if !is_delegated(zone, name) => {
                 refuse(BlockingRefusal::Authoritative { name: name.clone(), zone: zone.origin().clone() })
             }

@@ -43,7 +43,6 @@ fn what_is_blocked_is_told_only_to_those_who_may_transfer_it() {
         ("kids.rpz-group.rpz.", "ANY"),
         ("paid.list.", "SOA"),
         ("ads.example.paid.list.", "CNAME"),
-        ("games.example.kids.group.", "CNAME"),
     ] {
         // Names in these zones are never looked for elsewhere.
         let recursive = Ask { flags: 0x100, may_resolve: true, ..Ask::new(name, rtype) };
@@ -54,6 +53,20 @@ fn what_is_blocked_is_told_only_to_those_who_may_transfer_it() {
     }
     for other in ["www.example.group.", "www.printers.list.", "ads.example.policy.example."] {
         assert_eq!(Ask::new(other, "A").of(&zones).status(), "NOERROR aa", "{other}");
+    }
+}
+
+#[test]
+fn the_zone_of_a_group_is_private_and_does_not_hide_the_public_domain() {
+    let zones = blocking();
+    for name in ["kids.group.", "games.example.kids.group."] {
+        let ask = || Ask::new(name, "CNAME");
+        for ask in [ask(), ask().tcp(), Ask { flags: 0x100, ..ask() }, Ask { may_resolve: true, ..ask() }] {
+            assert_eq!(ask.of(&zones).status(), "REFUSED", "{name}");
+        }
+        assert_eq!(ask().allowed().of(&zones).status(), "NOERROR aa", "{name}");
+        let outcome = Ask { flags: 0x100, may_resolve: true, ..ask() }.outcome(&zones, &mut Vec::new());
+        assert!(matches!(&outcome, Outcome::Deferred(it) if *it.name == *ask().name), "{name}: {outcome:?}");
     }
 }
 
