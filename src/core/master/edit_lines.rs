@@ -13,8 +13,9 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use super::lexer::{Extent, Lexer, Token};
-use super::parser::{RecordHeader, explained, header, name};
+use super::parser::{RecordHeader, header, name};
 use super::rdata::{self, TextError};
+use super::stray_text::explained;
 use super::view_comment::misplaced_overlay;
 use super::{Diagnostic, Level, MAX_TTL, parse_ttl};
 use crate::zone::rdata::{Field, shape};

@@ -25,6 +25,7 @@ mod render;
 mod signatures;
 mod soa_owner;
 mod splice;
+mod stray_text;
 mod ttl;
 mod view_comment;
 mod zone_file;

@@ -12,6 +12,7 @@ use super::foreign::foreign_form;
 use super::generate::MAX_GENERATED_BYTES;
 use super::lexer::{BOM, Extent, Lexer, Token};
 use super::rdata::{self, TextError};
+use super::stray_text::explained;
 use super::ttl::{MAX_TTL, TtlState, parse_ttl};
 use super::view_comment::misplaced_overlay;
 use super::{Diagnostic, Level, Marker, ZoneFile, check};
@@ -652,51 +653,8 @@ fn missing_type(token: &Token<'_>) -> Option<String> {
     Some(format!("the record type is missing: write {rtype} before {text}"))
 }
 
-/// The error of a line, in other words if the line is probably a comment in the style of another program.
-pub(super) fn explained(error: TextError, tokens: &[Token<'_>]) -> TextError {
-    let begins_comment =
-        |token: &&Token<'_>| !token.quoted && (token.text.starts_with(b"#") || token.text.starts_with(b"//"));
-    let comment = match tokens.first().filter(begins_comment) {
-        Some(first) => Some(first),
-        None => error.at.and_then(|at| tokens.iter().find(|token| token.at == at)).filter(begins_comment),
-    };
-    let invisible = [
-        (b'\x1a', "this is the character Ctrl+Z, with which old programs end a text: remove it"),
-        (b'\x1b', "this has a terminal's colour code, which nobody sees: write the line again"),
-    ];
-    for (byte, message) in invisible {
-        if let Some(token) = tokens.iter().find(|token| token.text.contains(&byte)) {
-            return TextError::new(message).or_at(token.at);
-        }
-    }
-    // Git and others mark the lines of both sides with seven such letters.
-    let is_mark = |token: &&Token<'_>| matches!(token.text, b"<<<<<<<" | b"|||||||" | b"=======" | b">>>>>>>");
-    if let Some(token) = tokens.first().filter(is_mark) {
-        return TextError::new("a merge has left both versions of some lines here: choose, and remove the marks")
-            .or_at(token.at);
-    }
-    if let [address, host, ..] = tokens
-        && let Some(address) = std::str::from_utf8(address.text).ok().and_then(|text| text.parse::<IpAddr>().ok())
-        && let Ok(name) = std::str::from_utf8(host.text)
-        && header(&tokens[1..], tokens).is_err()
-        && !host.text.first().is_some_and(u8::is_ascii_digit)
-        && class_number(host.text).is_none()
-    {
-        let rtype = if address.is_ipv4() { "A" } else { "AAAA" };
-        let message = format!("this is a line of a hosts file: write {name} {rtype} {address}");
-        return TextError::new(message).or_at(tokens[0].at);
-    }
-    if let Some(token) = tokens.first().filter(|token| token.text.starts_with(b"```")) {
-        return TextError::new("this line is from the page that the text was copied from: remove it").or_at(token.at);
-    }
-    match comment {
-        Some(token) => TextError::new("comments begin with `;`").or_at(token.at),
-        None => error,
-    }
-}
-
 /// The number of a class by mnemonic or as `CLASSnnn` (RFC 3597 §5).
-fn class_number(text: &[u8]) -> Option<u16> {
+pub(super) fn class_number(text: &[u8]) -> Option<u16> {
     let known: [(&[u8], u16); 6] = [(b"IN", 1), (b"CS", 2), (b"CH", 3), (b"CHAOS", 3), (b"HS", 4), (b"HESIOD", 4)];
     let named = known.iter().find(|entry| entry.0.eq_ignore_ascii_case(text)).map(|entry| entry.1);
     let numbered = || {
