@@ -153,6 +153,8 @@ impl NameLimit {
     fn text(&self, escape: impl Fn(&Name) -> String) -> String {
         match self {
             NameLimit::All => "all".to_owned(),
+            // With its star, it would be read as all names below its parent.
+            NameLimit::Exactly(name) if name.is_wildcard() => escape(name).replacen('*', r"\042", 1),
             NameLimit::Exactly(name) => escape(name),
             NameLimit::Below(name) => format!("*.{}", escape(name)),
             NameLimit::Label { text, .. } => format!("{text}.*"),

@@ -107,7 +107,7 @@ impl Access {
         }
         let limits: Vec<&RecordLimits> = rules.iter().map(|rule| rule.records()).collect();
         let changes = within(&limits, own, served, changes, Some(RecordType::CHECK))
-            .map_err(|NotCovered { owner, rtype }| missing(format!(" {} {rtype}", owner.without_view())))?;
+            .map_err(|NotCovered { owner, rtype }| missing(RecordLimits::of_rrset(owner, rtype).to_string()))?;
         let is_used =
             |rule: &&&AccessRule| changes.is_empty() || rule.records().covers_any(own, served.origin(), &changes);
         let rules = rules.iter().filter(is_used).map(ToString::to_string).collect();
@@ -172,6 +172,10 @@ mod tests {
         ] {
             assert_eq!(check(rule, Some("acme."), "www.corp.example.", a), Ok(()), "{rule}");
         }
+        let wildcard = r"acme. update corp.example. \042.corp.example. A";
+        assert_eq!(check(acme, Some("acme."), "*.corp.example.", a), Err(wildcard.to_owned()));
+        assert_eq!(check(wildcard, Some("acme."), "*.corp.example.", a), Ok(()));
+        assert!(check(wildcard, Some("acme."), "www.corp.example.", a).is_err());
         assert!(check("acme transfer corp.example", Some("acme."), "www.corp.example.", a).is_err());
         assert_eq!(
             check("www.corp.example update all self", Some("www.corp.example."), "www.corp.example.", a),
@@ -186,6 +190,7 @@ mod tests {
             "192.0.2.0/24 transfer all",
             "acme. update all all A,AAAA",
             "k. update all *.dyn.example.",
+            r"k. update all \042.dyn.example.",
             "k. update all self",
         ] {
             assert_eq!(rule.parse::<AccessRule>().map(|rule| rule.to_string()), Ok(rule.to_owned()));

@@ -245,6 +245,7 @@ mod tests {
             ("records:a.example", "records:a.example."),
             ("records:a.example,b.example:all:all", "records:a.example.,b.example.:all:all"),
             ("records:all:_ACME-challenge.*:txt", "records:all:_acme-challenge.*:TXT"),
+            (r"records:a.example:\*.a.example:A", r"records:a.example.:\042.a.example.:A"),
             (r"records:a\058b.example:self", r"records:a\058b.example.:self"),
             (r"records:a.example:*.x\058\,.a.example:A,AAAA", r"records:a.example.:*.x\058\044.a.example.:A,AAAA"),
         ] {
