@@ -60,7 +60,7 @@ pub struct Store {
     /// The facts that are on disk.
     facts: watch::Sender<Facts>,
     /// Kept open for its lock.
-    _claim: File,
+    claim: File,
 }
 
 impl Store {
@@ -112,7 +112,7 @@ impl Store {
             oldest: None,
             clock: ExpiryClock::new(0, wall_ms(), Instant::now()),
             facts: watch::Sender::new(saved.facts.clone()),
-            _claim: claim,
+            claim,
         };
         Ok((store, saved))
     }
@@ -229,16 +229,17 @@ impl Store {
     fn make_anew(&mut self, missing: io::Error) -> Result<(), StoreError> {
         let path = self.path.clone();
         let Some(old) = &self.database else { return Err(StoreError::directory("read", &path)(missing)) };
-        let claim = home::claim(self.data_dir())?;
+        // If only the store's file is gone, this process still holds the lock.
+        self.claim.unlock().map_err(StoreError::directory("unlock", self.data_dir()))?;
+        self.claim = home::claim(self.data_dir())?;
         create(self.data_dir(), &path, |new| copy_tables(old, new))?;
         let new = self.reopen()?;
         home::remember(&path, &new, None)?;
         self.file_id = home::file_id(&path).map_err(StoreError::directory("read", &path))?;
-        (self.database, self._claim) = (Some(new), claim);
+        self.database = Some(new);
         tracing::warn!(
             directory = %self.data_dir().display(),
-            "the data directory was deleted while this node was running; it was created again with all of this node's \
-             data"
+            "the store was deleted while this node was running; it was created again with all of this node's data"
         );
         Ok(())
     }

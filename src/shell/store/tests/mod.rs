@@ -175,6 +175,17 @@ fn a_directory_in_use_is_refused_by_name() {
 }
 
 #[test]
+fn a_deleted_file_is_written_again_and_its_directory_stays_locked() {
+    let directory = directory();
+    let (mut store, _) = Store::open(directory.path()).expect("a new store");
+    store.commit(&[&[journal(ZONE, 0)]]).expect("a commit");
+    fs::remove_file(Store::path_in(directory.path())).expect("it is ours");
+    store.commit(&[&[journal(ZONE, 1)]]).expect("a commit into a new file");
+    assert!(matches!(home::claim(directory.path()), Err(StoreError::InUse { .. })));
+    assert_eq!(positions(&reopen(store, &directory).1), [0, 1]);
+}
+
+#[test]
 fn an_unusable_directory_is_named_with_a_way_out() {
     let directory = directory();
     let file = directory.path().join("file");
