@@ -186,6 +186,7 @@ impl QueryStore {
         let (sum, traffic) = if wanted.is_about_all() {
             journal.figures(wall_ms()).between(from_ms, until_ms)
         } else {
+            let wanted = &QuerySearch { from_ms: from_ms.max(journal.oldest_ms(kept.now_ms)), ..wanted.clone() };
             let (mut figures, blocks) = (Figures::default(), journal.sealed.clone());
             figures.add_found(&journal.open, wanted).expect("a block in memory can be read");
             drop(journal);

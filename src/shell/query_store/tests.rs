@@ -312,3 +312,15 @@ fn statistics_leave_out_queries_that_are_dated_in_the_future() {
     note(&store, [answer("past.example", 17, past), answer("future.example", 17, future)].into_iter());
     assert_eq!(store.figures(&search_all()).sum.queries, 1);
 }
+
+#[test]
+fn the_statistics_of_one_client_omit_expired_queries_that_are_still_stored() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let store = QueryStore::new(None, Arc::new(Metrics::default()));
+    store.configure(settings(directory.path()));
+    let (expired, recent) = (wall_ms() - DAY_MS - 60_000, wall_ms() - 4000);
+    note(&store, [answer("expired.example", 17, expired), answer("recent.example", 17, recent)].into_iter());
+    let client = WantedClients { networks: vec!["192.0.2.17/32".parse().expect("a network")], ..Default::default() };
+    let sum = store.figures(&QuerySearch { clients: Some(client), ..search_all() }).sum;
+    assert_eq!(Vec::from_iter(sum.names.iter().map(|(name, _)| name.to_string())), ["recent.example."]);
+}
