@@ -83,6 +83,7 @@ impl QueryStore {
         if !is_on || !settings.is_on_disk || has_less_detail {
             // Nobody should find what is not to be kept.
             BlockFiles(settings.directory.clone()).wipe();
+            *self.problem.lock() = None;
         }
         if !before.is_on() || !is_on || has_less_detail || leaves_disk {
             *journal = Journal::open(settings, wall_ms());

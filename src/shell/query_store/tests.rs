@@ -324,3 +324,15 @@ fn the_statistics_of_one_client_omit_expired_queries_that_are_still_stored() {
     let sum = store.figures(&QuerySearch { clients: Some(client), ..search_all() }).sum;
     assert_eq!(Vec::from_iter(sum.names.iter().map(|(name, _)| name.to_string())), ["recent.example."]);
 }
+
+#[test]
+fn a_log_that_has_left_the_disk_reports_no_disk_problem() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let wanted = settings(directory.path());
+    std::fs::write(&wanted.directory, b"").expect("a file in place of the directory");
+    let store = store(wanted.clone());
+    store.write();
+    assert!(all(&store).kept.problem.is_some());
+    store.configure(QuerySettings { is_on_disk: false, ..wanted });
+    assert_eq!(all(&store).kept.problem, None);
+}
