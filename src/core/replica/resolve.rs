@@ -174,7 +174,12 @@ impl<'s> EditDraft<'s> {
                 }
                 is_alone
             }
-            Change::Add(Record { owner, .. }) => self.count(owner, RecordType::CNAME) == 0,
+            Change::Add(Record { owner, .. }) if self.count(owner, RecordType::CNAME) > 0 => false,
+            // It replaces the present one (RFC 6672 §5.2).
+            Change::Add(Record { owner, rtype: RecordType::DNAME, .. }) => {
+                self.rrset(owner, RecordType::DNAME).clear();
+                true
+            }
             Change::Soa(soa) => serial_gt(soa.serial, served_serial(self.state.serial())),
             // The last name server stays.
             Change::Remove(RecordKey { owner, rtype: RecordType::NS, rdata }) if owner == zone => {
@@ -344,5 +349,35 @@ impl<'s> EditDraft<'s> {
             changes.extend(new.map(|rdata| Change::Add(key(rdata).with_ttl(ttl))));
         }
         changes
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::zone::{Zone, ZoneContent};
+
+    fn name(text: &str) -> Name {
+        text.parse().expect("a name")
+    }
+
+    fn record(owner: &str, rtype: RecordType, target: &str) -> Record {
+        Record { owner: name(owner), rtype, ttl: 60, rdata: Rdata::new(name(target).as_wire()) }
+    }
+
+    fn state(records: impl IntoIterator<Item = Record>) -> ZoneState {
+        let mut content = ZoneContent::new(name("z."), Soa { expire: 1, ..Soa::inherited() });
+        for record in records.into_iter().chain([record("z.", RecordType::NS, "ns.")]) {
+            content.add(record);
+        }
+        ZoneState::genesis(&Zone::from_content(&content), 1, 1)
+    }
+
+    #[test]
+    fn an_update_replaces_a_dname_and_ignores_one_beside_a_cname() {
+        let [old, new] = ["old.", "new."].map(|target| record("d.z.", RecordType::DNAME, target));
+        let state = state([old.clone(), record("c.z.", RecordType::CNAME, "x.")]);
+        let steps = [new.clone(), record("c.z.", RecordType::DNAME, "new.")].map(Change::Add);
+        assert_eq!(state.resolve_update(&[], &steps), Ok(vec![Change::Remove(old.key()), Change::Add(new)]));
     }
 }
