@@ -11,8 +11,8 @@ use super::state::ZoneState;
 use crate::observation::NameAddresses;
 use crate::zone::rdata::canonical;
 use crate::zone::{
-    Change, Name, Prerequisite, Rdata, Record, RecordKey, RecordType, Soa, address_record, coexistence, serial_gt,
-    served_serial,
+    Change, Name, NameEntry, Prerequisite, Rdata, Record, RecordKey, RecordType, Soa, address_record, coexistence,
+    serial_gt, served_serial,
 };
 
 /// The RRsets that an edit changes, after the changes so far.
@@ -294,7 +294,9 @@ impl<'s> EditDraft<'s> {
                 return Err(format!("{owner} is not in zone {}", self.state.zone));
             }
             coexistence::too_many(owner, *rtype, rrset.count).map_or(Ok(()), Err)?;
-            if *rtype == RecordType::DNAME {
+            if *rtype == RecordType::DNAME
+                && self.state.served().get(owner.as_wire()).is_some_and(NameEntry::has_children)
+            {
                 self.check_below(owner)?;
             }
             owners.insert(owner);
@@ -320,10 +322,9 @@ impl<'s> EditDraft<'s> {
         }
     }
 
-    /// Checks that there are no names below a new DNAME.
+    /// Checks that no former name remains below a new DNAME. This scans the zone.
     fn check_below(&self, dname: &Name) -> Result<(), String> {
-        let owners = self.state.owners().chain(self.rrsets.keys().map(|key| key.0.clone()));
-        let below = owners.filter(|owner| owner != dname && owner.is_at_or_below(dname));
+        let below = self.state.owners().filter(|owner| owner != dname && owner.is_at_or_below(dname));
         match below.filter(|owner| self.exists(owner)).min() {
             Some(owner) => Err(coexistence::below_dname(&owner, dname)),
             None => Ok(()),
@@ -379,5 +380,17 @@ mod tests {
         let state = state([old.clone(), record("c.z.", RecordType::CNAME, "x.")]);
         let steps = [new.clone(), record("c.z.", RecordType::DNAME, "new.")].map(Change::Add);
         assert_eq!(state.resolve_update(&[], &steps), Ok(vec![Change::Remove(old.key()), Change::Add(new)]));
+    }
+
+    #[test]
+    fn many_dnames_are_added_to_a_large_zone_unless_a_name_is_below_one() {
+        let state = state((0..20_000).map(|number| record(&format!("h{number}.hosts.z."), RecordType::PTR, "x.")));
+        let dname = |owner: &str| Change::Add(record(owner, RecordType::DNAME, "x."));
+        let many = Vec::from_iter((0..5000).map(|number| dname(&format!("d{number}.z."))));
+        assert_eq!(state.resolve(&many).map(|changes| changes.len()), Ok(5000));
+        let below = |owner, dname| Err(EditError::Invalid(coexistence::below_dname(&name(owner), &name(dname))));
+        assert_eq!(state.resolve(&[dname("hosts.z.")]), below("h0.hosts.z.", "hosts.z."));
+        let new_name = Change::Add(record("a.d.z.", RecordType::PTR, "x."));
+        assert_eq!(state.resolve(&[dname("d.z."), new_name]), below("a.d.z.", "d.z."));
     }
 }
