@@ -6,11 +6,10 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::cell::{Cell, PRESENCE, places};
-use super::kind::{Kind, Permission, Role};
+use super::kind::{Permission, Role};
 use super::listing::shown;
 use super::store::Tables;
 use crate::settings::SettingChange;
-use crate::users::Token;
 use crate::zone::ZoneDelta;
 
 /// The change of one row of the cluster's configuration.
@@ -74,9 +73,6 @@ impl Tables {
                 [true, false] => RowVerb::Removed,
                 _ => RowVerb::Changed,
             };
-            // The key of a token is the hash of its secret.
-            let name = row.after.get("name").or(row.before.get("name")).and_then(|names| names.first()?.as_str());
-            let key = if table == Token::TABLE { name.unwrap_or_default().to_owned() } else { key };
             ChangedRow { table: table.to_owned(), key, verb, ..row }
         };
         rows.into_iter().map(finish).collect()
