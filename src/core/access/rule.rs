@@ -215,11 +215,6 @@ impl AccessRule {
         AccessRule { client: RuleClient::Key(key.clone()), ..self.clone() }
     }
 
-    /// This rule for all zones. `None` if it names records, which belong to one zone.
-    pub fn for_all_zones(&self) -> Option<AccessRule> {
-        (self.records == RecordLimits::ALL).then(|| AccessRule { zone: None, ..self.clone() })
-    }
-
     /// Whether the rule allows this action in a zone, for at least some names.
     pub(super) fn covers(&self, requester: &Requester, action: ClientAction, zone: &Name) -> bool {
         let is_client = match &self.client {

@@ -1,7 +1,5 @@
 //! All that a cluster can take over from a configuration.
 
-use std::collections::BTreeSet;
-
 use super::clients::acls_of;
 use super::key::KeyFile;
 use super::left_out::{LeftOut, LeftOutReason, LeftOuts};
@@ -61,15 +59,6 @@ pub enum Choice {
 impl BindServer {
     /// Reads the statements of a configuration. If it has several views, one must be chosen.
     pub fn read(statements: &[Statement], view: Option<&str>) -> Result<BindServer, Choice> {
-        BindServer::read_with(statements, view, shortened)
-    }
-
-    /// The same with a function that joins the rules of all zones.
-    pub(super) fn read_with(
-        statements: &[Statement],
-        view: Option<&str>,
-        join_rules: fn(Vec<Vec<AccessRule>>) -> Vec<AccessRule>,
-    ) -> Result<BindServer, Choice> {
         let view = choose(statements, view)?;
         let options = last(statements, &["options"]).map(Statement::block).unwrap_or_default();
         let of_view = view.map(Statement::block).unwrap_or_default();
@@ -97,7 +86,7 @@ impl BindServer {
             let settings = [zone.block(), of_view, options];
             let source = source(&origin, zone, &settings, &remotes, &mut left_out);
             if !matches!(source, ZoneSource::Nothing(_)) {
-                found.push(rules(&origin, &settings, &acls, &mut left_out));
+                found.extend(rules(&origin, &settings, &acls, &mut left_out));
                 zone.block().iter().for_each(|statement| left_out.add_statement(statement, Some(&origin)));
                 if let Some(list) = inherited(&settings, "also-notify") {
                     let servers: Vec<String> = remotes.servers(list).iter().map(notified).collect();
@@ -137,7 +126,7 @@ impl BindServer {
         Ok(BindServer {
             directory: value(options, "directory").map(str::to_owned),
             keys,
-            rules: join_rules(found),
+            rules: found,
             zones,
             left_out: left_out.found,
             restricted_view,
@@ -196,22 +185,4 @@ fn in_view<'s>(statements: &'s [Statement], view: &str, origin: &Name) -> Option
         zone.name() == "zone" && zone.word(1).and_then(|name| name.parse().ok()).as_ref() == Some(origin)
     };
     view.block().iter().find(is_zone)
-}
-
-/// Rules that all zones have become one for all zones.
-fn shortened(of_zones: Vec<Vec<AccessRule>>) -> Vec<AccessRule> {
-    let for_all = |rules: &Vec<AccessRule>| -> BTreeSet<String> {
-        rules.iter().filter_map(AccessRule::for_all_zones).map(|rule| rule.to_string()).collect()
-    };
-    let common =
-        if of_zones.len() > 1 { of_zones.iter().map(for_all).reduce(|all, rules| &all & &rules) } else { None };
-    let common = common.unwrap_or_default();
-    let (mut short, mut known) = (Vec::new(), BTreeSet::new());
-    for rule in of_zones.into_iter().flatten() {
-        let rule = rule.for_all_zones().filter(|all| common.contains(&all.to_string())).unwrap_or(rule);
-        if known.insert(rule.to_string()) {
-            short.push(rule);
-        }
-    }
-    short
 }

@@ -135,8 +135,11 @@ fn lists_of_clients_become_rules_and_never_allow_more() {
             "ext. update a.example.",
             "10.0.0.0/8 update a.example.",
             "2001:db8::/32 update a.example.",
-            "192.0.2.7/32 transfer all",
+            "192.0.2.7/32 transfer a.example.",
+            "192.0.2.7/32 transfer b.example.",
+            "192.0.2.7/32 transfer c.example.",
             "10.1.2.3/32 update d.example.",
+            "192.0.2.7/32 transfer d.example.",
         ]
     );
     let left_out = shown(&server.left_out);

@@ -77,7 +77,7 @@ impl BindView {
         let unsupported = |what: String| Choice::Unsupported { view: written.to_owned(), what };
         let clients = MatchClients::of_view(view.block(), &acls_of(statements, view.block())).map_err(unsupported)?;
         let name = written.replace(['.', ' '], "-").parse().map_err(|_| unsupported("an unusual name".to_owned()))?;
-        let mut server = BindServer::read_with(statements, Some(written), |of_zones| of_zones.concat())?;
+        let mut server = BindServer::read(statements, Some(written))?;
         server
             .left_out
             .retain(|it| !matches!(it.reason, LeftOutReason::OtherView(_)) && !it.what.starts_with("match-"));
