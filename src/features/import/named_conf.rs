@@ -75,12 +75,15 @@ pub(crate) fn run(args: &ZoneImportArgs) -> Result<Exit, CommandFailure> {
     for (origin, step) in &steps {
         table.row([origin.to_string(), step.describe()]);
     }
-    let (keys, rules) = (&server.keys.keys, &server.rules);
+    let imported = steps.iter().filter(|(_, step)| !matches!(step, ImportStep::Skip(_))).map(|(origin, _)| origin);
+    // The rules of any other zone would apply to the cluster's zone with that name.
+    let with_rules: HashSet<Name> = imported.clone().map(Name::without_view).collect();
+    let (keys, mut rules) = (&server.keys.keys, server.rules);
+    rules.retain(|rule| rule.zone().is_some_and(|zone| with_rules.contains(zone)));
     print(&format!("{}{} in the configuration\n", table.render(), plural(keys.len(), "key")))?;
     print(&views.iter().map(bind_views::describe).collect::<String>())?;
     rules.iter().try_for_each(|rule| print(&format!("rule: {rule}\n")))?;
     left_out.extend(server.keys.unusable.iter().map(|(name, why)| format!("key {name}: {why}")));
-    let imported = steps.iter().filter(|(_, step)| !matches!(step, ImportStep::Skip(_))).map(|(origin, _)| origin);
     args.confirm_exposure(&Vec::from_iter(imported.filter(|origin| restricted.contains(origin)).map(Name::to_string)))?;
     let mut exit = Exit::Ok;
     if args.dry_run {
@@ -88,18 +91,26 @@ pub(crate) fn run(args: &ZoneImportArgs) -> Result<Exit, CommandFailure> {
     } else {
         let client = args.control.client()?.in_one_change();
         bind_views::create(&client, &views)?;
-        let mut done = 0;
+        let (mut done, mut failed) = (0, HashSet::new());
         for key in keys {
             let request = AddKeys { keys: vec![SharedKey::from(key)], ..AddKeys::default() };
             note_refusal(ask(client.send(ADD_TSIG_KEYS.with(&request))), &format!("key {}", key.name), &mut exit)?;
         }
         for (origin, step) in steps {
             let result = step.take(&client, &origin, &mut left_out);
-            left_out.extend(result.as_ref().err().map(|why| format!("zone {origin}: {why}")));
+            if let Err(why) = &result {
+                left_out.push(format!("zone {origin}: {why}"));
+                failed.insert(origin.clone());
+            }
             let taken = note_refusal(result, &origin.to_string(), &mut exit)?;
             done += usize::from(taken == Some(true));
         }
         for rule in rules {
+            let in_view = rule.zone().and_then(|zone| zone.in_view(rule.view()).ok());
+            if rule.zone().into_iter().chain(&in_view).any(|zone| failed.contains(zone)) {
+                left_out.push(format!("rule {rule}: its zone was not imported"));
+                continue;
+            }
             note_refusal(ask(client.send(ADD_RULE.with(&rule.to_string()))), &format!("rule {rule}"), &mut exit)?;
         }
         print(&format!("{} imported\n", plural(done, "zone")))?;

@@ -243,6 +243,43 @@ fn mirrored_zones_follow_the_changes_of_stock_primaries() {
 }
 
 #[test]
+fn an_import_adds_no_rule_for_a_zone_that_it_does_not_import() {
+    let scene = Scene::new();
+    let (node, config) = (scene.serving_node("one"), scene.path("named.conf"));
+    fs::write(scene.path("taken.db"), format!("{ZONE}extra A 192.0.2.9\n")).expect("writable");
+    fs::write(scene.path("new.db"), ZONE.replace(ORIGIN, "new.test")).expect("writable");
+    let zones = format!(
+        "options {{ allow-transfer {{ 192.0.2.7; }}; }};
+        zone {ORIGIN} {{ type primary; file taken.db; }};
+        zone new.test {{ type primary; file new.db; }};
+        zone skipped.test {{ type secondary; }};"
+    );
+    fs::write(&config, zones).expect("writable");
+    let output = said(&node.ctl(&["zone", "import", text(&config)]));
+    assert!(output.contains("1 zone imported") && output.contains("its zone was not imported"), "{output}");
+    let rules = node.told(&["access", "list"]);
+    assert!(rules.contains("192.0.2.7/32 transfer new.test.") && rules.matches("192.0.2.7").count() == 1, "{rules}");
+}
+
+#[test]
+fn an_import_keeps_the_rules_of_a_base_zone_if_only_the_file_of_a_view_fails() {
+    let scene = Scene::new();
+    let (node, config) = (scene.serving_node("one"), scene.path("named.conf"));
+    let zone = ZONE.replace(ORIGIN, "new.test");
+    fs::write(scene.path("inside.db"), format!("{zone}extra A bad\n")).expect("writable");
+    fs::write(scene.path("outside.db"), zone).expect("writable");
+    let views = "view inside { match-clients { 10.0.0.0/8; };
+            zone new.test { type primary; file inside.db; allow-update { 10.0.0.1; }; }; };
+        view outside { match-clients { any; };
+            zone new.test { type primary; file outside.db; allow-transfer { 192.0.2.7; }; }; };";
+    fs::write(&config, views).expect("writable");
+    let output = said(&node.ctl(&["zone", "import", text(&config)]));
+    assert!(output.contains("1 zone imported") && output.contains("view=inside: its zone was not"), "{output}");
+    let rules = node.told(&["access", "list"]);
+    assert!(rules.contains("192.0.2.7/32 transfer new.test.") && !rules.contains("10.0.0.1"), "{rules}");
+}
+
+#[test]
 fn an_import_from_files_takes_over_rights_and_names_the_rest() {
     let cluster = Cluster::start(2);
     let scene = Scene::new();
