@@ -85,7 +85,7 @@ impl BindServer {
             let zone = shared.and_then(|view| in_view(statements, view, &origin)).unwrap_or(zone);
             let settings = [zone.block(), of_view, options];
             let source = source(&origin, zone, &settings, &remotes, &mut left_out);
-            if !matches!(source, ZoneSource::Nothing(_)) {
+            if !matches!(&source, ZoneSource::Nothing(why) if !why.is_transferable()) {
                 found.extend(rules(&origin, &settings, &acls, &mut left_out));
                 zone.block().iter().for_each(|statement| left_out.add_statement(statement, Some(&origin)));
                 if let Some(list) = inherited(&settings, "also-notify") {

@@ -299,3 +299,9 @@ fn a_zone_is_restricted_if_allow_query_may_refuse_a_client_of_its_view() {
         assert_eq!(server(&text, None).expect("one view").zones[0].is_restricted, is_restricted, "{text}");
     }
 }
+
+#[test]
+fn a_zone_that_only_a_transfer_can_import_keeps_its_rules() {
+    let server = only("zone a { type primary; file a; masterfile-format raw; allow-transfer { 192.0.2.7; }; };");
+    assert_eq!(shown(&server.rules), ["192.0.2.7/32 transfer a."]);
+}

@@ -132,6 +132,9 @@ impl BindView {
                 rule.zone().is_some_and(|zone| base.and_then(|base| base.source_of(zone)) == self.source_of(zone));
             let view = (!is_base && (!is_shared || is_transfer)).then_some(&self.name);
             let source = rule.zone().and_then(|zone| self.source_of(zone));
+            if matches!(source, Some(ZoneSource::Nothing(_))) {
+                continue;
+            }
             let with_rule = all.iter().filter(|it| it.name != self.name && it.server.rules.contains(rule));
             let others = with_rule.map(|it| it.source_of(rule.zone()?));
             if view.is_some() && !is_transfer && others.clone().any(|it| it == source) {
