@@ -23,9 +23,15 @@ pub(super) fn rules(
         Ok(rule) => found.push(rule),
         Err(error) => left_out.add(&statement.place, statement.name(), Some(origin), LeftOutReason::InvalidRule(error)),
     };
-    for (list, action) in RIGHTS {
+    let policy = settings.first().and_then(|own| last(own, &["update-policy"]));
+    // A zone with an `update-policy` does not inherit `allow-update`.
+    for (list, action) in RIGHTS.into_iter().filter(|(_, action)| *action != "update" || policy.is_none()) {
         let Some(statement) = inherited(settings, list) else { continue };
-        let clients = clients(statement.block(), acls);
+        let mut clients = clients(statement.block(), acls);
+        if statement.after("port").is_some_and(|port| port != "53") || statement.after("transport") == Some("tls") {
+            clients.allowed.clear();
+            clients.left_out.push("a port or a transport".to_owned());
+        }
         for client in clients.allowed {
             add(format!("{client} {action} {origin}"), statement, left_out);
         }
@@ -34,7 +40,7 @@ pub(super) fn rules(
             left_out.add(&statement.place, format!("{list} with {element}"), Some(origin), reason);
         }
     }
-    if let Some(policy) = settings.first().and_then(|own| last(own, &["update-policy"])) {
+    if let Some(policy) = policy {
         if policy.word(1) == Some("local") {
             let reason = LeftOutReason::LocalPolicy;
             left_out.add(&policy.place, "update-policy local", Some(origin), reason);

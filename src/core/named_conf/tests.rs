@@ -305,3 +305,16 @@ fn a_zone_that_only_a_transfer_can_import_keeps_its_rules() {
     let server = only("zone a { type primary; file a; masterfile-format raw; allow-transfer { 192.0.2.7; }; };");
     assert_eq!(shown(&server.rules), ["192.0.2.7/32 transfer a."]);
 }
+
+#[test]
+fn a_list_becomes_no_rule_where_bind_ignores_or_limits_it() {
+    let server = only(
+        "options { allow-update { 10/8; }; };
+        zone a { type primary; file a; update-policy { grant k zonesub TXT; }; allow-transfer transport tls { any; }; };
+        zone b { type primary; file b; allow-transfer port 853 { any; }; };
+        zone c { type primary; file c; allow-update { none; }; allow-transfer port 53 { 192.0.2.7; }; };",
+    );
+    assert_eq!(shown(&server.rules), ["k. update a. all TXT", "10.0.0.0/8 update b.", "192.0.2.7/32 transfer c."]);
+    let left_out = shown(&server.left_out);
+    assert!(left_out.len() == 2 && left_out.iter().all(|it| it.contains("a port or a transport of ")), "{left_out:?}");
+}
