@@ -78,6 +78,7 @@ fn granted(words: &[&str], origin: &Name) -> Result<Vec<String>, LeftOutReason> 
         types.iter().map(|word| word.split('(').next().unwrap_or_default()).filter(|word| *word != "ANY").collect();
     // As in all of named.conf, a name is complete without a final dot.
     let name = match Name::parse(name.as_bytes(), Some(&Name::root())) {
+        Ok(name) if covers_zone(kind, &name, origin) => "all".to_owned(),
         Ok(name) if name.is_at_or_below(origin) => name.to_string(),
         Ok(name) if matches!(*kind, "name" | "subdomain" | "wildcard") => {
             return Err(LeftOutReason::OutsideZone { name, origin: origin.clone() });
@@ -87,9 +88,8 @@ fn granted(words: &[&str], origin: &Name) -> Result<Vec<String>, LeftOutReason> 
     let below = |name: &str| format!("*.{name}");
     let names = match *kind {
         "zonesub" => vec!["all".to_owned()],
-        "name" | "wildcard" => vec![name],
-        "subdomain" if name == origin.to_string() => vec!["all".to_owned()],
-        "subdomain" => vec![below(&name), name],
+        "subdomain" if name != "all" => vec![below(&name), name],
+        "name" | "wildcard" | "subdomain" => vec![name],
         "self" => vec!["self".to_owned()],
         "selfsub" => vec!["self".to_owned(), below(&key)],
         "selfwild" => vec![below(&key)],
@@ -97,4 +97,13 @@ fn granted(words: &[&str], origin: &Name) -> Result<Vec<String>, LeftOutReason> 
     };
     let rule = |names| format!("{key} update {origin} {names} {}", types.join(",")).trim_end().to_owned();
     Ok(names.iter().map(rule).collect())
+}
+
+/// Whether a grant is for every name in the zone.
+fn covers_zone(kind: &str, name: &Name, origin: &Name) -> bool {
+    match (kind, name.parent().filter(|_| name.is_wildcard())) {
+        ("subdomain", _) => origin.is_at_or_below(name),
+        ("wildcard", Some(parent)) => origin.is_at_or_below(&parent) && *origin != parent,
+        _ => false,
+    }
 }

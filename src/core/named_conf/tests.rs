@@ -318,3 +318,19 @@ fn a_list_becomes_no_rule_where_bind_ignores_or_limits_it() {
     let left_out = shown(&server.left_out);
     assert!(left_out.len() == 2 && left_out.iter().all(|it| it.contains("a port or a transport of ")), "{left_out:?}");
 }
+
+#[test]
+fn a_grant_for_a_name_above_the_zone_covers_all_of_it() {
+    for (grant, expected) in [
+        ("subdomain .", "k. update a.example. all A"),
+        ("subdomain example", "k. update a.example. all A"),
+        ("wildcard *", "k. update a.example. all A"),
+        ("wildcard *.a.example", "k. update a.example. *.a.example. A"),
+        ("wildcard *.b.example", ""),
+        ("name example", ""),
+    ] {
+        let server =
+            only(&format!("zone a.example {{ type primary; file a; update-policy {{ grant k {grant} A; }}; }};"));
+        assert_eq!(shown(&server.rules).concat(), expected, "{grant}");
+    }
+}
