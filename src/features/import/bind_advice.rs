@@ -61,7 +61,7 @@ pub(super) fn with_advice(left_out: &LeftOut) -> String {
         }
         LeftOutReason::InvalidName(error) => error.to_string(),
         LeftOutReason::AlsoNotify(servers) => {
-            format!("`grapevine settings set dns.also-notify {}`, for all zones", servers.join(" "))
+            format!("`grapevine settings add dns.also-notify {}`, for all zones", servers.join(" "))
         }
         LeftOutReason::OtherClass => "nodes serve only zones of the class IN".to_owned(),
         LeftOutReason::SecondaryInView => {
@@ -118,7 +118,7 @@ pub(super) fn why_skipped(origin: &Name, reason: &NoContent) -> String {
         NoContent::RootMirror => "it is a copy of the root zone, which no node needs".to_owned(),
         NoContent::Hints => "it only names the root servers, which no node needs".to_owned(),
         NoContent::Forwarded { kind, servers } => format!(
-            "its type is {kind}: add it to the routes, `grapevine settings set resolver.routes {}={}`",
+            "its type is {kind}: add it to the routes, `grapevine settings add resolver.routes {}={}`",
             origin.to_string().trim_end_matches('.'),
             servers.join(",")
         ),

@@ -173,6 +173,7 @@ fn secondary_zones_of_a_bind_server_follow_their_own_primaries() {
     ] {
         assert_eq!(action(zone), expected, "{zone}");
     }
+    assert!(said.contains("`grapevine settings add resolver.routes stub.example=192.0.2.1`"), "{said}");
     assert!(action("stub.example.").starts_with("skip") && action(".").starts_with("skip"), "{said}");
     assert!(said.contains("the primary of lost.example., because none of its primaries has an address here"), "{said}");
     let said = plan(&["--from", "192.0.2.53", "--key", "xfr"]);
