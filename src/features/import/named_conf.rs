@@ -85,6 +85,7 @@ pub(crate) fn run(args: &ZoneImportArgs) -> Result<Exit, CommandFailure> {
     rules.iter().try_for_each(|rule| print(&format!("rule: {rule}\n")))?;
     left_out.extend(server.keys.unusable.iter().map(|(name, why)| format!("key {name}: {why}")));
     args.confirm_exposure(&Vec::from_iter(imported.filter(|origin| restricted.contains(origin)).map(Name::to_string)))?;
+    left_out.extend(steps.iter().filter_map(|(_, step)| step.journal_note()));
     let mut exit = Exit::Ok;
     if args.dry_run {
         left_out.extend(steps.iter().filter_map(|(origin, step)| step.problem(origin)));
@@ -275,6 +276,17 @@ impl ImportStep {
         }
     }
 
+    /// A note if the zone has a journal, whose updates the import does not read.
+    fn journal_note(&self) -> Option<String> {
+        let ImportStep::Create(file, _) = self else { return None };
+        let journal = Some(file.with_added_extension("jnl")).filter(|journal| journal.exists())?;
+        Some(format!(
+            "{}: updates that named has not written into the zone file yet: run `rndc sync` before the import, or \
+             import the zone with `--from ADDRESS`",
+            journal.display()
+        ))
+    }
+
     /// The reason why this step would fail, if there is one.
     fn problem(&self, origin: &Name) -> Option<String> {
         let ImportStep::Create(file, base) = self else { return None };
@@ -285,14 +297,6 @@ impl ImportStep {
     fn take(self, client: &ControlClient, origin: &Name, left_out: &mut Vec<String>) -> Result<bool, CommandFailure> {
         match self {
             ImportStep::Create(file, base) => {
-                let journal = file.with_added_extension("jnl");
-                if journal.exists() {
-                    left_out.push(format!(
-                        "{}: updates that named has not written into the zone file yet: run `rndc sync` before the import, or \
-                         import the zone with `--from ADDRESS`",
-                        journal.display()
-                    ));
-                }
                 let text = zone_text(origin, &file, base.as_deref())
                     .map_err(|problem| CommandFailure::say(Exit::No, problem))?;
                 let (mut content, without_comments) = text;

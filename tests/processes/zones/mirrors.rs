@@ -295,6 +295,9 @@ fn an_import_from_files_takes_over_rights_and_names_the_rest() {
     write("named.conf", format!("{old_key}{key}{}include \"named.conf.l*\";\n", zone("a.test", rights)));
     write("named.conf.local", zone("b.test", ""));
     let node = &cluster.nodes[0];
+    write("a.test.db.jnl", String::new());
+    let plan = node.told(&["zone", "import", text(&scene.path("named.conf")), "--dry-run"]);
+    assert!(plan.contains("a.test.db.jnl: updates that named has not written"), "{plan}");
     let done = node.told(&["zone", "import", text(&scene.path("named.conf")), "--yes"]);
     for part in ["2 zones imported", "rule: ext. update a.test.", "key rndc-key: ", "allow-query of a.test.: everybody"]
     {
