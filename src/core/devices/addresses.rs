@@ -103,6 +103,7 @@ impl DeviceTable {
         let known = self.addresses.get_mut(&seen.address);
         let is_older = known.as_ref().is_some_and(|known| known.told_s > seen_s);
         let before = known.as_ref().and_then(|known| known.hardware);
+        let mut changed = Vec::new();
         if let Some(known) = known {
             let is_same = seen.hardware.is_none() || seen.hardware == before;
             if is_older && before.is_some() && !is_same {
@@ -119,11 +120,11 @@ impl DeviceTable {
             }
             (known.hardware, known.host, known.end) = (seen.hardware, host, None);
         } else {
-            self.make_room();
+            changed = self.make_room();
             let known = KnownAddress { hardware: seen.hardware, host, told_s: seen_s, end: None, lease: None };
             self.addresses.insert(seen.address, known);
         }
-        let mut changed = before.map(|before| self.leave(seen.address, before)).unwrap_or_default();
+        changed.extend(before.map(|before| self.leave(seen.address, before)).unwrap_or_default());
         if let Some(hardware) = seen.hardware {
             changed.extend(self.join(seen.address, hardware));
         }
@@ -320,19 +321,16 @@ impl DeviceTable {
         changed
     }
 
-    /// Evicts a batch of addresses, to free space for many new ones.
-    fn make_room(&mut self) {
+    /// Evicts a batch of addresses, to free space for many new ones. Returns the addresses whose device information changed.
+    fn make_room(&mut self) -> Vec<IpAddr> {
         if self.addresses.len() < MAX_ADDRESSES {
-            return;
+            return Vec::new();
         }
         let mut ages: Vec<(bool, u64, IpAddr)> =
             self.iter().map(|(address, known)| (known.hardware.is_some(), known.told_s, address)).collect();
         // Anybody can make up addresses, but not devices.
         let (oldest, ..) = ages.select_nth_unstable(MAX_ADDRESSES / 4);
-        let oldest: Vec<IpAddr> = oldest.iter().map(|(.., address)| *address).collect();
-        for address in oldest {
-            self.forget(address);
-        }
+        oldest.iter().flat_map(|(.., address)| self.forget(*address)).collect()
     }
 }
 

@@ -183,3 +183,14 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn a_full_table_reports_the_addresses_that_it_evicts() {
+    let (mut table, mut reported) = (DeviceTable::default(), 0);
+    for number in 0..300_000_u32 {
+        let seen = Sighting { address: number.to_be_bytes().into(), hardware: None, host: None, seen_s: 100 };
+        reported += table.learn(&seen, 100).into_iter().filter(|address| table.get(*address).is_none()).count();
+    }
+    assert!(reported > 0);
+    assert_eq!(reported + table.iter().count(), 300_000);
+}
