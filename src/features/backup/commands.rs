@@ -63,6 +63,11 @@ struct Shown<'b> {
 }
 
 pub(crate) fn back_up(args: &BackupArgs) -> Result<Exit, CommandFailure> {
+    // The rename would replace a pipe or a device, such as /dev/null, or the link /dev/stdout.
+    let is_descriptor = fs::read_link(&args.file).is_ok_and(|target| target.starts_with("/proc"));
+    if is_descriptor || fs::metadata(&args.file).is_ok_and(|metadata| !metadata.is_file()) {
+        return Err(cannot_write(&args.file, &io::Error::other("it is not a regular file")));
+    }
     let mut part = args.file.clone();
     part.as_mut_os_string().push(".part");
     let written = write(args, &part).and_then(|()| Ok(Backup::read(&part)?));

@@ -119,6 +119,19 @@ fn a_stopped_node_is_backed_up_from_its_directory_and_a_running_one_is_not() {
 }
 
 #[test]
+fn a_backup_replaces_only_a_regular_file() {
+    let scene = Scene::new();
+    let node = scene.serving_node("alone");
+    assert!(run("mkfifo", &[text(&scene.path("pipe"))]).status.success());
+    fs::create_dir(scene.path("directory")).expect("the directory is ours");
+    for name in ["pipe", "directory"] {
+        let refused = node.ctl(&["backup", text(&scene.path(name))]);
+        assert!(!refused.status.success() && said(&refused).contains("not a regular file"), "{}", said(&refused));
+        assert!(!scene.path(name).is_file() && !scene.path(&format!("{name}.part")).exists(), "{name}");
+    }
+}
+
+#[test]
 fn a_whole_cluster_comes_back_from_one_backup() {
     let scene = Scene::new();
     let node = scene.serving_node("lost");
