@@ -86,16 +86,33 @@ impl DnssecFeature {
         zones.of_view(view.as_ref()).unwrap_or(&zones).find(origin.parent()?.as_wire()).filter(is_parent).cloned()
     }
 
+    /// The parents of a base zone that views change or add. A view that signs the zone with its own keys does not count.
+    pub(super) fn parents_in_views(&self, origin: &Name) -> Vec<Arc<Zone>> {
+        let zones = self.cluster.zones.load();
+        let views = zones.views().names().iter().filter(|_| !origin.has_view());
+        let overlays = views.filter_map(|view| origin.in_view(Some(view)).ok()).filter(|it| !self.has_signatures(it));
+        overlays.filter_map(|it| self.local_parent(&it)).filter(|parent| parent.overlay().is_some()).collect()
+    }
+
     /// The DS records at the parent of a zone, from this cluster or from the parent's own servers.
-    async fn find_parent_records(&self, origin: &Name) -> Option<ParentAnswer> {
+    pub(super) async fn ds_at_parent(&self, origin: &Name) -> Option<ParentAnswer> {
         let name = origin.without_view();
         name.parent()?;
-        if let Some(parent) = self.local_parent(origin) {
-            let ds = parent.rrset(&name, RecordType::DS);
-            let (ttl, data) = (ds.map(|ds| ds.ttl), ds.iter().flat_map(|ds| ds.rdatas().map(<[u8]>::to_vec)));
-            return Some(ParentAnswer { ds: data.collect(), ttl, is_direct: true });
+        match self.local_parent(origin) {
+            Some(parent) => Some(ds_in(&parent, origin)),
+            None => self.resolver.get()?.ds_records(&name).await,
         }
-        self.resolver.get()?.ds_records(&name).await
+    }
+
+    /// The same, with those that the parent has in views.
+    async fn find_parent_records(&self, origin: &Name) -> Option<ParentAnswer> {
+        let mut found = self.ds_at_parent(origin).await?;
+        for ParentAnswer { ds, ttl, .. } in self.parents_in_views(origin).iter().map(|parent| ds_in(parent, origin)) {
+            found.ds.extend(ds);
+            // The TTL of records from a cache stays unknown.
+            found.ttl = found.ttl.max(ttl).filter(|_| found.is_direct);
+        }
+        Some(found)
     }
 
     /// Why a zone must keep its signatures for now. `None` if they can be removed.
@@ -120,6 +137,14 @@ impl DnssecFeature {
             )),
         }
     }
+}
+
+/// The DS records of a zone in a parent that this cluster is authoritative for.
+pub(super) fn ds_in(parent: &Zone, origin: &Name) -> ParentAnswer {
+    let name = origin.without_view();
+    let rrset = parent.rrset(&name, RecordType::DS);
+    let ds = rrset.iter().flat_map(|it| it.rdatas().map(<[u8]>::to_vec)).collect();
+    ParentAnswer { ds, ttl: rrset.map(|it| it.ttl), is_direct: true }
 }
 
 /// Formats a time for users.

@@ -5,11 +5,12 @@ use std::collections::BTreeSet;
 use data_encoding::HEXUPPER;
 use serde::{Deserialize, Serialize};
 
+use super::parent::ds_in;
 use super::signed_zones;
 use super::state::{DnssecFeature, now_s};
 use super::step::SigningStep;
 use crate::cluster::{Notice, Problem};
-use crate::dnssec::{ChangeTimer, KeyUse, SigningPlan, Situation, key_tag, next_step};
+use crate::dnssec::{ChangeTimer, KeyUse, ParentRecords, SigningPlan, Situation, key_tag, next_step};
 use crate::host::wall_ms;
 use crate::zone::Name;
 
@@ -90,7 +91,14 @@ impl DnssecFeature {
         };
         let next_s = next_step(&plan, &situation).filter(|_| missing.is_empty());
         let next_s = next_s.map(|step| now_s.saturating_add(step.in_s));
-        let step = SigningStep::of(&plan, parent.as_ref());
+        let mut step = SigningStep::of(&plan, parent.as_ref());
+        // A DS record in a view does not help the clients outside it.
+        if step == SigningStep::Complete
+            && !self.parents_in_views(&plan.origin).is_empty()
+            && self.ds_at_parent(&plan.origin).await.is_some_and(|found| found.ds.is_empty())
+        {
+            step = SigningStep::AddDs;
+        }
         let mut next = step.advice(&plan, parent.is_some(), next_s);
         let is_rolling = plan.keys.iter().any(|planned| planned.is_for != KeyUse::Current);
         let waits_for = Vec::from_iter(missing.into_iter().filter(|_| is_rolling).map(str::to_owned));
@@ -165,8 +173,12 @@ impl DnssecFeature {
             )).about(zone)
         });
         let has_wrong_ds = |plan: &SigningPlan| {
-            let parent = notes.get(&plan.origin).map(|note| note.records(true, 0));
-            SigningStep::of(plan, parent.as_ref()) == SigningStep::WrongDs
+            let Some(all) = notes.get(&plan.origin).map(|note| note.records(true, 0)) else { return false };
+            let is_wrong = |records: &ParentRecords| SigningStep::of(plan, Some(records)) == SigningStep::WrongDs;
+            // The right record in one view does not help the clients of another.
+            let parents = self.parents_in_views(&plan.origin).into_iter().chain(self.local_parent(&plan.origin));
+            let mut each = parents.map(|parent| ParentRecords { ds: ds_in(&parent, &plan.origin).ds, ..all.clone() });
+            is_wrong(&all) || each.any(|records| is_wrong(&records))
         };
         let bogus = self.present_plans().into_iter().filter(has_wrong_ds).map(|SigningPlan { origin, .. }| {
             Problem::Zones.says(format!(

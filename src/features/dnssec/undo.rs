@@ -29,6 +29,7 @@ impl DnssecFeature {
     /// cluster cannot prove that.
     async fn has_had_no_ds(&self, zone: &Name, since_ms: u64) -> Result<bool, ApiError> {
         let Some(parent) = self.local_parent(zone) else { return Ok(false) };
+        let parents = Vec::from_iter(self.parents_in_views(zone).into_iter().chain([parent]));
         let zone = &zone.without_view();
         let concerns_ds = |delta: &ZoneDelta| {
             delta.removed.iter().any(|it| it.rtype == RecordType::DS && it.owner.without_view() == *zone)
@@ -37,14 +38,15 @@ impl DnssecFeature {
             true => Some(true),
             false => (entry.cause.made().is_none() || entry.delta.as_ref().is_none_or(concerns_ds)).then_some(false),
         };
-        let has_ds = parent.rrset(zone, RecordType::DS).is_some();
-        let base = self.cluster.zones.load().get(parent.origin()).cloned();
-        for part in [base, parent.overlay().cloned()].into_iter().flatten() {
-            if self.cluster.search_history(Some(part.origin()), None, visit).await? != Some(true) {
-                return Ok(false);
+        for parent in &parents {
+            let base = self.cluster.zones.load().get(parent.origin()).cloned();
+            for part in [base, parent.overlay().cloned()].into_iter().flatten() {
+                if self.cluster.search_history(Some(part.origin()), None, visit).await? != Some(true) {
+                    return Ok(false);
+                }
             }
         }
-        Ok(!has_ds)
+        Ok(parents.iter().all(|parent| parent.rrset(zone, RecordType::DS).is_none()))
     }
 
     async fn plan_before(

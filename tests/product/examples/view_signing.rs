@@ -95,6 +95,63 @@ fn status_warns_while_the_parent_has_only_the_ds_record_of_another_key() {
 }
 
 #[test]
+fn a_ds_record_in_a_view_of_the_parent_keeps_a_base_zone_signed() {
+    let node = &Scene::new().serving_node("node");
+    node.run_all(&format!(
+        "view add inside 10.77.1.0/24\nzone add {LAB}\nrecord add {ORIGIN} lab NS ns1 --view inside\ndnssec sign {LAB}"
+    ));
+    let signing = word(&node.get("/v1/changes?limit=1")[0]["id"]);
+    let ds = word(&node.get("/v1/signed")[0]["ds"][0]);
+    node.run(&format!("record add {ORIGIN} lab DS {ds} --view inside"));
+    assert_eq!(node.get("/v1/signed")[0]["parent"][0], ds);
+    for command in [&["undo", "--id", &signing, "--yes"][..], &["dnssec", "unsign", LAB]] {
+        let said = node.ctl(command).said();
+        assert!(said.split_whitespace().collect::<Vec<_>>().join(" ").contains("has a DS record"), "{said}");
+    }
+    assert_eq!(keys(node, INSIDER).len(), 1);
+}
+
+#[test]
+fn status_warns_while_one_view_of_the_parent_has_only_the_ds_record_of_another_key() {
+    let cluster = Cluster::start(1);
+    let node = &cluster.nodes[0];
+    node.run_all(&format!(
+        "view add inside 10.77.1.0/24\nzone add {LAB}\nrecord add {ORIGIN} lab NS ns1\ndnssec sign {LAB}"
+    ));
+    node.kill();
+    cluster.scene.world.jump(Duration::from_secs(2 * 86_400));
+    node.start();
+    until("the first key", || node.get("/v1/signed")[0]["step"]["kind"] == "add_ds");
+    let (right, wrong) = (word(&node.get("/v1/signed")[0]["ds"][0]), format!("1 13 2 {}", "AB".repeat(32)));
+    node.run(&format!("record add {ORIGIN} lab DS {right}"));
+    for (ds, is_wrong) in [(wrong, true), (right, false)] {
+        node.run(&format!("record replace {ORIGIN} lab DS {ds} --view inside"));
+        assert_eq!(node.get("/v1/signed")[0]["parent"][0], ds);
+        until("the status", || node.status().to_string().contains("only for other keys") == is_wrong);
+    }
+}
+
+#[test]
+fn a_ds_record_in_a_view_of_the_parent_does_not_complete_the_signing_of_a_base_zone() {
+    let cluster = Cluster::start(1);
+    let node = &cluster.nodes[0];
+    node.run_all(&format!(
+        "view add inside 10.77.1.0/24\nzone add {LAB}\nrecord add {ORIGIN} lab NS ns1\ndnssec sign {LAB}"
+    ));
+    node.kill();
+    cluster.scene.world.jump(Duration::from_secs(2 * 86_400));
+    node.start();
+    until("the first key", || node.get("/v1/signed")[0]["step"]["kind"] == "add_ds");
+    let ds = word(&node.get("/v1/signed")[0]["ds"][0]);
+    for (view, step) in [(" --view inside", "add_ds"), ("", "complete")] {
+        node.run(&format!("record replace {ORIGIN} lab DS {ds}{view}"));
+        let report = &node.get("/v1/signed")[0];
+        assert_eq!(report["parent"][0], ds);
+        assert_eq!(report["step"]["kind"], step);
+    }
+}
+
+#[test]
 fn a_later_base_is_signed_only_after_the_keys_of_the_view_have_ended() {
     let cluster = start();
     let node = &cluster.nodes[0];
