@@ -1,12 +1,12 @@
 //! The prerequisites of a dynamic update in a view (RFC 2136 §3.2). They concern the view's whole zone, but the edit changes only its overlay.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::compose::inherited;
 use super::serial::ViewSerials;
-use crate::observation::derive;
+use crate::observation::NameAddresses;
 use crate::zone::rdata::canonical;
-use crate::zone::{Prerequisite, RecordType, Zone, ZoneSet};
+use crate::zone::{Name, NameEntry, Prerequisite, RecordType, Zone, ZoneSet, address_record};
 
 /// The length of the five numbers that end an SOA record. The serial is the first.
 const SOA_NUMBERS: usize = 20;
@@ -20,7 +20,6 @@ pub fn overlay_prerequisites(
 ) -> Result<Vec<Prerequisite>, Prerequisite> {
     use Prerequisite::{NameInUse, NameNotInUse, RrsetExists, RrsetIs, RrsetMissing};
     let (view, origin, mut open) = (overlay.origin().view(), overlay.origin().without_view(), Vec::new());
-    let base = zones.get(&origin).map(|base| derive(base, None));
     for prerequisite in all {
         if let RrsetIs(name, RecordType::SOA, wanted) = &prerequisite
             && *name == origin
@@ -43,10 +42,11 @@ pub fn overlay_prerequisites(
             NameInUse(name) | NameNotInUse(name) => (name, None),
             RrsetExists(name, rtype) | RrsetMissing(name, rtype) | RrsetIs(name, rtype, _) => (name, Some(*rtype)),
         };
-        let in_base = base.as_ref().and_then(|base| base.get(name.as_wire()));
         *name = name.in_view(view.as_ref()).map_err(|_| prerequisite.clone())?;
-        let mut rrsets = inherited(in_base, overlay.get(name.as_wire())).filter(|it| it.rtype != RecordType::CHECK);
-        let Some(rrset) = rrsets.find(|it| rtype.is_none_or(|rtype| it.rtype == rtype)) else {
+        let rrsets =
+            zones.get(&origin).map(|base| inherited_rdatas(base, prerequisite.name(), overlay.get(name.as_wire())));
+        let Some((_, rdatas)) = rrsets.into_iter().flatten().find(|(it, _)| rtype.is_none_or(|rtype| *it == rtype))
+        else {
             open.push(qualified);
             continue;
         };
@@ -54,8 +54,7 @@ pub fn overlay_prerequisites(
             NameInUse(_) | RrsetExists(..) => true,
             NameNotInUse(_) | RrsetMissing(..) => false,
             RrsetIs(_, rtype, wanted) => {
-                BTreeSet::from_iter(wanted.iter().map(|it| canonical(*rtype, it.as_wire())))
-                    == rrset.rdatas().map(|it| canonical(*rtype, it)).collect()
+                BTreeSet::from_iter(wanted.iter().map(|it| canonical(*rtype, it.as_wire()))) == rdatas
             }
         };
         if !is_met {
@@ -67,4 +66,19 @@ pub fn overlay_prerequisites(
         }
     }
     Ok(open)
+}
+
+/// The canonical rdata that a view inherits at a name. As in the base, these are the written records and the addresses of an alias.
+fn inherited_rdatas(base: &Zone, name: &Name, own: Option<NameEntry<'_>>) -> BTreeMap<RecordType, BTreeSet<Vec<u8>>> {
+    let entry = base.get(name.as_wire());
+    let written = inherited(entry, own).filter(|it| !it.rtype.is_directive());
+    let mut all: BTreeMap<RecordType, BTreeSet<Vec<u8>>> =
+        written.map(|it| (it.rtype, it.rdatas().map(|rdata| canonical(it.rtype, rdata)).collect())).collect();
+    let Some(alias) = entry.filter(|_| all.contains_key(&RecordType::ALIAS)) else { return all };
+    for record in NameAddresses::of(base, alias).answered().into_iter().map(|address| address_record(name, address)) {
+        if alias.get(record.rtype).is_none() && own.is_none_or(|own| !own.displaces(record.rtype)) {
+            all.entry(record.rtype).or_default().insert(record.rdata.as_wire().to_vec());
+        }
+    }
+    all
 }

@@ -11,7 +11,8 @@ use rand::{RngExt, SeedableRng};
 use super::*;
 use crate::dnssec::{Algorithm, Denial, KeyUse, PlannedKey, Signer, SigningPlan, ZoneKey};
 use crate::master::{ZoneFile, render};
-use crate::zone::{Name, Soa, Zone, ZoneSet, catalog_name};
+use crate::observation::{AliasObservation, AliasTarget, Observation, replace_observations};
+use crate::zone::{Name, Prerequisite, Rdata, RecordType, Soa, Zone, ZoneSet, catalog_name};
 
 const HEAD: &str = "@ SOA ns.other. host 7 1 1 1 60\n@ NS ns.other.\n";
 
@@ -159,5 +160,30 @@ fn delegations_and_dnames_displace_each_other_with_their_ds_records() {
             2 + count,
             "{own}"
         );
+    }
+}
+
+#[test]
+fn prerequisites_see_the_written_records_of_the_base_and_the_addresses_of_its_aliases() {
+    let name = |label: &str| format!("{label}.example.").parse::<Name>().expect("a name");
+    let lines = "a A 192.0.2.1\n A 192.0.2.2\n CHECK maintenance=192.0.2.2\nb ALIAS other.\n";
+    let found = AliasObservation {
+        target: "other.".parse().expect("a name"),
+        state: AliasTarget::Answers,
+        addresses: [IpAddr::from([192, 0, 2, 3])].into(),
+    };
+    let Change::Observe(change) = replace_observations(&name("b"), [], [Observation::Alias(found)]) else { panic!() };
+    let mut base = zone("example.", &format!("{HEAD}{lines}"));
+    base.change_observations(&change);
+    let zones = ZoneSet::new([Arc::new(base)]);
+    let is_met = |own, it| overlay_prerequisites(vec![it], &zones, &zone("example.@in", own)).is_ok();
+    let exactly = |label, last: &[u8]| {
+        let rdatas = last.iter().map(|last| Rdata::new([192, 0, 2, *last].as_slice()));
+        Prerequisite::RrsetIs(name(label), RecordType::A, rdatas.collect())
+    };
+    assert!(is_met("", exactly("a", &[1, 2])) && !is_met("", exactly("a", &[1])));
+    assert!(is_met("", exactly("b", &[3])) && !is_met("", exactly("b", &[1])));
+    for own in ["b HIDE A\n", "b HIDE ALIAS\n"] {
+        assert!(is_met(own, Prerequisite::RrsetMissing(name("b"), RecordType::A)), "{own}");
     }
 }
