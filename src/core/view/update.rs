@@ -170,10 +170,14 @@ impl<'z> NameUpdate<'z> {
         // Updates write one HIDE record for each type. Others stay, and so the copies beside them must.
         let is_single = |data: &&[u8]| self.base.rrsets().any(|it| hide(it.rtype).rdata.as_wire() == *data);
         let (may_inherit, mut hidden) = (self.hides.iter().all(is_single), BTreeSet::new());
+        // A check that differs from the base's can be a user's, and needs the addresses beside it.
+        let has_other_check =
+            self.own_check.is_some() && self.own_check != self.base.get(RecordType::CHECK).map(content);
         for (rtype, deletes_base) in self.touched {
             let in_base = Vec::from_iter(self.base.rrsets().filter(|it| is_related(it.rtype, rtype)));
             let is_copy = self.own.keys().filter(|it| is_related(**it, rtype)).count() == in_base.len()
-                && in_base.iter().all(|it| self.own.get(&it.rtype) == Some(&content(*it)));
+                && in_base.iter().all(|it| self.own.get(&it.rtype) == Some(&content(*it)))
+                && !(has_other_check && ADDRESS_FAMILY.contains(&rtype));
             if is_copy && may_inherit && !in_base.is_empty() {
                 self.observations.retain(|_| !ADDRESS_FAMILY.contains(&rtype));
                 self.changes.extend(in_base.iter().map(|it| Change::Remove(hide(it.rtype).key())));

@@ -152,3 +152,39 @@ fn the_deletions_of_two_inherited_rrsets_of_a_name_are_undone_separately() {
     node.run(&format!("undo --id {change}"));
     assert_eq!((addresses(node), node.ask(INSIDE, NAME, "TXT").data("TXT").len()), ("1".to_owned(), 0));
 }
+
+#[test]
+fn a_copy_stays_while_its_check_differs_from_that_of_the_base() {
+    let node = &Scene::new().serving_node("node");
+    node.run_all(&format!("view add inside {INSIDE}\naccess add {INSIDE} update {ORIGIN} --view inside"));
+    let overlay = || node.run(&format!("zone show {ORIGIN} --view inside"));
+    run(node, "base+1");
+    node.run(&format!("check add {NAME} tcp:81"));
+    run(node, "+2");
+    assert!(overlay().contains("tcp:81"));
+    node.run(&format!("check set {NAME} tcp:82"));
+    run(node, "-2");
+    assert!(overlay().contains("tcp:81") && overlay().contains("192.0.2.1"), "{}", overlay());
+    node.run(&format!("check set {NAME} tcp:81"));
+    run(node, "+3 -3");
+    assert!(!overlay().contains("CHECK") && !overlay().contains("192.0.2.1"), "{}", overlay());
+}
+
+#[test]
+fn an_update_keeps_the_check_that_a_user_wrote_in_a_view() {
+    for base_has_check in [true, false] {
+        let node = &Scene::new().serving_node("node");
+        node.run_all(&format!("view add inside {INSIDE}\naccess add {INSIDE} update {ORIGIN} --view inside"));
+        run(node, "base+1 base+2 view+1 view+2");
+        if base_has_check {
+            node.run(&format!("check add {NAME} tcp:81"));
+        }
+        node.run_all(&format!(
+            "check add {NAME} tcp:82 --view inside\ncheck maintenance {NAME} 192.0.2.2 --view inside"
+        ));
+        let overlay = || node.run(&format!("record list {ORIGIN} --view inside"));
+        let before = overlay();
+        run(node, "+1");
+        assert_eq!(overlay(), before);
+    }
+}
