@@ -6,7 +6,7 @@ use ipnet::IpNet;
 use serde::{Deserialize, Serialize};
 
 use crate::tables::{Field, Kind, OrderedSet, Permission, Role, RowChange, Tables};
-use crate::zone::{Name, RecordType, ViewName};
+use crate::zone::{Name, RecordType, ViewName, coexistence};
 
 /// The most views. Each edit of a zone is applied to all views that have records in it.
 const MAX_VIEWS: usize = 1000;
@@ -78,6 +78,9 @@ pub enum ViewRefusal {
     /// An overlay was to be pre-signed, transferred in or generated.
     #[error("{0} belongs to a view, so it cannot be a pre-signed, secondary or catalog zone")]
     OnlyRecords(Name),
+    /// A dynamic update would give a name both a DNAME and a delegation.
+    #[error("{}", coexistence::delegated_dname(.0))]
+    DelegatedDname(Name),
 }
 
 /// The views that a series of edits has changed. Each row is written once at the end, so the time is linear in the edits.

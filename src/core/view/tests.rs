@@ -12,7 +12,7 @@ use super::*;
 use crate::dnssec::{Algorithm, Denial, KeyUse, PlannedKey, Signer, SigningPlan, ZoneKey};
 use crate::master::{ZoneFile, render};
 use crate::observation::{AliasObservation, AliasTarget, Observation, replace_observations};
-use crate::zone::{Name, Prerequisite, Rdata, RecordType, Soa, Zone, ZoneSet, catalog_name};
+use crate::zone::{Change, Name, Prerequisite, Rdata, Record, RecordType, Soa, Zone, ZoneSet, catalog_name};
 
 const HEAD: &str = "@ SOA ns.other. host 7 1 1 1 60\n@ NS ns.other.\n";
 
@@ -185,5 +185,18 @@ fn prerequisites_see_the_written_records_of_the_base_and_the_addresses_of_its_al
     assert!(is_met("", exactly("b", &[3])) && !is_met("", exactly("b", &[1])));
     for own in ["b HIDE A\n", "b HIDE ALIAS\n"] {
         assert!(is_met(own, Prerequisite::RrsetMissing(name("b"), RecordType::A)), "{own}");
+    }
+}
+
+#[test]
+fn an_update_adds_a_dname_or_a_delegation_only_if_it_deletes_the_other() {
+    let (owner, overlay) = ("a.example.@in".parse::<Name>().expect("a name"), zone("example.@in", ""));
+    for (old, new) in [(RecordType::NS, RecordType::DNAME), (RecordType::DNAME, RecordType::NS)] {
+        let base = zone("example.", &format!("{HEAD}a {old} other.\n"));
+        let rdata = Rdata::new(b"\x05other\0".as_slice());
+        let add = Change::Add(Record { owner: owner.clone(), rtype: new, ttl: 60, rdata });
+        let refusal = |changes| overlay_changes(changes, &base, &overlay).err();
+        assert_eq!(refusal(vec![add.clone()]), Some(ViewRefusal::DelegatedDname(owner.clone())));
+        assert_eq!(refusal(vec![add, Change::RemoveRrset { owner: owner.clone(), rtype: old }]), None);
     }
 }

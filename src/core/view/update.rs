@@ -53,6 +53,9 @@ pub fn overlay_changes(changes: Vec<Change>, base: &Zone, overlay: &Zone) -> Res
         }
         names.entry(owner.clone()).or_insert_with(|| NameUpdate::new(owner, (base, in_base), overlay)).apply(change);
     }
+    if let Some(name) = names.values().find(|it| it.is_delegated_dname()) {
+        return Err(ViewRefusal::DelegatedDname(name.owner.clone()));
+    }
     Ok(names.into_values().flat_map(NameUpdate::finish).chain(others).collect())
 }
 
@@ -160,6 +163,13 @@ impl<'z> NameUpdate<'z> {
         };
         *self.touched.entry(rtype).or_default() |= removed.iter().any(|it| self.base.holds(rtype, it));
         self.own.retain(|_, (_, rdatas)| !rdatas.is_empty());
+    }
+
+    /// Whether the name has both records that only the apex may have (RFC 6672 §2.3). The overlay's would displace the inherited one.
+    fn is_delegated_dname(&self) -> bool {
+        let has =
+            |rtype: RecordType| self.own.contains_key(&rtype) || self.inherited.iter().any(|it| it.rtype == rtype);
+        has(RecordType::NS) && has(RecordType::DNAME) && self.base.get(RecordType::SOA).is_none()
     }
 
     fn finish(mut self) -> Vec<Change> {
