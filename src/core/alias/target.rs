@@ -32,6 +32,10 @@ pub fn alias_end(zones: &ClusterSnapshot, origin: &Name, alias: &Alias) -> Alias
     while seen.len() <= MAX_HOPS && seen.insert(name.clone()) {
         name = match OwnName::find(zones, origin.view().as_ref(), &name) {
             OwnName::Outside => return first.map_or(AliasEnd::Outside(name), own),
+            // Queries for the target fail too.
+            found if found.zone().is_some_and(|zone| zones.state().is_unavailable(zone)) => {
+                return first.map_or(AliasEnd::Inside(TargetLookup::Silent), own);
+            }
             OwnName::Redirected(zone, next) if is_readable(zone) => next,
             OwnName::Found(zone, entry) if is_readable(zone) => {
                 let Some(next) = next_name(entry) else {

@@ -112,6 +112,27 @@ fn a_primary_zone_that_wins_over_an_expired_secondary_one_is_served_before_the_n
 }
 
 #[test]
+fn an_alias_gets_no_addresses_from_an_expired_zone() {
+    let cluster = Cluster::start(1);
+    let node = &cluster.nodes[0];
+    serve(&cluster.scene, 7);
+    create(node, false);
+    node.run(&format!("record add {ORIGIN} early ALIAS ns1.{OLD}."));
+    cluster.await_answer("early.example.test.", "A", &["192.0.2.7"]);
+    stop_primary(&cluster.scene);
+    until("the expiry", || all_answer(&cluster, "SERVFAIL"));
+    node.run(&format!("record add {ORIGIN} late ALIAS ns1.{OLD}."));
+    for label in ["early", "late"] {
+        let notice = format!("{label}.example.test. is an alias of ns1.{OLD}., whose lookup has failed");
+        until("the notice", || node.status().to_string().contains(&notice));
+    }
+    cluster.await_answer("early.example.test.", "A", &["192.0.2.7"]);
+    cluster.await_answer("late.example.test.", "A", &[]);
+    serve(&cluster.scene, 8);
+    cluster.await_answer("late.example.test.", "A", &["192.0.2.8"]);
+}
+
+#[test]
 fn a_secondary_zone_expires_between_two_retries() {
     let cluster = Cluster::start(1);
     let records = [format!("{OLD}. 60 SOA ns.test. host.test. 7 5 3600 20 60"), format!("{OLD}. 60 NS ns.test.")];
