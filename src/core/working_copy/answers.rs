@@ -129,6 +129,10 @@ impl WorkingCopy {
             (Decision::Reject, HoldReason::Unwritable | HoldReason::NotStored, _) => {
                 vec![FileEffect::Reply(Err(reason))]
             }
+            (Decision::Reject, HoldReason::Missing, _) if self.kind == DirectoryKind::Declared => {
+                self.files.remove(origin);
+                vec![FileEffect::Reply(Ok("the zone stays, and this directory no longer declares it".to_owned()))]
+            }
             (Decision::Reject, ..) if self.kind == DirectoryKind::Declared => vec![FileEffect::Reply(Err(
                 "the file belongs to a declared directory, where Grapevine writes nothing: restore it there".to_owned(),
             ))],

@@ -266,6 +266,8 @@ impl WorkingCopy {
             self.kind == DirectoryKind::Edited && !self.is_shared(origin) && self.served(origin).is_some();
         if is_writable && hold.cause.suggests_rejection() {
             hold.reason += &format!("; to restore the served version: `grapevine zone reject {origin}`");
+        } else if self.kind == DirectoryKind::Declared && hold.cause == HoldReason::Missing {
+            hold.reason += &format!("; to keep it: `grapevine zone reject {origin}`");
         }
         let file = self.file(origin);
         let before = std::mem::take(&mut file.state);

@@ -136,13 +136,30 @@ impl Cache {
         let sources = reading.sources.iter().map(|source| (source.name().into(), source.path.to_path_buf())).collect();
         let (marker, serial) = (file.marker(), file.zone().soa().serial);
         let of = marker.map(|marker| (marker.serial, marker.version));
-        let agreed = Agreed { sources, hash: reading.hash, marker: of, serial };
-        if let Err(error) = self.put(origin, Part::Agreed, &with_checksum(codec::encode(&agreed))) {
+        self.put_state(origin, &Agreed { sources, hash: reading.hash, marker: of, serial });
+    }
+
+    /// Records that the declared directory with this configured path has a file of the zone with this text. The path tells
+    /// the records apart if the order of the directories changes.
+    pub(super) fn put_declared(&self, origin: &Name, directory: &Path, hash: Hash) {
+        if self.declared(origin, directory) != Some(hash) {
+            let sources = vec![(String::new(), directory.to_owned())];
+            self.put_state(origin, &Agreed { sources, hash, marker: None, serial: 0 });
+        }
+    }
+
+    /// The text that the zone's file in a declared directory had last.
+    pub(super) fn declared(&self, origin: &Name, directory: &Path) -> Option<Hash> {
+        self.agreed(origin).filter(|agreed| agreed.is_of(directory)).map(|agreed| agreed.hash)
+    }
+
+    fn put_state(&self, origin: &Name, agreed: &Agreed) {
+        if let Err(error) = self.put(origin, Part::Agreed, &with_checksum(codec::encode(agreed))) {
             tracing::debug!(zone = %origin, %error, "cannot keep the state of a zone file");
         }
     }
 
-    /// Forgets that state. The next start would take a save that restores its text for no change.
+    /// Forgets the state of a file. The next start would take a save that restores its text for no change.
     pub(super) fn end_agreement(&self, origin: &Name) {
         if let Err(error) = self.remove(origin, Part::Agreed) {
             tracing::warn!(zone = %origin, %error, "cannot remove the outdated state of a zone file");

@@ -69,8 +69,6 @@ pub struct DirectoryOptions {
 
 /// The zone files of one directory.
 pub struct ZoneFiles {
-    /// The directory as configured. If it is a link, its target can change.
-    named: PathBuf,
     cluster: Arc<Published>,
     /// The views whose directories the last scan has listed.
     pub(super) views: BTreeSet<ViewName>,
@@ -137,13 +135,12 @@ impl ZoneFiles {
         let includable = Includable { directories: options.include.into(), secrets: options.secrets };
         let started = Instant::now();
         let mut files = ZoneFiles {
-            named,
             wanted_views: views_of(&cluster.load()),
             cluster,
             views: BTreeSet::new(),
             linked_views: Vec::new(),
             may_share: false,
-            context: Arc::new(DirectoryContext { directory, kind, includable, cache, metrics, started }),
+            context: Arc::new(DirectoryContext { named, directory, kind, includable, cache, metrics, started }),
             copy: WorkingCopy::new(&options.node, kind, &options.notes, &stored),
             entries: FileIndex::new(declared),
             held: HeldFiles::default(),
@@ -177,11 +174,24 @@ impl ZoneFiles {
         Ok(files)
     }
 
-    /// Remembers the files of stored zones that were here and are gone. They must not be written anew.
+    /// Remembers the files of stored zones that were here and are gone. They are held, and not written anew.
     fn remember_missing(&mut self, stored: &ZoneSet) {
         let context = Arc::clone(&self.context);
+        if context.kind == DirectoryKind::Declared {
+            // A later zone with the name of a deleted one is not from this directory.
+            let is_gone = |origin: &&Name| stored.get(origin).is_none() && !self.entries.contain(origin);
+            context.cache.origins().iter().filter(is_gone).for_each(|origin| context.cache.forget(origin));
+        }
         let origins = replicated_zones(stored).map(|zone| zone.origin());
-        for origin in origins.filter(|origin| context.kind == DirectoryKind::Edited && !self.entries.contain(origin)) {
+        for origin in Vec::from_iter(origins.filter(|origin| !self.entries.contain(origin))) {
+            if context.kind == DirectoryKind::Declared {
+                let is_listed = origin.view().is_none_or(|view| self.views.contains(&view));
+                if let Some(hash) = context.cache.declared(origin, &context.named).filter(|_| is_listed) {
+                    self.copy.remember(origin, hash, None);
+                    self.entries.add(origin, &self.path_of(origin), Arrival::Written);
+                }
+                continue;
+            }
             match context.cache.agreed(origin) {
                 Some(agreed) if agreed.is_in(&context.directory) => {
                     self.copy.remember(origin, agreed.hash, agreed.marker());
@@ -230,7 +240,7 @@ impl ZoneFiles {
         let mut files = HashMap::with_capacity(self.entries.len());
         files.extend(self.entries.paths().map(|(zone, path)| (path.into(), zone.clone())));
         let known = KnownZones { files, zones: Arc::clone(zones), listed: Arc::default() };
-        ZonesWanted { named: self.named.clone(), known, views: self.wanted_views.clone() }
+        ZonesWanted { named: self.context.named.clone(), known, views: self.wanted_views.clone() }
     }
 
     /// Takes what was found in a directory, or in a new file.

@@ -31,6 +31,9 @@ use crate::zone::{Name, Zone};
 /// The context that the files of a directory share.
 #[derive(Clone, Debug)]
 pub(super) struct DirectoryContext {
+    /// The directory as configured. If it is a link, its target can change.
+    pub named: PathBuf,
+    /// Its path without links.
     pub directory: PathBuf,
     pub kind: DirectoryKind,
     pub includable: Includable,
@@ -186,7 +189,18 @@ impl FileWork {
             entry.reading = None;
         }
         self.keep_former_includes();
+        self.record_declared();
         self
+    }
+
+    /// Records whether a declared directory has the file, so that its deletion is held after a restart too.
+    fn record_declared(&self) {
+        let DirectoryContext { named, kind: DirectoryKind::Declared, cache, .. } = &*self.context else { return };
+        match self.copy.accepted(&self.origin) {
+            Some(hash) => cache.put_declared(&self.origin, named, hash),
+            None if self.entry.as_ref().is_some_and(|entry| entry.was_missing) => cache.end_agreement(&self.origin),
+            None => {}
+        }
     }
 
     /// Keeps other zones from writing the files that this one may include again once its text is read or corrected.

@@ -207,3 +207,31 @@ fn what_was_there_before_the_node_looked_declares_nothing() {
     assert!(reasons.iter().all(|reason| reason.contains("deleted")) && other.exists(), "{reasons:?}");
     fleet.await_answer("www", RecordType::A, &[]);
 }
+
+#[test]
+fn a_deleted_file_stays_held_after_a_restart_until_it_is_rejected() {
+    let mut fleet = Fleet::start(|scene, index| {
+        let directory = scene.path(&format!("declared{index}"));
+        fs::create_dir(&directory).expect("the directory is ours");
+        fs::write(directory.join("example.test.zone"), ZONE).expect("the directory is ours");
+        directory
+    });
+    let restart = |node: &mut Node| {
+        node.terminate();
+        node.start();
+        until("the node to rejoin", || node.sees_alive(3));
+    };
+    let wait = ["zone", "wait", ORIGIN, "--converged"];
+    fleet.nodes[0].told(&wait);
+    fs::remove_file(fleet.directories[0].join("example.test.zone")).expect("it is ours");
+    fleet.await_held_on(&[0]);
+    restart(&mut fleet.nodes[0]);
+    let reasons = fleet.await_held_on(&[0]);
+    assert!(reasons[0].contains("missing"), "{reasons:?}");
+
+    fleet.nodes[0].told(&["zone", "reject", ORIGIN]);
+    restart(&mut fleet.nodes[0]);
+    fleet.nodes[0].told(&wait);
+    fleet.await_held_on(&[]);
+    fleet.await_answer("www", RecordType::A, &["192.0.2.80"]);
+}
