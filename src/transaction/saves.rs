@@ -101,7 +101,7 @@ impl Transactions {
         zone: &Name,
         silent: &mut Vec<String>,
     ) -> Result<Option<HeldOn>, Stopped> {
-        let node_status = self.cluster.node_status().await;
+        let node_status = self.cluster.status_handle.members().await;
         let mut settling = JoinSet::new();
         let (files, here, origin) = (self.files.clone(), node_status.name.clone(), zone.clone());
         settling.spawn(async move { files.await_saves(&origin).await.map(|held| (here, held)) });
@@ -117,7 +117,7 @@ impl Transactions {
                     }
                     // It may be busy with a large file, or be down without this node having noticed yet.
                     sleep(ASK_AGAIN).await;
-                    let node_status = status_handle.now().await;
+                    let node_status = status_handle.members().await;
                     if !others(&node_status).any(|member| member.gossip == to) {
                         return Ok((name, None));
                     }

@@ -2,6 +2,8 @@
 //!
 //! Usually nothing was saved, and the file's hash proves that at once. Otherwise the request waits until no work on the file
 //! is left, which includes timers and write-backs.
+//!
+//! The directory is scanned only if the zone may have another file. A scan for each of thousands of zones would take minutes.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -12,6 +14,7 @@ use tokio::time::Instant;
 
 use super::delays::QUIET;
 use super::directory::ZoneFiles;
+use super::origin::file_name;
 use super::read::still;
 use super::tasks::next_result;
 use super::tracked_file::KnownText;
@@ -24,14 +27,16 @@ use crate::zone::Name;
 /// After this time, a directory counts as one that does not answer.
 const SILENT_AFTER: Duration = Duration::from_secs(1);
 
-/// The most comparisons at once. Each takes a thread, which a file system may block.
-const MAX_COMPARISONS: usize = 8;
+/// The most comparisons at once. Each takes a thread, which a file system may block. One transaction needs up to 16.
+const MAX_COMPARISONS: usize = 32;
 
 /// A request that waits.
 struct Barrier {
     request: BarrierRequest,
     since: Instant,
     file: Finding,
+    /// Whether it waits for a scan of the directory.
+    needs_scan: bool,
 }
 
 /// The state of a request's file.
@@ -50,6 +55,8 @@ pub(super) struct Comparison {
     zone: Name,
     began: Instant,
     file: Finding,
+    /// Whether the file is unchanged, and has precedence over any other file of the zone.
+    is_conclusive: bool,
 }
 
 /// All requests that wait. A request is dropped when its client stops waiting.
@@ -69,31 +76,42 @@ impl Barriers {
 impl ZoneFiles {
     /// Looks whether anything was saved without a notification.
     pub(super) fn add_barrier(&mut self, request: BarrierRequest, barriers: &mut Barriers) {
-        self.rescans.want(&self.context.directory, QUIET);
         let (zone, began) = (request.zone.clone(), Instant::now());
         let file = match self.known_text(&zone).filter(|_| barriers.comparisons.len() < MAX_COMPARISONS) {
             Some(KnownText { sources, hash }) => {
+                let context = Arc::clone(&self.context);
                 spawn_blocking_in(&mut barriers.comparisons, move || {
                     let unchanged = still(&zone, &sources, hash).map(|now| Finding::Unchanged(now[0].path.clone()));
-                    Comparison { zone, began, file: unchanged.unwrap_or(Finding::Unknown) }
+                    // The link to the directory may have been switched.
+                    let usual = context.named.canonicalize().map(|directory| directory.join(file_name(&zone)));
+                    let is_conclusive = unchanged.is_some() && usual.is_ok_and(|path| *sources[0].path == *path);
+                    Comparison { zone, began, file: unchanged.unwrap_or(Finding::Unknown), is_conclusive }
                 });
                 Finding::Comparing
             }
             None => {
                 self.check(&zone);
+                self.rescans.want(&self.context.directory, QUIET);
                 Finding::Unknown
             }
         };
-        barriers.waiting.push(Barrier { request, since: began, file });
+        barriers.waiting.push(Barrier { request, since: began, file, needs_scan: true });
     }
 
     /// Takes the result of a comparison.
-    pub(super) fn compared(&mut self, Comparison { zone, began, file }: Comparison, barriers: &mut Barriers) {
+    pub(super) fn compared(&mut self, comparison: Comparison, barriers: &mut Barriers) {
+        let Comparison { zone, began, file, is_conclusive } = comparison;
         if file == Finding::Unknown {
             self.check(&zone);
         }
+        let needs_scan = !is_conclusive || self.held.directory().is_some();
+        if needs_scan {
+            self.rescans.want(&self.context.directory, QUIET);
+        }
         let is_meant = |one: &&mut Barrier| one.request.zone == zone && one.since == began;
-        barriers.waiting.iter_mut().filter(is_meant).for_each(|one| one.file = file.clone());
+        for barrier in barriers.waiting.iter_mut().filter(is_meant) {
+            (barrier.file, barrier.needs_scan) = (file.clone(), needs_scan);
+        }
     }
 
     /// The text of a zone's file, if the zone has all of it and no other text is being handled.
@@ -124,14 +142,14 @@ impl ZoneFiles {
     pub(super) fn release_barriers(&self, barriers: &mut Barriers) {
         // A directory that does not answer holds up only the zones that have a file there.
         let is_silent = self.rescans.slow(SILENT_AFTER).any(|(directory, _)| *directory == self.context.directory);
-        let is_open = |Barrier { request: BarrierRequest { zone, .. }, since, file }: &Barrier| {
+        let is_open = |Barrier { request: BarrierRequest { zone, .. }, since, file, needs_scan }: &Barrier| {
             let is_scanned = self.scanned_at.is_some_and(|scanned| scanned >= *since);
             let may_be_saved = match file {
                 Finding::Comparing => true,
                 Finding::Unchanged(path) if self.entries.stays_at(zone, path) => false,
                 _ => self.is_pending(zone),
             };
-            may_be_saved || !is_scanned && (!is_silent || self.entries.contain(zone))
+            may_be_saved || *needs_scan && !is_scanned && (!is_silent || self.entries.contain(zone))
         };
         let released = barriers.waiting.extract_if(.., |one| one.request.reply.is_closed() || !is_open(one));
         for Barrier { request, .. } in released {

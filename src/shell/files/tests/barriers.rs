@@ -2,8 +2,15 @@
 
 use std::fs::{self, OpenOptions};
 use std::io::Write;
+use std::os::unix::fs::symlink;
 
-use super::bench::{Bench, EXAMPLE};
+use tokio::sync::oneshot;
+
+use super::bench::{Bench, EXAMPLE, name, open};
+use crate::files::read::SourceFile;
+use crate::files::save_barrier::Barriers;
+use crate::ports::BarrierRequest;
+use crate::zone::ZoneSet;
 
 #[tokio::test]
 async fn a_settled_file_is_in_the_zone() {
@@ -54,4 +61,30 @@ async fn half_a_file_is_not_taken_over_because_a_client_waits() {
     let (held, ()) = tokio::join!(waiting, writing);
     assert_eq!(held, None);
     assert!(bench.world().has("example.", "last.example."));
+}
+
+#[tokio::test]
+async fn a_wait_for_an_unchanged_file_scans_nothing_unless_the_directory_is_switched() {
+    let home = tempfile::tempdir().expect("a directory");
+    let path = |name: &str| home.path().join(name);
+    for release in ["one", "two"] {
+        fs::create_dir(path(release)).expect("a directory");
+        fs::write(path(release).join("example.zone"), EXAMPLE).expect("a file");
+    }
+    symlink("one", path("zones")).expect("a link");
+    let (mut files, _) = open(&path("zones"), &path("texts"), true, &[], &ZoneSet::default()).await.expect("usable");
+    let (zone, mut barriers) = (name("example."), Barriers::default());
+    let mut entry = files.entries.lend(&zone).expect("it has a file");
+    entry.sources = [SourceFile::unread(&entry.path)].into();
+    files.entries.reclaim(&zone, Some(entry));
+    files.copy.remember(&zone, blake3::hash(EXAMPLE.as_bytes()).into(), None);
+    for needs_scan in [false, true] {
+        let (reply, mut answer) = oneshot::channel();
+        files.add_barrier(BarrierRequest { zone: zone.clone(), reply }, &mut barriers);
+        let comparison = barriers.next().await;
+        files.compared(comparison, &mut barriers);
+        files.release_barriers(&mut barriers);
+        assert_eq!((files.rescans.take().len(), answer.try_recv().is_ok()), (usize::from(needs_scan), !needs_scan));
+        fs::remove_file(path("zones")).and_then(|()| symlink("two", path("zones"))).expect("a link");
+    }
 }
