@@ -60,7 +60,7 @@ fn count(records: usize) -> String {
 }
 
 /// Describes how a zone differs from a declared file. Records that were never declared are ignored.
-fn drift(declared: &Zone, served: &Zone) -> Option<String> {
+pub(super) fn drift(declared: &Zone, served: &Zone) -> Option<String> {
     if soa_signature(declared).or(soa_signature(served)).is_some() {
         let (file, zone) = (declared.soa().serial, served.soa().serial);
         let differs = file != zone || !served.has_same_content(declared);

@@ -3,11 +3,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::declared::drift;
 use super::file::FileState;
 use super::machine::DELETED;
-use super::{DirectoryKind, FileEffect, FileEvent, Hold, SavedText, WorkingCopy, is_replicated};
+use super::{DirectoryKind, FileEffect, FileEvent, Hold, HoldReason, SavedText, WorkingCopy, is_replicated};
 use crate::replica::is_deleted;
-use crate::zone::{Name, Zone, ZoneSet, catalog_name};
+use crate::zone::{Name, Zone, ZoneSet, catalog_name, serial_gt};
 
 impl WorkingCopy {
     /// Takes the new zones that are served. Returns the actions for each file.
@@ -97,10 +98,31 @@ impl WorkingCopy {
         }
         file.is_served(&served);
         let has_kept = !file.taken_out.is_empty();
+        if let Some(saved) = self.obsolete_hold(origin, &served) {
+            return self.accept(&saved, None, None);
+        }
         let mut effects = self.look_for_drift(origin);
         effects.extend(has_kept.then_some(FileEffect::Shown));
         effects.push(FileEffect::Outdated);
         effects
+    }
+
+    /// The text that awaits approval although the zone has all its changes, as after the approval on another node.
+    fn obsolete_hold(&self, origin: &Name, served: &Zone) -> Option<Box<SavedText>> {
+        let file = self.files.get(origin).filter(|file| served.serial() >= file.applied)?;
+        let FileState::Held { hold, saved: Some(saved) } = &file.state else { return None };
+        let text = &saved.text;
+        let is_deployment = self.kind == DirectoryKind::Declared || text.marker.is_none() && file.shared.is_none();
+        // A regenerated included file also removes records that were never declared.
+        let is_plain = saved.offset.as_ref().is_ok_and(|offset| offset.previous.is_none());
+        let is_obsolete = match &hold.cause {
+            HoldReason::Shrunk if is_deployment && is_plain => drift(&text.zone, served).is_none(),
+            HoldReason::Shrunk | HoldReason::Restored | HoldReason::UnknownVersion | HoldReason::UnlikelyName => {
+                served.has_same_content(&text.zone) && !serial_gt(text.zone.soa().serial, served.soa().serial)
+            }
+            _ => false,
+        };
+        is_obsolete.then(|| saved.clone())
     }
 
     /// Handles the deletion of the zone. Its file must not create it again.

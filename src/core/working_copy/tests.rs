@@ -331,6 +331,20 @@ fn a_declared_file_that_was_there_before_is_drift_and_one_that_is_written_is_a_d
 }
 
 #[test]
+fn a_held_deployment_is_released_when_the_zone_has_its_changes() {
+    for kind in [DirectoryKind::Edited, DirectoryKind::Declared] {
+        let mut scene = Scene::new(kind, &zone(1, &["www", "old"]));
+        scene.tell(read(text(&zone(1, &["www", "new"]), None)));
+        scene.tell(FileEvent::Answered(Err(CommandError::Shrinks { lost: 40, records: 44 })));
+        scene.publish(&zone(2, &["www", "old", "manual"]));
+        assert_eq!(scene.cause(), Some(&HoldReason::Shrunk), "{kind:?}");
+        let effects = scene.publish(&zone(3, &["www", "new", "manual"]));
+        assert_eq!(scene.cause(), None, "{kind:?}");
+        assert!(!effects.iter().any(|effect| matches!(effect, FileEffect::Ask(_))), "{effects:?}");
+    }
+}
+
+#[test]
 fn a_file_from_a_downtime_is_compared_with_the_same_version_after_every_restart() {
     let mut scene = Scene::new(DirectoryKind::Edited, &zone(1, &["www"]));
     let effects = scene.tell(read(text(&zone(1, &["www", "mine"]), None)));

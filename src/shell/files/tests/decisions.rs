@@ -28,6 +28,16 @@ async fn an_approved_file_is_taken_over() {
 }
 
 #[tokio::test]
+async fn a_hold_ends_when_another_node_has_made_the_same_change() {
+    let (bench, _) = shrunk().await;
+    let content = parse("example.", &bench.read("example.zone"));
+    bench.world().edit("example.", |zone| *zone = content);
+    bench.until("the hold ends", |bench| bench.held().is_empty()).await;
+    bench.settled("example.zone", "example.").await;
+    assert!(!bench.world().has("example.", "host1.example.") && bench.edits("example.").is_empty());
+}
+
+#[tokio::test]
 async fn a_rejected_file_is_restored_with_its_comments_and_kept_aside() {
     let (bench, text) = shrunk().await;
     let shrunk = bench.read("example.zone");
