@@ -8,6 +8,7 @@ use crate::admin::routes::{ApiRoute, delete, get, patch, post, put};
 use crate::admin::{Caller, Needs};
 use crate::cluster::{ClusterFacts, Notice, Problem, Status};
 use crate::features::Feature;
+use crate::features::zones::records::MAX_BODY;
 use crate::node::Part;
 use crate::transaction::PartsOrigin;
 use crate::zone::Name;
@@ -31,10 +32,10 @@ impl Feature for PowerDnsFeature {
             get("/api/v1/servers/localhost/statistics", Reader, server_info::statistics),
             get("/api/v1/servers/localhost/search-data", Reader, search::search),
             get("/api/v1/servers/localhost/zones", Reader, describe::list),
-            post("/api/v1/servers/localhost/zones", Editor, zones::create),
+            post("/api/v1/servers/localhost/zones", Editor, zones::create).takes_up_to(MAX_BODY),
             get("/api/v1/servers/localhost/zones/{id}", Reader, describe::zone),
-            patch("/api/v1/servers/localhost/zones/{id}", RecordEditor, change::patch),
-            put("/api/v1/servers/localhost/zones/{id}", Editor, zones::configure),
+            patch("/api/v1/servers/localhost/zones/{id}", RecordEditor, change::patch).takes_up_to(MAX_BODY),
+            put("/api/v1/servers/localhost/zones/{id}", Editor, zones::configure).takes_up_to(MAX_BODY),
             delete("/api/v1/servers/localhost/zones/{id}", Editor, zones::delete),
             put("/api/v1/servers/localhost/zones/{id}/notify", RecordEditor, zones::notify),
             put("/api/v1/servers/localhost/zones/{id}/rectify", RecordEditor, zones::rectify),

@@ -236,3 +236,18 @@ fn one_undo_reverts_the_creation_of_a_zone_with_its_transfer_keys() {
     node.run("undo --yes");
     assert_eq!((node.serial("new.test"), node.get("/v1/access")), (None, json!([])));
 }
+
+#[test]
+fn an_edit_and_a_new_zone_can_have_up_to_8_mib() {
+    let node = Scene::new().serving_node("node1");
+    let padded = |body: serde_json::Value, mebibytes: usize| body.to_string() + &" ".repeat(mebibytes << 20);
+    let records = json!([{ "content": "192.0.2.7" }]);
+    let rrset =
+        json!({ "name": "big.example.test.", "type": "A", "ttl": 60, "changetype": "REPLACE", "records": records });
+    let path = format!("{ZONES}/example.test.");
+    let patch = |mebibytes| node.control("PATCH", &path, &padded(json!({ "rrsets": [rrset] }), mebibytes)).status;
+    assert_eq!((patch(8), patch(7)), (413, 204));
+    assert_eq!(node.lookup("big.example.test.", "A"), ["192.0.2.7"]);
+    let zone = json!({ "name": "new.test.", "kind": "Native", "nameservers": ["ns.example.test."] });
+    assert_eq!(node.control("POST", ZONES, &padded(zone, 7)).status, 201);
+}
