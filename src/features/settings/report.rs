@@ -41,7 +41,7 @@ pub struct SettingReport {
     pub json: serde_json::Value,
     /// The change that gave the cluster its value. `None` if it has none.
     pub change: Option<ClusterSetting>,
-    /// The nodes that use another value.
+    /// The nodes that use another value, or that set their own while the cluster has none.
     pub others: Vec<SettingOnNode>,
 }
 
@@ -78,7 +78,7 @@ pub(crate) async fn settings(State(shared): Ctx, caller: Caller) -> Json<Setting
         let change = change.map(|change| ClusterSetting { value: shared.value_of_cluster(key), ..change });
         let here = own.iter().find(|setting| setting.key == key).and_then(|setting| setting.value.clone());
         let value = change.as_ref().and_then(|change| change.value.clone());
-        let mut others = differing(&nodes, key, value.as_ref());
+        let mut others = overriding(&nodes, key, value.as_ref());
         others.iter_mut().for_each(|other| other.value = shown(&caller, other.value.take()));
         let change = change.map(|change| shown_change(&caller, change));
         let value = shown(&caller, value.or(here));
@@ -156,20 +156,24 @@ pub(super) fn on_node(node: &str, setting: &NodeSetting) -> SettingOnNode {
     SettingOnNode { node: node.to_owned(), value, place, problem }
 }
 
-/// The nodes that use another value than the cluster's. If the cluster has none, the nodes that set a value of their
-/// own, unless all have the same.
-fn differing(nodes: &ByNode, key: &str, cluster: Option<&String>) -> Vec<SettingOnNode> {
-    let here = |settings: &Vec<NodeSetting>| settings.iter().find(|setting| setting.key == key).cloned();
-    let values: Vec<(&String, Option<NodeSetting>)> =
-        nodes.iter().map(|(node, settings)| (node, here(settings))).collect();
-    let own = |setting: &Option<NodeSetting>| setting.as_ref().and_then(|setting| setting.value.clone());
-    let is_same = values.iter().all(|(_, setting)| own(setting) == own(&values[0].1));
-    let differs = |setting: &NodeSetting| match setting.source {
-        ValueSource::Node => cluster.map_or(!is_same, |value| setting.value.as_ref() != Some(value)),
+/// The nodes that use another value than the cluster's. If the cluster has none, the nodes that set a value of their own.
+fn overriding(nodes: &ByNode, key: &str, cluster: Option<&String>) -> Vec<SettingOnNode> {
+    let differs = |setting: &&NodeSetting| match setting.source {
+        ValueSource::Node => cluster.is_none() || setting.value.as_ref() != cluster,
         ValueSource::Cluster | ValueSource::Default => setting.problem.is_some(),
     };
-    let found = values.iter().filter_map(|(node, setting)| Some((node, setting.as_ref().filter(|own| differs(own))?)));
-    found.map(|(node, setting)| on_node(node, setting)).collect()
+    let found = nodes.iter().filter_map(|(node, settings)| {
+        Some(on_node(node, settings.iter().find(|setting| setting.key == key).filter(differs)?))
+    });
+    found.collect()
+}
+
+/// Like [`overriding`], but it is no difference if all nodes set the same value and the cluster has none.
+fn differing(nodes: &ByNode, key: &str, cluster: Option<&String>) -> Vec<SettingOnNode> {
+    let found = overriding(nodes, key, cluster);
+    let is_same =
+        found.len() == nodes.len() && found.iter().all(|it| it.problem.is_none() && it.value == found[0].value);
+    if cluster.is_none() && is_same { Vec::new() } else { found }
 }
 
 /// Describes a difference in one sentence.
@@ -211,6 +215,8 @@ mod tests {
         };
         let own = |value| node(value, Node, None);
         assert_eq!(told(&[("a", own("true")), ("b", own("true"))], None), [""; 0], "all files say the same");
+        let listed = overriding(&ByNode::from([("a".to_owned(), own("true"))]), "dns.rotate", None);
+        assert_eq!(Vec::from_iter(listed.iter().map(|it| &*it.place)), ["g.toml:3"], "that is not the default");
         let alone =
             "a uses true for dns.rotate, from g.toml:3; `grapevine settings set dns.rotate` sets it for all nodes";
         assert_eq!(told(&[("a", own("true")), ("b", Vec::new())], None), [alone]);
