@@ -621,9 +621,6 @@ pub(super) fn header(rest: &[Token<'_>], all: &[Token<'_>]) -> Result<RecordHead
                 Ok(rtype) if rtype.is_meta() || rtype == RecordType::RESERVED => {
                     fail(format!("{rtype} is not a type for zones"))
                 }
-                Ok(rtype @ (RecordType::MD | RecordType::MF)) => {
-                    fail(format!("{rtype} is obsolete (RFC 973); write an MX"))
-                }
                 Ok(rtype) => Ok(RecordHeader { ttl, rtype, used: index + 1 }),
                 Err(_) if text.eq_ignore_ascii_case("LUA") => fail(
                     "PowerDNS's LUA records are not supported; a CHECK record replaces ifurlup and ifportup".to_owned(),

@@ -3,6 +3,7 @@
 use grapevine::cli::Exit;
 
 use super::fixture::*;
+use crate::world::Message;
 
 #[test]
 fn an_edit_that_waited_for_all_is_answered_by_every_node_at_once() {
@@ -37,4 +38,22 @@ fn an_empty_argument_removes_nothing() {
     }
     assert!(node.told(&["record", "remove", ORIGIN, "note", "TXT", ""]).contains("it has no such record"));
     assert_eq!(node.run("change list"), before);
+}
+
+#[test]
+fn an_obsolete_type_from_an_update_is_written_and_can_be_removed() {
+    let scene = Scene::new();
+    let node = scene.serving_node("one");
+    node.run(&format!("access add {CLIENT} update all"));
+    for rtype in ["MD", "MF"] {
+        assert!(node.ctl(&["record", "add", ORIGIN, "x", rtype, "a."]).said().contains("obsolete"));
+        let update = Message::update(ORIGIN, true, "x.example.test", rtype, "a.");
+        assert_eq!(node.exchange(CLIENT, &[update])[0].answer().rcode, "NOERROR");
+        let is_written = || node.read_file(ORIGIN).contains(r"\# 3 016100");
+        until("the record in the file", is_written);
+        let applied = node.command(&["apply", ORIGIN, "-", "--dry-run"], &node.told(&["zone", "show", ORIGIN]));
+        assert!(applied.is_ok(), "{}", applied.said());
+        node.told(&["record", "remove", ORIGIN, "x", rtype]);
+        until("its removal from the file", || !is_written());
+    }
 }

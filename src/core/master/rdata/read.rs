@@ -29,6 +29,9 @@ pub(in crate::master) fn read_into(
     let is_numbered = numbered && reader.token_if(|token| token.text == br"\#" && !token.quoted).is_some();
     if is_numbered {
         generic(&mut reader, wire)?;
+    } else if matches!(rtype, RecordType::MD | RecordType::MF) {
+        // Updates and transfers can add these types, which are then written as `\#`.
+        return Err(TextError::new(format!("{rtype} is obsolete (RFC 973); write an MX")));
     } else if rtype == RecordType::NXT {
         historic::read_nxt(&mut reader, wire)?;
     } else if rtype == RecordType::CHECK {
