@@ -152,7 +152,8 @@ impl<'z> IncomingZone<'z> {
         if is_outside && matches!(self.stage, Stage::Begin) {
             return Err(IncomingError::Outside(record.owner));
         }
-        if is_outside || record.rtype.is_meta() || record.rtype == RecordType::RESERVED {
+        let is_stray_soa = record.rtype == RecordType::SOA && record.owner != self.origin && self.content.is_some();
+        if is_outside || is_stray_soa || record.rtype.is_meta() || record.rtype == RecordType::RESERVED {
             return self.leave_out(&record.owner, record.rtype);
         }
         self.count()?;
@@ -273,6 +274,13 @@ mod tests {
         assert_eq!(transfer(None, vec![a(w, 1)]), Err(IncomingError::NoSoa));
         assert_eq!(transfer(None, vec![a("other.", 1)]), Err(IncomingError::Outside(name("other."))));
         assert_eq!(transfer(None, vec![soa(7), a(w, 1), soa(7)]), Err(IncomingError::NoServer));
+    }
+
+    #[test]
+    fn an_soa_below_the_apex_is_left_out() {
+        let stray = Record { owner: name("x.corp.example."), ..soa(3) };
+        assert_eq!(transfer(None, vec![soa(7), ns(), stray.clone(), soa(7)]), Ok(Some((7, 2))));
+        assert_eq!(transfer(None, vec![stray]), Err(IncomingError::NoSoa));
     }
 
     #[test]
