@@ -324,7 +324,8 @@ impl Checks<'_> {
     fn targets(&mut self, node: NameEntry<'_>, rrset: Rrset<'_>, name_at: usize) {
         let (owner, rtype) = (node.name(), rrset.rtype);
         if rtype == RecordType::NS && owner.is_wildcard() {
-            self.warn(owner.clone(), rtype, None, "a wildcard has NS records, which delegate nothing");
+            let message = "a wildcard has NS records, which delegate nothing; BIND secondaries refuse the whole zone";
+            self.warn(owner.clone(), rtype, None, message);
         }
         // If no name server of the apex has an address, nobody finds the zone. Elsewhere other targets may still work.
         let is_apex_ns = rtype == RecordType::NS && owner == *self.zone.origin();

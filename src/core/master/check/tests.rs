@@ -65,6 +65,11 @@ fn what_is_probably_not_meant_is_a_warning() {
 }
 
 #[test]
+fn the_warning_about_a_wildcard_delegation_names_its_effect_on_secondaries() {
+    assert!(findings("* NS ns\n")[0].2.ends_with("BIND secondaries refuse the whole zone"));
+}
+
+#[test]
 fn a_missing_dot_and_missing_quotes_are_named() {
     for (line, advice) in [
         ("@ MX 10 mail.provider.test", "write mail.provider.test."),
