@@ -97,15 +97,18 @@ impl CatalogUpdate {
             }
         }
         for zone in concerned.into_iter().filter(|zone| !is_named(zones, zone)) {
-            let owner = before.owner(&zone);
+            let (owner, noted) = (before.owner(&zone), before.first.get(&zone));
+            let note = |catalog: &Name| format!("{zone} {catalog}");
             if after.listing(&zone).nth(1).is_none() {
-                update.outdated.extend(before.first.get(&zone).map(|catalog| format!("{zone} {catalog}")));
+                update.outdated.extend(noted.map(note));
             } else if let Some((catalog, member)) = owner
                 && catalog.origin != *new.origin()
                 && member.successor.as_ref() != Some(new.origin())
-                && !before.first.contains_key(&zone)
+                && noted != Some(&catalog.origin)
             {
-                update.taken.push(format!("{zone} {}", catalog.origin));
+                // A successor keeps the zone when the `coo` property is removed (RFC 9432 §4.3.1).
+                update.outdated.extend(noted.map(note));
+                update.taken.push(note(&catalog.origin));
                 after.first.insert(zone.clone(), catalog.origin.clone());
             }
             let is_here = following.contains(&zone);

@@ -118,6 +118,16 @@ fn no_catalog_takes_a_zone_from_another_that_still_lists_it() {
 }
 
 #[test]
+fn a_successor_keeps_a_zone_when_the_old_catalog_removes_only_the_property() {
+    let (moving, new) = (catalog("old.", &[("a", ZONE, Some("new."))]), catalog("new.", &[("x", ZONE, None)]));
+    let (old, outdated) = (catalog("old.", &[("a", ZONE, None)]), vec!["m.example. old.".to_owned()]);
+    let update = CatalogUpdate::of(&published([&moving, &new], &outdated), &old);
+    let taken = vec!["m.example. new.".to_owned()];
+    assert_eq!(update, CatalogUpdate { taken, outdated, ..CatalogUpdate::default() });
+    assert_eq!(followed(&published([&old, &new], &update.taken)).as_deref(), Some("192.0.2.2"));
+}
+
+#[test]
 fn a_zone_is_gone_when_no_followed_catalog_lists_it() {
     let members = [("a", ZONE, Some("unknown.")), ("b", "late.example.", None), ("c", "moving.example.", Some("new."))];
     let (old, empty) = (catalog("old.", &members), catalog("new.", &[]));
