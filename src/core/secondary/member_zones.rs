@@ -154,6 +154,19 @@ pub fn all_mirrored_zones(zones: &ClusterSnapshot) -> Vec<MirroredZone> {
     mirrors
 }
 
+/// The members that have got other primaries because a catalog zone was added or removed. `before` and `after` are results of
+/// [`all_mirrored_zones`], the latter for `zones`.
+pub fn reassigned_members(zones: &ClusterSnapshot, before: &[MirroredZone], after: &[MirroredZone]) -> Vec<Name> {
+    let catalogs =
+        |all: &[MirroredZone]| BTreeSet::from_iter(all.iter().filter(|it| it.is_catalog).map(|it| it.origin.clone()));
+    if catalogs(before) == catalogs(after) {
+        return Vec::new();
+    }
+    let before = BTreeMap::from_iter(before.iter().map(|zone| (&zone.origin, zone)));
+    let changed = after.iter().filter(|zone| before.get(&zone.origin).is_some_and(|old| old != zone));
+    changed.map(|zone| zone.origin.clone()).filter(|zone| !is_named(zones, zone)).collect()
+}
+
 /// Whether no catalog may add a zone with this name. Its primary could otherwise write the cluster's views or policy.
 pub fn is_reserved(origin: &Name) -> bool {
     origin.has_view() || [policy_zone(), catalog_name()].contains(origin)

@@ -34,7 +34,7 @@ use crate::metrics::Metrics;
 use crate::node::Command;
 use crate::rendezvous::choose_member;
 use crate::replica::{EditSource, NoteKind};
-use crate::secondary::{MirrorState, MirroredZone, abandoned_zones, all_mirrored_zones};
+use crate::secondary::{MirrorState, MirroredZone, abandoned_zones, all_mirrored_zones, reassigned_members};
 use crate::serve::Notification;
 use crate::zone::Name;
 
@@ -62,6 +62,8 @@ pub(crate) struct RefreshJob {
     by_catalog: mpsc::UnboundedSender<Name>,
     /// The zones whose next version may have any serial (RFC 9432 §5.6).
     renewed: Mutex<HashSet<Name>>,
+    /// The secondary zones as they were last read.
+    known: Mutex<Vec<MirroredZone>>,
     gone: Arc<Mutex<Gone>>,
     states: watch::Sender<Arc<Vec<MirrorState>>>,
 }
@@ -109,8 +111,8 @@ impl RefreshJob {
         let refresher = Refresher { cluster: cluster.clone(), metrics, audit, timeouts: Default::default() };
         let ((by_catalog, requests), gone) = (mpsc::unbounded_channel(), Arc::<Mutex<Gone>>::default());
         let late = LateZonesJob { cluster, gone: Arc::clone(&gone) };
-        let (requests, renewed) = ((notified, requests).into(), Mutex::default());
-        (RefreshJob { refresher, requests, by_catalog, renewed, gone, states }, late)
+        let (requests, renewed, known) = ((notified, requests).into(), Mutex::default(), Mutex::default());
+        (RefreshJob { refresher, requests, by_catalog, renewed, known, gone, states }, late)
     }
 
     /// The task that notices the return of unreachable primaries.
@@ -187,7 +189,12 @@ impl Job for RefreshJob {
     const HAS_OWN_NOTICE: bool = true;
 
     fn keys(&self, zones: &ClusterSnapshot) -> Vec<MirroredZone> {
-        all_mirrored_zones(zones)
+        let keys = all_mirrored_zones(zones);
+        let before = std::mem::replace(&mut *self.known.lock(), keys.clone());
+        // The serials of another catalog's primary are unrelated (RFC 9432 §5.6).
+        let look_at = reassigned_members(zones, &before, &keys).into_iter().map(|zone| (zone, true)).collect();
+        self.note_members(Refreshed { look_at, ..Refreshed::default() });
+        keys
     }
 
     fn owner(&self, zone: &MirroredZone) -> Owner {

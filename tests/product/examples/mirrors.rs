@@ -611,3 +611,22 @@ fn a_change_set_ends_a_secondary_zone_and_deletes_a_member_only_with_its_catalog
     assert_eq!(node.get("/v1/mirrors"), serde_json::json!([]));
     assert_eq!((node.serial(OLD), node.serial("m0.example")), (None, None));
 }
+
+#[test]
+fn a_member_is_reset_when_the_removal_of_its_catalog_passes_it_to_another() {
+    let scene = Scene::new();
+    let node = scene.serving_node("one");
+    serve_catalog(&scene, 5, 1);
+    node.run_all(&format!("zone mirror feed.example {PRIMARY} --catalog"));
+    until("the member", || node.serial("m0.example") == Some(5));
+    let feed = scene.world.outside().zones["feed.example."].clone();
+    let other = feed.iter().map(|record| record.replace("feed.", "other.").replace("m0.zones", "x.zones")).collect();
+    scene.world.outside().zones.insert("other.example.".to_owned(), other);
+    node.run_all(&format!("zone mirror other.example {PRIMARY}:5353 --catalog"));
+    until("the other catalog", || node.serial("other.example").is_some());
+    serve_catalog(&scene, 2, 1);
+    scene.world.run_for(Duration::from_secs(10));
+    assert_eq!(node.serial("m0.example"), Some(5));
+    node.run_all("zone remove feed.example --yes");
+    until("the reset", || node.serial("m0.example") == Some(2));
+}
