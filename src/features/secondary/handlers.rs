@@ -94,7 +94,7 @@ pub(crate) async fn mirrors(State(shared): Ctx) -> Json<Vec<MirrorReport>> {
 impl SecondaryFeature {
     /// The secondary zones that this node could not refresh, with the reasons.
     pub(super) fn own_failures(&self) -> Vec<MirrorState> {
-        self.mirrors.borrow().iter().filter(|state| state.problem.is_some()).take(MAX_FAILURES).cloned().collect()
+        self.mirrors.borrow().iter().take(MAX_FAILURES).cloned().collect()
     }
 
     /// The secondary zones that were not refreshed, with the reasons. One node refreshes each of them.

@@ -101,7 +101,7 @@ pub(crate) struct LateZonesJob {
 }
 
 impl RefreshJob {
-    /// `states` receives the states of the zones that this node refreshes.
+    /// `states` receives the states of the zones that this node has failed to refresh.
     pub(crate) fn new(
         cluster: Cluster,
         (metrics, audit): (Arc<Metrics>, Arc<AuditJournal>),
@@ -244,7 +244,8 @@ impl Job for RefreshJob {
             serial: state.serial,
             problem: state.problem.clone(),
         };
-        let mut states: Vec<MirrorState> = states.into_iter().map(state).collect();
+        let mut states: Vec<MirrorState> =
+            states.into_iter().filter(|(_, it)| it.problem.is_some()).map(state).collect();
         states.sort_by(|a, b| a.origin.cmp(&b.origin));
         self.states.send_replace(Arc::new(states));
     }

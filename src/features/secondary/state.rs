@@ -15,7 +15,7 @@ pub(crate) struct SecondaryFeature {
     pub(super) cluster: Cluster,
     pub(super) transactions: Arc<Transactions>,
     pub(super) aliases: Arc<AliasFeature>,
-    /// The states of the secondary zones that this node refreshes.
+    /// The states of the secondary zones that this node has failed to refresh.
     pub(super) mirrors: watch::Sender<Arc<Vec<MirrorState>>>,
     /// The settings for outgoing NOTIFY.
     pub(super) settings: watch::Sender<SecondarySettings>,
