@@ -11,7 +11,6 @@ use tokio::time::Instant;
 use super::connection::asks_for_transfer;
 use super::hickory::answer_notify;
 use super::responder::Responder;
-use super::updates::Updates;
 use crate::access::{ClientAction, Requester};
 use crate::answer::{Context, Outcome, Transport};
 use crate::update::{self, ResponseSigner, SignatureCheck, message_id};
@@ -58,20 +57,22 @@ impl Responder {
         }
     }
 
-    /// Whether a client may transfer the zone that a query is about. Notes the rule that allows it, or that there is none.
+    /// Whether a client may transfer the zone that a query is about. For a transfer, notes the rule that allows it, or the refusal.
     pub(super) fn admits_transfer(&self, checked: &CheckedMessage<'_>) -> bool {
-        self.may_transfer(checked, |updates, zone| updates.is_allowed(&checked.requester, ClientAction::Transfer, zone))
-    }
-
-    fn may_transfer(&self, checked: &CheckedMessage<'_>, has_rule: impl Fn(&Updates, &Name) -> bool) -> bool {
         let name = Message::from_slice(&checked.message).ok().and_then(question_name);
         let zones = self.zones.load();
         let is_origin = |name: &Name| zones.of_views().iter().any(|view| view.get(name).is_some());
         let zone = name.map(|name| {
             zones.find(name.as_wire()).filter(|_| !is_origin(&name)).map_or(name, |zone| zone.origin().clone())
         });
-        self.policy.load().allow_transfer.contains(checked.requester.address)
-            || self.updates().zip(zone).is_some_and(|(updates, zone)| has_rule(&updates, &zone))
+        let is_listed = self.policy.load().allow_transfer.contains(checked.requester.address);
+        let Some((updates, zone)) = self.updates().zip(zone) else { return is_listed };
+        let has_rule = updates.access().allows(&checked.requester, ClientAction::Transfer, &zone);
+        // A rule is also in use if the setting allows the client: it selects the view.
+        if asks_for_transfer(&checked.message) && (has_rule || !is_listed) {
+            return updates.is_allowed(&checked.requester, ClientAction::Transfer, &zone);
+        }
+        has_rule || is_listed
     }
 
     /// Answers a message that is not an ordinary query. `None` if it gets no response.
@@ -123,12 +124,7 @@ impl Responder {
         transport: Transport,
     ) -> Option<Vec<u8>> {
         // Most signed queries are not for transfers, but a client with that right also sees hidden zones.
-        let may_transfer = if asks_for_transfer(&checked.message) {
-            self.admits_transfer(checked)
-        } else {
-            let requester = &checked.requester;
-            self.may_transfer(checked, |updates, zone| updates.access().allows(requester, ClientAction::Transfer, zone))
-        };
+        let may_transfer = self.admits_transfer(checked);
         let mut response = Vec::new();
         let outcome = {
             let (now, key) = (self.now(), checked.requester.key.as_ref());

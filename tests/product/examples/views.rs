@@ -185,3 +185,15 @@ fn an_update_without_effect_creates_no_overlay() {
         assert_eq!(node.run("change list"), before);
     }
 }
+
+#[test]
+fn a_transfer_rule_is_in_use_although_the_setting_also_allows_its_client() {
+    let scene = Scene::new();
+    let node = scene.serving_node("one");
+    node.run_all(&format!("view add inside 127.1.0.0/16\naccess add {INSIDE} transfer all --view inside"));
+    for client in [OUTSIDE, INSIDE] {
+        assert_eq!(node.exchange(client, &[Message::query(ORIGIN, "AXFR")])[0].answer().rcode, "NOERROR");
+    }
+    until("the use of the rule", || node.run("access list").contains(&format!("from {INSIDE}")));
+    assert!(!node.run("access refused").contains(OUTSIDE));
+}
