@@ -18,8 +18,6 @@ use crate::zone::Name;
 
 /// The largest UDP response that clients without EDNS accept (RFC 1035 §4.2.1).
 const MIN_PAYLOAD: usize = 512;
-/// How long an unsigned update may be repeated and still be the same one, in seconds.
-const SAME_UPDATE_S: u64 = 60;
 
 /// A message whose signature was checked.
 pub(super) struct CheckedMessage<'m> {
@@ -93,7 +91,7 @@ impl Responder {
                 let id = match checked.signer {
                     // The signature has the time in it. The ID in front may change on the way.
                     Some(_) => message_id(&received[size_of::<u16>()..], ""),
-                    None => message_id(received, &format!("{client} {}", self.now().unix_s / SAME_UPDATE_S)),
+                    None => self.updates()?.unsigned_id(received, client, self.now().unix_s),
                 };
                 let (rcode, reason) = self.updates()?.execute(&checked.message, &checked.requester, id).await;
                 update::response(&checked.message, rcode, &reason)?

@@ -1,6 +1,6 @@
 //! Executes dynamic updates: each message is one edit, which the node makes like any other.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, VecDeque};
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,7 +22,7 @@ use crate::ports::{CommandRequest, Published};
 use crate::replica::{ClientRequest, EditOrigin, EditSource};
 use crate::secondary::{MirroredZone, all_mirrored_zones};
 use crate::text::shell_words;
-use crate::update::{ZoneUpdate, ZoneUpdateError};
+use crate::update::{ZoneUpdate, ZoneUpdateError, message_id};
 use crate::view::overlay_prerequisites;
 use crate::zone::{Change, Name, Prerequisite, Zone, served_serial};
 
@@ -32,6 +32,10 @@ const EDIT_TIME: Duration = Duration::from_secs(30);
 const LOG_AGAIN: Duration = Duration::from_secs(60);
 /// The most refusals that are remembered.
 const MAX_REFUSALS: usize = 1000;
+/// How long an unsigned update may be repeated and still be the same one, in seconds.
+const SAME_UPDATE_S: u64 = 60;
+/// The most unsigned updates that are remembered. Clients retransmit within a few seconds.
+const MAX_UNSIGNED: usize = 4096;
 
 /// An accepted NOTIFY.
 #[derive(Debug)]
@@ -66,6 +70,8 @@ pub struct Updates {
     secondaries: Mutex<KnownSecondaries>,
     /// When each refusal was last logged.
     refused: Mutex<HashMap<String, Instant>>,
+    /// The IDs of the last unsigned updates, each with its time in seconds since 1970.
+    unsigned: Mutex<VecDeque<(String, u64)>>,
 }
 
 impl Updates {
@@ -78,7 +84,8 @@ impl Updates {
         (metrics, audit): (Arc<Metrics>, Arc<AuditJournal>),
     ) -> Updates {
         let (wait, secondaries) = (ArcSwap::from_pointee(wait), Mutex::default());
-        Updates { zones, commands, wait, notified, secondaries, metrics, audit, refused: Mutex::default() }
+        let (refused, unsigned) = (Mutex::default(), Mutex::default());
+        Updates { zones, commands, wait, notified, secondaries, metrics, audit, refused, unsigned }
     }
 
     /// The present keys and rules.
@@ -89,6 +96,19 @@ impl Updates {
     /// The members to wait for from now on.
     pub fn set_wait(&self, wait: Option<Wait>) {
         self.wait.store(Arc::new(wait));
+    }
+
+    /// The ID of an unsigned update. It depends on the minute of the first copy, so that other nodes find the same one.
+    pub(super) fn unsigned_id(&self, message: &[u8], client: SocketAddr, now_s: u64) -> String {
+        let id_at = |time_s: u64| message_id(message, &format!("{client} {}", time_s / SAME_UPDATE_S));
+        let since_s = now_s.saturating_sub(SAME_UPDATE_S);
+        let (earlier, id, mut recent) = (id_at(since_s), id_at(now_s), self.unsigned.lock());
+        if recent.iter().take_while(|(_, at_s)| *at_s > since_s).any(|(known, _)| *known == earlier) {
+            return earlier;
+        }
+        recent.truncate(MAX_UNSIGNED - 1);
+        recent.push_front((id.clone(), now_s));
+        id
     }
 
     /// Executes a message without its signature. `id` identifies it, so that it is done once. Returns the response code,

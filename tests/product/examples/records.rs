@@ -1,5 +1,7 @@
 //! Records that operators and their scripts edit directly on running nodes.
 
+use std::time::Duration;
+
 use grapevine::cli::Exit;
 
 use super::fixture::*;
@@ -56,4 +58,22 @@ fn an_obsolete_type_from_an_update_is_written_and_can_be_removed() {
         node.told(&["record", "remove", ORIGIN, "x", rtype]);
         until("its removal from the file", || !is_written());
     }
+}
+
+#[test]
+fn an_unsigned_update_is_applied_once_although_a_minute_ends_before_its_retransmission() {
+    let scene = Scene::new();
+    let node = scene.serving_node("one");
+    node.run(&format!("access add {CLIENT} update all"));
+    let send_after = |seconds| {
+        scene.world.run_for(Duration::from_secs(seconds));
+        let update = Message::update(ORIGIN, true, "new.example.test", "A", "192.0.2.9");
+        assert_eq!(node.exchange(CLIENT, &[update])[0].answer().rcode, "NOERROR");
+        node.lookup("new.example.test", "A").len()
+    };
+    // Ten seconds before the end of a minute.
+    assert_eq!(send_after(110 - scene.world.unix_time().as_secs() % 60), 1);
+    node.told(&["record", "remove", ORIGIN, "new", "A"]);
+    assert_eq!(send_after(20), 0);
+    assert_eq!(send_after(45), 1, "after a minute, it is another update");
 }
