@@ -156,9 +156,13 @@ fn members_by_part(origin: &Name, catalogs: &BTreeSet<Name>, zones: &PublishedZo
             && !catalogs.contains(&origin)
             && reader.as_ref().is_none_or(|reader| access.allows(reader, ClientAction::Transfer, &origin))
     };
+    let selected = |zone: &Name| access.rule_for(reader.as_ref()?, ClientAction::Transfer, zone)?.view().cloned();
     let mut parts = BTreeMap::<Name, Members>::new();
     for zone in zones.allowing(ZoneOperation::Export).filter(is_listed).map(|zone| zone.origin()) {
-        let (Ok(part), zone) = (origin.in_view(zone.view().as_ref()), zone.without_view()) else { continue };
+        let (view, zone) = (zone.view(), zone.without_view());
+        // The key can get a zone and its catalog in different views.
+        let view = if view.is_some() && view == selected(&zone) { selected(origin) } else { view };
+        let Ok(part) = origin.in_view(view.as_ref()) else { continue };
         let member = member_owner(&part, &zone).map(|owner| (owner, zone));
         parts.entry(part).or_default().extend(member);
     }

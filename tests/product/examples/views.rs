@@ -197,3 +197,14 @@ fn a_transfer_rule_is_in_use_although_the_setting_also_allows_its_client() {
     until("the use of the rule", || node.run("access list").contains(&format!("from {INSIDE}")));
     assert!(!node.run("access refused").contains(OUTSIDE));
 }
+
+#[test]
+fn a_published_zone_that_exists_only_in_a_view_is_in_the_catalog_that_the_follower_gets() {
+    let scene = Scene::new();
+    let node = scene.serving_node("one");
+    node.run_all(
+        "view add inside 127.1.0.0/16\nzone add lab.test --view inside --ns ns.example.
+         zone publish edge lab.test.@inside",
+    );
+    until("the member", || node.ctl(&["zone", "show", "edge.catalog.invalid"]).said().contains("PTR lab.test."));
+}
