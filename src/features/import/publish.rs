@@ -3,6 +3,7 @@
 
 use std::net::SocketAddr;
 
+use crate::access::AccessRule;
 use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, ask, print};
 use crate::client::ControlClient;
 use crate::cluster::STATUS;
@@ -89,14 +90,21 @@ pub(crate) fn publish(args: &ZonePublishArgs) -> Result<Exit, CommandFailure> {
         CommandFailure::say(Exit::Usage, format!("{:?} cannot be part of a name; use a word such as edge", args.name))
     })?;
     let client = args.control.client()?.in_one_change();
-    let rules = args.zones.iter().map(|zone| rule(&client, &name, zone)).collect::<Result<Vec<String>, _>>()?;
+    let rules = Vec::from_iter(args.zones.iter().map(|zone| transfer(&name, zone)));
     if args.remove {
         let (confirmation, zones) = match rules.is_empty() {
             true => (remove(&client, &name, &args.confirm)?, String::new()),
-            false => (remove_rules(&client, &rules)?, format!(" of {}", args.zones.join(", "))),
+            false => {
+                (remove_rules(&client, &in_all_views(&client, &rules)?)?, format!(" of {}", args.zones.join(", ")))
+            }
         };
         print(&format!("{} gets no more changes{zones}\n", args.name))?;
         return report_unconfirmed(&confirmation).map(|()| Exit::Ok);
+    }
+    for zone in args.zones.iter().filter(|zone| *zone != "all") {
+        let origin: Name =
+            zone.parse().map_err(|error| CommandFailure::say(Exit::Usage, format!("{zone:?}: {error}")))?;
+        ask(client.send(ZONE.of(&origin)))?;
     }
     let notified = args.notify.iter().map(|node| format!("{node}#{name}")).collect();
     let notify = (!args.notify.is_empty()).then(|| ChangeSetting { add: notified, ..ChangeSetting::of(SECONDARIES) });
@@ -127,14 +135,20 @@ pub(crate) fn publish(args: &ZonePublishArgs) -> Result<Exit, CommandFailure> {
     Ok(Exit::Ok)
 }
 
-/// The access rule that lets the key transfer a zone of this cluster.
-fn rule(client: &ControlClient, key: &Name, zone: &str) -> Result<String, CommandFailure> {
-    if zone != "all" {
-        let origin: Name =
-            zone.parse().map_err(|error| CommandFailure::say(Exit::Usage, format!("{zone:?}: {error}")))?;
-        ask(client.send(ZONE.of(&origin)))?;
-    }
-    Ok(transfer(key, zone))
+/// The existing forms of these rules, with and without a view. The base comes last, because it hides the views until then.
+fn in_all_views(client: &ControlClient, rules: &[String]) -> Result<Vec<String>, CommandFailure> {
+    let existing = ask(client.send(RULES))?;
+    let forms = |text: &String| {
+        let rule = text.parse::<AccessRule>().map_or_else(|_| text.clone(), |rule| rule.to_string());
+        let prefix = format!("{rule} view=");
+        let mut forms = Vec::from_iter(existing.iter().filter(|it| it.starts_with(&prefix)).cloned());
+        // The node reports a rule that does not exist.
+        if forms.is_empty() || existing.contains(&rule) {
+            forms.push(rule);
+        }
+        forms
+    };
+    Ok(rules.iter().flat_map(forms).collect())
 }
 
 fn transfer(key: &Name, zone: &str) -> String {

@@ -208,3 +208,29 @@ fn a_published_zone_that_exists_only_in_a_view_is_in_the_catalog_that_the_follow
     );
     until("the member", || node.ctl(&["zone", "show", "edge.catalog.invalid"]).said().contains("PTR lab.test."));
 }
+
+#[test]
+fn a_withdrawn_zone_is_published_in_no_view() {
+    let scene = Scene::new();
+    let node = scene.serving_node("one");
+    node.run_all("view add inside 127.1.0.0/16\nrecord add example.test www A 10.0.0.1 --view inside");
+    for zones in ["example.test.@inside example.test", "example.test.@inside"] {
+        node.run_all(&format!("zone publish edge {zones}\nzone publish edge example.test --remove"));
+        assert!(!node.run("access list").contains(ORIGIN), "{zones}");
+    }
+}
+
+#[test]
+fn a_zone_that_exists_only_in_a_view_is_withdrawn_by_its_name() {
+    let scene = Scene::new();
+    let node = scene.serving_node("one");
+    node.run_all(
+        "view add inside 127.1.0.0/16\nzone add lab.test --view inside --ns ns.example.
+         zone publish edge lab.test.@inside\nzone publish edge lab.test --remove",
+    );
+    assert!(!node.run("access list").contains("lab.test"));
+    for zone in ["lab.test", "missing.test"] {
+        let said = node.ctl(&["zone", "publish", "edge", zone, "--remove"]).said();
+        assert!(said.contains("no rule") && !said.contains("gets no more changes"), "{said}");
+    }
+}
