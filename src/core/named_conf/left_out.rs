@@ -75,6 +75,8 @@ pub enum LeftOutReason {
     LocalPolicy,
     /// It is a grant after a denial.
     AfterDenial,
+    /// The rule for a grant allows more: NS and SOA records, or any number of records.
+    WiderGrant,
     /// It is not a grant.
     Denial,
     /// The key of a grant has a wildcard.

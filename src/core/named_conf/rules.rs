@@ -50,9 +50,20 @@ pub(super) fn rules(
             let words: Vec<&str> = grant.words().collect();
             // The first line that fits counts, so those after a denial allow less than they say.
             let texts = if follows_denial { Err(LeftOutReason::AfterDenial) } else { granted(&words, origin) };
+            let line = format!("`{}`", words.join(" "));
             match texts {
-                Ok(texts) => texts.into_iter().for_each(|text| add(text, grant, left_out)),
-                Err(why) => left_out.add(&grant.place, format!("`{}`", words.join(" ")), Some(origin), why),
+                Ok(Granted { rules, is_wider }) => {
+                    rules.into_iter().for_each(|text| add(text, grant, left_out));
+                    if is_wider {
+                        left_out.add(
+                            &grant.place,
+                            format!("the limits of {line}"),
+                            Some(origin),
+                            LeftOutReason::WiderGrant,
+                        );
+                    }
+                }
+                Err(why) => left_out.add(&grant.place, line, Some(origin), why),
             }
             follows_denial |= grant.name() == "deny";
         }
@@ -60,8 +71,14 @@ pub(super) fn rules(
     found
 }
 
+struct Granted {
+    rules: Vec<String>,
+    /// Whether they allow more than BIND does.
+    is_wider: bool,
+}
+
 /// The rules for one line of an `update-policy`: `grant KEY KIND [NAME] [TYPES]`.
-fn granted(words: &[&str], origin: &Name) -> Result<Vec<String>, LeftOutReason> {
+fn granted(words: &[&str], origin: &Name) -> Result<Granted, LeftOutReason> {
     let ["grant", key, kind, rest @ ..] = words else {
         return Err(LeftOutReason::Denial);
     };
@@ -73,13 +90,16 @@ fn granted(words: &[&str], origin: &Name) -> Result<Vec<String>, LeftOutReason> 
         [name, types @ ..] if *kind != "zonesub" => (*name, types),
         types => ("", types),
     };
-    // Each type can have a limit on the number of records, as in `TXT(5)`.
-    let types: Vec<&str> =
-        types.iter().map(|word| word.split('(').next().unwrap_or_default()).filter(|word| *word != "ANY").collect();
+    // Without types, BIND excludes NS and SOA. Each type can have a limit on the number of records, as in `TXT(5)`.
+    let is_wider = types.is_empty() || types.iter().any(|word| word.contains('('));
+    let types = Vec::from_iter(types.iter().map(|word| word.split('(').next().unwrap_or_default()));
+    let types = if types.iter().any(|word| word.eq_ignore_ascii_case("ANY")) { Vec::new() } else { types };
     // As in all of named.conf, a name is complete without a final dot.
     let name = match Name::parse(name.as_bytes(), Some(&Name::root())) {
         Ok(name) if covers_zone(kind, &name, origin) => "all".to_owned(),
-        Ok(name) if name.is_at_or_below(origin) => name.to_string(),
+        // In the other kinds of grants, a star is only the owner of a wildcard record.
+        Ok(name) if name.is_at_or_below(origin) && *kind == "wildcard" => name.to_string(),
+        Ok(name) if name.is_at_or_below(origin) => name.to_string().replace('*', r"\042"),
         Ok(name) if matches!(*kind, "name" | "subdomain" | "wildcard") => {
             return Err(LeftOutReason::OutsideZone { name, origin: origin.clone() });
         }
@@ -96,7 +116,7 @@ fn granted(words: &[&str], origin: &Name) -> Result<Vec<String>, LeftOutReason> 
         other => return Err(LeftOutReason::RuleType(other.to_owned())),
     };
     let rule = |names| format!("{key} update {origin} {names} {}", types.join(",")).trim_end().to_owned();
-    Ok(names.iter().map(rule).collect())
+    Ok(Granted { rules: names.iter().map(rule).collect(), is_wider })
 }
 
 /// Whether a grant is for every name in the zone.

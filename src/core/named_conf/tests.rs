@@ -320,12 +320,27 @@ fn a_list_becomes_no_rule_where_bind_ignores_or_limits_it() {
 }
 
 #[test]
+fn a_grant_whose_rule_allows_more_is_reported() {
+    for (grant, is_wider) in [("zonesub", true), ("name x.a A(1)", true), ("zonesub ANY", false), ("name x.a A", false)]
+    {
+        let server = only(&format!("zone a {{ type primary; file a; update-policy {{ grant k {grant}; }}; }};"));
+        assert_eq!(
+            (server.rules.len(), shown(&server.left_out).concat().contains("the limits of")),
+            (1, is_wider),
+            "{grant}"
+        );
+    }
+}
+
+#[test]
 fn a_grant_for_a_name_above_the_zone_covers_all_of_it() {
     for (grant, expected) in [
         ("subdomain .", "k. update a.example. all A"),
         ("subdomain example", "k. update a.example. all A"),
         ("wildcard *", "k. update a.example. all A"),
         ("wildcard *.a.example", "k. update a.example. *.a.example. A"),
+        ("name *.a.example", r"k. update a.example. \042.a.example. A"),
+        ("zonesub any", "k. update a.example."),
         ("wildcard *.b.example", ""),
         ("name example", ""),
     ] {

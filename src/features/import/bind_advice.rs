@@ -93,6 +93,11 @@ pub(super) fn with_advice(left_out: &LeftOut) -> String {
         LeftOutReason::AfterDenial => {
             "it comes after a denial, which no rule can say: add what is meant with `grapevine access add`".to_owned()
         }
+        LeftOutReason::WiderGrant => {
+            "its rule allows more: it has no limit on the number of records, and without types it also covers NS and SOA \
+             records; to narrow it, use `grapevine access remove` and `grapevine access add`"
+                .to_owned()
+        }
         LeftOutReason::Denial => "no rule denies anything: what is not allowed is refused".to_owned(),
         LeftOutReason::KeyWildcard => {
             "a rule names one key: add one for each with `grapevine access add KEY update ZONE`".to_owned()
