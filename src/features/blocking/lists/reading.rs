@@ -29,7 +29,7 @@ pub(super) struct ReadingLimits {
     conversions: Semaphore,
 }
 
-/// Why a list was not refreshed. Its zone stays as it is.
+/// Why a refresh of a list, or a dry run of one, has failed. Its zone stays as it is.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum RefreshError {
     /// The file of this list is not approved.
@@ -41,9 +41,15 @@ pub(crate) enum RefreshError {
     /// Its file cannot be read.
     #[error("{}: {error}{}", path.display(), permission_advice(error))]
     File { path: PathBuf, error: io::Error },
+    /// The file of a dry run cannot be read.
+    #[error(transparent)]
+    TrialFile(io::Error),
     /// Its download has failed.
     #[error(transparent)]
-    Download(DownloadError),
+    Download(#[from] DownloadError),
+    /// The server answered an unconditional request with status 304.
+    #[error("the server sent nothing")]
+    NotModified,
     /// It is a content filter, and the registry has no rules for it.
     #[error(transparent)]
     Registry(#[from] RegistryError),
