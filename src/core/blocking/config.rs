@@ -10,7 +10,7 @@ use super::hours::Hours;
 use super::policy_zones::{group_origin, list_origin};
 use super::refusal::whom;
 use super::tables::Pause;
-use crate::encryption::{is_sealed_url, shown_url};
+use crate::encryption::shown_url;
 use crate::net::HardwareAddress;
 use crate::tables::{IgnoredRecord, PolicyRecord, PolicyRecords, PolicyRows, Tables};
 use crate::zone::{Name, Zone};
@@ -89,11 +89,6 @@ impl Blocklist {
     pub fn shown_source(&self) -> String {
         shown_url(&self.source)
     }
-
-    /// Whether the URL could not be decrypted.
-    pub fn is_sealed(&self) -> bool {
-        is_sealed_url(&self.source)
-    }
 }
 
 /// A group of clients.
@@ -154,11 +149,6 @@ impl Blocking {
     pub fn active_pauses(&self, now_s: u64) -> impl Iterator<Item = (Option<&str>, u64)> {
         let groups = self.groups.iter().map(|group| (Some(&group.name[..]), group.paused_until_s));
         [(None, self.paused_until_s)].into_iter().chain(groups).filter(move |(_, end_s)| *end_s > now_s)
-    }
-
-    /// Describes each active pause, with its group. No group means all clients.
-    pub fn pauses(&self, now_s: u64) -> impl Iterator<Item = (String, Option<&str>)> {
-        self.active_pauses(now_s).map(|(group, end_s)| (pause_text(group, end_s), group))
     }
 
     /// Resolves the references between the rows. Concurrent changes can have broken them.

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use super::state::StatusFeature;
 use crate::admin::Caller;
+use crate::blocking::pause_text;
 use crate::cluster::{
     Audience, ClusterFacts, HealthReport, Lag, LagReport, Notice, Overview, Problem, Status, differing, others,
 };
@@ -83,9 +84,9 @@ impl StatusFeature {
         overview.ranked = merge_resolution_failures(overview.problems.clone(), overview.health.len());
         overview.ranked.sort_by_key(|notice| (!notice.is_critical, matches!(notice.problem, Problem::Drained { .. })));
         let zones = self.cluster.zones.load();
-        let pauses = zones.state().blocking().pauses(wall_ms() / 1000);
-        let pauses = pauses.filter(|(_, group)| group.is_none() || !caller.is_public_reader());
-        overview.summary.extend(pauses.map(|(pause, _)| format!("; {pause}")));
+        let pauses = zones.state().blocking().active_pauses(wall_ms() / 1000);
+        let pauses = pauses.filter(|(group, _)| group.is_none() || !caller.is_public_reader());
+        overview.summary.extend(pauses.map(|(group, end_s)| format!("; {}", pause_text(group, end_s))));
         let files = self.files.remarks.borrow().clone();
         let readable = files.iter().filter(|file| caller.may_read(&zones, &file.origin));
         let remarks = &mut overview.remarks;

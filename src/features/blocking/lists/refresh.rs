@@ -20,7 +20,7 @@ use crate::blocklist::{ConvertedList, convert};
 use crate::cluster::jobs::{Job, Owner};
 use crate::cluster::{Cluster, CommandFailed};
 use crate::cluster_state::{ClusterSnapshot, EntryChange};
-use crate::encryption::LockedUrl;
+use crate::encryption::{LockedUrl, is_sealed_url};
 use crate::features::blocking::state::BlockingFeature;
 use crate::host::{spawn_blocking, wall_ms};
 use crate::jobs::{Backoff, Limits};
@@ -106,7 +106,7 @@ impl ListJob {
         let ListInput { disabling, is_restricted, filter_url, may_pack, .. } = state.input.clone();
         let (file, secrets) = (file_of(&list.source).map(|(_, path)| PathBuf::from(path)), self.secrets.clone());
         let list = Blocklist { source: filter_url.unwrap_or_else(|| list.source.clone()), ..list.clone() };
-        if list.is_sealed() {
+        if is_sealed_url(&list.source) {
             return Err(RefreshError::Locked(LockedUrl { list: list.name.clone() }));
         }
         let download_permit = self.limits.downloads.acquire().await.map_err(|_| RefreshError::Stopping)?;
