@@ -84,6 +84,6 @@ pub use refusal::{BlockingRefusal, SourceError};
 pub use subject::{Subject, SubjectError};
 pub use tables::{Group, ListFile, ListRefresh, Pause, RestrictedList, Subscription};
 pub use time_zone::TimeZone;
-pub use undo::{BlockingUndo, row_of};
+pub use undo::row_of;
 pub(crate) use zone_rules::ZoneRules;
 pub use zone_rules::{answers_owner, disabled_owner, targets_origin};

@@ -7,27 +7,16 @@ use crate::cluster_state::ClusterState;
 use crate::tables::{Author, IgnoredRecord, PolicyRecord, RowChange, RowDelta, RowId, TableDraft, TableError, Tables};
 use crate::zone::{Change, Zone};
 
-/// An undo, as far as it concerns blocking.
-#[derive(Clone, Copy, Debug)]
-pub struct BlockingUndo<'a> {
-    /// The effect of the change on the tables.
-    pub rows: &'a RowDelta,
-    /// Its edit of the zone `rpz`.
-    pub edit: &'a [Change],
-    /// The changes that revert this edit in the current zone.
-    pub revert: &'a [Change],
-}
-
 impl ClusterState {
     /// The rows of an undo that have moved since. It would find nothing to revert in their former place, and report
-    /// success. `zone` is the current zone `rpz`.
-    pub fn moved_rows(&self, zone: &Zone, undo: BlockingUndo<'_>) -> BTreeSet<RowId> {
-        let (written, reverted) =
-            (undo.rows.ids(self.tables()), BTreeSet::from_iter(undo.revert.iter().filter_map(row_of)));
+    /// success. `zone` is the current zone `rpz`. `rows` is the effect of the change on the tables, `edit` is its edit of
+    /// that zone, and `revert` has the changes that revert this edit in `zone`.
+    pub fn moved_rows(&self, zone: &Zone, rows: &RowDelta, edit: &[Change], revert: &[Change]) -> BTreeSet<RowId> {
+        let (written, reverted) = (rows.ids(self.tables()), BTreeSet::from_iter(revert.iter().filter_map(row_of)));
         let is_in_zone = |id: &&RowId| self.tables().is_converted(id) && !reverted.contains(id);
         let is_gone = |change: &&Change| matches!(change, Change::Add(record) if !zone.has(&record.key()));
         let is_in_table = |id: &RowId| self.tables().has_key(id) && !written.contains(id);
-        let in_table = undo.edit.iter().filter(is_gone).filter_map(row_of).filter(is_in_table);
+        let in_table = edit.iter().filter(is_gone).filter_map(row_of).filter(is_in_table);
         in_table.chain(written.iter().filter(is_in_zone).cloned()).collect()
     }
 

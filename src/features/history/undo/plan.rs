@@ -8,7 +8,7 @@ use super::fetch::FetchedVersions;
 use super::later::drop_reverted;
 use crate::admin::{ApiError, Caller, Needs, Remedy, not_undone};
 use crate::blocking::{
-    BlockingUndo, ClientGroup, Group, Subscription, device_rules, group_origin, is_generated, list_origin, policy_zone,
+    ClientGroup, Group, Subscription, device_rules, group_origin, is_generated, list_origin, policy_zone,
 };
 use crate::cluster::versions;
 use crate::cluster_state::is_disposable;
@@ -270,8 +270,8 @@ impl Planner<'_> {
         }
         let zones = self.shared.cluster.zones.load();
         let Some(zone) = zones.get(&policy_zone()) else { return Ok(()) };
-        let (now, undo) = (zones.state().blocking(), BlockingUndo { rows: self.rows, edit, revert });
-        if let Some(row) = zones.state().moved_rows(zone, undo).first() {
+        let now = zones.state().blocking();
+        if let Some(row) = zones.state().moved_rows(zone, self.rows, edit, revert).first() {
             return Err(not_undone(format_args!(
                 "{row} has moved between the zone rpz and the configuration since; undo the later change first, or make the opposite change"
             )));

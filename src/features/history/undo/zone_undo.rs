@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use super::change::CLOCK_OFFSET_MS;
 use super::plan::{has_locked_url, rows_of};
 use crate::admin::{ApiError, Caller, Needs, Remedy, not_undone};
-use crate::blocking::{Blocking, BlockingUndo, Pause, Subscription, imported_zone, policy_zone, row_of};
+use crate::blocking::{Blocking, Pause, Subscription, imported_zone, policy_zone, row_of};
 use crate::cluster::{request_of, source_of};
 use crate::cluster_state::EntryChange;
 use crate::encryption::KeySealer;
@@ -102,7 +102,7 @@ impl HistoryFeature {
         let rows = self.rows_of_edit(entry).await?.ok_or_else(|| not_undone(NOT_IN_HISTORY))?;
         let reverted = self.reverted_rows(&rows, entry).await?;
         let mut reversals = rows.remaining_inverse(zones.state().tables(), &reverted);
-        let moved = zones.state().moved_rows(zone, BlockingUndo { rows: &rows, edit, revert: &undo.records });
+        let moved = zones.state().moved_rows(zone, &rows, edit, &undo.records);
         reversals.extend(moved.into_iter().map(|id: RowId| (id.clone(), Err(TableError::ChangedSince(id)))));
         undo.add(reversals, &self.sealer);
         self.check_rows(undo, &rows, caller).await
