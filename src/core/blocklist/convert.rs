@@ -52,18 +52,15 @@ pub enum ConvertError {
     /// It is a policy zone, and was added as an allowlist.
     #[error("it is a policy zone, which has its own allow rules: add it without --allow")]
     ZoneAsAllowlist,
-    /// It has no rules. It has this line, if any.
-    #[error("there is no rule for names in it{}", .0.as_ref().map(|line| format!("; its lines are such as {line}")).unwrap_or_default())]
-    NoRules(Option<String>),
     /// It is HTML.
     #[error("it is a web page, not a list")]
     WebPage,
     /// It is a policy zone with this first error.
     #[error("it is a policy zone with an error; details: {0}")]
     InvalidZone(String),
-    /// It is a policy zone without rules. It has the summary of the skipped records.
+    /// It has no rules. The text describes the skipped lines or records, if there are any.
     #[error("there is no rule for names in it{0}")]
-    NoZoneRules(String),
+    NoRules(String),
 }
 
 /// Builds the policy zone of a list. `disabling` are lines of other lists that disable rules. If `may_pack`, a large list gets a

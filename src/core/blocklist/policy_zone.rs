@@ -101,7 +101,7 @@ pub(super) fn take_over(origin: &Name, text: &str, form: ZoneForm) -> Result<Con
     }
     let told = left_out.told("record");
     if rules == 0 {
-        return Err(ConvertError::NoZoneRules(told));
+        return Err(ConvertError::NoRules(told));
     }
     // The contact marks the zone as that of a list.
     let zone = builder.finish(origin.clone(), Soa { rname: policy_soa().rname, ..zone.soa().clone() });

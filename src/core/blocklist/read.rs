@@ -55,7 +55,8 @@ pub(super) fn read(text: &str, disabling: &[String]) -> Result<Rules, ConvertErr
         rules.left_out.add(&line, "another answer can only be disabled for a whole rule");
     }
     if rules.names.is_empty() && rules.patterns.is_empty() && rules.void == 0 {
-        return Err(ConvertError::NoRules(rules.left_out.example().map(|line| line.to_string())));
+        let example = rules.left_out.example().map(|line| format!("; its lines are such as {line}"));
+        return Err(ConvertError::NoRules(example.unwrap_or_default()));
     }
     let is_hosts_file = || rules.names.len() > 1 && text.lines().take(LOOKED_AT).any(is_hosts_line);
     rules.form = match () {
