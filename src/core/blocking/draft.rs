@@ -19,7 +19,7 @@ use crate::tables::{ChangeRefused, PolicyKind, PolicyRecords, PolicyWriter, RowI
 use crate::zone::{Name, Zone, ZoneSet};
 
 /// The blocking configuration after some changes.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct BlockingDraft {
     /// The configuration before the first change.
     pub(super) before: Arc<Blocking>,
@@ -82,24 +82,8 @@ pub(super) type DraftResult = Result<ChangeTexts, ChangeRefused>;
 impl BlockingDraft {
     /// Begins with the configuration that `reader` has read from these tables.
     pub fn new(reader: &BlockingReader, tables: Tables, zones: Arc<ZoneSet>, now_ms: u64) -> BlockingDraft {
-        let (lists, refreshes, pauses, groups, devices) = Default::default();
-        BlockingDraft {
-            before: Arc::clone(&reader.blocking),
-            records: reader.records.clone(),
-            keeps_records: false,
-            tables,
-            lists,
-            refreshes,
-            pauses,
-            groups,
-            devices,
-            zones,
-            now_ms,
-            new_zones: BTreeSet::new(),
-            clients: None,
-            rule_owners: None,
-            edits: BTreeMap::new(),
-        }
+        let (before, records) = (Arc::clone(&reader.blocking), reader.records.clone());
+        BlockingDraft { before, records, tables, zones, now_ms, ..BlockingDraft::default() }
     }
 
     /// Checks a change and adds it. `zone` is the current version of [`BlockingChange::zone`], if that exists.
