@@ -7,7 +7,6 @@ mod version_5;
 
 use std::collections::BTreeMap;
 
-use self::gravity::Gravity;
 use self::rows::{Row, RowReader, RowsError};
 use super::archive::{ArchiveError, FileUse, Files, unpack_tar, unpack_zip};
 use super::dnsmasq;
@@ -177,7 +176,7 @@ impl Backup {
             imported.report.note("none was imported; add one with `grapevine settings add resolver.upstreams ADDRESS`");
         }
         dnsmasq::access(&lines, &mut imported);
-        Gravity(&self.tables).import(&mut imported);
+        self.import_gravity(&mut imported);
         settings::import(&mut tree, &mut imported);
         let exempt = imported.groups.iter().filter(|(group, _)| group.exempt == Some(true));
         imported.note_weaker_blocks(&Vec::from_iter(exempt.map(|(group, _)| group.name.clone())));

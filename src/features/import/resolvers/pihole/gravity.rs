@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
+use super::Backup;
 use super::rows::Row;
 use crate::features::import::resolvers::imported::Imported;
 use crate::features::import::resolvers::rules::{Pattern, Rank, Scope};
@@ -15,14 +16,11 @@ use crate::net::{HardwareAddress, network};
 /// The group of all clients that are in no other one.
 const DEFAULT_GROUP: i64 = 0;
 
-/// The tables by name.
-pub(super) struct Gravity<'t>(pub(super) &'t BTreeMap<String, Vec<Row>>);
-
 /// A new group with the Pi-hole groups that it stands for.
 type Combination = (String, BTreeSet<i64>);
 
-impl Gravity<'_> {
-    pub(super) fn import(&self, imported: &mut Imported) {
+impl Backup {
+    pub(super) fn import_gravity(&self, imported: &mut Imported) {
         let combinations = self.combinations(imported);
         for (table, column) in [("domainlist", "domain"), ("adlist", "address")] {
             let assigned = self.groups_of(table);
@@ -92,7 +90,7 @@ impl Gravity<'_> {
     }
 
     fn rows(&self, table: &str) -> &[Row] {
-        self.0.get(table).map(Vec::as_slice).unwrap_or_default()
+        self.tables.get(table).map(Vec::as_slice).unwrap_or_default()
     }
 
     /// The groups of each entry of a table.
@@ -103,7 +101,7 @@ impl Gravity<'_> {
         let mut found = BTreeMap::<i64, BTreeSet<i64>>::new();
         let by_group = format!("{table}_by_group");
         // Half a backup. There, what nobody has assigned is in the default group.
-        if !self.0.contains_key(&by_group) {
+        if !self.tables.contains_key(&by_group) {
             let ids = self.rows(table).iter().filter_map(|row| number(row, "id"));
             return ids.map(|id| (id, BTreeSet::from([DEFAULT_GROUP]))).collect();
         }
