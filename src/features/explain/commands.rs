@@ -5,7 +5,7 @@ use serde::de::DeserializeOwned;
 use super::ask::{ASK, AskReport, MemberAnswer};
 use super::steps::{EXPLAIN, ExplainReport};
 use crate::admin::ApiRequest;
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, WIDTH, ask, wrap};
+use crate::cli::{CommandFailure, Exit, OutputArgs, WIDTH, ask, wrap};
 use crate::features::blocking::client_of_group;
 use crate::features::checks::render_check;
 use crate::features::history::origin_of;
@@ -32,15 +32,13 @@ pub(crate) struct AskArgs {
     #[arg(long, value_name = "GROUP")]
     group: Option<String>,
     #[command(flatten)]
-    control: ControlArgs,
-    #[command(flatten)]
-    json: JsonArgs,
+    output: OutputArgs,
 }
 
 impl AskArgs {
     /// Sends a request about the query. Without a client or a group, the client is this machine.
     fn send<A: DeserializeOwned>(&self, request: ApiRequest<(), A>) -> Result<A, CommandFailure> {
-        let control = self.control.client()?;
+        let control = self.output.control.client()?;
         let client = match &self.group {
             Some(group) => Some(client_of_group(&control, group)?.to_string()),
             None => self.client.clone(),
@@ -58,13 +56,13 @@ impl AskArgs {
 
 pub(crate) fn run(args: &AskArgs) -> Result<Exit, CommandFailure> {
     let report = args.send(ASK)?;
-    args.json.print(&report, || render(&report, &args.explaining()))?;
+    args.output.json.print(&report, || render(&report, &args.explaining()))?;
     Ok(if report.is_same { Exit::Ok } else { Exit::No })
 }
 
 pub(crate) fn explain(args: &AskArgs) -> Result<Exit, CommandFailure> {
     let report = args.send(EXPLAIN)?;
-    args.json.print(&report, || render_steps(&report, args.rtype))?;
+    args.output.json.print(&report, || render_steps(&report, args.rtype))?;
     Ok(Exit::Ok)
 }
 

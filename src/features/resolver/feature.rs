@@ -28,7 +28,8 @@ impl Feature for ResolverFeature {
         vec![
             CommandSpec::subcommands("cache", commands::cache::run).group(HelpGroup::Resolver),
             CommandSpec::noun("upstream", "Shows the state of the upstream resolvers").group(HelpGroup::Resolver),
-            CommandSpec::args("upstream list", commands::upstreams::run),
+            CommandSpec::args("upstream list", commands::upstreams::run)
+                .about("Shows the upstream resolvers with their latency and failures, and the size of the cache"),
             CommandSpec::args("resolve-from-root", commands::recursor::run).group(HelpGroup::Internal),
         ]
     }

@@ -7,8 +7,7 @@ use super::policy_zone::{GroupArg, read, zone_of_group};
 use crate::admin::ApiRequest;
 use crate::blocking::{GroupMember, POLICY_ZONE, Schedule, Subject};
 use crate::cli::{
-    CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, ask_policy, change_policy, print, print_json,
-    show_policy_change, warn,
+    CommandFailure, Exit, OutputArgs, TextTable, ask_policy, change_policy, print, print_json, show_policy_change, warn,
 };
 use crate::client::ControlClient;
 use crate::features::blocking::change::{ALLOW, BLOCK, NamesRequest, UNBLOCK};
@@ -54,9 +53,7 @@ struct PolicyPlace {
     #[arg(long, value_name = "TEXT")]
     note: Option<String>,
     #[command(flatten)]
-    control: ControlArgs,
-    #[command(flatten)]
-    json: JsonArgs,
+    output: OutputArgs,
 }
 
 impl PolicyPlace {
@@ -90,27 +87,27 @@ fn send(
     place: &PolicyPlace,
     verb: ApiRequest<NamesRequest, Edited>,
 ) -> Result<Exit, CommandFailure> {
-    let (client, origin) = (place.control.client()?, place.origin()?);
+    let (client, origin) = (place.output.control.client()?, place.origin()?);
     let request =
         NamesRequest { names: names.iter().map(Subject::to_text).collect(), hours, device: place.device.clone() };
     let edited = change_policy(&client, verb.with(&request).of(&origin).maybe("note", place.note.as_deref()))?;
-    show_policy_change(&edited, &place.json)
+    show_policy_change(&edited, &place.output.json)
 }
 
 fn list(place: &PolicyPlace) -> Result<Exit, CommandFailure> {
-    let client: ControlClient = place.control.client()?;
+    let client: ControlClient = place.output.control.client()?;
     if let Some(device) = &place.device {
         let mut rules = read(&client)?.device_rules;
         rules.retain(|rule| GroupMember::read(&rule.device) == GroupMember::read(device));
         match &rules[..] {
-            _ if place.json.json => print_json(&rules)?,
+            _ if place.output.json.json => print_json(&rules)?,
             [] => print(&format!("no rule names {device}; `grapevine block` lists the rules of all devices\n"))?,
             rules => print_device_rules(rules)?,
         }
         return Ok(Exit::Ok);
     }
     let names = ask_policy(client.send(POLICY_NAMES.of(&place.origin()?)))?;
-    if place.json.json {
+    if place.output.json.json {
         print_json(&names)?;
         return Ok(Exit::Ok);
     }

@@ -4,7 +4,7 @@ use super::hours::HoursArgs;
 use super::policy_zone::{GroupArg, read};
 use crate::blocking::Schedule;
 use crate::cli::{
-    CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, ask, ask_policy, change_set, exit_of_set, print, warn,
+    CommandFailure, ControlArgs, Exit, OutputArgs, TextTable, ask, ask_policy, change_set, exit_of_set, print, warn,
     warn_of_missing,
 };
 use crate::client::ControlClient;
@@ -49,9 +49,7 @@ pub(crate) struct ListArgs {
     #[arg(long)]
     available: bool,
     #[command(flatten)]
-    control: ControlArgs,
-    #[command(flatten)]
-    json: JsonArgs,
+    output: OutputArgs,
 }
 
 pub(crate) fn run(command: &FilterCommand) -> Result<Exit, CommandFailure> {
@@ -128,9 +126,9 @@ impl FilterArgs {
 }
 
 fn list(args: &ListArgs) -> Result<Exit, CommandFailure> {
-    let mut lists = read(&args.control.client()?)?.lists;
+    let mut lists = read(&args.output.control.client()?)?.lists;
     lists.retain(|list| list.filter.is_some() && list.enabled);
-    args.json.print(&lists, || render(&lists))?;
+    args.output.json.print(&lists, || render(&lists))?;
     Ok(Exit::Ok)
 }
 
@@ -150,8 +148,8 @@ fn render(lists: &[ListReport]) -> String {
 }
 
 fn list_available(args: &ListArgs) -> Result<Exit, CommandFailure> {
-    let available = args.control.ask(AVAILABLE_FILTERS)?;
-    args.json.print(&available, || {
+    let available = args.output.control.ask(AVAILABLE_FILTERS)?;
+    args.output.json.print(&available, || {
         let mut table = TextTable::new(&["FILTER", "TITLE"]);
         available.filters.iter().for_each(|it| table.row([it.name.clone(), it.title.replace(char::is_control, " ")]));
         table.render()

@@ -5,7 +5,7 @@ use std::time::Duration;
 use anyhow::bail;
 
 use super::policy_zone::{GroupArg, known_group, read, zone_of_group};
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, change_policy, print, print_json, show_policy_change};
+use crate::cli::{CommandFailure, Exit, OutputArgs, change_policy, print, print_json, show_policy_change};
 use crate::features::blocking::change::{PAUSE, PauseRequest};
 
 #[derive(clap::Args, Debug)]
@@ -19,9 +19,7 @@ pub(crate) struct PauseArgs {
     #[command(flatten)]
     group: GroupArg,
     #[command(flatten)]
-    control: ControlArgs,
-    #[command(flatten)]
-    json: JsonArgs,
+    output: OutputArgs,
 }
 
 fn read_time(text: &str) -> anyhow::Result<Duration> {
@@ -36,12 +34,12 @@ fn read_time(text: &str) -> anyhow::Result<Duration> {
 }
 
 pub(crate) fn run(args: &PauseArgs) -> Result<Exit, CommandFailure> {
-    let (client, group) = (args.control.client()?, args.group.group.clone());
+    let (client, group) = (args.output.control.client()?, args.group.group.clone());
     group.as_deref().map(zone_of_group).transpose()?;
     if args.time.is_none() && !args.end {
         let report = read(&client)?;
         group.map(|group| known_group(&report, &group)).transpose()?;
-        if args.json.json {
+        if args.output.json.json {
             let too_old = || CommandFailure::say(Exit::Refused, "this node is too old for `pause --json`; upgrade it");
             print_json(&report.active_pauses.ok_or_else(too_old)?)?;
         } else {
@@ -50,7 +48,7 @@ pub(crate) fn run(args: &PauseArgs) -> Result<Exit, CommandFailure> {
         return Ok(Exit::Ok);
     }
     let time = args.time.map(|time| format!("{}s", time.as_secs()));
-    show_policy_change(&change_policy(&client, PAUSE.with(&PauseRequest { time, group }))?, &args.json)
+    show_policy_change(&change_policy(&client, PAUSE.with(&PauseRequest { time, group }))?, &args.output.json)
 }
 
 #[cfg(test)]

@@ -7,7 +7,7 @@ use serde_json::json;
 use super::detect;
 use super::includes::Includes;
 use super::prepare::{IMPORT_TIMEOUT, Prepared, silent_upstreams};
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ask, exit_of_set, print, print_json, print_set};
+use crate::cli::{CommandFailure, Exit, OutputArgs, ask, exit_of_set, print, print_json, print_set};
 use crate::features::history::COMMIT_SET;
 use crate::features::zones::read;
 use crate::transaction::ChangedSet;
@@ -25,9 +25,7 @@ pub(crate) struct ImportArgs {
     #[arg(long)]
     dry_run: bool,
     #[command(flatten)]
-    control: ControlArgs,
-    #[command(flatten)]
-    json: JsonArgs,
+    output: OutputArgs,
 }
 
 pub(crate) fn run(args: &ImportArgs) -> Result<Exit, CommandFailure> {
@@ -36,17 +34,17 @@ pub(crate) fn run(args: &ImportArgs) -> Result<Exit, CommandFailure> {
         .map_err(|error| CommandFailure::say(Exit::Usage, format_args!("cannot read {shown}: {error}")))?;
     let mut imported = detect::read(&args.file, &bytes, &mut Includes::beside(&args.file))
         .map_err(|error| CommandFailure::say(Exit::Usage, format_args!("{shown}: {error}")))?;
-    let client = args.control.client()?;
+    let client = args.output.control.client()?;
     let prepared = ask(Prepared::new(&client, &mut imported, &shown.to_string(), args.dry_run))?;
     let mut changed = ChangedSet { dry_run: args.dry_run, ..ChangedSet::default() };
     if !prepared.request.changes.is_empty() {
-        changed = args.control.ask(COMMIT_SET.with(&prepared.request).longer_by(IMPORT_TIMEOUT))?;
+        changed = args.output.control.ask(COMMIT_SET.with(&prepared.request).longer_by(IMPORT_TIMEOUT))?;
     }
     if prepared.changes_settings() {
         changed.warnings.extend(ask(silent_upstreams(&client))?);
     }
     let options = imported.report.into_lists();
-    if args.json.json {
+    if args.output.json.json {
         print_json(&json!({ "change": changed, "options": options }))?;
     } else {
         print_set(&changed)?;

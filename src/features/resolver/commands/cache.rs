@@ -1,6 +1,6 @@
 //! `grapevine cache`: shows and removes cached answers about names outside the cluster's zones.
 
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs};
+use crate::cli::{CommandFailure, Exit, OutputArgs};
 use crate::features::resolver::handlers::{CACHED, FLUSH};
 use crate::resolution::{CachedAnswer, FlushReport};
 use crate::text::{asked_name, plural};
@@ -21,20 +21,18 @@ pub(crate) struct CacheArgs {
     #[arg(value_parser = asked_name)]
     name: Name,
     #[command(flatten)]
-    control: ControlArgs,
-    #[command(flatten)]
-    json: JsonArgs,
+    output: OutputArgs,
 }
 
 pub(crate) fn run(command: &CacheCommand) -> Result<Exit, CommandFailure> {
     match command {
         CacheCommand::Show(args) => {
-            let answers = args.control.ask(CACHED.of(&args.name))?;
-            args.json.print(&answers, || show(&args.name, &answers))?;
+            let answers = args.output.control.ask(CACHED.of(&args.name))?;
+            args.output.json.print(&answers, || show(&args.name, &answers))?;
         }
         CacheCommand::Flush(args) => {
-            let report = args.control.ask(FLUSH.of(&args.name))?;
-            args.json.print(&report, || flushed(&report))?;
+            let report = args.output.control.ask(FLUSH.of(&args.name))?;
+            args.output.json.print(&report, || flushed(&report))?;
             if !report.silent.is_empty() {
                 return Ok(Exit::No);
             }

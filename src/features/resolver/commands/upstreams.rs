@@ -2,21 +2,12 @@
 
 use std::fmt::Write;
 
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, span};
+use crate::cli::{CommandFailure, Exit, OutputArgs, TextTable, span};
 use crate::features::resolver::handlers::RESOLVER;
 use crate::host::wall_ms;
 use crate::resolution::{ResolverReport, UpstreamProblem};
 
-/// Shows the upstream resolvers with their latency and failures, and the size of the cache
-#[derive(clap::Args, Debug)]
-pub(crate) struct UpstreamsArgs {
-    #[command(flatten)]
-    control: ControlArgs,
-    #[command(flatten)]
-    json: JsonArgs,
-}
-
-pub(crate) fn run(args: &UpstreamsArgs) -> Result<Exit, CommandFailure> {
+pub(crate) fn run(args: &OutputArgs) -> Result<Exit, CommandFailure> {
     let report = args.control.ask(RESOLVER)?;
     args.json.print(&report, || render(&report, wall_ms()))?;
     Ok(Exit::Ok)
