@@ -4,16 +4,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::http::StatusCode;
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::mpsc;
 
 use super::members::MemberClient;
 use super::served::served;
 use crate::admin::{ApiError, Remedy};
 use crate::cluster_state::Decisions;
 use crate::inquiry::ServedZone;
-use crate::node::{Applied, Command, CommandError, Edit, Inspection, InspectionResult, NodeStatus};
-use crate::ports::{CommandRequest, HistoryRequest, InspectionRequest, Published, StatusHandle, exchange};
-use crate::replica::{ChangeKey, EditSource, HistoryEntry, HistoryPage, HistoryQuery};
+use crate::node::{Applied, Command, CommandError, Edit, Node, NodeStatus};
+use crate::ports::{CommandRequest, HistoryRequest, InspectionRequest, Published, StatusHandle, exchange, inspect};
+use crate::replica::{ChangeKey, EditSource, HistoryEntry, HistoryPage, HistoryQuery, Standing};
 use crate::zone::{Change, Name};
 
 /// This node's access to the cluster.
@@ -77,17 +77,27 @@ impl Cluster {
     /// Like [`Cluster::submit`], for a caller that handles some refusals.
     pub(crate) async fn result_of(&self, command: Command) -> Result<Result<Applied, CommandError>, ApiError> {
         let wait = command.wait().map_or(Duration::ZERO, |wait| wait.timeout);
-        ask(&self.commands, command, wait).await
+        in_time(exchange(&self.commands, command), wait).await
     }
 
-    /// Sends an inspection request to the node.
-    pub(crate) async fn inspect(&self, question: Inspection) -> Result<InspectionResult, ApiError> {
-        Ok(ask(&self.questions, question, Duration::ZERO).await??)
+    /// Reads details of the node's state. The node handles no events meanwhile.
+    pub(crate) async fn inspect<T: Send + 'static>(
+        &self,
+        read: impl FnOnce(&Node) -> T + Send + 'static,
+    ) -> Result<T, ApiError> {
+        in_time(inspect(&self.questions, read), Duration::ZERO).await
+    }
+
+    /// See [`Node::standings`].
+    pub(crate) async fn standings(&self, zone: &Name, owner: Option<Name>) -> Result<Vec<Standing>, ApiError> {
+        let zone = zone.clone();
+        Ok(self.inspect(move |node| node.standings(&zone, owner.as_ref())).await??)
     }
 
     /// Whether this node serves a zone as a primary zone. After a merge, it can also be configured as a secondary one.
     pub(crate) async fn is_primary(&self, zone: &Name) -> bool {
-        matches!(self.inspect(Inspection::IsPrimary(zone.clone())).await, Ok(InspectionResult::IsPrimary(true)))
+        let zone = zone.clone();
+        self.inspect(move |node| node.is_primary(&zone)).await.unwrap_or(false)
     }
 
     /// Reads entries of the history from the store, without those of observations.
@@ -100,7 +110,7 @@ impl Cluster {
         let (limit, mut stride, mut entries) = (limit.max(1), limit, Vec::new());
         loop {
             let query = HistoryQuery { set: None, zone: zone.cloned(), older_than, limit: stride };
-            let page = ask(&self.history, query, Duration::ZERO).await??;
+            let page = in_time(exchange(&self.history, query), Duration::ZERO).await??;
             older_than = page.entries.last().map(|(number, _)| *number);
             let has_observations = page.entries.iter().any(|(_, entry)| entry.is_derived());
             entries.extend(page.entries.into_iter().filter(|(_, entry)| !entry.is_derived()));
@@ -124,7 +134,7 @@ impl Cluster {
         loop {
             let older_than = entries.last().map(|(number, _)| *number);
             let query = HistoryQuery { set: Some(key), zone: zone.cloned(), older_than, limit: STRIDE };
-            let page = ask(&self.history, query, Duration::ZERO).await??;
+            let page = in_time(exchange(&self.history, query), Duration::ZERO).await??;
             entries.extend(page.entries);
             if !page.more {
                 return Ok(entries.into_iter().rev().collect());
@@ -171,9 +181,9 @@ impl Cluster {
 /// How long the node may take for a command. No disk should need as long.
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Like [`exchange`], for a client. `longer` extends the time limit.
-async fn ask<Q, A>(task: &mpsc::Sender<(Q, oneshot::Sender<A>)>, request: Q, longer: Duration) -> Result<A, ApiError> {
-    let Ok(answer) = tokio::time::timeout(COMMAND_TIMEOUT + longer, exchange(task, request)).await else {
+/// Waits for the answer of another task, for a client. `longer` extends the time limit.
+async fn in_time<A>(answer: impl Future<Output = Option<A>>, longer: Duration) -> Result<A, ApiError> {
+    let Ok(answer) = tokio::time::timeout(COMMAND_TIMEOUT + longer, answer).await else {
         let message = format!(
             "the edit is not stored yet after {} s, but may be soon: `grapevine change list` then shows it; \
              a large edit can keep the node busy, and `grapevine status` says whether its disk fails",

@@ -133,7 +133,7 @@ fn start_node(loaded: LoadedNode, network: Network, config: &Config, parts: &mut
         is_offer_wanted,
     });
     let options = DriverOptions { clock, zones: zones.clone(), history: parts.get(), shutdown: stop.clone() };
-    let (driver, ports) = Driver::new(Box::new(node), network, options);
+    let (driver, ports) = Driver::new(node, network, options);
     let cluster = Cluster {
         status_handle: ports.status_handle.clone(),
         zones,

@@ -266,6 +266,24 @@ impl ClusterKeys for WithoutKeys {
     }
 }
 
+/// A node without zones and members.
+pub(crate) fn empty_node() -> node::Node {
+    let config = node::NodeConfig {
+        name: "n1".to_owned(),
+        cluster: "home".to_owned(),
+        gossip: ([127, 0, 0, 1], 7946).into(),
+        id: grapevine::membership::process_id(1),
+        seeds: Vec::new(),
+        joins: false,
+        settings: Default::default(),
+        seed: 1,
+        waiting_bytes: node::WAITING_BYTES,
+        history_bytes: 1 << 20,
+        sealer: Default::default(),
+    };
+    node::Node::new(config, Default::default(), grapevine::gossip::SystemClock::start().now())
+}
+
 /// The channels of a control server.
 pub(crate) fn admin(zones: Vec<ZoneStatus>, stop: CancellationToken) -> (Registry, Ends) {
     let node_status = watch::Sender::new(node_status(zones));

@@ -10,13 +10,13 @@ use grapevine::admin::{ControlSocket, serve};
 use grapevine::client::{ClientError, ControlClient, WOULD_DELETE};
 use grapevine::cluster::Deleted;
 use grapevine::features::zones::Condition;
-use grapevine::node::{Applied, Command, CommandError, Inspection, InspectionResult, NodeStatus, ZoneStatus};
+use grapevine::node::{Applied, Command, CommandError, NodeStatus, ZoneStatus};
 use tempfile::TempDir;
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
-use crate::bench::{Ends, admin, answer_all, held, name, node_status, release_barriers, zone};
+use crate::bench::{Ends, admin, answer_all, empty_node, held, name, node_status, release_barriers, zone};
 use grapevine::cluster::BLAME;
 use grapevine::cluster::DELETE_ZONE;
 use grapevine::cluster::STATUS;
@@ -256,12 +256,12 @@ async fn a_log_comes_from_the_history_and_conflicts_from_the_node() {
         let (query, reply) = control.ends.history.recv().await.expect("a query");
         assert_eq!((query.zone.as_ref(), query.older_than, query.limit), (Some(&origin), Some(9), 3));
         reply.send(Ok(HistoryPage { entries: vec![(4, entry)], more: true })).expect("someone waits");
-        let (question, reply) = control.ends.questions.recv().await.expect("a question");
-        assert_eq!(question, Inspection::Conflicts);
-        reply.send(Ok(InspectionResult::Conflicts(Vec::new()))).expect("someone waits");
-        let (question, reply) = control.ends.questions.recv().await.expect("a question");
-        assert_eq!(question, Inspection::Standings { zone: origin.clone(), owner: Some(name("www.example.org")) });
-        reply.send(Err(CommandError::NotInitialised)).expect("someone waits");
+        // The conflicts, and the records of a zone that this node lacks.
+        let node = empty_node();
+        for _ in 0..2 {
+            let read = control.ends.questions.recv().await.expect("a question");
+            read(&node);
+        }
     };
     let asking = async {
         let log = control
@@ -275,7 +275,7 @@ async fn a_log_comes_from_the_history_and_conflicts_from_the_node() {
         assert!(log.more && entry.by.is_none());
         assert_eq!(control.client.send(CONFLICTS).await.expect("a list").zones, []);
         let blame = control.client.send(BLAME.of(&origin).maybe("name", Some(&name("www.example.org")))).await;
-        assert_eq!(refusal(blame).0, 503);
+        assert_eq!(refusal(blame).0, 404);
     };
     tokio::join!(behind, asking);
 }

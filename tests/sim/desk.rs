@@ -14,7 +14,7 @@ use rand::RngExt;
 
 use crate::workload::a_record;
 use crate::world::{Happening, World};
-use grapevine::replica::{FileNote, FoundVersion};
+use grapevine::replica::{FileNote, FoundVersion, VersionName};
 use grapevine::working_copy::Decision;
 
 /// The first ticket of working copies, above those of people.
@@ -250,8 +250,8 @@ impl World {
             }
             Chore::Find(marker) => {
                 let Some(ticket) = self.desk_ticket(index, &origin, Some(marker)) else { return };
-                let Marker { serial, version, .. } = marker;
-                self.handle(index, NodeEvent::FindVersion { ticket, zone: origin, serial, version });
+                let wanted = VersionName { serial: marker.serial, hash: marker.version };
+                self.handle(index, NodeEvent::FindVersion { ticket, zone: origin, wanted });
             }
         }
     }

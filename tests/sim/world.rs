@@ -22,7 +22,7 @@ use crate::readiness;
 use crate::report::Report;
 use crate::transport::{Packet, Traffic};
 use crate::verdicts::Verdicts;
-use grapevine::replica::{IncarnationId, VersionHash};
+use grapevine::replica::{IncarnationId, VersionHash, VersionName};
 use grapevine::report::{NodeReport, WriteFailure};
 
 /// The most events of one kind on a machine with a few zones in one second. More happen only if messages multiply.
@@ -271,8 +271,8 @@ impl World {
         }
         let Some(seen) = self.reader.choose(ticket, number) else { return };
         self.note(|| format!("node {index} {ticket:?} is asked for {} at {}", seen.origin(), seen.serial()));
-        let (zone, serial, version) = (seen.origin().clone(), seen.soa().serial, seen.version());
-        self.handle(index, Event::FindVersion { ticket, zone, serial, version });
+        let (zone, wanted) = (seen.origin().clone(), VersionName { serial: seen.soa().serial, hash: seen.version() });
+        self.handle(index, Event::FindVersion { ticket, zone, wanted });
     }
 
     /// A message arrives that no real node sends.

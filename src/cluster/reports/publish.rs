@@ -7,9 +7,9 @@ use tokio::time::{Instant, sleep, timeout_at};
 
 use super::state::{LastReport, Reports};
 use crate::host::wall_ms;
-use crate::node::{Event, Inspection, InspectionResult};
+use crate::node::{Event, Node, NodeCondition};
 use crate::pace::next_poll;
-use crate::ports::exchange;
+use crate::ports::inspect;
 use crate::report::{CAPABILITIES, DiskFault, NodeDetails, NodeReport};
 
 /// How often the facts without a notification are read, such as the state of upstreams.
@@ -32,14 +32,7 @@ pub(crate) async fn publish_reports(reports: Arc<Reports>) {
 impl Reports {
     /// Why this node's disk refuses writes. The outer `None` means that the node is stopping.
     pub(crate) async fn disk_fault(&self) -> Option<Option<DiskFault>> {
-        let InspectionResult::Condition { disk_fault, .. } = self.ask_node(Inspection::Condition).await? else {
-            return None;
-        };
-        Some(disk_fault)
-    }
-
-    pub(super) async fn ask_node(&self, question: Inspection) -> Option<InspectionResult> {
-        exchange(&self.cluster.questions, question).await?.ok()
+        inspect(&self.cluster.questions, |node| node.condition().disk_fault).await
     }
 
     /// The current report, which is also published. `None` if the node is stopping.
@@ -49,8 +42,8 @@ impl Reports {
 
     /// Builds the report from the core's problems and warnings, and publishes it if it has changed. Also returns the number of members.
     async fn publish_report(&self) -> Option<(Arc<NodeReport>, usize)> {
-        let condition = self.ask_node(Inspection::Condition).await?;
-        let InspectionResult::Condition { problems, warnings, uses_tcp, members, .. } = condition else { return None };
+        let NodeCondition { problems, warnings, uses_tcp, members, .. } =
+            inspect(&self.cluster.questions, Node::condition).await?;
         let mut last = self.own_report.last.lock().await;
         let mut report = NodeReport { uses_tcp, ..self.build_report(problems, warnings) };
         let expected_ms = last.clocks.1.saturating_add(last.clocks.0.elapsed().as_millis() as u64);

@@ -11,8 +11,8 @@ use tokio::time::sleep;
 use super::observation::Observation;
 use super::state::Reports;
 use crate::cluster::members::others;
-use crate::node::{Inspection, InspectionResult, MemberStatus, NodeStatus};
-use crate::ports::{RecentStatus, StatusScope};
+use crate::node::{MemberStatus, Node, NodeStatus};
+use crate::ports::{RecentStatus, StatusScope, inspect};
 
 /// The pause between two rounds. Each round observes the member whose turn it is.
 const PAUSE: Duration = Duration::from_secs(1);
@@ -27,7 +27,7 @@ pub(crate) async fn watch_members(reports: Arc<Reports>) {
         (RecentStatus::new(reports.cluster.status_handle.clone(), StatusScope::Whole), HashSet::new());
     loop {
         let mut rounds = 1;
-        if let Some(InspectionResult::Members(node_status)) = reports.ask_node(Inspection::Members).await {
+        if let Some(node_status) = inspect(&reports.cluster.questions, Node::last_status_of_members).await {
             let differing: HashSet<SocketAddr> =
                 others(&node_status).filter(|it| !it.in_sync).map(|it| it.gossip).collect();
             // A member that differs for a moment is only waiting for an edit.

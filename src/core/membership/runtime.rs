@@ -60,8 +60,6 @@ pub enum Output {
     DuplicateGone,
     /// An event that the operator should find in the node's log too.
     Notable(Box<MemberEvent>),
-    /// No other member is alive.
-    Idle,
 }
 
 /// A timer of membership. The caller keeps all timers in one queue, ordered by due time and then by order of arrival.

@@ -359,7 +359,6 @@ impl Membership {
             return;
         }
         if alive == 0 {
-            out.push(Output::Idle);
             self.probes.current = None;
             // Only probes lower the score, and there are none now.
             self.health = Health::new(self.settings.lifeguard);

@@ -338,7 +338,7 @@ fn two_nodes_cut_off_from_each_other_for_a_day_meet_again_without_seeds() {
     net.call(1, |membership, _, out| membership.set_seeds(Vec::new(), out));
     net.group = vec![0, 1];
     net.run_for(26 * 3600 * SECOND);
-    assert!(net.nodes[0].outputs.contains(&Output::Idle));
+    assert_eq!(net.nodes[0].membership.as_ref().unwrap().alive_count(), 0);
     assert_eq!((net.state(1, 0), net.state(0, 1)), (Some(MemberState::Down), Some(MemberState::Down)), "still shown");
     net.group = vec![0, 0];
     net.run_until("both again", 10 * SECOND, Net::agreed);

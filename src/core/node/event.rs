@@ -8,7 +8,7 @@ use std::time::Duration;
 use super::version_search::{SearchResult, VersionSearch};
 use super::{Applied, Command, CommandError, NoVersion};
 use crate::inquiry::{AskError, Inquiry, Reply};
-use crate::replica::{FoundVersion, Write};
+use crate::replica::{FoundVersion, VersionName, Write};
 use crate::report::{NodeReport, WriteFailure};
 use crate::zone::{Name, Zone, ZoneSet};
 
@@ -109,10 +109,8 @@ pub enum Event {
         ticket: Ticket,
         /// The zone.
         zone: Name,
-        /// The serial of the version, as served.
-        serial: u32,
-        /// The short hash of its version vector.
-        version: [u8; 8],
+        /// The version.
+        wanted: VersionName,
     },
     /// A search of the history has ended.
     VersionRead {

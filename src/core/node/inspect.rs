@@ -1,4 +1,4 @@
-//! Requests about details that [`super::NodeStatus`] leaves out because they would make it too large.
+//! Details that [`super::NodeStatus`] leaves out because they would make it too large.
 
 use std::sync::Arc;
 
@@ -14,72 +14,19 @@ const MAX_STANDINGS: usize = 100_000;
 /// The most shadowed records listed for one zone. More are the work of a faulty script, and the first ones show which.
 const MAX_SHADOWED: usize = 1000;
 
-/// A request about what the node holds.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Inspection {
-    /// The live records of a zone, or of one name in it, and the edits that they come from.
-    Standings {
-        /// The zone.
-        zone: Name,
-        /// The name; `None` for all.
-        owner: Option<Name>,
-    },
-    /// The records of an edit that its history entry can lack.
-    Unserved {
-        /// The zone.
-        zone: Name,
-        /// The edit.
-        edit: Stamp,
-    },
-    /// Everything that a user has to settle.
-    Conflicts,
-    /// An incarnation of a zone, served or not.
-    Incarnation {
-        /// The zone.
-        zone: Name,
-        /// The incarnation in hex, or enough of its first digits.
-        id: String,
-    },
-    /// Whether the served incarnation of a zone is a primary zone. If the catalog lists several, it does not show that.
-    IsPrimary(Name),
-    /// The member event log.
-    MemberEvents,
-    /// The status without its zones, which can be many.
-    Members,
-    /// The node's problems and warnings alone.
-    Condition,
-}
-
-/// The answer to an [`Inspection`].
-#[derive(Clone, Debug)]
-pub enum InspectionResult {
-    /// Live records.
-    Standings(Vec<Standing>),
-    /// See [`Inspection::Unserved`].
-    Unserved(UnservedRecords),
-    /// Conflicts, by zone.
-    Conflicts(Vec<ZoneConflicts>),
-    /// An incarnation.
-    Incarnation(Incarnation),
-    /// See [`Inspection::IsPrimary`].
-    IsPrimary(bool),
-    /// The events, the oldest first.
-    MemberEvents(Vec<MemberEvent>),
-    /// The status without zones.
-    Members(Box<NodeStatus>),
-    /// See [`NodeStatus`].
-    Condition {
-        /// The node's problems.
-        problems: Vec<String>,
-        /// Why its disk refuses writes, if it does.
-        disk_fault: Option<DiskFault>,
-        /// Its warnings.
-        warnings: Vec<String>,
-        /// Whether the node gossips over TCP, because datagrams are dropped.
-        uses_tcp: bool,
-        /// The number of other live members.
-        members: usize,
-    },
+/// The condition of a node. See [`NodeStatus`].
+#[derive(Debug)]
+pub struct NodeCondition {
+    /// The node's problems.
+    pub problems: Vec<String>,
+    /// Why its disk refuses writes, if it does.
+    pub disk_fault: Option<DiskFault>,
+    /// Its warnings.
+    pub warnings: Vec<String>,
+    /// Whether the node gossips over TCP, because datagrams are dropped.
+    pub uses_tcp: bool,
+    /// The number of other live members.
+    pub members: usize,
 }
 
 /// The conflicts in one zone.
@@ -129,49 +76,50 @@ fn contested(serving: &ZoneReplica) -> Vec<(Vec<LiveStatement>, Vec<Record>)> {
 }
 
 impl Node {
-    /// Answers a question without changing anything.
-    pub fn inspect(&self, question: &Inspection) -> Result<InspectionResult, CommandError> {
-        match question {
-            Inspection::Standings { zone, owner } => self.standings(zone, owner.as_ref()),
-            Inspection::Unserved { zone, edit } => {
-                let records = self.replica().serving(zone).map(|zone| zone.unserved_records(*edit));
-                Ok(InspectionResult::Unserved(records.unwrap_or_default()))
-            }
-            Inspection::Conflicts => Ok(InspectionResult::Conflicts(self.conflicts())),
-            Inspection::Incarnation { zone, id } => self.incarnation(zone, id),
-            Inspection::IsPrimary(zone) => Ok(InspectionResult::IsPrimary(
-                self.replica().serving(zone).is_some() && !self.replica().is_whole(zone),
-            )),
-            Inspection::Members => {
-                Ok(InspectionResult::Members(Box::new(self.status_of_members(self.state.out.now()))))
-            }
-            Inspection::Condition => {
-                let of_paths = self.state.swim.read(|swim| swim.path_warnings());
-                Ok(InspectionResult::Condition {
-                    problems: self.problems(),
-                    disk_fault: self.state.durability.disk_fault(),
-                    uses_tcp: !of_paths.is_empty(),
-                    warnings: of_paths.into_iter().chain(self.state.level_warnings()).collect(),
-                    members: self.state.membership.alive_count(),
-                })
-            }
-            Inspection::MemberEvents => {
-                Ok(InspectionResult::MemberEvents(self.state.swim.read(|swim| swim.events().cloned().collect())))
-            }
+    /// The node's problems and warnings alone.
+    pub fn condition(&self) -> NodeCondition {
+        let of_paths = self.state.swim.read(|swim| swim.path_warnings());
+        NodeCondition {
+            problems: self.problems(),
+            disk_fault: self.state.durability.disk_fault(),
+            uses_tcp: !of_paths.is_empty(),
+            warnings: of_paths.into_iter().chain(self.state.level_warnings()).collect(),
+            members: self.state.membership.alive_count(),
         }
     }
 
-    fn standings(&self, origin: &Name, owner: Option<&Name>) -> Result<InspectionResult, CommandError> {
+    /// The status at the last event, without its zones, which can be many.
+    pub fn last_status_of_members(&self) -> NodeStatus {
+        self.status_of_members(self.state.out.now())
+    }
+
+    /// The member event log, the oldest event first.
+    pub fn member_events(&self) -> Vec<MemberEvent> {
+        self.state.swim.read(|swim| swim.events().cloned().collect())
+    }
+
+    /// Whether the served incarnation of a zone is a primary zone. If the catalog lists several, it does not show that.
+    pub fn is_primary(&self, zone: &Name) -> bool {
+        self.replica().serving(zone).is_some() && !self.replica().is_whole(zone)
+    }
+
+    /// The records of an edit that its history entry can lack.
+    pub fn unserved_records(&self, zone: &Name, edit: Stamp) -> UnservedRecords {
+        self.replica().serving(zone).map(|zone| zone.unserved_records(edit)).unwrap_or_default()
+    }
+
+    /// The live records of a zone, or of one name in it, and the edits that they come from.
+    pub fn standings(&self, origin: &Name, owner: Option<&Name>) -> Result<Vec<Standing>, CommandError> {
         let zone = self.replica().serving(origin).ok_or_else(|| CommandError::NoSuchZone(origin.clone()))?;
-        let standings = zone.standings(owner, MAX_STANDINGS).ok_or_else(|| {
+        zone.standings(owner, MAX_STANDINGS).ok_or_else(|| {
             CommandError::Invalid(format!(
                 "zone {origin} has more than {MAX_STANDINGS} records; name one of its owners"
             ))
-        })?;
-        Ok(InspectionResult::Standings(standings))
+        })
     }
 
-    fn conflicts(&self) -> Vec<ZoneConflicts> {
+    /// Everything that a user has to settle, by zone.
+    pub fn conflicts(&self) -> Vec<ZoneConflicts> {
         let mut found = Vec::new();
         for (origin, _) in self.replica().catalog().origins() {
             let Some(serving) = self.replica().serving(origin) else { continue };
@@ -202,14 +150,15 @@ impl Node {
         listed.map(|zone| incarnation(zone.incarnation, zone.generation)).collect()
     }
 
-    fn incarnation(&self, origin: &Name, id: &str) -> Result<InspectionResult, CommandError> {
+    /// An incarnation of a zone, served or not. `id` is its id in hex, or enough of the first digits.
+    pub fn incarnation(&self, origin: &Name, id: &str) -> Result<Incarnation, CommandError> {
         let mut found = self.incarnations(origin);
         if found.is_empty() {
             return Err(CommandError::NoSuchZone(origin.clone()));
         }
         found.retain(|one| !id.is_empty() && one.id.to_string().starts_with(&id.to_ascii_lowercase()));
         match found.len() {
-            1 => Ok(InspectionResult::Incarnation(found.remove(0))),
+            1 => Ok(found.remove(0)),
             0 => Err(CommandError::NoSuchIncarnation { zone: origin.clone(), prefix: id.to_owned() }),
             count => Err(CommandError::Invalid(format!(
                 "{count} incarnations of {origin} begin with {id}; give more digits"

@@ -62,7 +62,7 @@ use std::time::Duration;
 
 pub use command::{Applied, Command, CommandError, ConfigChange, Declare, Detail, DirectEdit, Edit};
 pub use event::{Effect, Event, InboundId, PersistId, RequestId, SearchId, Severity, Ticket};
-pub use inspect::{Incarnation, Inspection, InspectionResult, ZoneConflicts};
+pub use inspect::{Incarnation, NodeCondition, ZoneConflicts};
 pub use no_version::NoVersion;
 pub use node::{Node, WAITING_BYTES};
 pub use node_config::NodeConfig;

@@ -21,7 +21,7 @@ use super::{
 use crate::clock::Now;
 use crate::membership::{Identity, LEVEL, MemberEventKind, Output};
 use crate::readiness::{Readiness, ReadinessState};
-use crate::replica::{Changed, Replica, StoredState, VersionName, Write};
+use crate::replica::{Changed, Replica, StoredState, Write};
 use crate::report::WriteFailure;
 use crate::zone::{Name, Zone, ZoneSet};
 
@@ -191,9 +191,7 @@ impl Node {
                 self.edits.enqueue(&mut self.state, Some(ticket), command);
             }
             Event::Persisted { id, result } => self.on_persisted(id, result),
-            Event::FindVersion { ticket, zone, serial, version } => {
-                self.versions.find(state, ticket, zone, VersionName { serial, hash: version });
-            }
+            Event::FindVersion { ticket, zone, wanted } => self.versions.find(state, ticket, zone, wanted),
             Event::VersionRead { id, result } => self.versions.on_read(state, id, result),
             Event::FilesPreview(files) => state.serve_provisionally(&files),
             Event::Files(files) => {
@@ -441,7 +439,7 @@ impl Node {
             }
             // `with_membership` has executed these.
             Output::Send { .. } | Output::Stream { .. } | Output::Multicast | Output::After { .. } => {}
-            Output::Idle | Output::Removed(_) => {}
+            Output::Removed(_) => {}
         }
     }
 

@@ -18,7 +18,6 @@ use crate::features::alias::alias_addresses;
 use crate::features::blocking::reason;
 use crate::features::checks::CheckReport;
 use crate::local::LocalSource;
-use crate::node::{Inspection, InspectionResult};
 use crate::observation::checked_end;
 use crate::querylog::Modification;
 use crate::resolution::CachedAnswer;
@@ -305,10 +304,7 @@ impl ExplainFeature {
 
     /// The served records of an RRset with the edits that they come from.
     async fn written_by(&self, zone: &Name, owner: Name, rtype: RecordType) -> Result<Vec<BlamedRecord>, ApiError> {
-        let question = Inspection::Standings { zone: zone.clone(), owner: Some(owner) };
-        let InspectionResult::Standings(mut standings) = self.cluster.inspect(question).await? else {
-            return Err(ApiError::stopping());
-        };
+        let mut standings = self.cluster.standings(zone, Some(owner)).await?;
         let is_used = |other| match rtype {
             _ if other == RecordType::HIDE => true,
             RecordType::A | RecordType::AAAA => [rtype, RecordType::ALIAS, RecordType::CHECK].contains(&other),

@@ -16,7 +16,7 @@ use crate::cluster_state::ZoneOperation;
 use crate::features::blocking::broken_warning;
 use crate::features::settings::ConfigurationConflict;
 use crate::master::rdata_to_text;
-use crate::node::{Command, Incarnation, Inspection, InspectionResult, ZoneConflicts};
+use crate::node::{Command, Incarnation, Node, ZoneConflicts};
 use crate::replica::{EditOrigin, EditSource, ShadowRule, Shadowed, Standing, ZoneNote, has_notes, zone_notes};
 use crate::text::shell_word;
 use crate::zone::Name;
@@ -25,9 +25,7 @@ use crate::zone::Name;
 pub const CONFLICTS: ApiRequest<(), ConflictsReport> = get("/v1/conflicts", "The conflicts from concurrent edits");
 
 pub(crate) async fn conflicts(State(shared): Ctx, caller: Caller) -> Result<Json<ConflictsReport>, ApiError> {
-    let InspectionResult::Conflicts(found) = shared.cluster.inspect(Inspection::Conflicts).await? else {
-        return Err(ApiError::stopping());
-    };
+    let found = shared.cluster.inspect(Node::conflicts).await?;
     let mut zones = Vec::new();
     for conflicts in found.into_iter().filter(|it| caller.may_list(&shared.cluster.zones.load(), &it.origin)) {
         let mut report = report(&shared, conflicts).await?;
@@ -50,10 +48,8 @@ pub(crate) async fn conflicts(State(shared): Ctx, caller: Caller) -> Result<Json
 impl HistoryFeature {
     /// The incarnation of a zone whose id begins like this.
     pub(super) async fn incarnation(&self, zone: &Name, id: String) -> Result<Incarnation, ApiError> {
-        match self.cluster.inspect(Inspection::Incarnation { zone: zone.clone(), id }).await? {
-            InspectionResult::Incarnation(found) => Ok(found),
-            _ => Err(ApiError::stopping()),
-        }
+        let zone = zone.clone();
+        Ok(self.cluster.inspect(move |node| node.incarnation(&zone, &id)).await??)
     }
 
     /// The zones whose PowerDNS settings or metadata were changed concurrently, each with its notes. The last one applies.

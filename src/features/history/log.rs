@@ -19,7 +19,7 @@ use crate::cluster::{
 };
 use crate::features::alias::alias_comments;
 use crate::master::{record_to_text, render, view_comment};
-use crate::node::{CommandError, Incarnation, Inspection, InspectionResult};
+use crate::node::{CommandError, Incarnation};
 use crate::replica::{HistoryEntry, HistoryPage};
 use crate::zone::{Name, NameEntry, Rdata, Record, RecordType, Rrset, Zone, served_serial};
 
@@ -242,11 +242,7 @@ pub(crate) async fn blame(
 ) -> Result<Json<BlameReport>, ApiError> {
     let zone = parse_origin(&origin)?;
     let owner = query.name.as_deref().map(parse_origin).transpose()?;
-    let InspectionResult::Standings(standings) =
-        shared.cluster.inspect(Inspection::Standings { zone: zone.clone(), owner: owner.clone() }).await?
-    else {
-        return Err(ApiError::stopping());
-    };
+    let standings = shared.cluster.standings(&zone, owner.clone()).await?;
     let edits = EditIndex::find(&shared.cluster, &zone, edits_of(&standings)).await?;
     let mut records = Vec::from_iter(standings.iter().map(|standing| edits.blame(standing)));
     let start = owner.map(|owner| format!("{owner} ")).unwrap_or_default();

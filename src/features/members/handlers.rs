@@ -9,7 +9,7 @@ use super::state::Ctx;
 use crate::admin::api_request::{ApiRequest, get, post};
 use crate::admin::{ApiError, Caller};
 use crate::membership::MemberEvent;
-use crate::node::{Command, Inspection, InspectionResult, MemberStatus};
+use crate::node::{Command, MemberStatus, Node};
 
 pub(crate) const MEMBERS: ApiRequest<(), Vec<MemberStatus>> = get("/v1/members", "The members");
 
@@ -37,9 +37,7 @@ pub(crate) async fn member_events(
     State(shared): Ctx,
     Query(query): Query<MemberEventsQuery>,
 ) -> Result<Json<Vec<MemberEvent>>, ApiError> {
-    let InspectionResult::MemberEvents(mut events) = shared.cluster.inspect(Inspection::MemberEvents).await? else {
-        return Err(ApiError::stopping());
-    };
+    let mut events = shared.cluster.inspect(Node::member_events).await?;
     if let Some(name) = &query.member {
         events.retain(|event| event.member == *name);
         if events.is_empty() && !shared.cluster.node_status().await.members.iter().any(|member| member.name == *name) {

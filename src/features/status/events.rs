@@ -24,7 +24,7 @@ use crate::features::blocking::PauseReport;
 use crate::features::history::ZoneChange;
 use crate::host::wall_ms;
 use crate::membership::MemberEvent;
-use crate::node::{Inspection, InspectionResult, MemberStatus, ZoneStatus};
+use crate::node::{MemberStatus, Node, ZoneStatus};
 use crate::replica::{ChangeKind, HistoryEntry};
 use crate::working_copy::HeldOn;
 
@@ -214,10 +214,7 @@ impl StatusFeature {
 
     /// The newest member events, oldest first.
     async fn member_events(&self) -> Vec<MemberEvent> {
-        let Ok(InspectionResult::MemberEvents(mut events)) = self.cluster.inspect(Inspection::MemberEvents).await
-        else {
-            return Vec::new();
-        };
+        let mut events = self.cluster.inspect(Node::member_events).await.unwrap_or_default();
         events.split_off(events.len().saturating_sub(MAX_MEMBER_EVENTS))
     }
 }

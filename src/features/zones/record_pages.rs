@@ -18,7 +18,7 @@ use crate::admin::{ApiError, parse_origin};
 use crate::cluster::{EditIndex, blocking, edits_of};
 use crate::inquiry::By;
 use crate::master::rdata_to_text;
-use crate::node::{CommandError, Inspection, InspectionResult};
+use crate::node::CommandError;
 use crate::replica::{Standing, without_alias_addresses};
 use crate::zone::{Block, Name, NameEntry, Rdata, RecordKey, RecordType, Rrset, Zone, canonical_cmp};
 
@@ -201,13 +201,6 @@ pub(crate) async fn records(
 type Authors = HashMap<RecordKey, (Option<By>, u64)>;
 
 impl ZonesFeature {
-    async fn standings(&self, zone: &Name, owner: Option<Name>) -> Result<Vec<Standing>, ApiError> {
-        match self.cluster.inspect(Inspection::Standings { zone: zone.clone(), owner }).await? {
-            InspectionResult::Standings(standings) => Ok(standings),
-            _ => Err(ApiError::stopping()),
-        }
-    }
-
     async fn authors_of(&self, zone: &Name, standings: &[Standing]) -> Result<Authors, ApiError> {
         let edits = EditIndex::find(&self.cluster, zone, edits_of(standings)).await?;
         let author = |standing: &Standing| {
@@ -223,14 +216,14 @@ impl ZonesFeature {
         owners.dedup();
         let mut standings = Vec::new();
         for owner in owners {
-            standings.extend(self.standings(zone, Some(owner.clone())).await?);
+            standings.extend(self.cluster.standings(zone, Some(owner.clone())).await?);
         }
         self.authors_of(zone, &standings).await
     }
 
     /// The records that an author has written.
     async fn records_written_by(&self, zone: &Name, who: &str) -> Result<HashSet<RecordKey>, ApiError> {
-        let standings = self.standings(zone, None).await?;
+        let standings = self.cluster.standings(zone, None).await?;
         let authors = self.authors_of(zone, &standings).await?;
         let is_wanted = |by: &By| by.who.eq_ignore_ascii_case(who);
         Ok(authors.into_iter().filter(|(_, (by, _))| by.as_ref().is_some_and(is_wanted)).map(|(key, _)| key).collect())

@@ -20,8 +20,8 @@ use crate::clock::Now;
 use crate::host::{spawn_blocking_in, wall_ms};
 use crate::metrics::Metrics;
 use crate::node::{
-    Applied, CommandError, Effect, Event, InboundId, Inspection, InspectionResult, NoVersion, Node, NodeStatus,
-    PersistId, RequestId, SearchId, SearchResult, Severity, SharedMembership, Ticket,
+    Applied, CommandError, Effect, Event, InboundId, NoVersion, NodeStatus, PersistId, RequestId, SearchId,
+    SearchResult, Severity, Ticket,
 };
 use crate::pace::pause_after;
 use crate::ports::{
@@ -29,7 +29,7 @@ use crate::ports::{
     StatusRequest, StatusScope, VersionRequest, read_history,
 };
 use crate::readiness::ReadinessState;
-use crate::replica::{FoundVersion, VersionName, WriteSet};
+use crate::replica::{FoundVersion, WriteSet};
 use crate::report::WriteFailure;
 use crate::zone::{Zone, ZoneSet};
 
@@ -63,52 +63,10 @@ const WHOLE_STATUS_PAUSE: u32 = 500;
 const DRAIN_TIME: Duration = Duration::from_secs(5);
 
 /// The deterministic core that the driver runs: the node, or a replacement in tests of the driver.
-pub trait Core: Send {
-    /// Handles an event and returns the actions that follow.
-    fn handle(&mut self, event: Event, now: Now) -> Vec<Effect>;
-    /// The time of the next [`Event::Tick`] that the core needs, by [`Now::mono`].
-    fn next_deadline(&self) -> Option<Duration>;
-    /// The core's status for display.
-    fn node_status(&self, now: Now) -> NodeStatus;
-    /// The same, but it may lack the zones.
-    fn status_of_members(&self, now: Now) -> NodeStatus {
-        self.node_status(now)
-    }
-    /// Details of the core's state that are too large for the status.
-    fn inspect(&self, _question: &Inspection) -> Result<InspectionResult, CommandError> {
-        Err(CommandError::NotInitialised)
-    }
-    /// The handle with which another thread keeps membership running during a long step.
-    fn membership(&self) -> Option<SharedMembership> {
-        None
-    }
-}
-
-impl Core for Node {
-    fn handle(&mut self, event: Event, now: Now) -> Vec<Effect> {
-        Node::handle(self, event, now)
-    }
-
-    fn next_deadline(&self) -> Option<Duration> {
-        Node::next_deadline(self)
-    }
-
-    fn node_status(&self, now: Now) -> NodeStatus {
-        Node::node_status(self, now)
-    }
-
-    fn status_of_members(&self, now: Now) -> NodeStatus {
-        Node::status_of_members(self, now)
-    }
-
-    fn inspect(&self, question: &Inspection) -> Result<InspectionResult, CommandError> {
-        Node::inspect(self, question)
-    }
-
-    fn membership(&self) -> Option<SharedMembership> {
-        Some(Node::membership(self))
-    }
-}
+#[cfg(not(test))]
+type Core = crate::node::Node;
+#[cfg(test)]
+type Core = Box<dyn super::tests::Core>;
 
 /// The clocks of this process, which are the only source of the core's time.
 #[derive(Clone, Copy, Debug)]
@@ -184,7 +142,7 @@ pub enum DriverError {
 
 /// The loop and all that it owns.
 pub struct Driver {
-    core: Box<dyn Core>,
+    core: Core,
     clock: SystemClock,
     shutdown: CancellationToken,
     metrics: Arc<Metrics>,
@@ -235,7 +193,7 @@ pub struct Driver {
 
 impl Driver {
     /// Creates a driver and its ports. Nothing happens before [`Driver::run`].
-    pub fn new(core: Box<dyn Core>, network: Network, options: DriverOptions) -> (Driver, Ports) {
+    pub fn new(core: Core, network: Network, options: DriverOptions) -> (Driver, Ports) {
         let (commands_in, commands) = mpsc::channel(MAX_COMMANDS);
         let (questions_in, questions) = mpsc::channel(1);
         let (inquiries, inquiries_in, asked) = InquiryChannels::new();
@@ -310,6 +268,12 @@ impl Driver {
         (driver, ports)
     }
 
+    /// For a core that is no node, and so has no membership to share.
+    #[cfg(test)]
+    pub(super) fn without_membership_thread(self) -> Driver {
+        Driver { urgent: None, ..self }
+    }
+
     /// Runs until the daemon stops. Then leaves the cluster and waits for the last writes.
     pub async fn run(mut self) -> Result<(), DriverError> {
         self.feed(Event::Tick)?;
@@ -338,11 +302,12 @@ impl Driver {
     }
 
     fn start_membership_thread(&mut self) -> Result<Option<MembershipThread>, DriverError> {
-        let Some((membership, urgent)) = self.core.membership().zip(self.urgent.take()) else { return Ok(None) };
+        let Some(urgent) = self.urgent.take() else { return Ok(None) };
         let Transport::Real(sockets) = &self.transport else { return Ok(None) };
         let (events, clock);
         ((events, self.passed_on), clock) = (mpsc::channel(MAX_DATAGRAMS), self.clock);
-        let thread = MembershipThread::start(membership, sockets.clone(), urgent, move || clock.now(), events);
+        let thread =
+            MembershipThread::start(self.core.membership(), sockets.clone(), urgent, move || clock.now(), events);
         thread.map(Some).map_err(DriverError::NoThread)
     }
 
@@ -410,8 +375,7 @@ impl Driver {
             written = self.written.recv() => self.take_written(written.ok_or(DriverError::StoreEnded)?)?,
             () = async { drop(self.writes.reserve().await) }, if !self.backlog.is_empty() => self.hand_over_writes()?,
             Some(command) = self.commands.recv(), if takes_commands => self.take_command(command)?,
-            // The client may have stopped waiting.
-            Some((question, answer)) = self.questions.recv() => drop(answer.send(self.core.inspect(&question))),
+            Some(read) = self.questions.recv() => read(&self.core),
             event = self.inquiries.next() => self.feed(event)?,
             Some(request) = self.versions.recv(), if self.lookups.len() < MAX_LOOKUPS => self.take_lookup(request)?,
             Some((scope, reply)) = self.status_handle.recv() => drop(reply.send(self.current_status(scope))),
@@ -438,10 +402,10 @@ impl Driver {
         self.feed(Event::Command { ticket, command })
     }
 
-    fn take_lookup(&mut self, (zone, VersionName { serial, hash }, answer): VersionRequest) -> Result<(), DriverError> {
+    fn take_lookup(&mut self, (zone, wanted, answer): VersionRequest) -> Result<(), DriverError> {
         let ticket = Ticket(self.next_id());
         self.lookups.insert(ticket, answer);
-        self.feed(Event::FindVersion { ticket, zone, serial, version: hash })
+        self.feed(Event::FindVersion { ticket, zone, wanted })
     }
 
     fn next_id(&mut self) -> u64 {

@@ -30,7 +30,7 @@ mod tests;
 mod tunnel;
 
 pub(crate) use datagram::reachable_from;
-pub use driver::{Core, Driver, DriverError, DriverOptions, Ports, SystemClock};
+pub use driver::{Driver, DriverError, DriverOptions, Ports, SystemClock};
 pub use endpoint::{Endpoint, EndpointError};
 pub use freshness::{DatagramHead, Freshness, Verdict};
 pub use invitation::{InheritedSettings, InvitationError, Invited, accept_invitation};

@@ -13,7 +13,7 @@ pub use files::{BarrierRequest, DecisionRequest, FilesHandle, FirstText, Sharing
 pub use published::{Published, PublishedZones};
 pub use requests::{
     BackupRequest, CommandRequest, HistoryRequest, IncomingInquiry, InspectionRequest, OutgoingInquiry, VersionRequest,
-    exchange, read_history,
+    exchange, inspect, read_history,
 };
 pub use status::{RecentStatus, StatusHandle, StatusRequest, StatusScope};
 

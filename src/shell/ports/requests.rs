@@ -9,15 +9,15 @@ use tokio::sync::{mpsc, oneshot};
 
 use crate::host::block_on;
 use crate::inquiry::{AskError, Inquiry, Reply};
-use crate::node::{Applied, Command, CommandError, Inspection, InspectionResult, NoVersion};
+use crate::node::{Applied, Command, CommandError, NoVersion, Node};
 use crate::replica::{FoundVersion, HistoryError, HistoryPage, HistoryQuery, VersionName};
 use crate::zone::Name;
 
 /// A command for the node.
 pub type CommandRequest = (Command, oneshot::Sender<Result<Applied, CommandError>>);
 
-/// A request about details of the node's state.
-pub type InspectionRequest = (Inspection, oneshot::Sender<Result<InspectionResult, CommandError>>);
+/// Reads details of the node's state between two events, and sends them to the client.
+pub type InspectionRequest = Box<dyn FnOnce(&Node) + Send>;
 
 /// A request about the history of a zone.
 pub type HistoryRequest = (HistoryQuery, oneshot::Sender<Result<HistoryPage, HistoryError>>);
@@ -26,6 +26,17 @@ pub type HistoryRequest = (HistoryQuery, oneshot::Sender<Result<HistoryPage, His
 pub async fn exchange<Q, A>(task: &mpsc::Sender<(Q, oneshot::Sender<A>)>, request: Q) -> Option<A> {
     let (reply, answer) = oneshot::channel();
     task.send((request, reply)).await.ok()?;
+    answer.await.ok()
+}
+
+/// Has the driver run a function on the node, and waits for its result. `None` if the driver has stopped.
+pub async fn inspect<T: Send + 'static>(
+    driver: &mpsc::Sender<InspectionRequest>,
+    read: impl FnOnce(&Node) -> T + Send + 'static,
+) -> Option<T> {
+    let (reply, answer) = oneshot::channel();
+    // The client may have stopped waiting.
+    driver.send(Box::new(move |node: &Node| drop(reply.send(read(node))))).await.ok()?;
     answer.await.ok()
 }
 

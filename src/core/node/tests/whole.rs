@@ -1,7 +1,7 @@
 //! Whole zones: signed elsewhere, sent to any node, and served everywhere with their own serial.
 
 use super::world::{World, ZONE, a, content, direct, name};
-use crate::node::{Applied, Command, CommandError, Edit, Event, Inspection, Severity, Ticket};
+use crate::node::{Applied, Command, CommandError, Edit, Event, Severity, Ticket};
 use crate::replica::{Cause, EditOrigin, EditSource, WholeSource, Write};
 use crate::zone::{Change, Rdata, Record, RecordKey, RecordType, Zone};
 
@@ -158,8 +158,7 @@ fn of_two_versions_pushed_at_once_the_higher_serial_is_served_everywhere_and_the
     assert!(world.serves(0, &signed(21, 9, 1)) && world.serves(1, &signed(22, 5, 2)));
     world.cut = false;
     world.agree_on(&signed(22, 5, 2));
-    let conflicts = world.nodes[0].inspect(&Inspection::Conflicts).expect("an answer");
-    assert!(matches!(conflicts, crate::node::InspectionResult::Conflicts(conflicts) if conflicts.is_empty()));
+    assert!(world.nodes[0].conflicts().is_empty());
     assert_eq!(world.warnings("same serial"), 0);
 }
 

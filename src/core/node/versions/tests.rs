@@ -23,8 +23,7 @@ impl World {
     fn send_for(&mut self, at: usize, version: VersionName) -> Ticket {
         self.tickets += 1;
         let ticket = Ticket(self.tickets);
-        let VersionName { serial, hash: version } = version;
-        self.tell(at, Event::FindVersion { ticket, zone: name(ZONE), serial, version });
+        self.tell(at, Event::FindVersion { ticket, zone: name(ZONE), wanted: version });
         ticket
     }
 
@@ -129,7 +128,7 @@ fn a_version_that_a_member_makes_up_is_not_believed() {
     let (mut world, old) = World::with_a_newcomer();
     let wanted = VersionName::of(&old);
     let now = world.now();
-    let find = Event::FindVersion { ticket: Ticket(1), zone: name(ZONE), serial: wanted.serial, version: wanted.hash };
+    let find = Event::FindVersion { ticket: Ticket(1), zone: name(ZONE), wanted };
     let served = world.the_zone(0);
     let other = VersionName { serial: wanted.serial, hash: served.version() };
     let disk = world.disks[0].clone();

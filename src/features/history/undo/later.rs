@@ -8,7 +8,6 @@ use super::plan::{Planner, rows_of};
 use crate::admin::{ApiError, not_undone};
 use crate::blocking::policy_zone;
 use crate::features::history::state::HistoryFeature;
-use crate::node::{Inspection, InspectionResult};
 use crate::replica::{ChangeKind, EditTerms, HistoryEntry, Standing, change_key};
 use crate::tables::{Reversal, RowDelta, RowId};
 use crate::zone::{Change, Name, Record, RecordKey, RecordType, catalog_name};
@@ -70,8 +69,7 @@ impl Planner<'_> {
 
     /// The warning about the records that a deployment has declared, although they were there before it. No edit reverts that.
     pub(super) async fn adopted_records(&self, deployment: &HistoryEntry) -> Result<Option<String>, ApiError> {
-        let question = Inspection::Standings { zone: deployment.zone.clone(), owner: None };
-        let InspectionResult::Standings(all) = self.shared.cluster.inspect(question).await? else { return Ok(None) };
+        let all = self.shared.cluster.standings(&deployment.zone, None).await?;
         let ([_, added], dot) = (net_changes(deployment), deployment.cause.made().map(|made| made.dot));
         let is_adopted =
             |it: &&Standing| it.stamps.iter().any(|it| Some(it.dot) == dot) && !added.contains(&it.record.key());

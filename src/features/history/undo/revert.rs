@@ -5,7 +5,7 @@ use crate::admin::{ApiError, Caller, not_undone};
 use crate::cluster::blocking;
 use crate::features::history::state::HistoryFeature;
 use crate::master::rdata_to_text;
-use crate::node::{CommandError, Inspection, InspectionResult};
+use crate::node::CommandError;
 use crate::replica::{
     Cause, ChangeKind, EditTerms, HistoryEntry, Stamp, UnservedRecords, keep_changed_copies, without_alias_addresses,
 };
@@ -60,10 +60,8 @@ impl HistoryFeature {
             return Ok(UnservedRecords::default());
         };
         let edit = Stamp { hlc: made.hlc, dot: made.dot };
-        match self.cluster.inspect(Inspection::Unserved { zone: zone.clone(), edit }).await? {
-            InspectionResult::Unserved(records) => Ok(records),
-            _ => Err(ApiError::stopping()),
-        }
+        let zone = zone.clone();
+        self.cluster.inspect(move |node| node.unserved_records(&zone, edit)).await
     }
 
     /// An undo that replaces records or a TTL conflicts with a concurrent replacement. In a policy zone, the records of an RRset are

@@ -184,8 +184,7 @@ impl World {
     fn find(&mut self, zone: &Name, wanted: VersionName) -> Result<Arc<FoundVersion>, NoVersion> {
         self.tickets += 1;
         let ticket = Ticket(self.tickets);
-        let (zone, VersionName { serial, hash: version }) = (zone.clone(), wanted);
-        self.handle(Event::FindVersion { ticket, zone, serial, version });
+        self.handle(Event::FindVersion { ticket, zone: zone.clone(), wanted });
         loop {
             if let Some(result) = self.found.remove(&ticket) {
                 return result;

@@ -12,10 +12,10 @@ use tokio::task::JoinHandle;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
-use super::{DEADLINE, any_port, eventually, secrets};
+use super::{Core, DEADLINE, any_port, eventually, secrets};
 use crate::clock::Now;
 use crate::gossip::seal::{MAX_PAYLOAD, Sealer};
-use crate::gossip::{Core, Driver, DriverError, DriverOptions, Endpoint, Ports, SystemClock};
+use crate::gossip::{Driver, DriverError, DriverOptions, Endpoint, Ports, SystemClock};
 use crate::membership::{Identity, Membership, Output, ProtocolTimer, Settings};
 use crate::node::{Applied, Command, CommandError, Effect, Event, MemberStatus, NodeStatus, PersistId, RequestId};
 use crate::ports::Published;
@@ -104,7 +104,7 @@ impl Running {
         };
         let core = Scripted { events: events.clone(), script, delay, deadline: None };
         let (driver, ports) = Driver::new(Box::new(core), crate::gossip::Network::Real(endpoint), options);
-        Running { addr, ports, zones, events, shutdown, task: tokio::spawn(driver.run()) }
+        Running { addr, ports, zones, events, shutdown, task: tokio::spawn(driver.without_membership_thread().run()) }
     }
 
     fn saw(&self, fact: impl Fn(&Event) -> bool) -> bool {
@@ -405,7 +405,7 @@ impl Member {
             DriverOptions { clock, zones: Arc::default(), history: mpsc::channel(1).0, shutdown: shutdown.clone() },
         );
         ports.events.send(Event::Seeds { addresses: Vec::from_iter(seed), are_all: true }).await.unwrap();
-        Member { addr, ports, shutdown, task: tokio::spawn(driver.run()) }
+        Member { addr, ports, shutdown, task: tokio::spawn(driver.without_membership_thread().run()) }
     }
 
     /// Waits until it sees a member in this state.

@@ -8,14 +8,14 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
-use super::{DEADLINE, any_port, secrets};
+use super::{Core, DEADLINE, any_port, secrets};
 use crate::access::{CredentialId, Revocations};
 use crate::clock::Now;
 use crate::encryption::KeySealer;
-use crate::gossip::{Core, Driver, DriverOptions, Endpoint, Ports, SystemClock};
+use crate::gossip::{Driver, DriverOptions, Endpoint, Ports, SystemClock};
 use crate::inquiry::{Inquiry, Reply};
 use crate::membership::MemberState;
-use crate::node::{Effect, Event, Node, NodeConfig, NodeStatus, SharedMembership, WAITING_BYTES};
+use crate::node::{Effect, Event, Node, NodeConfig, NodeStatus, WAITING_BYTES};
 use crate::replica::StoredState;
 
 /// A node whose step with the zone files lasts until the test ends it.
@@ -42,8 +42,8 @@ impl Core for Slow {
         self.node.node_status(now)
     }
 
-    fn membership(&self) -> Option<SharedMembership> {
-        Some(self.node.membership())
+    fn node(&self) -> &Node {
+        &self.node
     }
 }
 

@@ -4,6 +4,7 @@ mod datagrams;
 mod driver;
 mod golden;
 mod long_steps;
+mod replacement;
 mod streams;
 mod versions;
 
@@ -13,6 +14,7 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
+pub(super) use self::replacement::Core;
 use super::key::{ClusterKey, Keyring};
 use super::secrets::Secrets;
 
