@@ -42,7 +42,6 @@ struct Protocol {
 pub(super) struct MembersSnapshot {
     roster: Option<Arc<Roster>>,
     me: Identity,
-    alive_count: usize,
     duplicate: Option<String>,
 }
 
@@ -213,7 +212,6 @@ impl MembersSnapshot {
         MembersSnapshot {
             roster: Some(Arc::clone(membership.roster())),
             me: membership.me().clone(),
-            alive_count: membership.alive_count(),
             duplicate: membership.duplicate().map(str::to_owned),
         }
     }
@@ -235,7 +233,7 @@ impl MembersSnapshot {
 
     /// The number of live members except this node.
     pub(super) fn alive_count(&self) -> usize {
-        self.alive_count
+        self.roster().active_count()
     }
 
     /// A hash of the live members and of this node.
