@@ -1,19 +1,10 @@
 //! `grapevine job list`.
 
 use super::handlers::{JOBS, JobsReport};
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, TextTable, span, warn};
+use crate::cli::{CommandFailure, Exit, OutputArgs, TextTable, span, warn};
 use crate::host::wall_ms;
 
-/// Lists the background jobs that have run on each node, with their last results
-#[derive(clap::Args, Debug)]
-pub(super) struct JobListArgs {
-    #[command(flatten)]
-    control: ControlArgs,
-    #[command(flatten)]
-    json: JsonArgs,
-}
-
-pub(super) fn list(args: &JobListArgs) -> Result<Exit, CommandFailure> {
+pub(super) fn list(args: &OutputArgs) -> Result<Exit, CommandFailure> {
     let report = args.control.ask(JOBS)?;
     args.json.print(&report, || render(&report, wall_ms()))?;
     for node in &report.silent {

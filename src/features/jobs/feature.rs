@@ -18,7 +18,8 @@ impl Feature for JobsFeature {
     fn commands() -> Vec<CommandSpec> {
         vec![
             CommandSpec::noun("job", "Shows the background jobs of all nodes").group(HelpGroup::Monitoring),
-            CommandSpec::args("job list", commands::list),
+            CommandSpec::args("job list", commands::list)
+                .about("Lists the background jobs that have run on each node, with their last results"),
         ]
     }
 

@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use super::change::{CHANGE_SETTING, ChangeSetting, ChangedSetting, UNDO_SETTING, UndoSetting, WOULD_LOSE};
 use super::report::{SETTINGS, SETTINGS_LOG, SettingOnNode, SettingReport, SettingsReport};
-use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, ShowArgs, ago, ask, warn};
+use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, OutputArgs, ShowArgs, ago, ask, warn};
 use crate::client::{ClientError, ControlClient};
 use crate::config::{is_setting, unknown_setting};
 use crate::encryption::without_secrets;
@@ -18,7 +18,7 @@ pub(crate) struct SettingsArgs {
     #[command(subcommand)]
     change: Option<SettingsCommand>,
     #[command(flatten)]
-    list: ListArgs,
+    list: OutputArgs,
 }
 
 const EXAMPLES: &str = "\
@@ -34,7 +34,7 @@ Examples:
 #[derive(clap::Subcommand, Debug)]
 pub(super) enum SettingsCommand {
     /// Lists the settings with their authors and local overrides
-    List(ListArgs),
+    List(OutputArgs),
     /// Shows a setting with its author and local overrides
     Show(ShowArgs),
     /// Sets a value on all nodes, and reports which nodes use it
@@ -46,7 +46,7 @@ pub(super) enum SettingsCommand {
     /// Resets a setting to its default
     Reset(ResetArgs),
     /// Lists the changes of settings, newest first
-    Log(ListArgs),
+    Log(OutputArgs),
     /// Undoes the last change, or the last change of one setting
     Undo(UndoArgs),
 }
@@ -79,14 +79,6 @@ pub(super) struct ResetArgs {
     key: String,
     #[command(flatten)]
     change: ChangeArgs,
-}
-
-#[derive(clap::Args, Debug)]
-pub(super) struct ListArgs {
-    #[command(flatten)]
-    control: ControlArgs,
-    #[command(flatten)]
-    json: JsonArgs,
 }
 
 #[derive(clap::Args, Debug)]
@@ -153,7 +145,7 @@ pub(crate) fn run(args: &SettingsArgs) -> Result<Exit, CommandFailure> {
     }
 }
 
-fn print_list(args: &ListArgs) -> Result<Exit, CommandFailure> {
+fn print_list(args: &OutputArgs) -> Result<Exit, CommandFailure> {
     let report = args.control.ask(SETTINGS)?;
     args.json.print(&report, || list(&report, wall_ms()))?;
     Ok(Exit::Ok)

@@ -36,7 +36,9 @@ impl Feature for StatusFeature {
         vec![
             CommandSpec::args("status", commands::status::run).group(HelpGroup::Monitoring).leading(),
             CommandSpec::args("top", commands::top::run).group(HelpGroup::Monitoring).leading(),
-            CommandSpec::args("metrics", commands::metrics::run).group(HelpGroup::Monitoring),
+            CommandSpec::args("metrics", commands::metrics::run)
+                .about("Prints the metrics in the Prometheus text format")
+                .group(HelpGroup::Monitoring),
         ]
     }
 

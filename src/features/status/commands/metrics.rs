@@ -4,18 +4,9 @@ use std::collections::BTreeMap;
 
 use serde_json::Number;
 
-use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ask};
+use crate::cli::{CommandFailure, Exit, OutputArgs, ask};
 
-/// Prints the metrics in the Prometheus text format
-#[derive(clap::Args, Debug)]
-pub(crate) struct MetricsArgs {
-    #[command(flatten)]
-    control: ControlArgs,
-    #[command(flatten)]
-    json: JsonArgs,
-}
-
-pub(crate) fn run(args: &MetricsArgs) -> Result<Exit, CommandFailure> {
+pub(crate) fn run(args: &OutputArgs) -> Result<Exit, CommandFailure> {
     let page = ask(args.control.client()?.metrics())?;
     args.json.print(&samples(&page), || page.clone())?;
     Ok(Exit::Ok)
