@@ -23,9 +23,9 @@ impl Feature for ServiceAddressFeature {
         vec![
             on(handlers::SERVICE_ADDRESSES, Reader, handlers::service),
             on(handlers::DRAIN, Admin, handlers::drain),
-            on(handlers::DRAIN_MEMBER, Admin, handlers::drain_member),
+            on(handlers::DRAIN_MEMBER, Admin, handlers::drain),
             on(handlers::DRAIN_WITH, Admin, handlers::drain_with),
-            on(handlers::DRAIN_MEMBER_WITH, Admin, handlers::drain_member_with),
+            on(handlers::DRAIN_MEMBER_WITH, Admin, handlers::drain_with),
         ]
     }
 
@@ -56,7 +56,7 @@ impl Feature for ServiceAddressFeature {
         self.reconfigure(config);
         parts.component::<SettingsFeature>().validator.get_or_init(|| Arc::downgrade(&self) as _);
         let part = Arc::new(ServicePart::new(&self, config, parts));
-        tasks.spawn_named("the service addresses", part.run(parts.take(), tasks.stop()));
+        tasks.spawn_until_stop("the service addresses", part.run(parts.take()));
         tasks.before_stop.push(Box::pin(control::leave(self.service.clone())));
         self.reports.follow(self.service.report.subscribe(), tasks);
         self.reports.follow(self.service.others.subscribe(), tasks);

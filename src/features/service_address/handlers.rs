@@ -43,39 +43,26 @@ pub(crate) async fn service(State(shared): Ctx) -> Json<Vec<ServiceAddress>> {
 pub(crate) const DRAIN: ApiRequest<bool, ()> =
     post_body("/v1/drain", "Drain the service addresses from this node, or end its drain");
 
-/// Drains this node, or ends its drain.
-pub(crate) async fn drain(State(shared): Ctx, body: Bytes) -> Result<Json<()>, ApiError> {
-    shared.drain(None, read::<bool>(&body)?.then(Drain::default)).await
-}
-
 pub(crate) const DRAIN_WITH: ApiRequest<Drain, ()> =
     post_body("/v1/drain/start", "Drain this node, also across restarts or as the last node");
-
-pub(crate) async fn drain_with(State(shared): Ctx, body: Bytes) -> Result<Json<()>, ApiError> {
-    shared.drain(None, Some(read(&body)?)).await
-}
 
 pub(crate) const DRAIN_MEMBER: ApiRequest<bool, ()> =
     post_body("/v1/members/{name}/drain", "Drain the service addresses from a member, or end its drain");
 
-/// Drains the member with this name, or ends its drain.
-pub(crate) async fn drain_member(
-    State(shared): Ctx,
-    Path(name): Path<String>,
-    body: Bytes,
-) -> Result<Json<()>, ApiError> {
-    shared.drain(Some(name), read::<bool>(&body)?.then(Drain::default)).await
+/// Drains the member with this name, or else this node, or ends its drain.
+pub(crate) async fn drain(State(shared): Ctx, member: Option<Path<String>>, body: Bytes) -> Result<Json<()>, ApiError> {
+    shared.drain(member, read::<bool>(&body)?.then(Drain::default)).await
 }
 
 pub(crate) const DRAIN_MEMBER_WITH: ApiRequest<Drain, ()> =
     post_body("/v1/members/{name}/drain/start", "Drain a member, also across restarts or as the last node");
 
-pub(crate) async fn drain_member_with(
+pub(crate) async fn drain_with(
     State(shared): Ctx,
-    Path(name): Path<String>,
+    member: Option<Path<String>>,
     body: Bytes,
 ) -> Result<Json<()>, ApiError> {
-    shared.drain(Some(name), Some(read(&body)?)).await
+    shared.drain(member, Some(read(&body)?)).await
 }
 
 impl ServiceAddressFeature {
@@ -113,9 +100,9 @@ impl ServiceAddressFeature {
     }
 
     /// Drains a member or this node. `None` ends the drain.
-    async fn drain(&self, member: Option<String>, drain: Option<Drain>) -> Result<Json<()>, ApiError> {
+    async fn drain(&self, member: Option<Path<String>>, drain: Option<Drain>) -> Result<Json<()>, ApiError> {
         let node_status = self.cluster.node_status().await;
-        let Some(name) = member.filter(|name| *name != node_status.name) else {
+        let Some(Path(name)) = member.filter(|Path(name)| *name != node_status.name) else {
             let drained = self.service.drain(drain).await;
             return drained.map(Json).map_err(|error| ApiError::new(StatusCode::CONFLICT, error.to_string()));
         };

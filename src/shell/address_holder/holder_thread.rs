@@ -12,6 +12,7 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 use super::anycast::{AnycastHandle, AnycastPorts};
+use super::holder_state::HolderState;
 use super::orders::{HeldAddress, OrderOutcome, Orders, SeenMachine};
 use super::others::Others;
 use super::setter_process::{AddressPermission, NO_PERMISSION};
@@ -21,8 +22,7 @@ use crate::host::wall_ms;
 use crate::netlink::{Link, gateways, is_link_local, links};
 use crate::ports::publish;
 use crate::service_address::{
-    Fitness, Heartbeat, Holder, HolderEffect, HolderEvent, Introduction, NodeCondition, OtherMachine, ServiceState,
-    Sighting,
+    Fitness, Heartbeat, Holder, HolderEffect, HolderEvent, Introduction, ServiceState, Sighting,
 };
 
 /// How often the holders look at the time.
@@ -50,12 +50,10 @@ pub struct HolderPorts {
     pub addresses: watch::Receiver<Vec<IpAddr>>,
     /// Where each other member receives heartbeats.
     pub peers: watch::Receiver<Arc<BTreeMap<String, Vec<SocketAddr>>>>,
-    /// The node's condition.
-    pub condition: watch::Receiver<NodeCondition>,
     /// Receives the node's part.
     pub report: watch::Sender<Vec<ServiceState>>,
-    /// Receives the machines outside the cluster that have an address of this node.
-    pub others: watch::Sender<Vec<OtherMachine>>,
+    /// Has the node's condition, and receives the port and the machines outside the cluster with an address of this node.
+    pub state: HolderState,
 }
 
 /// The state of the thread.
@@ -104,11 +102,12 @@ impl HolderThread {
     ) -> std::io::Result<(HolderThread, AnycastHandle)> {
         let bind = |ip: IpAddr| UdpSocket::bind((ip, port)).or_else(|_| UdpSocket::bind((ip, 0)));
         let socket = bind(Ipv6Addr::UNSPECIFIED.into()).or_else(|_| bind(Ipv4Addr::UNSPECIFIED.into()))?;
+        ports.state.port.send_replace(Some(socket.local_addr().map_or(0, |own| own.port())));
         let now = Instant::now();
         let introduction = Introduction { node: name, cluster: secrets.cluster().to_owned() };
         let (anycast, handle) = AnycastPorts::new();
         let thread = HolderThread {
-            others: Others::new(ports.others.clone()),
+            others: Others::new(ports.state.others.clone()),
             ports,
             permission,
             socket,
@@ -312,7 +311,7 @@ impl HolderThread {
     }
 
     fn follow_fitness(&mut self) {
-        let condition = self.ports.condition.borrow();
+        let condition = self.ports.state.condition.borrow();
         let now = (condition.for_virtual_ips().0, condition.is_forced());
         let failing = self.wanted.iter().copied().filter(|it| condition.answers_at(*it) == Some(false)).collect();
         drop(condition);
@@ -390,7 +389,7 @@ impl HolderThread {
 
     /// Why the node would rather not hold an address.
     fn reason(&self, address: IpAddr) -> Option<String> {
-        let condition = self.ports.condition.borrow();
+        let condition = self.ports.state.condition.borrow();
         condition.for_virtual_ips().1.or_else(|| condition.for_addresses(&[address]).1)
     }
 
@@ -417,10 +416,5 @@ impl HolderThread {
         };
         let report = self.wanted.iter().map(state).collect();
         publish(&self.ports.report, report);
-    }
-
-    /// The port for heartbeats.
-    pub fn port(&self) -> u16 {
-        self.socket.local_addr().map_or(0, |own| own.port())
     }
 }

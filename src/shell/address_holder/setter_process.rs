@@ -101,8 +101,7 @@ pub(super) const NO_PERMISSION: &str =
 /// The running process. It removes all addresses when this is dropped.
 #[derive(Debug)]
 pub struct AddressSetter {
-    socket: UnixStream,
-    outcomes: BufReader<UnixStream>,
+    socket: BufReader<UnixStream>,
     line: String,
     child: Child,
 }
@@ -115,21 +114,20 @@ impl AddressSetter {
         command.arg(COMMAND).process_group(0).stdin(Stdio::from(OwnedFd::from(other)));
         let child = command.spawn()?;
         socket.set_write_timeout(Some(WRITE_TIME))?;
-        let outcomes = socket.try_clone()?;
-        Ok(AddressSetter { socket, outcomes: BufReader::new(outcomes), line: String::new(), child })
+        Ok(AddressSetter { socket: BufReader::new(socket), line: String::new(), child })
     }
 
     /// Passes on what the node holds now. Fails if the process has ended.
     pub(super) fn order(&mut self, orders: &Orders) -> io::Result<()> {
         let line = serde_json::to_string(orders).map_err(io::Error::other)?;
-        writeln!(self.socket, "{line}")
+        writeln!(self.socket.get_mut(), "{line}")
     }
 
     /// The results of the orders, if they have changed.
     pub(super) fn outcome(&mut self) -> Option<OrderOutcome> {
-        self.socket.set_nonblocking(true).ok()?;
-        let read = self.outcomes.read_line(&mut self.line);
-        self.socket.set_nonblocking(false).ok()?;
+        self.socket.get_ref().set_nonblocking(true).ok()?;
+        let read = self.socket.read_line(&mut self.line);
+        self.socket.get_ref().set_nonblocking(false).ok()?;
         read.ok().filter(|length| *length > 0)?;
         let outcome = serde_json::from_str(&self.line).ok();
         self.line.clear();
@@ -140,7 +138,7 @@ impl AddressSetter {
 impl Drop for AddressSetter {
     fn drop(&mut self) {
         // It ends when the socket is closed.
-        let _ = self.socket.shutdown(std::net::Shutdown::Both);
+        let _ = self.socket.get_ref().shutdown(std::net::Shutdown::Both);
         let _ = self.child.wait();
     }
 }

@@ -14,7 +14,7 @@ mod route_state;
 mod socket_options;
 mod target;
 
-pub use announcer_thread::{AnnouncerPorts, RouteAnnouncer, RouterLinks};
+pub use announcer_thread::RouteAnnouncer;
 pub use connection::{PasswordFileError, read_password};
 pub use peer::Offers;
-pub use route_state::RouteState;
+pub use route_state::{RouteState, RouterLinks};

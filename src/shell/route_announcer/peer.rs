@@ -40,7 +40,7 @@ pub struct Offers {
 
 #[derive(Debug)]
 pub(super) struct Peer {
-    neighbour: Neighbour,
+    pub(super) neighbour: Neighbour,
     settings: SessionSettings,
     session: Session,
     stagger: Stagger,
@@ -90,10 +90,6 @@ impl Peer {
             logged_failures: BTreeSet::new(),
             logged: BTreeMap::new(),
         }
-    }
-
-    pub(super) fn neighbour(&self) -> &Neighbour {
-        &self.neighbour
     }
 
     /// The same neighbour with new settings. The BGP session is reset only if they concern the connection or the OPEN.

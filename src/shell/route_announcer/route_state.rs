@@ -1,5 +1,6 @@
 //! The state of a node's announcements that requests can read, and the decisions that other members can bind.
 
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::sync::Arc;
 
@@ -10,6 +11,15 @@ use tokio::time::Instant;
 use crate::bgp::{Announcer, BgpSettings};
 use crate::service_address::{Impairment, RouterState};
 
+/// The interfaces to the routers, by their numbers.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct RouterLinks {
+    /// Those of unnumbered sessions.
+    pub unnumbered: BTreeSet<u32>,
+    /// Those of established sessions that allow probes.
+    pub probed: BTreeSet<u32>,
+}
+
 /// A handle to that state.
 #[derive(Clone, Debug)]
 pub struct RouteState {
@@ -17,14 +27,16 @@ pub struct RouteState {
     pub settings: watch::Sender<BgpSettings>,
     /// The sessions with the routers.
     pub sessions: watch::Sender<Vec<RouterState>>,
+    /// Their interfaces.
+    pub links: watch::Sender<RouterLinks>,
     announcer: Arc<Mutex<Announcer>>,
     began: Instant,
 }
 
 impl Default for RouteState {
     fn default() -> RouteState {
-        let (settings, sessions, announcer) = Default::default();
-        RouteState { settings, sessions, announcer, began: Instant::now() }
+        let (settings, sessions, links, announcer) = Default::default();
+        RouteState { settings, sessions, links, announcer, began: Instant::now() }
     }
 }
 

@@ -18,7 +18,7 @@ use crate::host::wall_ms;
 use crate::inquiry::{KeepAnnouncing, KeepAnnouncingFor, MemberRequest};
 use crate::netlink::{self, route_to};
 use crate::ports::publish;
-use crate::route_announcer::{AnnouncerPorts, Offers, RouteAnnouncer, RouterLinks};
+use crate::route_announcer::{Offers, RouteAnnouncer, RouterLinks};
 use crate::service_address::Role;
 
 /// How long routers may take to remove a withdrawn route. Until then the node counts as serving it.
@@ -35,7 +35,6 @@ pub(super) struct Anycast<'p> {
     part: &'p ServicePart,
     machine: AnycastHandle,
     to_sessions: watch::Sender<Option<Offers>>,
-    links: watch::Receiver<RouterLinks>,
     offers: BTreeMap<IpNet, RouteOffer>,
     asked: BTreeSet<Request>,
     replies: JoinSet<Request>,
@@ -47,17 +46,10 @@ pub(super) struct Anycast<'p> {
 
 impl Anycast<'_> {
     pub(super) fn start(part: &ServicePart, machine: AnycastHandle) -> io::Result<Anycast<'_>> {
-        let ((to_sessions, offers), (links_in, links)) =
-            (watch::channel(Some(Offers::default())), watch::channel(RouterLinks::default()));
-        let (settings, sessions) = (part.routes.settings.subscribe(), part.routes.sessions.clone());
-        let thread =
-            RouteAnnouncer::new(part.name.clone(), AnnouncerPorts { settings, offers, sessions, links: links_in });
-        std::thread::Builder::new().name("routes".to_owned()).spawn(move || thread.run())?;
         Ok(Anycast {
             part,
             machine,
-            to_sessions,
-            links,
+            to_sessions: RouteAnnouncer::start(part.name.clone(), part.routes.clone())?,
             offers: BTreeMap::new(),
             asked: BTreeSet::new(),
             replies: JoinSet::new(),
@@ -76,7 +68,7 @@ impl Anycast<'_> {
         while let Ok((address, reached)) = self.machine.reached.try_recv() {
             self.part.routes.with(|announcer, now_ms| announcer.note_probe(address, reached, now_ms));
         }
-        let (condition, links) = (self.part.handle.condition.borrow().clone(), self.links.borrow().clone());
+        let (condition, links) = (self.part.handle.condition.borrow().clone(), self.part.routes.links.borrow().clone());
         let sent = self.part.routes.announced();
         let situation = Situation {
             roles,

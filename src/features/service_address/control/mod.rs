@@ -22,7 +22,6 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
-use tokio_util::sync::CancellationToken;
 
 use self::anycast::Anycast;
 use self::members::MemberWatch;
@@ -52,16 +51,13 @@ pub(crate) async fn leave(handle: HolderState) {
 
 impl ServicePart {
     /// Serves the addresses as soon as there is one and the node has its zones.
-    pub(crate) async fn run(self: Arc<Self>, permission: AddressPermission, stop: CancellationToken) {
-        let serve = async {
-            let _ = self.handle.plan.subscribe().wait_for(|plan| !plan.addresses.is_empty()).await;
-            self.cluster.status_handle.wait_for(|status| status.readiness.state != ReadinessState::Joining).await;
-            if let Err(error) = self.serve(permission).await {
-                tracing::error!(%error, "this node cannot serve the service addresses");
-            }
-            std::future::pending::<()>().await;
-        };
-        stop.run_until_cancelled(serve).await;
+    pub(crate) async fn run(self: Arc<Self>, permission: AddressPermission) {
+        let _ = self.handle.plan.subscribe().wait_for(|plan| !plan.addresses.is_empty()).await;
+        self.cluster.status_handle.wait_for(|status| status.readiness.state != ReadinessState::Joining).await;
+        if let Err(error) = self.serve(permission).await {
+            tracing::error!(%error, "this node cannot serve the service addresses");
+        }
+        std::future::pending().await
     }
 
     /// Returns only if a thread cannot be started. The threads end when this future is dropped.
@@ -70,11 +66,9 @@ impl ServicePart {
         let ((virtual_ips, addresses), (peers_in, peers)) =
             (watch::channel(Vec::new()), watch::channel(Arc::default()));
         let (report, held) = watch::channel(Vec::new());
-        let (condition, others) = (handle.condition.subscribe(), handle.others.clone());
-        let ports = HolderPorts { addresses, peers, condition, report, others };
+        let ports = HolderPorts { addresses, peers, report, state: handle.clone() };
         let port = self.gossip_port.wrapping_add(1);
         let (holder, machine) = HolderThread::new(self.name.clone(), port, self.secrets.clone(), permission, ports)?;
-        handle.port.send_replace(Some(holder.port()));
         std::thread::Builder::new().name("addresses".to_owned()).spawn(move || holder.run())?;
 
         let mut tasks = JoinSet::new();
