@@ -35,15 +35,15 @@ use self::log::LogLevel;
 pub use self::start::NodePorts;
 use crate::address_holder::AddressPermission;
 use crate::allocator::{purge_freed_memory, tune_allocator};
-use crate::config::{Config, Overrides};
+use crate::config::Config;
 use crate::pace::next_poll;
 use crate::serve;
 
 /// How long an idle node keeps memory that it has freed. The jobs wake it this often anyway.
 const PURGE_PERIOD: Duration = Duration::from_millis(250);
 
-/// Runs a node until SIGTERM or SIGINT. `config` is the result of `overrides`, which are used again at SIGHUP.
-pub fn run(config: Config, overrides: Overrides) -> anyhow::Result<()> {
+/// Runs a node until SIGTERM or SIGINT.
+pub fn run(config: Config) -> anyhow::Result<()> {
     // Before there is any other thread.
     let permission = AddressPermission::take();
     tune_allocator();
@@ -58,7 +58,7 @@ pub fn run(config: Config, overrides: Overrides) -> anyhow::Result<()> {
     let threads = streams.handle().clone();
     let directories = [&config.zones].into_iter().chain(&config.declared).cloned().collect();
     let result = runtime.block_on(async {
-        let daemon = Daemon::bind(config, overrides, threads).await?;
+        let daemon = Daemon::bind(config, threads).await?;
         if may_use_huge_pages {
             tokio::spawn(huge_pages::follow(directories, daemon.instance.parts.get()));
         }

@@ -6,7 +6,7 @@ use ipnet::IpNet;
 
 use super::file::{ConfigText, unknown_setting};
 use super::settings::SETTINGS;
-use super::{Config, ConfigErrors, Overrides, Setting, SettingPlace};
+use super::{Config, ConfigErrors, Setting, SettingPlace};
 use crate::net::allowed_networks;
 use crate::settings::CheckedValue;
 
@@ -33,11 +33,7 @@ pub enum SettingError {
 impl Config {
     /// The configuration with these values of the cluster. Those that this node cannot use are left out, and returned
     /// with the reasons. The configuration file is not read again, because a user may be editing it.
-    pub fn with_cluster(
-        &self,
-        overrides: &Overrides,
-        values: &ClusterValues,
-    ) -> Result<(Config, RefusedValues), ConfigErrors> {
+    pub fn with_cluster(&self, values: &ClusterValues) -> Result<(Config, RefusedValues), ConfigErrors> {
         let (mut values, mut refused) = (values.clone(), RefusedValues::new());
         values.retain(|key, value| {
             let reason = match shared(key) {
@@ -50,7 +46,7 @@ impl Config {
             false
         });
         loop {
-            let errors = match Config::read(overrides, self.text.clone(), Some(&text_of(&values)), None) {
+            let errors = match Config::read(&self.flags, self.text.clone(), Some(&text_of(&values)), None) {
                 Ok(config) => return Ok((config, refused)),
                 Err(errors) => errors,
             };
@@ -62,7 +58,7 @@ impl Config {
                 }
             }
             if refused.len() == count {
-                return self.without_conflicts(overrides, values, refused);
+                return self.without_conflicts(values, refused);
             }
         }
     }
@@ -71,15 +67,14 @@ impl Config {
     /// could not start any more.
     fn without_conflicts(
         &self,
-        overrides: &Overrides,
         values: ClusterValues,
         mut refused: RefusedValues,
     ) -> Result<(Config, RefusedValues), ConfigErrors> {
         let mut used = ClusterValues::new();
-        let mut config = Config::read(overrides, self.text.clone(), None, None)?;
+        let mut config = Config::read(&self.flags, self.text.clone(), None, None)?;
         for (key, value) in values {
             used.insert(key.clone(), value);
-            match Config::read(overrides, self.text.clone(), Some(&text_of(&used)), None) {
+            match Config::read(&self.flags, self.text.clone(), Some(&text_of(&used)), None) {
                 Ok(with) => config = with,
                 Err(errors) => {
                     used.remove(&key);
@@ -94,7 +89,6 @@ impl Config {
     /// `None` takes the setting away. `before` is the cluster's present value.
     pub fn check_value(
         &self,
-        overrides: &Overrides,
         key: &str,
         words: Option<&[String]>,
         before: Option<&str>,
@@ -103,7 +97,7 @@ impl Config {
         let mut values: ClusterValues =
             self.shared_values().filter_map(|(it, value, _)| Some((it.key.to_owned(), value?.to_owned()))).collect();
         // The node's own value would count otherwise.
-        let (flags, without) = (overrides.clone().without(setting), Some(setting));
+        let (flags, without) = (self.flags.clone().without(setting), Some(setting));
         let mut with = |value: Option<String>| {
             values.remove(key);
             values.extend(value.map(|value| (key.to_owned(), value)));
@@ -228,15 +222,16 @@ mod tests {
     use std::fs;
 
     use super::*;
+    use crate::config::Overrides;
 
     /// A node with this file.
-    fn node(file: &str) -> (tempfile::TempDir, Overrides, Config) {
+    fn node(file: &str) -> (tempfile::TempDir, Config) {
         let directory = tempfile::tempdir().expect("a temporary directory");
         let path = directory.path().join("grapevine.toml");
         fs::write(&path, file).expect("a file");
         let overrides = Overrides::of_file(Some(path));
         let config = Config::load(&overrides).expect("it is valid");
-        (directory, overrides, config)
+        (directory, config)
     }
 
     fn values(values: &[(&str, &str)]) -> ClusterValues {
@@ -249,25 +244,25 @@ mod tests {
 
     #[test]
     fn a_node_s_own_values_win_over_the_cluster_s_and_these_over_defaults() {
-        let (_directory, flags, config) = node("[dns]\nminimal-responses = false\n");
+        let (_directory, mut config) = node("[dns]\nminimal-responses = false\n");
         let cluster = values(&[
             ("dns.minimal-responses", "true"),
             ("dns.rotate", "true"),
             ("dns.strict-cookies", "true"),
             ("resolver.upstreams", "[\"192.0.2.1\", \"192.0.2.2\"]"),
         ]);
-        let flags = flags.with("--upstream", ["192.0.2.9"]);
-        let (new, refused) = config.with_cluster(&flags, &cluster).expect("it is valid");
+        config.flags = config.flags.with("--upstream", ["192.0.2.9"]);
+        let (new, refused) = config.with_cluster(&cluster).expect("it is valid");
         assert_eq!(refused, RefusedValues::new());
         assert_eq!((new.dns.minimal_responses, new.dns.rotate, new.dns.strict_cookies), (false, true, true));
         assert_eq!(new.resolver.expect("there is an upstream").upstreams.len(), 1);
-        let (again, _) = config.with_cluster(&flags, &ClusterValues::new()).expect("it is valid");
+        let (again, _) = config.with_cluster(&ClusterValues::new()).expect("it is valid");
         assert!(!again.dns.rotate, "the default is back");
     }
 
     #[test]
     fn a_value_that_a_node_cannot_use_is_left_out_with_its_reason_and_the_others_count() {
-        let (_directory, flags, config) = node("[dns]\nlisten = ['192.0.2.7:53']\n");
+        let (_directory, config) = node("[dns]\nlisten = ['192.0.2.7:53']\n");
         let cluster = values(&[
             ("resolver.upstreams", "[\"192.0.2.7\"]"),
             ("resolver.colour", "\"red\""),
@@ -276,7 +271,7 @@ mod tests {
             ("update.wait", "\"all\"\nname = \"mallory\""),
             ("dns.rotate", "true"),
         ]);
-        let (new, refused) = config.with_cluster(&flags, &cluster).expect("it is valid");
+        let (new, refused) = config.with_cluster(&cluster).expect("it is valid");
         assert!(new.dns.rotate && new.resolver.is_none() && new.name == config.name);
         let reasons: Vec<String> = refused.iter().map(|(key, reason)| format!("{key}: {reason}")).collect();
         for (reason, part) in reasons.iter().zip([
@@ -294,14 +289,14 @@ mod tests {
     #[test]
     fn a_value_that_excludes_one_of_the_node_s_own_is_left_out_and_the_node_starts() {
         let own = "[dns]\nlisten = '192.0.2.1:53'\n[resolver]\nupstreams = '192.0.2.53'\ntrust-anchor = '/missing'\n";
-        let (_directory, flags, config) = node(own);
+        let (_directory, config) = node(own);
         let cluster = values(&[
             ("dns.rotate", "true"),
             ("dns.service", "[\"192.0.2.53\"]"),
             ("resolver.validate", "true"),
             ("update.wait", "\"quorum\""),
         ]);
-        let (new, refused) = config.with_cluster(&flags, &cluster).expect("it starts");
+        let (new, refused) = config.with_cluster(&cluster).expect("it starts");
         assert!(new.dns.rotate && new.dns.service.is_empty() && new.resolver.expect("it has one").anchors.is_none());
         assert_eq!(new.update_wait.map(|wait| wait.level), Some(crate::node::WaitFor::Quorum));
         let reason = |key: &str| refused.get(key).map(String::as_str).unwrap_or_default();
@@ -312,14 +307,14 @@ mod tests {
 
     #[test]
     fn a_value_is_checked_as_in_the_file_and_says_what_clients_lose() {
-        let (_directory, flags, config) = node("[resolver]\nupstreams = '192.0.2.1'\n");
+        let (_directory, config) = node("[resolver]\nupstreams = '192.0.2.1'\n");
         let before = |key: &str| match key {
             "resolver.upstreams" => Some("[\"192.0.2.1\"]"),
             "resolver.allow" => Some("[\"10.0.0.0/8\", \"192.0.2.0/24\"]"),
             _ => None,
         };
         let check = |key: &str, given: Option<&[&str]>| {
-            let checked = config.check_value(&flags, key, given.map(words).as_deref(), before(key));
+            let checked = config.check_value(key, given.map(words).as_deref(), before(key));
             checked.map(|checked| (checked.value, checked.losses.join("; "))).map_err(|error| error.to_string())
         };
         let good = |value: &str, losses: &str| Ok((value.to_owned(), losses.to_owned()));

@@ -10,8 +10,8 @@ impl Config {
     /// A TOML document with every setting, its purpose, and the source of its value. Read as a configuration file, it
     /// produces the same configuration.
     pub fn effective_toml(&self) -> String {
-        let mut text = match &self.file {
-            Some(path) => format!("# From {}, flags and defaults.\n", path.display()),
+        let mut text = match &self.text {
+            Some(file) => format!("# From {}, flags and defaults.\n", file.path.display()),
             None => "# From flags and defaults; no configuration file was found.\n".to_owned(),
         };
         let mut section = "";

@@ -46,7 +46,7 @@ impl Overrides {
 /// Reads settings, and collects their values and all errors.
 #[derive(Debug)]
 pub(super) struct Layers<'s> {
-    flags: &'s Overrides,
+    pub flags: &'s Overrides,
     pub document: Option<Document<'s>>,
     /// The settings of the cluster, which count where neither the flags nor the file have a value.
     cluster: Option<Document<'s>>,

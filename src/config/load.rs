@@ -103,10 +103,11 @@ pub struct Config {
     pub history: Retention,
     /// Logging.
     pub log: LogConfig,
-    /// The configuration file, if there is one.
-    pub file: Option<PathBuf>,
-    /// The text of that file, from which the configuration is made again when the settings of the cluster change.
+    /// The configuration file, if there is one. The configuration is made again from its text when the settings of the
+    /// cluster change.
     pub(super) text: Option<ConfigText>,
+    /// The flags from the command line, which are used again then and at SIGHUP.
+    pub flags: Overrides,
     pub(super) effective: Vec<EffectiveValue>,
 }
 
@@ -276,7 +277,6 @@ impl Config {
             rules::check(&config, &mut layers);
         }
         if layers.errors.is_empty() {
-            config.file = source.as_ref().map(|source| source.path.clone());
             config.effective = layers.effective;
             config.text = source;
             Ok(config)
@@ -340,8 +340,8 @@ fn read(layers: &mut Layers<'_>) -> Config {
         trust_anchor,
         resolver_access,
         allow_resolve,
-        file: None,
         text: None,
+        flags: layers.flags.clone(),
         effective: Vec::new(),
     }
 }
@@ -390,7 +390,7 @@ fn read_device_domain(layers: &mut Layers<'_>) -> Option<Name> {
     Some(domain)
 }
 
-pub(super) fn loopback() -> Vec<IpNet> {
+pub(crate) fn loopback() -> Vec<IpNet> {
     vec![IpNet::new_assert(Ipv4Addr::new(127, 0, 0, 0).into(), 8), IpAddr::from(Ipv6Addr::LOCALHOST).into()]
 }
 

@@ -11,9 +11,15 @@ impl Config {
     /// These files and directories are never a source of a blocklist or a zone.
     pub fn secret_files(&self) -> Vec<PathBuf> {
         let routers = self.bgp.neighbours.iter().filter_map(|router| router.password.as_ref());
-        let named = self.gossip.key_file.iter().chain(self.dns.tls.iter().map(|tls| &tls.key)).chain(&self.file);
+        let named = self.gossip.key_file.iter().chain(self.dns.tls.iter().map(|tls| &tls.key));
         let own =
             IN_DATA.map(|entry| self.data.join(entry)).into_iter().chain([self.data.with_file_name(FIRST_SETTINGS)]);
-        named.chain(routers).chain(&self.leases).cloned().chain(own).collect()
+        named
+            .chain(self.text.as_ref().map(|file| &file.path))
+            .chain(routers)
+            .chain(&self.leases)
+            .cloned()
+            .chain(own)
+            .collect()
     }
 }

@@ -34,7 +34,7 @@ fn without_file_and_flags_a_node_runs_on_loopback() {
     assert_eq!(config.gossip.listen, (crate::gossip::OwnAddress::Literal([127, 0, 0, 1].into()), 7946));
     assert_eq!(config.control, Path::new("data/grapevine.sock"));
     assert_eq!(config.dns.max_udp_payload, 1232);
-    assert!(config.dns.workers > 0 && config.dns.tls.is_none() && config.file.is_none());
+    assert!(config.dns.workers > 0 && config.dns.tls.is_none() && config.text.is_none());
 }
 
 #[test]
@@ -235,7 +235,8 @@ fn the_effective_configuration_reads_back_as_itself() {
     assert!(text.contains("idle-timeout = \"1m 30s\"  # ") && text.contains("grapevine.toml:2\n"), "{text}");
     assert!(text.contains("# advertise =  # not set\n"), "{text}");
     let again = load(&text, &Overrides::default()).unwrap_or_else(|errors| panic!("{errors}\n{text}"));
-    let strip = |config: &Config| Config { file: None, text: None, effective: Vec::new(), ..config.clone() };
+    let strip =
+        |config: &Config| Config { text: None, flags: Overrides::default(), effective: Vec::new(), ..config.clone() };
     assert_eq!(strip(&again), strip(&config));
     for setting in SETTINGS {
         let (_, key) = setting.key.rsplit_once('.').unwrap_or(("", setting.key));

@@ -67,13 +67,16 @@ pub(super) trait SettingValue: Sized + Clone {
     }
 }
 
-/// A value that is a string, which `FromStr` reads and `Display` writes.
+/// A value whose text `FromStr` reads and `Display` writes.
 trait TextValue: FromStr + Display + Clone {
+    /// See [`SettingValue::KIND`].
+    const KIND: ValueKind = ValueKind::Text;
     /// See [`SettingValue::WANTED`].
     const WANTED: &str;
 }
 
 impl<T: TextValue> SettingValue for T {
+    const KIND: ValueKind = <T as TextValue>::KIND;
     const WANTED: &str = <T as TextValue>::WANTED;
 
     fn parse(text: &str) -> Option<T> {
@@ -228,17 +231,9 @@ impl SettingValue for DirectoryUrl {
     }
 }
 
-impl SettingValue for bool {
+impl TextValue for bool {
     const KIND: ValueKind = ValueKind::Switch;
     const WANTED: &str = "true or false";
-
-    fn parse(text: &str) -> Option<bool> {
-        text.parse().ok()
-    }
-
-    fn show(&self) -> String {
-        self.to_string()
-    }
 }
 
 /// One or several upstream resolvers.

@@ -17,7 +17,7 @@ use super::{dns, first_settings, service_manager, store};
 use crate::address_holder::AddressPermission;
 use crate::admin::{self, ControlSocket, HttpOptions};
 use crate::cluster::Cluster;
-use crate::config::{Config, Overrides};
+use crate::config::Config;
 use crate::features::blocking::lists::inherited_files::{InheritedFiles, inherited_files};
 use crate::features::encryption::load_keys;
 use crate::features::service_address::GossipPort;
@@ -40,7 +40,7 @@ pub(super) struct Daemon {
 
 impl Daemon {
     /// `streams` are the threads for clients on streams.
-    pub(super) async fn bind(config: Config, overrides: Overrides, streams: Handle) -> anyhow::Result<Daemon> {
+    pub(super) async fn bind(config: Config, streams: Handle) -> anyhow::Result<Daemon> {
         let (signals, metrics) = (listen_to_signals()?, Arc::new(Metrics::default()));
         let secrets = Arc::new(Secrets::new(&config.cluster, &load_keys(&config)?));
         let (mut store, saved, former) = store::open(&config)?;
@@ -50,7 +50,7 @@ impl Daemon {
         let (control, http) = (ControlSocket::bind(&config.control).await?, admin::bind_http(&config.http.listen)?);
         let gossip = locator.advertised();
         let options = InstanceOptions { saved, former, gossip, secrets, metrics, streams, listens: true };
-        let mut instance = Instance::new(config, overrides, options)?;
+        let mut instance = Instance::new(config, options)?;
         let Instance { config, parts, .. } = &mut instance;
         parts.get::<Arc<QueryStore>>().start().context("the query log")?;
         // Before the driver runs, these are the stored zones.

@@ -51,7 +51,7 @@ pub fn embed(
     let (config, metrics, streams) = (Config::load(&overrides)?, Arc::new(Metrics::default()), Handle::current());
     let secrets = Arc::new(Secrets::new(&config.cluster, &load_keys(&config)?));
     let options = InstanceOptions { saved, former, gossip, secrets, metrics: metrics.clone(), streams, listens: false };
-    let mut instance = Instance::new(config, overrides, options)?;
+    let mut instance = Instance::new(config, options)?;
     instance.parts.provide(InheritedFiles(Default::default())).provide(GossipPort(gossip.port()));
     let ((network, sent), connections) = (mpsc::unbounded_channel(), instance.shares.control);
     let Running { tasks, registry, mut reload, offered, ports, .. } =

@@ -11,7 +11,7 @@ use super::dns::{self, ServerParts};
 use super::settings::{SettingsInUse, ValuesToUse};
 use crate::admin::{Logins, WebCertificates};
 use crate::cluster::{ClusterKeys, Parts, Process, ServedZones};
-use crate::config::{Config, Overrides};
+use crate::config::Config;
 use crate::dnssec::Signer;
 use crate::encryption::KeySealer;
 use crate::features::checks::ProbeSockets;
@@ -77,7 +77,7 @@ pub(super) struct LoadedNode {
 }
 
 impl Instance {
-    pub(super) fn new(config: Config, overrides: Overrides, options: InstanceOptions) -> anyhow::Result<Instance> {
+    pub(super) fn new(config: Config, options: InstanceOptions) -> anyhow::Result<Instance> {
         let InstanceOptions { mut saved, former, gossip, secrets, metrics, streams, listens } = options;
         let (is_offer_wanted, notes) = (!saved.facts.initialised, saved.file_notes.clone());
         saved.former_peers.clone_from(&former.peers);
@@ -91,8 +91,8 @@ impl Instance {
         let served = signed_zones::served(&zones, signer.clone(), former.signed.clone());
         zones.publish(node.served());
         let cluster_values = ValuesToUse::all(zones.load().state().decisions().settings().values());
-        let (config, refused) = config.with_cluster(&overrides, &cluster_values.values)?;
-        let settings = SettingsInUse::new(overrides, config.clone(), &cluster_values, &refused);
+        let (config, refused) = config.with_cluster(&cluster_values.values)?;
+        let settings = SettingsInUse::new(config.clone(), &cluster_values, &refused);
 
         let mut parts = Parts::default();
         parts.provide(metrics.clone()).provide(secrets).provide(sealer).provide(zones).provide(signer);

@@ -94,8 +94,7 @@ impl Reload {
 
     /// Reads everything again and logs the result. If something has an error, its old state stays.
     pub(super) fn run(&mut self) {
-        let loaded = Config::load(&self.in_use.overrides);
-        let loaded = loaded.and_then(|config| config.with_cluster(&self.in_use.overrides, &self.cluster.values));
+        let loaded = Config::load(&self.started.flags).and_then(|config| config.with_cluster(&self.cluster.values));
         let (config, refused) = match loaded {
             Ok(loaded) => loaded,
             Err(errors) => {
@@ -143,7 +142,7 @@ impl Reload {
     /// Uses these settings of the cluster.
     pub(super) fn follow(&mut self, cluster: ValuesToUse) {
         self.cluster = cluster;
-        match self.last.with_cluster(&self.in_use.overrides, &self.cluster.values) {
+        match self.last.with_cluster(&self.cluster.values) {
             Ok((config, refused)) => {
                 for (key, reason) in refused.iter().chain(&self.cluster.failed) {
                     tracing::warn!("this node does not use the cluster's value of {key}: {reason}");

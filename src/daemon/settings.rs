@@ -9,7 +9,7 @@ use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, sleep_until, timeout};
 
 use crate::cluster_state::Decisions;
-use crate::config::{ClusterValues, Config, Overrides, RefusedValues, SETTINGS, SettingError, SettingPlace};
+use crate::config::{ClusterValues, Config, RefusedValues, SETTINGS, SettingError, SettingPlace};
 use crate::features::settings::SharedSettings;
 use crate::ports::Published;
 use crate::resolver::any_answers;
@@ -47,8 +47,6 @@ impl ValuesToUse {
 /// The configuration in use, for requests about settings.
 #[derive(Debug)]
 pub(super) struct SettingsInUse {
-    /// The flags from the command line.
-    pub(super) overrides: Overrides,
     state: Mutex<Arc<Config>>,
     own: watch::Sender<Arc<Vec<NodeSetting>>>,
     /// The cluster's values that were considered last.
@@ -56,10 +54,10 @@ pub(super) struct SettingsInUse {
 }
 
 impl SettingsInUse {
-    pub(super) fn new(overrides: Overrides, config: Config, used: &ValuesToUse, refused: &RefusedValues) -> Arc<Self> {
+    pub(super) fn new(config: Config, used: &ValuesToUse, refused: &RefusedValues) -> Arc<Self> {
         let state = Mutex::new(Arc::new(config.clone()));
         let (own, considered) = (watch::Sender::default(), watch::Sender::default());
-        let settings = Arc::new(SettingsInUse { overrides, state, own, considered });
+        let settings = Arc::new(SettingsInUse { state, own, considered });
         settings.replace(config, used, refused);
         settings
     }
@@ -100,7 +98,7 @@ impl SharedSettings for SettingsInUse {
 
     fn check(&self, key: &str, words: Option<&[String]>, before: Option<&str>) -> Result<CheckedValue, SettingError> {
         let config = self.state.lock().clone();
-        config.check_value(&self.overrides, key, words, before)
+        config.check_value(key, words, before)
     }
 }
 
@@ -187,7 +185,7 @@ impl SettingsFollower {
     async fn tried(&self, wanted: ClusterValues) -> ValuesToUse {
         let mut to_use = ValuesToUse::all(wanted);
         let config = self.in_use.state.lock().clone();
-        let refused = config.with_cluster(&self.in_use.overrides, &to_use.wanted).map(|(_, refused)| refused);
+        let refused = config.with_cluster(&to_use.wanted).map(|(_, refused)| refused);
         for (key, reason) in refused.unwrap_or_default() {
             if let Some(old) = self.used.values.get(&key).filter(|old| to_use.wanted.get(&key) != Some(*old)) {
                 to_use.values.insert(key.clone(), old.clone());
@@ -200,7 +198,7 @@ impl SettingsFollower {
         new.extend(
             NEEDED_BY_UPSTREAMS.iter().filter_map(|key| Some(((*key).to_owned(), to_use.values.get(*key)?.clone()))),
         );
-        let resolver = match config.with_cluster(&self.in_use.overrides, &new) {
+        let resolver = match config.with_cluster(&new) {
             Ok((new, refused)) if !refused.contains_key(UPSTREAMS) => new.resolver,
             // The reason comes when the values are used.
             _ => return to_use,

@@ -14,8 +14,7 @@ pub(super) struct ServeArgs {
 }
 
 pub(super) fn run(args: &ServeArgs) -> Result<Exit, CommandFailure> {
-    let config = settings::load(&args.settings)?;
-    crate::daemon::run(config, args.settings.clone())
+    crate::daemon::run(settings::load(&args.settings)?)
         .map(|()| Exit::Ok)
         .map_err(|error| CommandFailure::new(Exit::No, error))
 }

@@ -1,7 +1,7 @@
 //! `grapevine init`, `invite` and `join`: how a machine becomes a node.
 
 use std::io::{BufRead, IsTerminal, Write};
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, ToSocketAddrs};
+use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
 use std::os::unix::fs::{OpenOptionsExt, chown};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -14,7 +14,7 @@ use super::suggestions::{Suggestion, confirm};
 use crate::account::ids_of;
 use crate::blocking::TimeZone;
 use crate::cli::{CommandFailure, ControlArgs, Exit, OrExit, ask, parse_timeout, print};
-use crate::config::{ClusterValues, Config, FIRST_SETTINGS, FIRST_USER, GOSSIP_PORT, Overrides, query_age};
+use crate::config::{ClusterValues, Config, FIRST_SETTINGS, FIRST_USER, GOSSIP_PORT, Overrides, loopback, query_age};
 use crate::features::encryption::INVITE;
 use crate::features::service_address::{allow_service, has_service};
 use crate::features::users::{ask_new_hash, page_url};
@@ -28,6 +28,8 @@ const SERVICE_USER: &str = "grapevine";
 const SYSTEM_FILE: &str = "/etc/grapevine/grapevine.toml";
 /// The directory that the package's service may write.
 const SYSTEM_STATE: &str = "/var/lib/grapevine/";
+/// The file with the cluster key, which `key rotate` replaces.
+const KEY_FILE: &str = "cluster.key";
 
 /// The port of the web console.
 const PAGE_PORT: u16 = 8053;
@@ -100,9 +102,7 @@ struct NewNode {
 
 /// The user's choices for the first node of a cluster.
 struct FirstNode {
-    name: String,
-    address: IpAddr,
-    cluster: String,
+    node: NewNode,
     /// The address that clients ask.
     service: Option<IpAddr>,
     /// The resolvers for other names.
@@ -111,32 +111,23 @@ struct FirstNode {
     networks: Vec<IpNet>,
     /// How long the nodes keep who has asked what, if they do.
     queries: Option<String>,
-    discover: bool,
-    has_page: bool,
     /// The name of the first user.
     user: Option<String>,
 }
 
 pub(crate) fn init(args: &InitArgs) -> Result<Exit, CommandFailure> {
-    let file = args.machine.file();
-    let is_asked = std::io::stdin().is_terminal();
-    let first = if is_asked { FirstNode::suggested(args, &file)? } else { FirstNode::of_flags(args)? };
-    let FirstNode { name, address, cluster, service, upstreams, networks, queries, discover, has_page, user } = first;
+    let first = if std::io::stdin().is_terminal() { FirstNode::suggested(args)? } else { FirstNode::of_flags(args)? };
+    let FirstNode { node, service, upstreams, networks, queries, user } = first;
+    let has_page = node.settings.is_reachable;
     let user = user.filter(|_| has_page);
-    let node = NewNode {
-        name,
-        address,
-        cluster,
-        join: None,
-        file,
-        settings: InheritedSettings { is_reachable: has_page, is_anonymous: true, discover },
-    };
     node.refuse_existing()?;
     let password = user.as_deref().map(ask_new_hash).transpose()?;
     node.make_directory()?;
-    let allow = if networks.is_empty() { Vec::new() } else { this_machine(address).chain(networks).collect() };
+    // Clients on this machine may always ask.
+    let allow =
+        if networks.is_empty() { Vec::new() } else { [loopback(), vec![node.address.into()], networks].concat() };
     let list = |values: Vec<String>| (!values.is_empty()).then(|| format!("{values:?}"));
-    Keyring::save_new(&node.key_file(), &ClusterKey::generate()).or_exit(Exit::No)?;
+    Keyring::save_new(&node.state_file(KEY_FILE), &ClusterKey::generate()).or_exit(Exit::No)?;
     node.write(&[
         ("dns.service", list(service.iter().map(ToString::to_string).collect())),
         ("resolver.allow", list(allow.iter().map(ToString::to_string).collect())),
@@ -176,38 +167,20 @@ fn machine_time_zone() -> Option<String> {
     (name.parse::<TimeZone>().is_ok() && !name.ends_with("UTC")).then_some(name)
 }
 
-/// The addresses of clients on this machine, which may always ask.
-fn this_machine(address: IpAddr) -> impl Iterator<Item = IpNet> {
-    let loopback =
-        [IpNet::new_assert(Ipv4Addr::new(127, 0, 0, 0).into(), 8), IpNet::from(IpAddr::from(Ipv6Addr::LOCALHOST))];
-    loopback.into_iter().chain([IpNet::from(address)])
-}
-
 impl FirstNode {
     /// The choices from the flags. The rest keeps its defaults.
     fn of_flags(args: &InitArgs) -> Result<FirstNode, CommandFailure> {
-        let (name, address, _) = args.machine.complete(None)?;
-        let cluster = answer(args.cluster.clone(), "--cluster", "Name of the cluster", "grapevine")?;
+        let mut node = args.machine.complete(None)?;
+        node.settings = InheritedSettings { is_reachable: false, is_anonymous: true, discover: args.discover };
+        node.cluster = answer(args.cluster.clone(), "--cluster", "Name of the cluster", "grapevine")?;
         let service = address_of(args.service.as_deref().unwrap_or_default());
         let service = service.map_err(|problem| CommandFailure::say(Exit::Usage, problem))?;
-        let (upstreams, networks, queries) = Default::default();
-        Ok(FirstNode {
-            name,
-            address,
-            cluster,
-            service,
-            upstreams,
-            networks,
-            queries,
-            discover: args.discover,
-            has_page: false,
-            user: None,
-        })
+        Ok(FirstNode { node, service, upstreams: Vec::new(), networks: Vec::new(), queries: None, user: None })
     }
 
     /// The choices that the user accepts, starting from suggestions for this machine and its network.
-    fn suggested(args: &InitArgs, file: &Path) -> Result<FirstNode, CommandFailure> {
-        let machine = &args.machine;
+    fn suggested(args: &InitArgs) -> Result<FirstNode, CommandFailure> {
+        let (machine, file) = (&args.machine, &args.machine.file());
         let networks = private_networks();
         let own = machine.address.or_else(|| own_address(None));
         // Only the package's service may set addresses.
@@ -231,12 +204,12 @@ impl FirstNode {
             line("user", Some("admin".to_owned()), "logs in to the console with a password, which comes next"),
         ];
         let title = "This machine becomes the first node of a new cluster.";
-        let check = |lines: &[Suggestion]| FirstNode::read(lines).map(drop);
+        let check = |lines: &[Suggestion]| FirstNode::read(lines, file).map(drop);
         confirm(title, &mut lines, &mut std::io::stdin().lock(), &mut std::io::stderr(), check).or_exit(Exit::Usage)?;
-        FirstNode::read(&lines).map_err(|problem| CommandFailure::say(Exit::Usage, problem))
+        FirstNode::read(&lines, file).map_err(|problem| CommandFailure::say(Exit::Usage, problem))
     }
 
-    fn read(lines: &[Suggestion]) -> anyhow::Result<FirstNode> {
+    fn read(lines: &[Suggestion], file: &Path) -> anyhow::Result<FirstNode> {
         let value = |key: &str| lines.iter().find(|line| line.key == key).map_or("", |line| line.value.trim());
         let words = |key: &str| value(key).split([' ', ',']).filter(|word| !word.is_empty()).map(str::to_owned);
         let network =
@@ -249,10 +222,9 @@ impl FirstNode {
         for key in ["name", "cluster"] {
             ensure!(!value(key).is_empty(), "{key} must not be empty");
         }
+        let (name, cluster) = (value("name").to_owned(), value("cluster").to_owned());
+        let address = address_of(value("address"))?.context("address must not be empty")?;
         Ok(FirstNode {
-            name: value("name").to_owned(),
-            address: address_of(value("address"))?.context("address must not be empty")?,
-            cluster: value("cluster").to_owned(),
             service: address_of(value("virtual-ip"))?,
             upstreams: words("upstreams").collect(),
             networks: words("networks").map(network).collect::<Result<_, _>>()?,
@@ -261,8 +233,11 @@ impl FirstNode {
                 time if query_age(time).is_some() => Some(time.to_owned()),
                 time => bail!("{time:?} is not a time of at least 1h, such as 7d"),
             },
-            discover: is_on("discover")?,
-            has_page: is_on("console")?,
+            node: {
+                let (discover, is_reachable) = (is_on("discover")?, is_on("console")?);
+                let settings = InheritedSettings { is_reachable, is_anonymous: true, discover };
+                NewNode { name, address, cluster, join: None, file: file.to_owned(), settings }
+            },
             user: match value("user") {
                 "" | "no" => None,
                 name => match User::misnamed(name) {
@@ -294,16 +269,8 @@ pub(crate) fn join(args: &JoinArgs) -> Result<Exit, CommandFailure> {
         _ if args.host.contains(':') => format!("[{}]:{GOSSIP_PORT}", args.host.trim_matches(['[', ']'])),
         _ => format!("{}:{GOSSIP_PORT}", args.host),
     };
-    let (name, address, file) = args.machine.complete(Some(&host))?;
+    let mut node = args.machine.complete(Some(&host))?;
     let token = answer(args.token.clone(), "--token", "Invitation (`grapevine invite` prints it)", "")?;
-    let mut node = NewNode {
-        name,
-        address,
-        cluster: String::new(),
-        join: Some(host.clone()),
-        file,
-        settings: InheritedSettings::default(),
-    };
     node.refuse_existing()?;
     let invited = ask(async { accept_invitation(&host, &token).await.or_exit(Exit::Refused) })?;
     if invited.names.contains(&node.name) {
@@ -317,7 +284,8 @@ pub(crate) fn join(args: &JoinArgs) -> Result<Exit, CommandFailure> {
     (node.cluster, node.settings) = (invited.cluster, invited.settings);
     node.make_directory()?;
     let mut options = std::fs::OpenOptions::new();
-    let mut key_file = options.write(true).create_new(true).mode(0o600).open(node.key_file()).or_exit(Exit::No)?;
+    let mut key_file =
+        options.write(true).create_new(true).mode(0o600).open(node.state_file(KEY_FILE)).or_exit(Exit::No)?;
     key_file.write_all(invited.keys.as_bytes()).or_exit(Exit::No)?;
     if !invited.service.is_empty() {
         node.permit_service()?;
@@ -338,8 +306,8 @@ pub(crate) fn join(args: &JoinArgs) -> Result<Exit, CommandFailure> {
 }
 
 impl MachineArgs {
-    /// Name, address and configuration file. The default address is the one from which the machine reaches its seed.
-    fn complete(&self, seed: Option<&str>) -> Result<(String, IpAddr, PathBuf), CommandFailure> {
+    /// This machine as a node without a cluster. The default address is the one from which the machine reaches its seed.
+    fn complete(&self, seed: Option<&str>) -> Result<NewNode, CommandFailure> {
         let name = answer(self.name.clone(), "--name", "Name of this node", &usual_name())?;
         let address = self.address.map(|address| address.to_string());
         let usual = own_address(seed).map(|address| address.to_string()).unwrap_or_default();
@@ -348,7 +316,8 @@ impl MachineArgs {
             .trim()
             .parse()
             .map_err(|_| CommandFailure::say(Exit::Usage, format_args!("{address:?} is not an IP address")))?;
-        Ok((name, address, self.file()))
+        let (cluster, settings) = Default::default();
+        Ok(NewNode { name, address, cluster, join: seed.map(str::to_owned), file: self.file(), settings })
     }
 
     /// The configuration file.
@@ -369,7 +338,7 @@ fn usual_name() -> String {
 impl NewNode {
     /// Nothing is overwritten: the files may belong to a node of another cluster.
     fn refuse_existing(&self) -> Result<(), CommandFailure> {
-        match [self.file.clone(), self.key_file()].iter().find(|path| path.exists()) {
+        match [self.file.clone(), self.state_file(KEY_FILE)].iter().find(|path| path.exists()) {
             None => Ok(()),
             Some(path) => {
                 let message =
@@ -383,19 +352,15 @@ impl NewNode {
         self.file.parent().filter(|directory| !directory.as_os_str().is_empty()).unwrap_or(Path::new("."))
     }
 
-    /// The service may write its own directory only, and `key rotate` replaces the file.
-    fn key_file(&self) -> PathBuf {
-        if self.is_system() {
-            PathBuf::from(SYSTEM_STATE).join("cluster.key")
-        } else {
-            self.directory().join("cluster.key")
-        }
+    /// The place of a file that the node replaces or removes. The service may write its own directory only.
+    fn state_file(&self, name: &str) -> PathBuf {
+        let directory = if self.is_system() { Path::new(SYSTEM_STATE) } else { self.directory() };
+        directory.join(name)
     }
 
     /// Sets these values in TOML for the whole cluster when the node starts for the first time.
     fn set_first(&self, settings: &[(String, String)]) -> Result<(), CommandFailure> {
-        let directory = if self.is_system() { Path::new(SYSTEM_STATE) } else { self.directory() };
-        let path = directory.join(FIRST_SETTINGS);
+        let path = self.state_file(FIRST_SETTINGS);
         if settings.is_empty() {
             // An earlier `init` may have left its settings and its user.
             return if path.exists() { std::fs::remove_file(path).or_exit(Exit::No) } else { Ok(()) };
@@ -445,18 +410,18 @@ impl NewNode {
             && let Some((user, group)) = ids_of(SERVICE_USER)
         {
             // The service must read its key, and nobody else may.
-            chown(self.key_file(), Some(user), Some(group)).or_exit(Exit::No)?;
+            chown(self.state_file(KEY_FILE), Some(user), Some(group)).or_exit(Exit::No)?;
         }
         let first = Vec::from_iter(first.iter().filter_map(|(key, value)| Some(((*key).to_owned(), value.clone()?))));
         let values: ClusterValues = first.iter().filter(|(key, _)| key != FIRST_USER).cloned().collect();
         let flags = Overrides::of_file(Some(self.file.clone()));
-        let list: String = match Config::load(&flags).and_then(|config| config.with_cluster(&flags, &values)) {
+        let list: String = match Config::load(&flags).and_then(|config| config.with_cluster(&values)) {
             Ok((_, refused)) => refused.values().map(|reason| format!("\n  {reason}")).collect(),
             Err(errors) => errors.0.iter().map(|error| format!("\n  {error}")).collect(),
         };
         if !list.is_empty() {
             let _ = std::fs::remove_file(&self.file);
-            let _ = std::fs::remove_file(self.key_file());
+            let _ = std::fs::remove_file(self.state_file(KEY_FILE));
             return Err(CommandFailure::say(Exit::Usage, format_args!("this would not work:{list}")));
         }
         self.set_first(&first)
@@ -499,7 +464,7 @@ listen = [\"{dns}\"]
 {closed}
 [gossip]
 listen = \"{gossip}\"
-key-file = \"{state}cluster.key\"
+key-file = \"{state}{KEY_FILE}\"
 # Find the other nodes in the LAN by multicast.
 {discover}discover = true
 {join}
@@ -546,7 +511,8 @@ mod tests {
             let lines =
                 [("name", "a"), ("cluster", "c"), ("address", "192.0.2.1"), ("console", word), ("discover", word)];
             let lines = lines.map(|(key, value)| Suggestion { key, value: value.to_owned(), about: "" });
-            FirstNode::read(&lines).ok().map(|first| (first.has_page, first.discover))
+            let settings = FirstNode::read(&lines, Path::new("")).ok()?.node.settings;
+            Some((settings.is_reachable, settings.discover))
         };
         assert_eq!(["off", "No", "false", ""].map(read), [Some((false, false)); 4]);
         assert_eq!(["yes", "on"].map(read), [Some((true, true)); 2]);
