@@ -43,12 +43,10 @@ pub(crate) fn on<B, A, T: 'static>(
     needs: Needs,
     handler: impl Handler<T, Registry>,
 ) -> ApiRoute {
-    let description = Description {
-        body: request.body,
-        answer: AnswerContent::Json(request.answer),
-        ..Description::new(request.summary)
-    };
-    ApiRoute { description: Some(description), ..route(request.method, request.path, needs, handler) }
+    route(request.method, request.path, needs, handler).about(request.summary).describe(|description| {
+        description.body = request.body;
+        description.answer = AnswerContent::Json(request.answer);
+    })
 }
 
 pub(crate) fn get<T: 'static>(path: &'static str, needs: Needs, handler: impl Handler<T, Registry>) -> ApiRoute {
@@ -74,7 +72,8 @@ pub(crate) fn delete<T: 'static>(path: &'static str, needs: Needs, handler: impl
 impl ApiRoute {
     /// Describes what the request does.
     pub(crate) fn about(mut self, summary: &'static str) -> ApiRoute {
-        self.description = Some(Description::new(summary));
+        let answer = AnswerContent::Other("text/plain");
+        self.description = Some(Description { summary, query: None, body: None, answer, may_be_pending: false });
         self
     }
 
@@ -129,16 +128,4 @@ pub(crate) struct Description {
 pub(crate) enum AnswerContent {
     Json(SchemaOf),
     Other(&'static str),
-}
-
-impl Description {
-    pub(super) fn new(summary: &'static str) -> Description {
-        Description {
-            summary,
-            query: None,
-            body: None,
-            answer: AnswerContent::Other("text/plain"),
-            may_be_pending: false,
-        }
-    }
 }

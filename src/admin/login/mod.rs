@@ -2,14 +2,13 @@
 
 pub(crate) mod sessions;
 
-use std::net::IpAddr;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
 use crate::encryption::KeySealer;
-use crate::users::{FailedLogins, WrongPasswords};
+use crate::users::WrongPasswords;
 pub(super) use sessions::Sessions;
 
 /// The maximum number of concurrent password checks. Each takes one core and 19 MiB.
@@ -18,7 +17,8 @@ const MAX_CHECKS: usize = 2;
 /// The login attempts on this node.
 #[derive(Debug)]
 pub struct Logins {
-    wrong: Mutex<WrongPasswords>,
+    /// The failed logins.
+    pub(crate) wrong: Mutex<WrongPasswords>,
     pub(crate) checks: Semaphore,
     pub(crate) sessions: Sessions,
 }
@@ -27,15 +27,5 @@ impl Logins {
     /// `sealer` holds the cluster key, which encrypts sessions.
     pub fn new(sealer: Arc<KeySealer>) -> Logins {
         Logins { wrong: Mutex::default(), checks: Semaphore::new(MAX_CHECKS), sessions: Sessions::new(sealer) }
-    }
-
-    /// Records a failed login.
-    pub(crate) fn note(&self, now_ms: u64, client: IpAddr, name: &str) {
-        self.wrong.lock().note(now_ms, client, name);
-    }
-
-    /// The failed logins that count for this client and this name.
-    pub(crate) fn failed(&self, now_ms: u64, client: IpAddr, name: &str) -> FailedLogins {
-        self.wrong.lock().count(now_ms, client, name)
     }
 }

@@ -1,7 +1,6 @@
 //! Invitations for new nodes, and rotation of the cluster key on all members.
 
 use std::collections::BTreeSet;
-use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -17,7 +16,7 @@ use crate::admin::api_request::{ApiRequest, post, post_body};
 use crate::admin::{ApiError, Caller, read};
 use crate::cluster::{ClusterKeysError, others};
 use crate::encryption::{KeyChange, KeyStep, KeyText};
-use crate::features::settings::service_addresses_wanted;
+use crate::features::settings::{SERVICE, addresses};
 use crate::gossip::ClusterKey;
 use crate::host::spawn_blocking;
 use crate::inquiry::ChangeClusterKey;
@@ -69,12 +68,10 @@ pub(crate) async fn invite(State(shared): Ctx, caller: Caller, body: Bytes) -> R
     let node_status = shared.cluster.node_status().await;
     let names: Vec<String> =
         others(&node_status).map(|member| &member.name).chain([&node_status.name]).map(ToOwned::to_owned).collect();
+    let mut service = addresses(shared.cluster.decisions().settings().value(SERVICE).as_deref());
     // The report is empty until this node takes part, some seconds after its start.
-    let held: Vec<IpAddr> =
-        shared.service_address.service.report.borrow().addresses.iter().map(|state| state.address).collect();
-    let service: BTreeSet<String> =
-        service_addresses_wanted(&shared.cluster).into_iter().chain(held).map(|address| address.to_string()).collect();
-    let service: Vec<String> = service.into_iter().collect();
+    service.extend(shared.service_address.service.report.borrow().addresses.iter().map(|state| state.address));
+    let service = Vec::from_iter(BTreeSet::from_iter(service.iter().map(ToString::to_string)));
     let invitation = shared.keys.invite(valid, &names, &service, caller.credential());
     invitation.map(Json).map_err(|error| refused(error.to_string()))
 }

@@ -17,7 +17,7 @@ pub use change::{ChangeSetting, ChangedSetting, UndoSetting};
 pub(crate) use commands::{change_as, confirmed};
 
 pub use report::SettingsReport;
-pub(crate) use report::{SETTINGS, SETTINGS_LOG, addresses, service_addresses_wanted};
+pub(crate) use report::{SETTINGS, SETTINGS_LOG, addresses};
 pub use state::SharedSettings;
 pub(crate) use state::{SettingValidator, SettingsFeature};
 pub use table_conflicts::ConfigurationConflict;

@@ -7,12 +7,11 @@ use axum::Json;
 use axum::extract::State;
 use serde::{Deserialize, Serialize};
 
-use super::change::SERVICE;
 use super::state::{Ctx, SettingsFeature};
 use super::without_effect::CHECKED_KEYS;
 use crate::admin::Caller;
 use crate::admin::api_request::{ApiRequest, get};
-use crate::cluster::{Answers, Cluster, ClusterFacts};
+use crate::cluster::{Answers, ClusterFacts};
 use crate::encryption::without_secrets;
 use crate::inquiry::UsedSettings;
 use crate::node::NodeStatus;
@@ -187,12 +186,6 @@ pub(super) fn describe(key: &str, cluster: Option<&String>, other: &SettingOnNod
             format!("{node} uses {value} for {key}, from {place}; `grapevine settings set {key}` sets it for all nodes")
         }
     }
-}
-
-/// The service addresses that the cluster has configured, whether a node holds them yet or not.
-pub(crate) fn service_addresses_wanted(cluster: &Cluster) -> Vec<IpAddr> {
-    let decisions = cluster.decisions();
-    addresses(decisions.settings().value(SERVICE).as_deref())
 }
 
 #[cfg(test)]

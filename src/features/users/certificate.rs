@@ -9,7 +9,7 @@ use axum::http::StatusCode;
 use super::state::{Ctx, UsersFeature};
 use crate::admin::ApiError;
 use crate::admin::api_request::{ApiRequest, get};
-use crate::features::settings::SERVICE;
+use crate::features::settings::{SERVICE, addresses};
 use crate::inquiry::ConsoleHostNames;
 use crate::netlink;
 
@@ -60,7 +60,6 @@ impl UsersFeature {
     fn service_addresses_in_use(&self) -> Vec<IpAddr> {
         let settings = self.settings.own();
         let value = settings.iter().find(|setting| setting.key == SERVICE).and_then(|setting| setting.value.as_deref());
-        let list = value.and_then(|value| value.parse::<toml::Value>().ok()?.try_into().ok());
-        list.unwrap_or_default()
+        addresses(value)
     }
 }

@@ -43,6 +43,6 @@ impl Feature for UsersFeature {
 
     fn responders(on: &mut Responders<'_, Self>) {
         on.now(|users, ConsoleHostNames| users.console_hosts());
-        on.now(|users, LoginFailures(client, name)| users.logins.failed(wall_ms(), client, &name));
+        on.now(|users, LoginFailures(client, name)| users.logins.wrong.lock().count(wall_ms(), client, &name));
     }
 }

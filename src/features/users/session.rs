@@ -95,7 +95,7 @@ impl UsersFeature {
     /// The failed logins on all nodes.
     async fn failed_logins(&self, caller: &Caller, name: &str) -> FailedLogins {
         let Some(client) = caller.address() else { return FailedLogins::default() };
-        let own = self.logins.failed(wall_ms(), client, name);
+        let own = self.logins.wrong.lock().count(wall_ms(), client, name);
         let node_status = self.cluster.node_status().await;
         let elsewhere =
             self.cluster.members.ask_each(&node_status, |_| LoginFailures(client, name.to_owned()), ASK_TIME).await;
@@ -127,7 +127,7 @@ impl UsersFeature {
             return Ok(user);
         }
         if let Some(client) = caller.address() {
-            self.logins.note(wall_ms(), client, name);
+            self.logins.wrong.lock().note(wall_ms(), client, name);
             self.audit.refused(RefusedClient {
                 reason: RefusalReason::WrongPassword,
                 client,
