@@ -52,7 +52,7 @@ pub(crate) fn render(
     if !blocked.is_empty() {
         head(&mut page, "blocked_total", "Answers blocked by a policy zone or a blocklist, by zone.", "counter");
         for (zone, count) in blocked {
-            write(&mut page, format_args!("grapevine_blocked_total{{zone={}}} {count}\n", label(&zone)));
+            let _ = writeln!(page, "grapevine_blocked_total{{zone={}}} {count}", label(&zone));
         }
     }
     let version = labels("version", &status.process.version);
@@ -164,11 +164,11 @@ fn counters(page: &mut String, metrics: &Metrics) {
         if last_group != metric {
             head(page, &metric, help, "counter");
         }
-        write(page, format_args!("grapevine_{sample} {value}\n"));
+        let _ = writeln!(page, "grapevine_{sample} {value}");
         if FORMER_NAMES.contains(&name) {
             // The name of a counter has to end in `_total`, so this one has no type.
             head(&mut former, name, &format!("Former name of grapevine_{sample}."), "untyped");
-            write(&mut former, format_args!("grapevine_{name} {value}\n"));
+            let _ = writeln!(former, "grapevine_{name} {value}");
         }
         last_group = metric;
     }
@@ -183,21 +183,21 @@ fn answers(page: &mut String, counts: &AnswerCounts) {
     }
     head(page, "answers_total", "Answers by type and response code.", "counter");
     for (rtype, rcode, count) in by_type {
-        write(page, format_args!("grapevine_answers_total{{type=\"{rtype}\",rcode=\"{rcode}\"}} {count}\n"));
+        let _ = writeln!(page, "grapevine_answers_total{{type=\"{rtype}\",rcode=\"{rcode}\"}} {count}");
     }
     head(page, "zone_answers_total", "Answers by zone, estimated from one in 64.", "counter");
     for (zone, count) in counts.by_zone() {
-        write(page, format_args!("grapevine_zone_answers_total{{zone={}}} {count}\n", label(&zone)));
+        let _ = writeln!(page, "grapevine_zone_answers_total{{zone={}}} {count}", label(&zone));
     }
     let times = counts.times();
     let name = "answer_seconds";
     head(page, name, "The response latency of UDP queries, sampled one in 64.", "histogram");
     for (end, count) in &times.buckets {
         let end = if end.is_finite() { end.to_string() } else { "+Inf".to_owned() };
-        write(page, format_args!("grapevine_{name}_bucket{{le=\"{end}\"}} {count}\n"));
+        let _ = writeln!(page, "grapevine_{name}_bucket{{le=\"{end}\"}} {count}");
     }
     let count = times.buckets.last().map_or(0, |(_, count)| *count);
-    write(page, format_args!("grapevine_{name}_sum {}\ngrapevine_{name}_count {count}\n", times.sum));
+    let _ = writeln!(page, "grapevine_{name}_sum {}\ngrapevine_{name}_count {count}", times.sum);
 }
 
 /// The lag of each live member, in the zone where it is furthest behind.
@@ -239,14 +239,10 @@ fn labels(name: &str, value: impl Display) -> String {
 fn gauge<T: Display>(page: &mut String, name: &str, help: &str, samples: impl IntoIterator<Item = (String, T)>) {
     head(page, name, help, "gauge");
     for (labels, value) in samples {
-        write(page, format_args!("grapevine_{name}{labels} {value}\n"));
+        let _ = writeln!(page, "grapevine_{name}{labels} {value}");
     }
 }
 
 fn head(page: &mut String, name: &str, help: &str, kind: &str) {
-    write(page, format_args!("# HELP grapevine_{name} {help}\n# TYPE grapevine_{name} {kind}\n"));
-}
-
-fn write(page: &mut String, line: std::fmt::Arguments<'_>) {
-    page.write_fmt(line).expect("writing to a string does not fail");
+    let _ = writeln!(page, "# HELP grapevine_{name} {help}\n# TYPE grapevine_{name} {kind}");
 }
