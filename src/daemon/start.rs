@@ -13,7 +13,7 @@ use super::instance::{Instance, LoadedNode};
 use super::log::LogLevel;
 use super::reload::{self, Reload};
 use super::settings::{SettingsFollower, SettingsInUse};
-use super::zone_files::{FilesStart, FilesTask, ToNode};
+use super::zone_files::{FilesTask, ToNode, directories};
 use crate::address_holder::AddressPermission;
 use crate::audit::{self, AuditJournal};
 use crate::cluster::{Cluster, JobResults, MemberClient, OwnReport, Parts, Registry, Tasks, answer_members};
@@ -123,15 +123,7 @@ impl Instance {
 fn start_node(loaded: LoadedNode, network: Network, config: &Config, parts: &mut Parts) -> RunningNode {
     let LoadedNode { node, clock, is_offer_wanted, notes, .. } = loaded;
     let (zones, stop) = (parts.get::<Arc<Published>>(), CancellationToken::new());
-    let (files, files_handle, offered) = FilesTask::new(FilesStart {
-        cluster: parts.get(),
-        config: config.clone(),
-        metrics: parts.get(),
-        secrets: parts.get(),
-        notes: notes.into(),
-        stored: zones.load().zones().clone(),
-        is_offer_wanted,
-    });
+    let (files, files_handle, offered) = FilesTask::new(directories(config, parts, &notes.into(), is_offer_wanted));
     let options = DriverOptions { clock, zones: zones.clone(), history: parts.get(), shutdown: stop.clone() };
     let (driver, ports) = Driver::new(node, network, options);
     let cluster = Cluster {

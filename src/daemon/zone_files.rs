@@ -15,38 +15,22 @@ use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::service_manager;
-use crate::cluster::Ended;
+use crate::cluster::{Ended, Parts};
 use crate::config::Config;
 use crate::files::{DeclaredPaths, DirectoryOptions, FilesError, OldTexts, ZoneFiles};
 use crate::host::spawn_blocking_in;
-use crate::metrics::Metrics;
 use crate::ports::{
     BarrierRequest, CommandRequest, DecisionRequest, FilesHandle, FirstText, Published, SharingPort, VersionRequest,
 };
 use crate::replica::{FileNote, StoredState, Write, written_zones};
-use crate::secret_files::SecretFiles;
 use crate::store::Store;
 use crate::working_copy::{DirectoryKind, FileRemarks, HeldFile, is_replicated};
 use crate::zone::{Name, Zone, ZoneSet};
 
-/// The data that the task for zone files needs when the node starts.
-pub(super) struct FilesStart {
-    /// The files that are never read.
-    pub(super) secrets: SecretFiles,
-    pub(super) config: Config,
-    pub(super) cluster: Arc<Published>,
-    pub(super) metrics: Arc<Metrics>,
-    /// The store's notes about the files.
-    pub(super) notes: Arc<[FileNote]>,
-    /// The zones in the store.
-    pub(super) stored: Arc<ZoneSet>,
-    /// Whether the node has no zones and needs those of its files.
-    pub(super) is_offer_wanted: bool,
-}
-
 /// The task of the zone files, with its channels to the control interface.
 pub(super) struct FilesTask {
-    start: FilesStart,
+    /// By their numbers.
+    directories: Vec<DirectoryOptions>,
     held: watch::Sender<Arc<Vec<HeldFile>>>,
     remarks: watch::Sender<Arc<Vec<FileRemarks>>>,
     decisions: mpsc::Receiver<DecisionRequest>,
@@ -113,8 +97,7 @@ pub(super) struct ToNode {
 
 impl FilesTask {
     /// The task, the channels to it, and the one that tells whether the files contained zones, once these are served.
-    pub(super) fn new(mut start: FilesStart) -> (FilesTask, FilesHandle, oneshot::Receiver<bool>) {
-        start.stored = written_zones(&start.stored);
+    pub(super) fn new(directories: Vec<DirectoryOptions>) -> (FilesTask, FilesHandle, oneshot::Receiver<bool>) {
         let (held, held_out) = watch::channel(Arc::default());
         let (remarks, remarks_out) = watch::channel(Arc::default());
         let (requests, decisions) = mpsc::channel(1);
@@ -130,14 +113,18 @@ impl FilesTask {
             sharing: Arc::default(),
         };
         let sharing = Arc::clone(&handle.sharing);
-        (FilesTask { start, held, remarks, decisions, barriers, texts, sharing, offered }, handle, offered_out)
+        (FilesTask { directories, held, remarks, decisions, barriers, texts, sharing, offered }, handle, offered_out)
     }
 
     pub(super) async fn run(mut self, node: ToNode, stop: CancellationToken) -> Ended {
         let written = follow_written(node.published.clone(), stop.clone());
-        let listed = Arc::default();
-        let mut opening = self.open(&listed);
-        let (mut opened, offer) = told(open_all(&mut opening, self.start.is_offer_wanted, &listed)).await?;
+        let (is_new, listed) = (self.directories[FIRST].is_new, Arc::clone(&self.directories[FIRST].listed));
+        let mut opening = Opening::new();
+        // Each on a thread of its own, because one may not answer.
+        for (number, options) in self.directories.into_iter().enumerate() {
+            spawn_blocking_in(&mut opening, move || ZoneFiles::open(options).map(|files| (number, files)));
+        }
+        let (mut opened, offer) = told(open_all(&mut opening, is_new, &listed)).await?;
         if !opening.is_empty() {
             tracing::warn!("a directory of zone files does not answer; its files are used as soon as it does");
         }
@@ -206,40 +193,36 @@ impl FilesTask {
             }
         }
     }
+}
 
-    /// Opens all directories, each on a thread of its own, because one may not answer.
-    fn open(&self, listed: &Arc<AtomicUsize>) -> Opening {
-        let (mut opening, declared) = (JoinSet::new(), DeclaredPaths::default());
-        for (number, (zones, kind, cache)) in (FIRST..).zip(self.directories()) {
-            let options = DirectoryOptions {
-                node: self.start.config.name.clone(),
-                zones,
-                kind,
-                include: self.start.config.include.clone(),
-                secrets: self.start.secrets.clone(),
-                declared: declared.clone(),
-                cache,
-                notes: Arc::clone(&self.start.notes),
-                stored: Arc::clone(&self.start.stored),
-                is_new: self.start.is_offer_wanted,
-                cluster: Arc::clone(&self.start.cluster),
-                metrics: Arc::clone(&self.start.metrics),
-                listed: Arc::clone(listed),
-            };
-            spawn_blocking_in(&mut opening, move || ZoneFiles::open(options).map(|files| (number, files)));
-        }
-        opening
-    }
-
-    /// Each directory with its kind and its cache.
-    fn directories(&self) -> Vec<(PathBuf, DirectoryKind, PathBuf)> {
-        let texts = |name: &str| cache(&self.start.config.data, name);
-        let edited = (self.start.config.zones.clone(), DirectoryKind::Edited, texts(EDITED));
-        let declared = self.start.config.declared.iter().enumerate();
-        let declared =
-            declared.map(|(at, path)| (path.clone(), DirectoryKind::Declared, texts(&format!("declared{at}"))));
-        std::iter::once(edited).chain(declared).collect()
-    }
+/// The options of all directories. `notes` are the store's notes about the files. A new node has no zones, and needs those
+/// of its files.
+pub(super) fn directories(
+    config: &Config,
+    parts: &Parts,
+    notes: &Arc<[FileNote]>,
+    is_new: bool,
+) -> Vec<DirectoryOptions> {
+    let stored = written_zones(parts.get::<Arc<Published>>().load().zones());
+    let (declared, listed) = (DeclaredPaths::default(), Arc::<AtomicUsize>::default());
+    let options = |zones: &Path, kind, name: &str| DirectoryOptions {
+        node: config.name.clone(),
+        zones: zones.to_owned(),
+        kind,
+        include: config.include.clone(),
+        secrets: parts.get(),
+        declared: declared.clone(),
+        cache: cache(&config.data, name),
+        notes: Arc::clone(notes),
+        stored: Arc::clone(&stored),
+        is_new,
+        cluster: parts.get(),
+        metrics: parts.get(),
+        listed: Arc::clone(&listed),
+    };
+    let others = config.declared.iter().enumerate();
+    let others = others.map(|(at, path)| options(path, DirectoryKind::Declared, &format!("declared{at}")));
+    std::iter::once(options(&config.zones, DirectoryKind::Edited, EDITED)).chain(others).collect()
 }
 
 fn cache(data: &Path, name: &str) -> PathBuf {
