@@ -30,13 +30,6 @@ pub struct Replacement {
     pub same_serial: bool,
 }
 
-/// A valid new version of a whole zone.
-struct CheckedVersion {
-    state: ZoneState,
-    generation: u64,
-    same_serial: bool,
-}
-
 /// Where a new version of a whole zone comes from.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum WholeSource {
@@ -119,13 +112,13 @@ impl Replica {
             return Err(StageError::Busy);
         }
         let origin = content.origin();
-        let Some(CheckedVersion { state, generation, same_serial }) = self.next_version(content, from)? else {
+        let Some((state, same_serial)) = self.next_version(content, from)? else {
             return Ok(Replacement::default());
         };
         let incarnation = state.incarnation();
         let before = self.current(origin).map(|zone| served_serial(zone.state().serial()));
         let outdated = self.outdated_by(origin, incarnation);
-        let listed = ListedZone { origin: origin.clone(), generation, incarnation };
+        let listed = ListedZone { origin: origin.clone(), generation: self.next_generation(origin), incarnation };
         changes.extend(Catalog::list(&listed));
         changes.extend(from.is_primary().then(|| Catalog::list_as_mirrored(&listed)));
         changes.extend(outdated.iter().flat_map(|member| self.catalog().remove(member)));
@@ -143,8 +136,8 @@ impl Replica {
         Ok(self.next_version(content, from)?.is_some())
     }
 
-    /// Checks a new version of a whole zone. `None` if exactly this version is served already.
-    fn next_version(&self, content: &Zone, from: WholeSource) -> Result<Option<CheckedVersion>, StageError> {
+    /// Checks a new version of a whole zone. Returns its state and [`Replacement::same_serial`]; `None` if it is served already.
+    fn next_version(&self, content: &Zone, from: WholeSource) -> Result<Option<(ZoneState, bool)>, StageError> {
         let origin = content.origin();
         if !content.is_signed() && from == WholeSource::Signer {
             let reason = format!("zone {origin} has no signature over its SOA, so its records are edited one by one");
@@ -175,7 +168,7 @@ impl Replica {
                 return Err(StageError::OldSerial { given, served: given });
             }
         }
-        Ok(Some(CheckedVersion { state, generation, same_serial }))
+        Ok(Some((state, same_serial)))
     }
 
     /// Stages the removal of versions that lost to the one served; `None` if there are none.
