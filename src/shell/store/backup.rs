@@ -10,12 +10,10 @@ use std::io::{self, BufReader, Read, Write};
 use std::path::{Path, PathBuf};
 
 use redb::backends::{FileBackend, InMemoryBackend};
-use redb::{
-    Builder, Database, Key, ReadTransaction, ReadableDatabase, ReadableTable, TableDefinition, Value, WriteTransaction,
-};
+use redb::{Builder, Database, ReadTransaction, ReadableDatabase, ReadableTable, WriteTransaction};
 use serde::{Deserialize, Serialize};
 
-use super::rows::{FILE_NOTES, ForEachTable, META, META_FACTS, META_HOME, RowKey, existing, for_each_table, transact};
+use super::rows::{FILE_NOTES, META, META_FACTS, META_HOME, RowKey, TABLES, transact};
 use super::{FORMAT, StoreError, database, home, load, migrate};
 use crate::codec;
 use crate::replica::{Facts, Replica};
@@ -156,41 +154,24 @@ impl StoreSnapshot {
 
     /// Writes the backup, block by block.
     pub fn write(&self, head: &BackupHead, out: &mut dyn Write) -> Result<(), BackupError> {
-        let mut blocks = CopyOut { transaction: &self.transaction, out, hasher: blake3::Hasher::new() };
-        blocks.put(MAGIC)?;
-        blocks.block(&codec::encode(&BackupHead { format: self.format, ..head.clone() }))?;
-        for_each_table(&mut blocks)?;
-        blocks.put(&0_u32.to_be_bytes())?;
-        let hash = blocks.hasher.finalize();
-        blocks.out.write_all(hash.as_bytes())?;
-        Ok(blocks.out.flush()?)
-    }
-}
-
-/// Writes the rows of tables into a backup.
-struct CopyOut<'a> {
-    transaction: &'a ReadTransaction,
-    out: &'a mut dyn Write,
-    hasher: blake3::Hasher,
-}
-
-impl ForEachTable for CopyOut<'_> {
-    type Error = BackupError;
-
-    fn table<K: Key + 'static, V: Value + 'static>(
-        &mut self,
-        tag: u8,
-        definition: TableDefinition<'static, K, V>,
-    ) -> Result<(), BackupError> {
-        let Some(table) = existing(self.transaction, definition).map_err(snapshot_error)? else { return Ok(()) };
-        for entry in table.iter().map_err(snapshot_error)? {
-            let (key, value) = entry.map_err(snapshot_error)?;
-            let (key, value) = (key.value(), value.value());
-            let (key, value) = (K::as_bytes(&key), V::as_bytes(&value));
-            let row = Row { tag, key: key.as_ref().to_vec(), value: value.as_ref().to_vec() };
-            self.block(&codec::encode(&row))?;
+        let mut hasher = blake3::Hasher::new();
+        let mut put = |bytes: &[u8]| {
+            hasher.update(bytes);
+            out.write_all(bytes)
+        };
+        put(MAGIC)?;
+        let mut block = |bytes: &[u8]| put(&(bytes.len() as u32).to_be_bytes()).and_then(|()| put(bytes));
+        block(&codec::encode(&BackupHead { format: self.format, ..head.clone() }))?;
+        for (tag, table) in (0..).zip(TABLES) {
+            for row in table.read(&self.transaction).map_err(snapshot_error)?.into_iter().flatten() {
+                let (key, value) = row.map_err(snapshot_error)?;
+                block(&codec::encode(&Row { tag, key, value }))?;
+            }
         }
-        Ok(())
+        // An empty block ends the rows.
+        block(b"")?;
+        out.write_all(hasher.finalize().as_bytes())?;
+        Ok(out.flush()?)
     }
 }
 
@@ -202,18 +183,6 @@ struct Row {
     key: Vec<u8>,
     #[serde(with = "serde_bytes")]
     value: Vec<u8>,
-}
-
-impl CopyOut<'_> {
-    fn put(&mut self, bytes: &[u8]) -> Result<(), BackupError> {
-        self.hasher.update(bytes);
-        Ok(self.out.write_all(bytes)?)
-    }
-
-    fn block(&mut self, bytes: &[u8]) -> Result<(), BackupError> {
-        self.put(&(bytes.len() as u32).to_be_bytes())?;
-        self.put(bytes)
-    }
 }
 
 /// A backup that was read and is complete.
@@ -315,38 +284,20 @@ fn fill(path: &Path, database: &Database) -> Result<BackupHead, BackupError> {
     let encoded = std::iter::from_fn(|| blocks.block().transpose()).collect::<Result<Vec<_>, _>>()?;
     // Decoding trusts the lengths in a row, so the hash is verified first.
     blocks.prove()?;
-    let mut rows: BTreeMap<u8, Vec<Row>> = BTreeMap::new();
+    let mut rows: BTreeMap<u8, Vec<_>> = BTreeMap::new();
     for block in encoded {
-        let row: Row = codec::decode_own(&block).map_err(|error| blocks.damaged(&error.to_string()))?;
-        rows.entry(row.tag).or_default().push(row);
+        let Row { tag, key, value } = codec::decode_own(&block).map_err(|error| blocks.damaged(&error.to_string()))?;
+        rows.entry(tag).or_default().push((key, value));
     }
-    transact(database, |transaction| for_each_table(&mut CopyIn { transaction, rows: &rows }))
-        .map_err(|error| blocks.damaged(&error.to_string()))?;
-    database::read_format(path, database)?;
-    Ok(head)
-}
-
-/// Creates the tables with the rows of a backup.
-struct CopyIn<'a> {
-    transaction: &'a WriteTransaction,
-    /// By the number of the table.
-    rows: &'a BTreeMap<u8, Vec<Row>>,
-}
-
-impl ForEachTable for CopyIn<'_> {
-    type Error = redb::Error;
-
-    fn table<K: Key + 'static, V: Value + 'static>(
-        &mut self,
-        tag: u8,
-        definition: TableDefinition<'static, K, V>,
-    ) -> Result<(), redb::Error> {
-        let mut table = self.transaction.open_table(definition)?;
-        for row in self.rows.get(&tag).into_iter().flatten() {
-            table.insert(K::from_bytes(&row.key), V::from_bytes(&row.value))?;
+    let write = |transaction: &WriteTransaction| {
+        for (tag, table) in (0..).zip(TABLES) {
+            table.write(transaction, Box::new(rows.remove(&tag).into_iter().flatten().map(Ok)))?;
         }
         Ok(())
-    }
+    };
+    transact(database, write).map_err(|error| blocks.damaged(&error.to_string()))?;
+    database::read_format(path, database)?;
+    Ok(head)
 }
 
 struct BlockReader<'p> {

@@ -7,17 +7,15 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use redb::{
-    Builder, CompactionMode, Database, DatabaseError, Key, ReadTransaction, ReadableDatabase, ReadableTable,
-    StorageError, TableDefinition, TableHandle, Value, WriteTransaction,
+    Builder, CompactionMode, Database, DatabaseError, ReadableDatabase, ReadableTable, StorageError, TableHandle,
+    WriteTransaction,
 };
 use rustix::io::Errno;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
 use super::room::{self, Refusal};
-use super::rows::{
-    CHUNKS, ForEachTable, HEADS, JOURNAL, META, META_FORMAT, META_LIST_FILES, existing, for_each_table, transact,
-};
+use super::rows::{CHUNKS, HEADS, JOURNAL, META, META_FORMAT, META_LIST_FILES, TABLES, transact};
 use super::{BackupError, Retention, StoreError, StoreSnapshot, commit, history, home, load, migrate};
 use crate::expiry_clock::ExpiryClock;
 use crate::host::wall_ms;
@@ -129,7 +127,8 @@ impl Store {
         let database = self.take_database()?;
         let length = self.file_length();
         let retention = self.present_retention();
-        let failure = match commit::commit(&database, groups, retention, &mut self.oldest) {
+        let apply = |transaction: &WriteTransaction| commit::apply(transaction, groups, retention, &mut self.oldest);
+        let failure = match transact(&database, apply) {
             Ok(()) => {
                 self.database = Some(database);
                 self.refusal = self.refusal.and_then(|refusal| refusal.after_success(bytes));
@@ -307,27 +306,8 @@ fn make_tables(transaction: &WriteTransaction) -> Result<(), redb::Error> {
 
 /// Copies all tables of another store.
 fn copy_tables(from: &Database, to: &WriteTransaction) -> Result<(), redb::Error> {
-    struct Copy<'t>(ReadTransaction, &'t WriteTransaction);
-
-    impl ForEachTable for Copy<'_> {
-        type Error = redb::Error;
-
-        fn table<K: Key + 'static, V: Value + 'static>(
-            &mut self,
-            _number: u8,
-            definition: TableDefinition<'static, K, V>,
-        ) -> Result<(), redb::Error> {
-            let Some(from) = existing(&self.0, definition)? else { return Ok(()) };
-            let mut to = self.1.open_table(definition)?;
-            for row in from.iter()? {
-                let (key, value) = row?;
-                to.insert(key.value(), value.value())?;
-            }
-            Ok(())
-        }
-    }
-
-    for_each_table(&mut Copy(from.begin_read()?, to))
+    let from = from.begin_read()?;
+    TABLES.iter().try_for_each(|table| table.read(&from)?.map_or(Ok(()), |rows| table.write(to, rows)))
 }
 
 /// Opens a database file. At start every page is verified. The node reads the whole file then anyway, and with an

@@ -11,7 +11,7 @@ use redb::{Database, ReadableDatabase, ReadableTable};
 use tokio::time::Instant;
 
 use super::StoreError;
-use super::rows::{META, META_FACTS, META_HOME, RowKey};
+use super::rows::{META, META_FACTS, META_HOME, RowKey, transact};
 use crate::codec;
 use crate::replica::Facts;
 
@@ -106,8 +106,7 @@ pub(super) fn remember(path: &Path, database: &Database, facts: Option<&Facts>) 
         if known {
             return Ok(());
         }
-        let transaction = database.begin_write()?;
-        {
+        transact(database, |transaction| {
             let mut meta = transaction.open_table(META)?;
             meta.insert(META_HOME, here.as_slice())?;
             if let Some(facts) = facts
@@ -115,8 +114,8 @@ pub(super) fn remember(path: &Path, database: &Database, facts: Option<&Facts>) 
             {
                 meta.insert(META_FACTS, RowKey::Facts.with_checksum(&codec::encode(facts)).as_slice())?;
             }
-        }
-        Ok(transaction.commit()?)
+            Ok(())
+        })
     };
     write().map_err(|error| StoreError::Write { path: path.to_owned(), source: Box::new(error) })
 }

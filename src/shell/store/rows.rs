@@ -1,6 +1,6 @@
 //! The tables of the store. Each row has a checksum that detects changed bytes.
 
-use redb::{Database, ReadOnlyTable, ReadTransaction, TableDefinition, TableError, WriteTransaction};
+use redb::{Database, ReadOnlyTable, ReadTransaction, StorageError, TableDefinition, TableError, WriteTransaction};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -29,16 +29,34 @@ pub(super) const HEADS: TableDefinition<'static, &'static [u8; 16], &'static [u8
 pub(super) const CHUNKS: TableDefinition<'static, (&'static [u8; 16], u64), &'static [u8]> =
     TableDefinition::new("checkpoint chunks");
 
-/// An action for all tables.
-pub(super) trait ForEachTable {
-    /// The error of the action.
-    type Error;
-    /// Handles one table. The number identifies the table in backups and never changes.
-    fn table<K: redb::Key + 'static, V: redb::Value + 'static>(
-        &mut self,
-        number: u8,
-        table: TableDefinition<'static, K, V>,
-    ) -> Result<(), Self::Error>;
+/// The keys and the values of rows, as bytes.
+pub(super) type RawRows = Box<dyn Iterator<Item = Result<(Vec<u8>, Vec<u8>), StorageError>>>;
+
+/// A table of any types, for copying its rows.
+pub(super) trait RawTable {
+    /// Its rows. `None` if it does not exist.
+    fn read(&self, transaction: &ReadTransaction) -> Result<Option<RawRows>, redb::Error>;
+    /// Creates it with these rows.
+    fn write(&self, transaction: &WriteTransaction, rows: RawRows) -> Result<(), redb::Error>;
+}
+
+impl<K: redb::Key + 'static, V: redb::Value + 'static> RawTable for TableDefinition<'static, K, V> {
+    fn read(&self, transaction: &ReadTransaction) -> Result<Option<RawRows>, redb::Error> {
+        let Some(table) = existing(transaction, *self)? else { return Ok(None) };
+        Ok(Some(Box::new(table.range_owned(..)?.map(|row| {
+            let (key, value) = row?;
+            Ok((K::as_bytes(&key.value()).as_ref().to_vec(), V::as_bytes(&value.value()).as_ref().to_vec()))
+        }))))
+    }
+
+    fn write(&self, transaction: &WriteTransaction, rows: RawRows) -> Result<(), redb::Error> {
+        let mut table = transaction.open_table(*self)?;
+        for row in rows {
+            let (key, value) = row?;
+            table.insert(K::from_bytes(&key), V::from_bytes(&value))?;
+        }
+        Ok(())
+    }
 }
 
 /// The damage of a row. Each variant has the name of the row, from [`RowKey::describe`].
@@ -64,19 +82,20 @@ impl From<RowError> for redb::Error {
     }
 }
 
-/// Calls the action for each table of the store. A new table must be added here, or backups would not contain it.
-pub(super) fn for_each_table<D: ForEachTable>(done: &mut D) -> Result<(), D::Error> {
-    done.table(0, META)?;
-    done.table(1, JOURNAL)?;
-    done.table(2, HEADS)?;
-    done.table(3, CHUNKS)?;
-    done.table(4, HISTORY)?;
-    done.table(5, HISTORY_OF)?;
-    done.table(6, HISTORY_HEADS)?;
-    done.table(7, FILE_NOTES)?;
-    done.table(8, HISTORY_OF_SETS)?;
-    done.table(9, HISTORY_NAME_SETS)
-}
+/// All tables of the store. A new table must be appended here, or backups would not contain it. The index identifies a table in
+/// backups and never changes.
+pub(super) const TABLES: [&dyn RawTable; 10] = [
+    &META,
+    &JOURNAL,
+    &HEADS,
+    &CHUNKS,
+    &HISTORY,
+    &HISTORY_OF,
+    &HISTORY_HEADS,
+    &FILE_NOTES,
+    &HISTORY_OF_SETS,
+    &HISTORY_NAME_SETS,
+];
 
 /// Opens a table. `None` if it does not exist, as before its first row or in a store of an earlier release.
 pub(super) fn existing<K: redb::Key + 'static, V: redb::Value + 'static>(
@@ -89,7 +108,7 @@ pub(super) fn existing<K: redb::Key + 'static, V: redb::Value + 'static>(
     }
 }
 
-/// Makes changes in one transaction.
+/// Makes changes in one transaction, and waits until they are on disk. After an error, none of them is.
 pub(super) fn transact(
     database: &Database,
     change: impl FnOnce(&WriteTransaction) -> Result<(), redb::Error>,

@@ -1,36 +1,27 @@
 //! The bytes of the rows of a store, and of a backup.
 
 use std::collections::BTreeMap;
-use std::convert::Infallible;
 
-use redb::{Key, ReadTransaction, ReadableDatabase, Value};
+use redb::{ReadTransaction, ReadableDatabase};
 
 use super::*;
 use crate::codec::golden::Golden;
 use crate::replica::{Cause, FileNote, HistoryEntry, HistoryHead, HistoryQuery};
-use crate::store::rows::{self, CheckpointHead, ForEachTable, for_each_table};
+use crate::store::rows::{self, CheckpointHead, TABLES};
 
 /// The length of the checksum before the content of a row.
 const CHECKSUM: usize = 8;
 
 /// Every row of a store as bytes, by the number of its table and its key.
-struct Rows<'t>(&'t ReadTransaction, BTreeMap<(u8, Vec<u8>), Vec<u8>>);
-
-impl ForEachTable for Rows<'_> {
-    type Error = Infallible;
-
-    fn table<K: Key + 'static, V: Value + 'static>(
-        &mut self,
-        number: u8,
-        table: TableDefinition<'static, K, V>,
-    ) -> Result<(), Infallible> {
-        for row in self.0.open_table(table).expect("the table").iter().expect("rows") {
+fn all_rows(transaction: &ReadTransaction) -> BTreeMap<(u8, Vec<u8>), Vec<u8>> {
+    let mut all = BTreeMap::new();
+    for (number, table) in (0..).zip(TABLES) {
+        for row in table.read(transaction).expect("rows").expect("the table") {
             let (key, value) = row.expect("a row");
-            let key = K::as_bytes(&key.value()).as_ref().to_vec();
-            self.1.insert((number, key), V::as_bytes(&value.value()).as_ref().to_vec());
+            all.insert((number, key), value);
         }
-        Ok(())
     }
+    all
 }
 
 /// A store with rows in all tables.
@@ -80,11 +71,9 @@ fn the_golden_rows_of_a_store() {
     drop(filled(&directory));
     let database = Database::open(directory.path().join("grapevine.redb")).expect("a database");
     let transaction = database.begin_read().expect("a transaction");
-    let mut rows = Rows(&transaction, BTreeMap::new());
-    for_each_table(&mut rows).unwrap_or_else(|never| match never {});
     let whole = |row: &[u8]| row.to_vec();
     let unpacked = |row: &[u8]| lz4_flex::block::decompress_size_prepended(&row[CHECKSUM..]).expect("it is compressed");
-    for ((table, key), row) in &rows.1 {
+    for ((table, key), row) in &all_rows(&transaction) {
         let (what, read): (_, &ReadRow) = match (table, &key[..]) {
             // It depends on the machine.
             (0, key) if key == rows::META_HOME.as_bytes() => continue,
