@@ -73,8 +73,8 @@ pub(super) async fn keep(
         tokio::select! {
             () = writer.ended() => break,
             // A late request gets no answer, as always while the daemon stops.
-            Some((query, reply)) = history.recv() => drop(writer.history(query, reply).await),
-            Some(reply) = snapshots.recv() => drop(writer.snapshot(reply).await),
+            Some((query, reply)) = history.recv() => writer.read(move |store| store.history(&query), reply).await,
+            Some(reply) = snapshots.recv() => writer.read(Store::snapshot, reply).await,
         }
     }
     spawn_blocking(move || writer.close()).await?;

@@ -27,4 +27,4 @@ pub use database::{FORMAT, Store};
 pub use error::StoreError;
 pub use history::Retention;
 pub use peer_record::{KnownCluster, PeerRecord};
-pub use writer::{SnapshotReply, StoreGone, WriteResult, Writer};
+pub use writer::{SnapshotReply, WriteResult, Writer};

@@ -17,7 +17,7 @@ use tokio::time::Instant;
 use super::commit_pace::CommitPace;
 use super::{BackupError, Store, StoreSnapshot};
 use crate::metrics::Metrics;
-use crate::replica::{HistoryError, HistoryPage, HistoryQuery, Write, WriteSet};
+use crate::replica::{Write, WriteSet};
 use crate::report::WriteFailure;
 
 /// The most requests in one transaction. More would not be faster, and the first ones would wait for the last.
@@ -37,16 +37,11 @@ const QUESTIONS: usize = 4;
 /// The result of a set of writes. After `Ok` all of them are on disk, after an error none is.
 pub type WriteResult<Id> = (Id, Result<(), WriteFailure>);
 
-/// Receives the answer to a query of the history.
-type HistoryReply = oneshot::Sender<Result<HistoryPage, HistoryError>>;
-
 /// Receives a snapshot.
 pub type SnapshotReply = oneshot::Sender<Result<StoreSnapshot, BackupError>>;
 
-enum ReadRequest {
-    History(HistoryQuery, HistoryReply),
-    Snapshot(SnapshotReply),
-}
+/// Reads from the store, and sends the result.
+type ReadRequest = Box<dyn FnOnce(&mut Store) + Send>;
 
 /// The channel to the store's thread for everything but writes.
 #[derive(Debug)]
@@ -72,14 +67,14 @@ impl Writer {
         Ok(Writer { questions: sender, thread })
     }
 
-    /// Asks for entries of the history, including those of all earlier writes.
-    pub async fn history(&self, query: HistoryQuery, reply: HistoryReply) -> Result<(), StoreGone> {
-        self.questions.send(ReadRequest::History(query, reply)).await.map_err(|_| StoreGone)
-    }
-
-    /// Asks for a snapshot that includes all earlier writes.
-    pub async fn snapshot(&self, reply: SnapshotReply) -> Result<(), StoreGone> {
-        self.questions.send(ReadRequest::Snapshot(reply)).await.map_err(|_| StoreGone)
+    /// Reads from the store on its thread, after all earlier writes. If the thread has ended, there is no reply.
+    pub async fn read<T, F>(&self, read: F, reply: oneshot::Sender<T>)
+    where
+        T: Send + 'static,
+        F: FnOnce(&mut Store) -> T + Send + 'static,
+    {
+        // The client may have stopped waiting.
+        let _ = self.questions.send(Box::new(move |store: &mut Store| drop(reply.send(read(store))))).await;
     }
 
     /// Waits until the thread has ended or is about to.
@@ -96,11 +91,6 @@ impl Writer {
         self.thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
     }
 }
-
-/// The store's thread has ended. Before the daemon stops, only a bug can cause that.
-#[derive(Debug, thiserror::Error)]
-#[error("the store's thread has ended")]
-pub struct StoreGone;
 
 /// The channels of the thread, and the writes that it has received and not written yet.
 struct WriterInputs<Id> {
@@ -169,16 +159,8 @@ fn serve<Id>(
         }
         match waited {
             ControlFlow::Break(()) => return store,
-            ControlFlow::Continue(question) => question.into_iter().for_each(|question| answer(&mut store, question)),
+            ControlFlow::Continue(question) => question.into_iter().for_each(|question| question(&mut store)),
         }
-    }
-}
-
-fn answer(store: &mut Store, question: ReadRequest) {
-    // The client may have stopped waiting.
-    match question {
-        ReadRequest::History(query, reply) => drop(reply.send(store.history(&query))),
-        ReadRequest::Snapshot(reply) => drop(reply.send(store.snapshot())),
     }
 }
 

@@ -104,7 +104,7 @@ async fn keep(
     loop {
         tokio::select! {
             () = writer.ended() => break,
-            Some((query, reply)) = questions.recv() => drop(writer.history(query, reply).await),
+            Some((query, reply)) = questions.recv() => writer.read(move |store| store.history(&query), reply).await,
         }
     }
     tokio::task::spawn_blocking(move || writer.close()).await.unwrap();
