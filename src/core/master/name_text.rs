@@ -1,11 +1,12 @@
 //! Names in text, relative to the origin where possible.
 
-use crate::zone::{Name, wire_name_len};
+use crate::zone::{Name, is_wire_at_or_below};
 
 /// Writes a wire-form name, relative to `origin` if it is in it, otherwise absolute. A name whose suffix has another
 /// case than the origin is written absolute too, because reading it back would change it.
 pub(super) fn write_name(wire: &[u8], origin: Option<&Name>, out: &mut String) {
-    let prefix = origin.and_then(|origin| prefix_len(wire, origin.as_wire()));
+    let origin = origin.map(Name::as_wire).filter(|origin| is_wire_at_or_below(wire, origin));
+    let prefix = origin.map(|origin| wire.len() - origin.len());
     if prefix == Some(0) {
         return out.push('@');
     }
@@ -20,16 +21,6 @@ pub(super) fn name_text(wire: &[u8], origin: Option<&Name>) -> String {
     let mut out = String::new();
     write_name(wire, origin, &mut out);
     out
-}
-
-/// The number of bytes of `wire` before `origin`, if `origin` is a suffix of it.
-fn prefix_len(wire: &[u8], origin: &[u8]) -> Option<usize> {
-    debug_assert_eq!(wire_name_len(wire), Ok(wire.len()));
-    let mut at = 0;
-    while wire.len() - at > origin.len() {
-        at += 1 + usize::from(wire[at]);
-    }
-    (wire.get(at..) == Some(origin)).then_some(at)
 }
 
 #[cfg(test)]

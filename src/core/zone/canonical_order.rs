@@ -1,20 +1,15 @@
 //! The canonical order of RFC 4034 §6.1 for many names at once: a million in a second.
 
+use super::{Labels, label_at};
+
 /// Writes a sort key: comparing two keys byte by byte gives the canonical order. Comparing names directly would look
 /// for their labels in each of the twenty or so comparisons of a sort.
 ///
 /// The key has the labels from the root down, each ended by a zero. Zeros and ones within labels are written as two
 /// bytes, so that the end of a label sorts before every byte of a longer one.
 pub(super) fn canonical_key(wire: &[u8], key: &mut Vec<u8>) {
-    let (mut starts, mut count, mut at) = ([0u8; 128], 0, 0);
-    while wire[at] != 0 {
-        starts[count] = at as u8;
-        count += 1;
-        at += 1 + usize::from(wire[at]);
-    }
-    for &start in starts[..count].iter().rev() {
-        let start = usize::from(start);
-        for &byte in &wire[start + 1..start + 1 + usize::from(wire[start])] {
+    for start in Labels::of(wire).rev() {
+        for &byte in &label_at(wire, start)[1..] {
             match byte {
                 0 | 1 => key.extend_from_slice(&[1, byte + 1]),
                 _ => key.push(byte),

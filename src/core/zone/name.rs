@@ -139,16 +139,8 @@ impl Name {
 
     /// The labels from the leftmost to the one before the root.
     pub fn labels(&self) -> impl Iterator<Item = &[u8]> {
-        let mut rest = &self.0[..];
-        std::iter::from_fn(move || {
-            let length = rest[0] as usize;
-            if length == 0 {
-                return None;
-            }
-            let (label, tail) = rest[1..].split_at(length);
-            rest = tail;
-            Some(label)
-        })
+        // Labels have the same encoding as character strings.
+        super::rdata::strings(&self.0).take_while(|label| !label.is_empty())
     }
 
     /// The number of labels without the root.

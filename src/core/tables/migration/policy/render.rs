@@ -59,12 +59,7 @@ impl Tables {
         for change in changes {
             match change {
                 Change::Add(record) => records.push(record.clone()),
-                Change::AddDefault(key) => records.push(Record {
-                    owner: key.owner.clone(),
-                    rtype: key.rtype,
-                    ttl: TTL,
-                    rdata: key.rdata.clone(),
-                }),
+                Change::AddDefault(key) => records.push(key.clone().with_ttl(TTL)),
                 Change::Remove(key) => {
                     records.retain(|it| it.owner != key.owner || text(&it.rdata) != text(&key.rdata))
                 }
