@@ -66,12 +66,12 @@ impl AuditJournal {
     /// because nothing depends on it.
     pub fn open(data: &Path) -> AuditJournal {
         let path = data.join(FILE);
-        let file: AuditFile = match fs::read(&path).map(|bytes| serde_json::from_slice(&bytes)) {
-            Ok(Ok(file)) => file,
-            Err(error) if error.kind() == io::ErrorKind::NotFound => AuditFile::default(),
-            Ok(Err(error)) => unreadable(&path, &error),
-            Err(error) => unreadable(&path, &error),
-        };
+        let file = fs::read(&path).and_then(|bytes| Ok(serde_json::from_slice(&bytes)?)).unwrap_or_else(|error| {
+            if error.kind() != io::ErrorKind::NotFound {
+                tracing::warn!(%error, path = %path.display(), "the last uses of tokens and keys cannot be read, and begin anew");
+            }
+            AuditFile::default()
+        });
         let uses = file.uses.into_iter().take(MAX_USES).map(|used| (used.credential, (used.at_ms, used.client)));
         let refusals = Refusals::new(file.refused);
         AuditJournal(Mutex::new(Noted { uses: uses.collect(), refusals, is_new: false }))
@@ -167,11 +167,6 @@ pub async fn keep(journal: Arc<AuditJournal>, data: PathBuf, stop: CancellationT
             return;
         }
     }
-}
-
-fn unreadable(path: &Path, error: &dyn std::fmt::Display) -> AuditFile {
-    tracing::warn!(%error, path = %path.display(), "the last uses of tokens and keys cannot be read, and begin anew");
-    AuditFile::default()
 }
 
 /// Untrusted text, prepared for display.
