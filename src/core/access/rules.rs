@@ -17,8 +17,8 @@ use crate::zone::{Change, Name, RecordType, ViewName, Zone};
 #[derive(Clone, Debug, Default)]
 pub struct Access {
     keys: Map<Name, Arc<Key>>,
-    /// By the key that the client needs, and by text.
-    rules: Map<(Option<Name>, String), AccessRule>,
+    /// By the key that the client needs, by zone, and by text.
+    rules: Map<(Option<Name>, Option<Name>, String), AccessRule>,
 }
 
 impl KeyStore for Access {
@@ -42,7 +42,7 @@ impl Access {
     /// Adds or removes a rule. One that cannot be parsed permits nothing.
     pub fn set_rule(&mut self, text: &str, exists: bool) {
         let Ok(rule) = text.parse::<AccessRule>() else { return };
-        let place = (rule.key().cloned(), text.to_owned());
+        let place = (rule.key().cloned(), rule.zone().cloned(), text.to_owned());
         if exists {
             self.rules.insert_mut(place, rule);
         } else {
@@ -50,17 +50,17 @@ impl Access {
         }
     }
 
-    /// The rules for one key, or those for networks.
-    fn rules_of(&self, key: Option<&Name>) -> impl Iterator<Item = &AccessRule> + use<'_> {
-        let key = key.cloned();
-        let from = self.rules.range((key.clone(), String::new())..);
-        from.take_while(move |((own, _), _)| *own == key).map(|(_, rule)| rule)
+    /// The rules for one key or for networks, and for one zone or for `all`.
+    fn rules_of(&self, key: Option<&Name>, zone: Option<&Name>) -> impl Iterator<Item = &AccessRule> {
+        let from = self.rules.range((key.cloned(), zone.cloned(), String::new())..);
+        from.map(|(_, rule)| rule).take_while(move |rule| rule.key() == key && rule.zone() == zone)
     }
 
     /// The rules that allow a client an action in a zone, for at least some names.
     fn covering(&self, requester: &Requester, action: ClientAction, zone: &Name) -> impl Iterator<Item = &AccessRule> {
-        let of_key = requester.key.as_ref().map(|key| self.rules_of(Some(key))).into_iter().flatten();
-        of_key.chain(self.rules_of(None)).filter(move |rule| rule.covers(requester, action, zone))
+        let keys = requester.key.iter().map(Some).chain([None]);
+        let rules = keys.flat_map(move |key| self.rules_of(key, Some(zone)).chain(self.rules_of(key, None)));
+        rules.filter(move |rule| rule.covers(requester, action, zone))
     }
 
     /// A message of this node, signed with a key. `None` if there is no such key.
@@ -70,7 +70,7 @@ impl Access {
 
     /// Whether a catalog zone is meant for one key: the key has its name, and a rule covers it.
     pub fn is_for_one_key(&self, catalog: &Name) -> bool {
-        self.rules_of(Some(catalog)).any(|rule| rule.zone() == Some(catalog))
+        self.rules_of(Some(catalog), Some(catalog)).next().is_some()
     }
 
     /// Whether a client may do something in a zone, for at least some names.
@@ -181,6 +181,34 @@ mod tests {
             check("www.corp.example update all self", Some("www.corp.example."), "www.corp.example.", a),
             Ok(())
         );
+    }
+
+    #[test]
+    fn rules_are_found_by_key_and_zone_in_the_order_of_their_precedence() {
+        let ranked = [
+            "k. transfer b.test. view=one",
+            "k. transfer b.test. view=two",
+            "k. transfer all",
+            "192.0.2.7/32 transfer all",
+            "192.0.2.0/24 transfer b.test.",
+            "192.0.2.0/24 transfer all view=one",
+            "192.0.2.0/24 transfer all view=two",
+        ];
+        let mut access = Access::default();
+        ranked.iter().rev().for_each(|rule| access.set_rule(rule, true));
+        for client in ["j.", "k.", "l.", "192.0.2.7/32"] {
+            for zone in ["test.", "a.test.", "sub.b.test.", "c.test."] {
+                access.set_rule(&format!("{client} transfer {zone}"), true);
+            }
+        }
+        let (zone, requester) = (name("b.test."), Requester { key: Some(name("k.")), address: [192, 0, 2, 7].into() });
+        assert_eq!([Some(&zone), None].map(|zone| access.rules_of(None, zone).count()), [1, 3]);
+        for rule in ranked {
+            let found = access.rule_for(&requester, ClientAction::Transfer, &zone);
+            assert_eq!(found.map(ToString::to_string).as_deref(), Some(rule));
+            access.set_rule(rule, false);
+        }
+        assert!(!access.allows(&requester, ClientAction::Transfer, &zone));
     }
 
     #[test]
