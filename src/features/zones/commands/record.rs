@@ -243,6 +243,11 @@ mod tests {
     }
 
     #[test]
+    fn a_script_may_leave_the_ttl_of_a_new_record_empty() {
+        assert_eq!(Vec::from_iter(composed(&["w", "", "A", "192.0.2.5"]).split_whitespace()), ["w", "A", "192.0.2.5"]);
+    }
+
+    #[test]
     fn quotes_inside_an_argument_are_data() {
         assert_eq!(composed(&["x", "TXT", r#"{"a":"b"}"#]), r#"x TXT "{\"a\":\"b\"}""#);
         for data in [&[r#""one" "two""#][..], &[r#""one"#, r#"two""#], &[r#"{\"a\":1}"#]] {
