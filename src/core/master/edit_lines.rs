@@ -12,8 +12,9 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
+use super::header::{RecordHeader, header};
 use super::lexer::{Extent, Lexer, Token};
-use super::parser::{RecordHeader, header, name};
+use super::parser::name;
 use super::rdata::{self, TextError};
 use super::stray_text::explained;
 use super::view_comment::misplaced_overlay;

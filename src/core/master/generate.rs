@@ -7,8 +7,9 @@
 use std::borrow::Cow;
 
 use super::entry::{EntryKind, GenerateEntry};
+use super::header::header;
 use super::lexer::{Extent, Lexer, Token};
-use super::parser::{Parser, ReadState, header, read_owner};
+use super::parser::{Parser, ReadState, read_owner};
 use super::rdata::{self, TextError, number};
 use crate::zone::{Name, Rdata, RecordType, is_wire_at_or_below};
 

@@ -14,6 +14,7 @@ mod entry;
 mod exclusion;
 mod foreign;
 mod generate;
+mod header;
 mod lexer;
 mod marker;
 mod name_text;

@@ -1,7 +1,7 @@
 //! Finds the name of a zone in its file, without knowing it already.
 
+use super::header::header;
 use super::lexer::Lexer;
-use super::parser::header;
 use crate::zone::{Name, RecordType};
 
 /// A sign in a file that its zone has another name than the file's own name says.

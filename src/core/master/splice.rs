@@ -2,8 +2,8 @@
 
 use std::ops::Range;
 
+use super::header::{header, is_age};
 use super::lexer::{Lexer, Token};
-use super::parser::{header, is_age};
 use super::ttl::parse_ttl;
 
 /// Replacements in one text. Those at the same position apply in the order in which they were added.

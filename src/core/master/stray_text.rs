@@ -2,8 +2,8 @@
 
 use std::net::IpAddr;
 
+use super::header::{class_number, header};
 use super::lexer::Token;
-use super::parser::{class_number, header};
 use super::rdata::TextError;
 
 /// The error of a line, in other words if the line is probably a comment in the style of another program.
