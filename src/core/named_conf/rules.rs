@@ -73,7 +73,7 @@ pub(super) fn rules(
 
 struct Granted {
     rules: Vec<String>,
-    /// Whether they allow more than BIND does.
+    /// Whether the rules allow more than BIND does.
     is_wider: bool,
 }
 

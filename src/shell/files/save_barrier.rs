@@ -35,7 +35,7 @@ struct Barrier {
     request: BarrierRequest,
     since: Instant,
     file: Finding,
-    /// Whether it waits for a scan of the directory.
+    /// Whether the request waits for a scan of the directory.
     needs_scan: bool,
 }
 
