@@ -594,6 +594,11 @@ impl WorkingCopy {
         }
         match is_served {
             true => self.hold_after_grace(origin, None, now, Hold::missing),
+            // The file has followed its deleted zone. A later zone with that name is not from this directory.
+            false if self.kind == DirectoryKind::Declared && self.held(origin).is_some() => {
+                self.files.remove(origin);
+                vec![FileEffect::Shown]
+            }
             false => Vec::new(),
         }
     }

@@ -133,6 +133,8 @@ impl WorkingCopy {
             _ if self.kind == DirectoryKind::Edited && !file.is_needed_by_others() => {
                 effects.push(FileEffect::MoveAside)
             }
+            _ if self.kind == DirectoryKind::Declared
+                && file.hold().is_some_and(|it| it.cause == HoldReason::Missing) => {}
             Some(text) if !matches!(file.state, FileState::Asked { saved: None, .. }) => {
                 // The file belongs to another program or to other zones. It creates no zone until it is written again.
                 let hold = Hold::drift(origin, text.hash, DELETED);

@@ -235,3 +235,28 @@ fn a_deleted_file_stays_held_after_a_restart_until_it_is_rejected() {
     fleet.await_held_on(&[]);
     fleet.await_answer("www", RecordType::A, &["192.0.2.80"]);
 }
+
+#[test]
+fn no_hold_remains_when_a_zone_and_its_file_are_both_deleted() {
+    let mut fleet = Fleet::start(|scene, index| {
+        let directory = scene.path(&format!("declared{index}"));
+        fs::create_dir(&directory).expect("the directory is ours");
+        fs::write(directory.join("example.test.zone"), ZONE).expect("the directory is ours");
+        directory
+    });
+    let files = Vec::from_iter(fleet.directories.iter().map(|directory| directory.join("example.test.zone")));
+    fleet.nodes[0].told(&["zone", "wait", ORIGIN, "--converged"]);
+    fs::remove_file(&files[0]).expect("it is ours");
+    fleet.await_held_on(&[0]);
+    fleet.nodes[0].told(&["zone", "remove", ORIGIN, "--yes"]);
+    fleet.await_held_on(&[1, 2]);
+    files[1..].iter().for_each(|file| fs::remove_file(file).expect("it is ours"));
+    fleet.await_held_on(&[]);
+
+    fleet.nodes[0].told(&["zone", "create", ORIGIN, "--ns", "ns.example.net"]);
+    fleet.nodes[1].terminate();
+    fleet.nodes[1].start();
+    until("the node to rejoin", || fleet.nodes[1].sees_alive(3));
+    fleet.nodes[1].told(&["zone", "wait", ORIGIN, "--converged"]);
+    fleet.await_held_on(&[]);
+}
