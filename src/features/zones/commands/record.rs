@@ -159,7 +159,8 @@ fn lines_of(bytes: &[u8]) -> Result<String, &'static str> {
 
 /// Makes lines from the arguments: one line, or one for each datum if the type allows several.
 pub(crate) fn compose(words: &[String], verb: RecordVerb) -> Result<String, CommandFailure> {
-    let is_type = |word: &String| !word.starts_with(|c: char| c.is_ascii_digit()) && !word.eq_ignore_ascii_case("IN");
+    let is_type =
+        |word: &String| word.trim().starts_with(|c: char| !c.is_ascii_digit()) && !word.eq_ignore_ascii_case("IN");
     let at = words.iter().skip(1).position(is_type).map(|index| index + 1);
     let Some((at, rtype)) = at.and_then(|at| Some((at, words[at].parse::<RecordType>().ok()?))) else {
         return refuse_empty(words, verb).map(|()| words.join(" "));
@@ -245,6 +246,7 @@ mod tests {
     #[test]
     fn a_script_may_leave_the_ttl_of_a_new_record_empty() {
         assert_eq!(Vec::from_iter(composed(&["w", "", "A", "192.0.2.5"]).split_whitespace()), ["w", "A", "192.0.2.5"]);
+        assert_eq!(composed(&["w", "", "TXT", "a;b c"]), "w  TXT \"a;b c\"");
     }
 
     #[test]
