@@ -336,9 +336,10 @@ fn a_held_deployment_is_released_when_the_zone_has_its_changes() {
         let mut scene = Scene::new(kind, &zone(1, &["www", "old"]));
         scene.tell(read(text(&zone(1, &["www", "new"]), None)));
         scene.tell(FileEvent::Answered(Err(CommandError::Shrinks { lost: 40, records: 44 })));
-        scene.publish(&zone(2, &["www", "old", "manual"]));
+        // The file would still remove a declared record.
+        scene.publish(&zone(2, &["www", "old", "new"]));
         assert_eq!(scene.cause(), Some(&HoldReason::Shrunk), "{kind:?}");
-        let effects = scene.publish(&zone(3, &["www", "new", "manual"]));
+        let effects = scene.publish(&zone(3, &["www", "new"]));
         assert_eq!(scene.cause(), None, "{kind:?}");
         assert!(!effects.iter().any(|effect| matches!(effect, FileEffect::Ask(_))), "{effects:?}");
     }
@@ -432,7 +433,7 @@ fn a_zone_gets_no_file_in_a_shared_directory_after_an_unread_file_disappeared() 
 }
 
 #[test]
-fn a_held_file_suggests_its_rejection_only_if_that_would_restore_it() {
+fn a_held_file_suggests_its_rejection_only_if_that_would_succeed() {
     for (kind, is_shared) in
         [(DirectoryKind::Edited, false), (DirectoryKind::Edited, true), (DirectoryKind::Declared, false)]
     {
@@ -444,7 +445,11 @@ fn a_held_file_suggests_its_rejection_only_if_that_would_restore_it() {
         scene.copy.hold(&origin(), Hold::missing(&origin()), None);
         let is_suggested = scene.copy.held(&origin()).expect("it is held").reason.contains("zone reject");
         let effects = scene.copy.decided(&origin(), Decision::Reject);
-        assert_eq!(is_suggested, matches!(effects[..], [FileEffect::Restore]), "{kind:?}, {is_shared}");
+        assert_eq!(
+            is_suggested,
+            matches!(effects[..], [FileEffect::Restore | FileEffect::Reply(Ok(_))]),
+            "{kind:?}, {is_shared}"
+        );
     }
 }
 
