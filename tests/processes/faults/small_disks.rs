@@ -1,5 +1,7 @@
 //! Zones that do not fit on a node's disk.
 
+use std::io::Write;
+
 use hickory_server::proto::rr::RecordType;
 
 use crate::operation::refusals::SmallDisk;
@@ -53,10 +55,18 @@ fn a_full_zone_directory_is_reported_with_its_remedy_and_its_file_is_written_lat
     let file = || std::fs::read_to_string(format!("{zones}/{ORIGIN}.zone")).unwrap_or_default();
     until("the file to be marked", || file().contains("; grapevine:"));
     let filler = format!("{zones}/.filler");
-    assert!(std::fs::write(&filler, vec![0; 2 << 20]).is_err());
-    node.told(&["record", "add", ORIGIN, "late", "A", "192.0.2.9"]);
-    until("the remedy to be shown", || node.status().to_string().contains("free space on its disk"));
+    let mut open = std::fs::File::create(&filler).expect("the disk is empty");
+    let mut hosts = 0..;
+    // The node frees the space of a file's old text after it has replaced it, which can be after the disk was filled.
+    until("the remedy to be shown", || {
+        assert!(open.write_all(&vec![0; 2 << 20]).is_err());
+        let host = format!("late{}", hosts.next().expect("it is endless"));
+        node.told(&["record", "add", ORIGIN, &host, "A", "192.0.2.9"]);
+        node.status().to_string().contains("free space on its disk")
+    });
+    drop(open);
+    let last = format!("late{}", hosts.start - 1);
     std::fs::remove_file(filler).expect("it was created");
-    until("the file to have the edit", || file().contains("late"));
+    until("the file to have the edit", || file().contains(&last));
     drop(node);
 }
