@@ -127,6 +127,9 @@ pub(crate) fn init(args: &InitArgs) -> Result<Exit, CommandFailure> {
     let allow =
         if networks.is_empty() { Vec::new() } else { [loopback(), vec![node.address.into()], networks].concat() };
     let list = |values: Vec<String>| (!values.is_empty()).then(|| format!("{values:?}"));
+    if service.is_some() {
+        node.permit_service()?;
+    }
     Keyring::save_new(&node.state_file(KEY_FILE), &ClusterKey::generate()).or_exit(Exit::No)?;
     node.write(&[
         ("dns.service", list(service.iter().map(ToString::to_string).collect())),
@@ -138,9 +141,6 @@ pub(crate) fn init(args: &InitArgs) -> Result<Exit, CommandFailure> {
         // Last, because the node tests new upstreams, and unreachable ones would delay every later setting.
         ("resolver.upstreams", list(upstreams)),
     ])?;
-    if service.is_some() {
-        node.permit_service()?;
-    }
     let page = match &user {
         Some(name) => format!(
             "{name} can log in at {}; browsers warn about the certificate, which the cluster's own CA issues",
