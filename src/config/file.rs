@@ -104,7 +104,7 @@ impl ConfigText {
         } else if line.contains(['\u{201c}', '\u{201d}', '\u{201e}', '\u{2018}', '\u{2019}']) {
             "; the line has typographic quotes, as in text from a web page: replace them by \""
         } else if line.trim_start().starts_with("```") {
-            "; the line is from the page that the text was copied from: remove it"
+            "; the line is a Markdown code fence: remove it"
         } else {
             ""
         }

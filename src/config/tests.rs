@@ -63,7 +63,7 @@ fn a_file_is_read_as_any_editor_saves_it() {
     }
     assert!(
         load("name =\u{a0}\"ns7\"\n".as_bytes()).is_err_and(|errors| errors.to_string().contains("no-break space"))
-            && load(b"```toml\nname = \"ns7\"\n```\n").is_err_and(|errors| errors.to_string().contains("copied from"))
+            && load(b"```toml\nname = \"ns7\"\n```\n").is_err_and(|errors| errors.to_string().contains("code fence"))
     );
     assert!(load("name = \u{201c}ns7\u{201d}".as_bytes()).is_err_and(|errors| errors.to_string().contains("quotes")));
     let errors = load(b"name = \"ns7\"\n# gr\xfcn\n").expect_err("the letter can be any");

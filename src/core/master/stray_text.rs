@@ -41,7 +41,7 @@ pub(super) fn explained(error: TextError, tokens: &[Token<'_>]) -> TextError {
         return TextError::new(message).or_at(tokens[0].at);
     }
     if let Some(token) = tokens.first().filter(|token| token.text.starts_with(b"```")) {
-        return TextError::new("this line is from the page that the text was copied from: remove it").or_at(token.at);
+        return TextError::new("this line is a Markdown code fence: remove it").or_at(token.at);
     }
     match comment {
         Some(token) => TextError::new("comments begin with `;`").or_at(token.at),

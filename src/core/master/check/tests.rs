@@ -133,7 +133,7 @@ fn files_are_read_as_editors_save_them_or_their_form_is_named() {
     let copied = parse(text.replace("NS ns", "\u{a0}NS ns").as_bytes());
     assert!(copied.is_err_and(|why| why.contains("no-break space")));
     let fenced = parse(format!("```dns-zone\n{text}```\n").as_bytes());
-    assert!(fenced.is_err_and(|why| why.contains("copied from")));
+    assert!(fenced.is_err_and(|why| why.contains("code fence")));
     let aged = parse(format!("{text}pc [AGE:3712345]\t1200\tA\t192.0.2.7\n").as_bytes()).expect("Windows wrote it");
     assert!(aged.warnings().is_empty() && aged.zone().to_content().records().any(|record| record.ttl == 1200));
     assert!(parse(text.replace('\n', "\r").as_bytes()).is_err_and(|why| why.contains("carriage return alone")));
