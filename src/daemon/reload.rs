@@ -94,8 +94,9 @@ impl Reload {
 
     /// Reads everything again and logs the result. If something has an error, its old state stays.
     pub(super) fn run(&mut self) {
-        let loaded = Config::load(&self.started.flags).and_then(|config| config.with_cluster(&self.cluster.values));
-        let (config, refused) = match loaded {
+        let loaded = Config::load(&self.started.flags)
+            .and_then(|written| Ok((written.for_reload(&self.started, &self.cluster.values)?, written)));
+        let ((config, refused), written) = match loaded {
             Ok(loaded) => loaded,
             Err(errors) => {
                 let list: String = errors.0.iter().map(|error| format!("\n  {error}")).collect();
@@ -118,7 +119,7 @@ impl Reload {
         if let Some(Err(error)) = self.log.as_ref().map(|log| log.change(&config.log.level)) {
             tracing::error!("the log level stays as it was: {error:#}");
         }
-        let fixed = self.started.changes_to(&config).into_iter().filter(|change| !change.setting.is_live);
+        let fixed = self.started.changes_to(&written).into_iter().filter(|change| !change.setting.is_live);
         let fixed: Vec<&str> = fixed.map(|change| change.setting.key).collect();
         self.files = replaced_files(&config);
         changed.extend(self.change(config, &refused));

@@ -3,6 +3,7 @@
 use std::fs;
 use std::io::{ErrorKind, Read};
 use std::net::{Ipv4Addr, SocketAddr, TcpStream, UdpSocket};
+use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::JoinHandle;
@@ -315,6 +316,33 @@ fn a_hangup_rereads_what_can_change_and_names_the_rest() {
         until("it to say that it does nothing", || node.log().contains(&format!("SIG{signal} does nothing")));
     }
     assert!(!authority());
+}
+
+#[test]
+fn a_hangup_keeps_the_data_directory_and_the_addresses_of_the_running_node() {
+    let scene = Scene::new();
+    let (file, other) = (scene.path("grapevine.toml"), scene.path("other"));
+    let mut node = scene.node("node").flag("--config", text(&file));
+    let configure = |data: &Path, listen: SocketAddr, more: &str| {
+        let settings =
+            format!("data = {data:?}\ndns.listen = \"{listen}\"\nqueries = {{ keep = \"1d\", disk = true }}\n{more}");
+        fs::write(&file, settings).expect("the directory is ours");
+    };
+    configure(&node.data, node.dns, "");
+    node.is_placed_by_file = true;
+    node.save(ORIGIN, ZONE);
+    node.start();
+
+    configure(&other, free_address(), "");
+    node.signal("HUP");
+    until("the reload", || node.log().contains("restart this node to change data, control, dns.listen"));
+    until("an answer", || !lookup(node.dns, "www.example.test.", RecordType::A).is_empty());
+    // The old socket is still open, so this would be a forwarding loop.
+    configure(&other, free_address(), &format!("resolver.upstreams = \"{}\"", node.dns));
+    node.signal("HUP");
+    until("the refusal", || node.log().contains("is this node itself"));
+    node.terminate();
+    assert!(node.data.join("queries").exists() && !other.exists());
 }
 
 #[test]

@@ -123,6 +123,7 @@ impl Scene {
             dns: free_address(),
             gossip: free_address(),
             finds_address: false,
+            is_placed_by_file: false,
             flags: Vec::new(),
             wrapper: vec![PROGRAM.to_owned()],
             process: None,
@@ -149,6 +150,8 @@ pub(crate) struct Node {
     pub(crate) gossip: SocketAddr,
     /// Whether it starts without `--gossip`.
     pub(crate) finds_address: bool,
+    /// Whether it starts without `--dns` and `--data`.
+    pub(crate) is_placed_by_file: bool,
     pub(crate) key: Option<PathBuf>,
     /// Additional flags of `serve`.
     pub(crate) flags: Vec<String>,
@@ -173,10 +176,12 @@ impl Node {
         assert!(self.process.is_none(), "{} runs already", self.name);
         let log = OpenOptions::new().create(true).append(true).open(self.log_path()).expect("the log can be written");
         let mut command = self.command(&["serve", "--name", &self.name]);
+        if !self.is_placed_by_file {
+            command.args(["--dns", &self.dns.to_string(), "--data", text(&self.data)]);
+        }
         command
-            .args(["--dns", &self.dns.to_string()])
             .args((!self.finds_address).then(|| ["--gossip".to_owned(), self.gossip.to_string()]).into_iter().flatten())
-            .args(["--zones", text(&self.zones), "--data", text(&self.data)])
+            .args(["--zones", text(&self.zones)])
             .args(self.key.iter().flat_map(|path| ["--key-file", text(path)]))
             .args(&self.flags)
             .stdin(Stdio::null())
