@@ -16,8 +16,7 @@ pub(super) fn read(text: &str) -> Result<Value, serde_saphyr::Error> {
         leading_zero_numbers_as_strings: true,
     };
     let shape: Value = serde_saphyr::from_str_with_options(text, options)?;
-    // A scalar with a tag such as `!!int` is no string. The types of the first pass count in such a file.
-    Ok(serde_saphyr::with_deserializer_from_str(text, |parser| Shape(&shape).deserialize(parser)).unwrap_or(shape))
+    serde_saphyr::with_deserializer_from_str(text, |parser| Shape(&shape).deserialize(parser))
 }
 
 /// A node as the first pass has read it.
@@ -30,7 +29,8 @@ impl<'de> DeserializeSeed<'de> for Shape<'_> {
         match self.0 {
             Value::Null => Value::deserialize(parser),
             Value::Array(_) | Value::Object(_) => parser.deserialize_any(self),
-            _ => String::deserialize(parser).map(Value::String),
+            // A scalar with a tag such as `!!int` cannot be read as a string, and keeps its type.
+            typed => Ok(String::deserialize(parser).map_or_else(|_| typed.clone(), Value::String)),
         }
     }
 }
@@ -74,6 +74,7 @@ mod tests {
                 json!({"one": name, "list": [{"name": name}, [name, name, null]], "none": null, "empty": []});
             assert_eq!(read(&text).ok(), Some(expected), "{name}");
         }
-        assert_eq!(read("tagged: !!int 5\nname: no\n").ok(), Some(json!({"tagged": 5, "name": "no"})));
+        let tagged = read("tagged: !!int 5\nlist: [!!bool true, 0x1F]\nname: 1.10\n");
+        assert_eq!(tagged.ok(), Some(json!({"tagged": 5, "list": [true, "0x1F"], "name": "1.10"})));
     }
 }
