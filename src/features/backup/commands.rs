@@ -22,7 +22,7 @@ const SHOWN: usize = 20;
 /// The backup is a consistent snapshot of all the node's data. The file appears once it is complete and verified.
 #[derive(clap::Args, Debug)]
 pub(crate) struct BackupArgs {
-    /// The file to write; an existing file is replaced
+    /// The file to write; an existing file or symbolic link is replaced
     file: PathBuf,
     /// Back up this data directory offline; no daemon may be using it
     #[arg(long, value_name = "DIR", conflicts_with_all = ["control", "config"])]

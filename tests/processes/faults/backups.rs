@@ -132,6 +132,18 @@ fn a_backup_replaces_only_a_regular_file() {
 }
 
 #[test]
+fn a_backup_replaces_a_link_and_keeps_the_older_backup_behind_it() {
+    let scene = Scene::new();
+    let node = scene.serving_node("alone");
+    let [link, target] = ["latest.bak", "monday.bak"].map(|name| scene.path(name));
+    fs::write(&target, "an older backup").expect("the directory is ours");
+    symlink(&target, &link).expect("the directory is ours");
+    node.told(&["backup", text(&link)]);
+    assert!(said(&run(PROGRAM, &["restore", "--list", text(&link)])).contains(ORIGIN));
+    assert_eq!(fs::read_to_string(&target).expect("it stays"), "an older backup");
+}
+
+#[test]
 fn a_whole_cluster_comes_back_from_one_backup() {
     let scene = Scene::new();
     let node = scene.serving_node("lost");
