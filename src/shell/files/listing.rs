@@ -29,6 +29,25 @@ pub struct Listing {
     pub ignored: BTreeMap<PathBuf, String>,
 }
 
+impl Listing {
+    /// Adds a file. If its zone now has two, returns the one that is not used.
+    fn add(&mut self, mut path: PathBuf, zone: Result<Name, OriginError>) -> Option<(PathBuf, Name)> {
+        match zone.map(|zone| self.files.entry(zone)) {
+            Ok(Entry::Vacant(free)) => drop(free.insert(path)),
+            Ok(Entry::Occupied(mut other)) => {
+                // The file with the name that this node would use has precedence, whatever the order in the directory.
+                let is_unusual = |path: &Path| !path.ends_with(file_name(other.key()));
+                if (is_unusual(&path), &path) < (is_unusual(other.get()), other.get()) {
+                    path = other.insert(path);
+                }
+                return Some((path, other.key().clone()));
+            }
+            Err(error) => drop(self.ignored.insert(path, error.to_string())),
+        }
+        None
+    }
+}
+
 /// The node's existing knowledge of the zones of files. A command has none.
 #[derive(Default)]
 pub(super) struct KnownZones {
@@ -78,38 +97,23 @@ pub fn list(directory: &Path, views: &BTreeSet<ViewName>) -> io::Result<Listing>
 
 /// Like [`list`], with what the node knows already.
 pub(super) fn list_with(directory: &Path, views: &BTreeSet<ViewName>, known: &KnownZones) -> io::Result<Listing> {
-    let mut listing = Listing::default();
-    let mut found = Vec::new();
+    let (mut listing, mut duplicates) = (Listing::default(), Vec::new());
+    listing.files.reserve(known.files.len());
     for entry in fs::read_dir(directory)? {
         let (path, entry) = entry.map(|entry| (entry.path(), entry))?;
         if let Some(view) = view_of_directory(&path, views).filter(|_| path.is_dir()) {
             match fs::read_dir(&path).and_then(Iterator::collect::<io::Result<Vec<_>>>) {
-                Ok(files) => found.extend(files.iter().filter_map(|file| overlay_in(file.path(), &view, known))),
+                Ok(files) => {
+                    let found = files.iter().filter_map(|file| overlay_in(file.path(), &view, known));
+                    duplicates.extend(found.filter_map(|(path, zone)| listing.add(path, zone)));
+                }
                 Err(error) => drop(listing.ignored.insert(path, format!("the directory cannot be read: {error}"))),
             }
-            continue;
-        }
         // Links are not followed here, because their target may be on a file system that does not answer.
-        if entry.file_type()?.is_dir() {
+        } else if entry.file_type()?.is_dir() {
             misplaced(&path, &mut listing);
         } else {
-            found.extend(zone_in(path, known));
-        }
-    }
-    listing.files.reserve(found.len());
-    let mut duplicates = Vec::new();
-    for (mut path, zone) in found {
-        match zone.map(|zone| listing.files.entry(zone)) {
-            Ok(Entry::Vacant(free)) => drop(free.insert(path)),
-            Ok(Entry::Occupied(mut other)) => {
-                // The file with the name that this node would use has precedence, whatever the order in the directory.
-                let is_unusual = |path: &Path| !path.ends_with(file_name(other.key()));
-                if (is_unusual(&path), &path) < (is_unusual(other.get()), other.get()) {
-                    path = other.insert(path);
-                }
-                duplicates.push((path, other.key().clone()));
-            }
-            Err(error) => drop(listing.ignored.insert(path, error.to_string())),
+            duplicates.extend(zone_in(path, known).and_then(|(path, zone)| listing.add(path, zone)));
         }
     }
     for (path, zone) in duplicates {
