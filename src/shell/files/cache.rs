@@ -139,18 +139,13 @@ impl Cache {
         self.put_state(origin, &Agreed { sources, hash: reading.hash, marker: of, serial });
     }
 
-    /// Records that the declared directory with this configured path has a file of the zone with this text. The path tells
-    /// the records apart if the order of the directories changes.
-    pub(super) fn put_declared(&self, origin: &Name, directory: &Path, hash: Hash) {
-        if self.declared(origin, directory) != Some(hash) {
+    /// Records that the directory with this configured path has a file of the zone with this text, and without a marker. The path
+    /// tells the records apart if the order of the directories changes.
+    pub(super) fn put_present(&self, origin: &Name, directory: &Path, hash: Hash) {
+        if !self.agreed(origin).is_some_and(|agreed| agreed.is_of(directory) && agreed.hash == hash) {
             let sources = vec![(String::new(), directory.to_owned())];
             self.put_state(origin, &Agreed { sources, hash, marker: None, serial: 0 });
         }
-    }
-
-    /// The text that the zone's file in a declared directory had last.
-    pub(super) fn declared(&self, origin: &Name, directory: &Path) -> Option<Hash> {
-        self.agreed(origin).filter(|agreed| agreed.is_of(directory)).map(|agreed| agreed.hash)
     }
 
     fn put_state(&self, origin: &Name, agreed: &Agreed) {
@@ -384,9 +379,9 @@ impl Agreed {
         self.sources.first().is_some_and(|(_, main)| main == path)
     }
 
-    /// Whether the zone's main file is in this directory.
-    pub(super) fn is_in(&self, directory: &Path) -> bool {
-        self.sources.first().is_some_and(|(_, main)| main.parent() == Some(directory))
+    /// Whether the zone's main file is in the same directory as this path.
+    pub(super) fn is_beside(&self, path: &Path) -> bool {
+        self.sources.first().is_some_and(|(_, main)| main.parent() == path.parent())
     }
 
     /// The marker of the file.

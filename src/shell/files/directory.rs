@@ -176,34 +176,29 @@ impl ZoneFiles {
 
     /// Remembers the files of stored zones that were here and are gone. They are held, and not written anew.
     fn remember_missing(&mut self, stored: &ZoneSet) {
-        let context = Arc::clone(&self.context);
-        if context.kind == DirectoryKind::Declared {
+        let DirectoryContext { named, kind, cache, .. } = &*self.context;
+        let is_declared = *kind == DirectoryKind::Declared;
+        if is_declared {
             // A later zone with the name of a deleted one is not from this directory.
             let is_gone = |origin: &&Name| stored.get(origin).is_none() && !self.entries.contain(origin);
-            context.cache.origins().iter().filter(is_gone).for_each(|origin| context.cache.forget(origin));
+            cache.origins().iter().filter(is_gone).for_each(|origin| cache.forget(origin));
         }
-        let origins = replicated_zones(stored).map(|zone| zone.origin());
-        for origin in Vec::from_iter(origins.filter(|origin| !self.entries.contain(origin))) {
-            if context.kind == DirectoryKind::Declared {
-                let is_listed = origin.view().is_none_or(|view| self.views.contains(&view));
-                if let Some(hash) = context.cache.declared(origin, &context.named).filter(|_| is_listed) {
-                    self.copy.remember(origin, hash, None);
-                    self.entries.add(origin, &self.path_of(origin), Arrival::Written);
-                }
+        for origin in replicated_zones(stored).map(|zone| zone.origin()) {
+            if self.entries.contain(origin) || origin.view().is_some_and(|view| !self.views.contains(&view)) {
                 continue;
             }
-            match context.cache.agreed(origin) {
-                Some(agreed) if agreed.is_in(&context.directory) => {
-                    self.copy.remember(origin, agreed.hash, agreed.marker());
-                }
+            let path = self.path_of(origin);
+            let (hash, marker) = match cache.agreed(origin) {
+                Some(agreed) if agreed.is_of(named) || agreed.is_beside(&path) => (agreed.hash, agreed.marker()),
                 // The file was read, but has never had a marker. Any text that returns is a save.
-                None if !origin.has_view()
-                    && !self.copy.has_had_file(origin)
-                    && context.cache.text(origin).is_some() =>
-                {
-                    self.copy.remember(origin, Hash::default(), None);
+                None if !is_declared && !self.copy.has_had_file(origin) && cache.text(origin).is_some() => {
+                    (Hash::default(), None)
                 }
-                _ => {}
+                _ => continue,
+            };
+            self.copy.remember(origin, hash, marker);
+            if is_declared {
+                self.entries.add(origin, &path, Arrival::Written);
             }
         }
     }

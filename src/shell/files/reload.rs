@@ -7,10 +7,11 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
+use super::checksum::Hash;
 use super::delays::{MOVING, QUIET, UNDERWAY, UNSEEN};
 use super::link::LinkTarget;
 use super::read::{Earlier, FileStamp, Reading, SourceFile, Unread, read, still, unchanged};
-use super::work::FileWork;
+use super::work::{DirectoryContext, FileWork};
 use super::work_budget::{LARGE, TooLong};
 use crate::account;
 use crate::master::ZoneFile;
@@ -90,9 +91,12 @@ impl FileWork {
         match self.read_finished(&self.path(), None) {
             Err(Unread::TooLong) => return Err(TooLong),
             Ok(reading) => {
-                // A large text would delay the first answer.
-                if self.context.kind == DirectoryKind::Edited && reading.text.len() < LARGE {
-                    self.context.cache.put_text(&self.origin, &reading);
+                let DirectoryContext { named, kind, cache, .. } = &*self.context;
+                match kind {
+                    DirectoryKind::Edited if reading.text.len() < LARGE => cache.put_text(&self.origin, &reading),
+                    // A large text would delay the first answer.
+                    DirectoryKind::Edited => cache.put_present(&self.origin, named, Hash::default()),
+                    DirectoryKind::Declared => {}
                 }
                 self.entry_at(&self.path(), Arrival::Found).reading = Some(Box::new(reading));
             }

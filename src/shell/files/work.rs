@@ -197,7 +197,7 @@ impl FileWork {
     fn record_declared(&self) {
         let DirectoryContext { named, kind: DirectoryKind::Declared, cache, .. } = &*self.context else { return };
         match self.copy.accepted(&self.origin) {
-            Some(hash) => cache.put_declared(&self.origin, named, hash),
+            Some(hash) => cache.put_present(&self.origin, named, hash),
             None if self.entry.as_ref().is_some_and(|entry| entry.was_missing) => cache.end_agreement(&self.origin),
             None => {}
         }

@@ -3,6 +3,7 @@
 use std::fs;
 
 use super::bench::{Bench, EXAMPLE, after_marker, name, open, parse};
+use crate::files::work_budget::LARGE;
 use crate::files::write_journal::Rewrite;
 use crate::master::ZoneFile;
 use crate::working_copy::Decision;
@@ -95,6 +96,18 @@ async fn a_file_that_is_removed_before_its_import_is_not_written_anew() {
     bench.write("example.zone", EXAMPLE);
     bench.settled("example.zone", "example.").await;
     assert!(bench.read("example.zone").contains("; people\n"));
+}
+
+#[tokio::test]
+async fn a_large_file_that_is_removed_between_its_import_and_its_marker_is_not_written_anew() {
+    let bench = Bench::with_files(&[("example.zone", &format!("{EXAMPLE}{}", "; comment\n".repeat(LARGE / 8)))]).await;
+    let import = |bench: &Bench| {
+        bench.world().join(vec![parse("example.", EXAMPLE)]);
+        fs::remove_file(bench.path("example.zone")).expect("it was there");
+    };
+    let bench = bench.restart(import).await;
+    bench.until("the file is missed", |bench| bench.holds("example.", "the file is missing")).await;
+    assert!(!bench.path("example.zone").exists());
 }
 
 #[tokio::test]

@@ -48,6 +48,24 @@ fn files_and_commands_edit_a_view_and_its_serial_never_falls() {
 }
 
 #[test]
+fn the_file_of_a_view_that_is_removed_during_a_stop_is_held_like_any_other() {
+    let scene = Scene::new();
+    let mut node = scene.serving_node("one");
+    command(&node, &format!("{ADD_INSIDE}\nrecord add example.test www A 10.0.0.1 --view inside"));
+    let file = node.file("inside/example.test");
+    let is_written = || fs::read_to_string(&file).is_ok_and(|text| text.contains("10.0.0.1"));
+    until("the file", is_written);
+    node.terminate();
+    fs::remove_file(&file).expect("it is ours");
+    node.start();
+    until("the hold", || node.status()["held"].to_string().contains("the file is missing"));
+    assert!(!file.exists());
+    expect(node.dns, INSIDE, WWW, "10.0.0.1");
+    command(&node, "zone reject example.test --view inside");
+    until("the restored file", is_written);
+}
+
+#[test]
 fn records_that_could_not_be_served_are_refused_or_reported() {
     let scene = Scene::new();
     let (primary, node) = (scene.serving_node("primary"), scene.serving_node("one"));
