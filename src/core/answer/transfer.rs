@@ -42,6 +42,8 @@ pub struct Transfer {
     limit: usize,
     /// The serial of the client's version, if a difference to it is enough.
     known_serial: Option<u32>,
+    /// Whether the zone is from a primary. Then even the names below a DNAME are passed on (RFC 5936 §3.5).
+    is_secondary: bool,
     /// The records between the first and the last SOA. Made by [`Transfer::prepare`].
     content: Option<TransferContent>,
     /// The shards of the name set that are not unpacked into the content yet.
@@ -119,6 +121,7 @@ pub(super) fn begin(zones: &ClusterSnapshot, query: &Query<'_>, context: &Contex
         // A difference could contain internal records. A view's serial does not identify a version: the client's may be that of
         // the base or of another view. The history has no packed rules.
         known_serial: known_serial.filter(|_| !zone.is_hidden() && zone.overlay().is_none() && !zone.has_name_set()),
+        is_secondary: zones.state().secondaries().contains(zone.origin()),
         content: None,
         shards: zone.set_shards().cloned().collect(),
         next: Position::FirstSoa,
@@ -177,11 +180,12 @@ impl Transfer {
     /// Prepares the first message. That takes time in proportion to the zone, or to the difference if the client's
     /// version is known. Returns whether only the difference is sent: it is not if the whole zone is shorter.
     pub fn prepare(&mut self, client_version: Option<&Zone>) -> bool {
-        let changed = client_version.filter(|old| !old.has_name_set()).map(|old| difference(old, &self.zone));
+        let old = client_version.filter(|old| !old.has_name_set() && !differ_below_dname(old, &self.zone));
+        let changed = old.map(|old| difference(old, &self.zone));
         // Each RRset that the cluster signs has a signature, too. Usually it is one record.
         let records = self.zone.record_count() * if self.zone.signer().is_some() { 2 } else { 1 };
         let changed = changed.filter(|changed| changed.len() <= records.max(SHORT_DIFFERENCE));
-        let content = changed.map_or_else(|| whole(&self.zone), TransferContent::Difference);
+        let content = changed.map_or_else(|| whole(&self.zone, self.is_secondary), TransferContent::Difference);
         matches!(self.content.insert(content), TransferContent::Difference(_))
     }
 
@@ -207,7 +211,7 @@ impl Transfer {
         message.authoritative = true;
         let start = message.len();
         let mut next = self.next;
-        let content = self.content.get_or_insert_with(|| whole(&self.zone));
+        let content = self.content.get_or_insert_with(|| whole(&self.zone, self.is_secondary));
         while message.len() < MESSAGE_TARGET && next != Position::End {
             if let (Position::Record { owner, .. }, TransferContent::Whole(owners)) = (next, &mut *content)
                 && owner == owners.len()
@@ -234,25 +238,33 @@ impl Transfer {
     }
 }
 
-fn whole(zone: &Zone) -> TransferContent {
+fn whole(zone: &Zone, is_secondary: bool) -> TransferContent {
     let zone = &zone.without_name_set();
     let nodes = if zone.name_count() > MAX_SORTED { zone.iter().collect() } else { zone.sorted() };
     TransferContent::Whole(
         nodes
             .into_iter()
-            .filter(|node| !zone.is_internal(node.owner()) && !is_redirected_in_view(zone, *node))
+            .filter(|node| !zone.is_internal(node.owner()) && (is_secondary || !is_below_dname(zone, *node)))
             .map(|node| node.block().clone())
             .collect(),
     )
 }
 
-/// Whether a name is below a DNAME from the other part of a view's zone. Secondaries refuse such names (RFC 6672 §2.4).
-fn is_redirected_in_view(zone: &Zone, node: NameEntry<'_>) -> bool {
+/// Whether a name is below a DNAME, as after a merge or in a view. Secondaries refuse a zone with such names (RFC 6672 §2.4).
+fn is_below_dname(zone: &Zone, node: NameEntry<'_>) -> bool {
     let mut above = successors(wire_parent(node.owner()), |name| wire_parent(name)).map_while(|name| zone.get(name));
-    zone.has_cuts()
-        && zone.overlay().is_some()
-        && node.get(RecordType::NSEC3).is_none()
-        && above.any(|it| it.get(RecordType::DNAME).is_some())
+    zone.has_cuts() && node.get(RecordType::NSEC3).is_none() && above.any(|it| it.get(RecordType::DNAME).is_some())
+}
+
+/// Whether a name below a DNAME has changed, or a DNAME above other names.
+fn differ_below_dname(old: &Zone, new: &Zone) -> bool {
+    let is_concerned = |zone, node: NameEntry<'_>| {
+        is_below_dname(zone, node) || node.has_children() && node.get(RecordType::DNAME).is_some()
+    };
+    (old.has_cuts() || new.has_cuts())
+        && old.differing(new).any(|(before, after)| {
+            before.is_some_and(|it| is_concerned(old, it)) || after.is_some_and(|it| is_concerned(new, it))
+        })
 }
 
 /// Writes the record at a position and returns the next position.

@@ -4,6 +4,17 @@ use super::TextHash;
 use crate::master::{Diagnostic, Level};
 use crate::zone::Name;
 
+/// The reason why a zone cannot be written into its file.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum WriteObstacle {
+    /// The file or its directory is not writable.
+    Access,
+    /// The disk is full.
+    DiskFull,
+    /// A merge has left records that no file may have together.
+    InvalidZone,
+}
+
 /// The reason why a file is held. The zone does not change in the meantime.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum HoldReason {
@@ -190,19 +201,16 @@ impl Hold {
         Hold::new(HoldReason::Unreadable, None, reason)
     }
 
-    pub(super) fn disk_full(error: &str) -> Hold {
-        let reason = format!(
-            "the zone has changed, but its file cannot be written: {error}; free space on its disk, and the node tries again"
-        );
-        Hold::new(HoldReason::Unwritable, None, reason)
-    }
-
-    pub(super) fn unwritable(error: &str) -> Hold {
-        let reason = format!(
-            "the zone has changed, but its file cannot be written: {error}; make the file and its directory writable, or, if they \
-             are meant to be only read, as those that are mounted into a container, give the directory with `--declared` instead \
-             of `--zones`"
-        );
+    pub(super) fn unwritable(obstacle: WriteObstacle, error: &str) -> Hold {
+        let remedy = match obstacle {
+            WriteObstacle::Access => {
+                "make the file and its directory writable, or, if they are meant to be only read, as those that are mounted into \
+                 a container, give the directory with `--declared` instead of `--zones`"
+            }
+            WriteObstacle::DiskFull => "free space on its disk, and the node tries again",
+            WriteObstacle::InvalidZone => "remove one of the records with `grapevine record remove`",
+        };
+        let reason = format!("the zone has changed, but its file cannot be written: {error}; {remedy}");
         Hold::new(HoldReason::Unwritable, None, reason)
     }
 }

@@ -7,7 +7,8 @@ use super::file::{Accepted, File, FileState};
 use super::held::Decision;
 use super::note::Note;
 use super::{
-    Arrival, Hold, HoldReason, SavedText, SharedFile, Text, TextHash, is_replicated, marker_of, soa_signature, unlikely,
+    Arrival, Hold, HoldReason, SavedText, SharedFile, Text, TextHash, WriteObstacle, is_replicated, marker_of,
+    soa_signature, unlikely,
 };
 use crate::master::{Diagnostic, Marker};
 use crate::node::{Applied, Command, CommandError, Declare, Edit, NoVersion, Part};
@@ -56,9 +57,7 @@ pub enum FileEvent {
     /// The file cannot be read.
     Unreadable(String),
     /// The zone cannot be written into the file.
-    Unwritable(String),
-    /// The same, because its disk is full.
-    DiskFull(String),
+    Unwritable(WriteObstacle, String),
     /// The node has executed or refused the command of [`FileEffect::Ask`].
     Answered(Result<Applied, CommandError>),
     /// The result of [`FileEffect::Find`] for this marker.
@@ -236,8 +235,7 @@ impl WorkingCopy {
             FileEvent::Unchanged => self.unchanged(origin),
             FileEvent::Missing => self.missing(origin, now),
             FileEvent::Unreadable(error) => self.hold(origin, Hold::unreadable(&error), None),
-            FileEvent::Unwritable(error) => self.hold(origin, Hold::unwritable(&error), None),
-            FileEvent::DiskFull(error) => self.hold(origin, Hold::disk_full(&error), None),
+            FileEvent::Unwritable(obstacle, error) => self.hold(origin, Hold::unwritable(obstacle, &error), None),
             FileEvent::Answered(result) => self.answered(origin, result),
             FileEvent::Found(marker, result) => self.found(origin, marker, result),
             FileEvent::Written { hash, zone } => self.written(origin, hash, &zone),

@@ -32,7 +32,7 @@ mod tests;
 mod text;
 mod version;
 
-pub use cause::{Hold, HoldReason};
+pub use cause::{Hold, HoldReason, WriteObstacle};
 pub use held::{Decision, FileRemarks, HeldDiagnostic, HeldFile, HeldOn};
 pub use includes::{BaseOffset, IncludeBases, UnknownBase};
 pub use machine::{DirectoryKind, FileEffect, FileEvent, WorkingCopy};

@@ -309,7 +309,7 @@ fn what_the_node_cannot_take_now_is_asked_again() {
 fn a_zone_whose_file_was_never_written_stays_held_until_it_is() {
     let mut scene = Scene { copy: WorkingCopy::new("ns1", DirectoryKind::Edited, &[], &ZoneSet::default()) };
     scene.publish(&zone(1, &["www"]));
-    scene.tell(FileEvent::Unwritable("no space".to_owned()));
+    scene.tell(FileEvent::Unwritable(WriteObstacle::DiskFull, "no space".to_owned()));
     // The directory is read again and again.
     let effects = scene.tell(FileEvent::Missing);
     assert_eq!(scene.cause(), Some(&HoldReason::Unwritable));

@@ -11,7 +11,7 @@ use super::read::{Earlier, Reading, assemble};
 use super::work::FileWork;
 use super::work_budget::WorkBudget;
 use super::write_journal::{Composed, Texts};
-use crate::master::{Marker, ZoneFile, render};
+use crate::master::{Level, Marker, ZoneFile, render};
 use crate::zone::Zone;
 
 /// The directive that stands for many records.
@@ -93,10 +93,11 @@ fn patched(
     let mut whole = before.clone();
     whole.extend(texts.clone());
     match proved(path, target, marker, whole, earlier) {
-        Some(reading) => Ok(Composed { texts, before, reading, anew: false, model: None }),
-        None => {
+        Ok(reading) => Ok(Composed { texts, before, reading, anew: false, model: None }),
+        Err(_) => {
+            let composed = Composed { before, ..fresh(path, target, marker)? };
             tracing::error!(file = %path.display(), "a zone file could not be patched and is written as a whole");
-            Ok(Composed { before, ..fresh(path, target, marker)? })
+            Ok(composed)
         }
     }
 }
@@ -104,10 +105,8 @@ fn patched(
 /// The text of a new file.
 pub(super) fn fresh(path: &Path, target: &Zone, marker: Marker) -> io::Result<Composed> {
     let texts = Texts::from([(path.to_string_lossy().into_owned(), render(target, Some(marker)).into())]);
-    match proved(path, target, marker, texts.clone(), None) {
-        Some(reading) => Ok(Composed { texts, before: Texts::new(), reading, anew: true, model: None }),
-        None => Err(io::Error::other("the zone cannot be written as a master file; please report it")),
-    }
+    let reading = proved(path, target, marker, texts.clone(), None)?;
+    Ok(Composed { texts, before: Texts::new(), reading, anew: true, model: None })
 }
 
 /// The text of a new file, from a text that the zone was made from. `None` if it cannot be used, or if it says no more than
@@ -123,13 +122,16 @@ pub(super) fn adopted(path: &Path, target: &Zone, marker: Marker, text: &[u8]) -
     composed.texts.contains_key(&*name).then_some(Composed { before: Texts::new(), ..composed })
 }
 
-/// Parses the new texts and checks the result. `None` if they do not contain the right zone: such a file would be taken
-/// for a user's edit.
-fn proved(path: &Path, target: &Zone, marker: Marker, texts: Texts, earlier: Option<&Earlier>) -> Option<Reading> {
-    let reading =
-        assemble(path, target.origin(), &texts, &Includable::default(), earlier, &WorkBudget::default()).ok()?;
-    let file = reading.parsed.as_ref().ok()?;
+/// Parses the new texts and checks that they contain the right zone. Any other file would be taken for a user's edit.
+fn proved(path: &Path, target: &Zone, marker: Marker, texts: Texts, earlier: Option<&Earlier>) -> io::Result<Reading> {
+    let unproved = || io::Error::other("the zone cannot be written as a master file; please report it");
+    let reading = assemble(path, target.origin(), &texts, &Includable::default(), earlier, &WorkBudget::default())
+        .map_err(|_| unproved())?;
+    let file = reading.parsed.as_ref().map_err(|found| {
+        let error = found.iter().find(|it| it.level == Level::Error);
+        error.map_or_else(unproved, |it| io::Error::new(io::ErrorKind::InvalidData, it.message.clone()))
+    })?;
     // The serial in an included file is not written.
     let is_same = file.zone() == target || reading.sources.len() > 1 && file.zone().has_same_content(target);
-    (is_same && file.marker() == Some(marker)).then_some(reading)
+    if is_same && file.marker() == Some(marker) { Ok(reading) } else { Err(unproved()) }
 }

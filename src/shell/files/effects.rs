@@ -12,7 +12,7 @@ use super::read::read_opened;
 use super::work::{FileWork, Steps};
 use crate::master::Marker;
 use crate::node::{Applied, CommandError};
-use crate::working_copy::{Arrival, FileEffect, FileEvent};
+use crate::working_copy::{Arrival, FileEffect, FileEvent, WriteObstacle};
 use crate::zone::{Name, served_serial};
 
 impl FileWork {
@@ -104,9 +104,10 @@ impl FileWork {
                 );
                 FileEvent::KeptAside
             }
-            Err(error) => {
-                FileEvent::Unwritable(format!("its text differs from the cluster's zone and cannot be copied: {error}"))
-            }
+            Err(error) => FileEvent::Unwritable(
+                WriteObstacle::Access,
+                format!("its text differs from the cluster's zone and cannot be copied: {error}"),
+            ),
         }
     }
 

@@ -19,7 +19,7 @@ use super::work::FileWork;
 use super::work_budget::TooLong;
 use super::write_journal::Composed;
 use crate::pace::pause_after;
-use crate::working_copy::{Arrival, FileEvent};
+use crate::working_copy::{Arrival, FileEvent, WriteObstacle};
 use crate::zone::{Name, Zone};
 
 /// How soon to repeat the write of a file that could not be written or is open in an editor.
@@ -60,7 +60,7 @@ impl FileWork {
     /// Sets the pause after an attempt to write that took this long.
     pub(super) fn rest_after(&mut self, event: Option<&FileEvent>, took: Duration) {
         let rest = match event {
-            Some(FileEvent::Unwritable(_) | FileEvent::DiskFull(_)) => {
+            Some(FileEvent::Unwritable(..)) => {
                 self.outcome.is_outdated = true;
                 LATER
             }
@@ -74,7 +74,10 @@ impl FileWork {
         let path = self.path();
         let Some(accepted) = self.copy.accepted(&self.origin) else {
             if path.is_symlink() && !path.exists() {
-                return Ok(Some(FileEvent::Unwritable("it is a link that leads to no file".to_owned())));
+                return Ok(Some(FileEvent::Unwritable(
+                    WriteObstacle::Access,
+                    "it is a link that leads to no file".to_owned(),
+                )));
             }
             if self.copy.has_had_file(&self.origin) || path.symlink_metadata().is_ok() {
                 // The file was not read yet, or its absence was not handled.
@@ -90,7 +93,9 @@ impl FileWork {
             Ok(reading) if reading.hash == accepted => reading,
             Ok(_) | Err(Unread::Missing | Unread::Moving) => return Ok(self.reload_first()),
             Err(Unread::TooLong) => return Err(TooLong),
-            Err(Unread::Failed(error)) => return Ok(Some(FileEvent::Unwritable(error.to_string()))),
+            Err(Unread::Failed(error)) => {
+                return Ok(Some(FileEvent::Unwritable(WriteObstacle::Access, error.to_string())));
+            }
         };
         let Ok(file) = &reading.parsed else { return Ok(self.reload_first()) };
         // With another node's marker, saves here would count as later saves of that node's file, and replace them.
@@ -154,13 +159,17 @@ impl FileWork {
             Ok(None) if self.copy.accepted(&self.origin).is_none() => Some(FileEvent::Missing),
             Ok(None) => self.reload_first(),
             Ok(event) => event,
-            Err(error) if matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded) => {
-                Some(FileEvent::DiskFull(error.to_string()))
-            }
             Err(error) if error.kind() == io::ErrorKind::Interrupted => self.reload_first(),
             // The next scan reports the directory.
             Err(_) if !self.context.directory.exists() => self.reload_first(),
-            Err(error) => Some(FileEvent::Unwritable(error.to_string())),
+            Err(error) => {
+                let obstacle = match error.kind() {
+                    io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => WriteObstacle::DiskFull,
+                    io::ErrorKind::InvalidData => WriteObstacle::InvalidZone,
+                    _ => WriteObstacle::Access,
+                };
+                Some(FileEvent::Unwritable(obstacle, error.to_string()))
+            }
         }
     }
 

@@ -39,6 +39,17 @@ fn an_undo_reports_the_shadowed_record_that_it_does_not_restore() {
 }
 
 #[test]
+fn a_name_that_a_merge_leaves_below_a_dname_is_reported_until_it_is_removed() {
+    let cluster = Cluster::start(2);
+    cluster.partition([&["record add example.test d DNAME public.net."], &["record add example.test a.d A 192.0.2.1"]]);
+    let node = &cluster.nodes[0];
+    let reason = "a.d.example.test. lies below the DNAME at d.example.test., so it cannot exist; remove one";
+    until("the report", || node.status()["held"].to_string().contains(reason));
+    node.run("record remove example.test a.d");
+    cluster.await_files(ORIGIN);
+}
+
+#[test]
 fn an_undo_does_not_restore_a_conflict_of_local_names() {
     let cluster = Cluster::start(2);
     cluster.partition([&["local add nas.lan A 10.0.0.1"], &["local add nas.lan CNAME cdn.public.net."]]);

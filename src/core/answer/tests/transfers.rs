@@ -127,6 +127,25 @@ fn a_client_with_a_known_version_gets_the_difference_in_the_order_of_rfc_1995() 
 }
 
 #[test]
+fn a_name_below_a_dname_is_in_no_transfer_until_the_dname_is_removed() {
+    let (dname, below) = ("d.example. DNAME other.", "a.d.example. A 192.0.2.1");
+    let version = |records: &[&str]| content("example.", &format!("example. NS ns.other.\n{}", records.join("\n")));
+    let ask = Ask::new("example.", "IXFR").tcp().allowed().knowing(5);
+    for (old, new, expected) in [
+        (&[dname][..], &[dname, below][..], dname),
+        (&[below], &[dname, below], dname),
+        (&[dname, below], &[dname], dname),
+        (&[dname, below], &[below], below),
+    ] {
+        let mut before = version(old);
+        before.soa.serial = 5;
+        let messages = transfer_since(&ask, &zones([version(new)]), Some(&Zone::from_content(&before)));
+        let lines = Vec::from_iter(messages.iter().flat_map(Reply::answers).filter(|line| !line.contains(" SOA ")));
+        assert_eq!(lines, ["example. NS ns.other.", expected], "from {old:?} to {new:?}");
+    }
+}
+
+#[test]
 fn over_udp_ixfr_is_the_difference_if_it_fits_and_the_soa_alone_if_not() {
     let lines: String = (0..40).map(|i| format!("h{i}.example. A 192.0.2.9\n")).collect();
     let zones = zones([content("example.", &(lines.clone() + "example. NS ns.other."))]);
