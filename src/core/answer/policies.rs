@@ -168,11 +168,6 @@ impl Policies {
     pub fn is_configured(&self, zone: &Name) -> bool {
         self.configured.contains(zone)
     }
-
-    /// Whether this is a policy zone for some client.
-    pub fn has(&self, state: &ClusterState, zone: &Name) -> bool {
-        self.configured.contains(zone) || state.is_managed(zone)
-    }
 }
 
 /// The reply to clients about a blocked name.

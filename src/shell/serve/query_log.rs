@@ -6,10 +6,7 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::time::SystemTime;
 
-use domain::base::Message;
 use domain::base::iana::Rcode;
-use domain::base::name::ToName;
-use domain::rdata::Soa;
 use ipnet::IpNet;
 
 use super::dnstap::{CollectorAddress, TapCollector};
@@ -17,7 +14,7 @@ use super::frames::HEADER;
 use super::networks::Networks;
 use crate::answer::Transport;
 use crate::host::system_time;
-use crate::resolver::blocked_by;
+use crate::querylog::AnswerSource;
 use crate::zone::{Name, RecordType, wire_name_len};
 
 /// The longest header with a question.
@@ -82,15 +79,9 @@ impl QueryLog {
         Ok(QueryLog { from: Networks::new(&settings.from), settings, seen: AtomicU64::new(0), answers, backlog })
     }
 
-    /// Logs a response, if it is one of those that are wanted. `is_policy` knows the zones that can have blocked the name.
+    /// Logs a response, if it is one of those that are wanted.
     #[cold]
-    pub(super) fn note(
-        &self,
-        transport: Transport,
-        client: SocketAddr,
-        response: &[u8],
-        is_policy: impl Fn(&Name) -> bool,
-    ) {
+    pub(super) fn note(&self, transport: Transport, client: SocketAddr, response: &[u8], source: &AnswerSource) {
         let QueryLogSettings { every, below, from, collector } = &self.settings;
         let is_wanted = (from.is_empty() || self.from.contains(client.ip()))
             && (below.is_empty()
@@ -101,7 +92,7 @@ impl QueryLog {
         let bytes = response.len();
         let kept = if collector.is_some() { bytes } else { bytes.min(MAX_HEAD) };
         let answer = || {
-            let blocked_by = blocking_zone(response, &is_policy);
+            let blocked_by = if let AnswerSource::Blocked(zone) = source { Some(zone.to_string()) } else { None };
             let response = response[..kept].to_vec();
             LoggedAnswer { client, transport, at: system_time(), bytes, response, blocked_by }
         };
@@ -123,17 +114,6 @@ pub(super) fn wire_question(message: &[u8]) -> Option<(&[u8], RecordType)> {
 /// The same with a copy of the name.
 pub(super) fn question(message: &[u8]) -> Option<(Name, RecordType)> {
     wire_question(message).map(|(name, rtype)| (Name::from_valid_wire(name), rtype))
-}
-
-/// The policy zone that blocks the name, from the extended error or the SOA record.
-fn blocking_zone(response: &[u8], is_policy: impl Fn(&Name) -> bool) -> Option<String> {
-    let message = Message::from_slice(response).ok()?;
-    blocked_by(message).or_else(|| {
-        // Clients without EDNS get no extended error.
-        let mut denials = message.authority().ok()?.limit_to::<Soa<_>>().flatten();
-        let zone = denials.find_map(|soa| Name::from_wire(soa.owner().to_vec().as_slice()).ok())?;
-        is_policy(&zone).then(|| zone.to_string())
-    })
 }
 
 /// Logs answers until nobody sends them any more.

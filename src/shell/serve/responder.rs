@@ -187,11 +187,6 @@ impl AnswerData {
         zones.view().cloned().map_or(AnswerSource::Own, AnswerSource::View)
     }
 
-    /// Whether a zone can block names for some client.
-    pub(super) fn is_policy_zone(&self, zone: &Name) -> bool {
-        self.policy.server.policies.has(self.zones.state(), zone)
-    }
-
     /// The sources that come before the resolver.
     pub(super) fn sources(&self) -> OwnSources<'_> {
         OwnSources { zones: &self.zones, server: &self.policy.server }
@@ -264,16 +259,15 @@ impl Responder {
         if self.metrics.own_queries.have(client) {
             return;
         }
-        if let Some(mut batch) = self.other_queries.as_ref().and_then(|tap| tap.begin()) {
-            origin.note(response, &mut batch);
-        }
         let policy = self.policy.load();
         if policy.counts_answers && self.other_answers.count(response) {
             self.count_zone(response);
         }
         if let Some(log) = &policy.query_log {
-            let zones = self.zones.load();
-            log.note(transport, client, response, |zone| policy.server.policies.has(zones.state(), zone));
+            log.note(transport, client, response, &origin.source);
+        }
+        if let Some(mut batch) = self.other_queries.as_ref().and_then(|tap| tap.begin()) {
+            origin.note(response, &mut batch);
         }
     }
 

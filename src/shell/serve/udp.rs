@@ -254,13 +254,13 @@ impl Worker {
                     if policy.counts_answers && self.answers.count(response) {
                         self.responder.count_zone(response);
                     }
+                    if matches!(source, AnswerSource::Own) && (noted.is_some() || policy.query_log.is_some()) {
+                        source = now.source_of(&outcome, datagram.bytes, address);
+                    }
                     if let Some(log) = &policy.query_log {
-                        log.note(Transport::Udp, datagram.source, response, |zone| now.is_policy_zone(zone));
+                        log.note(Transport::Udp, datagram.source, response, &source);
                     }
                     if let Some((batch, _)) = &mut noted {
-                        if !matches!(outcome, Outcome::Respond) || matches!(source, AnswerSource::Own) {
-                            source = now.source_of(&outcome, datagram.bytes, address);
-                        }
                         AnswerOrigin::new(&now, datagram.bytes, address, source, None).note(response, batch);
                     }
                     true
