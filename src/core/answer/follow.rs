@@ -7,22 +7,22 @@ use super::edns::ExtendedError;
 use super::interface::{Context, Server, Transport};
 use super::message::Message;
 use super::outcome::Deferred;
-use super::policy::Blocked;
+use super::policies::BlockedReply;
 use super::query::QueryHeader;
 use super::resolve::{Remaining, Resolution, Stage};
 use super::trace::Trace;
 use crate::cluster_state::ClusterSnapshot;
 use crate::local::LocalSettings;
 use crate::querylog::Modification;
-use crate::zone::Class;
+use crate::zone::{Class, Name};
 
 /// The result of the lookup.
 #[derive(Debug)]
-pub enum TargetAnswer<'z> {
+pub enum TargetAnswer {
     /// Upstreams answer for the target.
     Outside(Onward),
-    /// A policy zone blocks the whole answer.
-    Blocked(Blocked<'z>),
+    /// This policy zone blocks the whole answer, with this reply.
+    Blocked(Name, BlockedReply),
     /// The node has data for it.
     Own(OwnPart),
 }
@@ -48,12 +48,12 @@ pub struct Onward {
 }
 
 /// Looks up a target in wire form and lower case. Policy zones do not apply if it `is_allowed`.
-pub fn follow<'z>(
-    (zones, server, trace): (&'z ClusterSnapshot, &Server, Option<&Trace>),
+pub fn follow(
+    (zones, server, trace): (&ClusterSnapshot, &Server, Option<&Trace>),
     question: &Deferred,
     target: &[u8],
     is_allowed: bool,
-) -> TargetAnswer<'z> {
+) -> TargetAnswer {
     // Anybody can publish a CNAME, and could use it for DNS rebinding to a device.
     let is_protected =
         server.no_rebinding && server.local.devices.as_ref().is_some_and(|it| it.zone.get(target).is_some());
@@ -97,10 +97,7 @@ pub fn follow<'z>(
             }
             (Some((name.to_ascii_lowercase().into(), onward)), modification)
         }
-        Remaining::Blocked(origin, reply) => match zones.get(&origin) {
-            Some(zone) => return TargetAnswer::Blocked(Blocked { zone, reply }),
-            None => (None, None),
-        },
+        Remaining::Blocked(zone, reply) => return TargetAnswer::Blocked(zone, reply),
         Remaining::Modified(modification) => (None, Some(modification)),
         _ => (None, None),
     };

@@ -10,7 +10,6 @@ use std::net::IpAddr;
 
 use smallvec::SmallVec;
 
-use super::BlockedReply;
 use super::canary::is_canary;
 use super::policies::{ClientZones, Consulted, Policies};
 use crate::blocking::{DeviceRule, NamePattern, PatternAction, PolicyZone};
@@ -83,15 +82,6 @@ pub(super) enum PolicyAction<'z> {
     Pass,
     /// These records.
     Data(NameEntry<'z>),
-}
-
-/// The effect of a policy zone on an answer that leads through a name.
-#[derive(Clone, Copy, Debug)]
-pub struct Blocked<'z> {
-    /// The policy zone.
-    pub zone: &'z Zone,
-    /// The reply to clients.
-    pub reply: BlockedReply,
 }
 
 /// The rule for a name in lower case.

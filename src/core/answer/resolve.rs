@@ -621,7 +621,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
     }
 
     /// Writes the SOA of a negative answer with the negative TTL (RFC 2308 §3, §5).
-    pub(super) fn deny(&mut self, zone: &'z Zone) -> Result<(), Full> {
+    fn deny(&mut self, zone: &'z Zone) -> Result<(), Full> {
         if self.any_class {
             return Ok(());
         }

@@ -26,7 +26,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
         let rewrite = Modification::Rewrite(zone.origin().clone());
         match next {
             NextStep::End(Ending::Answer(_)) => Ok(Remaining::Modified(rewrite)),
-            NextStep::End(_) => self.deny(zone).map(|()| Remaining::Modified(rewrite)),
+            NextStep::End(_) => self.deny_without_zone(name, None, self.max_ttl).map(|()| Remaining::Modified(rewrite)),
             // The target can be in one of the node's zones. Policies do not apply to it again.
             NextStep::Follow { .. } => {
                 self.max_ttl = u32::MAX;
@@ -75,7 +75,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
                 let record = (self.rtype, self.max_ttl, &address[..]);
                 self.message.push_records(Section::Answer, name.owner(), [record])?;
             }
-            None => self.deny(zone)?,
+            None => self.deny_without_zone(name, None, self.max_ttl)?,
         }
         Ok(Remaining::Blocked(zone.origin().clone(), reply))
     }

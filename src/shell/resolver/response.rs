@@ -25,11 +25,11 @@ use super::wire_answer::{
     ADDITIONAL, ANSWERS, FLAGS, MessagePart, OPTION_HEADER, WireAnswer, add_option, join, own_records,
 };
 
-use crate::answer::{Blocked, BlockedReply, Deferred, OwnPart, padding};
+use crate::answer::{BlockedReply, Deferred, OwnPart, padding};
 
 use crate::querylog::{AnswerSource, Modification};
 use crate::resolution::{CachedAnswer, SharedAnswer};
-use crate::zone::{Name as ZoneName, RecordType, Zone};
+use crate::zone::{Name as ZoneName, RecordType};
 
 /// The longest time for which an answer is used (RFC 8767 §4 recommends to cap TTLs).
 pub(super) const MAX_TTL: Duration = Duration::from_secs(24 * 3600);
@@ -289,16 +289,14 @@ impl Answer {
         Answer { error: Some(error), ..Answer::made_here(message, FAILURE_TTL) }
     }
 
-    /// The response for an answer that leads through a blocked alias. Clients cache it by the SOA record of the policy
-    /// zone (RFC 2308 §3).
-    pub fn blocked(blocked: Blocked<'_>, question: &Deferred) -> Answer {
-        let Blocked { zone, reply } = blocked;
+    /// The response for an answer that leads through an alias that a policy zone blocks.
+    pub fn blocked(zone: &ZoneName, reply: BlockedReply, question: &Deferred) -> Answer {
+        let ttl = Ttl::from_secs(BlockedReply::MAX_TTL);
         let answer = match reply.address(question.rtype) {
-            Some(address) => replacement(question, &address),
-            None => absence(zone, reply.rcode().rcode()),
+            Some(address) => replacement(question, ttl, &address).unwrap_or_else(Answer::unreachable),
+            None => Answer::negative(&question.name, question.rtype.0, reply.rcode().rcode(), ttl),
         };
-        let error = Reason { code: ExtendedErrorCode::BLOCKED, text: zone.origin().to_string().into() };
-        Answer { error: Some(error), ..answer.unwrap_or_else(Answer::unreachable) }
+        Answer { error: Some(Reason::new(ExtendedErrorCode::BLOCKED, zone.to_string())), ..answer }
     }
 
     /// One answer from parts. Only the last one is complete.
@@ -458,25 +456,11 @@ impl AnswerPart {
     }
 }
 
-/// A negative answer with the SOA record of a zone and the negative TTL (RFC 2308 §3, §5).
-fn absence(zone: &Zone, rcode: Rcode) -> Option<Answer> {
-    let soa = zone.apex().get(RecordType::SOA)?;
-    let (rdata, ttl) = (soa.rdatas().next()?, soa.ttl.min(zone.soa().minimum).min(BlockedReply::MAX_TTL));
-    let mut message = MessageBuilder::new_vec();
-    message.header_mut().set_rcode(rcode);
-    let mut message = message.authority();
-    let owner = Name::from_octets(zone.origin().as_wire()).ok()?;
-    let rdata = UnknownRecordData::from_octets(Rtype::SOA, rdata).ok()?;
-    message.push((owner, Class::IN, Ttl::from_secs(ttl), rdata)).ok()?;
-    Answer::local(message.into_message())
-}
-
 /// An answer with this address for the name of the question.
-fn replacement(question: &Deferred, address: &[u8]) -> Option<Answer> {
+fn replacement(question: &Deferred, ttl: Ttl, address: &[u8]) -> Option<Answer> {
     let mut message = MessageBuilder::new_vec().answer();
     let rdata = UnknownRecordData::from_octets(Rtype::from_int(question.rtype.0), address).ok()?;
-    let (owner, ttl) = (Name::from_octets(&*question.name).ok()?, Ttl::from_secs(BlockedReply::MAX_TTL));
-    message.push((owner, Class::IN, ttl, rdata)).ok()?;
+    message.push((Name::from_octets(&*question.name).ok()?, Class::IN, ttl, rdata)).ok()?;
     Answer::local(message.into_message())
 }
 

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use smallvec::SmallVec;
 use tokio::time::Instant;
 
-use crate::answer::{Blocked, Deferred, MAX_HOPS, Onward, OwnPart, Server, TargetAnswer, Trace, follow, local_match};
+use crate::answer::{Deferred, MAX_HOPS, Onward, OwnPart, Server, TargetAnswer, Trace, follow, local_match};
 use crate::cluster_state::ClusterSnapshot;
 use crate::querylog::{AnswerSource, Modification};
 use crate::resolver::{Answer, AnswerPart};
@@ -70,7 +70,11 @@ impl<'q> OutsidePath<'q> {
         // The answer counts up to the first alias whose target has another source.
         for (alias, target) in answer.targets().enumerate() {
             match follow((sources.zones, sources.server, self.trace), question, target, self.onward.is_allowed) {
-                TargetAnswer::Blocked(blocked) => return self.block(blocked),
+                TargetAnswer::Blocked(zone, reply) => {
+                    let blocked = Answer::blocked(&zone, reply, question);
+                    self.blocked_by = Some(zone);
+                    return self.end(blocked);
+                }
                 TargetAnswer::Own(part) if follows || is_local(&part) => {
                     self.leave(Arc::clone(&answer), alias);
                     return self.add_own(part).and_then(|name| self.ask(name));
@@ -174,11 +178,6 @@ impl<'q> OutsidePath<'q> {
         }
         self.asked.push(name.clone());
         Some(Deferred { name, ..self.question.clone() })
-    }
-
-    fn block(&mut self, blocked: Blocked<'_>) -> Option<Deferred> {
-        self.blocked_by = Some(blocked.zone.origin().clone());
-        self.end(Answer::blocked(blocked, self.question))
     }
 
     /// Replaces all parts by this answer.

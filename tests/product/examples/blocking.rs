@@ -36,3 +36,27 @@ fn a_public_domain_with_the_name_of_a_group_is_resolved_and_can_be_blocked() {
     node.run("block www.kids.group");
     assert!(node.blocks(client, "www.kids.group", &[]));
 }
+
+/// A node whose upstream has these records.
+fn resolver(records: &[&str]) -> Cluster {
+    let cluster = Cluster::start_each(1, |_| forwarding());
+    cluster.scene.world.outside().records.extend(records.iter().map(|record| (*record).to_owned()));
+    cluster
+}
+
+#[test]
+fn the_soa_of_a_blocked_name_is_in_its_domain() {
+    let cluster = resolver(&["www.shop.example. 60 CNAME ads.example.", "ads.example. 60 A 203.0.113.9"]);
+    let node = &cluster.nodes[0];
+    node.run_all("block ads.example\nrecord add rpz empty.example CNAME *.\nrecord add rpz own.example A 192.0.2.1");
+    for (name, rtype, owner) in [
+        ("x.ads.example", "A", "x.ads.example."),
+        ("empty.example", "A", "empty.example."),
+        ("own.example", "AAAA", "own.example."),
+        ("www.shop.example", "A", "www.shop.example."),
+        ("empty.example", "DS", "example."),
+    ] {
+        let response = node.exchange(CLIENT, &[Message::query(name, rtype)]).remove(0);
+        assert_eq!(response.denying_zone().as_deref(), Some(owner), "{name} {rtype}");
+    }
+}

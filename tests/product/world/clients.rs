@@ -300,8 +300,15 @@ impl Node {
         responses
     }
 
-    /// The answer that a client gets.
+    /// The answer that a client gets. Resolvers reject a denial whose SOA record is not above the denied name.
     pub(crate) fn ask(&self, client: &str, name: &str, rtype: &str) -> Answer {
-        self.exchange(client, &[Message::query(name, rtype)]).first().expect("a response").answer()
+        let response = self.exchange(client, &[Message::query(name, rtype)]).into_iter().next().expect("a response");
+        let answer = response.answer();
+        if let Some(zone) = response.denying_zone().filter(|zone| zone != ".") {
+            let is_below =
+                |name: &str| format!(".{}.", name.to_lowercase().trim_end_matches('.')).ends_with(&format!(".{zone}"));
+            assert!(is_below(name) || answer.data("CNAME").into_iter().any(is_below), "{zone} denies {name} {rtype}");
+        }
+        answer
     }
 }

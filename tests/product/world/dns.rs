@@ -148,6 +148,13 @@ impl Message {
         Some(Parsed::from_octets(&self.0[..]).expect("a message").opt()?.opt().extended_error()?.code().to_int())
     }
 
+    /// The owner of the SOA record in the authority section.
+    pub(crate) fn denying_zone(&self) -> Option<String> {
+        let mut authority = Parsed::from_slice(&self.0).expect("a message").authority().expect("a section").flatten();
+        let owner = authority.find(|record| record.rtype() == Rtype::SOA)?.owner().to_string();
+        Some(format!("{}.", owner.to_lowercase().trim_end_matches('.')))
+    }
+
     pub(crate) fn answer(&self) -> Answer {
         let records = self.records().into_iter().filter(|[_, _, rtype, _]| rtype != "RRSIG");
         let mut records = Vec::from_iter(records.map(|[_, _, rtype, data]| format!("{rtype} {data}")));

@@ -92,7 +92,7 @@ fn a_wildcard_matches_names_that_are_too_long_for_the_policy_zone() {
 #[test]
 fn a_blocked_name_is_remembered_by_clients_and_the_reason_is_given() {
     let (_, reply) = udp("gone.test.", "A");
-    assert_eq!(reply.authority(), ["rpz. SOA ns1.rpz. host.rpz. 7 3600 900 86400 300"]);
+    assert_eq!(reply.authority(), ["gone.test. SOA localhost. nobody.invalid. 1 3600 1200 604800 10"]);
     assert!(reply.bytes.ends_with(b"\0\x0f\0\x06\0\x0frpz."), "the extended error Blocked: {:?}", reply.bytes);
 }
 

@@ -200,7 +200,7 @@ fn a_blocked_name_anywhere_on_the_way_blocks_the_answer_which_clients_can_rememb
     for lines in [&direct[..], &["www.out. 300 CNAME bad.own."]] {
         let (response, asked) = resolve(&[answer("www.out.", Rcode::NOERROR, lines)]);
         assert_eq!((response.header().rcode(), asked.len()), (Rcode::NXDOMAIN, 0));
-        assert_eq!(denial(&response), Some(("rpz".to_owned(), 10)));
+        assert_eq!(denial(&response), Some(("www.out".to_owned(), 10)));
         assert!(reason(&response).expect("a reason").contains("rpz."), "{:?}", reason(&response));
     }
 }
