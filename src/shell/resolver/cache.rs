@@ -16,7 +16,14 @@ const USUAL_BYTES: u64 = 512;
 
 /// The answers by their questions.
 #[derive(Debug)]
-pub(super) struct AnswerCache(Cache<OutsideQuestion, Arc<Answer>, Bytes>);
+pub(super) struct AnswerCache {
+    answers: Cache<OutsideQuestion, Arc<Answer>, Bytes>,
+    epoch: AtomicU64,
+}
+
+/// The time between two flushes. The answer of a lookup is cached only in the epoch in which the lookup began.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) struct Epoch(u64);
 
 #[derive(Clone, Debug)]
 struct Bytes;
@@ -48,11 +55,11 @@ impl Equivalent<OutsideQuestion> for KeyRef<'_> {
 impl AnswerCache {
     /// Keeps up to this many bytes.
     pub(super) fn new(bytes: u64) -> AnswerCache {
-        AnswerCache(Cache::with_weighter((bytes / USUAL_BYTES) as usize, bytes, Bytes))
+        AnswerCache { answers: Cache::with_weighter((bytes / USUAL_BYTES) as usize, bytes, Bytes), epoch: 0.into() }
     }
 
     pub(super) fn get(&self, key: &OutsideQuestion) -> Option<Arc<Answer>> {
-        self.0.get(key)
+        self.answers.get(key)
     }
 
     /// The answer to a client's query, which can have capital letters.
@@ -62,31 +69,44 @@ impl AnswerCache {
         name.copy_from_slice(&question.name);
         name.make_ascii_lowercase();
         let (rtype, checking_disabled) = (question.rtype.0, question.checking_disabled);
-        self.0.get(&KeyRef { name, rtype, checking_disabled, is_validated })
+        self.answers.get(&KeyRef { name, rtype, checking_disabled, is_validated })
     }
 
-    pub(super) fn insert(&self, key: OutsideQuestion, answer: Arc<Answer>) {
-        self.0.insert(key, answer);
+    pub(super) fn epoch(&self) -> Epoch {
+        Epoch(self.epoch.load(Ordering::SeqCst))
+    }
+
+    pub(super) fn insert(&self, key: &OutsideQuestion, answer: Arc<Answer>, began: Epoch) {
+        if began == self.epoch() {
+            self.answers.insert(key.clone(), answer);
+            // A flush can have passed the key in between.
+            if began != self.epoch() {
+                self.answers.remove(key);
+            }
+        }
     }
 
     /// Removes some answers. Returns their number.
     pub(super) fn remove(&self, is_meant: impl Fn(&OutsideQuestion, &Answer) -> bool) -> u64 {
         let removed = AtomicU64::new(0);
-        self.0.retain(|key, answer| {
+        self.epoch.fetch_add(1, Ordering::SeqCst);
+        self.answers.retain(|key, answer| {
             let goes = is_meant(key, answer);
             removed.fetch_add(u64::from(goes), Ordering::Relaxed);
             !goes
         });
+        // A lookup that began meanwhile can have read an answer that is now removed.
+        self.epoch.fetch_add(1, Ordering::SeqCst);
         removed.into_inner()
     }
 
     pub(super) fn iter(&self) -> impl Iterator<Item = (OutsideQuestion, Arc<Answer>)> {
-        self.0.iter()
+        self.answers.iter()
     }
 
     /// The number of answers, and their size in bytes.
     pub(super) fn extent(&self) -> (u64, u64) {
-        (self.0.len() as u64, self.0.weight())
+        (self.answers.len() as u64, self.answers.weight())
     }
 }
 
@@ -108,12 +128,12 @@ mod tests {
         };
         let longest = ["a".repeat(63), "b".repeat(63), "c".repeat(63), "d".repeat(61)].join(".");
         for text in ["www.example.", ".", &longest] {
-            cache.insert(key(text), Arc::new(Answer::refused()));
+            cache.insert(&key(text), Arc::new(Answer::refused()), cache.epoch());
             assert!(cache.find(&question(&text.to_uppercase()), true).is_some(), "{text}");
             assert!(cache.find(&question(text), false).is_none());
         }
         for other in 0..10_000 {
-            cache.insert(key(&format!("n{other}.example.")), Arc::new(Answer::refused()));
+            cache.insert(&key(&format!("n{other}.example.")), Arc::new(Answer::refused()), cache.epoch());
             assert!(cache.get(&key("www.example.")).is_some(), "after {other} others");
         }
         let (answers, bytes) = cache.extent();

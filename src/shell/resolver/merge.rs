@@ -19,6 +19,11 @@ impl InFlightQueries {
         self.0.lock().contains_key(key)
     }
 
+    /// Keeps later queries from joining those in flight.
+    pub(super) fn detach(&self) {
+        self.0.lock().clear();
+    }
+
     /// Waits for the answer to a query. Only the first caller runs `ask`. If it stops waiting, the next one
     /// does.
     pub(super) async fn ask<F: Future<Output = Arc<Answer>>>(

@@ -13,9 +13,9 @@ use domain::base::Message;
 use domain::base::iana::Rcode;
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout};
 
-use super::cache::AnswerCache;
+use super::cache::{AnswerCache, Epoch};
 use super::merge::InFlightQueries;
 use super::owner::QueryOwners;
 use super::response::Answer;
@@ -156,14 +156,14 @@ impl Resolver {
             return answer;
         }
         match self.ask_owner(key).await {
-            Some(answer) => self.adopt(key, answer).await,
+            Some(answer) => answer,
             None => self.ask_upstreams_or_relay(key).await,
         }
     }
 
     /// The answer if no other node is needed for it.
     fn known(&self, key: &OutsideQuestion) -> Option<Arc<Answer>> {
-        self.fresh(key).or_else(|| Some(self.keep(key, self.local(key)?)))
+        self.fresh(key).or_else(|| Some(self.keep(key, self.local(key)?, self.cache.epoch())))
     }
 
     fn fresh(&self, key: &OutsideQuestion) -> Option<Arc<Answer>> {
@@ -172,7 +172,7 @@ impl Resolver {
 
     /// Keeps an answer from outside, unless clients must not get an address in it. Where an alias leads to a name that other
     /// upstreams are responsible for, those count.
-    fn accept(&self, key: &OutsideQuestion, answer: Answer) -> Arc<Answer> {
+    fn accept(&self, key: &OutsideQuestion, answer: Answer, began: Epoch) -> Arc<Answer> {
         let (domain, _) = self.route(key);
         let answer = answer.until(|target| {
             let is_host = || {
@@ -186,8 +186,8 @@ impl Resolver {
         let refused = private.filter(|_| !self.may_be_private(key, &answer));
         let name = refused.and_then(|_| ZoneName::from_wire(&key.name).ok());
         match refused.zip(name) {
-            Some((address, name)) => self.keep(key, Answer::without_private(&name, key.rtype, address)),
-            None => self.keep(key, answer.with_ttls(self.settings.min_ttl, self.settings.max_ttl)),
+            Some((address, name)) => self.keep(key, Answer::without_private(&name, key.rtype, address), began),
+            None => self.keep(key, answer.with_ttls(self.settings.min_ttl, self.settings.max_ttl), began),
         }
     }
 
@@ -199,46 +199,52 @@ impl Resolver {
         self.is_routed(key) || std::iter::once(&*key.name).chain(answer.targets()).any(is_permitted)
     }
 
-    fn keep(&self, key: &OutsideQuestion, answer: Answer) -> Arc<Answer> {
+    fn keep(&self, key: &OutsideQuestion, answer: Answer, began: Epoch) -> Arc<Answer> {
         let answer = Arc::new(if self.has_hints(key) { answer.without_ipv6(&key.name) } else { answer });
-        self.cache.insert(key.clone(), Arc::clone(&answer));
+        self.cache.insert(key, Arc::clone(&answer), began);
         answer
     }
 
     /// Queries the upstreams, unless an identical query was answered a moment ago.
     async fn ask_upstreams(&self, key: &OutsideQuestion) -> Arc<Answer> {
-        match self.fresh(key) {
-            Some(answer) => answer,
-            None => self.fetch(key).await,
+        let began = self.cache.epoch();
+        if let Some(answer) = self.fresh(key) {
+            return answer;
         }
-    }
-
-    /// Queries the upstreams. Without an answer, a stale one is used again for a while.
-    async fn fetch(&self, key: &OutsideQuestion) -> Arc<Answer> {
         if self.route(key).1.is_empty() {
-            return self.keep(key, Answer::refused());
+            return self.keep(key, Answer::refused(), began);
         }
         self.metrics.resolved_by_upstream.inc();
-        let old = self.cache.get(key).filter(|old| !old.is_failure() && old.is_within(STALE));
-        let end = Instant::now()
-            + if old.is_some() { STALE_AFTER } else { self.dns64_for(key).map_or(BUDGET, |_| synthesis::AAAA_BUDGET) };
-        let answer = self.fetch_until(key, old.as_deref(), end).await;
-        match old {
-            _ if !answer.is_failure() => self.accept(key, answer),
-            Some(old) if old.is_fresh(Instant::now()) => old,
-            Some(old) => {
-                self.metrics.resolved_stale.inc();
-                let stale = self.keep(key, old.stale(STALE_AGAIN));
-                if Instant::now() >= end {
-                    self.replace_stale(key.clone(), old);
-                }
-                stale
-            }
-            None => {
-                self.metrics.resolved_failed.inc();
-                self.keep(key, answer)
-            }
+        if let Some(old) = self.cache.get(key).filter(|old| !old.is_failure() && old.is_within(STALE)) {
+            return self.replace_stale(key, old, began).await;
         }
+        let end = Instant::now() + self.dns64_for(key).map_or(BUDGET, |_| synthesis::AAAA_BUDGET);
+        let answer = self.fetch_until(key, None, end).await;
+        if answer.is_failure() {
+            self.metrics.resolved_failed.inc();
+            return self.keep(key, answer, began);
+        }
+        self.accept(key, answer, began)
+    }
+
+    /// Without a new answer soon, the old one is used again for a while, and the lookup goes on (RFC 8767 §5).
+    async fn replace_stale(&self, key: &OutsideQuestion, old: Arc<Answer>, began: Epoch) -> Arc<Answer> {
+        let (resolver, question, stale) = (self.this.upgrade(), key.clone(), Arc::clone(&old));
+        let mut lookup = Box::pin(async move {
+            let resolver = resolver?;
+            let answer = resolver.fetch_until(&question, Some(&stale), Instant::now() + BUDGET).await;
+            (!answer.is_failure()).then(|| resolver.accept(&question, answer, began))
+        });
+        let result = timeout(STALE_AFTER, &mut lookup).await;
+        if let Ok(Some(answer)) = result {
+            return answer;
+        }
+        self.metrics.resolved_stale.inc();
+        let stale = self.keep(key, old.stale(STALE_AGAIN), began);
+        if result.is_err() {
+            tokio::spawn(lookup);
+        }
+        stale
     }
 
     /// The upstreams' answer or failure. `old` is the stale answer, if there is one.
@@ -257,17 +263,6 @@ impl Resolver {
             answer = self.translated(key, answer).await;
         }
         answer
-    }
-
-    /// Gives the upstreams the full time, after a client has got the stale answer (RFC 8767 §5).
-    fn replace_stale(&self, key: OutsideQuestion, old: Arc<Answer>) {
-        let Some(resolver) = self.this.upgrade() else { return };
-        self.runtime.spawn(async move {
-            let answer = resolver.fetch_until(&key, Some(&old), Instant::now() + BUDGET).await;
-            if !answer.is_failure() {
-                resolver.accept(&key, answer);
-            }
-        });
     }
 
     /// A public server cannot resolve an alias of a name that only the node's zones or a route have. But it knows the alias.
@@ -360,7 +355,11 @@ impl Resolver {
             std::iter::once(name).chain(answer.targets()).any(|name| is_wire_at_or_below(name, &domain))
         };
         self.routes.root.flush();
-        self.cache.remove(|key, answer| leads_there(&key.name, answer))
+        let removed = self.cache.remove(|key, answer| leads_there(&key.name, answer));
+        // Any lookup in flight can lead there.
+        self.owned.detach();
+        self.running.detach();
+        removed
     }
 
     /// The cached answers about a name.

@@ -213,6 +213,39 @@ async fn a_slow_upstream_replaces_the_stale_answer() {
 }
 
 #[tokio::test]
+async fn the_query_that_a_stale_answer_has_overtaken_is_not_repeated() {
+    let upstream = ScriptedUpstream::start(0, Duration::from_millis(2200)).await;
+    let (resolver, name) = (upstream.resolver(), "www.example.net.");
+    assert_eq!([ask(&resolver, name).await.1, ask(&resolver, name).await.1], [Some(0), Some(30)]);
+    let end = Instant::now() + DEADLINE;
+    while resolver.find_cached(&Deferred::local(b"\x03www\x07example\x03net\0", RecordType::A, LIMIT)).is_some() {
+        assert!(Instant::now() < end, "the stale answer stays");
+        sleep(Duration::from_millis(20)).await;
+    }
+    assert_eq!(resolver.report().upstreams[0].asked, 2);
+}
+
+#[tokio::test]
+async fn a_lookup_that_began_before_a_flush_is_neither_cached_nor_joined() {
+    let upstream = ScriptedUpstream::start(1000, Duration::from_millis(200)).await;
+    let resolver = upstream.resolver();
+    let flush_during_query = async |number: usize| {
+        while upstream.asked() < number {
+            tokio::task::yield_now().await;
+        }
+        resolver.flush(&"example.net.".parse().unwrap());
+    };
+    tokio::join!(ask(&resolver, "a.example.net."), flush_during_query(1));
+    assert!(resolver.cached(&"a.example.net.".parse().unwrap()).is_empty());
+    tokio::join!(ask(&resolver, "b.example.net."), async {
+        flush_during_query(2).await;
+        ask(&resolver, "b.example.net.").await
+    });
+    assert_eq!(resolver.report().upstreams[0].asked, 3);
+    assert_eq!(resolver.cached(&"b.example.net.".parse().unwrap()).len(), 1);
+}
+
+#[tokio::test]
 async fn a_denial_behind_an_alias_is_cached_for_at_most_an_hour() {
     let server = scripted_server::ScriptedServer::start(|asked| {
         let ([name, target], day) = (["a.net.", "b.net."].map(|it| it.parse::<Name<Vec<u8>>>().unwrap()), Ttl::DAY);

@@ -93,7 +93,7 @@ impl Resolver {
 
     /// Asks the member that owns the query. `None` if that is this node, or if the owner is passed over because it does
     /// not answer soon. Names with a route of their own have no owner.
-    pub(super) async fn ask_owner(&self, key: &OutsideQuestion) -> Option<Answer> {
+    pub(super) async fn ask_owner(&self, key: &OutsideQuestion) -> Option<Arc<Answer>> {
         if self.is_routed(key) || self.owners.is_own(key) || self.route(key).1.are_silent() {
             return None;
         }
@@ -138,7 +138,7 @@ impl Resolver {
         for attempt in 0..RELAY_ATTEMPTS {
             if let Some(Some(answer)) = self.ask_member(key, Some(attempt), RELAY_TIME).await {
                 self.is_relayed.fetch_or(!self.is_routed(key), Ordering::Relaxed);
-                return Some(Box::pin(self.adopt(key, answer)).await);
+                return Some(answer);
             }
         }
         None
@@ -149,13 +149,14 @@ impl Resolver {
         self.is_relayed.load(Ordering::Relaxed) && self.owners.has_others()
     }
 
-    /// The answer of a member, if it has one. `None` if it does not reply in time.
+    /// Caches the answer of a member, if it has one. `None` if it does not reply in time.
     async fn ask_member(
         &self,
         key: &OutsideQuestion,
         relay_attempt: Option<usize>,
         time: Duration,
-    ) -> Option<Option<Answer>> {
+    ) -> Option<Option<Arc<Answer>>> {
+        let began = self.cache.epoch();
         let ((reply, answer), upstreams) = (oneshot::channel(), self.route(key).1);
         let upstream_ms = upstreams.iter().map(|upstream| upstream.latency_ms()).min().unwrap_or(0);
         let is_routed = self.is_routed(key);
@@ -165,13 +166,11 @@ impl Resolver {
         }
         let answer = timeout(time, answer).await.ok()?.ok().and_then(|shared| Answer::from_member(&shared, &key.name));
         // An answer with a TTL of 0 is never fresh.
-        Some(answer.filter(|answer| relay_attempt.is_some() || answer.is_fresh(Instant::now())))
-    }
-
-    /// Caches the answer of a member.
-    pub(super) async fn adopt(&self, key: &OutsideQuestion, answer: Answer) -> Arc<Answer> {
+        let Some(answer) = answer.filter(|answer| relay_attempt.is_some() || answer.is_fresh(Instant::now())) else {
+            return Some(None);
+        };
         self.metrics.resolved_by_members.inc();
-        self.accept(key, self.translated(key, answer).await)
+        Some(Some(self.accept(key, self.translated(key, answer).await, began)))
     }
 
     /// Private root servers are part of the upstream `root`, and the machine is part of a loopback address.
