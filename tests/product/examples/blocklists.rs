@@ -1,5 +1,7 @@
 //! Subscriptions to blocklists, and the passwords in their URLs.
 
+use std::time::Duration;
+
 use super::fixture::*;
 use crate::world::Node;
 
@@ -50,4 +52,31 @@ fn a_refresh_says_that_no_list_is_enabled() {
     let node = Scene::new().serving_node("one");
     node.run_all("blocklist add ads http://lists.example/ads\nblocklist disable ads");
     assert!(node.run("blocklist refresh").starts_with("no enabled lists"));
+}
+
+#[test]
+fn a_list_that_was_added_with_two_sources_has_the_rules_of_the_one_that_it_shows() {
+    for sizes in [[3, 3], [3, 1000], [1000, 3], [12_000, 3], [3, 12_000]] {
+        let cluster = Cluster::start_each(2, |_| forwarding());
+        let sources = ["one", "two"];
+        cluster.apart(|side, node| {
+            let (source, url) = (sources[side], format!("http://l.test/{}", sources[side]));
+            let rules = String::from_iter((0..sizes[side]).map(|number| format!("n{number}.{source}.example\n")));
+            super::list_input::publish(node, &url, &rules);
+            node.run(&format!("blocklist add ads {url}"));
+            until("the list", || node.blocks(CLIENT, &format!("n1.{source}.example"), &[]));
+        });
+        for node in &cluster.nodes {
+            let shown = word(&node.get("/v1/blocking")["lists"][0]["source"]);
+            wait_for(&format!("the rules of {shown} with {sizes:?}"), || {
+                let blocked = sources.map(|source| node.blocks(CLIENT, &format!("n1.{source}.example"), &[]));
+                if blocked == sources.map(|source| shown.ends_with(source)) { Ok(()) } else { Err(blocked) }
+            });
+        }
+        // The conflict stays listed, but it causes no further downloads.
+        cluster.scene.world.run_for(Duration::from_secs(10));
+        cluster.scene.world.outside().lists.clear();
+        cluster.scene.world.run_for(Duration::from_secs(30));
+        assert!(!cluster.nodes[0].run("blocklist list").contains("404"));
+    }
 }

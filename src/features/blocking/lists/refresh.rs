@@ -15,7 +15,9 @@ use super::packing::{RECHECK_AFTER, is_packed, may_pack};
 use super::reading::{ReadingLimits, RefreshError, declare, read_file};
 use super::services::selected;
 use super::unpack::list_text;
-use crate::blocking::{Blocklist, ListFile, ListState, RestrictedList, file_of, filter_url, without_quote};
+use crate::blocking::{
+    Blocklist, ListFile, ListState, RestrictedList, Subscription, file_of, filter_url, without_quote,
+};
 use crate::blocklist::{ConvertedList, convert};
 use crate::cluster::jobs::{Job, Owner};
 use crate::cluster::{Cluster, CommandFailed};
@@ -27,7 +29,7 @@ use crate::jobs::{Backoff, Limits};
 use crate::node::Part;
 use crate::replica::{EditOrigin, EditSource};
 use crate::secret_files::SecretFiles;
-use crate::tables::{Kind, RowChange};
+use crate::tables::{Kind, RowChange, Trouble};
 
 /// How often a list is downloaded. Public lists change about once a day.
 const REFRESH_EVERY: Duration = Duration::from_secs(24 * 3600);
@@ -56,6 +58,8 @@ pub(crate) struct RefreshState {
     input: ListInput,
     /// The ETag of the known version.
     tag: Option<HeaderValue>,
+    /// The version of the zone after this node last deployed it.
+    deployed: Option<[u8; 8]>,
     /// The result of the last attempt. The name is added when it is published.
     report: ListState,
 }
@@ -76,6 +80,8 @@ struct ListInput {
     may_pack: bool,
     /// The zone is deleted with its list. If the list is added again at once, the job sees no other change.
     has_zone: bool,
+    /// The version of the zone, while the list has a conflict. A merge can bring the rules of the source that has lost.
+    contested: Option<[u8; 8]>,
 }
 
 impl ListJob {
@@ -97,7 +103,9 @@ impl ListJob {
         let filter_url = filter_url(&list.name, &list.source, &self.feature.filter_source.borrow());
         let is_restricted = filter_url.is_none()
             && restriction.is_none_or(|it| zones.state().tables().get::<RestrictedList>(&it.key()).is_some());
-        ListInput { disabling, modified, lacks_approval, is_restricted, filter_url, may_pack, has_zone }
+        let has_conflict = zones.state().tables().has_trouble::<Subscription>(&list.name, Trouble::Conflict);
+        let contested = zones.get(&list.zone).filter(|_| has_conflict).map(|zone| zone.version());
+        ListInput { disabling, modified, lacks_approval, is_restricted, filter_url, may_pack, has_zone, contested }
     }
 
     /// Reads a list and declares its zone, unless its ETag is still the known one. `may_shrink` skips the check for a
@@ -134,6 +142,8 @@ impl ListJob {
         if applied.changed {
             tracing::info!(list = list.name, records, read = without_quote(&read), "blocklist refreshed");
         }
+        state.deployed = Some(applied.version);
+        state.input.contested = state.input.contested.and(state.deployed);
         (state.tag, state.report.rules, state.report.read) = (tag, Some(rules), Some(read));
         Ok(())
     }
@@ -189,7 +199,7 @@ impl Job for ListJob {
         if input.lacks_approval {
             let error = RefreshError::NotApproved(list.name.clone());
             let report = ListState { problem: Some(error.to_string()), ..ListState::default() };
-            *state = RefreshState { input, tag: None, report };
+            *state = RefreshState { input, report, ..RefreshState::default() };
             return Err(error);
         }
         // With other inputs, or without its zone, the list is needed even if it has not changed.
@@ -208,7 +218,9 @@ impl Job for ListJob {
         if may_shrink {
             last.store(list, cluster).await;
         }
-        let result = self.read(list, state, may_shrink).await;
+        // The rules of another source say nothing about the size of this one.
+        let is_merged = state.input.contested.is_some_and(|version| Some(version) != state.deployed);
+        let result = self.read(list, state, may_shrink || is_merged).await;
         state.report.problem = result.as_ref().err().map(ToString::to_string);
         result.inspect_err(|error| {
             let message = error.to_string();
