@@ -56,7 +56,7 @@ pub fn check(data: &[u8]) {
     let context = context(choices, &server, &secrets);
     let mut response = Vec::new();
     match answer(zones(), query, &context, &mut response) {
-        Outcome::Drop => {
+        Outcome::Drop(_) => {
             let is_query = query.len() >= HEADER && query[2] & 0x80 == 0;
             assert!(!is_query || context.limited == Some(Limited::Drop), "a query without an answer");
         }

@@ -27,7 +27,7 @@ pub fn answer(zones: &ClusterSnapshot, query: &[u8], context: &Context<'_>, resp
     let edns = query.edns.as_ref();
     let limited = context.limited.filter(|_| !proves_client(edns, context));
     if limited == Some(Limited::Drop) {
-        return Outcome::Drop;
+        return Outcome::Drop(None);
     }
     if context.takes_messages && query.signature.is_some() {
         return Outcome::Message;
@@ -58,7 +58,7 @@ pub fn answer(zones: &ClusterSnapshot, query: &[u8], context: &Context<'_>, resp
     match remaining {
         Remaining::Nothing => Outcome::Respond,
         Remaining::Blocked(zone, _) => Outcome::Blocked(zone),
-        Remaining::Drop => Outcome::Drop,
+        Remaining::Drop(zone) => Outcome::Drop(Some(zone)),
         Remaining::Modified(modification) => Outcome::Modified(modification),
         Remaining::Identify => Outcome::Unidentified,
         Remaining::Difference => transfer::begin(zones, &query, context)
@@ -90,9 +90,9 @@ pub fn answer(zones: &ClusterSnapshot, query: &[u8], context: &Context<'_>, resp
 /// Answers a message that is not a valid query.
 #[cold]
 fn reject(rejected: &Rejected<'_>, context: &Context<'_>, response: &mut Vec<u8>) -> Outcome {
-    let Rejected::With { header, question, edns, rcode } = rejected else { return Outcome::Drop };
+    let Rejected::With { header, question, edns, rcode } = rejected else { return Outcome::Drop(None) };
     if context.limited == Some(Limited::Drop) && !proves_client(edns.as_ref(), context) {
-        return Outcome::Drop;
+        return Outcome::Drop(None);
     }
     // An update is not truncated instead: its response is small, and a client could mistake the empty one for success.
     if context.takes_messages && rejected.is_message() {

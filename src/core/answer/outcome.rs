@@ -18,8 +18,8 @@ pub enum Outcome {
     Blocked(Name),
     /// Send the response buffer. A local name or a rewrite has replaced the public answer.
     Modified(Modification),
-    /// Send nothing.
-    Drop,
+    /// Send nothing. If a policy zone demands that, this is its name.
+    Drop(Option<Name>),
     /// Send a zone, message by message. Over UDP, the response buffer has the SOA. It can be replaced by the difference
     /// to the client's version, see [`Transfer::datagram`].
     Transfer(Box<Transfer>),

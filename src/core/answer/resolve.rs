@@ -142,8 +142,8 @@ pub(super) enum Remaining {
     Blocked(Name, BlockedReply),
     /// Find out which device the client is, and begin anew.
     Identify,
-    /// Drop the response.
-    Drop,
+    /// Drop the response, as this policy zone demands.
+    Drop(Name),
 }
 
 impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
@@ -316,7 +316,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
         let Some((zone, action)) = found.map(|it| (it.zone, it.action)) else { return resolve(false) };
         match action {
             PolicyAction::Pass => resolve(true),
-            PolicyAction::Drop if is_question => Ok(Remaining::Drop),
+            PolicyAction::Drop if is_question => Ok(Remaining::Drop(zone.origin().clone())),
             PolicyAction::Truncate if context.transport != Transport::Udp => resolve(false),
             PolicyAction::Truncate => Err(Full),
             PolicyAction::NoName | PolicyAction::Drop => self.block(zone, blocked, name),

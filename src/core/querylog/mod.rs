@@ -29,8 +29,8 @@ pub use modification::Modification;
 pub use open_block::{NewQuery, OpenBlock};
 pub use policy_hits::{PolicyHits, add_policy_hits};
 pub use query::{
-    AnswerSource, AskingClient, FoundQueries, GapCause, KeptQuery, KeptSpan, QueryGap, QuerySearch, WantedAnswers,
-    WantedClients, WantedNames,
+    AnswerSource, AskingClient, DROPPED, FoundQueries, GapCause, KeptQuery, KeptSpan, QueryGap, QuerySearch,
+    WantedAnswers, WantedClients, WantedNames,
 };
 pub use sealed_block::{MAX_HEAD, SealedBlock, SealedHead, seal};
 pub use search::search;

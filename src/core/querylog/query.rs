@@ -11,6 +11,9 @@ use crate::blocking::{POLICY_ZONE, group_of, list_of};
 use crate::net::HardwareAddress;
 use crate::zone::{Name, RecordType, ViewName};
 
+/// Stands for the response code of a query that a policy zone has dropped. Earlier releases show its low bits, NOERROR.
+pub const DROPPED: u8 = 0xf0;
+
 /// The client of a query. The setting `queries.addresses` can omit parts of it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize)]
 pub struct AskingClient {
@@ -68,7 +71,7 @@ pub struct KeptQuery {
     pub name: Name,
     /// The type.
     pub rtype: RecordType,
-    /// The response code.
+    /// The response code, or [`DROPPED`].
     pub rcode: u8,
     /// Where the answer came from.
     pub source: AnswerSource,

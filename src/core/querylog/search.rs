@@ -8,13 +8,13 @@ use memchr::memmem::Finder;
 
 use super::block::{AnswerKind, BlockContent, Column, MAX_ROWS, Numbers, Times};
 use super::durations::{shown_us, step_of};
-use super::query::{AnswerSource, KeptQuery, QuerySearch, WantedAnswers, WantedNames};
+use super::query::{AnswerSource, DROPPED, KeptQuery, QuerySearch, WantedAnswers, WantedNames};
 use crate::zone::{Name, is_wire_at_or_below, rdata, wire_name_len};
 
 /// An answer that took this long is slow.
 const SLOW_US: u64 = 100_000;
-/// The response codes that are not errors: NOERROR and NXDOMAIN.
-const NO_ERRORS: [u8; 2] = [0, 3];
+/// The response codes that are not errors: NOERROR, NXDOMAIN, and a drop by a policy.
+const NO_ERRORS: [u8; 3] = [0, 3, DROPPED];
 
 /// Whether an answer is an error.
 pub(super) fn is_error(rcode: u8) -> bool {

@@ -23,8 +23,8 @@ use crate::host::wall_ms;
 use crate::membership::MemberState;
 use crate::node::{MemberStatus, NodeStatus};
 use crate::querylog::{
-    AnswerSource, AskingClient, CacheCounts, FoundQueries, GapCause, KeptQuery, KeptSpan, Modification, NodeFigures,
-    QueryGap, QuerySearch, WantedAnswers, WantedNames, unpack_addresses,
+    AnswerSource, AskingClient, CacheCounts, DROPPED, FoundQueries, GapCause, KeptQuery, KeptSpan, Modification,
+    NodeFigures, QueryGap, QuerySearch, WantedAnswers, WantedNames, unpack_addresses,
 };
 use crate::text::{QueryNameError, asked_name};
 use crate::zone::{Name, ViewName};
@@ -101,7 +101,7 @@ pub struct QueryLine {
     pub name: String,
     /// The type, such as A.
     pub rtype: String,
-    /// The response code, such as NOERROR.
+    /// The response code, such as NOERROR. DROPPED if a policy zone has dropped the query.
     pub rcode: String,
     /// Where the answer came from: `own`, `cache`, `upstream`, `blocked`, or `none` if there was none.
     pub from: String,
@@ -485,7 +485,10 @@ impl QueryLogFeature {
             device: names.of(&query.client).map(str::to_owned),
             name: shown(&query.name),
             rtype: query.rtype.to_string(),
-            rcode: Rcode::masked_from_int(query.rcode).to_string(),
+            rcode: match query.rcode {
+                DROPPED => "DROPPED".to_owned(),
+                rcode => Rcode::masked_from_int(rcode).to_string(),
+            },
             from: from.to_owned(),
             source: match &query.source {
                 AnswerSource::Own if query.rcode == Rcode::REFUSED.to_int() => "refused".to_owned(),

@@ -55,7 +55,7 @@ impl ClientAnswers {
                 let source = self.0.resolve(&mut response, &question, Instant::now(), Some(&trace)).await;
                 (Some(response), Modification::of(&source))
             }
-            Outcome::Drop | Outcome::Transfer(_) | Outcome::Message | Outcome::Unidentified => (None, None),
+            Outcome::Drop(_) | Outcome::Transfer(_) | Outcome::Message | Outcome::Unidentified => (None, None),
         };
         TracedAnswer { response, steps: trace.into_steps(), modification }
     }

@@ -266,7 +266,7 @@ impl<S: ClientStream> Connection<S> {
                     unanswered = Some(Unanswered::Message(query.to_vec()));
                     break;
                 }
-                Outcome::Unidentified | Outcome::Drop | Outcome::Transfer(_) => dropped += 1,
+                Outcome::Unidentified | Outcome::Drop(_) | Outcome::Transfer(_) => dropped += 1,
             }
             if queries == ANSWERS_AT_ONCE {
                 unanswered = Some(Unanswered::Paused);
@@ -344,7 +344,11 @@ impl<S: ClientStream> Connection<S> {
                 frames::push(&mut self.output, &self.response);
             }
             (
-                Outcome::Drop | Outcome::Transfer(_) | Outcome::Deferred(_) | Outcome::Message | Outcome::Unidentified,
+                Outcome::Drop(_)
+                | Outcome::Transfer(_)
+                | Outcome::Deferred(_)
+                | Outcome::Message
+                | Outcome::Unidentified,
                 _,
             ) => self.responder.metrics.queries_dropped.inc(),
         }

@@ -133,7 +133,7 @@ impl Responder {
             // Over UDP a transfer begins with the SOA, which is in the response already.
             Outcome::Respond | Outcome::Blocked(_) | Outcome::Modified(_) | Outcome::Transfer(_) => {}
             Outcome::Deferred(question) => drop(self.complete(&mut response, &question, Instant::now()).await),
-            Outcome::Drop | Outcome::Message | Outcome::Unidentified => return None,
+            Outcome::Drop(_) | Outcome::Message | Outcome::Unidentified => return None,
         }
         Some(response)
     }

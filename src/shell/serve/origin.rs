@@ -12,7 +12,7 @@ use crate::answer::Deferred;
 use crate::host::unix_time;
 use crate::net::HardwareAddress;
 use crate::query_store::{NotedAnswer, NotedBatch};
-use crate::querylog::{AnswerSource, addresses_in};
+use crate::querylog::{AnswerSource, DROPPED, addresses_in};
 
 /// The client and the time of a query, and the source of its answer.
 pub(super) struct AnswerOrigin {
@@ -51,9 +51,10 @@ impl AnswerOrigin {
         }
     }
 
-    /// Passes the answer to the store. The question stands in the response.
-    pub(super) fn note(self, response: &[u8], batch: &mut NotedBatch<'_>) {
-        let Some((name, rtype)) = wire_question(response) else { return };
+    /// Passes the answer to the store. The message is the response, or the query if there is none.
+    pub(super) fn note(self, message: &[u8], batch: &mut NotedBatch<'_>) {
+        let Some((name, rtype)) = wire_question(message) else { return };
+        let is_response = message[2] & 0x80 != 0;
         let took = self.asked.map_or(Duration::ZERO, |asked| asked.elapsed());
         batch.note(NotedAnswer {
             at_ms: self.at_ms,
@@ -61,8 +62,8 @@ impl AnswerOrigin {
             hardware: self.hardware,
             name: name.into(),
             rtype,
-            addresses: addresses_in(response, HEADER + name.len() + 4, rtype),
-            rcode: response[3] & 0x0f,
+            addresses: addresses_in(if is_response { message } else { &[] }, HEADER + name.len() + 4, rtype),
+            rcode: if is_response { message[3] & 0x0f } else { DROPPED },
             source: self.source,
             took_us: took.as_micros().try_into().unwrap_or(u32::MAX),
         });

@@ -301,7 +301,7 @@ impl Responder {
                 origin.source = self.complete(&mut response, &question, asked).await;
             }
             Outcome::Message => return self.answer_message(query, source, transport).await,
-            Outcome::Drop | Outcome::Transfer(_) | Outcome::Unidentified => {
+            Outcome::Drop(_) | Outcome::Transfer(_) | Outcome::Unidentified => {
                 self.metrics.queries_dropped.inc();
                 return None;
             }
@@ -381,8 +381,10 @@ impl Responder {
         response: &mut Vec<u8>,
     ) -> Outcome {
         let outcome = self.look_up(now, query, context, response);
-        if let Outcome::Blocked(zone) = &outcome {
-            self.metrics.blocked.count(&zone.to_string());
+        match &outcome {
+            Outcome::Blocked(zone) => self.metrics.blocked.count(&zone.to_string()),
+            Outcome::Drop(Some(zone)) => self.note_drop(now, query, context.client, zone),
+            _ => {}
         }
         if now.policy.resolver.is_some() && !context.may_resolve && is_refusal(response) {
             self.refused_networks.log(context.client, response, &now.zones, now.unix_s);
@@ -403,8 +405,18 @@ impl Responder {
         let outcome = catch_unwind(AssertUnwindSafe(|| answer(&now.zones, query, context, response)));
         outcome.unwrap_or_else(|_| {
             self.count_panic(query);
-            Outcome::Drop
+            Outcome::Drop(None)
         })
+    }
+
+    /// Counts and keeps a query that a policy zone drops.
+    #[cold]
+    fn note_drop(&self, now: &AnswerData, query: &[u8], client: IpAddr, zone: &Name) {
+        let origin = AnswerOrigin::new(now, query, client, blocked_by(zone), None);
+        self.note_blocked(&origin.source);
+        if let Some(mut batch) = self.other_queries.as_ref().and_then(|tap| tap.begin()) {
+            origin.note(query, &mut batch);
+        }
     }
 
     /// Counts an answer that a policy zone blocks.

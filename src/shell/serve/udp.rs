@@ -286,7 +286,7 @@ impl Worker {
                     tally.deferred += u64::from(self.defer(query, response, &datagram));
                     false
                 }
-                Outcome::Drop => {
+                Outcome::Drop(_) => {
                     tally.withheld += u64::from(limited == Some(Limited::Drop));
                     false
                 }

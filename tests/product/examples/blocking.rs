@@ -60,3 +60,14 @@ fn the_soa_of_a_blocked_name_is_in_its_domain() {
         assert_eq!(response.denying_zone().as_deref(), Some(owner), "{name} {rtype}");
     }
 }
+
+#[test]
+fn a_query_that_a_policy_drops_is_logged() {
+    let cluster = resolver(&[]);
+    let node = &cluster.nodes[0];
+    node.run_all("block ads.example\nrecord add rpz quiet.example CNAME rpz-drop.");
+    assert!(node.exchange(CLIENT, &[Message::query("quiet.example", "A")]).is_empty());
+    until("the logged query", || node.run("query list --blocked").contains("quiet.example"));
+    assert!(node.run("query list --blocked --json").contains("DROPPED"));
+    assert!(!node.run("query list --errors").contains("quiet.example"));
+}

@@ -13,7 +13,7 @@ fn asked(query: &[u8], server: &Server, transport: Transport, limited: Option<Li
     let mut response = Vec::new();
     match answer(&zones([example()]), query, &context, &mut response) {
         Outcome::Respond => Some(Reply::read(response)),
-        Outcome::Drop => None,
+        Outcome::Drop(_) => None,
         other => panic!("{other:?}"),
     }
 }
@@ -110,7 +110,7 @@ fn an_update_of_a_limited_client_is_executed_or_dropped() {
         let context = Context { cookies, limited: Some(limited), takes_messages: true, ..context };
         answer(&zones([example()]), &Ask { flags: UPDATE, ..ask }.bytes(), &context, &mut Vec::new())
     };
-    assert!(matches!(outcome(question(), Limited::Drop), Outcome::Drop));
+    assert!(matches!(outcome(question(), Limited::Drop), Outcome::Drop(_)));
     assert!(matches!(outcome(question(), Limited::Slip), Outcome::Message));
     assert!(matches!(outcome(question().option(COOKIE, &good_cookie()), Limited::Drop), Outcome::Message));
 }

@@ -9,7 +9,7 @@ fn raw(query: &[u8]) -> Option<Reply> {
     let context = Context::new(&server, Transport::Udp, CLIENT);
     match answer(&zones([example()]), query, &context, &mut response) {
         Outcome::Respond => Some(Reply::read(response)),
-        Outcome::Drop => None,
+        Outcome::Drop(_) => None,
         other => panic!("{other:?} over UDP"),
     }
 }

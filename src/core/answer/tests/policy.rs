@@ -51,7 +51,7 @@ fn udp(name: &str, rtype: &str) -> (String, Reply) {
     let (outcome, reply) = ask(name, rtype, Transport::Udp);
     let outcome = match outcome {
         Outcome::Respond | Outcome::Blocked(_) | Outcome::Modified(_) => reply.status(),
-        Outcome::Drop => "dropped".to_owned(),
+        Outcome::Drop(_) => "dropped".to_owned(),
         Outcome::Deferred(question) => format!("resolves {:?}", String::from_utf8_lossy(&question.name)),
         Outcome::Transfer(_) | Outcome::Message | Outcome::Unidentified => panic!("an ordinary query"),
     };

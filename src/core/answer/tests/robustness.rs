@@ -16,7 +16,7 @@ fn check(zones: &ClusterSnapshot, query: &[u8], transport: Transport) {
     let (server, mut response) = (server(), Vec::new());
     let context = Context { may_transfer: true, may_resolve: true, ..Context::new(&server, transport, CLIENT) };
     match answer(zones, query, &context, &mut response) {
-        Outcome::Drop | Outcome::Message | Outcome::Unidentified => {}
+        Outcome::Drop(_) | Outcome::Message | Outcome::Unidentified => {}
         Outcome::Respond | Outcome::Blocked(_) | Outcome::Modified(_) | Outcome::Deferred(_) => {
             assert!(transport != Transport::Udp || response.len() <= 1232);
             let reply = Reply::read(response);
