@@ -16,18 +16,19 @@ use tokio::time::{Instant, timeout_at};
 use super::ServeConfig;
 use super::clients::Clients;
 use super::cookies::{CookieRoots, Current};
+use super::frames::HEADER;
 use super::networks::Networks;
 use super::origin::AnswerOrigin;
 use super::outside::{OutsidePath, OwnSources, blocked_by};
-use super::query_log::{QueryLog, question};
+use super::query_log::{QueryLog, question, wire_question};
 use super::rate_limit::RateLimiter;
 use super::refused_networks::{RefusedNetworks, is_refusal};
 use super::served_versions::ServedVersions;
 use super::updates::Updates;
 use crate::access::{ClientAction, Requester};
 use crate::answer::{
-    Context, Cookies, Deferred, FindsDevices, Outcome, Server, Trace, Transfer, TransferAcl, Transport, answer,
-    client_behind, client_view,
+    Context, Cookies, Deferred, FindsDevices, Limited, Outcome, Server, Trace, Transfer, TransferAcl, Transport,
+    answer, client_behind, client_view,
 };
 use crate::host::{random, spawn_blocking, unix_time};
 use crate::metrics::{AnswerTable, Metrics};
@@ -41,6 +42,9 @@ use crate::zone::{Name, Zone};
 
 /// How long the names on a chain of aliases may take together. Clients repeat their queries before that.
 const OUTSIDE_TIME: Duration = Duration::from_secs(10);
+
+/// A longer response is large. Before EDNS no client accepted more, and it is many times as long as its query.
+const LARGE: usize = 512;
 
 /// Answers queries of every transport from the newest snapshot.
 #[derive(Debug)]
@@ -306,8 +310,39 @@ impl Responder {
                 return None;
             }
         }
+        let now = self.now();
+        if let (Transport::Udp, Some(limiter)) = (transport, &now.policy.rate_limiter)
+            && self.slip_large(&now, (query, client), limiter.now_us(), &mut response)
+        {
+            self.metrics.responses_slipped.inc();
+            self.metrics.responses_truncated.inc();
+        }
         self.note_answer(transport, source, &response, origin);
         Some(response)
+    }
+
+    /// Truncates a large UDP response if the client's network gets too many for its question. Returns whether it did.
+    #[inline]
+    pub(super) fn slip_large(
+        &self,
+        now: &AnswerData,
+        (query, client): (&[u8], IpAddr),
+        now_us: u64,
+        response: &mut Vec<u8>,
+    ) -> bool {
+        let Some(limiter) = now.policy.rate_limiter.as_ref().filter(|_| response.len() > LARGE) else { return false };
+        let question = wire_question(query).map_or(&[][..], |(name, _)| &query[HEADER..][..name.len() + 2]);
+        if !limiter.charge_large(client, question, now_us) {
+            return false;
+        }
+        let (context, mut slip) =
+            (Context { limited: Some(Limited::Slip), ..now.context(Transport::Udp, client) }, Vec::new());
+        // A client with a valid cookie is exempt.
+        let slips = matches!(self.look_up(now, query, &context, &mut slip), Outcome::Respond) && is_truncated(&slip);
+        if slips {
+            response.clone_from(&slip);
+        }
+        slips
     }
 
     /// The response to a query over UDP, once the client's device is known.
@@ -471,9 +506,38 @@ impl Responder {
     }
 }
 
+/// Whether a response has TC set (RFC 1035 §4.1.1).
+pub(super) fn is_truncated(response: &[u8]) -> bool {
+    response.get(2).is_some_and(|flags| flags & 0x02 != 0)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::master::ZoneFile;
+    use crate::serve::{ClientAnswers, RateLimit};
+    use crate::zone::{RecordType, ZoneSet};
+
+    #[tokio::test]
+    async fn large_responses_are_limited_for_a_client_that_had_to_be_identified() {
+        let origin: Name = "example.".parse().expect("a name");
+        let text =
+            format!("$TTL 60\n@ SOA a. b. 1 1 1 1 1\n@ NS a.\n@ TXT {}\n", format!("{} ", "x".repeat(200)).repeat(4));
+        let zone = ZoneFile::parse_list(text.as_bytes(), &origin, 0).expect("a zone").zone().clone();
+        let (window, exempt) = (Duration::from_secs(15), Vec::new());
+        let limit = RateLimit { rate: 0, large_rate: 2, slip: 2, window, ipv4_prefix: 24, ipv6_prefix: 56, exempt };
+        let config = ServeConfig { rate_limit: Some(limit), ..ServeConfig::default() };
+        let zones = Arc::new(Published::from(ZoneSet::new([Arc::new(zone)])));
+        let responder = Responder::new(zones, Arc::default(), &config, Arc::default());
+        let query = ClientAnswers::query(&origin, RecordType::TXT);
+        let endpoints = Endpoints { source: ([192, 0, 2, 1], 5353).into(), destination: None };
+        let mut large = 0;
+        for _ in 0..20 {
+            large += usize::from(responder.answer_unknown(&query, endpoints).await.expect("a response").len() > 512);
+        }
+        assert!((2..10).contains(&large), "{large}");
+        assert_eq!(responder.metrics.responses_slipped.get(), 20 - large as u64);
+    }
 
     #[test]
     fn an_address_is_in_a_network_from_its_first_to_its_last() {

@@ -24,11 +24,9 @@ use tokio::time::{Instant, interval_at};
 
 use super::ServeError;
 use super::deferred::{DeferredQuery, DeferredWork, ReplyPath};
-use super::frames::HEADER;
 use super::origin::AnswerOrigin;
-use super::query_log::wire_question;
 use super::resolving::{OutsideQuery, ResolvingHere};
-use super::responder::Responder;
+use super::responder::{Responder, is_truncated};
 use super::sys::{BATCH, PacketBatch, ReceiveMode, ReceivedPacket};
 use crate::answer::{Context, Deferred, Limited, Outcome, Transport};
 use crate::metrics::AnswerTable;
@@ -45,9 +43,6 @@ const MAX_DRAIN_BATCHES: usize = 4096 / BATCH;
 const MORE_MAY_COME: Duration = Duration::from_millis(100);
 /// How often it looks whether that time is over, if no query comes.
 const LOOK_EVERY: Duration = Duration::from_millis(200);
-
-/// A longer response is large. Before EDNS no client accepted more, and it is many times as long as its query.
-const LARGE: usize = 512;
 
 /// The threads of all UDP sockets. Dropping it stops and joins them.
 pub(super) struct UdpWorkers {
@@ -237,13 +232,10 @@ impl Worker {
                     (outcome, source) = (Outcome::Respond, cached);
                 }
             }
-            if response.len() > LARGE
-                && let (Outcome::Respond | Outcome::Modified(_), None, Some((limiter, now_us))) =
-                    (&outcome, limited, limiter)
-                && limiter.charge_large(address, question(datagram.bytes), now_us)
+            if let (Outcome::Respond | Outcome::Modified(_), None, Some((_, now_us))) = (&outcome, limited, limiter)
+                && self.responder.slip_large(&now, (datagram.bytes, address), now_us, response)
             {
                 limited = Some(Limited::Slip);
-                outcome = self.responder.respond(&now, datagram.bytes, &Context { limited, ..context }, response);
             }
             match outcome {
                 Outcome::Respond | Outcome::Blocked(_) | Outcome::Modified(_) if is_own => true,
@@ -332,11 +324,6 @@ impl Worker {
     }
 }
 
-/// The name and type of the question in an answered query.
-fn question(query: &[u8]) -> &[u8] {
-    wire_question(query).map_or(&[], |(name, _)| &query[HEADER..][..name.len() + 2])
-}
-
 /// Whether a response is useful. It is not sent to port 0, to a broadcast address, or to the socket that received the
 /// query, because then the server would talk to itself.
 fn is_answerable(datagram: &ReceivedPacket<'_>, bound: SocketAddr) -> bool {
@@ -350,11 +337,6 @@ fn is_answerable(datagram: &ReceivedPacket<'_>, bound: SocketAddr) -> bool {
     };
     let is_own = || source.ip() == datagram.destination.unwrap_or(bound.ip());
     source.port() != 0 && !to_no_one && (source.port() != bound.port() || !is_own())
-}
-
-/// Whether a response has TC set (RFC 1035 §4.1.1).
-fn is_truncated(response: &[u8]) -> bool {
-    response.get(2).is_some_and(|flags| flags & 0x02 != 0)
 }
 
 #[cfg(test)]
