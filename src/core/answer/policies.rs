@@ -32,6 +32,8 @@ pub(super) struct ClientZones<'a> {
     pub(super) is_paused: bool,
     /// Whether the name is a CNAME target, and not the queried one.
     pub(super) is_target: bool,
+    /// Whether the query is for DS or DNSKEY records. Validating clients need those of all zones above a name.
+    pub(super) is_for_keys: bool,
 }
 
 /// A policy zone, with its regular expressions if it can have some.
@@ -151,7 +153,7 @@ impl Policies {
         let has_hours = state.clients().has_hours || state.policy_parts().len() > 1;
         let now = if has_hours { Some(self.time_zone.minute_at(now_s)) } else { None };
         let is_paused = now_s < rules.paused_until_s;
-        ClientZones { state, configured, rules, client, device, now, is_paused, is_target }
+        ClientZones { state, configured, rules, client, device, now, is_paused, is_target, is_for_keys: false }
     }
 
     /// The seconds until these hours begin.

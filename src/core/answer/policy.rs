@@ -117,7 +117,7 @@ fn find_rule<'z, 'p>(zones: &'z ZoneSet, policies: ClientZones<'p>, name: &[u8])
     // These are no sites. Many of them are answered on the node or by the router.
     let is_infrastructure = || [&b"\x04arpa\0"[..], b"\x09localhost\0"].iter().any(|it| is_wire_at_or_below(name, it));
     let edited = of_device.chain(policies.zones().flat_map(of_zone));
-    let mut edited = edited.filter(|it| !it.blocks_all() || !is_infrastructure());
+    let mut edited = edited.filter(|it| !it.blocks_all() || !policies.is_for_keys && !is_infrastructure());
     let lists = |only_allowlists: bool| {
         let lists = policies.lists().filter(move |list| list.is_allowlist || !only_allowlists);
         lists.map(|list| consulted(zones, list, name, policies.is_target))

@@ -71,3 +71,17 @@ fn a_query_that_a_policy_drops_is_logged() {
     assert!(node.run("query list --blocked --json").contains("DROPPED"));
     assert!(!node.run("query list --errors").contains("quiet.example"));
 }
+
+#[test]
+fn clients_can_validate_the_allowed_names_while_all_others_are_blocked() {
+    let cluster = resolver(&["www.school.example. 60 A 203.0.113.9"]);
+    let node = &cluster.nodes[0];
+    node.run_all("block * bad.example\nallow www.school.example");
+    let is_blocked =
+        |name, rtype| node.exchange(CLIENT, &[Message::query(name, rtype).with_dnssec()])[0].extended_error().is_some();
+    for rtype in ["DS", "DNSKEY"] {
+        let names = [".", "example", "school.example", "bad.example"];
+        assert_eq!(names.map(|name| is_blocked(name, rtype)), [false, false, false, true], "{rtype}");
+    }
+    assert!(is_blocked("school.example", "A") && !is_blocked("www.school.example", "A"));
+}
