@@ -44,7 +44,7 @@ pub fn answer(zones: &ClusterSnapshot, query: &[u8], context: &Context<'_>, resp
     if has_views && let Some(opt) = &mut opt {
         opt.limit_to_view(zones.views());
     }
-    let limit = size_limit(edns, context.transport, context.server);
+    let limit = size_limit(edns.map(|edns| edns.udp_payload), context.transport, context.server);
     let header = if context.may_resolve { query.header.with_recursion_available() } else { query.header };
     let mut message = Message::new(response, header, query.question.wire, opt, limit);
     let (mut remaining, mut client) = (Remaining::Nothing, None);

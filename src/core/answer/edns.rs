@@ -39,7 +39,7 @@ const ZONEVERSION_SOA_SERIAL: u8 = 0;
 /// The content of a query's OPT record. Unknown options are ignored (RFC 6891 §6.1.2).
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Edns<'q> {
-    udp_payload: u16,
+    pub(super) udp_payload: u16,
     version: u8,
     /// Whether the client wants DNSSEC records (RFC 3225).
     pub(super) dnssec: bool,
@@ -176,13 +176,10 @@ impl<'q> Edns<'q> {
     }
 }
 
-/// The most bytes of a response.
-pub(super) fn size_limit(edns: Option<&Edns<'_>>, transport: Transport, server: &Server) -> usize {
-    match (transport, edns) {
-        (Transport::Udp, None) => MIN_UDP_PAYLOAD.into(),
-        (Transport::Udp, Some(edns)) => {
-            edns.udp_payload.max(MIN_UDP_PAYLOAD).min(server.max_udp_payload.max(MIN_UDP_PAYLOAD)).into()
-        }
+/// The most bytes of a response. `udp_payload` is the size in the query's OPT record.
+pub fn size_limit(udp_payload: Option<u16>, transport: Transport, server: &Server) -> usize {
+    match transport {
+        Transport::Udp => udp_payload.unwrap_or(0).min(server.max_udp_payload).max(MIN_UDP_PAYLOAD).into(),
         _ => MAX_MESSAGE,
     }
 }

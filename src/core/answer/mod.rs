@@ -54,7 +54,7 @@ mod view;
 pub use client::client_behind;
 pub use cookie::{CookieSecrets, Cookies};
 pub use dispatch::answer;
-pub use edns::padding;
+pub use edns::{padding, size_limit};
 pub use follow::{Onward, OwnPart, TargetAnswer, follow};
 pub use interface::{Context, FindsDevices, Limited, NotYetKnown, Resolves, Server, TransferAcl, Transport};
 pub use local::{denial_owner, device_name_obstacle, local_match};

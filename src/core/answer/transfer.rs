@@ -117,7 +117,7 @@ pub(super) fn begin(zones: &ClusterSnapshot, query: &Query<'_>, context: &Contex
         server: context.server.clone(),
         cookie: query.edns.as_ref().and_then(|edns| edns.response_cookie(context)),
         transport: context.transport,
-        limit: size_limit(query.edns.as_ref(), context.transport, context.server),
+        limit: size_limit(query.edns.map(|edns| edns.udp_payload), context.transport, context.server),
         // A difference could contain internal records. A view's serial does not identify a version: the client's may be that of
         // the base or of another view. The history has no packed rules.
         known_serial: known_serial.filter(|_| !zone.is_hidden() && zone.overlay().is_none() && !zone.has_name_set()),

@@ -12,12 +12,9 @@ use super::connection::asks_for_transfer;
 use super::hickory::answer_notify;
 use super::responder::Responder;
 use crate::access::{ClientAction, Requester};
-use crate::answer::{Context, Outcome, Transport};
+use crate::answer::{Context, Outcome, Transport, size_limit};
 use crate::update::{self, ResponseSigner, SignatureCheck, message_id};
 use crate::zone::Name;
-
-/// The largest UDP response that clients without EDNS accept (RFC 1035 §4.2.1).
-const MIN_PAYLOAD: usize = 512;
 
 /// A message whose signature was checked.
 pub(super) struct CheckedMessage<'m> {
@@ -104,7 +101,8 @@ impl Responder {
             _ => update::response(&checked.message, Rcode::NOTIMP, "")?,
         };
         if let Some(mut signer) = checked.signer {
-            if response.len() + signer.added_bytes() > size_limit(message, transport) {
+            let udp_payload = message.opt().map(|opt| opt.udp_payload_size());
+            if response.len() + signer.added_bytes() > size_limit(udp_payload, transport, &self.policy.load().server) {
                 // The signature needs space too (RFC 8945 §5.3). After a datagram, the client asks again over TCP.
                 response = update::response(&checked.message, Rcode::NOERROR, "")?;
                 response[2] |= 0x02;
@@ -142,12 +140,4 @@ impl Responder {
 fn question_name(message: &Message<[u8]>) -> Option<Name> {
     let question = message.first_question()?;
     question.qname().to_string().parse().ok()
-}
-
-/// The largest response that the client accepts.
-fn size_limit(message: &Message<[u8]>, transport: Transport) -> usize {
-    match transport {
-        Transport::Udp => message.opt().map_or(0, |opt| usize::from(opt.udp_payload_size())).max(MIN_PAYLOAD),
-        _ => u16::MAX.into(),
-    }
 }
