@@ -7,13 +7,11 @@ use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
 
-use domain::base::iana::Rcode;
 use parking_lot::Mutex;
 use smallvec::SmallVec;
 use tokio::time::{Instant, timeout, timeout_at};
 
 use super::anchors::Anchors;
-use super::fault::Fault;
 use super::settings::{UpstreamAddress, UpstreamOrder, UpstreamProtocol};
 use super::transport::SharedByUpstreams;
 use super::upstream::{TrialQuery, Upstream};
@@ -141,7 +139,7 @@ impl Upstreams {
         let (began, mut reply) = (Instant::now(), None);
         if !all_fail(main) || all_fail(fallback) {
             reply = self.ask_among(main, query, FALLBACK_AFTER.min(time / 2), metrics).await;
-            if reply.as_ref().is_some_and(|reply| reply.fault() != Some(Fault::Unusable(Rcode::REFUSED))) {
+            if reply.as_ref().is_some_and(|reply| reply.fault().is_none_or(|fault| !fault.is_refusal())) {
                 return reply;
             }
         }

@@ -128,7 +128,7 @@ async fn validate(context: &ValidationContext<UpstreamTransport>, response: &Mes
     let Some(mut message) = prepared(response.for_slice()) else { return bogus() };
     match context.validate_msg::<Bytes, Vec<u8>>(&mut message).await {
         Ok((ValidationState::Secure, _)) => {
-            restored(message.for_slice(), response.for_slice()).map_or_else(bogus, Validity::Secure)
+            restored(message, response.for_slice()).map_or_else(bogus, Validity::Secure)
         }
         Ok((ValidationState::Insecure, _)) => Validity::Insecure,
         Ok(_) => bogus(),

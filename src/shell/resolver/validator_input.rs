@@ -11,6 +11,7 @@ use domain::base::name::ToName;
 use domain::base::{Message, Name, Serial, Ttl};
 use domain::rdata::{AllRecordData, Soa};
 
+use super::chain::follow;
 use super::message_records::{AnyRecord, answer_to, records};
 
 /// A name and a type.
@@ -31,8 +32,11 @@ pub(super) fn prepared(response: &Message<[u8]>) -> Option<Message<Bytes>> {
 }
 
 /// A validated message with the question of the response. It has the TTLs that the signatures permit (RFC 4035 §5.3.3).
-pub(super) fn restored(validated: &Message<[u8]>, response: &Message<[u8]>) -> Option<Message<Bytes>> {
-    compose(response, question_of(response)?, sections(validated)?, None)
+pub(super) fn restored(validated: Message<Bytes>, response: &Message<[u8]>) -> Option<Message<Bytes>> {
+    if validated.sole_question().ok()? == response.sole_question().ok()? {
+        return Some(validated);
+    }
+    compose(response, question_of(response)?, sections(validated.for_slice())?, None)
 }
 
 fn question_of(message: &Message<[u8]>) -> Option<Question> {
@@ -69,11 +73,7 @@ fn is_in(record: &AnyRecord<'_>, (owner, rtype): &Question) -> bool {
 
 /// The name at the end of the aliases, if the answer is negative.
 fn denied_name((name, rtype): &Question, answers: &[AnyRecord<'_>]) -> Option<Name<Vec<u8>>> {
-    let follow = |name: Name<Vec<u8>>, record: &AnyRecord<'_>| match record.data() {
-        AllRecordData::Cname(alias) if name.name_eq(record.owner()) => alias.cname().to_name(),
-        _ => name,
-    };
-    answers.iter().all(|record| record.rtype() != *rtype).then(|| answers.iter().fold(name.clone(), follow))
+    answers.iter().all(|record| record.rtype() != *rtype).then(|| follow(answers, name.clone()).0.pop())?
 }
 
 /// A message with the header and the additional section of the response. An SOA at `denied` tells the validator which zone
