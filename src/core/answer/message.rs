@@ -8,7 +8,7 @@ use super::edns::{ExtendedError, MIN_UDP_PAYLOAD, OptRecord};
 use super::name_buf::{HEADER_LEN, NameBuf, OwnerName};
 use super::query::{QueryHeader, TsigRecord};
 use crate::zone::rdata::{Field, is_compressible, shape};
-use crate::zone::{Class, MAX_NAME, Name, NameEntry, RecordType, Rrset, Rrsets, Zone, wire_name_len};
+use crate::zone::{Class, MAX_NAME, Name, NameEntry, RecordType, Rrset, Rrsets, Zone, skip_name, wire_name_len};
 
 const FLAG_QR: u16 = 0x8000;
 const FLAG_AA: u16 = 0x0400;
@@ -205,15 +205,7 @@ impl<'z, 'q> Message<'z, 'q> {
 
     /// The position of the data of the record that starts here.
     pub(super) fn rdata_of(&self, record: usize) -> Option<u16> {
-        let mut at = record;
-        loop {
-            match usize::from(*self.bytes.get(at)?) {
-                0 => break at += 1,
-                0xc0.. => break at += 2,
-                length => at += 1 + length,
-            }
-        }
-        u16::try_from(at + RECORD_HEAD).ok()
+        u16::try_from(skip_name(self.bytes, record)? + RECORD_HEAD).ok()
     }
 
     /// The start of the record after the one whose data is at this position.

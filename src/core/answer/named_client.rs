@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
-use super::reverse_names::addresses;
 use crate::cluster_state::{ClusterSnapshot, ZoneOperation};
 use crate::zone::{Name, RecordType, Zone};
 
@@ -19,7 +18,7 @@ pub fn clients_named(zones: &ClusterSnapshot, name: &Name) -> BTreeMap<Name, IpA
             continue;
         }
         let client = if is_short { zone.origin().child(label).ok() } else { Some(name.clone()) };
-        let address = |client: &Name| addresses(zone.get(client.as_wire())?).next();
+        let address = |client: &Name| zone.get(client.as_wire())?.addresses().first().copied();
         found.extend(client.and_then(|client| Some((client.clone(), address(&client)?))));
     }
     found

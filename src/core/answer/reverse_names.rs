@@ -8,9 +8,7 @@ use std::sync::Arc;
 
 use crate::cluster_state::{ClusterSnapshot, ZoneOperation};
 use crate::net::reverse_name;
-use crate::zone::{
-    ADDRESS_TYPES, Name, NameEntry, Rdata, RecordType, RrsetBuf, Soa, WILDCARD, Zone, ZoneSet, address_in,
-};
+use crate::zone::{Name, NameEntry, Rdata, RecordType, RrsetBuf, Soa, WILDCARD, Zone, ZoneSet};
 
 /// The TTL of the records. It is the same on all nodes, whatever the TTLs of the addresses are.
 pub(super) const TTL: u32 = 300;
@@ -93,7 +91,7 @@ impl ReverseNames {
     /// Whether a name has an address. Only the closest zone above the name knows: others can have it as glue.
     fn has(&self, name: &Name, address: IpAddr) -> bool {
         let node = self.zones.find(name.as_wire()).and_then(|zone| zone.get(name.as_wire()));
-        node.is_some_and(|node| addresses(node).any(|own| own == address))
+        node.is_some_and(|node| node.addresses().contains(&address))
     }
 }
 
@@ -114,16 +112,10 @@ pub(super) fn visible_target(zones: &ZoneSet, target: &[u8], rtype: RecordType) 
 
 fn touch(node: NameEntry<'_>, touched: &mut Touched) {
     if !node.owner().starts_with(WILDCARD) {
-        for address in addresses(node) {
+        for address in node.addresses() {
             touched.entry(address).or_default().insert(node.name());
         }
     }
-}
-
-/// The addresses of a name.
-pub(super) fn addresses(node: NameEntry<'_>) -> impl Iterator<Item = IpAddr> {
-    let rrsets = ADDRESS_TYPES.into_iter().filter_map(move |rtype| node.get(rtype));
-    rrsets.flat_map(|rrset| rrset.rdatas().filter_map(move |rdata| address_in(rrset.rtype, rdata)))
 }
 
 #[cfg(test)]

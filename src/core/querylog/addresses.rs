@@ -4,7 +4,7 @@ use std::net::IpAddr;
 
 use smallvec::SmallVec;
 
-use crate::zone::RecordType;
+use crate::zone::{RecordType, skip_name};
 
 /// The most addresses that are logged for one answer. Few names have more.
 const MAX_ADDRESSES: usize = 8;
@@ -38,14 +38,7 @@ fn number_at(bytes: &[u8], at: usize) -> Option<u16> {
 
 /// Takes the type and the rdata of a record (RFC 1035 §4.1.3).
 fn next_record<'m>(rest: &mut &'m [u8]) -> Option<(RecordType, &'m [u8])> {
-    let mut at = 0;
-    at = loop {
-        match *rest.get(at)? {
-            0 => break at + 1,
-            0xc0.. => break at + 2,
-            length => at += 1 + usize::from(length),
-        }
-    };
+    let at = skip_name(rest, 0)?;
     let (rtype, length) = (number_at(rest, at)?, number_at(rest, at + 8)?);
     let (rdata, after) = rest[at + 10..].split_at_checked(length.into())?;
     *rest = after;

@@ -66,8 +66,8 @@ pub use labels::{Labels, label_at};
 pub use lua::lua_warning;
 pub(crate) use name::unescape;
 pub use name::{
-    MAX_LABEL, MAX_NAME, Name, NameError, NameHasher, NameMap, canonical_cmp, is_wire_at_or_below, wire_name_len,
-    wire_parent,
+    MAX_LABEL, MAX_NAME, Name, NameError, NameHasher, NameMap, canonical_cmp, is_wire_at_or_below, skip_name,
+    wire_name_len, wire_parent,
 };
 pub use name_entry::{Block, NameEntry, Rrsets};
 pub use name_hash::NameHash;

@@ -221,6 +221,19 @@ pub fn wire_name_len(wire: &[u8]) -> Result<usize, NameError> {
     }
 }
 
+/// The end of the name at this position of a message. It can be compressed.
+#[inline]
+pub fn skip_name(message: &[u8], mut at: usize) -> Option<usize> {
+    loop {
+        match *message.get(at)? {
+            0 => return Some(at + 1),
+            // A pointer ends the name (RFC 1035 §4.1.4).
+            0xc0.. => return Some(at + 2),
+            length => at += 1 + usize::from(length),
+        }
+    }
+}
+
 /// A name in wire form without its first label. `None` for the root.
 pub fn wire_parent(name: &[u8]) -> Option<&[u8]> {
     name.get(1 + usize::from(name[0])..).filter(|_| name[0] > 0)

@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use super::response::TRUNCATED;
 use super::wire_answer::{ADDITIONAL, HEADER, TYPE_AND_CLASS, WireAnswer};
 
 /// The length of a record before its data, if its name refers to the question.
@@ -11,8 +12,7 @@ const BEFORE_DATA: usize = 12;
 const TTL: usize = 6;
 /// A name that refers to the question (RFC 1035 §4.1.4).
 const QUESTION_NAME: [u8; 2] = [0xc0, HEADER as u8];
-/// The flag TC, and the bits of the response code.
-const TRUNCATED: u8 = 0x02;
+/// The bits of the response code.
 const RCODE: u8 = 0x0f;
 
 /// A response that has only addresses.

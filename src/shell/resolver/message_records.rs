@@ -21,14 +21,14 @@ pub(super) fn is_answer(rcode: Rcode) -> bool {
 /// Whether a response only names other servers, because its server does not recurse (RFC 2308 §2.2).
 pub(super) fn is_referral(message: &Message<Bytes>) -> bool {
     let header = message.header();
-    let has = |rtype| message.authority().is_ok_and(|section| section.flatten().any(|it| it.rtype() == rtype));
+    let has = |rtype| has_type(message.for_slice().authority(), rtype);
     let is_empty = header.rcode() == Rcode::NOERROR && message.header_counts().ancount() == 0;
     is_empty && !header.ra() && !header.aa() && has(Rtype::NS) && !has(Rtype::SOA)
 }
 
-/// Whether a message has an alias.
-pub(super) fn has_alias(message: &Message<Bytes>) -> bool {
-    message.answer().is_ok_and(|answers| answers.flatten().any(|record| record.rtype() == Rtype::CNAME))
+/// Whether a section has a record of this type.
+pub(super) fn has_type(section: Result<RecordSection<'_, [u8]>, ParseError>, rtype: Rtype) -> bool {
+    section.is_ok_and(|section| section.flatten().any(|record| record.rtype() == rtype))
 }
 
 /// Whether all records of a message can be read.

@@ -13,7 +13,7 @@ use tokio::time::timeout;
 use super::datagram::SentQuery;
 use super::message_records::{addresses, is_answer, records};
 use super::resolver::Resolver;
-use super::settings::{UpstreamAddress, UpstreamProtocol};
+use super::settings::{DNS_PORT, UpstreamAddress, UpstreamProtocol};
 use super::sockets::UpstreamSockets;
 use super::streams::stream_transport;
 use super::upstream_query::{UDP_PAYLOAD, UpstreamQuery};
@@ -22,8 +22,6 @@ use crate::host::random;
 use crate::resolution::OutsideQuestion;
 use crate::zone::{Name, RecordType};
 
-/// The port of DNS.
-const PORT: u16 = 53;
 /// How long the servers of the parent may take. Behind some firewalls they never answer.
 const ANSWER_TIME: Duration = Duration::from_secs(3);
 /// The most servers and addresses that are queried. Most zones have fewer.
@@ -64,7 +62,7 @@ impl Resolver {
         let answers = join_all(questions.map(|(name, rtype)| self.look_up(name, rtype))).await;
         let addresses = answers.iter().flatten().flat_map(|answer| answer.for_slice().answer()).flat_map(addresses);
         let usable = addresses.filter(|address| !address.is_unspecified() && !address.is_multicast());
-        usable.take(MAX_ADDRESSES).map(|address| (address, PORT).into()).collect()
+        usable.take(MAX_ADDRESSES).map(|address| (address, DNS_PORT).into()).collect()
     }
 
     /// An answer that may come from a cache.

@@ -10,13 +10,14 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use domain::base::Message;
-use domain::base::iana::Rcode;
+use domain::base::iana::{Rcode, Rtype};
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use tokio::time::{Instant, timeout};
 
 use super::cache::{AnswerCache, Epoch};
 use super::merge::InFlightQueries;
+use super::message_records::{addresses, has_type};
 use super::owner::QueryOwners;
 use super::private_address::private_address;
 use super::response::Answer;
@@ -26,7 +27,7 @@ use super::settings::ResolverSettings;
 use super::upstream_query::UpstreamQuery;
 use super::upstream_reply::UpstreamReply;
 use super::without_ipv6::is_concerned;
-use super::{discovery, local, message_records};
+use super::{discovery, local};
 use crate::answer::{Deferred, OwnPart};
 use crate::local::LocalSource;
 use crate::metrics::Metrics;
@@ -197,7 +198,7 @@ impl Resolver {
         let message = Message::from_slice(&part.message).ok()?;
         let key = OutsideQuestion { name: name.to_ascii_lowercase().into(), ..self.outside(question) };
         self.without_private(&key, aliases, || match source {
-            LocalSource::Device => message_records::addresses(message.answer().ok()?).next(),
+            LocalSource::Device => addresses(message.answer().ok()?).next(),
             _ => private_address(message, &self.settings),
         })
     }
@@ -300,7 +301,7 @@ impl Resolver {
         }
         let question = OutsideQuestion { rtype: RecordType::CNAME.0, ..key.clone() };
         let alias = Box::pin(self.ask_within(upstreams, &question, end)).await;
-        alias.filter(|alias| alias.is_usable() && message_records::has_alias(&alias.message)).or(Some(reply))
+        alias.filter(|it| it.is_usable() && has_type(it.message.for_slice().answer(), Rtype::CNAME)).or(Some(reply))
     }
 
     async fn ask_within(&self, upstreams: &Upstreams, key: &OutsideQuestion, end: Instant) -> Option<UpstreamReply> {

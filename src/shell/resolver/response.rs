@@ -55,7 +55,7 @@ const LOCAL_TTL: Ttl = Ttl::from_secs(crate::local::DEFAULT_TTL);
 /// The length of an extended error without text (RFC 8914 §2).
 const ERROR_OPTION: usize = OPTION_HEADER + 2;
 /// The flags TC, AD and CD, each in its byte.
-const TRUNCATED: u8 = 0x02;
+pub(super) const TRUNCATED: u8 = 0x02;
 const AUTHENTIC: u8 = 0x20;
 const CHECKING_DISABLED: u8 = 0x10;
 

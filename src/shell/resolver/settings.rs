@@ -15,7 +15,7 @@ use crate::net::{Dns64, is_private};
 use crate::zone::Name;
 
 /// The port of DNS (RFC 1035 §4.2).
-const DNS_PORT: u16 = 53;
+pub(super) const DNS_PORT: u16 = 53;
 /// The port of DNS over TLS (RFC 7858 §3.1).
 const TLS_PORT: u16 = 853;
 /// The port of HTTPS.

@@ -6,6 +6,7 @@ use domain::base::{Message, MessageBuilder, StaticCompressor};
 use domain::rdata::AllRecordData;
 
 use super::message_records::{AnyRecord, records};
+use crate::zone::skip_name;
 
 /// The length of a message's header.
 pub(super) const HEADER: usize = 12;
@@ -108,18 +109,6 @@ pub(super) fn join(question: impl ComposeQuestion, parts: &[MessagePart<'_>]) ->
         joined.push(record.ok()?).ok()?;
     }
     Message::from_octets(joined.finish().into_target()).ok()
-}
-
-/// The end of a name that can be compressed.
-fn skip_name(message: &[u8], mut at: usize) -> Option<usize> {
-    loop {
-        match *message.get(at)? {
-            0 => return Some(at + 1),
-            // A pointer ends the name (RFC 1035 §4.1.4).
-            0xc0.. => return Some(at + 2),
-            length => at += 1 + usize::from(length),
-        }
-    }
 }
 
 /// Where the TTL of the record at `at` is, and where the record ends.

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use domain::base::Message;
-use domain::base::iana::Rcode;
+use domain::base::iana::{Rcode, Rtype};
 use domain::rdata::AllRecordData;
 
 use super::{Answer, MAX_TTL};
@@ -11,7 +11,7 @@ use crate::host::unix_time;
 use crate::net::Dns64;
 use crate::querylog::Modification;
 use crate::resolver::dns64::{ipv6_addresses, translated};
-use crate::resolver::message_records::records;
+use crate::resolver::message_records::{has_type, records};
 use crate::resolver::without_ipv6::without_ipv6;
 
 /// The highest TTL of synthetic records if no SOA record gives one (RFC 6147 §5.1.7).
@@ -110,15 +110,13 @@ impl Answer {
     }
 
     fn has_soa(&self) -> bool {
-        let mut authority =
-            self.full.parsed().and_then(|message| message.authority().ok()).into_iter().flatten().flatten();
-        authority.any(|record| record.rtype() == domain::base::Rtype::SOA)
+        self.full.parsed().is_some_and(|message| has_type(message.authority(), Rtype::SOA))
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use domain::base::iana::{Rtype, SecurityAlgorithm};
+    use domain::base::iana::SecurityAlgorithm;
     use domain::base::message_builder::AnswerBuilder;
     use domain::base::{Name, Ttl};
     use domain::rdata::{A, Rrsig};
