@@ -14,7 +14,7 @@ use super::client::PolicyClient;
 use super::denial;
 use super::edns::{Edns, ExtendedError};
 use super::interface::{Context, Resolves, TransferAcl, Transport};
-use super::local::local_match;
+use super::local::{holder_of, local_match};
 use super::lookup::{self, Found};
 use super::message::{FoundRrset, Full, Message, Section};
 use super::name_buf::NameBuf;
@@ -346,9 +346,8 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
     /// the node has it (RFC 4035 §3.1.4.1).
     pub(super) fn zone_of_question(&self, name: &NameBuf<'q>) -> Option<&'z Zone> {
         let zone = self.zone_of(name)?;
-        let lower = name.lower();
-        if self.rtype == RecordType::DS && lower.len() > 1 && zone.origin().as_wire() == lower {
-            let above = self.zones.find(&lower[1 + usize::from(lower[0])..]);
+        if self.rtype == RecordType::DS && zone.origin().as_wire() == name.lower() {
+            let above = self.zones.find(holder_of(name.lower(), self.rtype));
             return Some(self.if_seen(above, name).unwrap_or(zone));
         }
         Some(zone)

@@ -11,9 +11,8 @@ use domain::rdata::{A, Aaaa, Ptr, Soa};
 use hashbrown::HashSet;
 
 use super::message_records::answer_to;
-use crate::answer::denial_owner;
 use crate::net::{reverse_name, reverse_zones};
-use crate::zone::{Name as ZoneName, RecordType, wire_parent};
+use crate::zone::{Name as ZoneName, wire_parent};
 
 /// The domains without any data.
 const EMPTY: &str = "invalid test onion local home.arpa resolver.arpa";
@@ -71,12 +70,6 @@ pub(super) fn answer(name: &[u8], rtype: u16) -> Option<Message<Vec<u8>>> {
         }
     }
     Message::from_octets(answer.finish()).ok()
-}
-
-/// A negative answer with this response code. `name` is in wire form.
-pub(super) fn denial(name: &[u8], rtype: u16, rcode: Rcode, ttl: Ttl) -> Option<Message<Vec<u8>>> {
-    let answer = answer_to((Name::from_octets(name).ok()?, Rtype::from_int(rtype)))?;
-    deny(answer, denial_owner(name, RecordType(rtype)), rcode, ttl)
 }
 
 /// Denies a name or its data, with the SOA record by which clients remember that (RFC 2308 §3).

@@ -28,7 +28,7 @@ use super::upstream_query::UpstreamQuery;
 use super::upstream_reply::UpstreamReply;
 use super::without_ipv6::is_concerned;
 use super::{discovery, local};
-use crate::answer::{Deferred, OwnPart};
+use crate::answer::{Deferred, OwnPart, holder_of};
 use crate::local::LocalSource;
 use crate::metrics::Metrics;
 use crate::querylog::Modification;
@@ -166,11 +166,8 @@ impl Resolver {
 
     /// The answer if no other node is needed for it.
     fn known(&self, key: &OutsideQuestion) -> Option<Arc<Answer>> {
-        self.fresh(key).or_else(|| Some(self.keep(key, self.local(key)?, self.cache.epoch())))
-    }
-
-    fn fresh(&self, key: &OutsideQuestion) -> Option<Arc<Answer>> {
-        self.cache.get(key).filter(|answer| answer.is_fresh(Instant::now()))
+        let fresh = self.cache.get(key).filter(|answer| answer.is_fresh(Instant::now()));
+        fresh.or_else(|| Some(self.keep(key, self.local(key)?, self.cache.epoch())))
     }
 
     /// Keeps an answer from outside, unless clients must not get an address in it. Where an alias leads to a name that other
@@ -230,15 +227,15 @@ impl Resolver {
 
     /// Queries the upstreams, unless an identical query was answered a moment ago.
     async fn ask_upstreams(&self, key: &OutsideQuestion) -> Arc<Answer> {
-        let began = self.cache.epoch();
-        if let Some(answer) = self.fresh(key) {
-            return answer;
+        let (began, old) = (self.cache.epoch(), self.cache.get(key));
+        if let Some(answer) = old.as_ref().filter(|old| old.is_fresh(Instant::now())) {
+            return Arc::clone(answer);
         }
         if self.route(key).1.is_empty() {
             return self.keep(key, Answer::refused(), began);
         }
         self.metrics.resolved_by_upstream.inc();
-        if let Some(old) = self.cache.get(key).filter(|old| !old.is_failure() && old.is_within(STALE)) {
+        if let Some(old) = old.filter(|old| !old.is_failure() && old.is_within(STALE)) {
             return self.replace_stale(key, old, began).await;
         }
         let end = Instant::now() + self.dns64_for(key).map_or(BUDGET, |_| synthesis::AAAA_BUDGET);
@@ -318,14 +315,12 @@ impl Resolver {
         if let Some(message) = service.and_then(|service| discovery::answer(service, &key.name, key.rtype, None)) {
             return Some(Answer::local(message)?.modified_by(Modification::Discovery));
         }
-        let no_data = || local::denial(&key.name, key.rtype, Rcode::NOERROR, local::TTL);
-        let (message, cause) = match self.special_use(key) {
-            Some(message) => (message, Modification::SpecialUse),
-            None if self.lacks_domain(key) => (no_data()?, Modification::SingleLabel),
-            None if self.is_ipv6(key) => (no_data()?, Modification::NoIpv6),
-            None => return None,
-        };
-        Some(Answer::local(message)?.modified_by(cause))
+        let no_data = || Answer::negative(&key.name, key.rtype, Rcode::NOERROR, local::TTL);
+        match self.special_use(key) {
+            Some(message) => Some(Answer::local(message)?.modified_by(Modification::SpecialUse)),
+            None if self.lacks_domain(key) => Some(no_data().modified_by(Modification::SingleLabel)),
+            None => self.is_ipv6(key).then(|| no_data().modified_by(Modification::NoIpv6)),
+        }
     }
 
     /// The answer about a special-use name, unless the name has a route of its own. Clients that validate
@@ -437,11 +432,10 @@ impl Resolver {
         self.route(key).0.len() > 1
     }
 
-    /// The domain and the upstreams for a query. A DS record is in the zone above its name (RFC 4035 §3.1.4.1).
+    /// The domain and the upstreams for a query.
     fn route<'k>(&self, key: &'k OutsideQuestion) -> (&'k [u8], &Upstreams) {
-        let is_in_parent = key.rtype == RecordType::DS.0 && key.name.len() > 1;
-        let parent = if is_in_parent { 1 + usize::from(key.name[0]) } else { 0 };
-        let (found, single) = (self.routes.find(&key.name[parent..]), &self.routes.single_label);
+        let (found, single) =
+            (self.routes.find(holder_of(&key.name, RecordType(key.rtype))), &self.routes.single_label);
         // These types are about a top-level domain, not a host.
         let is_host = || {
             is_single_label(&key.name)

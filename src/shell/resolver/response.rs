@@ -16,8 +16,8 @@ use super::addresses::Addresses;
 use super::chain::AliasChain;
 use super::settings::ResolverSettings;
 
-use super::local::denial;
-use super::message_records::{addresses, is_answer, records};
+use super::local::deny;
+use super::message_records::{addresses, answer_to, is_answer, records};
 use super::private_address::private_address;
 use super::reason::Reason;
 use super::upstream_reply::UpstreamReply;
@@ -25,7 +25,7 @@ use super::wire_answer::{
     ADDITIONAL, ANSWERS, FLAGS, MessagePart, OPTION_HEADER, WireAnswer, add_option, join, own_records,
 };
 
-use crate::answer::{BlockedReply, Deferred, OwnPart, padding};
+use crate::answer::{BlockedReply, Deferred, OwnPart, holder_of, padding};
 
 use crate::querylog::{AnswerSource, Modification};
 use crate::resolution::{CachedAnswer, SharedAnswer};
@@ -239,8 +239,11 @@ impl Answer {
         Answer::negative(&question.name, question.rtype.0, Rcode::NXDOMAIN, LOCAL_TTL)
     }
 
-    fn negative(name: &[u8], rtype: u16, rcode: Rcode, ttl: Ttl) -> Answer {
-        denial(name, rtype, rcode, ttl).and_then(Answer::local).unwrap_or_else(Answer::unreachable)
+    /// A negative answer with this response code. `name` is in wire form.
+    pub(super) fn negative(name: &[u8], rtype: u16, rcode: Rcode, ttl: Ttl) -> Answer {
+        let message = Name::from_octets(name).ok().and_then(|name| answer_to((name, Rtype::from_int(rtype))));
+        let message = message.and_then(|message| deny(message, holder_of(name, RecordType(rtype)), rcode, ttl));
+        message.and_then(Answer::local).unwrap_or_else(Answer::unreachable)
     }
 
     /// Whether the answer is NXDOMAIN, or REFUSED for lack of an upstream.
