@@ -22,16 +22,11 @@ pub(super) struct PolicyClient {
     is_single: bool,
 }
 
-/// The client behind a forwarder: its address or network, and the MAC address of its device, as far as the forwarder
-/// tells them. `None` if the sender is no forwarder that the operator trusts, or asks for itself.
-#[cold]
-pub fn client_behind(
-    query: &[u8],
-    server: &Server,
-    sender: IpAddr,
-) -> Option<(Option<IpAddr>, Option<HardwareAddress>)> {
-    let named = Query::parse(query).ok()?.edns?.named_client(server, sender)?;
-    Some((named.subnet.map(|subnet| subnet.address), named.hardware))
+/// The client of a query. A forwarder that the operator trusts can tell its address or network, and the MAC address of its device.
+#[inline]
+pub fn client_behind(query: &[u8], server: &Server, sender: IpAddr) -> (IpAddr, Option<HardwareAddress>) {
+    let named = server.is_forwarder(sender).then(|| Query::parse(query).ok()?.edns?.named_client(server, sender));
+    named.flatten().map_or((sender, None), |named| (named.subnet.map_or(sender, |it| it.address), named.hardware))
 }
 
 impl PolicyClient {

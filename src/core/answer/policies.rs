@@ -162,13 +162,8 @@ impl Policies {
     }
 
     /// The configured zone with this origin in wire form.
-    pub(super) fn configured(&self, origin: &[u8]) -> Option<&Name> {
+    pub fn configured(&self, origin: &[u8]) -> Option<&Name> {
         self.configured.iter().find(|zone| zone.as_wire() == origin)
-    }
-
-    /// Whether the configuration has this zone.
-    pub fn is_configured(&self, zone: &Name) -> bool {
-        self.configured.contains(zone)
     }
 }
 

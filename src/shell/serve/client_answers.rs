@@ -114,7 +114,7 @@ impl ClientAnswers {
 
     /// Whether the policy zones of the configuration have this one.
     pub fn is_configured_policy(&self, zone: &Name) -> bool {
-        self.0.policy.load().server.policies.is_configured(zone)
+        self.0.policy.load().server.policies.configured(zone.as_wire()).is_some()
     }
 
     /// The rule of a policy zone that decides about such a name for this client, as a CNAME target or as the queried name.

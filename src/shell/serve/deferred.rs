@@ -14,6 +14,7 @@ use super::ServeError;
 use super::responder::{Endpoints, Responder};
 use crate::admission::charge;
 use crate::answer::{Transfer, Transport};
+use crate::metrics::Metrics;
 
 /// The most queries that wait in the queue. Further ones get an error at once.
 pub(super) const MAX_WAITING: usize = 1024;
@@ -87,7 +88,12 @@ impl DeferredQuery {
                 response = answer;
             }
             DeferredWork::UnknownClient(query) => {
-                let Some(answer) = responder.answer_unknown(&query, reply_path.endpoints()).await else { return };
+                let devices = responder.policy.load().devices.clone();
+                if let Some(devices) = devices {
+                    devices.find_out(reply_path.client.ip()).await;
+                }
+                let answer = responder.answer_alone(Transport::Udp, &query, reply_path.endpoints()).await;
+                let Some(answer) = answer else { return };
                 response = answer;
             }
             DeferredWork::Difference(transfer) => {
@@ -96,9 +102,7 @@ impl DeferredQuery {
                 }
             }
         }
-        if reply_path.send(&response).is_err() {
-            responder.metrics.responses_unsent.inc();
-        }
+        reply_path.send(&response, &responder.metrics);
         charge(QUERY_COST).await;
     }
 }
@@ -110,12 +114,14 @@ impl ReplyPath {
     }
 
     /// Sends the response without waiting for a full send buffer.
-    pub(super) fn send(&self, response: &[u8]) -> std::io::Result<()> {
+    pub(super) fn send(&self, response: &[u8], metrics: &Metrics) {
         let (client, buffers) = (SockAddr::from(self.client), [IoSlice::new(response)]);
         let control = self.destination.map(packet_info).unwrap_or_default();
         let message = MsgHdr::new().with_addr(&client).with_buffers(&buffers);
         let message = if control.is_empty() { message } else { message.with_control(&control) };
-        self.socket.sendmsg(&message, libc::MSG_DONTWAIT).map(drop)
+        if self.socket.sendmsg(&message, libc::MSG_DONTWAIT).is_err() {
+            metrics.responses_unsent.inc();
+        }
     }
 }
 

@@ -10,6 +10,7 @@ use tokio::time::Instant;
 
 use super::connection::asks_for_transfer;
 use super::hickory::answer_notify;
+use super::query_log::question;
 use super::responder::Responder;
 use crate::access::{ClientAction, Requester};
 use crate::answer::{Context, Outcome, Transport, size_limit};
@@ -54,7 +55,7 @@ impl Responder {
 
     /// Whether a client may transfer the zone that a query is about. For a transfer, notes the rule that allows it, or the refusal.
     pub(super) fn admits_transfer(&self, checked: &CheckedMessage<'_>) -> bool {
-        let name = Message::from_slice(&checked.message).ok().and_then(question_name);
+        let name = question(&checked.message).map(|(name, _)| name);
         let zones = self.zones.load();
         let is_origin = |name: &Name| zones.of_views().iter().any(|view| view.get(name).is_some());
         let zone = name.map(|name| {
@@ -135,9 +136,4 @@ impl Responder {
         }
         Some(response)
     }
-}
-
-fn question_name(message: &Message<[u8]>) -> Option<Name> {
-    let question = message.first_question()?;
-    question.qname().to_string().parse().ok()
 }

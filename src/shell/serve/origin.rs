@@ -8,7 +8,7 @@ use tokio::time::Instant;
 use super::frames::HEADER;
 use super::query_log::wire_question;
 use super::responder::AnswerData;
-use crate::answer::Deferred;
+use crate::answer::{Deferred, client_behind};
 use crate::host::unix_time;
 use crate::net::HardwareAddress;
 use crate::query_store::{NotedAnswer, NotedBatch};
@@ -33,7 +33,7 @@ impl AnswerOrigin {
         source: AnswerSource,
         asked: Option<Instant>,
     ) -> AnswerOrigin {
-        let (client, hardware) = now.asking_client(query, sender);
+        let (client, hardware) = client_behind(query, &now.policy.server, sender);
         AnswerOrigin { client, hardware, source, at_ms: now.unix_ms, asked }
     }
 

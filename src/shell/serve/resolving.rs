@@ -73,8 +73,6 @@ impl OutsideQuery {
         let source = responder.complete(&mut response, &question, asked).await;
         let origin = AnswerOrigin::of_outside(&question, source, asked);
         responder.note_answer(Transport::Udp, reply_path.client, &response, origin);
-        if reply_path.send(&response).is_err() {
-            responder.metrics.responses_unsent.inc();
-        }
+        reply_path.send(&response, &responder.metrics);
     }
 }

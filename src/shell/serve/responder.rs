@@ -28,11 +28,10 @@ use super::updates::Updates;
 use crate::access::{ClientAction, Requester};
 use crate::answer::{
     Context, Cookies, Deferred, FindsDevices, Limited, Outcome, Server, Trace, Transfer, TransferAcl, Transport,
-    answer, client_behind, client_view,
+    answer, client_view,
 };
 use crate::host::{random, spawn_blocking, unix_time};
 use crate::metrics::{AnswerTable, Metrics};
-use crate::net::HardwareAddress;
 use crate::ports::{DeviceLookup, Published, PublishedZones};
 use crate::query_store::{QueryStore, QueryTap};
 use crate::querylog::{AnswerSource, Modification};
@@ -157,16 +156,6 @@ impl AnswerData {
             cookies: self.cookies.as_ref().map(|current| Cookies { now_s: now_s as u32, secrets: &current.secrets }),
             ..Context::new(&policy.server, transport, client)
         }
-    }
-
-    /// The client of a query, with the MAC address of its device if a forwarder tells it.
-    pub(super) fn asking_client(&self, query: &[u8], sender: IpAddr) -> (IpAddr, Option<HardwareAddress>) {
-        let server = &self.policy.server;
-        if server.forwarders.is_empty() {
-            return (sender, None);
-        }
-        let (address, hardware) = client_behind(query, server, sender).unwrap_or_default();
-        (address.unwrap_or(sender), hardware)
     }
 
     /// The source of an answer with this outcome.
@@ -343,15 +332,6 @@ impl Responder {
             response.clone_from(&slip);
         }
         slips
-    }
-
-    /// The response to a query over UDP, once the client's device is known.
-    pub(super) async fn answer_unknown(&self, query: &[u8], endpoints: Endpoints) -> Option<Vec<u8>> {
-        let devices = self.policy.load().devices.clone();
-        if let Some(devices) = devices {
-            devices.find_out(endpoints.source.ip()).await;
-        }
-        self.answer_alone(Transport::Udp, query, endpoints).await
     }
 
     /// Completes a response with the answer about a name outside the node's zones. Before, it has the part from them. Returns the
@@ -533,7 +513,9 @@ mod tests {
         let endpoints = Endpoints { source: ([192, 0, 2, 1], 5353).into(), destination: None };
         let mut large = 0;
         for _ in 0..20 {
-            large += usize::from(responder.answer_unknown(&query, endpoints).await.expect("a response").len() > 512);
+            large += usize::from(
+                responder.answer_alone(Transport::Udp, &query, endpoints).await.expect("a response").len() > 512,
+            );
         }
         assert!((2..10).contains(&large), "{large}");
         assert_eq!(responder.metrics.responses_slipped.get(), 20 - large as u64);

@@ -90,7 +90,7 @@ impl LiveSettings {
     /// The TLS configuration for other services of the node over HTTP, if there is a certificate. It follows the
     /// replacement of the certificate.
     pub fn http_acceptor(&self) -> Option<tokio_rustls::TlsAcceptor> {
-        self.certificate.clone().map(tls::http_acceptor)
+        self.certificate.clone().map(|certificate| tls::server_config(certificate, None, &["http/1.1"]).into())
     }
 
     /// Reads the certificate again. Returns whether it is a new one. After an error the present one stays in use.

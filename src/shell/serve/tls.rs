@@ -87,11 +87,6 @@ pub(super) fn bind(
     Ok(BoundTls { listeners, acceptor, protocol })
 }
 
-/// Accepts HTTP/1.1 over TLS.
-pub(super) fn http_acceptor(certificate: Arc<Certificate>) -> TlsAcceptor {
-    TlsAcceptor::from(server_config(certificate, None, &["http/1.1"]))
-}
-
 /// The configuration for the protocols with these ALPN ids. Within QUIC, rustls accepts only TLS 1.3.
 pub(super) fn server_config(
     certificate: Arc<Certificate>,
