@@ -267,17 +267,10 @@ impl Resolver {
         stale
     }
 
-    /// The upstreams' answer or failure. `old` is the stale answer, if there is one.
+    /// The upstreams' answer or failure, after DNS64. `old` is the stale answer, if there is one.
     async fn fetch_until(&self, key: &OutsideQuestion, old: Option<&Answer>, end: Instant) -> Answer {
-        let upstreams = self.route(key).1;
         // An old answer with the target's data is better than only the alias.
-        let reply = match old.is_some_and(|old| old.next().is_none()) {
-            true => self.ask_within(upstreams, key, end).await,
-            false => self.ask_for_answer_or_alias(upstreams, key, end).await,
-        };
-        let mut answer = reply
-            .and_then(|reply| Answer::new(&reply, &key.name))
-            .unwrap_or_else(|| Answer::unreachable_because(upstreams.problem()));
+        let mut answer = self.fetch(key, old.is_none_or(|old| old.next().is_some()), end).await;
         // Stale real addresses are better than synthetic ones.
         if !answer.is_failure() || old.is_none_or(|old| old.modification == Some(Modification::Dns64)) {
             answer = self.translated(key, answer).await;
@@ -285,20 +278,20 @@ impl Resolver {
         answer
     }
 
-    /// A public server cannot resolve an alias of a name that only the node's zones or a route have. But it knows the alias.
-    async fn ask_for_answer_or_alias(
-        &self,
-        upstreams: &Upstreams,
-        key: &OutsideQuestion,
-        end: Instant,
-    ) -> Option<UpstreamReply> {
-        let reply = self.ask_within(upstreams, key, end).await?;
-        if key.rtype == RecordType::CNAME.0 || reply.message.header().rcode() != Rcode::SERVFAIL {
-            return Some(reply);
+    /// The upstreams' own answer or failure. A public server cannot resolve an alias of a name that only the node's zones or a
+    /// route have. But it knows the alias, which is the answer if it `accepts_alias`.
+    async fn fetch(&self, key: &OutsideQuestion, accepts_alias: bool, end: Instant) -> Answer {
+        let upstreams = self.route(key).1;
+        let mut reply = self.ask_within(upstreams, key, end).await;
+        let has_failed = reply.as_ref().is_some_and(|reply| reply.message.header().rcode() == Rcode::SERVFAIL);
+        if has_failed && accepts_alias && key.rtype != RecordType::CNAME.0 {
+            let question = OutsideQuestion { rtype: RecordType::CNAME.0, ..key.clone() };
+            let alias = Box::pin(self.ask_within(upstreams, &question, end)).await;
+            reply =
+                alias.filter(|it| it.is_usable() && has_type(it.message.for_slice().answer(), Rtype::CNAME)).or(reply);
         }
-        let question = OutsideQuestion { rtype: RecordType::CNAME.0, ..key.clone() };
-        let alias = Box::pin(self.ask_within(upstreams, &question, end)).await;
-        alias.filter(|it| it.is_usable() && has_type(it.message.for_slice().answer(), Rtype::CNAME)).or(Some(reply))
+        let answer = reply.and_then(|reply| Answer::new(&reply, &key.name));
+        answer.unwrap_or_else(|| Answer::unreachable_because(upstreams.problem()))
     }
 
     async fn ask_within(&self, upstreams: &Upstreams, key: &OutsideQuestion, end: Instant) -> Option<UpstreamReply> {

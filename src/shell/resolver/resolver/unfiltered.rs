@@ -18,10 +18,7 @@ impl Resolver {
         if !has_filters || is_local || upstreams.is_empty() {
             return self.resolve(question).await;
         }
-        let reply = self.ask_for_answer_or_alias(upstreams, &key, Instant::now() + BUDGET).await;
-        Arc::new(match reply.and_then(|reply| Answer::new(&reply, &key.name)) {
-            Some(answer) => answer.until(|target| self.routes.find(target).0 != domain),
-            None => Answer::unreachable_because(upstreams.problem()),
-        })
+        let answer = self.fetch(&key, true, Instant::now() + BUDGET).await;
+        Arc::new(answer.until(|target| self.routes.find(target).0 != domain))
     }
 }
