@@ -182,11 +182,8 @@ impl Resolver {
             self.routes.find(target).0 != domain || is_single_label(target) && is_host()
         });
         let withheld = self.without_private(key, &answer, || answer.private_address(&self.settings));
-        self.keep(
-            key,
-            withheld.unwrap_or_else(|| answer.with_ttls(self.settings.min_ttl, self.settings.max_ttl)),
-            began,
-        )
+        let answer = withheld.unwrap_or_else(|| answer.with_ttls(self.settings.min_ttl, self.settings.max_ttl));
+        self.keep(key, answer, began)
     }
 
     /// The answer in place of public aliases that lead to local records with a private address, or to any address of a device.

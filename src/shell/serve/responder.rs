@@ -299,8 +299,9 @@ impl Responder {
                 return None;
             }
         }
-        let now = self.now();
-        if let (Transport::Udp, Some(limiter)) = (transport, &now.policy.rate_limiter)
+        if transport == Transport::Udp
+            && let now = self.now()
+            && let Some(limiter) = &now.policy.rate_limiter
             && self.slip_large(&now, (query, client), limiter.now_us(), &mut response)
         {
             self.metrics.responses_slipped.inc();
