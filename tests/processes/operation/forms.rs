@@ -303,3 +303,22 @@ fn a_node_tells_who_it_is() {
     let other = shown(node.dns, &["corp.example", "CH", "TXT"]);
     assert_eq!(other.status, "REFUSED");
 }
+
+#[test]
+fn a_signed_response_keeps_to_the_largest_udp_payload() {
+    let scene = Scene::new();
+    let node = scene.serving_node("node");
+    let string = "x".repeat(200);
+    node.told(&["record", "add", "example.test", "long", "TXT", &format!("{string} {string}")]);
+    node.told(&["tsig", "add", "deploy"]);
+    let key: serde_json::Value = serde_json::from_str(&node.told(&["tsig", "show", "deploy", "--json"])).expect("JSON");
+    let key = ["algorithm", "name", "secret"].map(|field| key[field].as_str().expect("a string")).join(":");
+    let is_truncated = |options: &[&str]| {
+        let response = dig(node.dns, &[options, &["+ignore", "+nocookie", "long.example.test", "TXT"]].concat());
+        parse(&response).flags.contains("tc")
+    };
+    assert!(!is_truncated(&["-y", &key]));
+    node.told(&["settings", "set", "dns.max-udp-payload", "512"]);
+    until("the limit", || is_truncated(&["-y", &key]));
+    assert!(!is_truncated(&[]), "only the signature does not fit");
+}

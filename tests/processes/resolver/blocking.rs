@@ -1,5 +1,8 @@
 //! What is blocked for whom, changed through the API and by commands.
 
+use std::fs::{self, File};
+use std::process::Command;
+
 use serde_json::{Value, json};
 
 use crate::operation::http::{curl, with_http};
@@ -139,4 +142,41 @@ fn parallel_edits_of_the_records_of_a_device_all_apply_and_one_of_them_meets_an_
     let log: Value = serde_json::from_str(&node.told(&["zone", "log", "rpz", "--json"])).expect("JSON");
     assert_eq!(successes("02", &["--expect", &log["entries"][0]["serial"].to_string()]), 1);
     assert_eq!(node.told(&["record", "list", "rpz", "tv.rpz-device"]).matches("02:00:00:00:").count(), 8);
+}
+
+#[test]
+fn a_bind_that_forwards_to_a_node_passes_its_blocks_on() {
+    let scene = Scene::new();
+    let mut node = scene.node("one").flag("--upstream", free_address()).flag("--log-queries", 1);
+    node.start();
+    node.told(&["block", "ads.example"]);
+    node.told(&["record", "add", "rpz", "empty.example", "CNAME", "*."]);
+    let (at, directory) = (free_address(), scene.path("named"));
+    let options = format!(
+        "directory \"{}\"; listen-on port {} {{ 127.0.0.1; }}; listen-on-v6 {{ none; }}; pid-file none; \
+         session-keyfile none; dnssec-validation no; forward only; forwarders {{ {} port {}; }};",
+        directory.display(),
+        at.port(),
+        node.dns.ip(),
+        node.dns.port()
+    );
+    fs::create_dir(&directory).expect("the directory is ours");
+    let config = directory.join("named.conf");
+    fs::write(&config, format!("options {{ {options} }};\ncontrols {{}};\n")).expect("the file is ours");
+    let log = File::create(directory.join("log")).expect("the file is ours");
+    let named = Command::new(installed("named")).args(["-g", "-n", "1", "-c", text(&config)]).stderr(log).spawn();
+    let _named = Ending(named.expect("named starts"));
+    until("named to resolve", || dig(at, &["+rec", "localhost"]).contains("status: NOERROR"));
+    for (name, rtype, status) in [
+        ("empty.example", "A", "NOERROR"),
+        ("empty.example", "DS", "NOERROR"),
+        ("empty.example", "SOA", "NOERROR"),
+        ("www.ads.example", "A", "NXDOMAIN"),
+    ] {
+        let response = dig(at, &["+rec", name, rtype]);
+        assert!(response.contains(&format!("status: {status}")), "{response}");
+    }
+    dig(node.dns, &["+rec", "+noedns", "old.ads.example"]);
+    let is_logged = |line: &str| line.contains("name=old.ads.example.") && line.contains("blocked_by=\"rpz.\"");
+    until("the zone in the log", || node.log().lines().any(is_logged));
 }
