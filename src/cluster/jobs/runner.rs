@@ -1,6 +1,7 @@
 //! Runs one job on this node.
 
 use std::collections::{HashMap, HashSet};
+use std::net::SocketAddr;
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,7 +16,7 @@ use super::results::{JobResults, JobStatus};
 use crate::cluster::handle::Cluster;
 use crate::host::wall_ms;
 use crate::jobs::Schedule;
-use crate::pace::{next_poll, next_poll_after};
+use crate::pace::{next_poll, next_poll_after, pause_after};
 use crate::ports::{RecentStatus, StatusScope};
 
 /// How often the runner checks for new zones, new members and due keys.
@@ -67,7 +68,7 @@ struct Runner<J: Job> {
     candidates: Vec<String>,
     next_poll: Instant,
     last_run_ms: Option<u64>,
-    schedule: Schedule<J::Key>,
+    schedule: Schedule<J::Key, Option<SocketAddr>>,
     last: HashMap<J::Key, LastRun<J::State>>,
     running: JoinSet<Finished<J>>,
     cancellations: HashMap<J::Key, CancellationToken>,
@@ -87,7 +88,7 @@ pub(crate) async fn run_job<J: Job>(job: J, cluster: Cluster, results: JobResult
         candidates: Vec::new(),
         next_poll: next_poll(POLL),
         last_run_ms: None,
-        schedule: Schedule::default(),
+        schedule: Schedule::new(J::lane),
         last: HashMap::new(),
         running: JoinSet::new(),
         cancellations: HashMap::new(),
@@ -99,15 +100,22 @@ pub(crate) async fn run_job<J: Job>(job: J, cluster: Cluster, results: JobResult
 impl<J: Job> Runner<J> {
     async fn run(&mut self) {
         let (job, mut tick) = (Arc::clone(&self.job), Instant::now());
+        let (mut has_results, mut next_publication) = (false, tick);
         loop {
             tokio::select! {
                 Some(Ok(finished)) = self.running.join_next() => {
                     self.finish(finished);
-                    // Publishing and starting visit all keys, so runs that end together share that.
+                    // Runs that end together share the search for the next ones.
                     while let Some(Ok(finished)) = self.running.try_join_next() {
                         self.finish(finished);
                     }
+                    has_results = true;
+                }
+                // Publishing visits all keys, so it is paced.
+                () = sleep_until(next_publication), if has_results => {
+                    let began = Instant::now();
                     self.publish();
+                    (has_results, next_publication) = (false, began + pause_after(began.elapsed(), Duration::ZERO));
                 }
                 requested = job.requested() => {
                     self.scan().await;
@@ -174,7 +182,7 @@ impl<J: Job> Runner<J> {
     }
 
     fn start_due(&mut self) {
-        for key in self.schedule.start(self.began.elapsed(), J::LIMITS, J::lane) {
+        for key in self.schedule.start(self.began.elapsed(), J::LIMITS) {
             let mut state = self.last.get(&key).map(|last| last.state.clone()).unwrap_or_default();
             let (job, cancellation) = (Arc::clone(&self.job), CancellationToken::new());
             self.cancellations.insert(key.clone(), cancellation.clone());

@@ -1,6 +1,6 @@
 //! Decides when each key of a job runs. Times are durations since any fixed moment.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::hash::Hash;
 use std::time::Duration;
 
@@ -34,9 +34,12 @@ pub struct Limits {
 
 /// The keys that this node owns or was asked to run. A key never runs twice at once.
 #[derive(Debug)]
-pub struct Schedule<K> {
+pub struct Schedule<K, L> {
     entries: HashMap<K, Entry>,
-    /// Counts the entries, to order those that are due at the same time.
+    /// The same keys by lane, so that a start visits only the first ones of each.
+    queues: HashMap<L, BTreeMap<Position, K>>,
+    lane: fn(&K) -> L,
+    /// The last number of an entry. The numbers order those that are due at the same time.
     added: u64,
 }
 
@@ -52,13 +55,25 @@ struct Entry {
     tries: u8,
 }
 
-impl<K> Default for Schedule<K> {
-    fn default() -> Schedule<K> {
-        Schedule { entries: HashMap::new(), added: 0 }
+/// The order in a lane: whether the key is waiting, when it is due, and its number. Running keys come first.
+type Position = (bool, Duration, u64);
+
+impl Entry {
+    fn position(&self) -> Position {
+        (!self.is_running, self.next, self.number)
+    }
+
+    fn is_needed(&self) -> bool {
+        self.is_owned || self.is_running || self.tries > 0
     }
 }
 
-impl<K: Clone + Eq + Hash> Schedule<K> {
+impl<K: Clone + Eq + Hash, L: Eq + Hash> Schedule<K, L> {
+    /// An empty schedule. `lane` returns the lane of a key, for [`Limits::per_lane`].
+    pub fn new(lane: fn(&K) -> L) -> Schedule<K, L> {
+        Schedule { entries: HashMap::new(), queues: HashMap::new(), lane, added: 0 }
+    }
+
     /// Takes the keys that exist, and those of them that this node owns. New ones first run at `first`. A key that has moved to
     /// another member stays until its run, and any requested one, has ended.
     pub fn assign(&mut self, all: &HashSet<K>, owned: &[K], first: Duration) {
@@ -69,65 +84,51 @@ impl<K: Clone + Eq + Hash> Schedule<K> {
             }
         }
         for key in owned {
-            self.entry(key, first).is_owned = true;
+            match self.entries.get_mut(key) {
+                Some(entry) => entry.is_owned = true,
+                None => self.update(key, first, |entry| entry.is_owned = true),
+            }
         }
-        self.entries.retain(|_, entry| entry.is_owned || entry.is_running || entry.tries > 0);
+        self.entries.retain(|_, entry| entry.is_needed());
+        self.queues.values_mut().for_each(|queue| queue.retain(|_, key| self.entries.contains_key(key)));
+        self.queues.retain(|_, queue| !queue.is_empty());
     }
 
     /// Runs a key as soon as possible, regardless of its owner. A key that is running runs again afterwards.
     pub fn request(&mut self, key: &K, now: Duration) {
-        let entry = self.entry(key, now);
-        (entry.is_requested, entry.tries, entry.next) = (true, REQUEST_TRIES, entry.next.min(now));
+        self.update(key, now, |it| (it.is_requested, it.tries, it.next) = (true, REQUEST_TRIES, it.next.min(now)));
     }
 
     /// Makes the waiting keys due whose input has changed.
     pub fn expedite(&mut self, now: Duration, mut has_changed: impl FnMut(&K) -> bool) {
-        for (key, entry) in &mut self.entries {
-            if !entry.is_running && entry.next > now && has_changed(key) {
-                entry.next = now;
-            }
+        let changed =
+            self.entries.iter().filter(|(key, entry)| !entry.is_running && entry.next > now && has_changed(key));
+        for key in Vec::from_iter(changed.map(|(key, _)| key.clone())) {
+            self.update(&key, now, |entry| entry.next = now);
         }
     }
 
     /// The keys to start now, those first that have waited longest. They count as running from now on.
-    pub fn start<L: Eq + Hash>(&mut self, now: Duration, limits: Limits, lane: impl Fn(&K) -> L) -> Vec<K> {
-        let (mut lanes, mut running, mut due) = (HashMap::<L, usize>::new(), 0, Vec::new());
-        for (key, entry) in &mut self.entries {
-            if entry.is_running {
-                *lanes.entry(lane(key)).or_default() += 1;
-                running += 1;
-            } else if entry.next <= now {
-                due.push((key, entry));
-            }
-        }
-        due.sort_unstable_by_key(|(_, entry)| (entry.next, entry.number));
-        let mut started = Vec::new();
-        for (key, entry) in due {
-            if running + started.len() >= limits.total {
-                break;
-            }
-            let in_lane = lanes.entry(lane(key)).or_default();
-            if *in_lane < limits.per_lane {
-                *in_lane += 1;
-                (entry.is_running, entry.is_requested) = (true, false);
-                started.push(key.clone());
-            }
+    pub fn start(&mut self, now: Duration, limits: Limits) -> Vec<K> {
+        let due = self.queues.values().flat_map(|queue| queue.range(..=(true, now, u64::MAX)).take(limits.per_lane));
+        let admitted = BTreeMap::from_iter(due).into_iter().take(limits.total);
+        let started = Vec::from_iter(admitted.filter(|((is_waiting, ..), _)| *is_waiting).map(|(_, key)| key.clone()));
+        for key in &started {
+            self.update(key, now, |entry| (entry.is_running, entry.is_requested) = (true, false));
         }
         started
     }
 
     /// Notes the end of a run, and the pause until the next one.
     pub fn finish(&mut self, key: &K, now: Duration, pause: Duration, has_failed: bool) {
-        let Some(entry) = self.entries.get_mut(key) else { return };
-        entry.is_running = false;
-        (entry.next, entry.tries) = match (entry.is_requested, has_failed) {
-            (true, _) => (now, entry.tries),
-            (false, true) => (now.saturating_add(pause), entry.tries.saturating_sub(1)),
-            (false, false) => (now.saturating_add(pause), 0),
-        };
-        if !entry.is_owned && entry.tries == 0 {
-            self.entries.remove(key);
-        }
+        self.update(key, now, |entry| {
+            entry.is_running = false;
+            (entry.next, entry.tries) = match (entry.is_requested, has_failed) {
+                (true, _) => (now, entry.tries),
+                (false, true) => (now.saturating_add(pause), entry.tries.saturating_sub(1)),
+                (false, false) => (now.saturating_add(pause), 0),
+            };
+        });
     }
 
     /// Whether the key is owned, running or requested.
@@ -135,10 +136,16 @@ impl<K: Clone + Eq + Hash> Schedule<K> {
         self.entries.contains_key(key)
     }
 
-    fn entry(&mut self, key: &K, next: Duration) -> &mut Entry {
-        self.entries.entry(key.clone()).or_insert_with(|| {
-            self.added += 1;
-            Entry { number: self.added, next, ..Entry::default() }
-        })
+    /// Changes the entry of a key, and moves it in its lane. A new one is due at `next`.
+    fn update(&mut self, key: &K, next: Duration, change: impl FnOnce(&mut Entry)) {
+        self.added += 1;
+        let mut entry = self.entries.remove(key).unwrap_or(Entry { number: self.added, next, ..Entry::default() });
+        let queue = self.queues.entry((self.lane)(key)).or_default();
+        queue.remove(&entry.position());
+        change(&mut entry);
+        if entry.is_needed() {
+            queue.insert(entry.position(), key.clone());
+            self.entries.insert(key.clone(), entry);
+        }
     }
 }

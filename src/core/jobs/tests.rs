@@ -1,6 +1,7 @@
 //! Checks the schedule against a plain model, with random changes of owners, requests and results.
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use rand::rngs::StdRng;
@@ -18,7 +19,7 @@ fn lane(key: &u8) -> u8 {
 #[test]
 fn exactly_the_due_and_the_requested_keys_run_within_the_limits() {
     for seed in 0..300 {
-        let (mut rng, mut schedule) = (StdRng::seed_from_u64(seed), Schedule::<u8>::default());
+        let (mut rng, mut schedule) = (StdRng::seed_from_u64(seed), Schedule::new(lane));
         let (mut all, mut owned) = (HashSet::new(), Vec::new());
         let (mut running, mut requested, mut next) = (BTreeSet::new(), BTreeSet::new(), BTreeMap::new());
         for second in 0..200 {
@@ -49,7 +50,7 @@ fn exactly_the_due_and_the_requested_keys_run_within_the_limits() {
             let is_due =
                 |key: &u8| requested.contains(key) || owned.contains(key) && next.get(key).is_none_or(|at| *at <= now);
             let due: Vec<u8> = (0..8).filter(is_due).collect();
-            for key in schedule.start(now, LIMITS, lane) {
+            for key in schedule.start(now, LIMITS) {
                 assert!(due.contains(&key) && running.insert(key), "seed {seed}: {key} must not start at {second}");
                 requested.remove(&key);
             }
@@ -71,11 +72,11 @@ fn the_pause_doubles_up_to_its_bound() {
 #[test]
 fn a_request_for_another_members_key_is_retried_until_it_succeeds_or_its_tries_are_used() {
     for (failures, expected) in [(0, 1), (2, 3), (u8::MAX, REQUEST_TRIES)] {
-        let (mut schedule, mut runs) = (Schedule::<u8>::default(), 0);
+        let (mut schedule, mut runs) = (Schedule::new(lane), 0);
         schedule.request(&1, Duration::ZERO);
         for now in (0..100).map(Duration::from_secs) {
             schedule.assign(&[1].into(), &[], now);
-            for key in schedule.start(now, LIMITS, lane) {
+            for key in schedule.start(now, LIMITS) {
                 assert_eq!(now.as_secs(), 5 * u64::from(runs));
                 schedule.finish(&key, now, Duration::from_secs(5), runs < failures);
                 runs += 1;
@@ -83,4 +84,19 @@ fn a_request_for_another_members_key_is_retried_until_it_succeeds_or_its_tries_a
         }
         assert_eq!((runs, schedule.has(&1)), (expected, false));
     }
+}
+
+#[test]
+fn the_start_of_a_key_does_not_visit_the_waiting_ones() {
+    static VISITS: AtomicUsize = AtomicUsize::new(0);
+    let lane = |_: &usize| _ = VISITS.fetch_add(1, Ordering::Relaxed);
+    let (mut schedule, keys) = (Schedule::new(lane), Vec::from_iter(0..2000));
+    schedule.assign(&keys.iter().copied().collect(), &keys, Duration::ZERO);
+    let mut started = schedule.start(Duration::ZERO, LIMITS);
+    for key in &keys {
+        schedule.finish(key, Duration::ZERO, Duration::MAX, false);
+        started.extend(schedule.start(Duration::ZERO, LIMITS));
+    }
+    assert_eq!(started, keys);
+    assert!(VISITS.load(Ordering::Relaxed) < 10 * keys.len());
 }
