@@ -59,7 +59,7 @@ impl Transactions {
                 }
             }
         }
-        let deleted = transaction.parts.iter().filter(|part| matches!(part, Part::Delete(_))).map(Part::zone);
+        let deleted = transaction.parts.iter().filter_map(Part::deleted).cloned();
         for zone in Vec::from_iter(deleted.filter(|_| matches!(origin, PartsOrigin::Request | PartsOrigin::Undo))) {
             transaction.parts.extend(self.validators().filter_map(|it| it.deleted_with(&zone, caller, origin)));
         }

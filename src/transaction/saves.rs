@@ -87,8 +87,8 @@ impl Transactions {
     /// Applies this node's saves of a zone that is about to be deleted. After the deletion, they would create it again.
     pub(super) async fn settle_before_deletion(&self, parts: &[Part]) {
         let deadline = Instant::now() + BEFORE_DELETION;
-        for zone in parts.iter().filter(|part| matches!(part, Part::Delete(_))).map(Part::zone) {
-            if timeout_at(deadline, self.files.await_saves(&zone)).await.is_err() {
+        for zone in parts.iter().filter_map(Part::deleted) {
+            if timeout_at(deadline, self.files.await_saves(zone)).await.is_err() {
                 return;
             }
         }

@@ -64,7 +64,7 @@ impl Effect<'_> {
 
     /// The zones that it has deleted.
     pub(crate) fn deleted(&self) -> impl Iterator<Item = &Name> {
-        self.parts.iter().filter_map(|part| if let Part::Delete(zone) = part { Some(zone) } else { None })
+        self.parts.iter().filter_map(Part::deleted)
     }
 }
 
@@ -121,7 +121,7 @@ impl Transactions {
 
 /// The zones as they would be after a dry run.
 fn preview(before: &ClusterSnapshot, parts: &[Part], results: &[(Name, Applied)]) -> ZoneSet {
-    let deleted = BTreeSet::from_iter(parts.iter().filter(|part| matches!(part, Part::Delete(_))).map(Part::zone));
+    let deleted = BTreeSet::from_iter(parts.iter().filter_map(Part::deleted));
     let kept = before.of_kinds(|_| true).filter(|zone| !deleted.contains(zone.origin()));
     let mut after = if deleted.is_empty() { ZoneSet::clone(before) } else { ZoneSet::new(kept.cloned()) };
     for (origin, detail) in results.iter().filter_map(|(origin, it)| Some((origin, it.detail.as_deref()?))) {

@@ -132,6 +132,11 @@ impl Part {
         if let Part::Config(ClusterChange::Blocking(change)) = self { Some(change) } else { None }
     }
 
+    /// The zone, if the part deletes it.
+    pub fn deleted(&self) -> Option<&Name> {
+        if let Part::Delete(zone) = self { Some(zone) } else { None }
+    }
+
     /// The zone that stores it.
     pub fn zone(&self) -> Name {
         match self {
