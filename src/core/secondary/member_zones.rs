@@ -4,12 +4,13 @@
 //! listed it first, until that one names a successor (`coo`) or drops the zone. So no catalog can take a zone from
 //! another, and no zone is deleted that a consumed catalog lists.
 
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::zone::MirroredZone;
 use crate::blocking::policy_zone;
 use crate::cluster_state::ClusterSnapshot;
-use crate::replica::{NoteKind, catalog_notes, following_zones, is_deleted};
+use crate::replica::{NoteKind, catalog_notes, is_deleted};
 use crate::zone::{Name, NameEntry, RecordType, Zone, catalog_name, rdata, wire_parent};
 
 /// The label of the property that names the next catalog of a zone (RFC 9432 §4.3.1).
@@ -51,11 +52,8 @@ pub struct CatalogUpdate {
 
 impl FollowedCatalogs {
     fn read(zones: &ClusterSnapshot) -> FollowedCatalogs {
-        let listing = |mirror: MirroredZone| {
-            let members = zones.get(&mirror.origin).map(|catalog| members(catalog)).unwrap_or_default();
-            (mirror, members)
-        };
-        let catalogs = mirrored_zones(zones).into_iter().filter(|mirror| mirror.is_catalog).map(listing).collect();
+        let listed = |origin| zones.get(origin).map(|catalog| members(catalog)).unwrap_or_default();
+        let catalogs = catalogs(zones).map(|mirror| (mirror.clone(), listed(&mirror.origin))).collect();
         let first = catalog_notes(zones, NoteKind::Member);
         let first = first.iter().filter_map(|text| text.split_once(' '));
         let first = first.filter_map(|(zone, catalog)| Some((zone.parse().ok()?, catalog.parse().ok()?)));
@@ -87,7 +85,7 @@ impl FollowedCatalogs {
 impl CatalogUpdate {
     /// Compares a new version of a consumed catalog with the published one.
     pub fn of(zones: &ClusterSnapshot, new: &Zone) -> CatalogUpdate {
-        let (before, following) = (FollowedCatalogs::read(zones), following_zones(zones));
+        let (before, following) = (FollowedCatalogs::read(zones), zones.state().secondaries());
         let (mut after, listed, mut update) = (before.clone(), members(new), CatalogUpdate::default());
         let mut concerned: BTreeSet<Name> = listed.keys().cloned().collect();
         for (catalog, members) in &mut after.catalogs {
@@ -139,14 +137,10 @@ impl CatalogUpdate {
 /// All secondary zones, including the members of consumed catalogs. A primary zone of this cluster does not become
 /// secondary because a catalog lists its name.
 pub fn all_mirrored_zones(zones: &ClusterSnapshot) -> Vec<MirroredZone> {
-    let mut mirrors = mirrored_zones(zones);
-    if mirrors.iter().all(|mirror| !mirror.is_catalog) {
-        return mirrors;
-    }
-    let (followed, following) = (FollowedCatalogs::read(zones), following_zones(zones));
-    let is_own = |zone: &Name| is_taken(zones, zone) && !following.contains(zone);
+    let mut mirrors = Vec::from_iter(zones.state().decisions().mirrors().cloned());
+    let followed = FollowedCatalogs::read(zones);
     let listed: BTreeSet<&Name> = followed.catalogs.iter().flat_map(|(_, members)| members.keys()).collect();
-    for zone in listed.into_iter().filter(|zone| !is_named(zones, zone) && !is_own(zone)) {
+    for zone in listed.into_iter().filter(|zone| !is_named(zones, zone) && !is_own(zones, zone)) {
         if let Some((catalog, _)) = followed.owner(zone) {
             mirrors.push(MirroredZone { origin: zone.clone(), is_catalog: false, ..catalog.clone() });
         }
@@ -154,17 +148,15 @@ pub fn all_mirrored_zones(zones: &ClusterSnapshot) -> Vec<MirroredZone> {
     mirrors
 }
 
-/// The members that have got other primaries because a catalog zone was added or removed. `before` and `after` are results of
-/// [`all_mirrored_zones`], the latter for `zones`.
-pub fn reassigned_members(zones: &ClusterSnapshot, before: &[MirroredZone], after: &[MirroredZone]) -> Vec<Name> {
-    let catalogs =
-        |all: &[MirroredZone]| BTreeSet::from_iter(all.iter().filter(|it| it.is_catalog).map(|it| it.origin.clone()));
-    if catalogs(before) == catalogs(after) {
+/// The members that have got other primaries since an earlier snapshot, because a catalog zone was added or removed.
+pub fn reassigned_members(before: &ClusterSnapshot, zones: &ClusterSnapshot) -> Vec<Name> {
+    if catalogs(before).map(|it| &it.origin).eq(catalogs(zones).map(|it| &it.origin)) {
         return Vec::new();
     }
-    let before = BTreeMap::from_iter(before.iter().map(|zone| (&zone.origin, zone)));
-    let changed = after.iter().filter(|zone| before.get(&zone.origin).is_some_and(|old| old != zone));
-    changed.map(|zone| zone.origin.clone()).filter(|zone| !is_named(zones, zone)).collect()
+    let before = BTreeMap::from_iter(all_mirrored_zones(before).into_iter().map(|zone| (zone.origin.clone(), zone)));
+    let is_changed = |zone: &MirroredZone| before.get(&zone.origin).is_some_and(|old| old != zone);
+    let changed = all_mirrored_zones(zones).into_iter().filter(is_changed);
+    changed.map(|zone| zone.origin).filter(|zone| !is_named(zones, zone)).collect()
 }
 
 /// Whether no catalog may add a zone with this name. Its primary could otherwise write the cluster's views or policy.
@@ -172,12 +164,13 @@ pub fn is_reserved(origin: &Name) -> bool {
     origin.has_view() || [policy_zone(), catalog_name()].contains(origin)
 }
 
-fn is_taken(zones: &ClusterSnapshot, origin: &Name) -> bool {
-    zones.get(origin).is_some() || is_reserved(origin)
+/// Whether the name is reserved, or belongs to a zone that does not follow a primary.
+fn is_own(zones: &ClusterSnapshot, origin: &Name) -> bool {
+    (zones.get(origin).is_some() || is_reserved(origin)) && !zones.state().secondaries().contains(origin)
 }
 
-fn mirrored_zones(zones: &ClusterSnapshot) -> Vec<MirroredZone> {
-    zones.state().decisions().mirrors().cloned().collect()
+fn catalogs(zones: &ClusterSnapshot) -> impl Iterator<Item = &MirroredZone> {
+    zones.state().decisions().mirrors().filter(|mirror| mirror.is_catalog)
 }
 
 /// Whether a secondary zone was configured individually. Catalogs do not affect it.
@@ -188,15 +181,12 @@ fn is_named(zones: &ClusterSnapshot, origin: &Name) -> bool {
 /// The zones that came from a primary, and that nothing refreshes any more: they left their catalog, or it is no longer
 /// consumed.
 pub fn abandoned_zones(zones: &ClusterSnapshot) -> BTreeSet<Name> {
-    let mut abandoned = following_zones(zones);
-    if !abandoned.is_empty() {
-        let mirrors = all_mirrored_zones(zones);
-        // A catalog that this node is still fetching from another node can list any zone.
-        if mirrors.iter().any(|it| it.is_catalog && abandoned.contains(&it.origin) && zones.get(&it.origin).is_none()) {
-            return BTreeSet::new();
-        }
-        mirrors.iter().for_each(|mirror| _ = abandoned.remove(&mirror.origin));
+    let mut abandoned = zones.state().secondaries().clone();
+    // A catalog that this node is still fetching from another node can list any zone.
+    if catalogs(zones).any(|it| abandoned.contains(&it.origin) && zones.get(&it.origin).is_none()) {
+        return BTreeSet::new();
     }
+    all_mirrored_zones(zones).iter().for_each(|mirror| _ = abandoned.remove(&mirror.origin));
     abandoned
 }
 
@@ -218,15 +208,15 @@ pub fn dependent_members(zones: &ClusterSnapshot, catalog: &Name) -> Vec<Name> {
 
 /// Whether a transfer is still wanted at its end. The zone or its catalog can have been removed meanwhile.
 pub fn is_still_followed(zones: &ClusterSnapshot, mirror: &MirroredZone) -> bool {
-    let (decisions, origin) = (zones.state().decisions(), &mirror.origin);
-    let may_list = |catalog: &MirroredZone| catalog.is_catalog && catalog.primaries == mirror.primaries;
-    // Reading the catalogs for each of their members would take quadratic time.
+    let origin = &mirror.origin;
+    // Searching the catalogs for each of their members would take quadratic time.
     let is_removed = || {
         zones.get(origin).is_none()
             && is_deleted(zones, origin) == Some(true)
-            && mirrored_catalog_of(zones, origin).is_none()
+            && !catalogs(zones).filter_map(|it| zones.get(&it.origin)).any(|catalog| lists_member(catalog, origin))
     };
-    decisions.mirror(origin).is_some() || !mirror.is_catalog && decisions.mirrors().any(may_list) && !is_removed()
+    is_named(zones, origin)
+        || !mirror.is_catalog && catalogs(zones).any(|it| it.primaries == mirror.primaries) && !is_removed()
 }
 
 /// The zones that a consumed catalog lists and does not own, each with the catalog that had it first.
@@ -242,24 +232,32 @@ pub fn contested_zones(zones: &ClusterSnapshot) -> Vec<(Name, Name)> {
 /// The members of a consumed catalog that are ignored, because they are primary zones of this cluster (RFC 9432 §5.2), or
 /// have reserved names.
 pub fn clashing_zones(zones: &ClusterSnapshot, catalog: &Zone) -> Vec<Name> {
-    let following = following_zones(zones);
-    members(catalog).into_keys().filter(|zone| is_taken(zones, zone) && !following.contains(zone)).collect()
+    members(catalog).into_keys().filter(|zone| is_own(zones, zone)).collect()
 }
 
-/// The consumed catalog that a zone belongs to.
-pub fn mirrored_catalog_of(zones: &ClusterSnapshot, origin: &Name) -> Option<Name> {
-    let is_own = || is_taken(zones, origin) && !following_zones(zones).contains(origin);
-    FollowedCatalogs::read(zones).owner(origin).filter(|_| !is_own()).map(|(catalog, _)| catalog.origin.clone())
+/// A function that returns the consumed catalog that a zone belongs to. It reads the catalogs at its first call.
+pub fn catalog_lookup(zones: &ClusterSnapshot) -> impl Fn(&Name) -> Option<Name> {
+    let followed = LazyCell::new(|| FollowedCatalogs::read(zones));
+    move |origin| {
+        let (catalog, _) = followed.owner(origin)?;
+        (!is_own(zones, origin)).then(|| catalog.origin.clone())
+    }
+}
+
+/// Whether a catalog has a member node for a zone.
+pub fn lists_member(catalog: &Zone, zone: &Name) -> bool {
+    member_pointers(catalog).any(|(_, pointer)| pointer.eq_ignore_ascii_case(zone.as_wire()))
 }
 
 /// The member nodes of a catalog, each with a zone that it names (RFC 9432 §4.1).
 pub fn member_nodes(catalog: &Zone) -> impl Iterator<Item = (Name, Name)> {
+    member_pointers(catalog).filter_map(|(entry, pointer)| Some((entry.name(), Name::from_wire(pointer).ok()?)))
+}
+
+fn member_pointers(catalog: &Zone) -> impl Iterator<Item = (NameEntry<'_>, &[u8])> {
     let above = catalog.origin().child(b"zones").ok();
     let nodes = catalog.iter().filter(move |entry| wire_parent(entry.owner()) == above.as_ref().map(Name::as_wire));
-    nodes.flat_map(|entry| {
-        let pointers = entry.get(RecordType::PTR).into_iter().flat_map(|rrset| rrset.rdatas());
-        pointers.filter_map(move |pointer| Some((entry.name(), Name::from_wire(pointer).ok()?)))
-    })
+    nodes.filter_map(|entry| Some(entry.get(RecordType::PTR)?.rdatas().map(move |pointer| (entry, pointer)))).flatten()
 }
 
 /// The zones that a catalog of another name server lists.

@@ -8,8 +8,8 @@ mod zone;
 
 pub use catalog_zone::{CatalogZone, member_owner};
 pub use member_zones::{
-    CatalogUpdate, abandoned_zones, all_mirrored_zones, catalog_defect, clashing_zones, contested_zones,
-    dependent_members, is_reserved, is_still_followed, member_nodes, mirrored_catalog_of, reassigned_members,
+    CatalogUpdate, abandoned_zones, all_mirrored_zones, catalog_defect, catalog_lookup, clashing_zones,
+    contested_zones, dependent_members, is_reserved, is_still_followed, lists_member, member_nodes, reassigned_members,
 };
 pub use notifications::{Notifications, Recipient};
 pub use notify_settings::{DNS_PORT, NotifyMode, SecondaryAddress, SecondarySettings};

@@ -99,7 +99,7 @@ impl SecondaryFeature {
 
     /// The secondary zones that were not refreshed, with the reasons. One node refreshes each of them.
     pub(crate) async fn not_refreshed(&self, node_status: &NodeStatus) -> Vec<MirrorState> {
-        if all_mirrored_zones(&self.cluster.zones.load()).is_empty() {
+        if self.cluster.decisions().mirrors().next().is_none() {
             return Vec::new();
         }
         let answers = self.cluster.members.ask_all(node_status, FailingSecondaries).await;

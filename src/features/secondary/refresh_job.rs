@@ -62,8 +62,8 @@ pub(crate) struct RefreshJob {
     by_catalog: mpsc::UnboundedSender<Name>,
     /// The zones whose next version may have any serial (RFC 9432 §5.6).
     renewed: Mutex<HashSet<Name>>,
-    /// The secondary zones as they were last read.
-    known: Mutex<Vec<MirroredZone>>,
+    /// The snapshot that the secondary zones were last read from.
+    known: Mutex<ClusterSnapshot>,
     gone: Arc<Mutex<Gone>>,
     states: watch::Sender<Arc<Vec<MirrorState>>>,
 }
@@ -189,12 +189,11 @@ impl Job for RefreshJob {
     const HAS_OWN_NOTICE: bool = true;
 
     fn keys(&self, zones: &ClusterSnapshot) -> Vec<MirroredZone> {
-        let keys = all_mirrored_zones(zones);
-        let before = std::mem::replace(&mut *self.known.lock(), keys.clone());
+        let before = std::mem::replace(&mut *self.known.lock(), zones.clone());
         // The serials of another catalog's primary are unrelated (RFC 9432 §5.6).
-        let look_at = reassigned_members(zones, &before, &keys).into_iter().map(|zone| (zone, true)).collect();
+        let look_at = reassigned_members(&before, zones).into_iter().map(|zone| (zone, true)).collect();
         self.note_members(Refreshed { look_at, ..Refreshed::default() });
-        keys
+        all_mirrored_zones(zones)
     }
 
     fn owner(&self, zone: &MirroredZone) -> Owner {

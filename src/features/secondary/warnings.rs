@@ -7,22 +7,20 @@ use axum::http::StatusCode;
 use crate::admin::ApiError;
 use crate::cluster_state::ClusterSnapshot;
 use crate::node::Part;
-use crate::secondary::{all_mirrored_zones, dependent_members, mirrored_catalog_of};
+use crate::secondary::{catalog_lookup, dependent_members};
 use crate::transaction::{Diagnostic, Effect, WarningCode};
 use crate::zone::Name;
 
-/// The most deleted zones that are checked. Each check reads the consumed catalogs.
-const MAX_CHECKED: usize = 100;
+/// The most warnings about one transaction.
+const MAX_WARNINGS: usize = 100;
 
 /// Refuses to delete a member of a consumed catalog, unless the catalog is deleted with it.
 pub(super) fn refusal(zones: &ClusterSnapshot, parts: &[Part]) -> Option<ApiError> {
-    let deleted = BTreeSet::from_iter(parts.iter().filter(|part| matches!(part, Part::Delete(_))).map(Part::zone));
-    let mut mirrors = (!deleted.is_empty()).then(|| all_mirrored_zones(zones))?;
-    mirrors.retain(|mirror| deleted.contains(&mirror.origin));
-    let catalogs = mirrors.iter().filter(|mirror| mirror.is_catalog);
-    let unlisted = BTreeSet::from_iter(catalogs.flat_map(|catalog| dependent_members(zones, &catalog.origin)));
-    let mut others = mirrors.iter().map(|mirror| &mirror.origin).filter(|origin| !unlisted.contains(*origin));
-    let (origin, catalog) = others.find_map(|origin| Some((origin, mirrored_catalog_of(zones, origin)?)))?;
+    let deleted = BTreeSet::from_iter(parts.iter().filter_map(Part::deleted));
+    let is_catalog = |zone: &&&Name| zones.state().decisions().mirror(zone).is_some_and(|mirror| mirror.is_catalog);
+    let unlisted = BTreeSet::from_iter(deleted.iter().filter(is_catalog).flat_map(|it| dependent_members(zones, it)));
+    let (catalog_of, mut others) = (catalog_lookup(zones), deleted.iter().filter(|zone| !unlisted.contains(zone)));
+    let (origin, catalog) = others.find_map(|origin| Some((origin, catalog_of(origin)?)))?;
     let message = format!(
         "zone {origin} would return, because the catalog zone {catalog} lists it; remove it from the catalog at \
          the primary, or stop following the catalog: `grapevine zone adopt {catalog}`"
@@ -31,13 +29,14 @@ pub(super) fn refusal(zones: &ClusterSnapshot, parts: &[Part]) -> Option<ApiErro
 }
 
 pub(super) fn of_deletions(effect @ Effect { before, zones, .. }: &Effect<'_>) -> Vec<Diagnostic> {
+    let catalog_of = catalog_lookup(zones);
     let warning = |zone: &Name| {
         if zones.state().decisions().catalogs().contains(zone) {
             return Some(format!(
                 "the catalog {zone} returns without its properties; `grapevine zone catalog {zone} --remove` ends it"
             ));
         }
-        if let Some(catalog) = mirrored_catalog_of(zones, zone) {
+        if let Some(catalog) = catalog_of(zone) {
             return Some(format!(
                 "{zone} returns with its primary's records, because the catalog {catalog} lists it; to restore yours, use \
                  `grapevine zone adopt` and then `grapevine zone rollback`"
@@ -47,7 +46,6 @@ pub(super) fn of_deletions(effect @ Effect { before, zones, .. }: &Effect<'_>) -
         let member = dependent_members(before, zone).into_iter().find(|member| zones.get(member).is_some())?;
         Some(format!("its members, such as {member}, are still served, but not refreshed; adopt or remove them"))
     };
-    let warnings =
-        effect.deleted().take(MAX_CHECKED).flat_map(|zone| WarningCode::AffectsClients.about(zone, warning(zone)));
-    warnings.map(Diagnostic::restricted).collect()
+    let warnings = effect.deleted().flat_map(|zone| WarningCode::AffectsClients.about(zone, warning(zone)));
+    warnings.take(MAX_WARNINGS).map(Diagnostic::restricted).collect()
 }

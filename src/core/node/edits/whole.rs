@@ -6,7 +6,7 @@ use crate::cluster_state::ClusterChange;
 use crate::node::state::NodeState;
 use crate::node::{Applied, Command, CommandError, ConfigChange, Detail, DirectEdit, Edit, Severity};
 use crate::replica::{EditOrigin, EditSource, Replacement, Staged, WholeSource};
-use crate::secondary::{MirroredZone, member_nodes};
+use crate::secondary::{MirroredZone, lists_member};
 use crate::tables::RowId;
 use crate::view::ViewRefusal;
 use crate::zone::{Change, Name, RecordType, Zone};
@@ -65,8 +65,8 @@ impl NodeState {
             return Some(true);
         }
         let catalogs = || tables.all::<MirroredZone>().filter(|it| it.is_catalog);
-        let served = catalogs().filter_map(|it| self.replica.serving(&it.origin));
-        let is_listed = || served.flat_map(|it| member_nodes(it.snapshot())).any(|(_, zone)| zone == *origin);
+        let mut served = catalogs().filter_map(|it| self.replica.serving(&it.origin));
+        let is_listed = || served.any(|it| lists_member(it.snapshot(), origin));
         catalogs().all(|it| self.has_arrived(&it.origin)).then(is_listed)
     }
 
