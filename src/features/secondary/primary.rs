@@ -16,13 +16,14 @@ use domain::tsig::{ClientSequence, Key, ValidationError};
 use futures_util::future::join_all;
 use parking_lot::Mutex;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep_until, timeout};
 
 use super::incoming_zone::{IncomingError, IncomingZone, Received};
 use super::notify_message::{exchange, serial_in};
 use crate::access::TsigKey;
 use crate::cluster::Cluster;
 use crate::host::{AnyStream, connect, unix_time};
+use crate::pace::next_poll;
 use crate::update::read_record;
 use crate::zone::{Name, RecordType, Zone, serial_gt};
 
@@ -328,7 +329,7 @@ impl Timeouts {
             }
         };
         loop {
-            sleep(PROBE_PAUSE).await;
+            sleep_until(next_poll(PROBE_PAUSE)).await;
             let unreachable: Vec<SocketAddr> =
                 self.0.lock().iter().filter(|(_, it)| it.is_unreachable).map(|((primary, _), _)| *primary).collect();
             join_all(unreachable.into_iter().map(probe)).await;
