@@ -16,7 +16,7 @@ use crate::replica::{
     HistoryEntry, HistoryPage, HistoryQuery, HistoryWalk, Unreachable, remove_former_alias_addresses,
     without_alias_addresses,
 };
-use crate::zone::{Name, Record, RecordType, Soa, Zone, ZoneDelta, catalog_name, served_serial};
+use crate::zone::{Name, Record, RecordType, Zone, ZoneDelta, catalog_name, served_serial};
 
 /// How many entries are read at once while walking back.
 const STRIDE: usize = 100;
@@ -170,7 +170,7 @@ pub(crate) fn delta_lines(origin: &Name, delta: &ZoneDelta, most: usize) -> (Vec
     let mut lines: Vec<(Record, char)> = Vec::new();
     if delta.changes_soa() {
         let written = [(&delta.before, '-'), (&delta.after, '+')].into_iter().filter(|(soa, _)| !soa.is_inherited());
-        lines.extend(written.map(|(soa, sign)| (soa_record(origin, soa), sign)));
+        lines.extend(written.map(|(soa, sign)| (soa.to_record(origin), sign)));
     }
     let mut records: Vec<(&Record, char)> = delta.removed.iter().map(|record| (record, '-')).collect();
     records.extend(delta.added.iter().map(|record| (record, '+')));
@@ -181,8 +181,4 @@ pub(crate) fn delta_lines(origin: &Name, delta: &ZoneDelta, most: usize) -> (Vec
     lines.extend(records.into_iter().map(|(record, sign)| (record.clone(), sign)).take(most));
     lines.truncate(most);
     (lines.iter().map(|(record, sign)| format!("{sign}{}", record_to_text(record))).collect(), count)
-}
-
-fn soa_record(origin: &Name, soa: &Soa) -> Record {
-    Record { owner: origin.clone(), rtype: RecordType::SOA, ttl: soa.ttl, rdata: soa.to_rdata() }
 }

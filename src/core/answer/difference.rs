@@ -10,7 +10,7 @@ use crate::zone::{Name, NameEntry, Rdata, Record, RecordType, Zone, moves_cut, w
 /// The records between the first and the last SOA of the transfer: the old SOA and what is removed, then the new SOA and
 /// what is added. A record with a new TTL is removed and added.
 pub(super) fn difference(old: &Zone, new: &Zone) -> Vec<Record> {
-    let (mut removed, mut added) = (vec![soa(old)], vec![soa(new)]);
+    let [mut removed, mut added] = [old, new].map(|zone| vec![zone.soa().to_record(zone.origin())]);
     for (before, after) in old.differing(new).chain(signed_anew(old, new)) {
         let (had, has) = (records(old, before), records(new, after));
         let Some(owner) = before.or(after).map(NameEntry::owner) else { continue };
@@ -60,9 +60,4 @@ fn records<'z>(zone: &Zone, node: Option<NameEntry<'z>>) -> BTreeSet<Content<'z>
 
 fn of_owner(owner: &[u8], (rtype, ttl, rdata): &Content<'_>) -> Record {
     Record { owner: Name::from_valid_wire(owner), rtype: *rtype, ttl: *ttl, rdata: Rdata::new(&rdata[..]) }
-}
-
-fn soa(zone: &Zone) -> Record {
-    let (owner, soa) = (zone.origin().clone(), zone.soa());
-    Record { owner, rtype: RecordType::SOA, ttl: soa.ttl, rdata: soa.to_rdata() }
 }

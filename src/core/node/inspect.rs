@@ -7,7 +7,7 @@ use super::{CommandError, NodeStatus};
 use crate::membership::MemberEvent;
 use crate::replica::{IncarnationId, LiveStatement, Shadowed, Stamp, Standing, UnservedRecords, ZoneReplica};
 use crate::report::DiskFault;
-use crate::zone::{Name, Rdata, Record, Zone};
+use crate::zone::{Name, Record, Zone};
 
 /// The most records in one answer about a whole zone. For a larger zone, ask about single names.
 const MAX_STANDINGS: usize = 100_000;
@@ -65,11 +65,8 @@ fn contested(serving: &ZoneReplica) -> Vec<(Vec<LiveStatement>, Vec<Record>)> {
     let zone = serving.snapshot();
     let with_records = |statements: Vec<LiveStatement>| {
         let about = &statements.first()?.statement;
-        let (owner, rtype) = (about.owner.clone(), about.rtype);
-        let served = zone.rrset(&owner, rtype);
-        let record = |ttl, rdata| Record { owner: owner.clone(), rtype, ttl, rdata: Rdata::new(rdata) };
-        let records = served.into_iter().flat_map(|rrset| rrset.rdatas().map(move |rdata| (rrset.ttl, rdata)));
-        let records = records.map(|(ttl, rdata)| record(ttl, rdata)).collect();
+        let records =
+            zone.rrset(&about.owner, about.rtype).into_iter().flat_map(|it| it.records(&about.owner)).collect();
         Some((statements, records))
     };
     serving.contested_rrsets(MAX_SHADOWED).into_iter().filter_map(with_records).collect()

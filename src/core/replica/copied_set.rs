@@ -3,9 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Batch, ChangeKind, EditOrigin, EditSource};
-use crate::zone::{
-    ADDRESS_FAMILY, Change, Name, Rdata, Record, RecordKey, RecordType, RevertedEdit, Zone, type_bitmap,
-};
+use crate::zone::{ADDRESS_FAMILY, Change, Name, Record, RecordKey, RecordType, RevertedEdit, Zone, type_bitmap};
 
 /// The most records in a revert that is compared with concurrent drops of copies, which takes time for each pair of records.
 const MAX_COMPARED: usize = 1000;
@@ -32,9 +30,7 @@ impl CopiedSet {
     /// Its records at this name of the overlay or of the base, with the owner that they have in the view.
     pub(super) fn records(&self, zone: &Zone, name: &Name) -> Vec<Record> {
         let rrsets = zone.get(name.as_wire()).into_iter().flat_map(|entry| entry.rrsets());
-        let all = rrsets.flat_map(|it| it.rdatas().map(move |rdata| (it.rtype, it.ttl, Rdata::new(rdata))));
-        let records = all.map(|(rtype, ttl, rdata)| Record { owner: self.owner.clone(), rtype, ttl, rdata });
-        records.filter(|record| self.has(&record.key())).collect()
+        rrsets.flat_map(|it| it.records(&self.owner)).filter(|record| self.has(&record.key())).collect()
     }
 }
 

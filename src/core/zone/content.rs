@@ -51,6 +51,11 @@ impl Soa {
         })
     }
 
+    /// The record at this origin.
+    pub fn to_record(&self, origin: &Name) -> Record {
+        Record { owner: origin.clone(), rtype: RecordType::SOA, ttl: self.ttl, rdata: self.to_rdata() }
+    }
+
     /// The rdata in wire form.
     pub fn to_rdata(&self) -> Rdata {
         let mut wire = [self.mname.as_wire(), self.rname.as_wire()].concat();

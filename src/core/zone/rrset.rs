@@ -1,6 +1,6 @@
 //! The records of one owner and type, packed.
 
-use super::{Rdata, RecordType};
+use super::{Name, Rdata, Record, RecordType};
 
 /// All records of one owner and type, with their rdata in wire form one after another. It borrows from the zone.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -41,6 +41,16 @@ impl<'z> Rrset<'z> {
             let (rdata, tail) = tail.split_at_checked(u16::from_be_bytes(*length).into())?;
             rest = tail;
             Some(rdata)
+        })
+    }
+
+    /// Its records, with this owner.
+    pub fn records(self, owner: &Name) -> impl Iterator<Item = Record> {
+        self.rdatas().map(move |it| Record {
+            owner: owner.clone(),
+            rtype: self.rtype,
+            ttl: self.ttl,
+            rdata: Rdata::new(it),
         })
     }
 

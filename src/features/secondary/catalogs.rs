@@ -22,7 +22,7 @@ use crate::ports::PublishedZones;
 use crate::readiness::ReadinessState;
 use crate::replica::{EditOrigin, EditSource, awaited_zones};
 use crate::secondary::member_owner;
-use crate::zone::{Change, Name, Rdata, Record, RecordKey, RecordType, Soa, Zone, ZoneContent, wire_parent};
+use crate::zone::{Change, Name, Rdata, Record, RecordType, Soa, Zone, ZoneContent, wire_parent};
 
 /// The TTL of the records. Nobody resolves them.
 const TTL: u32 = 0;
@@ -231,10 +231,8 @@ fn removals(catalog: &Zone, is_gone: impl Fn(&[u8], bool) -> bool) -> Vec<Change
         let mut ancestors = std::iter::successors(Some(entry.owner()), |name| wire_parent(name));
         let member = ancestors.find(|name| wire_parent(name) == Some(above.as_wire()));
         if member.is_some_and(|member| is_gone(member, member != entry.owner())) {
-            let keys = entry.rrsets().flat_map(|rrset| rrset.rdatas().map(move |rdata| (rrset.rtype, rdata)));
-            changes.extend(keys.map(|(rtype, rdata)| {
-                Change::Remove(RecordKey { owner: entry.name(), rtype, rdata: Rdata::new(rdata) })
-            }));
+            let owner = entry.name();
+            changes.extend(entry.rrsets().flat_map(|it| it.records(&owner)).map(|it| Change::Remove(it.key())));
         }
     }
     changes

@@ -17,10 +17,7 @@ impl ZonesFeature {
     /// Zones with the placeholder name server, which have lost their last one or never had one.
     pub(super) fn without_servers(&self) -> Vec<Notice> {
         let (zones, invented) = (self.cluster.zones.load(), no_server());
-        let is_invented = |zone: &crate::zone::Zone| {
-            let servers = zone.apex().get(RecordType::NS);
-            servers.is_some_and(|servers| servers.rdatas().any(|rdata| rdata == invented.as_wire()))
-        };
+        let is_invented = |zone: &crate::zone::Zone| zone.apex().holds(RecordType::NS, invented.as_wire());
         let without = zones.of_kinds(ZoneKind::is_zone).filter(|zone| is_invented(zone)).map(|zone| {
             let origin = zone.origin();
             Problem::NoNameServer { zone: origin.clone() }.says(format!(

@@ -15,7 +15,7 @@ use crate::inquiry::{ChangeName, FetchChange};
 use crate::membership::LOWEST_LEVEL;
 use crate::node::MemberStatus;
 use crate::replica::{Authorship, Cause, HistoryEntry};
-use crate::zone::{Name, Rdata, Record, RecordType, Rrset, Zone, ZoneContent, served_serial};
+use crate::zone::{Name, Record, RecordType, Zone, ZoneContent, served_serial};
 
 /// The maximum size in bytes of a change that is sent to a member. A larger one is undone on a node that has it.
 const MAX_BYTES: usize = 8 << 20;
@@ -84,14 +84,9 @@ impl HistoryFeature {
         };
         let [zone] = versions(&self.cluster, &entry.zone, [Some(served_serial(serial))]).await.ok()?;
         let owners: BTreeSet<&Name> = delta.removed.iter().chain(&delta.added).map(|record| &record.owner).collect();
-        let mut records = Vec::new();
-        for owner in owners {
-            for rrset @ Rrset { rtype, ttl, .. } in zone.get(owner.as_wire()).into_iter().flat_map(|it| it.rrsets()) {
-                let record = |rdata| Record { owner: owner.clone(), rtype, ttl, rdata: Rdata::new(rdata) };
-                records.extend(rrset.rdatas().map(record).filter(|record| record.rtype != RecordType::SOA));
-            }
-        }
-        Some(records)
+        let rrsets = |owner: &Name| zone.get(owner.as_wire()).into_iter().flat_map(|it| it.rrsets());
+        let records = owners.into_iter().flat_map(|owner| rrsets(owner).flat_map(move |it| it.records(owner)));
+        Some(records.filter(|record| record.rtype != RecordType::SOA).collect())
     }
 
     /// The whole change from a member that serves the same zones as this node. `author` is queried first.
