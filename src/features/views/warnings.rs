@@ -13,8 +13,7 @@ use crate::node::Part;
 use crate::transaction::{Diagnostic, Effect, WarningCode, ZoneEffect};
 use crate::view::{fallen_serials, overlay_obstacle, preview};
 use crate::zone::{
-    ADDRESS_FAMILY, Change, Name, NameEntry, Rdata, Record, RecordType, Rrset, ViewName, Zone, ZoneSet,
-    is_wire_occluded,
+    ADDRESS_FAMILY, Change, Name, NameEntry, Record, RecordType, ViewName, Zone, ZoneSet, is_wire_occluded,
 };
 
 /// The most warnings of one kind.
@@ -113,6 +112,7 @@ impl ViewsFeature {
             found.extend(WarningCode::NoEffect.all(restored).into_iter().map(Diagnostic::restricted));
         }
         found.extend(serial_warnings(effect));
+        found.extend(effect.edits.iter().flat_map(|edit| outdated_checks(effect, edit)));
         let orphans = |zone| WarningCode::NoEffect.about(zone, remaining_overlays(&effect.zones, zone));
         found.into_iter().chain(effect.deleted().flat_map(orphans).map(Diagnostic::restricted)).collect()
     }
@@ -185,6 +185,23 @@ fn serial_warnings(Effect { before, zones, edits, .. }: &Effect<'_>) -> Vec<Diag
     fallen.into_iter().take(MAX_WARNINGS).flat_map(warning).map(Diagnostic::restricted).collect()
 }
 
+/// The warnings about the overlays that have a health check which an edit has changed in their base, such as a copy by a
+/// dynamic update. A user can have written the same record there, so it does not follow the base.
+fn outdated_checks(Effect { before, zones, .. }: &Effect<'_>, edit: &ZoneEffect<'_>) -> Vec<Diagnostic> {
+    let check = |zone: &Zone, name: &Name| zone.get(name.as_wire())?.check();
+    let changed = edit.changes.iter().filter(|it| it.rtype() == Some(RecordType::CHECK)).filter_map(Change::owner);
+    let (origin, changed) = (edit.zone.origin(), BTreeSet::from_iter(changed));
+    let warning = |name: &Name, overlay: &Zone| {
+        let (view, former) = (overlay.origin().view()?, check(before.get(origin)?, name)?);
+        let own = check(overlay, &name.in_view(Some(&view)).ok()?)?;
+        (own == former && check(&edit.zone, name) != Some(own)).then(|| {
+            format!("the view {view} keeps the former health check of {name}; repeat the change with `--view {view}`")
+        })
+    };
+    let all = changed.into_iter().flat_map(|name| zones.overlays_of(origin).filter_map(move |it| warning(name, it)));
+    WarningCode::ViewMismatch.about(origin, all.take(MAX_WARNINGS)).into_iter().map(Diagnostic::restricted).collect()
+}
+
 fn retransfer_advice(overlay: &Name, serial: u32) -> String {
     format!(
         "secondaries of {overlay} can have a higher serial than its current one, {serial}, and then keep their old \
@@ -209,8 +226,6 @@ fn remaining_overlays(zones: &ClusterSnapshot, origin: &Name) -> Option<String> 
 }
 
 fn name_server_warnings(zone: &Zone) -> Vec<String> {
-    let rdatas = zone.apex().get(RecordType::NS).into_iter().flat_map(Rrset::rdatas);
-    let record = |it| Record { owner: zone.origin().clone(), rtype: RecordType::NS, ttl: 0, rdata: Rdata::new(it) };
-    let records = Vec::from_iter(rdatas.map(record));
+    let records = Vec::from_iter(zone.apex().get(RecordType::NS).into_iter().flat_map(|it| it.records(zone.origin())));
     record_warnings(zone, &Vec::from_iter(&records))
 }

@@ -188,3 +188,25 @@ fn an_update_keeps_the_check_that_a_user_wrote_in_a_view() {
         assert_eq!(overlay(), before);
     }
 }
+
+#[test]
+fn a_change_of_a_check_warns_about_the_views_that_keep_the_former_one() {
+    let node = &Scene::new().serving_node("node");
+    node.run_all(&format!("view add inside {INSIDE}\naccess add {INSIDE} update {ORIGIN} --view inside"));
+    run(node, "base+1");
+    node.run(&format!("check add {NAME} tcp:81"));
+    run(node, "+2");
+    for (line, warns) in [
+        (format!("record set {ORIGIN} x CHECK tcp:82 --dry-run"), true),
+        (format!("check set {NAME} tcp:82"), true),
+        // The view's check differs already, as one that a user has written.
+        (format!("check set {NAME} tcp:83"), false),
+        (format!("check set {NAME} tcp:83 --view inside"), false),
+        (format!("check maintenance {NAME} 192.0.2.1"), true),
+        (format!("check maintenance {NAME} 192.0.2.1 --end"), false),
+        (format!("check remove {NAME}"), true),
+    ] {
+        let said = node.ctl(&Vec::from_iter(line.split(' '))).said();
+        assert_eq!(said.contains("the view inside keeps the former health check"), warns, "{line}: {said}");
+    }
+}

@@ -12,7 +12,7 @@ use crate::features::checks::report::CheckReport;
 use crate::features::settings::{CHANGE_SETTING, ChangeSetting};
 use crate::features::zones::RecordsRequest;
 use crate::features::zones::records::EDIT_RECORDS;
-use crate::transaction::Edited;
+use crate::transaction::{Edited, WarningCode};
 use crate::zone::CheckRecord;
 
 /// With a higher TTL, in seconds, caches delay a failover far longer than the probes do.
@@ -89,9 +89,9 @@ pub(crate) fn set(args: &CheckProbeArgs) -> Result<Exit, CommandFailure> {
 pub(crate) fn remove(args: &CheckEditArgs) -> Result<Exit, CommandFailure> {
     let client = args.control.client()?;
     let check = args.read(&client)?;
-    let mut edited = args.send(&client, &check, format!("remove {} CHECK", check.name))?;
-    edited.warnings.extend((!edited.changed).then(|| format!("{} has no health check", check.name)));
-    args.finish(&edited)
+    let edited = args.send(&client, &check, format!("remove {} CHECK", check.name))?;
+    let missing = (!edited.changed).then(|| format!("{} has no health check", check.name));
+    args.finish(&edited, edited.warnings.iter().cloned().chain(missing).collect())
 }
 
 pub(crate) fn maintenance(args: &CheckMaintenanceArgs) -> Result<Exit, CommandFailure> {
@@ -103,16 +103,12 @@ pub(crate) fn maintenance(args: &CheckMaintenanceArgs) -> Result<Exit, CommandFa
         return Err(CommandFailure::say(Exit::Refused, message));
     }
     let verb = if *end { "remove" } else { "add" };
-    let mut edited =
-        edit.send(&client, &check, format!("{verb} {name} CHECK {}", CheckRecord::Maintenance(*address)))?;
-    let check = edit.read(&client)?;
-    edited.warnings = check.warnings;
-    if !end && check.is_down {
-        edited.warnings.push(format!(
-            "{name} has no working address left, so it is answered with addresses that are down or in maintenance"
-        ));
-    }
-    edit.finish(&edited)
+    let edited = edit.send(&client, &check, format!("{verb} {name} CHECK {}", CheckRecord::Maintenance(*address)))?;
+    let CheckReport { mut warnings, is_down, .. } = edit.read(&client)?;
+    warnings.extend((!end && is_down).then(|| {
+        format!("{name} has no working address left, so it is answered with addresses that are down or in maintenance")
+    }));
+    edit.finish(&edited, warnings)
 }
 
 impl CheckProbeArgs {
@@ -135,7 +131,7 @@ impl CheckProbeArgs {
         warnings.extend((ttl > SLOW_TTL).then(|| {
             format!("caches keep a dead address of {name} for up to {ttl} s; give its addresses a TTL such as 30")
         }));
-        self.edit.finish(&Edited { warnings, ..edited })
+        self.edit.finish(&edited, warnings)
     }
 
     fn record(&self) -> Result<CheckRecord, CommandFailure> {
@@ -190,7 +186,10 @@ impl CheckEditArgs {
         ask(client.send(EDIT_RECORDS.with(&request).of(&check.zone).longer_by(self.waiting.timeout)))
     }
 
-    fn finish(&self, edited: &Edited) -> Result<Exit, CommandFailure> {
-        print_edit(edited, &self.json, self.waiting.timeout, "")
+    /// Prints an edit. `warnings` are about the check as it is now, and replace the edit's about what has no effect.
+    fn finish(&self, edited: &Edited, mut warnings: Vec<String>) -> Result<Exit, CommandFailure> {
+        let others = edited.diagnostics.iter().filter(|it| it.code != WarningCode::NoEffect).map(|it| it.text.clone());
+        warnings.extend(Vec::from_iter(others.filter(|text| !warnings.contains(text))));
+        print_edit(&Edited { warnings, ..edited.clone() }, &self.json, self.waiting.timeout, "")
     }
 }
