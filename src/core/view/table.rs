@@ -81,6 +81,9 @@ pub enum ViewRefusal {
     /// A dynamic update would give a name both a DNAME and a delegation.
     #[error("{}", coexistence::delegated_dname(.0))]
     DelegatedDname(Name),
+    /// A dynamic update would add the first name below the DNAME at the second.
+    #[error("{}", coexistence::below_dname(.0, .1))]
+    BelowDname(Name, Name),
 }
 
 /// The views that a series of edits has changed. Each row is written once at the end, so the time is linear in the edits.

@@ -4,6 +4,7 @@
 //! dropped. Addresses are copied with their health check and their observations.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::iter::successors;
 
 use super::compose::inherited;
 use super::table::ViewRefusal;
@@ -39,6 +40,8 @@ struct NameUpdate<'z> {
 /// The changes of an overlay for those of an update, whose owners are qualified.
 pub fn overlay_changes(changes: Vec<Change>, base: &Zone, overlay: &Zone) -> Result<Vec<Change>, ViewRefusal> {
     let (mut names, mut others) = (BTreeMap::new(), Vec::new());
+    let additions = changes.iter().filter(|it| base.has_cuts() && matches!(it, Change::Add(_)));
+    let added = BTreeSet::from_iter(additions.filter_map(Change::owner).cloned());
     for change in changes {
         let owner = change.owner().unwrap_or(overlay.origin()).clone();
         let Some(in_base) = base.get(owner.without_view().as_wire()) else {
@@ -55,6 +58,17 @@ pub fn overlay_changes(changes: Vec<Change>, base: &Zone, overlay: &Zone) -> Res
     }
     if let Some(name) = names.values().find(|it| it.is_delegated_dname()) {
         return Err(ViewRefusal::DelegatedDname(name.owner.clone()));
+    }
+    let has_dname = |name: &Name| match names.get(name) {
+        Some(updated) => updated.has(RecordType::DNAME),
+        None => inherited(base.get(name.without_view().as_wire()), overlay.get(name.as_wire()))
+            .any(|it| it.rtype == RecordType::DNAME),
+    };
+    for owner in added {
+        let mut above = successors(owner.parent(), Name::parent).take_while(|it| it.is_at_or_below(overlay.origin()));
+        if let Some(dname) = above.find(has_dname) {
+            return Err(ViewRefusal::BelowDname(owner, dname));
+        }
     }
     Ok(names.into_values().flat_map(NameUpdate::finish).chain(others).collect())
 }
@@ -131,13 +145,13 @@ impl<'z> NameUpdate<'z> {
             self.observations =
                 all.filter(|it| matches!(it, Observation::Alias(_) | Observation::Verdict(_))).collect();
             if let Some(check) = self.base.get(RecordType::CHECK).filter(|_| self.own_check.is_none()) {
-                self.changes.extend(records(&self.owner, check).map(Change::Add));
+                self.changes.extend(check.records(&self.owner).map(Change::Add));
                 self.own_check = Some(content(check));
             }
         }
         for rrset in self.inherited.extract_if(.., |it| is_related(it.rtype, rtype)) {
             self.changes
-                .extend(records(&self.owner, rrset).flat_map(|it| [Change::Disinherit(it.key()), Change::Add(it)]));
+                .extend(rrset.records(&self.owner).flat_map(|it| [Change::Disinherit(it.key()), Change::Add(it)]));
             self.own.insert(rrset.rtype, content(rrset));
         }
     }
@@ -167,9 +181,11 @@ impl<'z> NameUpdate<'z> {
 
     /// Whether the name has both records that only the apex may have (RFC 6672 §2.3). The overlay's would displace the inherited one.
     fn is_delegated_dname(&self) -> bool {
-        let has =
-            |rtype: RecordType| self.own.contains_key(&rtype) || self.inherited.iter().any(|it| it.rtype == rtype);
-        has(RecordType::NS) && has(RecordType::DNAME) && self.base.get(RecordType::SOA).is_none()
+        self.has(RecordType::NS) && self.has(RecordType::DNAME) && self.base.get(RecordType::SOA).is_none()
+    }
+
+    fn has(&self, rtype: RecordType) -> bool {
+        self.own.contains_key(&rtype) || self.inherited.iter().any(|it| it.rtype == rtype)
     }
 
     fn finish(mut self) -> Vec<Change> {
@@ -194,7 +210,7 @@ impl<'z> NameUpdate<'z> {
                 let is_copied =
                     |it: &Rrset<'_>| ADDRESS_FAMILY.contains(&rtype) && self.own_check == Some(content(*it));
                 let check = self.base.get(RecordType::CHECK).filter(is_copied);
-                let copies = in_base.into_iter().chain(check).flat_map(|it| records(&self.owner, it));
+                let copies = in_base.into_iter().chain(check).flat_map(|it| it.records(&self.owner));
                 self.changes.extend(copies.map(|record| Change::Remove(record.key())));
                 self.changes.retain(|it| !matches!(it, Change::Disinherit(key) if is_related(key.rtype, rtype)));
                 continue;
@@ -203,7 +219,7 @@ impl<'z> NameUpdate<'z> {
                 self.own.get(&rtype).is_none_or(|own| !own.1.contains(&canonical(rtype, it.rdata.as_wire())))
             };
             let deleted =
-                self.base.get(rtype).filter(|_| deletes_base).into_iter().flat_map(|it| records(&self.owner, it));
+                self.base.get(rtype).filter(|_| deletes_base).into_iter().flat_map(|it| it.records(&self.owner));
             // An earlier deletion is not repeated, because it may have been undone concurrently.
             let was_served = |it: &Record| {
                 self.before.is_none_or(|own| !own.displaces(rtype) || own.holds(rtype, it.rdata.as_wire()))
@@ -238,9 +254,4 @@ fn is_related(one: RecordType, other: RecordType) -> bool {
 
 fn content(rrset: Rrset<'_>) -> Content {
     (rrset.ttl, rrset.rdatas().map(|rdata| canonical(rrset.rtype, rdata).to_vec()).collect())
-}
-
-fn records(owner: &Name, rrset: Rrset<'_>) -> impl Iterator<Item = Record> {
-    let Rrset { rtype, ttl, .. } = rrset;
-    rrset.rdatas().map(move |it| Record { owner: owner.clone(), rtype, ttl, rdata: Rdata::new(it) })
 }

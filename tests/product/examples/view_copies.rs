@@ -210,3 +210,18 @@ fn a_change_of_a_check_warns_about_the_views_that_keep_the_former_one() {
         assert_eq!(said.contains("the view inside keeps the former health check"), warns, "{line}: {said}");
     }
 }
+
+#[test]
+fn an_update_adds_no_name_below_an_inherited_dname() {
+    let node = &Scene::new().serving_node("node");
+    node.run_all(&format!("view add inside {INSIDE}\naccess add {INSIDE} update {ORIGIN} --view inside"));
+    node.run(&format!("record add {ORIGIN} x DNAME elsewhere.example."));
+    let rcode = |id, update: Message| node.exchange(INSIDE, &[update.with_id(id)])[0].answer().rcode;
+    let below = || Message::update(ORIGIN, true, "a.b.x.example.test", "A", "192.0.2.1");
+    assert_eq!(rcode(1, below()), "REFUSED");
+    assert_eq!(rcode(2, Message::update(ORIGIN, true, NAME, "TXT", "beside")), "NOERROR");
+    assert_eq!(rcode(3, below()), "REFUSED");
+    assert_eq!(rcode(4, Message::update(ORIGIN, false, NAME, "DNAME", "")), "NOERROR");
+    assert_eq!(rcode(5, below()), "NOERROR");
+    assert_eq!(node.ask(INSIDE, "a.b.x.example.test", "A").data("A"), ["192.0.2.1"]);
+}

@@ -8,7 +8,7 @@ use crate::node::state::NodeState;
 use crate::node::{Command, CommandError, DirectEdit, Edit, Ticket};
 use crate::replica::{EditOrigin, EditSource};
 use crate::view::{SERIAL_OFFSET, View, ViewRefusal, overlay_changes};
-use crate::zone::{Change, Name, Soa, Zone, catalog_name, serial_gt};
+use crate::zone::{Change, Name, Soa, Zone, catalog_name, is_wire_occluded, serial_gt};
 
 impl Command {
     /// Creates an overlay without records.
@@ -46,13 +46,14 @@ impl NodeState {
         origin.has_view() && self.is_new(origin)
     }
 
-    /// Whether a command is a dynamic update of names that a view inherits. Its changes depend on the overlay, so it must be the
-    /// first edit of its group.
+    /// Whether a command is a dynamic update of names that a view inherits, or that the base occludes. Its changes depend on
+    /// the overlay, so it must be the first edit of its group.
     pub(super) fn updates_inherited(&self, DirectEdit { edit, prerequisites, .. }: &DirectEdit) -> bool {
         let base =
             (prerequisites.is_some() && edit.zone.has_view()).then(|| self.replica.serving(&edit.zone.without_view()));
-        let mut owners = edit.changes.iter().filter_map(Change::owner);
-        base.flatten().is_some_and(|base| owners.any(|it| base.snapshot().get(it.without_view().as_wire()).is_some()))
+        let Some(base) = base.flatten().map(|base| base.snapshot()) else { return false };
+        let mut owners = edit.changes.iter().filter_map(Change::owner).map(Name::without_view);
+        owners.any(|it| base.get(it.as_wire()).is_some() || is_wire_occluded(base, it.as_wire()))
     }
 
     /// Translates such an update into an edit of the overlay, which counts as empty if it does not exist yet.
