@@ -90,7 +90,7 @@ impl ZoneUpdate {
             Class::IN => {
                 let rdata = rdata(record)?;
                 if receivable::refusal(rtype, rdata.as_wire()).is_some() {
-                    return refuse(Rcode::REFUSED, "a digest has the wrong length, or a NAPTR expression is invalid");
+                    return refuse(Rcode::REFUSED, "some secondaries would refuse the data of a record");
                 }
                 Ok(Some(Change::Add(Record { owner, rtype, ttl, rdata })))
             }

@@ -36,6 +36,7 @@ pub fn refusal(rtype: RecordType, rdata: &[u8]) -> Option<String> {
         T::NSEC3 if hash_length(rdata).is_some_and(|length| length != 20) => {
             Some("a SHA-1 hash has 20 bytes".to_owned())
         }
+        T::NSEC if wire_name_len(rdata) == Ok(rdata.len()) => Some("it lists no types".to_owned()),
         T::CSYNC | T::NSEC | T::NSEC3 if has_empty_types(rtype, rdata) => {
             Some("its list of types ends with an empty byte".to_owned())
         }
@@ -221,6 +222,7 @@ mod tests {
             (T::WKS, "c0000201 06 000001", "c0000201 06 000100"),
             (T::RKEY, "0000 0108 00", "0001 0108 00"),
             (T::KEY, "c000 0308", "c000 0308 00"),
+            (T::NSEC, "016100 0001 40", "016100"),
             (T::CSYNC, "00000042 0003 0001 60", "00000042 0003 0002 6000"),
             (T::IPSECKEY, "0a0102 c0000201 01", "0a0100 c0000201"),
             (T::IPSECKEY, "0a0302 017800 01", "0a0300 017800"),

@@ -43,6 +43,16 @@ fn an_empty_argument_removes_nothing() {
 }
 
 #[test]
+fn an_nsec_record_needs_a_type() {
+    let scene = Scene::new();
+    let node = scene.serving_node("one");
+    node.run(&format!("access add {CLIENT} update all"));
+    let update = Message::update(ORIGIN, true, "x.example.test", "NSEC", "y.example.test.");
+    assert_eq!(node.exchange(CLIENT, &[update])[0].answer().rcode, "REFUSED");
+    assert!(node.ctl(&["record", "add", ORIGIN, "x", "NSEC", "y"]).said().contains("no types"));
+}
+
+#[test]
 fn an_obsolete_type_from_an_update_is_written_and_can_be_removed() {
     let scene = Scene::new();
     let node = scene.serving_node("one");
