@@ -115,9 +115,10 @@ impl EditLineReader<'_> {
         if !tokens[0].quoted && tokens[0].text.starts_with(b"$") {
             return self.directive(tokens);
         }
+        let no_verb = || TextError::new("a line of a batch begins with add, set or remove").or_at(tokens[0].at);
         let (verb, rest) = match self.verb {
             Some(verb) => (verb, tokens),
-            None => (verb_of(&tokens[0])?, &tokens[1..]),
+            None => (Verb::of_word(tokens[0].text).ok_or_else(no_verb)?, &tokens[1..]),
         };
         let (owner, rest) = match (rest.split_first(), &self.owner) {
             (_, Some(owner)) if extent.indented && self.verb.is_some() => (owner.clone(), rest),
@@ -263,12 +264,15 @@ fn short_strings<'t>(data: &[Token<'t>]) -> Vec<Token<'t>> {
     parts
 }
 
-fn verb_of(token: &Token<'_>) -> Result<Verb, TextError> {
-    match token.text.to_ascii_lowercase().as_slice() {
-        b"add" => Ok(Verb::Add),
-        b"set" | b"replace" => Ok(Verb::Replace),
-        b"remove" | b"delete" | b"del" => Ok(Verb::Delete),
-        _ => Err(TextError::new("a line of a batch begins with add, set or remove").or_at(token.at)),
+impl Verb {
+    /// The verb that this word stands for at the start of a line.
+    pub fn of_word(word: &[u8]) -> Option<Verb> {
+        match word.to_ascii_lowercase().as_slice() {
+            b"add" => Some(Verb::Add),
+            b"set" | b"replace" => Some(Verb::Replace),
+            b"remove" | b"delete" | b"del" => Some(Verb::Delete),
+            _ => None,
+        }
     }
 }
 

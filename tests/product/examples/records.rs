@@ -35,11 +35,29 @@ fn an_empty_argument_removes_nothing() {
         &["record", "remove", ORIGIN, "", "MX"],
         &["record", "remove", ORIGIN, "", "TXT", "first"],
         &["local", "remove", "nas.lan", "A", ""],
+        &["record", "batch", ORIGIN, "remove", "www", "A", ""],
+        &["record", "batch", ORIGIN, "remove", "", "MX"],
+        &["record", "batch", ORIGIN, "remove www", ""],
     ] {
         assert_eq!(node.ctl(words).exit, Exit::Usage, "{words:?}");
     }
     assert!(node.told(&["record", "remove", ORIGIN, "note", "TXT", ""]).contains("it has no such record"));
     assert_eq!(node.run("change list"), before);
+}
+
+#[test]
+fn the_arguments_of_a_batch_mean_the_same_as_those_of_its_verb() {
+    let node = &Scene::new().serving_node("one");
+    for (verb, words) in [
+        ("add", &["x", "", "A", "192.0.2.5"][..]),
+        ("add", &["x", "TXT", ""]),
+        ("add", &["x", "TXT", "a;b c"]),
+        ("set", &["mx", "A", "192.0.2.5", "192.0.2.6"]),
+        ("remove", &["note", "TXT", ""]),
+    ] {
+        let said = |head: &[&str]| node.told(&[&["record"], head, words, &["--dry-run"]].concat());
+        assert_eq!(said(&["batch", ORIGIN, verb]), said(&[verb, ORIGIN]));
+    }
 }
 
 #[test]

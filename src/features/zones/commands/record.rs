@@ -7,7 +7,7 @@ use anyhow::Context;
 use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, OrExit, WaitArgs, ZoneArg, os_user, print_edit};
 use crate::cluster::BLAME;
 use crate::features::zones::records::{EDIT_RECORDS, RecordVerb, RecordsRequest};
-use crate::master::parse_ttl;
+use crate::master::{Verb, parse_ttl};
 use crate::named_file;
 use crate::text::legible;
 use crate::zone::rdata::{Field, shape};
@@ -141,6 +141,10 @@ impl RecordArgs {
                 Err(CommandFailure::say(Exit::Usage, message))
             }
             [line] => Ok(("record".to_owned(), line.clone())),
+            [first, words @ ..] if let (RecordVerb::Batch, Some(own)) = (verb, Verb::of_word(first.as_bytes())) => {
+                let lines = compose(words, if own == Verb::Delete { RecordVerb::Delete } else { RecordVerb::Add })?;
+                Ok(("record".to_owned(), lines.lines().map(|line| format!("{first} {line}\n")).collect()))
+            }
             words => Ok(("record".to_owned(), compose(words, verb)?)),
         }
     }
