@@ -97,6 +97,8 @@ pub(super) struct Message<'z, 'q> {
     pub(super) minimal: bool,
     /// Whether to begin RRsets with a record chosen by the query's id, which clients choose at random.
     pub(super) rotate: bool,
+    /// The spellings that owner names may be compressed to.
+    pub(super) owner_case: Case,
 }
 
 impl<'z, 'q> Message<'z, 'q> {
@@ -131,6 +133,7 @@ impl<'z, 'q> Message<'z, 'q> {
             signatures: false,
             minimal: false,
             rotate: false,
+            owner_case: Case::Any,
         }
     }
 
@@ -343,7 +346,7 @@ impl<'z, 'q> Message<'z, 'q> {
             }
             None => {
                 self.begin_names();
-                self.names.write(self.bytes, owner.wire, Case::Any);
+                self.names.write(self.bytes, owner.wire, self.owner_case);
                 self.bytes.extend_from_slice(&[t0, t1, c0, c1, l0, l1, l2, l3, r0, r1]);
             }
         }

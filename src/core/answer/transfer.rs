@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use domain::base::iana::OptRcode;
 
+use super::compression::Case;
 use super::cookie::ResponseCookie;
 use super::difference::difference;
 use super::edns::{Edns, ExtendedError, OptRecord, size_limit};
@@ -209,6 +210,8 @@ impl Transfer {
         let question = std::mem::take(&mut self.question);
         let mut message = Message::new(response, self.header, &question, opt, self.limit);
         message.authoritative = true;
+        // Compression must not change the case of a name (RFC 5936 §3.4).
+        message.owner_case = Case::Exact;
         let start = message.len();
         let mut next = self.next;
         let content = self.content.get_or_insert_with(|| whole(&self.zone, self.is_secondary));

@@ -48,6 +48,17 @@ fn axfr_is_the_whole_zone_between_two_soas_in_canonical_order() {
 }
 
 #[test]
+fn owners_do_not_take_the_case_of_the_question_or_of_rdata() {
+    for question in ["example.", "eXample."] {
+        let messages = transfer(&axfr(question), &zones([example()]));
+        for record in messages.iter().flat_map(|reply| &reply.message.answers) {
+            let owner = record.name.to_ascii();
+            assert_eq!(owner, owner.to_ascii_lowercase(), "{question}");
+        }
+    }
+}
+
+#[test]
 fn a_large_zone_takes_many_messages() {
     let lines: String = (0..5000).map(|i| format!("host-{i}.many. A 192.0.2.{}\n", i % 250)).collect();
     let zone = content("many.", &(lines + "many. NS ns.other."));
