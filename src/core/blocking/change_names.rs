@@ -14,7 +14,7 @@ use super::zone_rules::hours_owner;
 use crate::tables::ChangeRefused;
 use crate::text::plural;
 use crate::zone::rdata::txt;
-use crate::zone::{NO_NAME, Name, Rdata, RecordType, Zone};
+use crate::zone::{NO_NAME, Name, Rdata, RecordType};
 
 /// The maximum number of distinct schedules per zone. Each costs every query a lookup.
 const MAX_SCHEDULES: usize = 1000;
@@ -115,7 +115,7 @@ impl BlockingDraft {
         match self.zones.find(name.as_wire()).filter(|zone| zone.origin().label_count() > 0) {
             // The zone of a group does not hide the public domain with its name.
             Some(zone) if group_of(zone.origin()).is_some() && self.is_managed(zone.origin()) => Ok(()),
-            Some(zone) if !is_delegated(zone, name) => {
+            Some(zone) if !zone.is_delegated(name) => {
                 refuse(BlockingRefusal::Authoritative { name: name.clone(), zone: zone.origin().clone() })
             }
             _ => Ok(()),
@@ -178,10 +178,4 @@ impl BlockingDraft {
         texts.extend(new.map(|rule| txt(&expression_strings(&rule))));
         Ok(had_rule)
     }
-}
-
-/// Whether a name is at or below a zone cut.
-fn is_delegated(zone: &Zone, name: &Name) -> bool {
-    let names = std::iter::successors(Some(name.clone()), Name::parent);
-    names.take_while(|name| name != zone.origin()).any(|name| zone.rrset(&name, RecordType::NS).is_some())
 }

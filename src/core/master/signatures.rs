@@ -110,10 +110,6 @@ fn is_visible(zone: &Zone, entry: NameEntry<'_>) -> bool {
     entry.get(RecordType::NSEC3).is_some() || !is_wire_occluded(zone, entry.owner())
 }
 
-fn is_cut(zone: &Zone, entry: NameEntry<'_>) -> bool {
-    entry.get(RecordType::NS).is_some() && entry.owner() != zone.origin().as_wire()
-}
-
 /// The public keys of a zone.
 struct KeySet(Vec<ZonePublicKey>);
 
@@ -138,7 +134,7 @@ impl KeySet {
 
     /// The first RRset of a name that has no signature, or none that fits.
     fn problem(&self, zone: &Zone, entry: NameEntry<'_>, verifies: bool) -> Option<Problem> {
-        let is_cut = is_cut(zone, entry);
+        let is_cut = zone.is_cut(entry);
         let needs_signature = |rrset: &Rrset<'_>| match rrset.rtype {
             RecordType::RRSIG => false,
             RecordType::DS | RecordType::NSEC | RecordType::NSEC3 => true,
@@ -170,7 +166,7 @@ impl KeySet {
 
 /// The types of a name that its record in the chain has to list.
 fn listed_types(zone: &Zone, entry: NameEntry<'_>) -> Vec<u8> {
-    let is_cut = is_cut(zone, entry);
+    let is_cut = zone.is_cut(entry);
     // The parent zone knows only the delegation itself (RFC 4035 §2.3).
     let of_parent = [RecordType::NS, RecordType::DS, RecordType::RRSIG, RecordType::NSEC];
     type_bitmap(entry.rrsets().map(|rrset| rrset.rtype).filter(|rtype| !is_cut || of_parent.contains(rtype)))
@@ -238,7 +234,7 @@ impl<'z> Hashes<'z> {
         let nsec3 = zone.get(&place).and_then(|hashed| hashed.get(RecordType::NSEC3)?.rdatas().next());
         let rtype = entry.rrsets().next()?.rtype;
         let Some(nsec3) = nsec3 else {
-            let may_be_missing = self.has_opt_out && is_cut(zone, entry) && entry.get(RecordType::DS).is_none();
+            let may_be_missing = self.has_opt_out && zone.is_cut(entry) && entry.get(RecordType::DS).is_none();
             return (!may_be_missing)
                 .then_some((rtype, "was added after the zone was signed, without an NSEC3 record"));
         };

@@ -1,11 +1,12 @@
 //! Signatures that are made when they are needed, for zones that this cluster signs.
 
 use std::fmt::Debug;
+use std::iter::successors;
 use std::sync::Arc;
 
 use smallvec::SmallVec;
 
-use super::{NameEntry, RecordType, Rrset, Zone};
+use super::{Name, NameEntry, RecordType, Rrset, Zone, wire_parent};
 
 /// The data of the RRSIG records that cover an RRset: one for each key that signs.
 pub type Signatures = SmallVec<Arc<[u8]>, 2>;
@@ -29,15 +30,27 @@ impl Zone {
             _ => Signatures::new(),
         }
     }
+
+    /// Whether a name of this zone is a zone cut.
+    pub fn is_cut(&self, entry: NameEntry<'_>) -> bool {
+        entry.get(RecordType::NS).is_some() && entry.owner() != self.origin().as_wire()
+    }
+
+    /// Whether a name is at or below a zone cut.
+    pub fn is_delegated(&self, name: &Name) -> bool {
+        successors(Some(name.as_wire()), |name| wire_parent(name))
+            .filter_map(|it| self.get(it))
+            .any(|it| self.is_cut(it))
+    }
 }
 
 fn is_authoritative(zone: &Zone, node: NameEntry<'_>, rtype: RecordType) -> bool {
-    let is_cut = || node.get(RecordType::NS).is_some() && node.owner() != zone.origin().as_wire();
+    let is_own = || rtype == RecordType::DS || !zone.is_cut(node);
     match rtype {
         RecordType::NSEC | RecordType::NSEC3 => true,
         // Every name with authoritative data has an NSEC record, if the zone has any.
-        _ if zone.has_nsec() => node.get(RecordType::NSEC).is_some() && (rtype == RecordType::DS || !is_cut()),
-        _ => !is_wire_occluded(zone, node.owner()) && (rtype == RecordType::DS || !is_cut()),
+        _ if zone.has_nsec() => node.get(RecordType::NSEC).is_some() && is_own(),
+        _ => !is_wire_occluded(zone, node.owner()) && is_own(),
     }
 }
 
@@ -61,6 +74,5 @@ pub fn moves_cut(old: &Zone, before: Option<NameEntry<'_>>, new: &Zone, after: O
 
 /// Whether the data below this name belongs elsewhere: to another zone, or to the target of a DNAME.
 pub fn hides_names_below(zone: &Zone, entry: NameEntry<'_>) -> bool {
-    let is_apex = entry.owner() == zone.origin().as_wire();
-    entry.get(RecordType::DNAME).is_some() || !is_apex && entry.get(RecordType::NS).is_some()
+    entry.get(RecordType::DNAME).is_some() || zone.is_cut(entry)
 }

@@ -1,7 +1,6 @@
 //! Warnings about a zone below another zone of the cluster that does not delegate it.
 
 use std::collections::BTreeSet;
-use std::iter::successors;
 
 use crate::cluster::{Notice, Problem};
 use crate::cluster_state::ClusterSnapshot;
@@ -33,7 +32,7 @@ pub(super) fn of_edit(served: &ClusterSnapshot, parent: &Zone, changes: &[Change
     let warning = |change: &Change| {
         let owner = change.owner()?;
         let child = served.find(owner.as_wire()).map(|it| it.origin()).filter(|it| *it != origin && !it.has_view())?;
-        let is_delegated = is_delegated(parent, child);
+        let is_delegated = parent.is_delegated(child);
         match change {
             Change::Add(record) if is_delegated && OF_DELEGATION.contains(&record.rtype) => None,
             Change::Add(_) => Some(format!("{owner} is in the zone {child}, which hides this record; add it there")),
@@ -49,12 +48,7 @@ fn undelegating_parent<'z>(zones: &'z ClusterSnapshot, origin: &Name) -> Option<
     let parent = zones
         .find(origin.parent()?.as_wire())
         .filter(|it| !it.origin().is_root() && !it.is_hidden() && !origin.has_view())?;
-    (!is_delegated(parent, origin)).then_some(parent)
-}
-
-fn is_delegated(parent: &Zone, origin: &Name) -> bool {
-    let mut between = successors(Some(origin.clone()), Name::parent).take_while(|name| name != parent.origin());
-    between.any(|name| parent.rrset(&name, RecordType::NS).is_some())
+    (!parent.is_delegated(origin)).then_some(parent)
 }
 
 fn denial(origin: &Name, parent: &Zone) -> Notice {
