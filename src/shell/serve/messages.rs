@@ -63,12 +63,11 @@ impl Responder {
         });
         let is_listed = self.policy.load().allow_transfer.contains(checked.requester.address);
         let Some((updates, zone)) = self.updates().zip(zone) else { return is_listed };
-        let has_rule = updates.access().allows(&checked.requester, ClientAction::Transfer, &zone);
-        // A rule is also in use if the setting allows the client: it selects the view.
-        if asks_for_transfer(&checked.message) && (has_rule || !is_listed) {
-            return updates.is_allowed(&checked.requester, ClientAction::Transfer, &zone);
+        match asks_for_transfer(&checked.message) {
+            // A rule is also in use if the setting allows the client: it selects the view.
+            true => updates.is_allowed(&checked.requester, ClientAction::Transfer, &zone, is_listed),
+            false => is_listed || updates.access().allows(&checked.requester, ClientAction::Transfer, &zone),
         }
-        has_rule || is_listed
     }
 
     /// Answers a message that is not an ordinary query. `None` if it gets no response.

@@ -136,7 +136,7 @@ impl Updates {
         let (mut primaries, is_sender) =
             (mirror.primaries.clone(), |primary: &SocketAddr| primary.ip().to_canonical() == requester.address);
         let is_primary = primaries.iter().any(is_sender);
-        if !is_primary && !self.is_allowed(requester, ClientAction::Notify, zone) {
+        if !is_primary && !self.is_allowed(requester, ClientAction::Notify, zone, false) {
             self.metrics.notifications_refused.inc();
             return ResponseCode::Refused;
         }
@@ -162,15 +162,16 @@ impl Updates {
         known.zones.get(zone).cloned()
     }
 
-    /// Whether a rule allows a client to do this in a zone. Notes the use of the rule, or that it is missing.
-    pub fn is_allowed(&self, requester: &Requester, action: ClientAction, zone: &Name) -> bool {
+    /// Whether a client may do this in a zone, by a rule or because a setting lists it. Notes the rule's use, or the refusal.
+    pub fn is_allowed(&self, requester: &Requester, action: ClientAction, zone: &Name, is_listed: bool) -> bool {
         let access = self.access();
         let rule = access.rule_for(requester, action, zone);
         match rule {
             Some(rule) => self.audit.used(CredentialKind::Rule, &rule.to_string(), requester.address),
+            None if is_listed => {}
             None => self.refuse(requester, action, &format!("{requester} {action} {zone}")),
         }
-        rule.is_some()
+        rule.is_some() || is_listed
     }
 
     /// Notes that a client has signed a message with a key.
