@@ -257,7 +257,7 @@ pub struct ConfigChange {
 }
 
 /// More about the result of an edit by records.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, PartialEq, Debug, Default)]
 pub struct Detail {
     /// Whether the same request was executed before. Then nothing was done now.
     pub repeated: bool,
@@ -286,7 +286,7 @@ pub struct Detail {
 }
 
 /// The result of a command: the zone as it is now on this node's disk.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, PartialEq, Debug, Default)]
 pub struct Applied {
     /// The zone's serial, 64 bits.
     pub serial: u64,

@@ -47,8 +47,6 @@ pub struct Stated {
     pub is_retry: bool,
 }
 
-impl Eq for Stated {}
-
 impl Stated {
     /// The same after the edit was made.
     pub fn after(mut self, batch: &Batch) -> Stated {
