@@ -202,6 +202,13 @@ impl SigningPlan {
         self.keys_for(if self.is_first() { KeyUse::Next } else { KeyUse::Current })
     }
 
+    /// Whether keys are being replaced, and all of them are ZSKs.
+    pub fn is_zsk_rollover(&self) -> bool {
+        let is_changing = |planned: &&PlannedKey| !self.present_keys().any(|key| *key == planned.key);
+        let mut changing = self.keys.iter().filter(is_changing).peekable();
+        changing.peek().is_some() && changing.all(|planned| !planned.key.is_named())
+    }
+
     /// Whether the zone is being unsigned.
     pub fn is_ending(&self) -> bool {
         !self.keys.is_empty() && self.keys.iter().all(|planned| planned.is_for == KeyUse::Past)

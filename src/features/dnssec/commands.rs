@@ -189,6 +189,7 @@ mod tests {
             next: "Give it these:".to_owned(),
             next_s: None,
             step: crate::features::dnssec::step::SigningStep::AddDs,
+            is_zsk_rollover: false,
             waits_for: Vec::new(),
             notes: vec!["K1 is left out".to_owned()],
             expires_s: 1_209_600,

@@ -37,6 +37,9 @@ pub struct SignedZone {
     /// The same as data.
     #[serde(default)]
     pub step: SigningStep,
+    /// Whether a ZSK rollover is in progress. It needs no action.
+    #[serde(default)]
+    pub is_zsk_rollover: bool,
     /// The members that are away. The rollover waits for them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub waits_for: Vec<String>,
@@ -116,6 +119,7 @@ impl DnssecFeature {
             roll_days: plan.roll_days,
             next,
             step,
+            is_zsk_rollover: plan.is_zsk_rollover(),
             waits_for,
             next_s,
             notes: self.other_keys(&plan).into_iter().collect(),

@@ -83,14 +83,12 @@ impl SigningStep {
             None => ["once all members are there", "Once all members are there, and caches know it", "until then"]
                 .map(str::to_owned),
         };
-        let is_zsk_rollover = plan.keys.iter().all(|it| it.is_for == KeyUse::Current || !it.key.is_named());
-        let rollover = match (plan.has(KeyUse::Next), plan.has(KeyUse::Past)) {
-            (true, _) if is_zsk_rollover => format!("A ZSK rollover is in progress. The new ZSK takes over {when}. "),
-            (_, true) if is_zsk_rollover => format!("A ZSK rollover is in progress. The old ZSK is removed {when}. "),
-            (_, true) if plan.is_first() && plan.keys_for(KeyUse::Past).all(|key| !key.is_named()) => {
-                "A ZSK rollover is in progress. ".to_owned()
-            }
-            _ => String::new(),
+        let rollover = match plan.has(KeyUse::Next) {
+            _ if !plan.is_zsk_rollover() => String::new(),
+            // The next step is that of the first key.
+            _ if plan.is_first() => "A ZSK rollover is in progress. ".to_owned(),
+            true => format!("A ZSK rollover is in progress. The new ZSK takes over {when}. "),
+            false => format!("A ZSK rollover is in progress. The old ZSK is removed {when}. "),
         };
         let advice = match self {
             Self::FirstKey if knows_parent => format!("{NO_DS} {UNSIGNED} {from}, give the parent zone these:"),

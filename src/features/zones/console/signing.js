@@ -15,7 +15,7 @@ import { save } from "./save.js";
 const ENDING = ["remove_ds", "ending", "confirm_end"];
 
 /** @param {SignedZone} zone */
-export function stepText({ step, next_s, parent, keys }) {
+export function stepText({ step, next_s, parent, is_zsk_rollover }) {
   const when = next_s ? `at ${moment(next_s * 1000)}` : "once all nodes are up and caches have expired";
   const unknown = parent ? "" : " This node cannot query the parent zone's DS records.";
   switch (step.kind) {
@@ -36,8 +36,7 @@ export function stepText({ step, next_s, parent, keys }) {
     case "retiring_key":
       return `No action is needed. The old key is removed ${when}.`;
     case "complete":
-      if (keys.some((key) => key.state !== "current"))
-        return `No action is needed. A ZSK rollover is in progress, and continues ${when}.`;
+      if (is_zsk_rollover) return `No action is needed. A ZSK rollover is in progress, and continues ${when}.`;
       return `No action is needed. The parent zone has the right DS record.${next_s ? ` The next rollover starts ${when}.` : ""}`;
     case "wrong_ds":
       return "Validation fails, because the parent zone has DS records for other keys. Replace them.";
