@@ -78,15 +78,7 @@ impl UrlSealer {
         if !self.keys.is_secret() {
             return Some(readable());
         }
-        let mut sealed = content.to_content();
-        for change in changes {
-            match change {
-                Change::Remove(key) => drop(sealed.remove(key)),
-                Change::Add(record) => drop(sealed.add(record)),
-                _ => {}
-            }
-        }
-        *content = Zone::from_content(&sealed);
+        *content = content.preview(&changes);
         None
     }
 

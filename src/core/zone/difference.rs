@@ -5,46 +5,45 @@ use std::collections::{BTreeMap, BTreeSet};
 use hashbrown::HashMap;
 
 use super::delta::{only_in, rrset_pairs};
+use super::rdata::canonical;
 use super::{
-    Change, DeltaRecorder, Name, NameEntry, Rdata, Record, RecordKey, RecordType, RrsetBuf, RrsetContent, Zone,
-    ZoneDelta,
+    Change, DeltaRecorder, Name, NameEntry, Rdata, Record, RecordKey, RecordType, Rrset, RrsetBuf, Zone, ZoneDelta,
 };
 
 impl Zone {
-    /// A copy with these changes of single records, of TTLs and of the SOA. Nothing is checked, and the serial stays.
+    /// A copy with these changes of records, RRsets, TTLs and the SOA. Nothing is checked, and the serial stays. As in an edit,
+    /// the case of names in rdata does not distinguish records.
     pub fn preview(&self, changes: &[Change]) -> Zone {
-        let mut changed = BTreeMap::<&Name, BTreeMap<RecordType, RrsetContent>>::new();
-        let present = |owner: &Name| {
-            let rrsets = self.get(owner.as_wire()).into_iter().flat_map(NameEntry::rrsets);
-            rrsets
-                .map(|it| (it.rtype, RrsetContent { ttl: it.ttl, rdatas: it.rdatas().map(Rdata::new).collect() }))
-                .collect()
-        };
-        let mut zone = self.fork();
+        let (mut zone, mut changed) = (self.fork(), BTreeMap::<&Name, BTreeMap<RecordType, _>>::new());
         for change in changes {
             if let Change::Soa(soa) = change {
                 zone.set_soa(soa.clone(), self.serial());
             }
             let (Some(owner), Some(rtype)) = (change.owner(), change.rtype()) else { continue };
-            let rrset = changed.entry(owner).or_insert_with(|| present(owner)).entry(rtype).or_default();
+            let (ttl, rdatas) = changed.entry(owner).or_default().entry(rtype).or_insert_with(|| {
+                let present = self.rrset(owner, rtype);
+                let rdatas =
+                    present.into_iter().flat_map(Rrset::rdatas).map(|it| (canonical(rtype, it), Rdata::new(it)));
+                (present.map_or(0, |rrset| rrset.ttl), BTreeMap::from_iter(rdatas))
+            });
+            if let Change::Add(Record { ttl: new, .. }) | Change::Ttl { ttl: new, .. } = change {
+                *ttl = *new;
+            }
             match change {
-                Change::Add(record) => {
-                    rrset.ttl = record.ttl;
-                    rrset.rdatas.insert(record.rdata.clone());
+                Change::Add(Record { rdata, .. }) | Change::AddDefault(RecordKey { rdata, .. }) => {
+                    rdatas.entry(canonical(rtype, rdata.as_wire())).or_insert_with(|| rdata.clone());
                 }
-                Change::Remove(record) => {
-                    rrset.rdatas.remove(&record.rdata);
-                }
-                Change::AddDefault(record) => {
-                    rrset.rdatas.insert(record.rdata.clone());
-                }
-                Change::Ttl { ttl, .. } => rrset.ttl = *ttl,
+                Change::Remove(key) => drop(rdatas.remove(&canonical(rtype, key.rdata.as_wire()))),
+                Change::RemoveRrset { .. } => rdatas.clear(),
                 _ => {}
             }
         }
         for (owner, rrsets) in changed {
-            let rrsets = rrsets.iter().filter(|(_, rrset)| !rrset.rdatas.is_empty());
-            zone.set(owner, rrsets.map(|(rtype, rrset)| RrsetBuf::new(*rtype, rrset.ttl, &rrset.rdatas)).collect());
+            let present = self.get(owner.as_wire()).into_iter().flat_map(NameEntry::rrsets);
+            let kept = present.filter(|it| !rrsets.contains_key(&it.rtype)).map(RrsetBuf::from);
+            let new =
+                rrsets.iter().map(|(rtype, (ttl, all))| RrsetBuf::new(*rtype, *ttl, BTreeSet::from_iter(all.values())));
+            zone.set(owner, kept.chain(new).collect());
         }
         zone
     }
@@ -113,15 +112,12 @@ impl ZoneDelta {
     /// The difference of each RRset.
     pub(super) fn rrsets(&self) -> BTreeMap<(&Name, RecordType), RrsetDelta<'_>> {
         let mut rrsets: BTreeMap<(&Name, RecordType), RrsetDelta<'_>> = BTreeMap::new();
-        for Record { owner, rtype, ttl, rdata } in &self.removed {
-            let rrset = rrsets.entry((owner, *rtype)).or_default();
-            rrset.removed.insert(rdata);
-            rrset.ttls[0] = Some(*ttl);
-        }
-        for Record { owner, rtype, ttl, rdata } in &self.added {
-            let rrset = rrsets.entry((owner, *rtype)).or_default();
-            rrset.added.insert(rdata);
-            rrset.ttls[1] = Some(*ttl);
+        for (side, records) in [&self.removed, &self.added].into_iter().enumerate() {
+            for Record { owner, rtype, ttl, rdata } in records {
+                let rrset = rrsets.entry((owner, *rtype)).or_default();
+                [&mut rrset.removed, &mut rrset.added][side].insert(rdata);
+                rrset.ttls[side] = Some(*ttl);
+            }
         }
         rrsets
     }
@@ -178,7 +174,7 @@ fn is_made_from_others(rtype: RecordType) -> bool {
 pub(super) mod tests {
     use std::cmp::Ordering;
 
-    use super::super::{Soa, ZoneContent};
+    use super::super::{RrsetContent, Soa, ZoneContent};
     use super::*;
 
     /// A zone of address records: owner label, last byte, TTL.
@@ -260,6 +256,18 @@ pub(super) mod tests {
         let lost = |old, new| records_lost(&zone(old).diff(&zone(new)));
         assert_eq!((lost(1, 2), lost(3, 4)), (1, 0));
         assert_eq!(lost(2, 0), 3);
+    }
+
+    #[test]
+    fn a_preview_ignores_the_case_of_names_in_rdata() {
+        let owner: Name = "a.example.".parse().expect("a name");
+        let key = |rdata: &[u8]| RecordKey { owner: owner.clone(), rtype: RecordType::PTR, rdata: Rdata::new(rdata) };
+        let [lower, upper] = [b"\x01b\0", b"\x01B\0"].map(|rdata| key(rdata));
+        let zone = Zone::from_content(&content(1, &[])).preview(&[Change::Add(lower.clone().with_ttl(60))]);
+        assert!(zone.preview(&[Change::Add(upper.clone().with_ttl(60))]).has_same_content(&zone));
+        assert!(zone.preview(&[Change::Remove(upper.clone())]).rrset(&owner, RecordType::PTR).is_none());
+        let respelled = zone.preview(&[Change::Remove(lower), Change::Add(upper.clone().with_ttl(60))]);
+        assert!(respelled.diff(&zone).contains(&Change::Remove(upper)));
     }
 
     #[test]

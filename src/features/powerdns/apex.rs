@@ -3,11 +3,8 @@
 //! Terraform creates a zone first and its name servers later, and replaces them by deleting them first. Meanwhile DNS
 //! serves a placeholder, which this API does not show. A tool that found it would remove it, or even the zone.
 
-use std::collections::BTreeSet;
-
 use crate::replica::no_server;
-use crate::zone::rdata::canonical;
-use crate::zone::{Change, Record, RecordKey, RecordType, Zone};
+use crate::zone::{Change, Record, RecordType, Zone};
 
 /// The TTL of the placeholder record.
 pub(super) const NO_SERVER_TTL: u32 = 3600;
@@ -19,24 +16,8 @@ pub(super) fn is_shown(zone: &Zone, owner: &[u8], rtype: RecordType, rdata: &[u8
 
 /// Adds the placeholder name server to changes that remove the last one.
 pub(super) fn keep_server(zone: &Zone, changes: &mut Vec<Change>) {
-    let apex = zone.origin();
-    let server = |rdata: &[u8]| canonical(RecordType::NS, rdata);
-    let present = zone.apex().get(RecordType::NS);
-    let mut servers: BTreeSet<Vec<u8>> = present.into_iter().flat_map(|rrset| rrset.rdatas().map(server)).collect();
-    for change in &*changes {
-        match change {
-            Change::Add(Record { owner, rtype: RecordType::NS, rdata, .. }) if owner == apex => {
-                servers.insert(server(rdata.as_wire()));
-            }
-            Change::Remove(RecordKey { owner, rtype: RecordType::NS, rdata }) if owner == apex => {
-                servers.remove(&server(rdata.as_wire()));
-            }
-            Change::RemoveRrset { owner, rtype: RecordType::NS } if owner == apex => servers.clear(),
-            _ => {}
-        }
-    }
-    if servers.is_empty() {
-        let (owner, rtype) = (apex.clone(), RecordType::NS);
+    if zone.preview(changes).apex().get(RecordType::NS).is_none() {
+        let (owner, rtype) = (zone.origin().clone(), RecordType::NS);
         changes.push(Change::Add(Record { owner, rtype, ttl: NO_SERVER_TTL, rdata: no_server() }));
     }
 }

@@ -1,6 +1,6 @@
 //! Atomic RRset changes.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use axum::body::Bytes;
 use axum::extract::{Path, State};
@@ -17,8 +17,7 @@ use crate::admin::{ApiError, Caller, read};
 use crate::master::{EditLines, Verb, rdata_to_text};
 use crate::node::Part;
 use crate::replica::{EditTerms, ZoneNote};
-use crate::zone::rdata::canonical;
-use crate::zone::{Change, Name, Rdata, RecordKey, RecordType, Rrset, Zone};
+use crate::zone::{Change, Name, RecordType, Zone};
 
 #[derive(Debug, Deserialize)]
 pub(super) struct PowerChanges {
@@ -97,7 +96,6 @@ fn read_changes(zone: &Zone, rrsets: &[PowerRrset], before: &Comments) -> Result
         let Some(new) = rrset.comments.as_ref().filter(|_| change == ChangeType::Replace) else { continue };
         comments.set(&owner, rtype, new, has_records)?;
     }
-    spell_as_stored(zone, &mut edit.changes);
     let after = zone.preview(&edit.changes);
     let remains = |owner: &Name, rtype| after.rrset(owner, rtype).is_some();
     let is_emptied = |change: &Change| matches!(change, Change::Remove(key) if !remains(&key.owner, key.rtype));
@@ -105,21 +103,6 @@ fn read_changes(zone: &Zone, rrsets: &[PowerRrset], before: &Comments) -> Result
         comments.retain(remains);
     }
     Ok((edit, comments.limited()?))
-}
-
-/// Gives removals the rdata as the zone has it. The names in it can have another case, and a preview compares bytes.
-fn spell_as_stored(zone: &Zone, changes: &mut [Change]) {
-    let mut rrsets = BTreeMap::new();
-    for change in changes {
-        let Change::Remove(RecordKey { owner, rtype, rdata }) = change else { continue };
-        let stored = rrsets.entry((owner.clone(), *rtype)).or_insert_with(|| {
-            let all = zone.rrset(owner, *rtype).into_iter().flat_map(Rrset::rdatas);
-            BTreeMap::from_iter(all.map(|stored| (canonical(*rtype, stored), stored)))
-        });
-        if let Some(stored) = stored.get(&canonical(*rtype, rdata.as_wire())) {
-            *rdata = Rdata::new(*stored);
-        }
-    }
 }
 
 impl ChangeType {
