@@ -2,8 +2,10 @@
 
 use std::io::{self, BufRead};
 
+use super::ask;
 use super::exit::{CommandFailure, Exit, OrExit};
 use super::output::{eprint, is_terminal};
+use crate::client::ClientError;
 
 #[derive(clap::Args, Debug)]
 pub(crate) struct ConfirmArgs {
@@ -26,6 +28,24 @@ impl ConfirmArgs {
     /// Asks on the terminal. If the answer is no, the command ends with the message `no`.
     pub(crate) fn ask(&self, question: &str, no: &str) -> Result<(), CommandFailure> {
         if self.is_accepted(question)? { Ok(()) } else { Err(CommandFailure::say(Exit::No, no)) }
+    }
+
+    /// Sends a request, with whether it is confirmed. If the node refuses it with `status`, asks the user and sends it again.
+    pub(crate) fn send<T>(
+        &self,
+        (status, question, no): (u16, &str, &str),
+        request: impl AsyncFn(bool) -> Result<T, ClientError>,
+    ) -> Result<T, CommandFailure> {
+        match ask(async { Ok::<_, ClientError>(request(self.yes).await) })? {
+            Err(ClientError::Refused { status: refusal, message }) if refusal == status => {
+                if !self.asks() {
+                    return Err(CommandFailure::say(Exit::Usage, format_args!("{message}; confirm it with --yes")));
+                }
+                self.ask(&format!("{message}.\n{question}"), no)?;
+                ask(request(true))
+            }
+            result => Ok(result?),
+        }
     }
 
     /// Asks on the terminal, and returns whether the answer is yes.

@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use super::change::{CHANGE_SETTING, ChangeSetting, ChangedSetting, UNDO_SETTING, UndoSetting, WOULD_LOSE};
 use super::report::{SETTINGS, SETTINGS_LOG, SettingOnNode, SettingReport, SettingsReport};
-use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, OutputArgs, ShowArgs, ago, ask, warn};
+use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, OutputArgs, ShowArgs, ago, warn};
 use crate::client::{ClientError, ControlClient};
 use crate::config::{is_setting, unknown_setting};
 use crate::encryption::without_secrets;
@@ -182,18 +182,8 @@ pub(crate) fn confirmed<T>(
     confirm: &ConfirmArgs,
     change: impl AsyncFn(&ControlClient, bool) -> Result<T, ClientError>,
 ) -> Result<T, CommandFailure> {
-    let send = |accept_loss| ask(async { Ok::<_, ClientError>(change(client, accept_loss).await) });
-    let made = match send(confirm.is_given())? {
-        Err(ClientError::Refused { status, message }) if status == WOULD_LOSE => {
-            if !confirm.asks() {
-                return Err(CommandFailure::say(Exit::Usage, format_args!("{message}; confirm it with --yes")));
-            }
-            confirm.ask(&format!("{message}.\nChange it anyway?"), "nothing was changed")?;
-            send(true)?
-        }
-        made => made,
-    };
-    Ok(made?)
+    let question = (WOULD_LOSE.as_u16(), "Change it anyway?", "nothing was changed");
+    confirm.send(question, async |accept| change(client, accept).await)
 }
 
 fn told(change: &ClusterSetting) -> String {

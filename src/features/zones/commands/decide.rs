@@ -1,7 +1,8 @@
 //! `grapevine zone approve` and `grapevine zone reject`: decide about a held file, on this node or another.
 
-use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, ZoneArg, ask, warn};
-use crate::client::{ClientError, WOULD_DELETE};
+use crate::admin::ApiCall;
+use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, ZoneArg, warn};
+use crate::client::WOULD_DELETE;
 use crate::cluster::DecisionReport;
 use crate::features::zones::decide::decision_request;
 use crate::working_copy::Decision;
@@ -34,32 +35,18 @@ pub(crate) struct ZoneApproveArgs {
 
 pub(crate) fn approve(args: &ZoneApproveArgs) -> Result<Exit, CommandFailure> {
     let ZoneApproveArgs { decide, confirm } = args;
-    let decided = match decide.send(Decision::Approve, confirm.is_given())? {
-        Err(ClientError::Refused { status: WOULD_DELETE, message }) => {
-            if !confirm.asks() {
-                return Err(CommandFailure::say(Exit::Usage, format_args!("{message}; confirm it with --yes")));
-            }
-            confirm.ask(&format!("{message}.\nDelete it?"), "nothing was deleted")?;
-            decide.send(Decision::Approve, true)?
-        }
-        result => result,
-    };
-    decide.show(&decided?)
+    let client = decide.control.client()?;
+    let request = async |may_delete| client.send(decide.request(Decision::Approve, may_delete)).await;
+    decide.show(&confirm.send((WOULD_DELETE, "Delete it?", "nothing was deleted"), request)?)
 }
 
 pub(crate) fn reject(args: &ZoneDecideArgs) -> Result<Exit, CommandFailure> {
-    args.show(&args.send(Decision::Reject, false)??)
+    args.show(&args.control.ask(args.request(Decision::Reject, false))?)
 }
 
 impl ZoneDecideArgs {
-    fn send(
-        &self,
-        decision: Decision,
-        may_delete: bool,
-    ) -> Result<Result<DecisionReport, ClientError>, CommandFailure> {
-        let client = self.control.client()?;
-        let request = decision_request(&self.origin, decision, self.node.as_deref(), may_delete);
-        ask(async { Ok::<_, CommandFailure>(client.send(request).await) })
+    fn request(&self, decision: Decision, may_delete: bool) -> ApiCall<DecisionReport> {
+        decision_request(&self.origin, decision, self.node.as_deref(), may_delete)
     }
 
     fn show(&self, decided: &DecisionReport) -> Result<Exit, CommandFailure> {
