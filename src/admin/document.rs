@@ -13,6 +13,7 @@ use super::error::ErrorBody;
 use super::needs::Needs;
 use super::routes::{AnswerContent, ApiRoute, Description, RouteTable, get};
 use crate::cluster::Registry;
+use crate::text::capitalised;
 
 /// The route of the document.
 pub(crate) fn openapi_route() -> ApiRoute {
@@ -140,9 +141,4 @@ fn query_parameters(schema: Value) -> Vec<Value> {
         json!({ "name": name, "in": "query", "required": is_required, "description": description, "schema": { "type": kind } })
     };
     fields.map(parameter).collect()
-}
-
-fn capitalised(word: &str) -> String {
-    let mut letters = word.chars();
-    letters.next().map_or_else(String::new, |first| first.to_uppercase().chain(letters).collect())
 }

@@ -11,7 +11,7 @@ use super::providers::OtherRecords;
 use super::rollover::KEY_TTL;
 use super::zone_signer::ZoneSigner;
 use crate::zone::{
-    Block, Name, NameEntry, Rdata, RecordType, Rrset, RrsetBuf, Zone, hides_names_below, is_wire_at_or_below,
+    Block, Name, NameEntry, Rdata, RecordType, Rrset, RrsetBuf, Zone, hides_names_below, in_order, is_wire_at_or_below,
     is_wire_occluded, moves_cut, wire_parent,
 };
 
@@ -227,7 +227,5 @@ fn types(rrsets: &[RrsetBuf]) -> Vec<RecordType> {
 }
 
 fn block(owner: &[u8], rrsets: &[RrsetBuf]) -> Block {
-    let mut ordered: Vec<_> = rrsets.iter().map(RrsetBuf::as_rrset).collect();
-    ordered.sort_by_key(|rrset| rrset.rtype);
-    Block::new(owner, &ordered, b"")
+    Block::new(owner, &in_order(rrsets), b"")
 }

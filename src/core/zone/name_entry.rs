@@ -297,7 +297,7 @@ impl<'z> NameEntry<'z> {
 }
 
 /// Sorts RRsets by type and omits those without records.
-pub(super) fn in_order(rrsets: &[RrsetBuf]) -> SmallVec<Rrset<'_>, 2> {
+pub(crate) fn in_order(rrsets: &[RrsetBuf]) -> SmallVec<Rrset<'_>, 2> {
     let mut ordered: SmallVec<Rrset<'_>, 2> =
         rrsets.iter().map(RrsetBuf::as_rrset).filter(|rrset| !rrset.wire.is_empty()).collect();
     ordered.sort_by_key(|rrset| rrset.rtype);

@@ -19,6 +19,7 @@ use crate::host::{random, wall_ms};
 use crate::membership::LOWEST_LEVEL;
 use crate::node::NodeStatus;
 use crate::replica::{EditSource, TAKEN_OVER};
+use crate::text::capitalised;
 use crate::transaction::refuse_packed;
 use crate::zone::Name;
 
@@ -274,12 +275,6 @@ pub(super) fn unusable(message: String) -> ApiError {
 
 fn parse_algorithm(text: Option<&str>) -> Result<Option<Algorithm>, ApiError> {
     text.map(|text| text.parse::<Algorithm>().map_err(|error| unusable(error.to_string()))).transpose()
-}
-
-/// Capitalises the first letter.
-fn capitalised(text: &str) -> String {
-    let (first, rest) = text.split_at(text.chars().next().map_or(0, char::len_utf8));
-    first.to_uppercase() + rest
 }
 
 impl DnssecFeature {

@@ -8,7 +8,7 @@ use super::content::content_text;
 use super::forms::refusal;
 use super::state::Ctx;
 use crate::admin::ApiError;
-use crate::dnssec::{KeyUse, PlannedKey, SigningPlan};
+use crate::dnssec::{PlannedKey, SigningPlan};
 use crate::features::dnssec::ds_text;
 use crate::zone::RecordType;
 
@@ -16,16 +16,15 @@ use crate::zone::RecordType;
 pub(crate) async fn keys(State(shared): Ctx, Path(id): Path<String>) -> Result<Json<Value>, ApiError> {
     let zone = shared.power_zone(&id)?;
     let plan = shared.dnssec.present_plan(zone.origin())?;
-    let is_first = plan.as_ref().is_some_and(SigningPlan::is_first);
-    let keys = plan.map(|plan| plan.keys).unwrap_or_default();
+    let keys = plan.as_ref().map_or(&[][..], |plan| &plan.keys);
     let is_shared = keys.iter().any(|planned| !planned.key.is_named());
-    let keys = (1..).zip(&keys).map(|(number, PlannedKey { is_for, key })| {
+    let keys = (1..).zip(keys).map(|(number, PlannedKey { key, .. })| {
         let kind = match (key.is_named(), is_shared) {
             (true, false) => "csk",
             (true, true) => "ksk",
             (false, _) => "zsk",
         };
-        let is_present = *is_for == KeyUse::Current || is_first && *is_for == KeyUse::Next;
+        let is_present = plan.iter().flat_map(SigningPlan::present_keys).any(|it| it == key);
         let ds = (key.is_named() && is_present).then(|| ds_text(&key.ds(zone.origin())));
         json!({
             "type": "Cryptokey", "id": number, "active": true, "published": true, "keytype": kind,
