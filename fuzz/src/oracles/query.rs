@@ -109,6 +109,7 @@ fn server([first, second]: [u8; 2]) -> Server {
         minimal_responses: first & 16 != 0,
         rotate: first & 32 != 0,
         resolves: if first & 128 != 0 { Resolves::Everything } else { Resolves::Nothing },
+        wants_reverse_names: false,
         reverse_names: None,
         policies: Policies::new(vec!["other.".parse().expect("a name")]),
         blocked: BlockedReply::default(),

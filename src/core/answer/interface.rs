@@ -37,7 +37,9 @@ pub struct Server {
     pub rotate: bool,
     /// The names outside the node's zones that are resolved, for the clients that may ask for them.
     pub resolves: Resolves,
-    /// A zone with PTR records for addresses without a reverse zone, see [`super::ReverseNames`].
+    /// Whether addresses without a reverse zone get PTR records.
+    pub wants_reverse_names: bool,
+    /// The zone with those records, once it is built. See [`super::ReverseNames`].
     pub reverse_names: Option<Arc<Zone>>,
     /// The network through which clients without IPv4 reach IPv4 addresses, if there is one.
     pub dns64: Option<Arc<Dns64>>,
@@ -90,6 +92,7 @@ impl Default for Server {
             minimal_responses: false,
             rotate: false,
             resolves: Resolves::Nothing,
+            wants_reverse_names: false,
             reverse_names: None,
             dns64: None,
             forwarders: Vec::new(),

@@ -170,6 +170,11 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
                 self.message.set_zone(zone);
                 self.fill(zone, &mut name)
             }
+            // Clients would cache a denial for an hour.
+            None if self.awaits_reverse_names(&name) => {
+                self.message.set_error(OptRcode::SERVFAIL, ExtendedError::NotReady);
+                Ok(true)
+            }
             None => match self.reverse_names(&name) {
                 Some(targets) => {
                     self.note(&name, || StepSource::ZoneAddress);
@@ -264,6 +269,13 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
         let cname = [(RecordType::CNAME, zone.packed_ttl(), NO_NAME)];
         if is_packed { self.message.push_records(Section::Answer, name.owner(), cname) } else { self.deny(zone) }
             .map(|()| true)
+    }
+
+    /// Whether the question is for a PTR record that may be among those that are still being built.
+    fn awaits_reverse_names(&self, name: &NameBuf<'q>) -> bool {
+        let server = self.context.server;
+        let is_pending = self.rtype == RecordType::PTR && server.wants_reverse_names && server.reverse_names.is_none();
+        is_pending && name.lower().ends_with(b"\x04arpa\0")
     }
 
     /// The names in the node's zones that have the address of the question, unless a local record overrides them.

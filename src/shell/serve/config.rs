@@ -30,8 +30,6 @@ pub struct ServeConfig {
     pub resolver: Option<Arc<Resolver>>,
     /// Finds out which device a client is. Without it, clients are told by their addresses.
     pub devices: Option<Arc<dyn DeviceLookup>>,
-    /// Whether addresses without a reverse zone have reverse names, see [`super::LiveSettings::follow_reverse_names`].
-    pub reverse_names: bool,
     /// The encrypted transports, if any.
     pub encrypted: Option<EncryptedConfig>,
     /// The roots of the secrets for DNS cookies. Without them there are no cookies.

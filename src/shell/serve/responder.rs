@@ -195,6 +195,7 @@ impl Responder {
     ) -> Responder {
         Responder {
             zones,
+            wants_reverse_names: watch::Sender::new(server.wants_reverse_names),
             policy: ArcSwap::from_pointee(AnswerPolicy::new(config, server, None)),
             clients: Clients::new(config.tcp.clone()),
             other_answers: metrics.answers.new_table(),
@@ -202,7 +203,6 @@ impl Responder {
             refused_networks: RefusedNetworks::default(),
             queries: config.queries.clone(),
             other_queries: config.queries.as_ref().map(|store| store.new_tap()),
-            wants_reverse_names: watch::Sender::new(config.reverse_names),
         }
     }
 
@@ -235,7 +235,7 @@ impl Responder {
             server.local.devices.clone_from(&before.server.local.devices);
             AnswerPolicy { server: Arc::new(server), ..policy.clone() }
         });
-        self.wants_reverse_names.send_replace(config.reverse_names);
+        self.wants_reverse_names.send_replace(policy.server.wants_reverse_names);
     }
 
     /// The newest snapshot and the present secrets.
