@@ -1,5 +1,7 @@
 //! Records about blocking that have no effect, and the public names that look like those of policy zones.
 
+use serde_json::json;
+
 use super::fixture::*;
 use crate::world::Message;
 
@@ -65,6 +67,7 @@ fn the_soa_of_a_blocked_name_is_in_its_domain() {
 fn a_query_that_a_policy_drops_is_logged() {
     let cluster = resolver(&[]);
     let node = &cluster.nodes[0];
+    node.run("settings set queries.keep 1d");
     node.run_all("block ads.example\nrecord add rpz quiet.example CNAME rpz-drop.");
     assert!(node.exchange(CLIENT, &[Message::query("quiet.example", "A")]).is_empty());
     until("the logged query", || node.run("query list --blocked").contains("quiet.example"));
