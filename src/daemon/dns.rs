@@ -87,6 +87,7 @@ pub(super) fn server(name: &str, config: &Config) -> Arc<Server> {
         wants_reverse_names: config.dns.reverse_names,
         reverse_names: None,
         dns64: config.resolver.as_ref().and_then(|resolver| resolver.dns64.clone()),
+        no_rebinding: config.resolver.as_ref().is_some_and(|resolver| resolver.no_rebinding),
         forwarders: config.forwarders.clone(),
         local: LocalSettings { allow: config.allow_resolve.as_slice().into(), routes, devices: None },
         seeds: config.gossip.join.iter().filter_map(|seed| seed.host.parse().ok()).collect(),

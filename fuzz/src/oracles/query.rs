@@ -111,6 +111,7 @@ fn server([first, second]: [u8; 2]) -> Server {
         resolves: if first & 128 != 0 { Resolves::Everything } else { Resolves::Nothing },
         wants_reverse_names: false,
         reverse_names: None,
+        no_rebinding: false,
         policies: Policies::new(vec!["other.".parse().expect("a name")]),
         blocked: BlockedReply::default(),
         dns64: if first & 32 != 0 { "64:ff9b::/96".parse().ok().map(|prefix| Dns64::new(prefix).into()) } else { None },

@@ -169,7 +169,6 @@ fn respond<'z: 'q, 'q>(
         max_ttl: u32::MAX,
         any_class,
         is_synthetic: false,
-        local: None,
         message,
     };
     match resolution.run(question.name) {

@@ -12,7 +12,7 @@ use super::query::QueryHeader;
 use super::resolve::{Remaining, Resolution, Stage};
 use super::trace::Trace;
 use crate::cluster_state::ClusterSnapshot;
-use crate::local::LocalSource;
+use crate::local::LocalSettings;
 use crate::querylog::Modification;
 use crate::zone::{Class, Name};
 
@@ -36,8 +36,6 @@ pub struct OwnPart {
     pub outside: Option<(Box<[u8]>, Onward)>,
     /// Set if it is a local name or a rewrite.
     pub modification: Option<Modification>,
-    /// Set if it ends with the records of a local name or a device.
-    pub local: Option<LocalSource>,
 }
 
 /// The terms on which upstreams answer for a name.
@@ -56,11 +54,17 @@ pub fn follow(
     target: &[u8],
     is_allowed: bool,
 ) -> TargetAnswer {
+    // Anybody can publish a CNAME, and could use it for DNS rebinding to a device.
+    let is_protected =
+        server.no_rebinding && server.local.devices.as_ref().is_some_and(|it| it.zone.get(target).is_some());
+    let without_devices = is_protected
+        .then(|| Box::new(Server { local: LocalSettings { devices: None, ..server.local.clone() }, ..server.clone() }));
+    let server = without_devices.as_deref().unwrap_or(server);
     let context = Context { now_s: question.now_s, trace, ..Context::new(server, Transport::Tcp, question.client) };
     let mut wire = SmallVec::<u8, 128>::from(target);
     wire.extend_from_slice_copy([question.rtype.0, Class::IN.0].map(u16::to_be_bytes).as_flattened());
     let mut bytes = Vec::with_capacity(128);
-    let (remaining, local) = {
+    let remaining = {
         let mut message = Message::new(&mut bytes, QueryHeader::plain(question.id), &wire, None, u16::MAX.into());
         message.signatures = question.dnssec;
         // Optional records would be lost when the parts of the answer are joined.
@@ -80,11 +84,10 @@ pub fn follow(
             max_ttl: u32::MAX,
             any_class: false,
             is_synthetic: false,
-            local: None,
         };
-        let result = (resolution.run(target), resolution.local);
+        let remaining = resolution.run(target);
         message.finish();
-        result
+        remaining
     };
     let (outside, modification) = match remaining {
         Remaining::Resolve { name, is_allowed, max_ttl, modification } => {
@@ -98,5 +101,5 @@ pub fn follow(
         Remaining::Modified(modification) => (None, Some(modification)),
         _ => (None, None),
     };
-    TargetAnswer::Own(OwnPart { message: bytes, outside, modification, local })
+    TargetAnswer::Own(OwnPart { message: bytes, outside, modification })
 }

@@ -43,6 +43,8 @@ pub struct Server {
     pub reverse_names: Option<Arc<Zone>>,
     /// The network through which clients without IPv4 reach IPv4 addresses, if there is one.
     pub dns64: Option<Arc<Dns64>>,
+    /// Whether the answers of upstreams must not lead to private addresses.
+    pub no_rebinding: bool,
     /// The networks of forwarders that may name the clients for whom they ask.
     pub forwarders: Vec<IpNet>,
     /// The node's own input for local names.
@@ -95,6 +97,7 @@ impl Default for Server {
             wants_reverse_names: false,
             reverse_names: None,
             dns64: None,
+            no_rebinding: false,
             forwarders: Vec::new(),
             local: LocalSettings::default(),
             seeds: Vec::new(),

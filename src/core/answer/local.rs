@@ -137,7 +137,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
             self.note(name, || StepSource::of_local(&found, name.lower()));
             self.message.authoritative = true;
             let entry = found.records.map(|(_, entry)| entry);
-            if found.records.map_or(Ok(false), |(source, entry)| self.local_records(source, entry, name))? {
+            if entry.map_or(Ok(false), |entry| self.local_records(entry, name))? {
                 return Ok(true);
             }
             let cname = entry.and_then(|entry| entry.get(RecordType::CNAME)).filter(|_| !beside_cname(self.rtype));
@@ -174,12 +174,11 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
             return Ok(None);
         };
         self.note(name, || StepSource::Local(source, entry.name()));
-        self.local_records(source, entry, name).map(Some)
+        self.local_records(entry, name).map(Some)
     }
 
     /// Writes the records of the queried type. Returns whether there are some.
-    fn local_records(&mut self, source: LocalSource, entry: NameEntry<'_>, name: &NameBuf<'q>) -> Result<bool, Full> {
-        self.local = Some(source);
+    fn local_records(&mut self, entry: NameEntry<'_>, name: &NameBuf<'q>) -> Result<bool, Full> {
         let rrset = if self.rtype == RecordType::ANY { entry.rrsets().next() } else { entry.get(self.rtype) };
         let Some(rrset) = rrset else { return self.translated(None, entry, name) };
         let records = rrset.rdatas().map(|rdata| (rrset.rtype, rrset.ttl, rdata));

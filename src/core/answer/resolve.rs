@@ -73,8 +73,6 @@ pub(super) struct Resolution<'a, 'z, 'q> {
     pub(super) any_class: bool,
     /// Whether DNS64 has synthesized records.
     pub(super) is_synthetic: bool,
-    /// The source of the local records that were looked up last.
-    pub(super) local: Option<LocalSource>,
 }
 
 /// The source of the name that a lookup begins with.

@@ -17,9 +17,8 @@ use tokio::time::{Instant, timeout};
 
 use super::cache::{AnswerCache, Epoch};
 use super::merge::InFlightQueries;
-use super::message_records::{addresses, has_type};
+use super::message_records::has_type;
 use super::owner::QueryOwners;
-use super::private_address::private_address;
 use super::response::Answer;
 use super::route::Upstreams;
 use super::route_table::RouteTable;
@@ -28,8 +27,7 @@ use super::upstream_query::UpstreamQuery;
 use super::upstream_reply::UpstreamReply;
 use super::without_ipv6::is_concerned;
 use super::{discovery, local};
-use crate::answer::{Deferred, OwnPart, holder_of};
-use crate::local::LocalSource;
+use crate::answer::{Deferred, holder_of};
 use crate::metrics::Metrics;
 use crate::querylog::Modification;
 use crate::resolution::{CachedAnswer, OutsideQuestion, ResolverReport, UpstreamReport};
@@ -181,39 +179,22 @@ impl Resolver {
             };
             self.routes.find(target).0 != domain || is_single_label(target) && is_host()
         });
-        let withheld = self.without_private(key, &answer, || answer.private_address(&self.settings));
-        let answer = withheld.unwrap_or_else(|| answer.with_ttls(self.settings.min_ttl, self.settings.max_ttl));
-        self.keep(key, answer, began)
-    }
-
-    /// The answer in place of public aliases that lead to local records with a private address, or to any address of a device.
-    pub fn without_local(&self, name: &[u8], question: &Deferred, aliases: &Answer, part: &OwnPart) -> Option<Answer> {
-        let source = part.local.filter(|_| self.settings.no_rebinding)?;
-        let message = Message::from_slice(&part.message).ok()?;
-        let key = OutsideQuestion { name: name.to_ascii_lowercase().into(), ..self.outside(question) };
-        self.without_private(&key, aliases, || match source {
-            LocalSource::Device => addresses(message.answer().ok()?).next(),
-            _ => private_address(message, &self.settings),
-        })
-    }
-
-    /// The answer in place of one that leads to a private address, unless that is permitted. A name with a route of its own
-    /// belongs to this network.
-    fn without_private(
-        &self,
-        key: &OutsideQuestion,
-        answer: &Answer,
-        private: impl FnOnce() -> Option<IpAddr>,
-    ) -> Option<Answer> {
+        let private = self.settings.no_rebinding.then(|| answer.private_address(&self.settings)).flatten();
         // The list of permitted domains can be long, and few answers have a private address.
-        let address = self.settings.no_rebinding.then(private)??;
+        let refused = private.filter(|_| !self.may_be_private(key, &answer));
+        let name = refused.and_then(|_| ZoneName::from_wire(&key.name).ok());
+        match refused.zip(name) {
+            Some((address, name)) => self.keep(key, Answer::without_private(&name, key.rtype, address), began),
+            None => self.keep(key, answer.with_ttls(self.settings.min_ttl, self.settings.max_ttl), began),
+        }
+    }
+
+    /// Whether a name may have private addresses. One with a route of its own belongs to this network.
+    fn may_be_private(&self, key: &OutsideQuestion, answer: &Answer) -> bool {
         let is_permitted = |name: &[u8]| {
             self.settings.private_domains.iter().any(|domain| is_wire_at_or_below(name, domain.as_wire()))
         };
-        if self.is_routed(key) || std::iter::once(&*key.name).chain(answer.targets()).any(is_permitted) {
-            return None;
-        }
-        Some(Answer::without_private(&ZoneName::from_wire(&key.name).ok()?, key.rtype, address))
+        self.is_routed(key) || std::iter::once(&*key.name).chain(answer.targets()).any(is_permitted)
     }
 
     fn keep(&self, key: &OutsideQuestion, answer: Answer, began: Epoch) -> Arc<Answer> {

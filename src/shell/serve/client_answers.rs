@@ -101,7 +101,7 @@ impl ClientAnswers {
     /// Whether a name is in a local-only domain for the clients of a view, or for the others.
     pub fn is_local_only(&self, view: Option<&ViewName>, name: &Name) -> bool {
         let now = self.0.now();
-        let OwnSources { zones, server, .. } = now.sources();
+        let OwnSources { zones, server } = now.sources();
         zones.state().decisions().local().find(&server.local, view, name.as_wire(), RecordType::A).only_from.is_some()
     }
 
@@ -120,7 +120,7 @@ impl ClientAnswers {
     /// The rule of a policy zone that decides about such a name for this client, as a CNAME target or as the queried name.
     pub fn policy_rule(&self, name: &Name, is_target: bool, client: IpAddr) -> Option<PolicyRule> {
         let now = self.0.now();
-        let OwnSources { zones, server, .. } = now.sources();
+        let OwnSources { zones, server } = now.sources();
         let device = now.policy.devices.as_ref().and_then(|devices| devices.known(client));
         server.policies.rule(zones.of_client(client), (name, is_target), client, device.as_deref(), now.unix_s)
     }

@@ -11,14 +11,13 @@ use tokio::time::Instant;
 use crate::answer::{Deferred, MAX_HOPS, Onward, OwnPart, Server, TargetAnswer, Trace, follow, local_match};
 use crate::cluster_state::ClusterSnapshot;
 use crate::querylog::{AnswerSource, Modification};
-use crate::resolver::{Answer, AnswerPart, Resolver};
+use crate::resolver::{Answer, AnswerPart};
 use crate::zone::{Name, RecordType};
 
-/// The zones, policies and filters at one moment.
+/// The zones and policies at one moment.
 pub(super) struct OwnSources<'a> {
     pub(super) zones: &'a ClusterSnapshot,
     pub(super) server: &'a Server,
-    pub(super) resolver: Option<&'a Resolver>,
 }
 
 /// The answers from the question to the source that was asked last.
@@ -77,11 +76,6 @@ impl<'q> OutsidePath<'q> {
                     return self.end(blocked);
                 }
                 TargetAnswer::Own(part) if follows || is_local(&part) => {
-                    let protect = |resolver: &Resolver| resolver.without_local(self.name(), question, &answer, &part);
-                    if let Some(withheld) = sources.resolver.and_then(protect) {
-                        self.parts.push(AnswerPart { answer: Arc::new(withheld), until: None });
-                        return None;
-                    }
                     self.leave(Arc::clone(&answer), alias);
                     return self.add_own(part).and_then(|name| self.ask(name));
                 }
@@ -98,17 +92,12 @@ impl<'q> OutsidePath<'q> {
         None
     }
 
-    /// The name of the last query.
-    fn name(&self) -> &[u8] {
-        self.asked.last().unwrap_or(&self.question.name)
-    }
-
     /// Replaces the public CNAME of a name with local addresses by NODATA. Caches would follow it for addresses too.
     fn without_overridden_cname(&self, sources: &OwnSources<'_>, answer: Arc<Answer>) -> Arc<Answer> {
         if matches!(self.question.rtype, RecordType::A | RecordType::AAAA) || answer.targets().next().is_none() {
             return answer;
         }
-        let name = self.name().to_ascii_lowercase();
+        let name = self.asked.last().unwrap_or(&self.question.name).to_ascii_lowercase();
         let found = local_match(sources.zones, sources.zones.state(), sources.server, &name, RecordType::A);
         if found.decides(RecordType::A) {
             Arc::new(Answer::local_without_type(&name, self.question.rtype))
@@ -122,7 +111,8 @@ impl<'q> OutsidePath<'q> {
         if !answer.denies_name() {
             return answer;
         }
-        let name = answer.targets().last().unwrap_or(self.name()).to_ascii_lowercase();
+        let asked = self.asked.last().unwrap_or(&self.question.name);
+        let name = answer.targets().last().unwrap_or(asked).to_ascii_lowercase();
         if !local_match(sources.zones, sources.zones.state(), sources.server, &name, self.question.rtype).exists {
             return answer;
         }

@@ -182,7 +182,7 @@ impl AnswerData {
 
     /// The sources that come before the resolver.
     pub(super) fn sources(&self) -> OwnSources<'_> {
-        OwnSources { zones: &self.zones, server: &self.policy.server, resolver: self.policy.resolver.as_deref() }
+        OwnSources { zones: &self.zones, server: &self.policy.server }
     }
 }
 

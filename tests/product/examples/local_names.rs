@@ -123,24 +123,3 @@ fn an_undo_restores_no_record_beside_its_later_replacement() {
         assert!(!answer(&node, name).contains("10.0.0.1"));
     }
 }
-
-#[test]
-fn rebinding_protection_keeps_a_public_cname_from_private_local_addresses() {
-    let scene = Scene::new();
-    let node = scene.world.add_node("one", &forwarding());
-    node.save("leases", "0 00:00:5e:00:53:01 203.0.113.7 tv *\n");
-    let aliases = ["nas", "alias", "web", "tv"].map(|host| format!("{host}.evil.example. 60 CNAME {host}.lan."));
-    scene.world.outside().records.extend(aliases);
-    node.start();
-    node.run_all(
-        "local add nas.lan A 10.0.0.9\nlocal add alias.lan CNAME nas.lan\nlocal add web.lan A 203.0.113.9\n\
-         settings set devices.domain lan",
-    );
-    expect(&node, &[("nas.evil.example", "10.0.0.9 nas.lan."), ("tv.evil.example", "203.0.113.7 tv.lan.")]);
-    node.run("settings set resolver.no-rebinding true");
-    expect(&node, &[("nas.evil.example", ""), ("alias.evil.example", ""), ("tv.evil.example", "")]);
-    expect(&node, &[("nas.lan", "10.0.0.9"), ("web.evil.example", "203.0.113.9 web.lan.")]);
-    assert!(node.ctl(&["explain", "nas.evil.example"]).said().contains("resolver.private-domains"));
-    node.run("settings add resolver.private-domains nas.evil.example");
-    expect(&node, &[("nas.evil.example", "10.0.0.9 nas.lan."), ("alias.evil.example", "")]);
-}

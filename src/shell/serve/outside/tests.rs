@@ -100,7 +100,7 @@ fn resolve(answers: &[Arc<Answer>]) -> (Message<Vec<u8>>, Vec<String>) {
     let question = Deferred::local(name("www.out.").as_slice(), RecordType::A, LIMIT);
     let (mut path, mut asked) = (OutsidePath::new(&question, None), Vec::new());
     for answer in answers {
-        let sources = OwnSources { zones: &zones, server: &server, resolver: None };
+        let sources = OwnSources { zones: &zones, server: &server };
         let Some(next) = path.add(&sources, Arc::clone(answer)) else { break };
         asked.push(Name::from_octets(next.name.to_vec()).expect("a name").to_string());
     }
