@@ -1,7 +1,5 @@
 //! Records about blocking that have no effect, and the public names that look like those of policy zones.
 
-use serde_json::json;
-
 use super::fixture::*;
 use crate::world::Message;
 

@@ -69,6 +69,10 @@ fn a_list_that_was_added_with_two_sources_has_the_rules_of_the_one_that_it_shows
         for node in &cluster.nodes {
             let shown = word(&node.get("/v1/blocking")["lists"][0]["source"]);
             wait_for(&format!("the rules of {shown} with {sizes:?}"), || {
+                // A much shorter list needs the user's confirmation.
+                if sizes[0] != sizes[1] && node.run("blocklist list").contains("`grapevine blocklist refresh ads`") {
+                    node.run("blocklist refresh ads");
+                }
                 let blocked = sources.map(|source| node.blocks(CLIENT, &format!("n1.{source}.example"), &[]));
                 if blocked == sources.map(|source| shown.ends_with(source)) { Ok(()) } else { Err(blocked) }
             });

@@ -58,8 +58,6 @@ pub(crate) struct RefreshState {
     input: ListInput,
     /// The ETag of the known version.
     tag: Option<HeaderValue>,
-    /// The version of the zone after this node last deployed it.
-    deployed: Option<[u8; 8]>,
     /// The result of the last attempt. The name is added when it is published.
     report: ListState,
 }
@@ -142,8 +140,7 @@ impl ListJob {
         if applied.changed {
             tracing::info!(list = list.name, records, read = without_quote(&read), "blocklist refreshed");
         }
-        state.deployed = Some(applied.version);
-        state.input.contested = state.input.contested.and(state.deployed);
+        state.input.contested = state.input.contested.map(|_| applied.version);
         (state.tag, state.report.rules, state.report.read) = (tag, Some(rules), Some(read));
         Ok(())
     }
@@ -199,7 +196,7 @@ impl Job for ListJob {
         if input.lacks_approval {
             let error = RefreshError::NotApproved(list.name.clone());
             let report = ListState { problem: Some(error.to_string()), ..ListState::default() };
-            *state = RefreshState { input, report, ..RefreshState::default() };
+            *state = RefreshState { input, tag: None, report };
             return Err(error);
         }
         // With other inputs, or without its zone, the list is needed even if it has not changed.
@@ -218,9 +215,7 @@ impl Job for ListJob {
         if may_shrink {
             last.store(list, cluster).await;
         }
-        // The rules of another source say nothing about the size of this one.
-        let is_merged = state.input.contested.is_some_and(|version| Some(version) != state.deployed);
-        let result = self.read(list, state, may_shrink || is_merged).await;
+        let result = self.read(list, state, may_shrink).await;
         state.report.problem = result.as_ref().err().map(ToString::to_string);
         result.inspect_err(|error| {
             let message = error.to_string();
