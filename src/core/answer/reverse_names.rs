@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use crate::cluster_state::{ClusterSnapshot, ZoneOperation};
 use crate::net::reverse_name;
-use crate::zone::{Name, NameEntry, Rdata, RecordType, RrsetBuf, Soa, WILDCARD, Zone, ZoneSet};
+use crate::zone::{Name, NameEntry, Rdata, RecordType, RrsetBuf, Soa, WILDCARD, Zone, ZoneSet, address_record};
 
 /// The TTL of the records. It is the same on all nodes, whatever the TTLs of the addresses are.
 pub(super) const TTL: u32 = 300;
@@ -91,7 +91,8 @@ impl ReverseNames {
     /// Whether a name has an address. Only the closest zone above the name knows: others can have it as glue.
     fn has(&self, name: &Name, address: IpAddr) -> bool {
         let node = self.zones.find(name.as_wire()).and_then(|zone| zone.get(name.as_wire()));
-        node.is_some_and(|node| node.addresses().contains(&address))
+        let record = address_record(name, address);
+        node.is_some_and(|node| node.holds(record.rtype, record.rdata.as_wire()))
     }
 }
 
