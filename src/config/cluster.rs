@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use ipnet::IpNet;
 
 use super::file::{ConfigText, unknown_setting};
-use super::settings::SETTINGS;
+use super::settings::{DATA, DNS_LISTEN, SETTINGS};
 use super::{Config, ConfigErrors, Setting, SettingPlace};
 use crate::net::allowed_networks;
 use crate::settings::CheckedValue;
@@ -61,6 +61,18 @@ impl Config {
                 return self.without_conflicts(values, refused);
             }
         }
+    }
+
+    /// The configuration for a reload of the node that started with `started`. Its data directory and its DNS addresses stay,
+    /// because reloaded settings are derived from them and checked against them.
+    pub fn for_reload(
+        &self,
+        started: &Config,
+        values: &ClusterValues,
+    ) -> Result<(Config, RefusedValues), ConfigErrors> {
+        let flags = self.flags.clone().without(DATA).with("--data", [started.data.to_string_lossy()]);
+        let flags = flags.without(DNS_LISTEN).with("--dns", started.dns.listen.iter().map(ToString::to_string));
+        Config { flags, ..self.clone() }.with_cluster(values)
     }
 
     /// Leaves out the values that exclude one of the node's own. The errors blame the node's own value then, with which it

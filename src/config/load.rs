@@ -12,7 +12,7 @@ use super::resolver::{ResolverAccess, UpstreamLists, read_anchors, read_resolver
 use super::selectors::Domain;
 use super::settings::*;
 use super::value::{Age, DirectoryUrl, Label, LogFilter, LogFormat, Number, QueryAge, SettingValue, Size};
-use super::{ClusterValues, ConfigErrors, GossipConfig, Overrides, RefusedValues, RootFileError, rules, service};
+use super::{ConfigErrors, GossipConfig, Overrides, RootFileError, rules, service};
 use crate::answer::BlockedReply;
 use crate::bgp::BgpSettings;
 use crate::blocking::{FILTER_SOURCE, POLICY_ZONE, TimeZone};
@@ -205,18 +205,6 @@ impl Config {
         let mut layers = Layers::new(overrides, source.as_ref(), None);
         let path = read_control(&mut layers).1;
         if layers.errors.is_empty() { Ok(path) } else { Err(ConfigErrors(layers.errors)) }
-    }
-
-    /// The configuration for a reload of the node that started with `started`. Its data directory and its DNS addresses stay,
-    /// because reloaded settings are derived from them and checked against them.
-    pub fn for_reload(
-        &self,
-        started: &Config,
-        values: &ClusterValues,
-    ) -> Result<(Config, RefusedValues), ConfigErrors> {
-        let flags = self.flags.clone().without(DATA).with("--data", [started.data.to_string_lossy()]);
-        let flags = flags.without(DNS_LISTEN).with("--dns", started.dns.listen.iter().map(SocketAddr::to_string));
-        Config { flags, ..self.clone() }.with_cluster(values)
     }
 
     /// The service addresses with their site limits and covering prefixes.
