@@ -3,21 +3,20 @@
 //! An IXFR query names the client's serial. The caller looks for the version that had it, and without one the client
 //! gets the whole zone.
 
-use std::iter::successors;
 use std::sync::Arc;
 
 use domain::base::iana::OptRcode;
 
 use super::compression::Case;
 use super::cookie::ResponseCookie;
-use super::difference::difference;
+use super::difference::{difference, is_transferred};
 use super::edns::{Edns, ExtendedError, OptRecord, size_limit};
 use super::interface::{Context, Server, Transport};
 use super::message::{FoundRrset, Full, Message, Section, ttl_of};
 use super::query::{Query, QueryHeader};
 use super::resolve::Remaining;
 use crate::cluster_state::ClusterSnapshot;
-use crate::zone::{Block, NameEntry, Record, RecordType, Zone, serial_gt, wire_parent};
+use crate::zone::{Block, Record, RecordType, Zone, serial_gt};
 
 /// The length at which a message is sent. Compression pointers cannot reach beyond 16 KiB (RFC 1035 §4.1.4).
 const MESSAGE_TARGET: usize = 16 * 1024;
@@ -43,7 +42,7 @@ pub struct Transfer {
     limit: usize,
     /// The serial of the client's version, if a difference to it is enough.
     known_serial: Option<u32>,
-    /// Whether the zone is from a primary. Then even the names below a DNAME are passed on (RFC 5936 §3.5).
+    /// Whether the zone is from a primary.
     is_secondary: bool,
     /// The records between the first and the last SOA. Made by [`Transfer::prepare`].
     content: Option<TransferContent>,
@@ -181,8 +180,8 @@ impl Transfer {
     /// Prepares the first message. That takes time in proportion to the zone, or to the difference if the client's
     /// version is known. Returns whether only the difference is sent: it is not if the whole zone is shorter.
     pub fn prepare(&mut self, client_version: Option<&Zone>) -> bool {
-        let old = client_version.filter(|old| !old.has_name_set() && !differ_below_dname(old, &self.zone));
-        let changed = old.map(|old| difference(old, &self.zone));
+        let old = client_version.filter(|old| !old.has_name_set());
+        let changed = old.map(|old| difference(old, &self.zone, self.is_secondary));
         // Each RRset that the cluster signs has a signature, too. Usually it is one record.
         let records = self.zone.record_count() * if self.zone.signer().is_some() { 2 } else { 1 };
         let changed = changed.filter(|changed| changed.len() <= records.max(SHORT_DIFFERENCE));
@@ -247,27 +246,10 @@ fn whole(zone: &Zone, is_secondary: bool) -> TransferContent {
     TransferContent::Whole(
         nodes
             .into_iter()
-            .filter(|node| !zone.is_internal(node.owner()) && (is_secondary || !is_below_dname(zone, *node)))
+            .filter(|node| !zone.is_internal(node.owner()) && is_transferred(zone, *node, is_secondary))
             .map(|node| node.block().clone())
             .collect(),
     )
-}
-
-/// Whether a name is below a DNAME, as after a merge or in a view. Secondaries refuse a zone with such names (RFC 6672 §2.4).
-fn is_below_dname(zone: &Zone, node: NameEntry<'_>) -> bool {
-    let mut above = successors(wire_parent(node.owner()), |name| wire_parent(name)).map_while(|name| zone.get(name));
-    zone.has_cuts() && node.get(RecordType::NSEC3).is_none() && above.any(|it| it.get(RecordType::DNAME).is_some())
-}
-
-/// Whether a name below a DNAME has changed, or a DNAME above other names.
-fn differ_below_dname(old: &Zone, new: &Zone) -> bool {
-    let is_concerned = |zone, node: NameEntry<'_>| {
-        is_below_dname(zone, node) || node.has_children() && node.get(RecordType::DNAME).is_some()
-    };
-    (old.has_cuts() || new.has_cuts())
-        && old.differing(new).any(|(before, after)| {
-            before.is_some_and(|it| is_concerned(old, it)) || after.is_some_and(|it| is_concerned(new, it))
-        })
 }
 
 /// Writes the record at a position and returns the next position.

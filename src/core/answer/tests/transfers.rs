@@ -142,17 +142,23 @@ fn a_name_below_a_dname_is_in_no_transfer_until_the_dname_is_removed() {
     let (dname, below) = ("d.example. DNAME other.", "a.d.example. A 192.0.2.1");
     let version = |records: &[&str]| content("example.", &format!("example. NS ns.other.\n{}", records.join("\n")));
     let ask = Ask::new("example.", "IXFR").tcp().allowed().knowing(5);
+    // The owners and types of the records, between the SOA records.
+    let outline = |messages: Vec<Reply>| {
+        let lines = messages.iter().flat_map(Reply::answers);
+        let short = lines.map(|line| line.split(' ').take(2).collect::<String>().replace("example.", ""));
+        short.collect::<Vec<_>>().join(" ")
+    };
+    assert_eq!(outline(transfer(&axfr("example."), &zones([version(&[dname, below])]))), "SOA NS d.DNAME SOA");
     for (old, new, expected) in [
-        (&[dname][..], &[dname, below][..], dname),
-        (&[below], &[dname, below], dname),
-        (&[dname, below], &[dname], dname),
-        (&[dname, below], &[below], below),
+        (&[dname][..], &[dname, below][..], "SOA SOA SOA SOA"),
+        (&[below], &[dname, below], "SOA SOA a.d.A SOA d.DNAME SOA"),
+        (&[dname, below], &[dname], "SOA SOA SOA SOA"),
+        (&[dname, below], &[below], "SOA SOA d.DNAME SOA a.d.A SOA"),
     ] {
         let mut before = version(old);
         before.soa.serial = 5;
         let messages = transfer_since(&ask, &zones([version(new)]), Some(&Zone::from_content(&before)));
-        let lines = Vec::from_iter(messages.iter().flat_map(Reply::answers).filter(|line| !line.contains(" SOA ")));
-        assert_eq!(lines, ["example. NS ns.other.", expected], "from {old:?} to {new:?}");
+        assert_eq!(outline(messages), expected, "from {old:?} to {new:?}");
     }
 }
 
