@@ -108,7 +108,7 @@ fn a_status_check_answers_with_its_exit_code() {
     let daemon = bench.daemon(vec![zone("example.org.", 7, 2)]);
     let well = bench.run(&["status", "--check"]);
     assert_eq!((well.code, well.stdout.lines().next()), (0, Some("2 of 2 nodes serve the same zone")));
-    assert!(well.stdout.contains("level 7 until these members are upgraded or removed: n2"), "{}", well.stdout);
+    assert!(well.stdout.contains("level 8 until these members are upgraded or removed: n2"), "{}", well.stdout);
     daemon.hold(held("example.org."));
     let held = bench.run(&["status", "--check"]);
     let first = held.stdout.lines().next();

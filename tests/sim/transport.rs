@@ -4,7 +4,8 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use grapevine::gossip::{DatagramHead, MAX_PAYLOAD, Verdict};
-use grapevine::node::{Event, InboundId, PROTOCOL, REQUEST_TIMEOUT, RequestId};
+use grapevine::membership::LOWEST_LEVEL;
+use grapevine::node::{Event, InboundId, REQUEST_TIMEOUT, RequestId};
 use rand::RngExt;
 
 use crate::machine::Machine;
@@ -141,7 +142,7 @@ impl World {
 
     pub(crate) fn request(&mut self, from: usize, id: RequestId, to: SocketAddr, mut payload: Vec<u8>) {
         if self.machines[from].is_old {
-            payload[0] = PROTOCOL;
+            payload[0] = payload[0].min(LOWEST_LEVEL);
         }
         self.traffic.count(payload.len() + STREAM_OVERHEAD);
         self.traffic.requests += 1;

@@ -24,8 +24,6 @@ pub struct BlockingDraft {
     /// The configuration before the first change.
     pub(super) before: Arc<Blocking>,
     records: PolicyRecords,
-    /// Whether changes leave a group or a device in the records of the zone `rpz` that define it.
-    pub keeps_records: bool,
     pub(super) tables: Tables,
     /// All zones of the cluster.
     pub(super) zones: Arc<ZoneSet>,
@@ -128,8 +126,7 @@ impl BlockingDraft {
             self.groups.extend(index.changed_groups());
             self.devices.extend(index.changed_devices());
         }
-        let (mut writer, before) =
-            (PolicyWriter::new(&mut entries.rows, &self.records, self.keeps_records), &self.before.rows);
+        let (mut writer, before) = (PolicyWriter::new(&mut entries.rows, &self.records), &self.before.rows);
         write(&mut writer, &before.lists, &self.lists)?;
         write(&mut writer, &before.refreshes, &self.refreshes)?;
         write(&mut writer, &before.groups, &self.groups)?;

@@ -107,18 +107,3 @@ fn a_draft_accepts_and_means_the_same_as_single_changes() {
     }
     assert!(accepted as u64 > 25 * seeds, "{accepted}");
 }
-
-#[test]
-fn changes_mean_the_same_in_records_and_in_tables() {
-    for seed in 0..rounds(20) {
-        let (mut rng, mut moving) = (StdRng::seed_from_u64(seed), Decisions::with(super::merge_tests::RECORDS));
-        let mut keeping = moving.clone();
-        for step in 0..80 {
-            keeping.is_skipping = step < 60;
-            let change = random_change(&mut rng);
-            let [one, other] = [&mut moving, &mut keeping].map(|it| it.check(&change).map(|edits| it.commit(&edits)));
-            assert_eq!(one, other, "seed {seed}, step {step}");
-            assert_eq!(meaning(&moving), meaning(&keeping), "seed {seed}, step {step}: {change:?}");
-        }
-    }
-}

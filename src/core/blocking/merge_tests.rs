@@ -60,17 +60,6 @@ fn a_group_merges_by_field_and_by_client_even_if_both_sides_move_it() {
 }
 
 #[test]
-fn the_removal_of_a_client_by_a_node_that_skips_a_release_applies_beside_a_concurrent_addition() {
-    let records = ["kids.rpz-group TXT 192.0.2.1 192.0.2.2", "kids.rpz-group TXT 192.0.2.2"];
-    let [mut upgraded, old] = records.map(Decisions::with);
-    let [before, after] = [&upgraded, &old].map(|side| side.snapshot().get(&policy_zone()).expect("the zone").clone());
-    upgraded.is_skipping = true;
-    upgraded.make(kids(&["192.0.2.3"], &[], None));
-    upgraded.apply(policy_zone(), &before.diff(&after));
-    assert_eq!(members(&upgraded, "kids"), ["192.0.2.2/32", "192.0.2.3/32"]);
-}
-
-#[test]
 fn the_removal_of_a_group_or_a_list_wins_over_a_concurrent_change() {
     for start in starts() {
         let decided = merged(&start, [BlockingChange::RemoveGroup("kids".to_owned()), kids(&["192.0.2.3"], &[], None)]);

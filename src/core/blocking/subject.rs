@@ -68,9 +68,6 @@ impl fmt::Display for Subject {
 }
 
 impl Subject {
-    /// The first cluster level whose nodes apply a rule for all names as documented.
-    pub const ALL_LEVEL: u8 = 8;
-
     /// The name of the rule for all names, in wire form.
     pub(super) const ALL: &[u8] = b"\x01*\0";
 

@@ -31,8 +31,6 @@ fn name(text: &str) -> Name {
 #[derive(Clone, Default)]
 pub(crate) struct Decisions {
     zones: BTreeMap<Name, ZoneContent>,
-    /// Whether a member may be skipping a release.
-    pub(super) is_skipping: bool,
     pub(super) node: &'static str,
     version: u64,
 }
@@ -69,7 +67,6 @@ impl Decisions {
         let mut entries = EntryDraft::new(&zones, zones.state().tables().clone(), author);
         entry.iter().try_for_each(|entry| entries.apply(entry))?;
         let mut draft = draft(&zones);
-        draft.keeps_records = self.is_skipping;
         changes.iter().try_for_each(|change| draft.apply(change, zones.get(&change.zone())))?;
         let checked = draft.finish(&mut entries)?;
         let text = |outcome: &ChangeOutcome| match outcome {

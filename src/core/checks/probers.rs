@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
-use crate::membership::{LEVEL, MemberState};
+use crate::membership::MemberState;
 use crate::node::NodeStatus;
 use crate::rendezvous::weight;
 
@@ -24,8 +24,6 @@ pub struct Probers {
     pub unreachable: BTreeSet<String>,
     /// The number of members that are alive or suspect. This node waits for a suspect one, which thus notices a partition first.
     pub voters: usize,
-    /// The members of the previous release that are down. `voters` includes them.
-    pub old_voters: usize,
 }
 
 impl Probers {
@@ -35,26 +33,18 @@ impl Probers {
         let active = || status.members.iter().filter(|member| member.state.is_active());
         let live = active().filter(|member| knows_cluster && member.state == MemberState::Alive);
         let down = || status.missing().filter(|member| member.state == MemberState::Down);
-        // The previous release would not overrule this node's verdicts after a partition, so it keeps its vote.
-        let old = down().filter(|member| status.level < LEVEL && member.protocol < LEVEL).count();
         let suspect = active().filter(|member| member.state == MemberState::Suspect);
         Probers {
             me: status.name.clone(),
             live: live.map(|member| (member.name.clone(), member.site.clone())).collect(),
             unreachable: down().chain(suspect).map(|member| member.name.clone()).collect(),
-            voters: active().count() + old,
-            old_voters: old,
+            voters: active().count(),
         }
     }
 
     /// The number of members that must find an address dead.
     pub fn quorum(&self) -> usize {
         self.voters.clamp(1, QUORUM)
-    }
-
-    /// Whether members of the previous release are down, and the others are too few to find an address dead.
-    pub fn lacks_quorum(&self) -> bool {
-        self.voters - self.old_voters < self.quorum()
     }
 
     /// Whether this node has lost all other members. Either they have failed, or it is cut off.

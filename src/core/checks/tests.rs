@@ -25,7 +25,7 @@ struct Bench {
 
 fn probers(me: usize, sites: &[&str]) -> Probers {
     let live = sites.iter().enumerate().map(|(index, site)| (format!("ns{index}"), (*site).to_owned())).collect();
-    Probers { me: format!("ns{me}"), live, unreachable: Default::default(), voters: sites.len(), old_voters: 0 }
+    Probers { me: format!("ns{me}"), live, unreachable: Default::default(), voters: sites.len() }
 }
 
 impl Bench {

@@ -38,7 +38,8 @@ fn the_golden_messages_of_membership() {
     assert_eq!(Identity { id: of_protocol_6, ..member(1) }.level(), 6);
     golden.value("the id of a process", &of_protocol_6);
     golden.value("the id of a process with protocol 7", &(of_protocol_6 + (1 << 32)));
-    golden.value("the id of a process with level 8", &process_id(7));
+    golden.value("the id of a process with level 8", &(of_protocol_6 + (2 << 32)));
+    golden.value("the id of a process with level 9", &process_id(7));
     variants!(golden, StreamDemand { Path, Host });
     variants!(golden, EchoKind { Small, Large, Stream });
     let testimony = Testimony { suspect: member(1), incarnation: 300, witness: member(2).addr };

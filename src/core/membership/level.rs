@@ -2,8 +2,9 @@
 //!
 //! Membership refuses the nodes below it. The node stores and raises it, in `node::level`.
 
-/// The highest level that this release supports. Forms of data and messages that are new in 0.2.0 need it. Code that
-/// compares with this or the next constant tests for 0.2.0, and must be revised when they rise.
-pub const LEVEL: u8 = 8;
-/// The lowest level that this release supports, which is the highest of the previous one. A cluster starts with it.
-pub const LOWEST_LEVEL: u8 = 7;
+/// The highest level that this release supports. Forms of data and messages that are new in 0.3.0 need it. Code that
+/// compares with this or the next constant tests for 0.3.0, and must be revised when they rise.
+pub const LEVEL: u8 = 9;
+/// The lowest level that this release supports, which is the highest of the previous one. A cluster starts with it, and so does a
+/// store that has no level or a lower one.
+pub const LOWEST_LEVEL: u8 = 8;

@@ -62,14 +62,12 @@ impl NodeState {
         }
     }
 
-    /// Whether a request can be from a member. Those of the previous release look like those of all earlier ones.
+    /// Whether a request can be from a member. It begins with the lower of the highest levels of its sender and this node.
     pub(super) fn admits_request(&self, payload: &[u8]) -> bool {
-        payload.first() != Some(&wire::PROTOCOL) || self.levels.stored == LOWEST_LEVEL && self.has_previous_member()
-    }
-
-    /// Whether the members that hold up the level can be older than the previous release.
-    pub(super) fn may_be_skipping_a_release(&self) -> bool {
-        self.level() < LEVEL && !self.has_previous_member()
+        match payload.first() {
+            Some(&LOWEST_LEVEL) => self.levels.stored == LOWEST_LEVEL && self.has_previous_member(),
+            first => first != Some(&wire::PROTOCOL),
+        }
     }
 
     fn has_previous_member(&self) -> bool {

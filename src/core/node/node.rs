@@ -377,7 +377,7 @@ impl Node {
                 Response::Gone
             }
             Ok(Request::Summaries { root }) => state.summaries(root),
-            Ok(Request::Pull(wants)) => self.sync.pulled(state, &wants, payload[0] == LEVEL),
+            Ok(Request::Pull(wants)) => self.sync.pulled(state, &wants),
             Ok(Request::State { incarnation }) => self.sync.whole_state(state, incarnation),
             Ok(Request::Chunk { transfer, index }) => self.sync.chunk(transfer, index),
             Ok(Request::Inquiry(inquiry)) => return state.out.push(Effect::Inquiry { inbound, inquiry }),

@@ -98,8 +98,8 @@ impl SharedMembership {
         effects
     }
 
-    /// Sends the datagrams among the effects over streams if their paths need that, and marks the requests for members
-    /// that support this node's highest level.
+    /// Sends the datagrams among the effects over streams if their paths need that, and marks each request to a member
+    /// with the highest level that both support.
     pub(super) fn route(&self, effects: &mut [Effect], now: Now) {
         let membership = &self.0.lock().membership;
         for effect in effects {
@@ -109,9 +109,9 @@ impl SharedMembership {
             {
                 *effect = by_stream(membership, *to, std::mem::take(payload));
             } else if let Effect::SendRequest { to, payload, .. } = effect
-                && membership.roster().get(*to).is_some_and(|member| member.identity.level() >= LEVEL)
+                && let Some(member) = membership.roster().get(*to)
             {
-                payload[0] = LEVEL;
+                payload[0] = member.identity.level().min(LEVEL);
             }
         }
     }

@@ -18,7 +18,7 @@ use super::snapshot::Snapshot;
 use super::wire::WireError;
 use super::{Applied, CommandError, Effect, NodeConfig, RequestId, Severity, Ticket};
 use crate::clock::Now;
-use crate::membership::{Identity, LEVEL, LOWEST_LEVEL, Member, Membership, Output, next_generation};
+use crate::membership::{Identity, LEVEL, Member, Membership, Output, next_generation};
 use crate::readiness::ReadinessHistory;
 use crate::replica::{ActorId, Changed, EditSource, Facts, IncarnationId, Replica, StoredState, Write, ZoneReplica};
 use crate::tables::Tables;
@@ -246,9 +246,9 @@ impl NodeState {
         self.membership.alive().all(|member| weight(member.addr) <= mine)
     }
 
-    /// The source of an edit that this node accepts, with the node's name, in a format that all members decode.
+    /// The source of an edit that this node accepts, with the node's name.
     pub(super) fn signed(&self, source: &EditSource) -> EditSource {
-        EditSource { node: self.config.name.clone(), is_legacy: self.level() == LOWEST_LEVEL, ..source.clone() }
+        EditSource { node: self.config.name.clone(), is_legacy: false, ..source.clone() }
     }
 
     /// Names a new request to a peer.

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::codec::{self, DecodeError};
 
 use crate::inquiry::{Inquiry, Reply};
-use crate::membership::{self, LEVEL, MemberEntry, MemberRecord, RosterDigest, StreamDemand};
+use crate::membership::{self, LEVEL, LOWEST_LEVEL, MemberEntry, MemberRecord, RosterDigest, StreamDemand};
 use crate::replica::{
     ActorId, Batch, DepsBase, Digest, Dot, IncarnationId, Summary, VersionHash, VersionName, VersionVector,
 };
@@ -19,7 +19,7 @@ pub(super) const MAX_RUMOUR: usize = membership::MAX_PAYLOAD - GOSSIP_HEAD;
 /// The most bytes of a [`Gossip`] without batches and points.
 const GOSSIP_HEAD: usize = 60;
 
-/// The version of the encoding, at the start of each message. Requests between nodes that support [`LEVEL`] start with that instead,
+/// The version of the encoding, at the start of each message. Requests to members start with the highest level that both support instead,
 /// because a stream does not identify its sender: see the module `level`.
 pub const PROTOCOL: u8 = 5;
 /// The first byte of a datagram with an [`Extension`].
@@ -283,7 +283,7 @@ pub(super) fn encode<T: Serialize>(message: &T) -> Vec<u8> {
 /// Decodes a request or a response.
 pub(super) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, WireError> {
     match bytes.split_first() {
-        Some((&(PROTOCOL | LEVEL), message)) => Ok(codec::decode(message)?),
+        Some((&(PROTOCOL | LOWEST_LEVEL | LEVEL), message)) => Ok(codec::decode(message)?),
         Some((&version, _)) => Err(WireError::Version(version)),
         None => Err(DecodeError::new("an empty message").into()),
     }
@@ -395,8 +395,7 @@ pub(super) enum Pulled {
     },
     /// Not held, or not any more.
     Gone,
-    /// The recent batches that the requester lacks, in causal order. It precedes a state that contains them, and only goes to a node
-    /// that supports [`LEVEL`].
+    /// The recent batches that the requester lacks, in causal order. It precedes a state that contains them.
     Log(Vec<Enclosed>),
 }
 

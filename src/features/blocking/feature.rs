@@ -3,8 +3,6 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use axum::http::StatusCode;
-
 use super::lists::inherited_files::InheritedFiles;
 use super::lists::packing::UnpackJob;
 use super::lists::refresh::{ApproveFilesJob, ListJob};
@@ -12,14 +10,13 @@ use super::state::BlockingFeature;
 use super::{change, commands, filters, list_states, report, warnings};
 use crate::admin::Needs::{Admin, Editor, PolicyEditor, PolicyReader, Reader};
 use crate::admin::routes::{ApiRoute, on};
-use crate::admin::{ApiError, ConsoleFile, console_file};
-use crate::blocking::{BlockingChange, ListPurpose, Subject};
+use crate::admin::{ConsoleFile, console_file};
+use crate::blocking::ListPurpose;
 use crate::cli::{CommandSpec, HelpGroup};
 use crate::cluster::{ClusterFacts, Notice, Parts, Problem, Reports, Responders, Status, Tasks};
 use crate::config::Config;
 use crate::features::Feature;
 use crate::inquiry::ListStates;
-use crate::node::Part;
 use crate::report::{NodeDetails, NodeReport};
 use crate::settings::strings;
 use crate::transaction::{ChangeOptions, Diagnostic, Effect};
@@ -101,14 +98,6 @@ impl Feature for BlockingFeature {
         let shared = strings(shared.as_deref()).filter_map(|origin| origin.parse().ok());
         let origins = BTreeSet::from_iter(shared.chain(config.policies.iter().cloned()));
         self.cluster.zones.set_policy_zones(Vec::from_iter(origins));
-    }
-
-    fn refusal(&self, parts: &[Part]) -> Option<ApiError> {
-        let blocks_all = |change: &BlockingChange| matches!(change, BlockingChange::Names { names, action: Some(_), .. } if names.iter().any(Subject::is_all));
-        let is_too_early = parts.iter().filter_map(Part::blocking_change).any(blocks_all)
-            && self.cluster.status_handle.last_members().level < Subject::ALL_LEVEL;
-        let message = "a rule for all names needs all members to be upgraded; `grapevine status` names the others";
-        is_too_early.then(|| ApiError::new(StatusCode::CONFLICT, message.to_owned()))
     }
 
     fn warnings(&self, effect: &Effect<'_>) -> Vec<Diagnostic> {

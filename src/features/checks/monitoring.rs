@@ -6,7 +6,6 @@ use std::time::Duration;
 use super::report::{AddressHealth, CheckReport, CheckedAddress};
 use super::state::ChecksFeature;
 use crate::admin::Caller;
-use crate::checks::Probers;
 use crate::cluster::{Audience, Gauge, Notice, Problem};
 use crate::node::NodeStatus;
 use crate::text::{plural, span};
@@ -24,10 +23,7 @@ impl ChecksFeature {
              check its network, or remove the members that will not return"
                 .to_owned()
         });
-        let no_quorum = (!checks.is_empty() && Probers::of(status).lacks_quorum()).then(|| {
-            "health checks find no address dead while a member of the previous release is down; start it, or remove it".to_owned()
-        });
-        notices.extend(Problem::Checks.says_all(cut_off.into_iter().chain(no_quorum)));
+        notices.extend(Problem::Checks.says_all(cut_off));
         let (public, hidden) = self.split_by_reader(checks, &Caller::public_reader());
         notices.extend(problems(&public, status.at_ms));
         for of_zone in hidden.chunk_by(|one, other| one.zone == other.zone) {

@@ -9,13 +9,12 @@ use tokio::time::sleep;
 
 use super::handlers::{refused, unusable};
 use super::state::DnssecFeature;
-use super::views::OVERLAY_KEYS_LEVEL;
 use crate::admin::{ApiError, Caller};
 use crate::cluster_state::EntryChange;
 use crate::dnssec::{ClosedPlan, SigningKeys, SigningPlan};
 use crate::node::{Command, CommandError, Part, Transaction, Wait, WaitFor};
 use crate::replica::{EditSource, EditTerms, signing_plans};
-use crate::tables::{ClusterLevel, Kind, RowChange};
+use crate::tables::{Kind, RowChange};
 use crate::zone::{Change, Name, catalog_name, served_serial};
 
 /// How long live members may take to receive a new plan.
@@ -144,10 +143,6 @@ impl DnssecFeature {
         let mut rows =
             Vec::from_iter(known.iter().take(surplus).map(|(_, key)| RowChange::discard::<SigningKeys>(key)));
         rows.push(RowChange::put(&SigningKeys { plan: plan.to_string() }));
-        // A node that never had a peer has stored no level. An old node that joined it would serve the view unsigned.
-        if origin.has_view() && ClusterLevel::of(self.cluster.zones.load().state().tables()).is_none() {
-            rows.push(RowChange::put(&ClusterLevel { level: OVERLAY_KEYS_LEVEL }));
-        }
         self.in_zone(&plan)?;
         Ok((plan, rows))
     }

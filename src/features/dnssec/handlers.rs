@@ -16,8 +16,6 @@ use crate::admin::api_request::{ApiRequest, get, post_body};
 use crate::admin::{ApiError, Caller, read};
 use crate::dnssec::{Algorithm, Denial, KeyUse, PlannedKey, SigningPlan, begin, end, finish, new_keys, wanted_keys};
 use crate::host::{random, wall_ms};
-use crate::membership::LOWEST_LEVEL;
-use crate::node::NodeStatus;
 use crate::replica::{EditSource, TAKEN_OVER};
 use crate::text::capitalised;
 use crate::transaction::refuse_packed;
@@ -125,7 +123,7 @@ pub(crate) async fn sign(
             dnssec.change(Some(&known), plan, step, &caller).await
         };
     }
-    dnssec.check_views(&origin, node_status.level)?;
+    dnssec.check_views(&origin)?;
     refuse_packed(&dnssec.cluster.zones.load(), &origin, "signing")?;
     let is_foreign = is_signed || zone.mirrored;
     let mut left_out = Vec::new();
@@ -164,7 +162,7 @@ pub(crate) async fn sign(
         .map(|it| it.with_keys(keys.clone(), now_s).gone)
         .unwrap_or_default();
     let mut plan = SigningPlan { gone, set_ms, ..SigningPlan::new(origin, now_s, keys, denial) };
-    if request.denial.is_some() && has_command_times(&node_status) {
+    if request.denial.is_some() {
         plan.set_ms.denial = set_ms.next(wall_ms());
     }
     let Json(mut report) = if is_foreign {
@@ -260,11 +258,6 @@ pub(crate) async fn unsign(
     Ok(Json(Some(SignedZone { next: format!("{}.", capitalised(&reason)), ..dnssec.report(ended).await })))
 }
 
-/// Members of the previous release ignore the times of commands, and would merge plans differently.
-fn has_command_times(node_status: &NodeStatus) -> bool {
-    node_status.level > LOWEST_LEVEL
-}
-
 pub(super) fn refused(message: String) -> ApiError {
     ApiError::new(StatusCode::CONFLICT, message)
 }
@@ -312,7 +305,7 @@ impl DnssecFeature {
     ) -> Result<Json<SignedZone>, ApiError> {
         let node_status = self.cluster.node_status().await;
         self.check_clock(&node_status).await?;
-        let plan = match base.filter(|_| has_command_times(&node_status)) {
+        let plan = match base {
             Some(base) => plan.set_by_command(base, wall_ms()),
             None => plan,
         };

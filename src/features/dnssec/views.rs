@@ -6,9 +6,6 @@ use crate::admin::{ApiError, Remedy, parse_origin};
 use crate::view::overlay_obstacle;
 use crate::zone::Name;
 
-/// The first cluster level whose nodes sign a view with the keys of an overlay.
-pub(super) const OVERLAY_KEYS_LEVEL: u8 = 8;
-
 impl DnssecFeature {
     /// The zone that a request names. If it exists in one view only, the view can be omitted.
     pub(super) fn requested_zone(&self, text: &str) -> Result<Name, ApiError> {
@@ -28,7 +25,7 @@ impl DnssecFeature {
     }
 
     /// Refuses the first keys of an overlay, unless it is served, and those of a base whose overlay has keys.
-    pub(super) fn check_views(&self, origin: &Name, level: u8) -> Result<(), ApiError> {
+    pub(super) fn check_views(&self, origin: &Name) -> Result<(), ApiError> {
         let zones = self.cluster.zones.load();
         if let Some(signed) = zones.overlays_of(origin).map(|it| it.origin()).find(|it| self.has_signatures(it)) {
             return Err(refused(format!(
@@ -38,11 +35,6 @@ impl DnssecFeature {
         let Some(overlay) = zones.get(origin).filter(|it| it.is_overlay()) else { return Ok(()) };
         if let Some(obstacle) = overlay_obstacle(overlay, &zones, zones.views(), zones.state().secondaries()) {
             return Err(unusable(format!("{origin} is not served: {}", obstacle.with_remedy())));
-        }
-        if level < OVERLAY_KEYS_LEVEL {
-            let message =
-                "signing a zone in a view needs all members to be upgraded; `grapevine status` names the others";
-            return Err(refused(message.to_owned()));
         }
         Ok(())
     }

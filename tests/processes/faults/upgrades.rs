@@ -358,7 +358,7 @@ fn a_removed_node_of_the_previous_release_is_refused_and_contributes_its_edits_o
 
 #[test]
 #[ignore = "needs history: builds the previous release"]
-fn a_node_that_never_had_a_peer_joins_a_cluster_of_the_previous_release_which_refuses_its_store() {
+fn a_node_that_never_had_a_peer_joins_a_cluster_of_the_previous_release() {
     let old = release(PREVIOUS);
     let cluster = Cluster::start_program(1, &old, &[]);
     let mut node = cluster.scene.node("new");
@@ -375,10 +375,6 @@ fn a_node_that_never_had_a_peer_joins_a_cluster_of_the_previous_release_which_re
     let token = changes.as_array().expect("a list").iter().find(|it| word(&it["via"]) == "api").expect("the token");
     own_command(&cluster.nodes[0], &["undo", "--id", &word(&token["id"])]);
     until("the undo by the old node", || !node.told(&["token", "list"]).contains("ci "));
-    node.terminate();
-    node.wrapper = vec![old];
-    let (code, log) = node.refuse();
-    assert!(code != 0 && log.contains("newer grapevine"), "{log}");
 }
 
 #[test]
@@ -459,21 +455,6 @@ fn a_zone_whose_name_reads_as_a_view_stops_the_upgrade_until_it_is_deleted() {
     own_command(node, &["zone", "delete", "lab.\\@home", "--yes"]);
     upgrade(node);
     assert_eq!(lookup(node.dns, "www.example.test.", RecordType::A), ["192.0.2.80"]);
-}
-
-#[test]
-#[ignore = "needs history: builds the previous release"]
-fn the_survivor_of_two_reports_that_health_checks_wait_for_a_failed_old_member() {
-    let mut cluster = Cluster::start_program(2, &release(PREVIOUS), &[]);
-    cluster.nodes[0].told(&["check", "add", "www.example.test", "tcp:9"]);
-    upgrade(&mut cluster.nodes[0]);
-    until("both members", || cluster.nodes[0].sees_alive(2));
-    cluster.nodes[1].kill();
-    let has_warning = || cluster.nodes[0].told(&["status", "--json"]).contains("previous release is down");
-    until("the warning", has_warning);
-    cluster.nodes[0].told(&["member", "remove", "node2"]);
-    until("the level to rise", || cluster.nodes[0].told(&["metrics"]).contains("\ngrapevine_cluster_level 8\n"));
-    assert!(!has_warning());
 }
 
 #[test]

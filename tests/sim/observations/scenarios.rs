@@ -2,8 +2,6 @@
 
 use std::sync::Arc;
 
-use grapevine::checks::Probers;
-use grapevine::membership::{LEVEL, LOWEST_LEVEL};
 use grapevine::zone::Zone;
 use rand::RngExt;
 
@@ -167,20 +165,6 @@ fn a_node_that_is_cut_off_does_not_revive_a_server_that_died_after_it_was_last_r
     for _ in 0..160 {
         cluster.tick();
         assert_eq!([cluster.pool(1), cluster.pool(2)], [[false, true]; 2]);
-    }
-}
-
-#[test]
-fn a_member_of_an_earlier_release_keeps_its_vote_while_it_is_down() {
-    let mut cluster = Cluster::form(1, 2);
-    cluster.world.crash(1);
-    cluster.pass(30);
-    let machine = &cluster.world.machines[0];
-    let mut status = machine.node.as_ref().expect("it runs").node_status(machine.clock(cluster.world.now));
-    for (level, quorum) in [(LEVEL, 1), (LOWEST_LEVEL, 2)] {
-        status.level = level;
-        status.members.iter_mut().for_each(|member| member.protocol = level);
-        assert_eq!(Probers::of(&status).quorum(), quorum);
     }
 }
 

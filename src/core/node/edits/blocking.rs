@@ -12,10 +12,7 @@ impl Edits {
     /// A draft that begins with the present blocking configuration.
     pub(super) fn blocking_draft(&mut self, state: &mut NodeState) -> BlockingDraft {
         self.blocking(state);
-        let mut draft =
-            BlockingDraft::new(&self.blocking_reader, state.tables().clone(), state.served(), state.out.now().wall_ms);
-        draft.keeps_records = state.may_be_skipping_a_release();
-        draft
+        BlockingDraft::new(&self.blocking_reader, state.tables().clone(), state.served(), state.out.now().wall_ms)
     }
 
     /// Reads the present blocking configuration.

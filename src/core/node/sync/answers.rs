@@ -21,19 +21,18 @@ const ENOUGH_BYTES: usize = 1 << 20;
 
 impl Synchronisation {
     /// The batches or states that a peer lacks of the first incarnations it asks for: of one at least, of more while
-    /// the response is small. A peer of the previous release gets no logs.
+    /// the response is small.
     pub(in crate::node) fn pulled(
         &mut self,
         state: &mut NodeState,
         wants: &[(IncarnationId, VersionVector)],
-        is_upgraded: bool,
     ) -> Response {
         let (mut given, mut bytes) = (Vec::new(), 0);
         for (incarnation, have) in wants {
             state.compare_version(*incarnation, have);
             let zone = state.replica.get(*incarnation);
-            let next = zone.map_or(Pulled::Gone, |zone| self.lacking(zone, have, is_upgraded));
-            let zone = zone.filter(|_| is_upgraded && matches!(next, Pulled::State { .. }));
+            let next = zone.map_or(Pulled::Gone, |zone| self.lacking(zone, have));
+            let zone = zone.filter(|_| matches!(next, Pulled::State { .. }));
             let log = zone.map(|zone| log_since(zone, have)).filter(|log| !log.is_empty()).map(Pulled::Log);
             bytes += log.iter().chain([&next]).map(Pulled::size).sum::<usize>();
             let goes_on = bytes < ENOUGH_BYTES && next.is_whole();
@@ -45,9 +44,9 @@ impl Synchronisation {
         Response::Pulled(given)
     }
 
-    fn lacking(&mut self, zone: &ZoneReplica, have: &VersionVector, is_upgraded: bool) -> Pulled {
+    fn lacking(&mut self, zone: &ZoneReplica, have: &VersionVector) -> Pulled {
         match zone.delta(have) {
-            Some(batches) if is_sendable(&batches, is_upgraded) => Pulled::Batches {
+            Some(batches) if is_sendable(&batches) => Pulled::Batches {
                 batches: batches.iter().map(|batch| Enclosed::new(batch)).collect(),
                 points: zone.latest_points(POINTS_WITH_ZONE),
             },
@@ -84,12 +83,12 @@ impl NodeState {
     }
 }
 
-/// Whether a peer can decode these batches in one message. A node that had no peer has made some in the newest format.
-fn is_sendable(batches: &[Arc<Batch>], is_upgraded: bool) -> bool {
+/// Whether a peer can decode these batches in one message.
+fn is_sendable(batches: &[Arc<Batch>]) -> bool {
     let mut bytes = 0;
     batches.iter().all(|batch| {
         bytes += codec::encode(&**batch).len();
-        bytes <= MAX_BATCHES_BYTES && (is_upgraded || batch.source.is_legacy)
+        bytes <= MAX_BATCHES_BYTES
     })
 }
 

@@ -7,7 +7,6 @@ use std::time::Duration;
 use rand::seq::SliceRandom;
 
 use super::Synchronisation;
-use crate::membership::LOWEST_LEVEL;
 use crate::node::outbox::Timer;
 use crate::node::state::NodeState;
 use crate::node::wire::{self, Enclosed, Extension, Gossip, MAX_RUMOUR, ShortBatch};
@@ -44,9 +43,7 @@ pub(super) type Point = (IncarnationId, u64, VersionHash);
 impl Synchronisation {
     /// Sends new batches to members: from their author to all of a small cluster, otherwise to a few random members.
     /// `from` is the member that they came from.
-    pub(in crate::node) fn push(&mut self, state: &mut NodeState, mut news: Vec<Arc<Batch>>, from: Option<SocketAddr>) {
-        // Members of the previous release fetch the others as a state.
-        news.retain(|batch| batch.source.is_legacy || state.level() > LOWEST_LEVEL);
+    pub(in crate::node) fn push(&mut self, state: &mut NodeState, news: Vec<Arc<Batch>>, from: Option<SocketAddr>) {
         if news.is_empty() || state.membership.alive_count() == 0 {
             return;
         }

@@ -86,9 +86,12 @@ fn a_request_in_the_form_of_earlier_releases_gets_nothing_without_such_a_member(
     let mut node = started(false);
     let request = Request::State { incarnation: the_zone(&node) };
     assert!(matches!(ask(&mut node, &request), Response::Pulled(_)));
-    let effects = handle(&mut node, Event::Request { inbound: InboundId(2), payload: wire::encode(&request) });
-    let gone = wire::encode(&Response::Gone);
-    assert!(matches!(&effects[..], [Effect::Respond { payload, .. }] if *payload == gone), "{effects:?}");
+    for first in [wire::PROTOCOL, LOWEST_LEVEL] {
+        let payload = crate::codec::encode(&(first, &request));
+        let effects = handle(&mut node, Event::Request { inbound: InboundId(2), payload });
+        let gone = wire::encode(&Response::Gone);
+        assert!(matches!(&effects[..], [Effect::Respond { payload, .. }] if *payload == gone), "{effects:?}");
+    }
 }
 
 #[test]

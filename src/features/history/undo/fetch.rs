@@ -12,7 +12,6 @@ use crate::cluster_state::ZoneKind;
 use crate::codec;
 use crate::features::history::state::HistoryFeature;
 use crate::inquiry::{ChangeName, FetchChange};
-use crate::membership::LOWEST_LEVEL;
 use crate::node::MemberStatus;
 use crate::replica::{Authorship, Cause, HistoryEntry};
 use crate::zone::{Name, Record, RecordType, Zone, ZoneContent, served_serial};
@@ -70,10 +69,6 @@ impl HistoryFeature {
             }
             let records = self.records_after(&entry).await?;
             sent.entries.push((entry, records));
-        }
-        if node_status.level == LOWEST_LEVEL {
-            let of_entries = sent.entries.iter_mut().filter_map(|(entry, _)| entry.cause.made_mut());
-            of_entries.chain([&mut sent.made]).for_each(|made| made.source.is_legacy = true);
         }
         Some(codec::encode(&sent)).filter(|bytes| bytes.len() <= MAX_BYTES)
     }

@@ -37,8 +37,6 @@ type Peers = BTreeMap<String, Vec<SocketAddr>>;
 pub(super) struct Members {
     /// This node's readiness.
     pub(super) readiness: Readiness,
-    /// The cluster level.
-    pub(super) level: u8,
     /// The address at which they reach this node.
     pub(super) own_address: Option<IpAddr>,
     /// The live ones, with the routes that they announce.
@@ -137,7 +135,6 @@ impl MemberWatch {
         };
         Members {
             readiness: node_status.readiness.clone(),
-            level: node_status.level,
             own_address: Some(node_status.gossip.ip()),
             live: others(node_status).map(candidate).collect(),
             lans: all().filter(|member| !member.is_forgotten()).map(lans_of).collect(),

@@ -10,7 +10,6 @@ use tokio::time::{Instant, sleep};
 use super::members::Members;
 use super::part::ServicePart;
 use crate::cluster_state::EntryChange;
-use crate::membership::LEVEL;
 use crate::netlink::{Link, links};
 use crate::node::Command;
 use crate::readiness::ReadinessState;
@@ -82,7 +81,7 @@ impl Roles<'_> {
 
     /// After a failure, the kinds are inferred again.
     fn store(&mut self, changes: Vec<RowChange>, members: &Members) {
-        if !changes.is_empty() && members.level >= LEVEL && members.readiness.state.runs_jobs() {
+        if !changes.is_empty() && members.readiness.state.runs_jobs() {
             let command = Command::system(EntryChange::Rows(changes), "kinds of service addresses".to_owned());
             let cluster = self.part.cluster.clone();
             self.storing.spawn(async move {

@@ -8,7 +8,7 @@ use crate::blocking::{EXEMPT, Group, GroupMember, ListRefresh, Pause, Subscripti
 use crate::devices::Device;
 use crate::tables::{Kind, RowChange, RowId, TableDraft, TableError, Trouble};
 use crate::zone::rdata::txt;
-use crate::zone::{Change, Name, Rdata, Record, RecordType};
+use crate::zone::{Change, Rdata, RecordKey, RecordType};
 
 /// The TTL of new records in seconds.
 pub(super) const TTL: u32 = 300;
@@ -28,16 +28,13 @@ pub trait PolicyKind: Kind + PartialEq {
 pub struct PolicyWriter<'d> {
     rows: &'d mut TableDraft,
     records: &'d PolicyRecords,
-    /// Whether groups and devices that only records define stay records. A node that skips a release can delete one of them
-    /// concurrently, which would have no effect on a copy in the table.
-    keeps_records: bool,
     changes: Vec<Change>,
 }
 
 impl<'d> PolicyWriter<'d> {
     /// Begins with the present tables and records.
-    pub fn new(rows: &'d mut TableDraft, records: &'d PolicyRecords, keeps_records: bool) -> PolicyWriter<'d> {
-        PolicyWriter { rows, records, keeps_records, changes: Vec::new() }
+    pub fn new(rows: &'d mut TableDraft, records: &'d PolicyRecords) -> PolicyWriter<'d> {
+        PolicyWriter { rows, records, changes: Vec::new() }
     }
 
     /// Changes the row with a key, at most once. `before` is its value in the table and the records together.
@@ -48,27 +45,10 @@ impl<'d> PolicyWriter<'d> {
         if !has_row && !is_late && before.is_some() && before == after {
             return Ok(());
         }
-        let is_kept = self.keeps_records && !has_row && !is_late;
-        let words = before.and_then(K::words).zip(after.and_then(K::words)).filter(|_| is_kept);
         for owner in K::records(key).into_iter().filter_map(|record| record.owner(&origin)) {
-            let present = self.texts(&owner);
-            let wanted = match &words {
-                // A record can have several words. An addition must not write them again.
-                Some((old, new)) if old.is_subset(new) => {
-                    &present | &new.difference(old).map(|it| txt(&[it])).collect()
-                }
-                // A group without clients needs a record too.
-                Some((_, new)) if new.is_empty() => BTreeSet::from([word_record("")]),
-                Some((_, new)) => new.iter().map(|word| txt(&[word])).collect(),
-                None => BTreeSet::new(),
-            };
-            let record =
-                |rdata: &Rdata| Record { owner: owner.clone(), rtype: RecordType::TXT, ttl: TTL, rdata: rdata.clone() };
-            self.changes.extend(present.difference(&wanted).map(|rdata| Change::Remove(record(rdata).key())));
-            self.changes.extend(wanted.difference(&present).map(record).map(Change::Add));
-        }
-        if words.is_some() {
-            return Ok(());
+            let rrset = self.records.zone.as_ref().and_then(|zone| zone.rrset(&owner, RecordType::TXT));
+            let key = |rdata| RecordKey { owner: owner.clone(), rtype: RecordType::TXT, rdata: Rdata::new(rdata) };
+            self.changes.extend(rrset.into_iter().flat_map(|rrset| rrset.rdatas()).map(key).map(Change::Remove));
         }
         if is_late {
             self.rows.edit(&Vec::from_iter(tables.records(&id).cloned()), after.map(|_| marker(&id)).as_slice());
@@ -86,11 +66,6 @@ impl<'d> PolicyWriter<'d> {
     /// The changes of the zone `rpz`.
     pub fn finish(self) -> Vec<Change> {
         self.changes
-    }
-
-    fn texts(&self, owner: &Name) -> BTreeSet<Rdata> {
-        let rrset = self.records.zone.as_ref().and_then(|zone| zone.rrset(owner, RecordType::TXT));
-        rrset.into_iter().flat_map(|rrset| rrset.rdatas()).map(Rdata::new).collect()
     }
 }
 
