@@ -30,6 +30,18 @@ impl ConfirmArgs {
         if self.is_accepted(question)? { Ok(()) } else { Err(CommandFailure::say(Exit::No, no)) }
     }
 
+    /// Requires a confirmation for a consequence: `--yes`, or an answer on the terminal.
+    pub(crate) fn require(&self, consequence: &str, question: &str, no: &str) -> Result<(), CommandFailure> {
+        if self.yes { Ok(()) } else { self.insist(consequence, question, no) }
+    }
+
+    fn insist(&self, consequence: &str, question: &str, no: &str) -> Result<(), CommandFailure> {
+        if !self.asks() {
+            return Err(CommandFailure::say(Exit::Usage, format_args!("{consequence}; confirm it with --yes")));
+        }
+        self.ask(&format!("{consequence}.\n{question}"), no)
+    }
+
     /// Sends a request, with whether it is confirmed. If the node refuses it with `status`, asks the user and sends it again.
     pub(crate) fn send<T>(
         &self,
@@ -38,10 +50,7 @@ impl ConfirmArgs {
     ) -> Result<T, CommandFailure> {
         match ask(async { Ok::<_, ClientError>(request(self.yes).await) })? {
             Err(ClientError::Refused { status: refusal, message }) if refusal == status => {
-                if !self.asks() {
-                    return Err(CommandFailure::say(Exit::Usage, format_args!("{message}; confirm it with --yes")));
-                }
-                self.ask(&format!("{message}.\n{question}"), no)?;
+                self.insist(&message, question, no)?;
                 ask(request(true))
             }
             result => Ok(result?),

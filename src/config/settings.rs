@@ -65,7 +65,7 @@ settings! {
     DNS_DRAIN_FILE "dns.drain-file" live ["it is a path on this machine"]: "The node is drained while this file exists: it leaves its service addresses to other nodes.";
     DNS_ALLOW_TRANSFER "dns.allow-transfer" ("--allow-transfer" "NETWORK" list) live []: "Networks that may transfer all zones (AXFR, IXFR).";
     DNS_NOTIFY "dns.notify" ("--notify" "MODE") live []: "Which secondaries get NOTIFY messages: yes for the zone's name servers and also-notify, explicit for also-notify only, or no.";
-    DNS_ALSO_NOTIFY "dns.also-notify" ("--also-notify" "ADDR" list) live []: "Secondaries that get NOTIFY messages for every zone, such as 192.0.2.7, 192.0.2.7:5353, or 192.0.2.7#KEY with a TSIG key.";
+    DNS_ALSO_NOTIFY "dns.also-notify" ("--also-notify" "ADDR" list) live []: "Secondaries that get NOTIFY messages, such as 192.0.2.7, 192.0.2.7:5353, or 192.0.2.7#KEY with a TSIG key. They learn of a private zone only if they may transfer it.";
     DNS_MAX_UDP_PAYLOAD "dns.max-udp-payload" live []: "The maximum size of a UDP response in bytes (EDNS buffer size). On some paths, responses above 1232 bytes are fragmented and lost.";
     DNS_MINIMAL_RESPONSES "dns.minimal-responses" live []: "Omit optional records from responses: the zone's NS records, and addresses other than glue.";
     DNS_ROTATE "dns.rotate" live []: "Rotate the records of an RRset from query to query (round robin).";

@@ -68,7 +68,7 @@ impl Daemon {
         let (config, streams) = (reload.started.clone(), reload.server_parts.streams.clone());
         let Cluster { status_handle, .. } = registry.get();
 
-        let peers = store::record_peers(store::peer_record(&config), store.facts(), registry.get());
+        let peers = store::record_peers(store::peer_record(&config), store.facts(), registry.get(), registry.get());
         tasks.spawn_until_stop("the record of the peers", peers);
         let (snapshots_in, snapshots) = mpsc::channel(1);
         let writer = Writer::start(store, ports.writes, ports.written, registry.get())?;

@@ -12,14 +12,14 @@ use crate::cluster::Ended;
 use crate::config::Config;
 use crate::dnssec::Signer;
 use crate::host::{spawn_blocking, wall_ms};
-use crate::ports::{BackupRequest, HistoryRequest};
+use crate::ports::{BackupRequest, HistoryRequest, Published};
 use crate::replica::{Facts, StoredState};
 use crate::store::{BackupHead, KnownCluster, PeerRecord, SnapshotReply, Store, Writer};
 
 /// The size of the pieces in which a backup is sent.
 const BACKUP_PIECE: usize = 256 << 10;
 
-/// How often the record of the peers is compared with the signed zones.
+/// How often the record of the peers is compared with the signed and private zones.
 const RECORD_AGAIN: Duration = Duration::from_secs(1);
 
 /// Opens the store, and reads its content. If that is lost, it also returns the cluster that the node was in.
@@ -30,7 +30,9 @@ pub(super) fn open(config: &Config) -> anyhow::Result<(Store, StoredState, Known
     super::zone_files::take_over(&config.data, &mut store, &mut saved)
         .with_context(|| format!("cannot convert {}", config.data.join("bases").display()))?;
     store.retain(config.history);
-    let former = if saved.facts.initialised { KnownCluster::default() } else { peer_record(config).read() };
+    let mut known = peer_record(config).read();
+    saved.private_zones = std::mem::take(&mut known.private);
+    let former = if saved.facts.initialised { KnownCluster::default() } else { known };
     Ok((store, saved, former))
 }
 
@@ -39,13 +41,19 @@ pub(super) fn peer_record(config: &Config) -> PeerRecord {
     PeerRecord::new(&config.cluster, &config.name, &config.data, &config.zones)
 }
 
-/// Keeps the record equal to the peers in the store and the signed zones, once the node is in a cluster.
-pub(super) async fn record_peers(record: PeerRecord, mut facts: watch::Receiver<Facts>, signer: Arc<Signer>) {
+/// Keeps the record equal to the peers in the store and the signed and private zones, once the node is in a cluster.
+pub(super) async fn record_peers(
+    record: PeerRecord,
+    mut facts: watch::Receiver<Facts>,
+    signer: Arc<Signer>,
+    zones: Arc<Published>,
+) {
     let (mut recorded, mut has_warned) = (None, false);
     while let Ok(peers) = facts.wait_for(|facts| facts.initialised).await.map(|facts| facts.peers.clone()) {
         let (record, signer, last) = (record.clone(), Arc::clone(&signer), recorded.take());
+        let private = zones.load().state().private().clone();
         let write = move || {
-            let known = KnownCluster { peers, signed: signer.origins() };
+            let known = KnownCluster { peers, signed: signer.origins(), private: private.origins() };
             if last.as_ref() == Some(&known) { Ok(known) } else { record.write(&known).map(|()| known) }
         };
         match spawn_blocking(write).await {

@@ -367,6 +367,7 @@ pub(crate) fn zone(origin: &str, serial: u32, same_on: usize) -> ZoneStatus {
         ambiguous: 0,
         signed: false,
         mirrored: false,
+        private: false,
         provisional: false,
         stale: false,
     }

@@ -104,6 +104,7 @@ impl Kept {
         let file_notes = notes.map(|(zone, note)| FileNote { zone: zone.clone(), note: Some(note.clone()) });
         StoredState {
             former_peers: Vec::new(),
+            private_zones: Default::default(),
             facts: self.facts.clone(),
             zones: zones.collect(),
             histories: histories.collect(),

@@ -1,4 +1,4 @@
-//! Access control for DNS clients: TSIG keys, the rules for updates, transfers and NOTIFY, and revocations.
+//! Access control for DNS clients: TSIG keys, the rules for queries, updates, transfers and NOTIFY, and revocations.
 //!
 //! `rule` parses one rule, and `rules` decides what a client may do.
 
@@ -7,6 +7,7 @@ mod credential;
 mod golden;
 mod limits;
 mod pending_revocations;
+mod privacy;
 mod revocation;
 mod rule;
 mod rules;
@@ -15,6 +16,7 @@ mod tsig_key;
 pub use credential::{Credential, CredentialKind, CredentialUse, RefusalReason, RefusedAttempts};
 pub use limits::{NotCovered, RecordLimits, within};
 pub(crate) use pending_revocations::bounded;
+pub use privacy::ZonePrivacy;
 pub use revocation::{CredentialId, EndedSessions, Removal, Revocations};
 pub use rule::{AccessRule, ClientAction, Requester, Rule, RuleError};
 pub use rules::{Access, MissingRule, PermittedUpdate};

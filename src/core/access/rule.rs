@@ -39,6 +39,8 @@ pub enum ClientAction {
     Transfer,
     /// Send a NOTIFY for the zone.
     Notify,
+    /// Query the zone, if it is private.
+    Query,
 }
 
 /// One access rule. Rules only allow; the default is to deny.
@@ -58,7 +60,12 @@ pub struct AccessRule {
 enum RuleClient {
     Key(Name),
     Network(IpNet),
+    /// The clients that may use the resolver.
+    Resolver,
 }
+
+/// The client of a query rule that stands for those of the resolver. A key with this name has a final dot.
+const RESOLVER: &str = "resolver";
 
 /// Why a rule cannot be parsed.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, thiserror::Error)]
@@ -88,15 +95,17 @@ impl FromStr for AccessRule {
         let name = |text: &str| text.parse::<Name>().map_err(|error| RuleError(format!("{text}: {error}")));
         let mut next = |what: &str| words.next().ok_or_else(|| RuleError(format!("there is no {what}")));
         let client = next("client")?;
-        let client = match network(client) {
-            Some(network) => RuleClient::Network(network),
-            None => RuleClient::Key(name(client)?),
-        };
         let action = match next("action")? {
             "update" => ClientAction::Update,
             "transfer" => ClientAction::Transfer,
             "notify" => ClientAction::Notify,
-            other => return Err(RuleError(format!("{other} is not update, transfer or notify"))),
+            "query" => ClientAction::Query,
+            other => return Err(RuleError(format!("{other} is not query, update, transfer or notify"))),
+        };
+        let client = match network(client) {
+            Some(network) => RuleClient::Network(network),
+            None if action == ClientAction::Query && client == RESOLVER => RuleClient::Resolver,
+            None => RuleClient::Key(name(client)?),
         };
         let zone = match next("zone")? {
             "all" => None,
@@ -119,6 +128,11 @@ impl FromStr for AccessRule {
                     .to_owned(),
             ));
         }
+        if action == ClientAction::Query && view.is_some() {
+            return Err(RuleError(
+                "query rules apply in all views, and the client's address selects the view".to_owned(),
+            ));
+        }
         Ok(AccessRule { client, action, zone, records, view })
     }
 }
@@ -129,6 +143,7 @@ impl fmt::Display for ClientAction {
             ClientAction::Update => "update",
             ClientAction::Transfer => "transfer",
             ClientAction::Notify => "notify",
+            ClientAction::Query => "query",
         })
     }
 }
@@ -138,6 +153,7 @@ impl fmt::Display for AccessRule {
         match &self.client {
             RuleClient::Key(name) => write!(f, "{name}")?,
             RuleClient::Network(network) => write!(f, "{network}")?,
+            RuleClient::Resolver => f.write_str(RESOLVER)?,
         }
         write!(f, " {} ", self.action)?;
         match &self.zone {
@@ -150,11 +166,11 @@ impl fmt::Display for AccessRule {
 }
 
 impl AccessRule {
-    /// The key that a client needs. `None` if the rule is for a network.
+    /// The key that a client needs. `None` if the rule is for addresses.
     pub fn key(&self) -> Option<&Name> {
         match &self.client {
             RuleClient::Key(name) => Some(name),
-            RuleClient::Network(_) => None,
+            RuleClient::Network(_) | RuleClient::Resolver => None,
         }
     }
 
@@ -186,6 +202,7 @@ impl AccessRule {
         let narrowness = match &self.client {
             RuleClient::Key(_) => u8::MAX,
             RuleClient::Network(network) => unmapped(*network).prefix_len(),
+            RuleClient::Resolver => 0,
         };
         (narrowness, self.zone.is_some(), self.view.is_none())
     }
@@ -203,7 +220,7 @@ impl AccessRule {
     /// This rule for a view, and optionally for another network. `None` if its action has no views.
     pub fn for_view(&self, network: Option<IpNet>, view: Option<&ViewName>) -> Option<AccessRule> {
         let client = network.map_or_else(|| self.client.clone(), RuleClient::Network);
-        (view.is_none() || self.action != ClientAction::Notify).then(|| AccessRule {
+        (view.is_none() || matches!(self.action, ClientAction::Update | ClientAction::Transfer)).then(|| AccessRule {
             client,
             view: view.cloned(),
             ..self.clone()
@@ -217,11 +234,18 @@ impl AccessRule {
 
     /// Whether the rule allows this action in a zone, for at least some names.
     pub(super) fn covers(&self, requester: &Requester, action: ClientAction, zone: &Name) -> bool {
-        let is_client = match &self.client {
-            RuleClient::Key(name) => requester.key.as_ref() == Some(name),
-            RuleClient::Network(network) => unmapped(*network).contains(&requester.address),
-        };
-        is_client && self.action == action && self.zone.as_ref().is_none_or(|only| only == zone)
+        self.is_for(requester.key.as_ref(), requester.address, &|| false)
+            && self.action == action
+            && self.zone.as_ref().is_none_or(|only| only == zone)
+    }
+
+    /// Whether the rule is for a client with this key and address.
+    pub(super) fn is_for(&self, key: Option<&Name>, address: IpAddr, may_resolve: &dyn Fn() -> bool) -> bool {
+        match &self.client {
+            RuleClient::Key(name) => key == Some(name),
+            RuleClient::Network(network) => unmapped(*network).contains(&address),
+            RuleClient::Resolver => may_resolve(),
+        }
     }
 
     /// The records that the rule allows a client to change.

@@ -1,17 +1,18 @@
 //! The cluster's TSIG keys and access rules, and the authorisation of clients.
 
 use std::cmp::Reverse;
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use domain::base::ToName;
 use domain::tsig::{Algorithm, Key, KeyStore};
-use rpds::RedBlackTreeMapSync as Map;
+use rpds::{HashTrieMapSync, RedBlackTreeMapSync as Map};
 
 use super::limits::{NotCovered, RecordLimits, within};
 use super::rule::{AccessRule, ClientAction, Requester};
 use super::tsig_key::TsigKey;
 use crate::update::sign_request;
-use crate::zone::{Change, Name, RecordType, ViewName, Zone};
+use crate::zone::{Change, Name, PrivateZones, RecordType, ViewName, Zone};
 
 /// The keys and the rules at one moment. The maps are persistent, so a changed copy is cheap.
 #[derive(Clone, Debug, Default)]
@@ -19,6 +20,12 @@ pub struct Access {
     keys: Map<Name, Arc<Key>>,
     /// By the key that the client needs, by zone, and by text.
     rules: Map<(Option<Name>, Option<Name>, String), AccessRule>,
+    /// The query rules for single zones. Each query for a private zone reads them, so they have a faster index.
+    query_rules: HashTrieMapSync<Name, Vec<AccessRule>>,
+    /// Those for `all`.
+    common_query_rules: Vec<AccessRule>,
+    /// The zones that those rules apply to.
+    pub private: PrivateZones,
 }
 
 impl KeyStore for Access {
@@ -42,12 +49,35 @@ impl Access {
     /// Adds or removes a rule. One that cannot be parsed permits nothing.
     pub fn set_rule(&mut self, text: &str, exists: bool) {
         let Ok(rule) = text.parse::<AccessRule>() else { return };
+        if rule.action() == ClientAction::Query {
+            return self.set_query_rule(rule, exists);
+        }
         let place = (rule.key().cloned(), rule.zone().cloned(), text.to_owned());
         if exists {
             self.rules.insert_mut(place, rule);
         } else {
             self.rules.remove_mut(&place);
         }
+    }
+
+    fn set_query_rule(&mut self, rule: AccessRule, exists: bool) {
+        if let Some(zone) = rule.zone().filter(|zone| !self.query_rules.contains_key(*zone)) {
+            self.query_rules.insert_mut(zone.clone(), Vec::new());
+        }
+        let rules = rule.zone().and_then(|zone| self.query_rules.get_mut(zone)).unwrap_or(&mut self.common_query_rules);
+        rules.retain(|known| *known != rule);
+        rules.extend(exists.then_some(rule));
+    }
+
+    /// The rules that say who may query a zone while it is private.
+    pub fn query_rules(&self, zone: &Name) -> impl Iterator<Item = &AccessRule> {
+        self.query_rules.get(zone).into_iter().flatten().chain(&self.common_query_rules)
+    }
+
+    /// Whether a client may query a zone: it is public, or a rule is for the client.
+    #[inline]
+    pub fn may_query(&self, zone: &Name, key: Option<&Name>, address: IpAddr, may_resolve: &dyn Fn() -> bool) -> bool {
+        !self.private.contains(zone) || self.query_rules(zone).any(|rule| rule.is_for(key, address, may_resolve))
     }
 
     /// The rules for one key or for networks, and for one zone or for `all`.
@@ -60,7 +90,13 @@ impl Access {
     fn covering(&self, requester: &Requester, action: ClientAction, zone: &Name) -> impl Iterator<Item = &AccessRule> {
         let keys = requester.key.iter().map(Some).chain([None]);
         let rules = keys.flat_map(move |key| self.rules_of(key, Some(zone)).chain(self.rules_of(key, None)));
-        rules.filter(move |rule| rule.covers(requester, action, zone))
+        // A private zone is published only by its name.
+        let is_withheld = move |rule: &AccessRule| {
+            rule.zone().is_none()
+                && self.private.contains(zone)
+                && rule.key().is_some_and(|key| self.is_for_one_key(key))
+        };
+        rules.filter(move |rule| rule.covers(requester, action, zone) && !is_withheld(rule))
     }
 
     /// A message of this node, signed with a key. `None` if there is no such key.
@@ -220,6 +256,8 @@ mod tests {
             "k. update all *.dyn.example.",
             r"k. update all \042.dyn.example.",
             "k. update all self",
+            "resolver query corp.example.",
+            "resolver. query all",
         ] {
             assert_eq!(rule.parse::<AccessRule>().map(|rule| rule.to_string()), Ok(rule.to_owned()));
         }
@@ -230,6 +268,7 @@ mod tests {
             "acme update",
             "acme update all a.b.*",
             "k transfer all self",
+            "resolver query all view=inside",
             "k update all all X",
             "k update all all A B",
         ] {

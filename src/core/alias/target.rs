@@ -27,8 +27,11 @@ pub enum AliasEnd {
 pub fn alias_end(zones: &ClusterSnapshot, origin: &Name, alias: &Alias) -> AliasEnd {
     let (mut seen, mut name, mut first) = (BTreeSet::from([alias.owner.without_view()]), alias.target.clone(), None);
     let own = |addresses| AliasEnd::Inside(TargetLookup::Own(addresses));
-    // Editors of other zones may not read the policy zones.
-    let is_readable = |zone: &Arc<Zone>| zone.origin() == origin || zones.state().allows(zone, ZoneOperation::Answer);
+    // Editors of other zones may not read the policy zones, and the clients of a public zone may not read private ones.
+    let (state, private) = (zones.state(), zones.state().private());
+    let is_open = |zone: &Zone| !private.contains(zone.origin()) || private.contains(origin);
+    let is_readable =
+        |zone: &Arc<Zone>| zone.origin() == origin || state.allows(zone, ZoneOperation::Answer) && is_open(zone);
     while seen.len() <= MAX_HOPS && seen.insert(name.clone()) {
         name = match OwnName::find(zones, origin.view().as_ref(), &name) {
             OwnName::Outside => return first.map_or(AliasEnd::Outside(name), own),

@@ -11,6 +11,7 @@ use super::outcome::{Deferred, Outcome};
 use super::query::{Query, Rejected};
 use super::resolve::{Remaining, Resolution, Stage};
 use super::{chaos, transfer, view};
+use crate::access::Requester;
 use crate::cluster_state::ClusterSnapshot;
 use crate::zone::{Class, RecordType};
 
@@ -69,6 +70,7 @@ pub fn answer(zones: &ClusterSnapshot, query: &[u8], context: &Context<'_>, resp
                 id: header.id,
                 destination: None,
                 client: client.address,
+                sender: Requester { key: context.key.cloned(), address: context.client },
                 device: client.device,
                 view: zones.view().cloned(),
                 now_s: context.now_s,

@@ -60,7 +60,8 @@ pub fn follow(
     let without_devices = is_protected
         .then(|| Box::new(Server { local: LocalSettings { devices: None, ..server.local.clone() }, ..server.clone() }));
     let server = without_devices.as_deref().unwrap_or(server);
-    let context = Context { now_s: question.now_s, trace, ..Context::new(server, Transport::Tcp, question.client) };
+    let (key, usual) = (question.sender.key.as_ref(), Context::new(server, Transport::Tcp, question.sender.address));
+    let context = Context { key, may_resolve: true, now_s: question.now_s, trace, ..usual };
     let mut wire = SmallVec::<u8, 128>::from(target);
     wire.extend_from_slice_copy([question.rtype.0, Class::IN.0].map(u16::to_be_bytes).as_flattened());
     let mut bytes = Vec::with_capacity(128);

@@ -174,6 +174,8 @@ pub struct Context<'a> {
     pub client: IpAddr,
     /// The TSIG key that has signed the query.
     pub key: Option<&'a Name>,
+    /// Whether the query is the node's own, and so sees all private zones.
+    pub may_query_all: bool,
     /// Whether the client may transfer zones.
     pub may_transfer: bool,
     /// Decides about single zones, if the client may not transfer all.
@@ -215,6 +217,7 @@ impl<'a> Context<'a> {
             transport,
             client,
             key: None,
+            may_query_all: false,
             may_transfer: false,
             transfer_acl: None,
             devices: None,

@@ -148,6 +148,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
             self.message.push_records(Section::Answer, name.owner(), [(RecordType::CNAME, ttl, target)])?;
             *name = NameBuf::copied(target);
             match self.zone_of_question(name) {
+                Some(zone) if self.is_withheld(zone) => return Ok(true),
                 Some(zone) if self.state.is_unavailable(zone) => {
                     self.message.rcode = OptRcode::SERVFAIL;
                     return Ok(true);

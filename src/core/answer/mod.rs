@@ -43,6 +43,7 @@ mod outcome;
 mod policies;
 mod policy;
 mod policy_rule;
+mod privacy;
 mod query;
 mod resolve;
 mod reverse_names;

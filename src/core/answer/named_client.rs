@@ -11,7 +11,7 @@ pub fn clients_named(zones: &ClusterSnapshot, name: &Name) -> BTreeMap<Name, IpA
     let Some(label) = name.labels().next() else { return BTreeMap::new() };
     let is_short = name.label_count() == 1;
     let mut found = BTreeMap::new();
-    for zone in zones.allowing(ZoneOperation::ReadPublicly) {
+    for zone in zones.of_kinds(|kind| kind.allows(ZoneOperation::ReadPublicly)) {
         if zone.origin().labels().last() == Some(b"arpa") {
             let is_meant = |client: &Name| client == name || is_short && client.labels().next() == Some(label);
             found.extend(reverse_names(zone).filter(|(client, _)| is_meant(client)));

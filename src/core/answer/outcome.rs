@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use super::Transfer;
 use super::resolve::beside_cname;
+use crate::access::Requester;
 use crate::devices::ClientDevice;
 use crate::querylog::Modification;
 use crate::zone::{Name, RecordType, ViewName};
@@ -39,6 +40,8 @@ pub struct Deferred {
     pub id: u16,
     /// The client's address.
     pub client: IpAddr,
+    /// The address and the key of the query's sender, which decide about private zones. A forwarder can name another client.
+    pub sender: Requester,
     /// The client's device, if it is known.
     pub device: Option<Arc<ClientDevice>>,
     /// The client's view, for CNAMEs that lead back into the node's zones or local names.
@@ -76,6 +79,7 @@ impl Deferred {
             id: 0,
             destination: None,
             client: Ipv4Addr::LOCALHOST.into(),
+            sender: Requester { key: None, address: Ipv4Addr::LOCALHOST.into() },
             device: None,
             view: None,
             now_s: 0,

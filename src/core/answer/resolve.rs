@@ -155,6 +155,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
             // The zones of groups are in a public top-level domain.
             _ if self.may_leave && closed.is_some_and(|zone| group_of(zone.origin()).is_some()) => Ok(false),
             Some(zone) if closed.is_some() => self.fail(zone, &name, OptRcode::REFUSED, ExtendedError::Prohibited),
+            Some(zone) if self.is_withheld(zone) => self.withhold(zone, &mut name),
             Some(zone) if self.is_about_parent(zone, &name) => return self.forward(&name, true, None),
             Some(zone) if self.state.is_unavailable(zone) => {
                 self.fail(zone, &name, OptRcode::SERVFAIL, ExtendedError::of_unavailable(self.state, zone.origin()))
@@ -223,7 +224,13 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
 
     /// Answers with an error about a zone.
     #[cold]
-    fn fail(&mut self, zone: &Zone, name: &NameBuf<'q>, rcode: OptRcode, error: ExtendedError) -> Result<bool, Full> {
+    pub(super) fn fail(
+        &mut self,
+        zone: &Zone,
+        name: &NameBuf<'q>,
+        rcode: OptRcode,
+        error: ExtendedError,
+    ) -> Result<bool, Full> {
         self.note(name, || StepSource::ClosedZone(zone.origin().clone()));
         self.message.set_error(rcode, error);
         Ok(true)
@@ -284,7 +291,8 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
         let local = local_match(self.zones, self.state, self.context.server, name.lower(), self.rtype).records;
         let is_overridden = self.sees_local_names() && matches!(local, Some((LocalSource::Written, _)));
         let rtype = if name.lower().ends_with(b"\x03ip6\x04arpa\0") { RecordType::AAAA } else { RecordType::A };
-        let targets = ptr.rdatas().filter_map(|target| visible_target(self.zones, target, rtype));
+        let is_open = |target: &Name| self.zones.find(target.as_wire()).is_some_and(|zone| !self.is_withheld(zone));
+        let targets = ptr.rdatas().filter_map(|target| visible_target(self.zones, target, rtype)).filter(is_open);
         Some(Vec::from_iter(targets.take(MAX_REVERSE_NAMES))).filter(|targets| !targets.is_empty() && !is_overridden)
     }
 
@@ -413,7 +421,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
             }
             match if stays { Some(zone) } else { self.zone_of_question(name) } {
                 Some(next) if endless && std::ptr::eq(next, zone) => break,
-                Some(next) if self.state.is_unavailable(next) => break,
+                Some(next) if self.state.is_unavailable(next) || !stays && self.is_withheld(next) => break,
                 Some(next) => zone = next,
                 None => return Ok(Ending::Outside),
             }
@@ -633,7 +641,7 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
     }
 
     /// Writes the SOA of a negative answer with the negative TTL (RFC 2308 §3, §5).
-    fn deny(&mut self, zone: &'z Zone) -> Result<(), Full> {
+    pub(super) fn deny(&mut self, zone: &'z Zone) -> Result<(), Full> {
         if self.any_class {
             return Ok(());
         }

@@ -31,7 +31,8 @@ impl<'a, 'z: 'q, 'q> Resolution<'a, 'z, 'q> {
             NextStep::Follow { .. } => {
                 self.max_ttl = u32::MAX;
                 let zone = self.zone_of_question(name).filter(|_| self.policy_zone_of(name).is_none());
-                let is_own = zone.map_or(Ok(false), |zone| self.fill(zone, name))?;
+                let is_own = zone
+                    .map_or(Ok(false), |zone| if self.is_withheld(zone) { Ok(true) } else { self.fill(zone, name) })?;
                 let is_complete = is_own || self.answer_locally(name)?;
                 self.prove_wildcards()?;
                 Ok(if is_complete { Remaining::Modified(rewrite) } else { self.forward(name, false, Some(rewrite)) })

@@ -28,6 +28,8 @@ pub enum StepSource {
     Zone(ZoneMatch),
     /// One of them that gives this client no answer: it is a policy zone, has expired, or cannot be signed.
     ClosedZone(Name),
+    /// One of them that is private, and that no rule allows this client to query.
+    PrivateZone(Name),
     /// Local records, with their owner.
     Local(LocalSource, Name),
     /// This local-only domain.

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use crate::access::{Access, EndedSessions, Revocations, Rule, TsigKey};
+use crate::access::{Access, EndedSessions, Revocations, Rule, TsigKey, ZonePrivacy};
 use crate::blocking::ListFile;
 use crate::encryption::KeySealer;
 use crate::local::LocalNames;
@@ -53,7 +53,12 @@ impl Decisions {
             }
         }
         next.expired = catalog_notes(zones, NoteKind::Expired).iter().filter_map(|text| text.parse().ok()).collect();
-        let differs = !changed.is_empty() || (&next.silent, &next.expired) != (&self.silent, &self.expired);
+        let remembers_others = *self.access.private.remembered() != zones.remembered_private;
+        if remembers_others {
+            Arc::make_mut(&mut next.access).private.remember(&zones.remembered_private);
+        }
+        let differs =
+            !changed.is_empty() || remembers_others || (&next.silent, &next.expired) != (&self.silent, &self.expired);
         next.revoke(self.revoked.pending(&next.tables), changed);
         (next, differs)
     }
@@ -78,6 +83,9 @@ impl Decisions {
                 Arc::make_mut(&mut self.access).set_rule(&id.key, self.tables.get::<Rule>(&id.key).is_some());
             } else if let (true, Ok(name)) = (id.schema().is::<TsigKey>(), id.key.parse()) {
                 Arc::make_mut(&mut self.access).set_key(name, self.tables.get::<TsigKey>(&id.key).as_deref());
+            } else if let (true, Ok(origin)) = (id.schema().is::<ZonePrivacy>(), id.key.parse()) {
+                let is_private = ZonePrivacy::of(&origin, &self.tables);
+                Arc::make_mut(&mut self.access).private.set(origin, is_private);
             }
         }
     }

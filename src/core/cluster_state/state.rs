@@ -13,7 +13,7 @@ use crate::encryption::KeySealer;
 use crate::net::HardwareAddress;
 use crate::replica::following_zones;
 use crate::tables::{IgnoredRecord, ListedRow, Schema, Tables};
-use crate::zone::{Name, NameMap, Zone, ZoneSet, catalog_name};
+use crate::zone::{Name, NameMap, PrivateZones, Zone, ZoneSet, catalog_name};
 
 /// The cluster's configuration, which all nodes share.
 #[derive(Clone, Debug)]
@@ -70,7 +70,7 @@ impl ClusterState {
     /// The state in these zones, which are a later version. The cost depends on what has changed.
     pub(super) fn after(self: &Arc<ClusterState>, zones: &ZoneSet) -> Arc<ClusterState> {
         let looked_at = (zones.get(&catalog_name()).map(|catalog| catalog.version()), self.sealer.generation());
-        let is_same_catalog = looked_at == self.looked_at;
+        let is_same_catalog = looked_at == self.looked_at && *self.private().remembered() == zones.remembered_private;
         let (mut latest, mut decisions) = (Arc::clone(&self.latest), Arc::clone(&self.decisions));
         if !is_same_catalog {
             let (next, differs) = self.latest.after(zones);
@@ -149,6 +149,12 @@ impl ClusterState {
     /// The settings, keys, rules and tokens, and the plans by which zones are signed.
     pub fn decisions(&self) -> &Arc<Decisions> {
         &self.decisions
+    }
+
+    /// The zones that answer only the clients that a rule allows.
+    #[inline]
+    pub fn private(&self) -> &PrivateZones {
+        &self.decisions.access().private
     }
 
     /// The zones of other servers that were not refreshed in time. Queries about them fail.

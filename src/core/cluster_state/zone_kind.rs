@@ -42,7 +42,7 @@ pub enum ZoneKind {
 /// An operation whose result depends on the kind of the zone.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ZoneOperation {
-    /// Answer any DNS client, also at the end of a CNAME or an ALIAS. Otherwise only clients that may transfer the zone get answers.
+    /// Answer DNS clients, also at the end of a CNAME or an ALIAS. Otherwise only clients that may transfer the zone get answers.
     Answer,
     /// Show the name to callers without the scope `read`.
     ListPublicly,
@@ -56,6 +56,13 @@ pub enum ZoneOperation {
     PowerDns,
     /// Process all its records at once, for a deployment or for signing.
     Unpack,
+}
+
+impl ZoneOperation {
+    /// Whether the operation shows a zone to clients without a rule or a permission, so that it omits private zones.
+    fn is_public(self) -> bool {
+        matches!(self, ZoneOperation::ListPublicly | ZoneOperation::ReadPublicly | ZoneOperation::Export)
+    }
 }
 
 impl ZoneKind {
@@ -150,7 +157,11 @@ impl ClusterState {
 
     /// Whether an operation applies to a zone.
     pub fn allows(&self, zone: &Zone, operation: ZoneOperation) -> bool {
-        self.has_kind(zone, |kind| kind.allows(operation))
+        self.has_kind(zone, |kind| kind.allows(operation)) && !self.withholds(zone.origin(), operation)
+    }
+
+    fn withholds(&self, origin: &Name, operation: ZoneOperation) -> bool {
+        operation.is_public() && self.private().contains(origin)
     }
 
     /// Scans the catalog only if the result depends on it. Queries must not wait for that.
@@ -219,7 +230,10 @@ impl ClusterSnapshot {
 
     /// Whether an operation applies to the zone with this origin, also after its deletion.
     pub fn allows(&self, origin: &Name, operation: ZoneOperation) -> bool {
-        self.get(origin).map_or_else(|| self.kind_of(origin).allows(operation), |it| self.state().allows(it, operation))
+        match self.get(origin) {
+            Some(zone) => self.state().allows(zone, operation),
+            None => self.kind_of(origin).allows(operation) && !self.state().withholds(origin, operation),
+        }
     }
 
     /// The zones that an operation applies to, in no particular order.

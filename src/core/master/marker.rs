@@ -4,6 +4,9 @@
 //! rewrite numbers and dates, and sometimes words, in a whole file, so the comment has none: no digits, no vowels, and none of
 //! the letters of common record types.
 //!
+//! The marker of a private zone ends with `[private]`, so that a zone that is made from the file is private too. An export has
+//! that word in a line without a version, which the first marker replaces.
+//!
 //! Earlier releases wrote only the first word, or `; grapevine: <serial> <16 hexadecimal digits>`. Both stay valid. In the
 //! latter the serial counts for nothing, because raising the serial of a zone with `sed` changes it too.
 
@@ -16,6 +19,10 @@ use super::lexer::{BOM, line_end};
 
 /// The word that begins the comment.
 const KEYWORD: &str = "grapevine:";
+/// The word for a private zone. Users write remarks in its place, so it is no plain word.
+const PRIVATE: &str = "[private]";
+/// The line that makes a zone private, in a text without a marker.
+pub const PRIVATE_LINE: &str = "; grapevine: [private]";
 /// The letters that stand for the hexadecimal digits, from 0 to f.
 const LETTERS: &[u8; 16] = b"BCDFGHJKLMPQRVYZ";
 
@@ -29,6 +36,9 @@ pub struct Marker {
     pub version: [u8; 8],
     /// The short hash of the name of the node that wrote the file.
     pub writer: Option<[u8; 4]>,
+    /// Whether the zone was private.
+    #[serde(skip)]
+    pub is_private: bool,
 }
 
 impl PartialEq for Marker {
@@ -40,14 +50,15 @@ impl PartialEq for Marker {
 impl fmt::Display for Marker {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "; {KEYWORD} {}{}", encode(&self.serial.to_be_bytes()), encode(&self.version))?;
-        self.writer.map_or(Ok(()), |writer| write!(f, " {}", encode(&writer)))
+        self.writer.map_or(Ok(()), |writer| write!(f, " {}", encode(&writer)))?;
+        if self.is_private { write!(f, " {PRIVATE}") } else { Ok(()) }
     }
 }
 
 impl Marker {
     /// The marker of a version, without a writer.
     pub fn new(serial: u32, version: [u8; 8]) -> Marker {
-        Marker { serial, version, writer: None }
+        Marker { serial, version, writer: None, is_private: false }
     }
 
     /// The same marker as this node writes it.
@@ -74,6 +85,7 @@ impl Marker {
     /// The part of a text to replace, and its replacement. `old` is the position of the text's marker.
     pub(super) fn placed(self, text: &[u8], old: Option<Range<usize>>) -> (Range<usize>, String) {
         let start = if text.starts_with(BOM) { BOM.len() } else { 0 };
+        let old = old.or_else(|| private_line(text));
         old.map_or_else(|| (start..start, format!("{self}{}", line_end(text))), |range| (range, self.to_string()))
     }
 
@@ -84,17 +96,15 @@ impl Marker {
 
     /// The marker at the start of a line, and the rest of the line.
     fn read(line: &[u8]) -> Option<(Marker, &str)> {
-        // Programs that tidy comments double the semicolon, and users write their own remarks behind the marker.
-        let text = std::str::from_utf8(line).ok()?.trim_start_matches([' ', '\t']).strip_prefix(';')?;
-        let text = text.trim_start_matches([';', ' ', '\t']).strip_prefix(KEYWORD)?;
+        let text = after_keyword(line)?;
         let (first, after_first) = split_word(text);
         let (second, after_second) = split_word(after_first);
         if let Some([a, b, c, d, version @ ..]) = decode::<12>(first) {
             let (serial, writer) = (u32::from_be_bytes([a, b, c, d]), decode(second));
-            return Some((
-                Marker { serial, version, writer },
-                if writer.is_some() { after_second } else { after_first },
-            ));
+            let rest = if writer.is_some() { after_second } else { after_first };
+            let after_private = rest.trim_start().strip_prefix(PRIVATE);
+            let marker = Marker { serial, version, writer, is_private: after_private.is_some() };
+            return Some((marker, after_private.unwrap_or(rest)));
         }
         let version = data_encoding::HEXLOWER_PERMISSIVE.decode(second.as_bytes()).ok()?;
         Some((Marker::new(first.parse::<u64>().ok()? as u32, version.try_into().ok()?), after_second))
@@ -102,18 +112,41 @@ impl Marker {
 
     /// The first marker of a text and its position, without the remark that a user wrote behind it.
     pub fn find(text: &[u8]) -> Option<(Marker, Range<usize>)> {
-        let mut start = if text.starts_with(BOM) { BOM.len() } else { 0 };
-        while let Some(keyword) = memchr::memmem::find(&text[start..], KEYWORD.as_bytes()) {
-            start += memchr::memrchr(b'\n', &text[start..][..keyword]).map_or(0, |end| end + 1);
-            let whole = text[start..].split(|&byte| byte == b'\n').next()?;
-            let line = whole.strip_suffix(b"\r").unwrap_or(whole);
-            if let Some((marker, rest)) = Marker::read(line) {
-                return Some((marker, start..start + line.len() - rest.len()));
-            }
-            start += whole.len();
-        }
-        None
+        find_line(text, Marker::read)
     }
+}
+
+/// Whether a text says that its zone is private, in its marker or in a line of its own.
+pub(super) fn is_marked_private(text: &[u8]) -> bool {
+    Marker::find(text).is_some_and(|(marker, _)| marker.is_private) || private_line(text).is_some()
+}
+
+/// The position of [`PRIVATE_LINE`].
+fn private_line(text: &[u8]) -> Option<Range<usize>> {
+    let found = find_line(text, |line| Some(((), after_keyword(line)?.trim_start().strip_prefix(PRIVATE)?)));
+    found.map(|((), range)| range)
+}
+
+/// The first line with the keyword that `read` accepts, and its position without the rest that `read` returns.
+fn find_line<T>(text: &[u8], read: fn(&[u8]) -> Option<(T, &str)>) -> Option<(T, Range<usize>)> {
+    let mut start = if text.starts_with(BOM) { BOM.len() } else { 0 };
+    while let Some(keyword) = memchr::memmem::find(&text[start..], KEYWORD.as_bytes()) {
+        start += memchr::memrchr(b'\n', &text[start..][..keyword]).map_or(0, |end| end + 1);
+        let whole = text[start..].split(|&byte| byte == b'\n').next()?;
+        let line = whole.strip_suffix(b"\r").unwrap_or(whole);
+        if let Some((found, rest)) = read(line) {
+            return Some((found, start..start + line.len() - rest.len()));
+        }
+        start += whole.len();
+    }
+    None
+}
+
+/// The rest of a comment that begins with the keyword.
+fn after_keyword(line: &[u8]) -> Option<&str> {
+    // Programs that tidy comments double the semicolon, and users write their own remarks behind the marker.
+    let text = std::str::from_utf8(line).ok()?.trim_start_matches([' ', '\t']).strip_prefix(';')?;
+    text.trim_start_matches([';', ' ', '\t']).strip_prefix(KEYWORD)
 }
 
 /// The first word of a text, and the rest.
@@ -160,6 +193,20 @@ mod tests {
             assert_eq!(Marker::find(line.as_bytes()), None, "{line}");
         }
         assert_eq!(Marker::find(&marker.to_string().as_bytes()[..36]), None, "a letter is missing");
+    }
+
+    #[test]
+    fn the_marker_of_a_private_zone_replaces_the_line_of_an_export_and_keeps_remarks() {
+        let public = Marker::new(7, [0xab; 8]).written_by("ns1");
+        let private = Marker { is_private: true, ..public };
+        let export = format!("$TTL 60\r\n{PRIVATE_LINE} ask Ann\r\n");
+        let written = private.put_into(export.as_bytes());
+        assert_eq!(written, format!("$TTL 60\r\n{public} [private] ask Ann\r\n").as_bytes());
+        let opened = public.put_into(&written);
+        assert_eq!(opened, format!("$TTL 60\r\n{public} ask Ann\r\n").as_bytes());
+        let remark = format!("{public} private notes");
+        let texts = [export.as_bytes(), &written, &opened, remark.as_bytes()];
+        assert_eq!(texts.map(is_marked_private), [true, true, false, false]);
     }
 
     #[test]

@@ -35,7 +35,7 @@ pub use check::{record_warnings, signature_warnings, zone_warnings};
 pub use diagnostic::{Diagnostic, Level, printable};
 pub use edit_lines::{EditLines, Verb};
 pub use foreign::is_binary_zone;
-pub use marker::Marker;
+pub use marker::{Marker, PRIVATE_LINE};
 pub use rdata::{RdataTextError, parse_rdata, rdata_to_text, record_to_text};
 pub use render::render;
 pub use soa_owner::{Contradiction, contradiction, soa_owner};

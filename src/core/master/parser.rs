@@ -11,6 +11,7 @@ use super::foreign::foreign_form;
 use super::generate::MAX_GENERATED_BYTES;
 use super::header::{RecordHeader, header};
 use super::lexer::{BOM, Extent, Lexer, Token};
+use super::marker::is_marked_private;
 use super::rdata::{self, TextError};
 use super::stray_text::explained;
 use super::ttl::{MAX_TTL, TtlState};
@@ -153,6 +154,7 @@ impl<'i> Parser<'i> {
         }
         let soa = self.soa.clone().unwrap_or_else(Soa::inherited);
         let mut zone = std::mem::take(&mut self.records).finish(self.origin.clone(), soa);
+        zone.is_marked_private = is_marked_private(&self.sources[0].text);
         // The serial in an included text is never written, so the marker has the zone's.
         if self.is_soa_included
             && !zone.is_signed()

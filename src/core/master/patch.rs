@@ -64,7 +64,8 @@ impl ZoneFile {
 fn set_marker(file: &ZoneFile, marker: Option<Marker>, edits: &mut TextEdits) {
     let text = &file.sources[0].text;
     match (file.marker.clone(), marker) {
-        (Some((old, _)), Some(new)) if old == new && !old.has_other_writer(new) => {}
+        (Some((old, _)), Some(new)) if old == new && old.is_private == new.is_private && !old.has_other_writer(new) => {
+        }
         (Some((_, range)), None) => {
             let line_end =
                 text[range.end..].iter().position(|&byte| byte == b'\n').map_or(text.len(), |n| range.end + n + 1);

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::fmt::Write;
 
 use super::name_text::{name_text, write_name};
-use super::{Marker, rdata, view_comment};
+use super::{Marker, PRIVATE_LINE, rdata, view_comment};
 use crate::zone::{NameEntry, RecordType, Rrset, Zone};
 
 /// Longer owners do not widen the column for all others.
@@ -25,6 +25,8 @@ fn write_zone(zone: &Zone, marker: Option<Marker>, out: &mut String) -> std::fmt
     let default_ttl = most_common_ttl(zone);
     if let Some(marker) = marker {
         writeln!(out, "{marker}")?;
+    } else if whole.is_marked_private {
+        writeln!(out, "{PRIVATE_LINE}")?;
     }
     if let Some(view) = view {
         out.push_str(&view_comment(&view));

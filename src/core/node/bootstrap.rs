@@ -145,6 +145,8 @@ impl NodeState {
     /// Serves the zone files, unless the node has zones already.
     pub(super) fn serve_provisionally(&mut self, files: &[Zone]) {
         if !self.bootstrap.is_done && self.bootstrap.provisional.is_empty() {
+            let private = files.iter().filter(|zone| zone.is_marked_private);
+            self.remember_private(private.map(|zone| zone.origin().without_view()));
             self.bootstrap.provisional = Arc::new(ZoneSet::new(files.iter().map(|zone| Arc::new(zone.as_written()))));
             self.publish();
         }
@@ -231,7 +233,8 @@ impl NodeState {
             let message = format!("zone {origin} was deleted in this cluster, so its file here is not imported");
             self.out.report(Severity::Warn, message);
         }
-        let refused = self.check_new_zone(content).err().filter(|_| !exists && !is_deleted);
+        let checked = self.check_new_zone(content).and_then(|()| self.check_privacy(content));
+        let refused = checked.err().filter(|_| !exists && !is_deleted);
         if let Some(refused) = &refused {
             self.out.report(Severity::Warn, format!("the file of zone {origin} is not imported: {refused}"));
         }

@@ -223,7 +223,8 @@ impl Durability {
             true => self.published(zone.origin()).cloned(),
             false => Some(zone.clone()),
         };
-        let stored = ZoneSet::new(snapshot.zones.iter().filter_map(as_stored));
+        let mut stored = ZoneSet::new(snapshot.zones.iter().filter_map(as_stored));
+        stored.remembered_private = Arc::clone(&snapshot.zones.remembered_private);
         Some(Snapshot { zones: Arc::new(stored), ..snapshot }.with_older(outdated))
     }
 

@@ -89,7 +89,7 @@ impl Edits {
         if !state.bootstrap.accepts_commands() {
             return self.done(state, ticket, Err(CommandError::NotInitialised));
         }
-        let command = match (ticket, command) {
+        let mut command = match (ticket, command) {
             (Some(ticket), Command::FromFile { command, note }) => {
                 self.file_notes.hold(ticket, note);
                 *command
@@ -105,11 +105,18 @@ impl Edits {
             }
             (_, command) => command,
         };
+        let privacy = match state.take_privacy(&mut command) {
+            Ok(privacy) => privacy,
+            Err(refused) => return self.done(state, ticket, Err(refused)),
+        };
         if matches!(command, Command::Import(_)) {
             // Edits of these zones may wait already.
             self.waiting.push_front((ticket, command));
         } else {
             self.waiting.push_back((ticket, command));
+        }
+        if let Some(privacy) = privacy {
+            self.waiting.push_front((None, privacy));
         }
         self.stage_waiting(state);
     }

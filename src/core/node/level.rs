@@ -70,6 +70,11 @@ impl NodeState {
         }
     }
 
+    /// Whether a member runs the previous release, or has not been reached since an upgrade.
+    pub(super) fn may_have_previous_member(&self) -> bool {
+        self.levels.stored < LEVEL && (self.has_previous_member() || self.unreached().next().is_some())
+    }
+
     fn has_previous_member(&self) -> bool {
         self.membership.roster().iter().any(|member| member.identity.level() == LOWEST_LEVEL && !member.is_forgotten())
     }

@@ -40,6 +40,7 @@ mod node;
 mod node_config;
 mod outbox;
 mod policy_reach;
+mod privacy;
 mod readiness;
 mod recent_roots;
 mod renames;

@@ -1,7 +1,10 @@
 //! Builds the [`NodeStatus`] of a node.
 
+use std::collections::BTreeSet;
+
 use super::node::Node;
 use super::{MemberStatus, NodeStatus, ZoneStatus};
+use crate::access::ZonePrivacy;
 use crate::blocking::imported_zone;
 use crate::clock::Now;
 use crate::membership::{Identity, Member, MemberState};
@@ -124,6 +127,12 @@ impl Node {
                 .filter_map(|(origin, listed)| Some((origin, self.state.replica.current(origin)?, listed.count())));
             zones.extend(here.map(|(origin, zone, count)| self.zone(origin, zone, count - 1, live, now)));
         }
+        let tables = self.state.newest_tables();
+        let rows = tables.all::<ZonePrivacy>().filter(|row| row.is_private).map(|row| &row.value.origin);
+        let private = BTreeSet::from_iter(rows.chain(self.state.remembered_private.iter()));
+        for zone in zones.iter_mut().take_while(|_| !private.is_empty()) {
+            zone.private = private.contains(&zone.origin.without_view());
+        }
         zones.sort_by(|a, b| a.origin.cmp(&b.origin));
         zones.shrink_to_fit();
         zones
@@ -160,6 +169,7 @@ impl Node {
             ambiguous: zone.ambiguous(),
             signed: zone.snapshot().is_signed(),
             mirrored: self.state.replica.catalog().is_mirrored(state.incarnation()),
+            private: false,
             provisional: false,
             // An overlay has no EXPIRE of its own.
             stale: others && !served.inherits_soa() && silent > u64::from(served.soa().expire),
@@ -185,6 +195,7 @@ fn provisional_status(zone: &Zone, live: usize) -> ZoneStatus {
         ambiguous: 0,
         signed: zone.is_signed(),
         mirrored: false,
+        private: false,
         provisional: true,
         stale: false,
     }

@@ -42,6 +42,8 @@ pub(super) struct NodeState {
     /// The tables as of their last use. See [`NodeState::tables`].
     pub(super) tables: Tables,
     pub(super) levels: Levels,
+    /// See [`ZoneSet::remembered_private`].
+    pub(super) remembered_private: Arc<BTreeSet<Name>>,
     pub(super) bootstrap: Bootstrap,
     pub(super) durability: Durability,
     pub(super) recent_roots: RecentRoots,
@@ -79,6 +81,7 @@ impl NodeState {
         let bootstrap = Bootstrap::new(&config, saved.former_peers.clone(), facts.initialised);
         let membership_rng = StdRng::seed_from_u64(rng.next_u64());
         let membership = Membership::new(me, config.settings.clone(), seeds, peers, membership_rng);
+        let remembered_private = Arc::new(saved.private_zones.clone());
         let (mut replica, alarms) = Replica::load(saved);
         replica.set_history_bytes(config.history_bytes);
         let mut out = Outbox::new(now);
@@ -88,6 +91,7 @@ impl NodeState {
         NodeState {
             swim,
             levels: Levels::new(!facts.peers.is_empty()),
+            remembered_private,
             bootstrap,
             durability: Durability::new(config.waiting_bytes),
             recent_roots: RecentRoots::default(),
@@ -259,7 +263,11 @@ impl NodeState {
 
     /// The zones to serve.
     pub(super) fn served(&self) -> Arc<ZoneSet> {
-        self.bootstrap.served(self.replica.served())
+        let mut zones = self.bootstrap.served(self.replica.served());
+        if !self.remembered_private.is_empty() {
+            Arc::make_mut(&mut zones).remembered_private = Arc::clone(&self.remembered_private);
+        }
+        zones
     }
 
     pub(super) fn snapshot(&self) -> Snapshot {

@@ -192,6 +192,9 @@ pub struct ZoneStatus {
     /// Whether the zone is a secondary zone. Then its records cannot be edited here either.
     #[serde(default)]
     pub mirrored: bool,
+    /// Whether only the clients that a rule allows can query the zone.
+    #[serde(default)]
+    pub private: bool,
     /// Whether the zone is served from this node's file and not replicated yet.
     pub provisional: bool,
     /// Whether this node has heard no other member for longer than the zone's SOA EXPIRE.

@@ -87,6 +87,7 @@ impl TableUpkeep {
         }
         // A member of the previous release can still write the legacy form of the aliases whose job it has.
         let mut commands = state.convert_aliases(|note| state.owns(&(&note.zone, &note.owner)));
+        commands.extend(state.missing_privacy());
         let (tables, expiry_ms) = (state.tables().clone(), now.wall_ms.saturating_sub(TOMBSTONE_MS));
         // The clock of a machine that has just started can be far off.
         let has_expired = now.mono.as_secs() > 3600 && tables.with_tombstones_before(expiry_ms).next().is_some();

@@ -1,5 +1,6 @@
 //! The writes that the replica requests from the store, and the data that it gets back at the start.
 
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
@@ -147,6 +148,8 @@ pub struct StoredState {
     /// For a store without a cluster's zones: the members that the node had before it lost its previous store. They are
     /// recorded outside the store.
     pub former_peers: Vec<SocketAddr>,
+    /// The zones that were private in the node's last run. They are recorded outside the store too.
+    pub private_zones: BTreeSet<Name>,
 }
 
 /// One incarnation in the store.

@@ -4,6 +4,8 @@ use std::fmt;
 use std::net::{IpAddr, SocketAddr};
 use std::str::FromStr;
 
+use ipnet::IpNet;
+
 use crate::zone::Name;
 
 /// The default port.
@@ -67,8 +69,10 @@ impl fmt::Display for SecondaryAddress {
 pub struct SecondarySettings {
     /// Which secondaries are notified.
     pub notify: NotifyMode,
-    /// The secondaries that are notified of every zone.
+    /// The secondaries that are notified of every zone, and of the private ones that they may transfer.
     pub also_notify: Vec<SecondaryAddress>,
+    /// The networks that may transfer all zones.
+    pub allow_transfer: Vec<IpNet>,
     /// The addresses on which this node answers. Secondaries accept messages only from their primaries, so it sends them
     /// from these.
     pub own: Vec<SocketAddr>,

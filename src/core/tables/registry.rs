@@ -2,7 +2,7 @@
 
 use super::kind::Schema;
 use super::kinds::{ClusterLevel, DeletedZone, Format, Irreversible};
-use crate::access::{Rule, TsigKey};
+use crate::access::{Rule, TsigKey, ZonePrivacy};
 use crate::blocking::{Group, ListFile, ListRefresh, Pause, RestrictedList, Subscription};
 use crate::devices::Device;
 use crate::dnssec::SigningKeys;
@@ -41,4 +41,5 @@ pub(super) static SCHEMAS: &[Schema] = &[
     Schema::of::<TsigKey>(),
     Schema::of::<User>(),
     Schema::of::<View>(),
+    Schema::of::<ZonePrivacy>(),
 ];

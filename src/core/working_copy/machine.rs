@@ -13,7 +13,7 @@ use super::{
 use crate::master::{Diagnostic, Marker};
 use crate::node::{Applied, Command, CommandError, Declare, Edit, NoVersion, Part};
 use crate::replica::{EditOrigin, EditSource, FileNote, FoundVersion, WholeSource, is_deleted};
-use crate::zone::{Change, Name, NameMap, RecordKey, Zone, ZoneSet, serial_gt};
+use crate::zone::{Change, Name, NameMap, PrivateZones, RecordKey, Zone, ZoneSet, serial_gt};
 
 /// How soon the command is repeated if the node accepts no edits at the moment.
 pub(super) const RETRY: Duration = Duration::from_secs(1);
@@ -117,6 +117,7 @@ pub struct WorkingCopy {
     pub(super) node: Arc<str>,
     pub(super) files: NameMap<Box<File>>,
     pub(super) zones: Arc<ZoneSet>,
+    pub(super) private: PrivateZones,
     /// The versions that the node had when it started.
     pub(super) stored: NameMap<Marker>,
     /// The files whose notes could not be read at the start.
@@ -137,12 +138,20 @@ impl WorkingCopy {
         }
         let stored = stored.iter().filter(|zone| is_replicated(zone));
         let stored = stored.map(|zone| (zone.origin().clone(), marker_of(zone))).collect();
-        WorkingCopy { kind, node: node.into(), files, stored, unread, zones: Arc::default() }
+        WorkingCopy {
+            kind,
+            node: node.into(),
+            files,
+            stored,
+            unread,
+            zones: Arc::default(),
+            private: PrivateZones::default(),
+        }
     }
 
     /// The marker that this node writes into the files of a zone.
     pub fn marker(&self, zone: &Zone) -> Marker {
-        marker_of(zone).written_by(&self.node)
+        Marker { is_private: self.private.contains(zone.origin()), ..marker_of(zone).written_by(&self.node) }
     }
 
     /// The zones whose notes could not be read at the start.
@@ -219,7 +228,8 @@ impl WorkingCopy {
         if is_open || served.serial() < file.applied {
             return None;
         }
-        let is_shown = file.accepted.is_some_and(|accepted| accepted.marker == Some(marker_of(&served))) && file.agrees;
+        let is_current = |it: Marker| it == marker_of(&served) && it.is_private == self.private.contains(origin);
+        let is_shown = file.accepted.and_then(|accepted| accepted.marker).is_some_and(is_current) && file.agrees;
         (!is_shown).then_some(served)
     }
 
@@ -639,8 +649,9 @@ impl WorkingCopy {
     }
 
     fn written(&mut self, origin: &Name, hash: TextHash, zone: &Arc<Zone>) -> Vec<FileEffect> {
+        let marker = Marker { is_private: self.private.contains(origin), ..marker_of(zone) };
         let file = self.file(origin);
-        file.accepted = Some(Accepted { hash, marker: Some(marker_of(zone)) });
+        file.accepted = Some(Accepted { hash, marker: Some(marker) });
         (file.agrees, file.is_half_written, file.offered) = (true, false, None);
         file.shows(zone);
         if matches!(file.state, FileState::Held { .. } | FileState::Suspect { .. }) {

@@ -8,7 +8,7 @@ use super::file::FileState;
 use super::machine::DELETED;
 use super::{DirectoryKind, FileEffect, FileEvent, Hold, HoldReason, SavedText, WorkingCopy, is_replicated};
 use crate::replica::is_deleted;
-use crate::zone::{Name, Zone, ZoneSet, catalog_name, serial_gt};
+use crate::zone::{Name, PrivateZones, Zone, ZoneSet, catalog_name, serial_gt};
 
 impl WorkingCopy {
     /// Takes the new zones that are served. Returns the actions for each file.
@@ -49,6 +49,14 @@ impl WorkingCopy {
         gone.chain(news).map(|zone| event(zone.origin())).chain(refused).collect()
     }
 
+    /// Takes the zones that are private now. Returns the event for each file that needs another marker.
+    pub fn set_private(&mut self, private: &PrivateZones) -> Vec<(Name, FileEvent)> {
+        let before = std::mem::replace(&mut self.private, private.clone());
+        let zones = replicated_zones(&self.zones).take_while(|_| !before.is_copy_of(private));
+        let changed = zones.filter(|zone| before.contains(zone.origin()) != private.contains(zone.origin()));
+        changed.map(|zone| (zone.origin().clone(), FileEvent::Served { before: Some(zone.serial()) })).collect()
+    }
+
     /// The file of a large blocklist has only the rules that are not packed.
     fn without_name_sets(&self, zones: Arc<ZoneSet>) -> Arc<ZoneSet> {
         let mut plain = Arc::clone(&zones);
@@ -74,6 +82,7 @@ impl WorkingCopy {
             node: Arc::clone(&self.node),
             files: self.files.remove_entry(origin).into_iter().collect(),
             zones: Arc::clone(&self.zones),
+            private: self.private.clone(),
             stored: stored.into_iter().collect(),
             unread: Vec::new(),
         }

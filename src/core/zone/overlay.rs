@@ -64,7 +64,9 @@ impl Zone {
     fn renamed(&self, rename: impl Fn(Name) -> Result<Name, Name>) -> Result<Zone, Name> {
         let block = |it: NameEntry<'_>| Ok(Block::new(rename(it.name())?.as_wire(), &Vec::from_iter(it.rrsets()), b""));
         let blocks = self.iter().filter(|entry| entry.rrsets().len() > 0).map(block).collect::<Result<_, Name>>()?;
-        Ok(Zone::from_blocks(rename(self.origin().clone())?, self.soa().clone(), self.serial(), blocks))
+        let mut zone = Zone::from_blocks(rename(self.origin().clone())?, self.soa().clone(), self.serial(), blocks);
+        zone.is_marked_private = self.is_marked_private;
+        Ok(zone)
     }
 }
 

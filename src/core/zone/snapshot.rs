@@ -56,6 +56,8 @@ pub struct Zone {
     /// Owners of the NSEC3 records of that chain, in order of their hashes.
     nsec3: OrderedNames,
     hidden: bool,
+    /// Whether the text that the zone was read from says that it is private. The node clears it when it takes the content.
+    pub is_marked_private: bool,
     version: [u8; 8],
     /// Makes the signatures, if the cluster signs the zone.
     signer: Option<Arc<dyn RrsetSigner>>,
@@ -528,6 +530,7 @@ impl ZoneNodes {
             nsec3_param: None,
             nsec3: OrderedNames::default(),
             hidden: false,
+            is_marked_private: false,
             version: [0; 8],
             signer: None,
         };

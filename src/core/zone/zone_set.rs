@@ -1,5 +1,6 @@
 //! The zones that a node answers from, found by the longest match.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use hashbrown::HashTable;
@@ -29,6 +30,8 @@ pub struct ZoneSet {
     may_observe: bool,
     /// Whether the node lacks its cluster's zones or settings, so that any other name could be the cluster's.
     pub is_incomplete: bool,
+    /// The zones that are private according to their files or the node's last run, while the catalog does not know that.
+    pub remembered_private: Arc<BTreeSet<Name>>,
 }
 
 impl ZoneSet {

@@ -7,7 +7,7 @@ use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
 
 use super::state::Ctx;
-use crate::access::{AccessRule, Rule, RuleError, TsigKey};
+use crate::access::{AccessRule, ClientAction, Rule, RuleError, TsigKey};
 use crate::admin::api_request::{ApiRequest, get, post_body};
 use crate::admin::{ApiError, Caller, read};
 use crate::cluster_state::EntryChange;
@@ -124,7 +124,12 @@ pub(crate) async fn add_rule(
     let zone = rule.zone().filter(|zone| !exists(zone) && !zone.in_view(rule.view()).is_ok_and(|it| exists(&it)));
     let view = rule.view().filter(|view| zones.views().position(view).is_none()).map(|view| format!("view {view}"));
     let missing = key.map(|key| format!("key {key}")).into_iter().chain(zone.map(|zone| format!("zone {zone}")));
-    let (missing, warning) = (missing.chain(view).collect(), rule.warning(&zones.ordinary_origins()));
+    let is_public = |zone: &&Name| rule.action() == ClientAction::Query && !zones.state().private().contains(zone);
+    let public = rule.zone().filter(is_public).map(|zone| {
+        format!("{zone} is public, so every client can query it until you run `grapevine zone set {zone} private`")
+    });
+    let (missing, warning) =
+        (missing.chain(view).collect(), public.or_else(|| rule.warning(&zones.ordinary_origins())));
     Ok((members, Json(AddedRule { rule: rule.to_string(), missing, warning })))
 }
 

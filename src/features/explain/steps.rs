@@ -106,7 +106,7 @@ pub(crate) async fn explain(
     for TraceStep { name, source } in traced.steps {
         // An alias, even one in a zone that the caller may read, can lead to any name.
         let is_withheld = match &source {
-            StepSource::Zone(ZoneMatch { zone, .. }) | StepSource::ClosedZone(zone) => {
+            StepSource::Zone(ZoneMatch { zone, .. }) | StepSource::ClosedZone(zone) | StepSource::PrivateZone(zone) => {
                 !caller.may_read(&shared.cluster.zones.load(), zone)
             }
             _ => caller.is_public_reader() && shared.resolver.get().is_some(),
@@ -283,6 +283,10 @@ impl ExplainFeature {
         let why = match (&source, local_reason(&source)) {
             (_, Some(local)) => format!("{place}, and {local}"),
             (StepSource::ClosedZone(zone), _) => format!("it is in the zone {zone}, which gives this client no answer"),
+            (StepSource::PrivateZone(zone), _) => format!(
+                "it is in the private zone {zone}, and no rule allows this client to query it; `grapevine access add NETWORK \
+                 query {zone}` adds one"
+            ),
             (StepSource::Rule(rule), _) => format!("{place}, and {}", reason(name, rule)),
             (StepSource::Resolver { is_paused }, _) => match own() {
                 Some(own) => format!("{place}, and {own}"),

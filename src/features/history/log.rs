@@ -18,7 +18,7 @@ use crate::cluster::{
     BlameReport, BlamedRecord, EditIndex, LogEntry, blocking, by, delta_lines, difference, edits_of, versions,
 };
 use crate::features::alias::alias_comments;
-use crate::master::{record_to_text, render, view_comment};
+use crate::master::{PRIVATE_LINE, record_to_text, render, view_comment};
 use crate::node::{CommandError, Incarnation};
 use crate::replica::{HistoryEntry, HistoryPage};
 use crate::zone::{Name, NameEntry, Rdata, Record, RecordType, Rrset, Zone, served_serial};
@@ -152,19 +152,21 @@ pub(crate) async fn show(
     Query(query): Query<ShowQuery>,
 ) -> Result<Response, ApiError> {
     let origin = parse_origin(&origin)?;
+    let is_private = shared.cluster.zones.load().state().private().contains(&origin);
     let signed =
         if origin.has_view() { shared.views.served_zone(&origin) } else { shared.dnssec.signing.signed(&origin) };
     if let Some(signed) = signed.filter(|_| query.signed) {
         return streamed(JSON, move |out| {
             let lines = signed_lines(&signed);
-            let text = origin.view().as_ref().map(view_comment).unwrap_or_default() + &lines.concat();
+            let head = if is_private { format!("{PRIVATE_LINE}\n") } else { String::new() };
+            let text = head + &origin.view().as_ref().map(view_comment).unwrap_or_default() + &lines.concat();
             let (serial, records) = (signed.soa().serial, lines.len());
             Ok(serde_json::to_writer(out, &VersionReport { origin, serial, records, text, warning: None })?)
         })
         .await;
     }
     let has_rows = origin == policy_zone() && query.incarnation.is_none();
-    let [zone] = match query.incarnation {
+    let [mut zone] = match query.incarnation {
         Some(id) => {
             let Incarnation { id, zone, .. } = shared.incarnation(&origin, id).await?;
             let message = format!("incarnation {id} of {origin} has not arrived on this node yet");
@@ -172,6 +174,7 @@ pub(crate) async fn show(
         }
         None => versions(&shared.cluster, &origin, [query.at]).await?,
     };
+    zone.is_marked_private = is_private;
     let (rows, warning) = if has_rows { shared.policy_lines_at(query.at, &caller).await? } else { Default::default() };
     let zones = shared.cluster.zones.load().zones().clone();
     streamed(JSON, move |out| {

@@ -29,7 +29,7 @@ const SECONDARIES: &str = "dns.also-notify";
 pub(crate) struct ZonePublishArgs {
     /// A name for the other cluster, such as edge
     name: String,
-    /// The zones, or `all` for all current and future zones; with `all`, its key may also read the settings
+    /// The zones, or `all` for all current and future zones that are not private; with `all`, its key may also read the settings
     #[arg(value_name = "ZONE", required_unless_present = "remove")]
     zones: Vec<String>,
     /// The address of a secondary node that gets NOTIFY messages; without any, the other cluster polls
@@ -104,7 +104,10 @@ pub(crate) fn publish(args: &ZonePublishArgs) -> Result<Exit, CommandFailure> {
     for zone in args.zones.iter().filter(|zone| *zone != "all") {
         let origin: Name =
             zone.parse().map_err(|error| CommandFailure::say(Exit::Usage, format!("{zone:?}: {error}")))?;
-        ask(client.send(ZONE.of(&origin)))?;
+        if ask(client.send(ZONE.of(&origin)))?.zone.private {
+            let loss = format!("{origin} is private, and {} would answer every client for it", args.name);
+            args.confirm.require(&loss, "Publish it anyway?", "nothing was published")?;
+        }
     }
     let notified = args.notify.iter().map(|node| format!("{node}#{name}")).collect();
     let notify = (!args.notify.is_empty()).then(|| ChangeSetting { add: notified, ..ChangeSetting::of(SECONDARIES) });

@@ -154,11 +154,14 @@ fn members_by_part(origin: &Name, catalogs: &BTreeSet<Name>, zones: &PublishedZo
         let is_served = !zone.is_overlay() || !zone.inherits_soa() && zones.get(&origin).is_none();
         is_served
             && !catalogs.contains(&origin)
-            && reader.as_ref().is_none_or(|reader| access.allows(reader, ClientAction::Transfer, &origin))
+            && match &reader {
+                Some(reader) => access.allows(reader, ClientAction::Transfer, &origin),
+                None => !access.private.contains(&origin),
+            }
     };
     let selected = |zone: &Name| access.rule_for(reader.as_ref()?, ClientAction::Transfer, zone)?.view().cloned();
     let mut parts = BTreeMap::<Name, Members>::new();
-    for zone in zones.allowing(ZoneOperation::Export).filter(is_listed).map(|zone| zone.origin()) {
+    for zone in zones.of_kinds(|kind| kind.allows(ZoneOperation::Export)).filter(is_listed).map(|zone| zone.origin()) {
         let (view, zone) = (zone.view(), zone.without_view());
         // The key can get a zone and its catalog in different views.
         let view = if view.is_some() && view == selected(&zone) { selected(origin) } else { view };

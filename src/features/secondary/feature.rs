@@ -60,7 +60,8 @@ impl Feature for SecondaryFeature {
     fn reconfigure(&self, config: &Config) {
         let (own, shared) = (config.dns.listen.clone(), config.dns.shared());
         let (notify, also_notify) = (config.dns.notify, config.dns.also_notify.clone());
-        self.settings.send_replace(SecondarySettings { notify, also_notify, own, shared });
+        let allow_transfer = config.dns.allow_transfer.clone();
+        self.settings.send_replace(SecondarySettings { notify, also_notify, allow_transfer, own, shared });
     }
 
     fn deleted_with(&self, zone: &Name, _: &Caller, origin: PartsOrigin) -> Option<Part> {

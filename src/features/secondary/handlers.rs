@@ -78,7 +78,7 @@ pub(crate) fn follow_command(mirror: &MirroredZone) -> String {
 pub(crate) const MIRRORS: ApiRequest<(), Vec<MirrorReport>> =
     get("/v1/mirrors", "The secondary zones and their primaries");
 
-pub(crate) async fn mirrors(State(shared): Ctx) -> Json<Vec<MirrorReport>> {
+pub(crate) async fn mirrors(State(shared): Ctx, caller: Caller) -> Json<Vec<MirrorReport>> {
     let states = shared.not_refreshed(&*shared.cluster.node_status().await).await;
     let zones = shared.cluster.zones.load();
     let report = |mirror: MirroredZone| MirrorReport {
@@ -88,7 +88,8 @@ pub(crate) async fn mirrors(State(shared): Ctx) -> Json<Vec<MirrorReport>> {
         primaries: mirror.primaries.iter().map(ToString::to_string).collect(),
         origin: mirror.origin,
     };
-    Json(all_mirrored_zones(&zones).into_iter().map(report).collect())
+    let listed = all_mirrored_zones(&zones).into_iter().filter(|mirror| caller.may_list(&zones, &mirror.origin));
+    Json(listed.map(report).collect())
 }
 
 impl SecondaryFeature {

@@ -154,11 +154,18 @@ impl Notifier {
         changed.map(|(zone, _)| zone.clone()).collect()
     }
 
-    /// Whether a recipient's transfer rule selects this view's zone.
-    fn gets_zone(&self, Recipient { zone, secondary, key }: &Recipient) -> bool {
+    /// Whether a recipient may know of a zone, and its transfer rule selects this view's zone.
+    fn gets_zone(&self, Recipient { zone, secondary, key }: &Recipient, is_name_server: bool) -> bool {
         let (served, origin) = (self.served.load(), zone.without_view());
-        let requester = Requester { key: key.clone(), address: secondary.ip() };
-        let rule = served.state().decisions().access().rule_for(&requester, ClientAction::Transfer, &origin);
+        let (access, requester) =
+            (served.state().decisions().access(), Requester { key: key.clone(), address: secondary.ip() });
+        let rule = access.rule_for(&requester, ClientAction::Transfer, &origin);
+        // The key of `zone publish` is for the published zones only.
+        let is_limited = key.as_ref().is_some_and(|key| access.is_for_one_key(key));
+        let is_listed = || self.settings.borrow().allow_transfer.iter().any(|it| it.contains(&secondary.ip()));
+        if rule.is_none() && (is_limited || access.private.contains(&origin) && !is_name_server && !is_listed()) {
+            return false;
+        }
         let own = served.of_view(rule.and_then(|rule| rule.view())).and_then(|zones| zones.get(&origin));
         own.is_some_and(|own| own.overlay().unwrap_or(own).origin() == zone)
     }
@@ -167,7 +174,7 @@ impl Notifier {
         let settings = self.settings.borrow().clone();
         for zone in self.changed_zones() {
             if settings.notify != NotifyMode::No {
-                settings.also_notify.iter().for_each(|secondary| self.note(&zone, secondary.address));
+                settings.also_notify.iter().for_each(|secondary| self.note(&zone, secondary.address, false));
             }
             if settings.notify == NotifyMode::Yes {
                 self.unresolved.insert(zone);
@@ -175,10 +182,10 @@ impl Notifier {
         }
     }
 
-    fn note(&mut self, zone: &Name, secondary: SocketAddr) {
+    fn note(&mut self, zone: &Name, secondary: SocketAddr, is_name_server: bool) {
         let (keys, now) = (self.settings.borrow().keys_for(secondary), self.now());
         for recipient in keys.into_iter().map(|key| Recipient { zone: zone.clone(), secondary, key }) {
-            if self.gets_zone(&recipient) && !self.notifications.note(recipient, now) {
+            if self.gets_zone(&recipient, is_name_server) && !self.notifications.note(recipient, now) {
                 self.metrics.notifies_unanswered.inc();
             }
         }
@@ -221,7 +228,7 @@ impl Notifier {
         for &server in servers {
             let members = node_status.members.iter().map(|member| member.gossip.ip());
             if settings.source_for(server).is_some() && !settings.is_own(server, members) {
-                self.note(zone, SocketAddr::new(server, crate::secondary::DNS_PORT));
+                self.note(zone, SocketAddr::new(server, crate::secondary::DNS_PORT), true);
             }
         }
     }

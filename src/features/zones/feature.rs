@@ -4,7 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::state::ZonesFeature;
-use super::{adopt, commands, decide, declare, handlers, record_pages, records, template, text_edit, wait, warnings};
+use super::{
+    adopt, commands, decide, declare, handlers, privacy, record_pages, records, template, text_edit, wait, warnings,
+};
 use crate::admin::Needs::{Admin, Editor, Reader, RecordEditor};
 use crate::admin::routes::{ApiRoute, on};
 use crate::admin::{ConsoleFile, console_file};
@@ -43,6 +45,7 @@ impl Feature for ZonesFeature {
                 .takes_up_to(2 * records::MAX_BODY)
                 .may_be_pending(),
             on(DELETE_ZONE, Editor, handlers::delete),
+            on(privacy::SET_PRIVACY, Admin, privacy::set),
             on(adopt::ADOPT_ZONE, Admin, adopt::adopt),
             on(decide::APPROVE_FILE, Editor, decide::approve).query::<decide::DecisionQuery>(),
             on(decide::REJECT_FILE, Editor, decide::reject).query::<decide::DecisionQuery>(),
@@ -56,6 +59,7 @@ impl Feature for ZonesFeature {
                 .leading(),
             CommandSpec::args("zone list", commands::list::run),
             CommandSpec::args("zone add", commands::create::run),
+            CommandSpec::args("zone set", commands::privacy::run),
             CommandSpec::args("zone remove", commands::delete::run),
             CommandSpec::args("zone adopt", commands::adopt::run),
             CommandSpec::args("zone approve", commands::decide::approve),
@@ -69,6 +73,7 @@ impl Feature for ZonesFeature {
 
     fn console() -> Vec<ConsoleFile> {
         vec![
+            console_file!("privacy.js"),
             console_file!("record_drafts.js"),
             console_file!("record_form.js"),
             console_file!("records.js"),
@@ -114,7 +119,11 @@ impl Feature for ZonesFeature {
     }
 
     fn warnings(&self, effect: &Effect<'_>) -> Vec<Diagnostic> {
-        effect.edits.iter().flat_map(warnings::of_records).collect()
+        effect
+            .edits
+            .iter()
+            .flat_map(|edit| warnings::of_records(edit).into_iter().chain(self.without_rules(edit)))
+            .collect()
     }
 
     fn follow_up<'a>(&'a self, effect: &'a Effect<'a>, _: Option<Duration>) -> FollowUp<'a> {

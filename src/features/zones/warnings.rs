@@ -2,6 +2,7 @@
 
 use futures_util::future::join_all;
 
+use super::privacy::without_clients;
 use super::state::ZonesFeature;
 use crate::master::{record_warnings, zone_warnings};
 use crate::transaction::{Diagnostic, Effect, WarningCode, ZoneEffect};
@@ -26,6 +27,14 @@ pub(super) fn of_records(edit: &ZoneEffect<'_>) -> Vec<Diagnostic> {
 }
 
 impl ZonesFeature {
+    /// The warning about a new zone that is private, and refuses all clients.
+    pub(super) fn without_rules(&self, ZoneEffect { zone, is_created, .. }: &ZoneEffect<'_>) -> Vec<Diagnostic> {
+        let (decisions, origin) = (self.cluster.decisions(), zone.origin().without_view());
+        let access = decisions.access();
+        let is_closed = *is_created && access.private.contains(&origin) && access.query_rules(&origin).next().is_none();
+        WarningCode::NoEffect.about(zone.origin(), is_closed.then(|| without_clients(&origin)))
+    }
+
     /// The warnings about zones that differ from a shared file after an edit. The text of a deployment can be that file.
     pub(super) async fn unwritten(&self, effect: &Effect<'_>) -> Vec<Diagnostic> {
         let of_zone = async |ZoneEffect { zone, changes, .. }: &ZoneEffect<'_>| {

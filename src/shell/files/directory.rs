@@ -59,7 +59,7 @@ pub struct DirectoryOptions {
     pub stored: Arc<ZoneSet>,
     /// Whether the node has never had zones. Then the directory is created if it is missing.
     pub is_new: bool,
-    /// The cluster's configuration, for its views.
+    /// The cluster's configuration, for its views and its private zones.
     pub cluster: Arc<Published>,
     /// The counters.
     pub metrics: Arc<Metrics>,
@@ -69,7 +69,7 @@ pub struct DirectoryOptions {
 
 /// The zone files of one directory.
 pub struct ZoneFiles {
-    cluster: Arc<Published>,
+    pub(super) cluster: Arc<Published>,
     /// The views whose directories the last scan has listed.
     pub(super) views: BTreeSet<ViewName>,
     /// The views by now. The directory of a new one may be a link to that of any zone.

@@ -174,7 +174,8 @@ impl ZoneFiles {
     fn take_published(&mut self, inputs: &mut TaskInputs) {
         let began = Instant::now();
         let zones = inputs.zones.borrow_and_update().clone();
-        for (origin, event) in self.copy.serve(zones) {
+        let marked = self.copy.set_private(self.cluster.load().state().private());
+        for (origin, event) in self.copy.serve(zones).into_iter().chain(marked) {
             self.tell(&origin, event, false);
         }
         self.note_published();

@@ -173,7 +173,8 @@ impl FileWork {
     fn recognised(&mut self) -> Option<FileEvent> {
         let entry = self.entry.as_mut().filter(|entry| entry.sources.is_empty())?;
         let is_written = self.context.kind == DirectoryKind::Edited && !self.copy.is_shared(&self.origin);
-        let served = self.copy.served(&self.origin).filter(|_| is_written)?;
+        // The cache does not know whether the marker says that the zone is private.
+        let served = self.copy.served(&self.origin).filter(|zone| is_written && !self.copy.marker(zone).is_private)?;
         let agreed = self.context.cache.agreed(&self.origin).filter(|agreed| agreed.is_of(&entry.path))?;
         let sources = still(&self.origin, &agreed.sources(), agreed.hash)?;
         let is_large = matches!(&sources[..], [only] if only.signature.is_some_and(FileStamp::is_large));

@@ -18,6 +18,7 @@ use super::read::{Reading, Unread};
 use super::work::FileWork;
 use super::work_budget::TooLong;
 use super::write_journal::Composed;
+use crate::master::Marker;
 use crate::pace::pause_after;
 use crate::working_copy::{Arrival, FileEvent, WriteObstacle};
 use crate::zone::{Name, Zone};
@@ -102,8 +103,9 @@ impl FileWork {
         let own = self.copy.marker(zone);
         let foreign = file.marker().filter(|it| *it == own && it.has_other_writer(own));
         let is_claim = foreign.is_some() && self.entry_at(&path, Arrival::Written).may_claim();
-        let marker = foreign.filter(|_| !is_claim).unwrap_or(own);
-        let is_same = *file.zone() == **zone && file.marker() == Some(own) && !is_claim;
+        let marker = Marker { is_private: own.is_private, ..foreign.filter(|_| !is_claim).unwrap_or(own) };
+        let has_marker = file.marker().is_some_and(|it| it == own && it.is_private == own.is_private);
+        let is_same = *file.zone() == **zone && has_marker && !is_claim;
         if is_same && reading.sources.len() == 1 {
             return Ok(self.agree(zone, &reading));
         }

@@ -44,8 +44,8 @@ impl ClientAnswers {
         query
     }
 
-    /// The response that this client would get over TCP, with its lookup. Without a client, the user may resolve all names,
-    /// and else counts as a client on this machine.
+    /// The response that this client would get over TCP, with its lookup. Without a client, the user may resolve all names
+    /// and query all private zones, and else counts as a client on this machine.
     pub async fn answer(&self, query: &[u8], client: Option<IpAddr>) -> TracedAnswer {
         let (trace, mut response) = (Trace::default(), Vec::new());
         let (response, modification) = match self.look_up(query, client, &trace, &mut response) {
@@ -86,6 +86,7 @@ impl ClientAnswers {
         let devices = now.policy.devices.as_deref().map(DevicesAtRest);
         let context = Context {
             may_resolve: usual.may_resolve || client.is_none() && now.policy.resolver.is_some(),
+            may_query_all: client.is_none(),
             devices: devices.as_ref().map(|devices| devices as &dyn FindsDevices),
             trace: Some(trace),
             ..usual

@@ -138,7 +138,7 @@ impl Updates {
         let is_primary = primaries.iter().any(is_sender);
         if !is_primary && !self.is_allowed(requester, ClientAction::Notify, zone, false) {
             self.metrics.notifications_refused.inc();
-            return ResponseCode::Refused;
+            return if self.access().private.contains(zone) { ResponseCode::NotAuth } else { ResponseCode::Refused };
         }
         primaries.retain(|primary| !is_primary || is_sender(primary));
         // If many are waiting, the zone is looked at soon anyway.
@@ -217,7 +217,13 @@ impl Updates {
         let PermittedUpdate { changes, rules } =
             access.check_update(requester, &written, changes).map_err(|missing| {
                 self.refuse(requester, ClientAction::Update, &missing.0);
-                (Rcode::REFUSED, missing.to_string())
+                // An unknown client cannot tell a private zone from one that does not exist.
+                let is_unknown = requester.key.is_none() && !access.allows(requester, ClientAction::Update, &zone);
+                if is_unknown && access.private.contains(&zone) {
+                    unknown()
+                } else {
+                    (Rcode::REFUSED, missing.to_string())
+                }
             })?;
         rules.iter().for_each(|rule| self.audit.used(CredentialKind::Rule, rule, requester.address));
         if view.is_some() && !prerequisites.is_empty() {
@@ -269,7 +275,8 @@ impl Updates {
     fn refuse(&self, requester: &Requester, action: ClientAction, missing: &str) {
         let reason = match action {
             ClientAction::Update => RefusalReason::Update,
-            ClientAction::Transfer => RefusalReason::Transfer,
+            // Queries are refused without a note.
+            ClientAction::Transfer | ClientAction::Query => RefusalReason::Transfer,
             ClientAction::Notify => RefusalReason::Notify,
         };
         let advice = format!("grapevine access add {}", shell_words(missing));

@@ -45,7 +45,7 @@ fn read(database: &Database) -> Result<StoredState, Damage> {
         histories,
         last_edits,
         file_notes,
-        former_peers: Vec::new(),
+        ..StoredState::default()
     })
 }
 

@@ -1,9 +1,10 @@
-//! The record that a node is in a cluster, kept where it survives the loss of the store.
+//! The record that a node is in a cluster and has private zones, kept where it survives the loss of the store.
 //!
 //! One copy is a file in the data directory. The other belongs to the zone directory, because that has the files that must not
 //! start a new cluster. There it is an extended attribute, which Git, `cp -r` and directory listings do not see, or a hidden file
 //! if the file system has no such attributes.
 
+use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::{self, Write};
 use std::net::SocketAddr;
@@ -21,6 +22,8 @@ const MAX_PEERS: usize = 32;
 const MAX_BYTES: usize = 4096;
 /// The line of a signed zone begins with this.
 const SIGNED: &str = "signed ";
+/// The line of a private zone begins with this.
+const PRIVATE: &str = "private ";
 
 /// The cluster information that a node has without its store.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -29,15 +32,17 @@ pub struct KnownCluster {
     pub peers: Vec<SocketAddr>,
     /// The zones that the cluster signs.
     pub signed: Vec<Name>,
+    /// The private zones. A file that the node does not write, such as a shared one, has no marker that says so.
+    pub private: BTreeSet<Name>,
 }
 
 /// The record of one node: a line with the names of the cluster and the node, then a line for each peer's gossip address and
-/// for each signed zone.
+/// for each signed or private zone.
 #[derive(Clone, Debug)]
 pub struct PeerRecord {
     data: PathBuf,
     zones: PathBuf,
-    /// The first line. A record that was copied from another node does not count.
+    /// The first line. Of a record that was copied from another node, only the private zones count.
     owner: String,
 }
 
@@ -47,11 +52,13 @@ impl PeerRecord {
         PeerRecord { data: data.to_owned(), zones: zones.to_owned(), owner: format!("{cluster} {node}") }
     }
 
-    /// The record. Empty if the node had no peers.
+    /// The record. Empty if the node had neither peers nor private zones.
     pub fn read(&self) -> KnownCluster {
         let copies =
             [fs::read(self.data.join(IN_DATA)).ok(), self.attribute(), fs::read(self.zones.join(IN_ZONES)).ok()];
-        copies.iter().flatten().find_map(|bytes| self.parse(bytes)).unwrap_or_default()
+        let texts = || copies.iter().flatten().filter_map(|bytes| std::str::from_utf8(bytes).ok());
+        let private = texts().flat_map(str::lines).filter_map(|line| line.strip_prefix(PRIVATE)?.parse().ok());
+        KnownCluster { private: private.collect(), ..texts().find_map(|text| self.parse(text)).unwrap_or_default() }
     }
 
     fn attribute(&self) -> Option<Vec<u8>> {
@@ -60,24 +67,25 @@ impl PeerRecord {
         Some(bytes[..length].to_vec())
     }
 
-    fn parse(&self, bytes: &[u8]) -> Option<KnownCluster> {
-        let mut lines = std::str::from_utf8(bytes).ok()?.lines();
+    fn parse(&self, text: &str) -> Option<KnownCluster> {
+        let mut lines = text.lines();
         lines.next().filter(|owner| *owner == self.owner)?;
         let peers: Vec<SocketAddr> = lines.clone().filter_map(|line| line.parse().ok()).take(MAX_PEERS).collect();
         let signed = lines.filter_map(|line| line.strip_prefix(SIGNED)?.parse().ok()).collect();
-        (!peers.is_empty()).then_some(KnownCluster { peers, signed })
+        (!peers.is_empty()).then_some(KnownCluster { peers, signed, private: BTreeSet::new() })
     }
 
-    /// Records the peers, or removes the record if there are none. If one copy fails, the other is still written.
-    pub fn write(&self, KnownCluster { peers, signed }: &KnownCluster) -> io::Result<()> {
-        if peers.is_empty() {
+    /// Writes the record, or removes an empty one. If one copy fails, the other is still written.
+    pub fn write(&self, KnownCluster { peers, signed, private }: &KnownCluster) -> io::Result<()> {
+        if peers.is_empty() && private.is_empty() {
             // Most nodes without peers never had a record.
             let _ = (fs::remove_file(self.data.join(IN_DATA)), fs::remove_file(self.zones.join(IN_ZONES)));
             let _ = removexattr(&self.zones, ATTRIBUTE);
             return Ok(());
         }
         let signed = signed.iter().map(|origin| format!("{SIGNED}{origin}"));
-        let lines: Vec<String> = peers.iter().take(MAX_PEERS).map(ToString::to_string).chain(signed).collect();
+        let zones = signed.chain(private.iter().map(|origin| format!("{PRIVATE}{origin}")));
+        let lines: Vec<String> = peers.iter().take(MAX_PEERS).map(ToString::to_string).chain(zones).collect();
         let text = format!("{}\n{}\n", self.owner, lines.join("\n"));
         let in_data = replace(&self.data, IN_DATA, &text);
         if text.len() <= MAX_BYTES && setxattr(&self.zones, ATTRIBUTE, text.as_bytes(), XattrFlags::empty()).is_ok() {
@@ -113,7 +121,7 @@ mod tests {
     fn the_record_survives_the_loss_of_either_directory_and_counts_only_for_its_node() {
         for (lost, zones) in [(0, 1), (1, 1), (0, 1000)] {
             let signed = (0..zones).map(|number| format!("z{number}.example.").parse().expect("a name")).collect();
-            let peers = KnownCluster { peers: vec![([192, 0, 2, 2], 7946).into()], signed };
+            let peers = KnownCluster { peers: vec![([192, 0, 2, 2], 7946).into()], signed, private: BTreeSet::new() };
             let directories = [0, 1].map(|_| tempfile::tempdir().expect("a directory"));
             let record = |node| PeerRecord::new("home", node, directories[0].path(), directories[1].path());
             record("ns1").write(&peers).expect("it can be written");

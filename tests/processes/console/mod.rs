@@ -15,6 +15,7 @@ mod journeys;
 mod local;
 mod page;
 mod pictures;
+mod privacy;
 mod queries;
 mod revocation;
 mod roles;

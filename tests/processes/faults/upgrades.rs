@@ -479,3 +479,26 @@ fn the_removal_of_a_client_wins_when_the_previous_release_moves_its_group_concur
         until("both changes", || ["192.0.2.1", "192.0.2.2", "192.0.2.3"].map(has) == [false, true, true]);
     }
 }
+
+#[test]
+#[ignore = "needs history: builds the previous release"]
+fn no_zone_becomes_private_while_a_member_of_the_previous_release_would_answer_for_it() {
+    let mut cluster = Cluster::start_program(2, &release(PREVIOUS), &[]);
+    upgrade(&mut cluster.nodes[0]);
+    until("both members", || cluster.nodes[0].sees_alive(2));
+    let commands = [&["zone", "set", ORIGIN, "private"][..], &["zone", "add", "new.test", "--private"]];
+    for is_down in [false, true] {
+        if is_down {
+            cluster.nodes[1].kill();
+        }
+        for refused in commands.map(|command| cluster.nodes[0].ctl(command)) {
+            assert!(!refused.status.success() && said(&refused).contains("upgrade"), "{}", said(&refused));
+        }
+    }
+    assert!(cluster.nodes[0].zone("new.test").is_none());
+    cluster.nodes[1].wrapper = vec![PROGRAM.to_owned()];
+    cluster.nodes[1].start();
+    until("the level to rise", || cluster.running().all(|node| level(node) == LEVEL));
+    cluster.nodes[0].told(commands[0]);
+    assert!(cluster.running().all(|node| lookup(node.dns, "www.example.test.", RecordType::A).is_empty()));
+}

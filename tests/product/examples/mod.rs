@@ -30,6 +30,7 @@ mod old_forms;
 mod overridden_rules;
 mod partitions;
 mod powerdns;
+mod private_zones;
 mod records;
 mod rotation;
 mod shadowed;

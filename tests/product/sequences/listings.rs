@@ -78,6 +78,9 @@ impl Listings {
                 .map(|row| [key(row), row["ttl"].to_string(), text(&row["data"]).replace('"', "")])
                 .collect()
         });
+        if zone["private"] == true {
+            facts.put("private", origin, "", "");
+        }
         let is_secondary = zone["mirrored"] == true;
         let group = origin.strip_suffix(".group.").or((origin == "rpz.").then_some(""));
         for [key, ttl, data] in records.iter() {

@@ -53,7 +53,7 @@ const QUERIES: &[(&str, &str)] = &[
         "cdn.public.net. AAAA, 9.0.1.7.0.0.b.c.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.b.9.f.f.4.6.0.0.ip6.arpa. PTR",
     ),
 ];
-const ZONES: [&str; 5] = ["z0.example", "z1.example", "m0.example", "only.example", "p0.example"];
+const ZONES: [&str; 6] = ["z0.example", "z1.example", "m0.example", "only.example", "p0.example", "s0.example"];
 
 /// A client, a name and a type.
 type Probe = (&'static str, String, &'static str);

@@ -11,7 +11,8 @@ use super::run::Run;
 use super::step::Action;
 
 /// The kinds of changes whose undo the manual refuses, at least sometimes.
-const IRREVERSIBLE: &str = "dnssec, zone mirror, zone adopt, zone incarnation, key rotate, member remove, save";
+const IRREVERSIBLE: &str =
+    "dnssec, zone mirror, zone adopt, zone set, zone incarnation, key rotate, member remove, save";
 /// All tables that an undo can change.
 const OTHER_TABLES: &[&str] = &["view", "local", "domain", "setting", "key", "access", "token", "user"];
 

@@ -45,7 +45,7 @@ impl Declare {
 
 impl NodeState {
     /// Whether a declaration of this zone creates it.
-    pub(super) fn is_new(&self, zone: &Name) -> bool {
+    pub(in crate::node) fn is_new(&self, zone: &Name) -> bool {
         self.replica.catalog().of(zone).next().is_none()
     }
 

@@ -8,7 +8,7 @@ use crate::features::access::handlers::{ADD_RULE, AddedRule, REMOVE_RULE, RULES}
 use crate::host::wall_ms;
 use crate::zone::ViewName;
 
-/// Manages access rules (ACLs) for dynamic updates, zone transfers and NOTIFY; the default is to deny
+/// Manages access rules (ACLs) for private zones, dynamic updates, zone transfers and NOTIFY; the default is to deny
 #[derive(clap::Subcommand, Debug)]
 pub(crate) enum AccessCommand {
     /// Adds a rule: CLIENT ACTION ZONE [NAMES [TYPES]]
@@ -23,11 +23,13 @@ pub(crate) enum AccessCommand {
 }
 
 const EXAMPLES: &str = "\
-CLIENT is a TSIG key name or a network, ACTION is update, transfer or notify, and ZONE is a zone or `all`.
+CLIENT is a TSIG key name or a network, ACTION is query, update, transfer or notify, and ZONE is a zone or `all`.
+Query rules apply to private zones; their CLIENT can also be `resolver`, for all clients that may use the resolver.
 For updates, NAMES is a name, `*.NAME` for all names below it, `LABEL.*` for all names that begin with a label,
 `self` for the name of the key, or `all`.
 
 Examples:
+  grapevine access add resolver query corp.example
   grapevine access add acme update corp.example '_acme-challenge.*' TXT
   grapevine access add dhcp update dyn.corp.example all A,AAAA,PTR,DHCID
   grapevine access add 192.0.2.0/24 transfer all";

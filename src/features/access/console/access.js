@@ -1,4 +1,4 @@
-/** TSIG keys, and the access rules for dynamic updates, zone transfers and NOTIFY. */
+/** TSIG keys, and the access rules for private zones, dynamic updates, zone transfers and NOTIFY. */
 
 import { get, post } from "./api.js";
 import { button, copyable, field, iconButton, input, pagedTable, rowButton, select } from "./controls.js";
@@ -15,7 +15,14 @@ import { save } from "./save.js";
 /** @import { AddedRule, Child, SharedKey } from "./types" */
 
 /** @type {Record<string, string>} */
-const PERMISSIONS = { update: "Dynamic updates", transfer: "Zone transfers", notify: "NOTIFY" };
+const PERMISSIONS = {
+  update: "Dynamic updates",
+  transfer: "Zone transfers",
+  notify: "NOTIFY",
+  query: "Queries of a private zone",
+};
+/** The client of a query rule that stands for those of the resolver. The names of keys end with a dot. */
+const RESOLVER = "resolver";
 const ALGORITHMS = ["hmac-sha256", "hmac-sha384", "hmac-sha512", "hmac-sha1"];
 
 /** @param {SharedKey} key */
@@ -71,10 +78,16 @@ function keyRow(key, rules) {
 /** @param {SharedKey[]} keys */
 function addAccessRule(keys) {
   const chosen = { action: "update", key: keys[0]?.name ?? "" };
-  const clients = {
+  const clients = () => ({
     ...Object.fromEntries(keys.map((it) => [it.name, `TSIG key ${plain(it.name)}`])),
+    ...(chosen.action === "query" && { [RESOLVER]: "The clients of the resolver" }),
     "": "An address or network",
-  };
+  });
+  /** @param {string} action */
+  function chooseAction(action) {
+    chosen.action = action;
+    if (action === "query" || chosen.key === RESOLVER) chosen.key = action === "query" ? RESOLVER : "";
+  }
   /** @param {Values} values */
   function submit({ network, zone, names, types }) {
     if ([network, zone, names].some((it) => /[\s,]/.test(it ?? "")))
@@ -95,13 +108,10 @@ function addAccessRule(keys) {
     );
   }
   const content = () => [
-    field(
-      "Permission",
-      select(PERMISSIONS, { value: chosen.action }, (value) => (chosen.action = value)),
-    ),
+    field("Permission", select(PERMISSIONS, { value: chosen.action }, chooseAction)),
     field(
       "Client",
-      select(clients, { value: chosen.key }, (value) => (chosen.key = value)),
+      select(clients(), { value: chosen.key }, (value) => (chosen.key = value)),
       "Prefer a key, because a source address can be spoofed.",
     ),
     !chosen.key &&
@@ -133,7 +143,10 @@ function accessRow(rule, keys) {
       [
         bold(client),
         " ",
-        !client.includes("/") && !keys.some((it) => plain(it.name) === client) && badge("warn", "No such key"),
+        !client.includes("/") &&
+          !rule.startsWith(`${RESOLVER} `) &&
+          !keys.some((it) => plain(it.name) === client) &&
+          badge("warn", "No such key"),
       ],
       PERMISSIONS[action],
       zone === "all" ? "All zones" : zone,
@@ -164,7 +177,7 @@ export function accessCards() {
           [["Client"], ["Permission"], ["Zone"], ["Limited to"], ACTIONS],
           rules,
           (it) => accessRow(it, keys),
-          "No rules yet. A rule permits dynamic updates (RFC 2136) or zone transfers.",
+          "No rules yet. A rule permits dynamic updates (RFC 2136), zone transfers, or queries of a private zone.",
         ),
       ),
     ]);

@@ -158,6 +158,8 @@ function ofRow(row) {
       return ofList(row);
     case "blocklist-refresh":
       return verb === "removed" ? undefined : ["Updated list", key];
+    case "privacy":
+      return [after.is_private?.[0] ? "Made private" : "Made public", displayName(key)];
     case "irreversible":
       return after.what && ["Completed:", String(after.what[0]), "cannot be undone"];
     case "user":
@@ -261,8 +263,10 @@ export function isReversible(parts) {
   const isDeletion = parts.some((it) => it.what === "deleted");
   const isConversion = (/** @type {ChangedRow} */ row) =>
     row.table === "secondary" && row.verb === "removed" && !isDeletion;
+  // An undo leaves a zone private, and reverts the rest of an import.
+  const isPrivacy = (/** @type {ChangedRow} */ row) => row.table === "privacy" && parts.every(isOfConfiguration);
   const isFinal = parts.some(
-    (it) => it.is_dnssec || it.rows?.some((row) => row.table === "irreversible" || isConversion(row)),
+    (it) => it.is_dnssec || it.rows?.some((row) => row.table === "irreversible" || isConversion(row) || isPrivacy(row)),
   );
   return (
     !isFinal && parts.some((it) => it.id && !it.list && isPermitted(it) && (isByUser(it) || it.what === "deleted"))

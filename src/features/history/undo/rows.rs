@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::plan::Planner;
+use crate::access::ZonePrivacy;
 use crate::admin::{ApiError, not_undone};
 use crate::blocking::ListRefresh;
 use crate::cluster_state::EntryChange;
@@ -30,6 +31,7 @@ impl Planner<'_> {
                  a whole list",
             ));
         }
+        self.privacy(&tables, reversals.is_empty())?;
         self.check_rows_not_reverted(&reversals).await?;
         let secondaries = self.restored_secondaries(&reversals)?;
         self.settings(&rows.added(&tables)).await?;
@@ -52,6 +54,21 @@ impl Planner<'_> {
             self.plan.parts.push(Part::from(EntryChange::Undo { rows: rows.clone(), note: note.to_owned() }));
         }
         Ok(secondaries)
+    }
+
+    /// An undo never makes a zone public or private. It is refused if the change has done nothing else.
+    fn privacy(&mut self, tables: &Tables, has_no_other_rows: bool) -> Result<(), ApiError> {
+        let is_alone = has_no_other_rows && self.change.entries.iter().all(HistoryEntry::is_configuration);
+        for id in self.rows.ids(tables).iter().filter(|id| id.schema().is::<ZonePrivacy>()) {
+            let Some(row) = tables.get::<ZonePrivacy>(&id.key) else { continue };
+            let (now, other) = if row.is_private { ("private", "public") } else { ("public", "private") };
+            let message = format!("{0} stays {now}; `grapevine zone set {0} {other}` changes that", row.origin);
+            if is_alone {
+                return Err(not_undone(message));
+            }
+            self.plan.warnings.push(message);
+        }
+        Ok(())
     }
 
     fn restored_secondaries(&self, reversals: &[Reversal]) -> Result<Vec<Name>, ApiError> {

@@ -6,6 +6,7 @@ use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ZoneArg, ask, os_u
 use crate::cluster::{STATUS, ZONES};
 use crate::features::zones::declare::{DECLARE_ZONE, DeclareRequest};
 use crate::features::zones::template::{TemplateError, address_of, check_origin, content, is_usual, named};
+use crate::master::PRIVATE_LINE;
 use crate::node::WaitFor;
 
 /// How long to wait until all members have the zone.
@@ -25,6 +26,9 @@ pub(crate) struct ZoneCreateArgs {
     /// The contact mailbox in the SOA record [default: hostmaster in the zone]
     #[arg(long, value_name = "ADDRESS")]
     contact: Option<String>,
+    /// Answer only the clients that a rule allows; see `grapevine zone set`
+    #[arg(long)]
+    private: bool,
     #[command(flatten)]
     control: ControlArgs,
     #[command(flatten)]
@@ -47,9 +51,10 @@ pub(crate) fn run(args: &ZoneCreateArgs) -> Result<Exit, CommandFailure> {
     // A name server in the zone needs an address. Without any given, it is the node that creates the zone.
     let status = args.servers.is_empty().then(|| ask(client.send(STATUS))).transpose()?;
     let address = status.and_then(|it| address_of(&it.process, &it.node_status));
+    let content =
+        content(origin, &args.servers, address, args.contact.as_deref().unwrap_or("hostmaster")).map_err(usage)?;
     let request = DeclareRequest {
-        content: content(origin, &args.servers, address, args.contact.as_deref().unwrap_or("hostmaster"))
-            .map_err(usage)?,
+        content: if args.private { format!("{PRIVATE_LINE}\n{content}") } else { content },
         only_create: true,
         who: os_user(),
         // The next command may go to another node.

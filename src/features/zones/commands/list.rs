@@ -62,6 +62,7 @@ pub(super) fn same_on(zone: &ZoneStatus) -> String {
 fn notes(zone: &ZoneStatus) -> String {
     let ZoneStatus { quarantined, shadowed, contested, drift, conflicts, .. } = *zone;
     let notes: [(bool, &str); _] = [
+        (zone.private, "private"),
         (zone.signed, "signed"),
         (zone.mirrored, "mirrored"),
         (zone.provisional, "provisional: from this node's file, not replicated"),
@@ -138,6 +139,7 @@ mod tests {
             ambiguous: 0,
             signed: false,
             mirrored: false,
+            private: false,
             provisional: false,
             stale: false,
         }

@@ -7,5 +7,6 @@ pub(crate) mod decide;
 pub(crate) mod delete;
 pub(crate) mod files;
 pub(crate) mod list;
+pub(crate) mod privacy;
 pub(crate) mod record;
 pub(crate) mod wait;

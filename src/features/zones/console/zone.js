@@ -1,12 +1,13 @@
 /** The page of one zone. */
 
-import { get, post, queryString } from "./api.js";
+import { get, live, post, queryString } from "./api.js";
 import { heldFileBanner } from "./conflicts.js";
 import { button, link } from "./controls.js";
 import { confirmAction } from "./dialog.js";
 import { focusOn, html, saveFile } from "./dom.js";
 import { displayName, plain, segment, withoutView } from "./format.js";
 import { banner, heading, icon, nodeText } from "./layout.js";
+import { privacyCard } from "./privacy.js";
 import { RecordTable } from "./records.js";
 import { Resource } from "./resource.js";
 import { may } from "./roles.js";
@@ -23,17 +24,18 @@ const POLL_MS = 3000;
 
 /** @param {string} origin */
 async function loadZone(origin) {
-  /** @type {[ZonesPage, MirrorReport[]]} */
-  const [{ zones }, mirrors] = await Promise.all([
+  /** @type {[ZonesPage, MirrorReport[], string[]]} */
+  const [{ zones }, mirrors, rules] = await Promise.all([
     get("/v1/find/zones", { origin, order: "name" }),
     get("/v1/mirrors"),
+    live.session?.is_admin ? get("/v1/access") : [],
   ]);
   const zone = zones.at(0);
   const signed = /** @type {SignedZone[]} */ (zone?.has_signatures && !zone.signed ? await get("/v1/signed") : []);
   const [base, signing] = [withoutView(origin), signed.find((it) => it.zone === origin)];
   const usesBaseKeys =
     base !== origin && !signing && (await get("/v1/find/zones", { origin: base, order: "name" })).found > 0;
-  return { zone, mirror: mirrors.find((it) => it.origin === origin), signing, usesBaseKeys };
+  return { zone, mirror: mirrors.find((it) => it.origin === origin), signing, usesBaseKeys, rules };
 }
 
 /** @param {ZoneRow} zone */
@@ -86,7 +88,7 @@ export function openZone(path, params) {
   ];
   /** @param {PageState} state */
   function render(state) {
-    const { zone, mirror, signing, usesBaseKeys } = facts.value ?? {};
+    const { zone, mirror, signing, usesBaseKeys, rules = [] } = facts.value ?? {};
     const isPrimary = Boolean(zone && !zone.mirrored && !zone.signed);
     const sync = zone && (zone.same_on >= zone.live ? "in sync" : `in sync on ${zone.same_on} of ${zone.live} nodes`);
     const title = heading(
@@ -111,6 +113,7 @@ export function openZone(path, params) {
       facts.show(() => [
         isPrimary && !usesBaseKeys && dnssecCard(origin, signing),
         (zone || !mirror) && records.render(isPrimary && may.editRecords(origin)),
+        zone && privacyCard(origin, zone.private, rules),
       ]),
     ];
   }

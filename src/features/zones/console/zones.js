@@ -88,7 +88,12 @@ const zoneRow = (zone) => ({
   key: zone.origin,
   cells: [
     zoneLink(zone.origin),
-    [zoneType(zone), " ", zone.has_signatures && badge("accent", "DNSSEC")],
+    [
+      zoneType(zone),
+      " ",
+      zone.private && [badge("accent", "Private"), " "],
+      zone.has_signatures && badge("accent", "DNSSEC"),
+    ],
     zone.conflicts + zone.shadowed + zone.contested > 0
       ? stateBadge("warn", "Conflict")
       : zone.same_on < zone.live

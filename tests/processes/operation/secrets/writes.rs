@@ -74,6 +74,7 @@ pub(super) fn hostile(planted: &Planted, scope: &str, (method, route): (&str, &s
             here(files.iter().copied().flat_map(options).map(upload).collect())
         }
         ("POST", "blocklists/switch") => here(vec![json!({"name": "paid", "enabled": true})]),
+        ("POST", "zones/{origin}/privacy") => in_each(&|_| String::new(), json!({"private": false})),
         ("PUT", "cache/flush") => here(vec![Value::Null]),
         ("POST", "zones/{origin}/rollback") => in_each(&|_| "serial=1&dry_run".to_owned(), Value::Null),
         ("POST", "zones/{origin}/undo") => in_each(&|serial| format!("serial={serial}&dry_run"), Value::Null),

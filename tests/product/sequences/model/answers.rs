@@ -144,6 +144,12 @@ impl<'f> Lookup<'f> {
     /// The one order for every name: zones, local names, device names, blocking, the upstream.
     fn resolve(&mut self, name: &str, may_block: bool) -> Option<&'static str> {
         if let Some(origin) = self.zone_of(name) {
+            let clients =
+                self.facts.table("access").filter_map(|it| it.value.strip_suffix(&format!(" query {origin}")));
+            if self.facts.has("private", &origin) && !Vec::from_iter(clients).iter().any(|it| contains(it, self.client))
+            {
+                return self.fail("a private zone", "REFUSED");
+            }
             return self.in_zone(&origin, name);
         }
         if !self.may_resolve() {

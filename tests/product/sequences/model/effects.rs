@@ -174,6 +174,8 @@ impl Prediction {
             ["zone", "incarnation", ..] => self.leave_open(OF_ZONE, ""),
             // The held file can be a deletion, which removes rules.
             ["zone", "approve", ..] => self.leave_open(&[OF_ZONE, &["access"]].concat(), ""),
+            ["zone", "set", origin, "private"] => self.put("private", &scope(origin), "", ""),
+            ["zone", "set", origin, "public"] => self.drop_scope(&["private"], &scope(origin)),
             ["zone", "catalog", origin] => self.put("catalog", &scope(origin), "", ""),
             ["zone", "mirror", origin, ..] => {
                 self.put("secondary", &scope(origin), "", "");

@@ -1,0 +1,59 @@
+//! The set of private zones. [`crate::access::ZonePrivacy`] has the design.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use rpds::HashTrieMapSync;
+
+use super::Name;
+
+/// The names of the private zones. A copy is cheap.
+#[derive(Clone, Debug, Default)]
+pub struct PrivateZones {
+    rows: HashTrieMapSync<Name, bool>,
+    /// See [`super::ZoneSet::remembered_private`].
+    remembered: Arc<BTreeSet<Name>>,
+}
+
+impl PrivateZones {
+    /// Whether a zone is private, or the overlay of a private one. The zone need not exist.
+    #[inline]
+    pub fn contains(&self, origin: &Name) -> bool {
+        !(self.rows.is_empty() && self.remembered.is_empty()) && self.look_up(origin)
+    }
+
+    fn look_up(&self, origin: &Name) -> bool {
+        if origin.has_view() {
+            return self.look_up(&origin.without_view());
+        }
+        self.rows.get(origin).copied().unwrap_or_else(|| self.remembered.contains(origin))
+    }
+
+    /// Whether this is an unchanged copy of another value. It takes constant time.
+    pub(crate) fn is_copy_of(&self, other: &PrivateZones) -> bool {
+        self.rows.ptr_eq(&other.rows) && self.remembered == other.remembered
+    }
+
+    /// All of them.
+    pub fn origins(&self) -> BTreeSet<Name> {
+        self.rows.keys().chain(self.remembered.iter()).filter(|origin| self.contains(origin)).cloned().collect()
+    }
+
+    /// Follows the row of a zone. `None` if it has none.
+    pub(crate) fn set(&mut self, origin: Name, is_private: Option<bool>) {
+        match is_private {
+            Some(is_private) => self.rows.insert_mut(origin, is_private),
+            None => drop(self.rows.remove_mut(&origin)),
+        }
+    }
+
+    /// The zones that count as private unless they have a row.
+    pub(crate) fn remembered(&self) -> &Arc<BTreeSet<Name>> {
+        &self.remembered
+    }
+
+    /// Replaces those zones.
+    pub(crate) fn remember(&mut self, origins: &Arc<BTreeSet<Name>>) {
+        self.remembered = Arc::clone(origins);
+    }
+}

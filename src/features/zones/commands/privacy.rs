@@ -1,0 +1,51 @@
+//! `grapevine zone set`: makes a zone private or public.
+
+use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, ask};
+use crate::client::ClientError;
+use crate::features::access::report_unconfirmed;
+use crate::features::zones::privacy::{PrivacyReport, PrivacyRequest, SET_PRIVACY, without_clients};
+use crate::zone::Name;
+
+/// Makes a zone private or public
+///
+/// A private zone answers only the clients that a rule allows, such as `grapevine access add resolver query ORIGIN`, in all
+/// its views. It stays private until this command makes it public, also if it is deleted and created again.
+#[derive(clap::Args, Debug)]
+pub(crate) struct ZoneSetArgs {
+    /// The zone; one that does not exist yet needs confirmation
+    origin: Name,
+    /// Who can query it
+    #[arg(value_parser = ["private", "public"])]
+    visibility: String,
+    #[command(flatten)]
+    confirm: ConfirmArgs,
+    #[command(flatten)]
+    control: ControlArgs,
+    #[command(flatten)]
+    json: JsonArgs,
+}
+
+pub(crate) fn run(args: &ZoneSetArgs) -> Result<Exit, CommandFailure> {
+    let (client, origin, private) = (args.control.client()?, &args.origin, args.visibility == "private");
+    let send = async |in_advance| -> Result<_, ClientError> {
+        client.send_confirmed(SET_PRIVACY.with(&PrivacyRequest { private, in_advance }).of(origin)).await
+    };
+    let (report, members) = if private {
+        args.confirm.send((404, "Make it private before it is created?", "nothing was changed"), send)?
+    } else {
+        if args.confirm.asks() {
+            args.confirm.ask(&format!("Let every client query {origin}?"), "nothing was changed")?;
+        }
+        ask(send(false))?
+    };
+    args.json.print(&report, || render(&report, &members.nodes()))?;
+    report_unconfirmed(&members).map(|()| Exit::Ok)
+}
+
+fn render(PrivacyReport { origin, private, rules }: &PrivacyReport, nodes: &str) -> String {
+    match (private, &rules[..]) {
+        (false, _) => format!("{origin} is public on {nodes}\n"),
+        (true, []) => format!("{origin} is private on {nodes}\n{}\n", without_clients(origin)),
+        (true, rules) => format!("{origin} is private on {nodes}; its rules are:\n  {}\n", rules.join("\n  ")),
+    }
+}

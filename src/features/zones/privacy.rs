@@ -1,0 +1,92 @@
+//! Makes a zone private or public, and warns of a private zone that no client may query.
+
+use axum::Json;
+use axum::body::Bytes;
+use axum::extract::{Path, State};
+use axum::http::StatusCode;
+use serde::{Deserialize, Serialize};
+
+use super::state::Ctx;
+use crate::access::{AccessRule, ClientAction, ZonePrivacy};
+use crate::admin::api_request::{ApiRequest, post_body};
+use crate::admin::{ApiError, Caller, parse_origin, read};
+use crate::cluster_state::{ClusterSnapshot, EntryChange, ZoneOperation};
+use crate::node::CommandError;
+use crate::transaction::{ALL_MEMBERS, Confirmation};
+use crate::zone::Name;
+
+/// A request to make a zone private or public.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct PrivacyRequest {
+    /// Whether only the clients that a rule allows can query the zone.
+    pub(crate) private: bool,
+    /// Whether the zone may be missing, so that it is private from its creation.
+    #[serde(default)]
+    pub(crate) in_advance: bool,
+}
+
+/// The clients of a zone.
+#[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub(crate) struct PrivacyReport {
+    /// The zone.
+    pub(crate) origin: Name,
+    /// Whether the zone is private.
+    pub(crate) private: bool,
+    /// The rules that allow queries while it is private.
+    pub(crate) rules: Vec<String>,
+}
+
+pub(crate) const SET_PRIVACY: ApiRequest<PrivacyRequest, PrivacyReport> =
+    post_body("/v1/zones/{origin}/privacy", "Make the zone private or public");
+
+pub(super) async fn set(
+    State(shared): Ctx,
+    caller: Caller,
+    Path(origin): Path<String>,
+    body: Bytes,
+) -> Result<(Confirmation, Json<PrivacyReport>), ApiError> {
+    let (origin, PrivacyRequest { private, in_advance }) = (parse_origin(&origin)?.without_view(), read(&body)?);
+    let zones = ClusterSnapshot::clone(&shared.cluster.zones.load());
+    let was_private = zones.state().private().contains(&origin);
+    if !was_private && !in_advance && zones.is_vacant(&origin) && zones.overlays_of(&origin).next().is_none() {
+        return Err(CommandError::NoSuchZone(origin).into());
+    }
+    if private && !was_private {
+        let status = shared.cluster.node_status().await;
+        let older = Vec::from_iter(status.upgrade_waits_for().map(|member| member.name.as_str()));
+        if let Some(reason) = obstacle(&zones, &origin, &older) {
+            return Err(ApiError::new(StatusCode::CONFLICT, format!("{origin} cannot be private: {reason}")));
+        }
+    }
+    let origins = (private || was_private).then(|| origin.clone());
+    let change = EntryChange::Rows(ZonePrivacy::changes(origins, private, zones.state().tables()));
+    let members = shared.transactions.commit_config(&caller, change, Some(ALL_MEMBERS)).await?;
+    let rules = shared.cluster.decisions().access().query_rules(&origin).map(ToString::to_string).collect();
+    Ok((members, Json(PrivacyReport { origin, private, rules })))
+}
+
+/// Why a zone would stay public, or needs no protection. `older` are the members of the previous release.
+fn obstacle(zones: &ClusterSnapshot, origin: &Name, older: &[&str]) -> Option<String> {
+    if !older.is_empty() {
+        return Some(format!("{} would answer every client; upgrade or remove these members first", older.join(", ")));
+    }
+    if !zones.allows(origin, ZoneOperation::Answer) {
+        return Some("it is no ordinary zone, and answers only the clients that may transfer it".to_owned());
+    }
+    let decisions = zones.state().decisions();
+    let rules = decisions.rules().into_iter().filter_map(|text| text.parse::<AccessRule>().ok());
+    let transfers = rules.filter(|rule| rule.action() == ClientAction::Transfer && rule.zone() == Some(origin));
+    let mut keys = transfers.filter_map(|rule| rule.key().cloned());
+    let catalog = keys.find(|key| key != origin && decisions.access().is_for_one_key(key))?.to_string();
+    let name = catalog.trim_end_matches(".catalog.invalid.");
+    Some(format!("it is published to {name}; withdraw it first with `grapevine zone publish {name} {origin} --remove`"))
+}
+
+/// The advice for a private zone without a query rule.
+pub(super) fn without_clients(origin: &Name) -> String {
+    format!(
+        "no client may query the private zone {origin} yet; `grapevine access add resolver query {origin}` allows the \
+         clients of the resolver"
+    )
+}

@@ -1,0 +1,101 @@
+//! Private zones on real nodes: with `dig` and `nsupdate`, and after the loss of a store.
+
+use std::fs;
+use std::net::UdpSocket;
+use std::os::unix::fs::symlink;
+use std::time::Duration;
+
+use hickory_server::proto::op::Message;
+
+use super::views::clients::{INSIDE, OUTSIDE, command, expect};
+use crate::support::client::dig;
+use crate::support::harness::*;
+
+const PROTECT: &str = "access add 127.1.0.0/16 query example.test\nzone set example.test private";
+
+#[track_caller]
+fn assert_refused(node: &Node, client: &str) {
+    for transport in ["+notcp", "+tcp"] {
+        let response = dig(node.dns, &["-b", client, transport, "www.example.test"]);
+        assert!(response.contains("status: REFUSED") && !response.contains("192.0.2.80"), "{response}");
+    }
+}
+
+#[test]
+fn a_zone_stays_private_without_its_store_and_after_the_restore_of_an_older_backup() {
+    let scene = Scene::new();
+    let mut node = scene.node("one");
+    // A file that two zones share is never written, so it has no marker.
+    node.save("other.test", &ZONE.replace("$ORIGIN example.test.\n", ""));
+    symlink("other.test.zone", node.file(ORIGIN)).expect("the directory is ours");
+    node.start();
+    expect(node.dns, OUTSIDE, "www.example.test", "192.0.2.80");
+    let backup = scene.path("backup");
+    command(&node, &format!("backup {}\n{PROTECT}", text(&backup)));
+    expect(node.dns, INSIDE, "www.example.test", "192.0.2.80");
+    until("the record", || fs::read_to_string(node.data.join("peers")).is_ok_and(|it| it.contains("private")));
+    for is_restored in [false, true] {
+        node.kill();
+        fs::remove_dir_all(&node.data).expect("the directory is ours");
+        if is_restored {
+            let restored = run(PROGRAM, &["restore", text(&backup), "--data", text(&node.data)]);
+            assert!(restored.status.success(), "{}", said(&restored));
+        }
+        node.start();
+        expect(node.dns, OUTSIDE, "www.other.test", "192.0.2.80");
+        [INSIDE, OUTSIDE].into_iter().for_each(|client| assert_refused(&node, client));
+        command(&node, "access add 127.1.0.0/16 query example.test");
+        expect(node.dns, INSIDE, "www.example.test", "192.0.2.80");
+    }
+    command(&node, "zone set example.test public");
+    node.kill();
+    node.start();
+    expect(node.dns, OUTSIDE, "www.example.test", "192.0.2.80");
+}
+
+#[test]
+fn a_key_allows_queries_and_nsupdate_finds_the_zone_with_its_key() {
+    let scene = Scene::new();
+    let node = scene.serving_node("one");
+    let keys = command(&node, &format!("tsig add dhcp\ntsig add audit\n{PROTECT}"));
+    let key = |name| keys.split_whitespace().find(|it| it.starts_with(&format!("hmac-sha256:{name}"))).expect("a key");
+    command(&node, "access add dhcp update example.test\naccess add audit query example.test");
+    let (script, server) = (scene.path("update"), format!("server {} {}", node.dns.ip(), node.dns.port()));
+    fs::write(&script, format!("{server}\nlocal {OUTSIDE}\nupdate add pc.example.test 60 A 10.0.0.7\nsend\n"))
+        .expect("the directory is ours");
+    let updated = run("nsupdate", &["-y", key("dhcp"), text(&script)]);
+    assert!(updated.status.success(), "{}", said(&updated));
+    expect(node.dns, OUTSIDE, &format!("-y {} pc.example.test", key("audit")), "10.0.0.7");
+    expect(node.dns, OUTSIDE, &format!("-y {} pc.example.test", key("dhcp")), "");
+    assert_refused(&node, OUTSIDE);
+}
+
+#[test]
+fn secondaries_are_notified_only_of_the_zones_that_they_may_know() {
+    let scene = Scene::new();
+    let node = scene.serving_node("one");
+    let [edge, provider] = ["127.7.0.1:0", "127.8.0.1:0"].map(|it| UdpSocket::bind(it).expect("a free port"));
+    let [at_edge, at_provider] = [&edge, &provider].map(|it| it.local_addr().expect("it is bound"));
+    let setup = format!(
+        "settings set dns.allow-transfer 127.0.0.1 --yes
+         zone add secret.test --private
+         zone add other.test
+         zone publish edge example.test --notify {at_edge}
+         settings add dns.also-notify {at_provider}
+         record add secret.test a TXT x
+         record add other.test a TXT x
+         record add example.test a TXT x"
+    );
+    command(&node, &setup);
+    for (socket, hidden) in [(edge, &["secret.test.", "other.test."][..]), (provider, &["secret.test."])] {
+        socket.set_read_timeout(Some(Duration::from_secs(45))).expect("a timeout");
+        // An unanswered message is repeated. By then, the first ones about the earlier edits have been sent.
+        let (mut count, mut bytes) = (0, [0; 1500]);
+        while count < 2 {
+            let length = socket.recv(&mut bytes).expect("a NOTIFY");
+            let zone = Message::from_vec(&bytes[..length]).expect("a message").queries[0].name().to_string();
+            assert!(!hidden.contains(&zone.as_str()), "{zone}");
+            count += usize::from(zone == "example.test.");
+        }
+    }
+}
