@@ -141,6 +141,8 @@ impl LeftOuts {
 const HANDLED: &[&str] = &[
     "acl",
     "allow-notify",
+    "allow-query",
+    "allow-query-on",
     "allow-transfer",
     "allow-update",
     "also-notify",

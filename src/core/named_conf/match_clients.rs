@@ -12,12 +12,14 @@ use crate::zone::Name;
 pub(super) const ANY: &[&str] = &["0.0.0.0/0", "::/0"];
 
 /// An address match list without nesting.
-#[derive(Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct MatchClients {
     /// Each network with its position, and whether it is included. The first one that contains a client counts.
     pub(super) networks: BTreeMap<IpNet, (usize, bool)>,
     /// Each key with whether it is included.
     pub(super) keys: BTreeMap<Name, bool>,
+    /// Whether a key follows an excluded network, and so is not accepted from all addresses.
+    pub(super) excludes_before_keys: bool,
 }
 
 impl MatchClients {
@@ -43,6 +45,22 @@ impl MatchClients {
         clients
     }
 
+    /// The clients that a list certainly includes, and its elements that cannot be converted.
+    pub(super) fn at_least(list: &[Statement], acls: &Acls<'_>) -> (MatchClients, BTreeSet<String>) {
+        let (mut found, mut unknown) = (MatchClients::default(), BTreeSet::new());
+        for element in list.chunks(1) {
+            let Err(what) = found.add_list(element, acls, 0) else { continue };
+            unknown.insert(what);
+            // An unknown exclusion can take any client from the later elements.
+            if element[0].name().starts_with('!') {
+                break;
+            }
+            let certain = clients(element, acls).allowed;
+            found.add(&Vec::from_iter(certain.iter().map(String::as_str)), true);
+        }
+        (found, unknown)
+    }
+
     /// Whether a list certainly admits all these clients.
     pub(super) fn are_admitted_by(&self, list: &[Statement], acls: &Acls<'_>) -> bool {
         let mut admitted = MatchClients::default();
@@ -60,6 +78,10 @@ impl MatchClients {
     pub(super) fn include(&self, network: IpNet) -> bool {
         let matching = successors(Some(network), IpNet::supernet).filter_map(|it| self.networks.get(&it));
         matching.min().is_some_and(|(_, is_included)| *is_included)
+    }
+
+    fn has_exclusion(&self) -> bool {
+        self.networks.values().any(|(_, is_included)| !is_included)
     }
 
     fn add(&mut self, networks: &[&str], is_included: bool) {
@@ -91,6 +113,7 @@ impl MatchClients {
                 (["any"], _) => self.add(ANY, is_included),
                 (["localhost"], _) => self.add(&["127.0.0.1", "::1"], is_included),
                 (["key", name], _) => {
+                    self.excludes_before_keys |= self.has_exclusion();
                     self.keys.entry(name.parse().map_err(|_| words.join(" "))?).or_insert(is_included);
                 }
                 ([word], _) if network(word).is_some() => self.add(&[word], is_included),
@@ -108,6 +131,7 @@ impl MatchClients {
                 self.add(&[&part.to_string()], is_included);
             }
         }
+        self.excludes_before_keys |= inner.excludes_before_keys || !inner.keys.is_empty() && self.has_exclusion();
         for (key, _) in inner.keys.iter().filter(|(_, is_listed)| **is_listed) {
             self.keys.entry(key.clone()).or_insert(is_included);
         }
@@ -115,7 +139,7 @@ impl MatchClients {
 }
 
 /// The [`uniform_parts`] of all addresses.
-fn all_parts(listed: &BTreeSet<IpNet>) -> impl Iterator<Item = IpNet> {
+pub(super) fn all_parts(listed: &BTreeSet<IpNet>) -> impl Iterator<Item = IpNet> {
     ANY.iter().filter_map(|text| network(text)).flat_map(|all| uniform_parts(all, listed))
 }
 

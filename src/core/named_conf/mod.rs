@@ -7,6 +7,7 @@ mod clients;
 mod key;
 mod left_out;
 mod match_clients;
+mod query_clients;
 mod rules;
 mod server;
 mod syntax;
@@ -17,6 +18,7 @@ mod zones;
 
 pub use key::{KeyFile, read_keys};
 pub use left_out::{LeftOut, LeftOutReason};
+pub use query_clients::QueryClients;
 pub use server::{BindServer, Choice};
 pub use syntax::{Load, Place, Statement, SyntaxError, expand, parse};
 pub use views::read_all_views;

@@ -4,6 +4,7 @@ use super::clients::acls_of;
 use super::key::KeyFile;
 use super::left_out::{LeftOut, LeftOutReason, LeftOuts};
 use super::match_clients::MatchClients;
+use super::query_clients::QueryClients;
 use super::rules::rules;
 use super::syntax::{Statement, inherited, last, value};
 use super::zones::{BindZone, Remote, Remotes, ZoneSource, source};
@@ -25,6 +26,8 @@ pub struct BindServer {
     pub left_out: Vec<LeftOut>,
     /// The view that the zones come from, if it is not for all clients.
     pub restricted_view: Option<String>,
+    /// The clients of that view, if they can be converted.
+    pub(super) view_clients: Option<MatchClients>,
 }
 
 /// Why a configuration was not read.
@@ -69,7 +72,7 @@ impl BindServer {
         let clients = MatchClients::of_view(of_view, &acls).ok();
         let is_for_all = clients.as_ref().is_some_and(|clients| MatchClients::all().are_within(clients));
         let restricted_view = view.filter(|_| !is_for_all).and_then(|view| view.word(1)).map(str::to_owned);
-        let clients = clients.unwrap_or_else(MatchClients::all);
+        let (view_clients, clients) = (clients.clone(), clients.unwrap_or_else(MatchClients::all));
         let mut left_out = LeftOuts::default();
         let (mut zones, mut found) = (Vec::new(), Vec::new());
         for zone in statements.iter().chain(of_view).filter(|statement| is_internet(statement, "zone")) {
@@ -101,8 +104,13 @@ impl BindServer {
             let restricts = |name, clients: &MatchClients| {
                 inherited(&settings, name).is_some_and(|it| !clients.are_admitted_by(it.block(), &acls))
             };
-            let is_restricted = restricts("allow-query", &clients) || restricts("allow-query-on", &MatchClients::all());
-            zones.push(BindZone { origin, source, is_restricted });
+            let (is_restricted, clients) = match restricts("allow-query-on", &MatchClients::all()) {
+                true => (true, QueryClients::unknown("allow-query-on")),
+                false => {
+                    (restricts("allow-query", &clients), QueryClients::of(inherited(&settings, "allow-query"), &acls))
+                }
+            };
+            zones.push(BindZone { origin, source, is_restricted, clients });
         }
         let unnamed = statements.iter().filter(|statement| !matches!(statement.name(), "server" | "include"));
         unnamed.chain(options).chain(of_view).for_each(|statement| left_out.add_statement(statement, None));
@@ -130,7 +138,20 @@ impl BindServer {
             zones,
             left_out: left_out.found,
             restricted_view,
+            view_clients,
         })
+    }
+
+    /// Restricts the zones to the clients of their view, which is not imported.
+    pub fn with_private_view(mut self) -> BindServer {
+        for zone in self.zones.iter_mut().filter(|_| self.restricted_view.is_some()) {
+            zone.is_restricted = true;
+            zone.clients = match &self.view_clients {
+                Some(view) => std::mem::take(&mut zone.clients).in_last_of(&[view]),
+                None => QueryClients::unknown("the clients of its view"),
+            };
+        }
+        self
     }
 }
 

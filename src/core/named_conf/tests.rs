@@ -301,6 +301,34 @@ fn a_zone_is_restricted_if_allow_query_may_refuse_a_client_of_its_view() {
 }
 
 #[test]
+fn the_rules_of_a_restricted_zone_allow_no_client_that_bind_refuses() {
+    let zone = |list: &str| format!("zone a {{ type primary; file a; allow-query {{ {list} }}; }};");
+    let view = |name, clients: &str, list| format!("view {name} {{ match-clients {{ {clients} }}; {} }};", zone(list));
+    for (text, expected, is_complete) in [
+        (zone("lan; localhost; key k;"), "10.0.0.0/8 127.0.0.1/32 ::1/128 k.", true),
+        (zone("none;"), "", true),
+        (zone("!10.128/9; lan;"), "10.0.0.0/9", true),
+        (zone("localnets; lan;"), "10.0.0.0/8", false),
+        (zone("{ localnets; lan; }; 192.0.2.7;"), "10.0.0.0/8 192.0.2.7/32", false),
+        (zone("192.0.2.7; !localnets; lan;"), "192.0.2.7/32", false),
+        (zone("!{ !lan; any; }; key k;"), "", false),
+        (zone("lan;").replace("allow-query", "allow-query-on"), "", false),
+        (view("in", "lan;", "10.1/16; 11/8;") + &view("out", "any;", "10.2/16; 12/8;"), "10.1.0.0/16 12.0.0.0/8", true),
+        (view("in", "lan;", "any;") + &view("out", "any;", "none;"), "10.0.0.0/8", true),
+        (view("in", "lan;", "any;").replace("primary;", "secondary; primaries { 192.0.2.1; };"), "10.0.0.0/8", true),
+    ] {
+        let statements = parse("named.conf", &format!("acl lan {{ 10/8; }}; {text}")).expect("it is well-formed");
+        let zone = super::read_all_views(&statements).expect("views").0.zones.remove(0);
+        let clients = shown(&zone.clients.rules(&zone.origin)).join(" ").replace(" query a.", "");
+        assert_eq!(
+            (zone.is_restricted, &*clients, zone.clients.left_out.is_empty()),
+            (true, expected, is_complete),
+            "{text}"
+        );
+    }
+}
+
+#[test]
 fn a_zone_that_only_a_transfer_can_import_keeps_its_rules() {
     let server = only("zone a { type primary; file a; masterfile-format raw; allow-transfer { 192.0.2.7; }; };");
     assert_eq!(shown(&server.rules), ["192.0.2.7/32 transfer a."]);

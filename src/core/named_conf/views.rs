@@ -7,6 +7,7 @@ use ipnet::IpNet;
 use super::clients::acls_of;
 use super::left_out::{LeftOut, LeftOutReason};
 use super::match_clients::{ANY, MatchClients, uniform_parts};
+use super::query_clients::QueryClients;
 use super::server::{BindServer, Choice, is_internet};
 use super::syntax::{Place, Statement};
 use super::zones::{BindZone, ZoneSource};
@@ -31,7 +32,7 @@ pub fn read_all_views(statements: &[Statement]) -> Result<(BindServer, Vec<View>
         Err(Choice::Needed(names)) => names,
         // A secondary zone cannot be in a view.
         Ok(BindServer { restricted_view: Some(name), zones, .. }) if !zones.iter().any(is_secondary) => vec![name],
-        single => return Ok((single?, Vec::new())),
+        single => return Ok((single?.with_private_view(), Vec::new())),
     };
     let views = statements.iter().filter(|statement| is_internet(statement, "view"));
     let views = views.map(|view| BindView::read(statements, view)).collect::<Result<Vec<_>, _>>()?;
@@ -67,8 +68,30 @@ pub fn read_all_views(statements: &[Statement]) -> Result<(BindServer, Vec<View>
     if converted.iter().any(|view| view.name == name(None)) {
         server.zones.iter_mut().for_each(|zone| zone.is_restricted |= !zone.origin.has_view());
     }
+    unite_clients(&views, &mut server.zones);
     server.zones.sort_by_key(|zone| zone.origin.has_view());
     Ok((server, converted))
+}
+
+/// A zone is private in all views or in none. So if one view restricts it, its rules need the clients of every view.
+fn unite_clients(views: &[BindView], zones: &mut [BindZone]) {
+    let lists = Vec::from_iter(views.iter().map(|view| &view.clients));
+    let all = views.iter().flat_map(|view| &view.server.zones).chain(&*zones);
+    let restricted =
+        all.filter(|zone| zone.is_restricted).map(|zone| (zone.origin.without_view(), QueryClients::default()));
+    let mut clients = BTreeMap::from_iter(restricted);
+    for (at, view) in views.iter().enumerate() {
+        for zone in &view.server.zones {
+            if let Some(all) = clients.get_mut(&zone.origin) {
+                all.extend(zone.clients.clone().in_last_of(&lists[..=at]));
+            }
+        }
+    }
+    for zone in zones {
+        if let Some(all) = clients.get(&zone.origin.without_view()) {
+            (zone.is_restricted, zone.clients) = (true, all.clone());
+        }
+    }
 }
 
 impl BindView {

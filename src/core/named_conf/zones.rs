@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 
 use super::left_out::{LeftOutReason, LeftOuts};
+use super::query_clients::QueryClients;
 use super::syntax::{Statement, inherited, last, value};
 use crate::zone::Name;
 
@@ -21,6 +22,8 @@ pub struct BindZone {
     pub source: ZoneSource,
     /// Whether BIND may refuse some clients of its view, such as by `allow-query`.
     pub is_restricted: bool,
+    /// The clients that may query it.
+    pub clients: QueryClients,
 }
 
 /// Where the content of a zone comes from.

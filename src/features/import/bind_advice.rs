@@ -11,10 +11,10 @@ const ENCRYPTED: &str = "give the certificate and addresses in [dns.tls] of grap
 
 /// Statements that users would miss, and what to do.
 const ADVICE: &[(&[&str], &str)] = &[
+    (&["blackhole"], "nodes respond to these clients too; drop their packets in a firewall"),
     (
-        &["allow-query", "allow-query-on", "blackhole", "match-clients", "match-destinations"],
-        "everybody who reaches a node gets answers: let it listen on internal addresses only (`--dns`), use a \
-         firewall, or keep the zones in a view (`grapevine view add`)",
+        &["match-clients", "match-destinations"],
+        "the view is not imported; `grapevine view add` adds one, and `grapevine zone set ZONE private` restricts a zone",
     ),
     (&["forward"], UPSTREAMS),
     (&["recursion", "allow-recursion-on"], RESOLVING),

@@ -1,14 +1,15 @@
 //! `grapevine zone import`: imports the zones, keys and ACLs of a BIND server.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::io;
 use std::path::{Path, PathBuf};
 
 use anyhow::{anyhow, bail};
 
 use super::bind_advice::{is_solved_by_transfer, why_skipped, with_advice};
+use super::bind_privacy::{PrivateImports, make_private};
 use super::bind_views;
-use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, TextTable, ask, print, warn};
+use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, TextTable, ask, print};
 use crate::client::ControlClient;
 use crate::features::access::{ADD_RULE, ADD_TSIG_KEYS, AddKeys, SharedKey};
 use crate::features::history::commands::apply;
@@ -24,7 +25,7 @@ use crate::zone::{Name, RecordType, Zone};
 ///
 /// Zones are read from their files. With --from they become secondary zones of the running server, until
 /// `grapevine zone adopt` makes them editable. Secondary zones keep their own primaries. The output ends with each
-/// unsupported statement and what to do about it. A zone that more clients could query than in BIND needs confirmation.
+/// unsupported statement and what to do about it. A zone that BIND restricts, as by allow-query, becomes private.
 #[derive(clap::Args, Debug)]
 pub(crate) struct ZoneImportArgs {
     /// named.conf, or the output of `named-checkconf -p`
@@ -66,25 +67,28 @@ pub(crate) fn run(args: &ZoneImportArgs) -> Result<Exit, CommandFailure> {
     let is_news = |left_out: &&LeftOut| args.from.is_none() || !is_solved_by_transfer(left_out);
     let mut left_out: Vec<String> = server.left_out.iter().filter(is_news).map(with_advice).collect();
     left_out.extend(server.zones.iter().filter_map(|zone| args.unfinished(zone)));
-    // `--view` says that its zones are for all clients.
-    let is_view_lost = server.restricted_view.is_some() && args.view.is_none();
-    let restricted = server.zones.iter().filter(|zone| zone.is_restricted || is_view_lost);
-    let restricted: HashSet<Name> = restricted.map(|zone| zone.origin.clone()).collect();
+    let restricted = server.zones.iter().filter(|zone| zone.is_restricted);
+    let mut restricted = BTreeMap::from_iter(restricted.map(|zone| (zone.origin.without_view(), zone.clients.clone())));
     let steps = with_bases(server.zones.into_iter().map(|zone| args.step(zone, &directory)).collect());
-    let mut table = TextTable::new(&["ZONE", "ACTION"]);
-    for (origin, step) in &steps {
-        table.row([origin.to_string(), step.describe()]);
-    }
     let imported = steps.iter().filter(|(_, step)| !matches!(step, ImportStep::Skip(_))).map(|(origin, _)| origin);
     // The rules of any other zone would apply to the cluster's zone with that name.
-    let with_rules: HashSet<Name> = imported.clone().map(Name::without_view).collect();
-    let (keys, mut rules) = (&server.keys.keys, server.rules);
+    let with_rules: HashSet<Name> = imported.map(Name::without_view).collect();
+    restricted.retain(|origin, _| with_rules.contains(origin));
+    let (keys, mut rules, private) = (&server.keys.keys, server.rules, PrivateImports(restricted));
     rules.retain(|rule| rule.zone().is_some_and(|zone| with_rules.contains(zone)));
+    rules.extend(private.rules());
+    let mut table = TextTable::new(&["ZONE", "ACTION"]);
+    for (origin, step) in &steps {
+        table.row([
+            origin.to_string(),
+            step.describe() + if private.contains(origin) { ", as a private zone" } else { "" },
+        ]);
+    }
     print(&format!("{}{} in the configuration\n", table.render(), plural(keys.len(), "key")))?;
     print(&views.iter().map(bind_views::describe).collect::<String>())?;
     rules.iter().try_for_each(|rule| print(&format!("rule: {rule}\n")))?;
     left_out.extend(server.keys.unusable.iter().map(|(name, why)| format!("key {name}: {why}")));
-    args.confirm_exposure(&Vec::from_iter(imported.filter(|origin| restricted.contains(origin)).map(Name::to_string)))?;
+    private.confirm(&args.confirm, args.dry_run)?;
     left_out.extend(steps.iter().filter_map(|(_, step)| step.journal_note()));
     let mut exit = Exit::Ok;
     if args.dry_run {
@@ -98,7 +102,7 @@ pub(crate) fn run(args: &ZoneImportArgs) -> Result<Exit, CommandFailure> {
             note_refusal(ask(client.send(ADD_TSIG_KEYS.with(&request))), &format!("key {}", key.name), &mut exit)?;
         }
         for (origin, step) in steps {
-            let result = step.take(&client, &origin, &mut left_out);
+            let result = private.prepare(&client, &origin).and_then(|()| step.take(&client, &origin, &mut left_out));
             if let Err(why) = &result {
                 left_out.push(format!("zone {origin}: {why}"));
                 failed.insert(origin.clone());
@@ -113,6 +117,10 @@ pub(crate) fn run(args: &ZoneImportArgs) -> Result<Exit, CommandFailure> {
                 continue;
             }
             note_refusal(ask(client.send(ADD_RULE.with(&rule.to_string()))), &format!("rule {rule}"), &mut exit)?;
+        }
+        // A zone that was here already gets its rules first, so that its clients are never refused.
+        for origin in private.0.keys().filter(|origin| !failed.contains(origin)) {
+            note_refusal(make_private(&client, origin), &origin.to_string(), &mut exit)?;
         }
         print(&format!("{} imported\n", plural(done, "zone")))?;
     }
@@ -172,29 +180,13 @@ impl ZoneImportArgs {
         let statements = expand(statements, &mut load).map_err(|error| wrong(error.to_string()))?;
         let server = match (&self.view, &self.from) {
             (None, None) => read_all_views(&statements),
-            (view, _) => BindServer::read(&statements, view.as_deref()).map(|server| (server, Vec::new())),
+            (None, Some(_)) => {
+                BindServer::read(&statements, None).map(|server| (server.with_private_view(), Vec::new()))
+            }
+            // `--view` says that its zones are for all clients.
+            (Some(view), _) => BindServer::read(&statements, Some(view)).map(|server| (server, Vec::new())),
         };
         server.map_err(|error| self.unusable(error))
-    }
-
-    /// Asks before these zones are served to clients that BIND refuses.
-    fn confirm_exposure(&self, zones: &[String]) -> Result<(), CommandFailure> {
-        if zones.is_empty() {
-            return Ok(());
-        }
-        let warning = format!("clients that BIND refuses by allow-query or by a view could query {}", zones.join(", "));
-        if self.dry_run || self.confirm.is_given() {
-            warn(warning);
-            return Ok(());
-        }
-        let advice = "to keep them private, import their files from a BIND view whose match-clients lists the permitted networks";
-        if self.confirm.asks() {
-            return self.confirm.ask(&format!("{warning}; {advice}.\nImport them anyway?"), "nothing was imported");
-        }
-        Err(CommandFailure::say(
-            Exit::Usage,
-            format!("nothing was imported: {warning}; {advice}, or confirm with --yes"),
-        ))
     }
 
     /// The manual steps that an imported secondary zone still needs.

@@ -40,12 +40,18 @@ export function originOf(name, content) {
   );
 }
 
+/** A list of clients in a configuration of BIND that may exclude some. */
+const RESTRICTION = /\b(?:allow-query(?:-on)?|match-clients|match-destinations)\s*\{(?!\s*"?any"?\s*;)/i;
+
+/** @param {string} config */
+const withoutComments = (config) =>
+  config.replace(/"[^"\n]*"|\/\*[^]*?\*\/|(?:\/\/|#).*/g, (it) => (it[0] === '"' ? it : ""));
+
 /** The zones in a configuration of BIND, by the names of their files. @param {string} config */
 function zonesIn(config) {
   /** @type {Map<string, string>} */
   const found = new Map();
-  const bare = config.replace(/\/\*[^]*?\*\/|(?:\/\/|#).*/g, "");
-  for (const [, zone, block] of bare.matchAll(/\bzone\s+"?([^\s"{]+)"?[^{;]*\{([^}]*)/g)) {
+  for (const [, zone, block] of withoutComments(config).matchAll(/\bzone\s+"?([^\s"{]+)"?[^{;]*\{([^}]*)/g)) {
     const file = /\bfile\s+"([^"]+)"/.exec(block)?.[1];
     if (file) found.set(/** @type {string} */ (file.split("/").pop()), zone);
   }
@@ -64,6 +70,10 @@ export async function importZones(files, origin) {
   const configs = texts.filter(({ content }) => /^\s*zone\s+"?[^\s"{]+"?[^{;]*\{/m.test(content));
   if (configs.some(({ content }) => (content.match(/^\s*view\s/gm) ?? []).length > 1))
     throw new Error("This configuration has views. Import it with `grapevine zone import`.");
+  if (texts.some(({ content }) => RESTRICTION.test(withoutComments(content))))
+    throw new Error(
+      "This configuration restricts who may query its zones. Import it with `grapevine zone import`, which makes them private.",
+    );
   const known = new Map(configs.flatMap(({ content }) => [...zonesIn(content)]));
   const zones = texts.filter((it) => !configs.includes(it));
   if (configs.length && !zones.length)

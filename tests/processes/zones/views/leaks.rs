@@ -185,26 +185,40 @@ fn the_export_of_a_view_never_becomes_a_zone_for_all_clients() {
 }
 
 #[test]
-fn an_import_serves_a_zone_that_bind_restricts_only_in_a_view_or_after_confirmation() {
+fn an_import_serves_a_zone_only_to_the_clients_that_bind_answers() {
     let scene = Scene::new();
-    let (node, file) = (scene.serving_node("one"), scene.path("named.conf"));
-    fs::write(scene.path("db"), ZONE.replace(ORIGIN, "lab.test")).expect("the directory is ours");
-    let zone = "zone lab.test { type primary; file db; };";
+    let (primary, file) = (scene.serving_node("primary"), scene.path("named.conf"));
+    fs::write(scene.path("db"), ZONE).expect("the directory is ours");
+    let zone = "zone example.test { type primary; file db; };";
     let in_view = format!("view lan {{ match-clients {{ 127.1/16; }}; allow-query {{ 127.1/16; }}; {zone} }};");
-    for (configuration, flags) in [
-        (&format!("options {{ allow-query {{ 127.1/16; }}; }}; {zone}"), ""),
-        (&format!("template t {{ ALLOW-QUERY {{ none; }}; }}; {}", zone.replace("file", "template t; file")), ""),
-        (&in_view.replace("127.1/16", "!127.9/16; any"), ""),
-        (&in_view.replace("primary;", "secondary; primaries { 127.0.0.1 port 1; };"), ""),
-        (&in_view, "--from 127.0.0.1:1"),
-    ] {
+    let secondary = format!("secondary; primaries {{ 127.0.0.1 port {}; }};", primary.dns.port());
+    let import = format!("zone import {}", text(&file));
+    for (at, (configuration, flags)) in [
+        (format!("options {{ allow-query {{ 127.1/16; }}; }}; {zone}"), String::new()),
+        (
+            format!("template t {{ ALLOW-QUERY {{ 127.1/16; }}; }}; {}", zone.replace("file", "template t; file")),
+            String::new(),
+        ),
+        (format!("options {{ allow-query {{ localnets; 127.1/16; }}; }}; {zone}"), "--yes".to_owned()),
+        (in_view.replace("127.1/16", "!127.9/16; any"), String::new()),
+        (in_view.replace("primary;", &secondary), String::new()),
+        (in_view.clone(), format!("--from {}", primary.dns)),
+        (in_view, String::new()),
+    ]
+    .into_iter()
+    .enumerate()
+    {
+        let mut node = scene.node(&format!("node{at}"));
+        node.start();
         fs::write(&file, configuration).expect("the directory is ours");
-        assert_refused(&node, &format!("zone import {} {flags}", text(&file)), "could query lab.test.");
-        assert!(node.zone("lab.test").is_none());
+        if flags == "--yes" {
+            assert_refused(&node, &import, "no query rule can describe localnets");
+            assert!(node.zone(ORIGIN).is_none());
+        }
+        command(&node, &format!("{import} {flags}"));
+        expect(node.dns, INSIDE, "www.example.test", "192.0.2.80");
+        assert!(dig_from(node.dns, OUTSIDE, "www.example.test").contains("REFUSED"), "{at}");
     }
-    command(&node, &format!("zone import {}", text(&file)));
-    expect(node.dns, INSIDE, "www.lab.test", "192.0.2.80");
-    expect(node.dns, OUTSIDE, "www.lab.test", "");
 }
 
 #[test]

@@ -1,0 +1,69 @@
+//! Imports the zones that BIND restricts as private zones.
+
+use std::collections::BTreeMap;
+
+use crate::access::AccessRule;
+use crate::cli::{CommandFailure, ConfirmArgs, ask, warn};
+use crate::client::{ClientError, ControlClient};
+use crate::features::zones::{PrivacyRequest, SET_PRIVACY, ZONE};
+use crate::named_conf::QueryClients;
+use crate::zone::Name;
+
+/// The clients of each zone that becomes private.
+pub(super) struct PrivateImports(pub(super) BTreeMap<Name, QueryClients>);
+
+impl PrivateImports {
+    /// The rules for their clients.
+    pub(super) fn rules(&self) -> impl Iterator<Item = AccessRule> {
+        self.0.iter().flat_map(|(origin, clients)| clients.rules(origin))
+    }
+
+    /// Whether a zone becomes private.
+    pub(super) fn contains(&self, origin: &Name) -> bool {
+        self.0.contains_key(&origin.without_view())
+    }
+
+    /// Asks before zones refuse clients that BIND answers.
+    pub(super) fn confirm(&self, confirm: &ConfirmArgs, is_dry_run: bool) -> Result<(), CommandFailure> {
+        let mut zones = BTreeMap::<&str, Vec<String>>::new();
+        for (origin, clients) in &self.0 {
+            clients.left_out.iter().for_each(|part| zones.entry(part).or_default().push(origin.to_string()));
+        }
+        let parts = Vec::from_iter(zones.iter().map(|(part, zones)| format!("{part} (in {})", zones.join(", "))));
+        if parts.is_empty() {
+            return Ok(());
+        }
+        let loss = format!(
+            "no query rule can describe {}, so these clients are refused until you allow them with `grapevine access add \
+             CLIENT query ZONE`",
+            parts.join(" or ")
+        );
+        if is_dry_run || confirm.is_given() {
+            warn(loss);
+            return Ok(());
+        }
+        confirm.require(
+            &format!("nothing was imported yet: {loss}"),
+            "Import the zones anyway?",
+            "nothing was imported",
+        )
+    }
+
+    /// Makes a zone private before its import, so that it is never public. A zone that exists is left as it is, because its import
+    /// may be refused.
+    pub(super) fn prepare(&self, client: &ControlClient, origin: &Name) -> Result<(), CommandFailure> {
+        if !self.contains(origin) {
+            return Ok(());
+        }
+        match ask(async { Ok::<_, ClientError>(client.send(ZONE.of(&origin.without_view())).await) })? {
+            Err(ClientError::Refused { status: 404, .. }) => make_private(client, origin),
+            found => Ok(found.map(drop)?),
+        }
+    }
+}
+
+/// Makes a zone private, whether or not it exists.
+pub(super) fn make_private(client: &ControlClient, origin: &Name) -> Result<(), CommandFailure> {
+    let request = PrivacyRequest { private: true, in_advance: true };
+    ask(client.send(SET_PRIVACY.with(&request).of(origin))).map(drop)
+}
