@@ -11,6 +11,7 @@ use tokio_util::sync::CancellationToken;
 use crate::cluster::Ended;
 use crate::config::Config;
 use crate::dnssec::Signer;
+use crate::features::backup::RESTORE_FILE;
 use crate::host::{spawn_blocking, wall_ms};
 use crate::ports::{BackupRequest, HistoryRequest, Published};
 use crate::replica::{Facts, StoredState};
@@ -32,6 +33,7 @@ pub(super) fn open(config: &Config) -> anyhow::Result<(Store, StoredState, Known
     store.retain(config.history);
     let mut known = peer_record(config).read();
     saved.private_zones = std::mem::take(&mut known.private);
+    saved.is_restored = config.data.join(RESTORE_FILE).exists();
     let former = if saved.facts.initialised { KnownCluster::default() } else { known };
     Ok((store, saved, former))
 }

@@ -12,7 +12,7 @@ use crate::blocking::{BlockingChange, zone_of_removed};
 use crate::cluster_state::{ClusterChange, ClusterSnapshot, EntryChange, ZoneKind, ZoneOperation, is_disposable};
 use crate::node::{Declare, Part, Transaction};
 use crate::replica::{ZoneNote, rrset_notes, zone_notes};
-use crate::zone::{Change, Name, Zone};
+use crate::zone::{Change, Name};
 
 /// Where the parts of a transaction come from.
 #[derive(Clone, Copy, PartialEq, Eq, Default)]
@@ -103,10 +103,8 @@ impl Transactions {
                 Ok(())
             }
             Part::Notes { zone, .. } => require(Needs::RecordEditor, zone),
-            // Its changes are checked once they are known. A permission for records does not make a zone private.
-            Part::Declare(declare) if is_single_deployment && !self.makes_private(&declare.content) => {
-                require(Needs::RecordEditor, &origin)
-            }
+            // Its changes are checked once they are known.
+            Part::Declare(_) if is_single_deployment => require(Needs::RecordEditor, &origin),
             Part::Create(_) | Part::Restore(_) => {
                 self.permissions.refuse_mere_editor(caller, &origin, "the creation")?;
                 require(Needs::Editor, &origin)
@@ -117,10 +115,6 @@ impl Transactions {
             // Access rules decide about a dynamic update.
             Part::Config(ClusterChange::Entry(_)) | Part::Unmirror(_) | Part::Update(_) => Ok(()),
         }
-    }
-
-    fn makes_private(&self, content: &Zone) -> bool {
-        content.is_marked_private && !self.cluster.zones.load().state().private().contains(content.origin())
     }
 
     /// The comments and metadata that new zones would inherit. They were written concurrently with a deletion, or a node of

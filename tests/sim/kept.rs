@@ -105,6 +105,7 @@ impl Kept {
         StoredState {
             former_peers: Vec::new(),
             private_zones: Default::default(),
+            is_restored: false,
             facts: self.facts.clone(),
             zones: zones.collect(),
             histories: histories.collect(),

@@ -123,7 +123,7 @@ impl RecordLimits {
     }
 
     /// Whether these limits cover an owner.
-    fn covers_name(&self, own: Option<&Name>, owner: &Name) -> bool {
+    pub(super) fn covers_name(&self, own: Option<&Name>, owner: &Name) -> bool {
         let (qualified, owner) = (owner, &owner.without_view());
         match &self.names {
             NameLimit::All => true,

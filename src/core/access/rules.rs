@@ -109,6 +109,21 @@ impl Access {
         self.rules_of(Some(catalog), Some(catalog)).next().is_some()
     }
 
+    /// The key of a catalog zone that publishes this zone by name, if any.
+    pub fn publishing_key(&self, zone: &Name) -> Option<&Name> {
+        let is_transfer = |rule: &AccessRule| rule.action() == ClientAction::Transfer;
+        let mut catalogs = self.keys.keys().filter(|key| *key != zone && self.is_for_one_key(key));
+        catalogs.find(|key| self.rules_of(Some(key), Some(zone)).any(is_transfer))
+    }
+
+    /// Whether a client may learn about a name from the prerequisites of its update: it may query the zone, or update the name.
+    pub fn may_test(&self, requester: &Requester, zone: &Name, name: &Name) -> bool {
+        let key = requester.key.as_ref();
+        name == zone
+            || self.may_query(zone, key, requester.address, &|| false)
+            || self.covering(requester, ClientAction::Update, zone).any(|rule| rule.records().covers_name(key, name))
+    }
+
     /// Whether a client may do something in a zone, for at least some names.
     pub fn allows(&self, requester: &Requester, action: ClientAction, zone: &Name) -> bool {
         self.rule_for(requester, action, zone).is_some()

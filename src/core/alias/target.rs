@@ -27,9 +27,10 @@ pub enum AliasEnd {
 pub fn alias_end(zones: &ClusterSnapshot, origin: &Name, alias: &Alias) -> AliasEnd {
     let (mut seen, mut name, mut first) = (BTreeSet::from([alias.owner.without_view()]), alias.target.clone(), None);
     let own = |addresses| AliasEnd::Inside(TargetLookup::Own(addresses));
-    // Editors of other zones may not read the policy zones, and the clients of a public zone may not read private ones.
+    // The editors of a zone may not read the policy zones, and its clients may not read other private zones.
     let (state, private) = (zones.state(), zones.state().private());
-    let is_open = |zone: &Zone| !private.contains(zone.origin()) || private.contains(origin);
+    let is_open =
+        |zone: &Zone| !private.contains(zone.origin()) || zone.origin().without_view() == origin.without_view();
     let is_readable =
         |zone: &Arc<Zone>| zone.origin() == origin || state.allows(zone, ZoneOperation::Answer) && is_open(zone);
     while seen.len() <= MAX_HOPS && seen.insert(name.clone()) {

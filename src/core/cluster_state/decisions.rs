@@ -84,7 +84,7 @@ impl Decisions {
             } else if let (true, Ok(name)) = (id.schema().is::<TsigKey>(), id.key.parse()) {
                 Arc::make_mut(&mut self.access).set_key(name, self.tables.get::<TsigKey>(&id.key).as_deref());
             } else if let (true, Ok(origin)) = (id.schema().is::<ZonePrivacy>(), id.key.parse()) {
-                let is_private = ZonePrivacy::of(&origin, &self.tables);
+                let is_private = ZonePrivacy::of(&origin, &self.tables) == Some(true);
                 Arc::make_mut(&mut self.access).private.set(origin, is_private);
             }
         }

@@ -174,7 +174,7 @@ requests! {
     /// The state of each service address.
     struct ServiceStates -> ServiceReport:
         [Service] => [Service(it)] it;
-    /// The previous release requests the capabilities of a member whose report it lacks.
+    /// A node of cluster level 7 requests the capabilities of a member whose report it lacks.
     struct Capabilities -> Vec<String>:
         [Abilities] => [Abilities(it)] it;
     /// The last use of each credential.

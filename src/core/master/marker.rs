@@ -123,7 +123,11 @@ pub(super) fn is_marked_private(text: &[u8]) -> bool {
 
 /// The position of [`PRIVATE_LINE`].
 fn private_line(text: &[u8]) -> Option<Range<usize>> {
-    let found = find_line(text, |line| Some(((), after_keyword(line)?.trim_start().strip_prefix(PRIVATE)?)));
+    // Users type this line, so it counts without the brackets too, and in any case.
+    let found = find_line(text, |line| {
+        let (word, rest) = split_word(after_keyword(line)?);
+        word.trim_matches(['[', ']']).eq_ignore_ascii_case("private").then_some(((), rest))
+    });
     found.map(|((), range)| range)
 }
 
@@ -205,8 +209,8 @@ mod tests {
         let opened = public.put_into(&written);
         assert_eq!(opened, format!("$TTL 60\r\n{public} ask Ann\r\n").as_bytes());
         let remark = format!("{public} private notes");
-        let texts = [export.as_bytes(), &written, &opened, remark.as_bytes()];
-        assert_eq!(texts.map(is_marked_private), [true, true, false, false]);
+        let texts = [export.as_bytes(), &written, &opened, remark.as_bytes(), b";grapevine: Private"];
+        assert_eq!(texts.map(is_marked_private), [true, true, false, false, true]);
     }
 
     #[test]

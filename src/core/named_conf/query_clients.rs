@@ -50,6 +50,11 @@ impl QueryClients {
         self
     }
 
+    /// Whether they have all addresses.
+    pub(super) fn are_all(&self) -> bool {
+        IpNet::aggregate(&self.networks).iter().filter(|network| network.prefix_len() == 0).count() == 2
+    }
+
     /// Adds the clients of the same zone in another view.
     pub(super) fn extend(&mut self, other: QueryClients) {
         self.networks.extend(other.networks);

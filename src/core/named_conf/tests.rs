@@ -329,6 +329,15 @@ fn the_rules_of_a_restricted_zone_allow_no_client_that_bind_refuses() {
 }
 
 #[test]
+fn a_view_that_is_imported_for_all_clients_keeps_the_restrictions_of_its_zones() {
+    let text = "view in { match-clients { 10/8; }; zone a { type primary; file a; allow-query { 10/8; }; };
+        zone b { type primary; file b; }; };";
+    let statements = parse("named.conf", text).expect("it is well-formed");
+    let server = super::BindServer::read(&statements, Some("in")).expect("the view").for_all_clients();
+    assert_eq!(Vec::from_iter(server.zones.iter().map(|zone| zone.is_restricted)), [true, false]);
+}
+
+#[test]
 fn a_zone_that_only_a_transfer_can_import_keeps_its_rules() {
     let server = only("zone a { type primary; file a; masterfile-format raw; allow-transfer { 192.0.2.7; }; };");
     assert_eq!(shown(&server.rules), ["192.0.2.7/32 transfer a."]);

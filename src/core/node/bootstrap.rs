@@ -145,8 +145,6 @@ impl NodeState {
     /// Serves the zone files, unless the node has zones already.
     pub(super) fn serve_provisionally(&mut self, files: &[Zone]) {
         if !self.bootstrap.is_done && self.bootstrap.provisional.is_empty() {
-            let private = files.iter().filter(|zone| zone.is_marked_private);
-            self.remember_private(private.map(|zone| zone.origin().without_view()));
             self.bootstrap.provisional = Arc::new(ZoneSet::new(files.iter().map(|zone| Arc::new(zone.as_written()))));
             self.publish();
         }

@@ -224,7 +224,9 @@ impl Durability {
             false => Some(zone.clone()),
         };
         let mut stored = ZoneSet::new(snapshot.zones.iter().filter_map(as_stored));
-        stored.remembered_private = Arc::clone(&snapshot.zones.remembered_private);
+        // The rows that have replaced a remembered name may not be stored either.
+        let remembered = snapshot.zones.remembered_private.union(&self.published.zones.remembered_private);
+        stored.remembered_private = Arc::new(remembered.cloned().collect());
         Some(Snapshot { zones: Arc::new(stored), ..snapshot }.with_older(outdated))
     }
 

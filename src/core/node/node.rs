@@ -127,7 +127,6 @@ impl Node {
 
     fn start(&mut self) {
         let state = &mut self.state;
-        state.remember_private([]);
         // The stored zones are served before anything else is asked of the disk.
         state.publish();
         state.persist_facts();

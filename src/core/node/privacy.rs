@@ -3,70 +3,107 @@
 //! The catalog lacks their rows after the loss of a store, after the restore of an older backup, and in another cluster. Until the
 //! rows are stored, the node publishes these names with its zones.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::state::NodeState;
 use super::{Command, CommandError, Part};
-use crate::access::ZonePrivacy;
+use crate::access::{ZonePrivacy, marked_but_public};
 use crate::cluster_state::EntryChange;
 use crate::zone::{Name, Zone};
 
+/// The private zones whose rows do not say so yet.
+#[derive(Debug)]
+pub(super) struct RememberedPrivacy {
+    pub(super) origins: Arc<BTreeSet<Name>>,
+    /// Those that overrule a row that says "public": it is from a restored backup, or from an earlier zone of that name.
+    newer: BTreeSet<Name>,
+}
+
+impl RememberedPrivacy {
+    pub(super) fn new(origins: BTreeSet<Name>, is_restored: bool) -> RememberedPrivacy {
+        let newer = if is_restored { origins.clone() } else { BTreeSet::new() };
+        RememberedPrivacy { origins: Arc::new(origins), newer }
+    }
+}
+
 impl NodeState {
-    /// Treats these zones as private, unless they have a row.
-    pub(super) fn remember_private(&mut self, origins: impl IntoIterator<Item = Name>) {
-        let mut origins = origins.into_iter().peekable();
-        if origins.peek().is_some() || !self.remembered_private.is_empty() {
-            let (tables, known) = (self.tables().clone(), self.remembered_private.iter().cloned());
-            let all = known.chain(origins).filter(|origin| ZonePrivacy::of(origin, &tables).is_none());
-            self.remembered_private = Arc::new(all.collect());
+    /// Forgets the remembered zones whose rows decide by now.
+    pub(super) fn follow_privacy(&mut self) {
+        if self.privacy.origins.is_empty() {
+            return;
         }
+        let tables = self.tables().clone();
+        let RememberedPrivacy { origins, newer } = &mut self.privacy;
+        newer.retain(|origin| ZonePrivacy::of(origin, &tables) != Some(true));
+        let is_undecided = |origin: &Name| newer.contains(origin) || ZonePrivacy::of(origin, &tables).is_none();
+        if !origins.iter().all(is_undecided) {
+            Arc::make_mut(origins).retain(is_undecided);
+        }
+    }
+
+    /// The zones that are private without a row: the remembered ones, and those that are served from a marked file alone.
+    pub(super) fn private_without_rows(&self) -> Arc<BTreeSet<Name>> {
+        let mut origins = Arc::clone(&self.privacy.origins);
+        for zone in self.bootstrap.provisional().filter(|zone| zone.is_marked_private) {
+            Arc::make_mut(&mut origins).insert(zone.origin().without_view());
+        }
+        origins
     }
 
     /// The command that stores the rows of the remembered zones, if any is missing.
     pub(super) fn missing_privacy(&mut self) -> Option<Command> {
-        self.remember_private([]);
-        let origins = Vec::from_iter(self.remembered_private.iter().cloned());
+        self.follow_privacy();
+        let origins = Vec::from_iter(self.privacy.origins.iter().cloned());
         if origins.is_empty() || self.may_have_previous_member() { None } else { Some(self.privacy_command(origins)) }
     }
 
-    /// Refuses a text that says that its zone is private, while a member would ignore that.
-    pub(super) fn check_privacy(&self, content: &Zone) -> Result<(), CommandError> {
-        if content.is_marked_private && self.may_have_previous_member() {
-            let origin = content.origin().without_view();
+    /// Refuses a text that says that its zone is private, if the zone is public or a member would ignore that.
+    pub(super) fn check_privacy(&mut self, content: &Zone) -> Result<(), CommandError> {
+        if !content.is_marked_private {
+            return Ok(());
+        }
+        let origin = content.origin().without_view();
+        if self.may_have_previous_member() {
             return Err(CommandError::Invalid(format!(
                 "the private zone {origin} needs all members to be upgraded; `grapevine status` names the others"
             )));
         }
-        Ok(())
+        let exists = !self.is_new(&origin) || !self.is_new(content.origin());
+        let is_private =
+            ZonePrivacy::of(&origin, self.tables()) == Some(true) || self.privacy.origins.contains(&origin);
+        if exists && !is_private { Err(CommandError::Invalid(marked_but_public(&origin))) } else { Ok(()) }
     }
 
     /// Takes the marks from the zones in a command. Returns the command that makes them private, which must be staged first.
     pub(super) fn take_privacy(&mut self, command: &mut Command) -> Result<Option<Command>, CommandError> {
-        // The creation of a zone that exists is refused, and so is without effect.
-        let (contents, dry_run): (Vec<(&mut Zone, bool)>, bool) = match command {
-            Command::Import(contents) => (contents.iter_mut().map(|content| (content, false)).collect(), false),
-            Command::Create { content, .. } => (vec![(content, true)], false),
-            Command::Replace { content, dry_run, .. } => (vec![(content, false)], *dry_run),
-            Command::Declare(declare) => (vec![(&mut declare.content, false)], declare.dry_run),
+        let is_checked = matches!(command, Command::Import(_));
+        let (contents, dry_run): (Vec<&mut Zone>, bool) = match command {
+            Command::Import(contents) => (contents.iter_mut().collect(), false),
+            Command::Create { content, .. } => (vec![content], false),
+            Command::Replace { content, dry_run, .. } => (vec![content], *dry_run),
+            Command::Declare(declare) => (vec![&mut declare.content], declare.dry_run),
             Command::Commit(transaction) => {
                 (transaction.parts.iter_mut().filter_map(content_of).collect(), transaction.dry_run)
             }
             _ => return Ok(None),
         };
         let mut origins = Vec::new();
-        for (content, is_creation) in contents.into_iter().filter(|(content, _)| content.is_marked_private) {
-            self.check_privacy(content)?;
+        for content in contents.into_iter().filter(|content| content.is_marked_private) {
+            if !is_checked {
+                self.check_privacy(content)?;
+            }
             content.is_marked_private = false;
             let origin = content.origin().without_view();
-            let is_refused = is_creation && !self.is_new(content.origin());
-            if !dry_run && !is_refused && ZonePrivacy::of(&origin, self.tables()) != Some(true) {
+            if !dry_run && ZonePrivacy::of(&origin, self.tables()) != Some(true) {
                 origins.push(origin);
             }
         }
         if origins.is_empty() {
             return Ok(None);
         }
-        self.remember_private(origins.iter().cloned());
+        Arc::make_mut(&mut self.privacy.origins).extend(origins.iter().cloned());
+        self.privacy.newer.extend(origins.iter().cloned());
         Ok(Some(self.privacy_command(origins)))
     }
 
@@ -75,11 +112,11 @@ impl NodeState {
     }
 }
 
-/// The content of a part that comes from a text, and whether the part only creates a zone.
-fn content_of(part: &mut Part) -> Option<(&mut Zone, bool)> {
+/// The content of a part that comes from a text.
+fn content_of(part: &mut Part) -> Option<&mut Zone> {
     match part {
-        Part::Declare(declare) => Some((&mut declare.content, false)),
-        Part::Create(content) => Some((content, true)),
+        Part::Declare(declare) => Some(&mut declare.content),
+        Part::Create(content) => Some(content),
         _ => None,
     }
 }

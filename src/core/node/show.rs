@@ -127,9 +127,9 @@ impl Node {
                 .filter_map(|(origin, listed)| Some((origin, self.state.replica.current(origin)?, listed.count())));
             zones.extend(here.map(|(origin, zone, count)| self.zone(origin, zone, count - 1, live, now)));
         }
-        let tables = self.state.newest_tables();
+        let (tables, without_rows) = (self.state.newest_tables(), self.state.private_without_rows());
         let rows = tables.all::<ZonePrivacy>().filter(|row| row.is_private).map(|row| &row.value.origin);
-        let private = BTreeSet::from_iter(rows.chain(self.state.remembered_private.iter()));
+        let private = BTreeSet::from_iter(rows.chain(without_rows.iter()));
         for zone in zones.iter_mut().take_while(|_| !private.is_empty()) {
             zone.private = private.contains(&zone.origin.without_view());
         }

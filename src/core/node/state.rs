@@ -12,6 +12,7 @@ use super::bootstrap::Bootstrap;
 use super::durability::Durability;
 use super::level::Levels;
 use super::outbox::Outbox;
+use super::privacy::RememberedPrivacy;
 use super::recent_roots::RecentRoots;
 use super::shared_membership::{MembersSnapshot, SharedMembership};
 use super::snapshot::Snapshot;
@@ -42,8 +43,7 @@ pub(super) struct NodeState {
     /// The tables as of their last use. See [`NodeState::tables`].
     pub(super) tables: Tables,
     pub(super) levels: Levels,
-    /// See [`ZoneSet::remembered_private`].
-    pub(super) remembered_private: Arc<BTreeSet<Name>>,
+    pub(super) privacy: RememberedPrivacy,
     pub(super) bootstrap: Bootstrap,
     pub(super) durability: Durability,
     pub(super) recent_roots: RecentRoots,
@@ -81,7 +81,7 @@ impl NodeState {
         let bootstrap = Bootstrap::new(&config, saved.former_peers.clone(), facts.initialised);
         let membership_rng = StdRng::seed_from_u64(rng.next_u64());
         let membership = Membership::new(me, config.settings.clone(), seeds, peers, membership_rng);
-        let remembered_private = Arc::new(saved.private_zones.clone());
+        let privacy = RememberedPrivacy::new(saved.private_zones.clone(), saved.is_restored);
         let (mut replica, alarms) = Replica::load(saved);
         replica.set_history_bytes(config.history_bytes);
         let mut out = Outbox::new(now);
@@ -91,7 +91,7 @@ impl NodeState {
         NodeState {
             swim,
             levels: Levels::new(!facts.peers.is_empty()),
-            remembered_private,
+            privacy,
             bootstrap,
             durability: Durability::new(config.waiting_bytes),
             recent_roots: RecentRoots::default(),
@@ -264,8 +264,9 @@ impl NodeState {
     /// The zones to serve.
     pub(super) fn served(&self) -> Arc<ZoneSet> {
         let mut zones = self.bootstrap.served(self.replica.served());
-        if !self.remembered_private.is_empty() {
-            Arc::make_mut(&mut zones).remembered_private = Arc::clone(&self.remembered_private);
+        let private = self.private_without_rows();
+        if !private.is_empty() {
+            Arc::make_mut(&mut zones).remembered_private = private;
         }
         zones
     }
@@ -283,6 +284,7 @@ impl NodeState {
     /// Serves the replica's zones as soon as they are on disk.
     pub(super) fn publish(&mut self) {
         self.bootstrap.end_provisional(self.replica.catalog());
+        self.follow_privacy();
         self.recent_roots.note(self.replica.root(), self.replica.last_change());
         self.durability.publish(self.snapshot(), &mut self.out);
     }

@@ -85,7 +85,7 @@ impl TableUpkeep {
         if now.mono < self.next || !state.bootstrap.is_done() || state.durability.failure().is_some() {
             return Vec::new();
         }
-        // A member of the previous release can still write the legacy form of the aliases whose job it has.
+        // A store of an earlier release can have aliases in their legacy form.
         let mut commands = state.convert_aliases(|note| state.owns(&(&note.zone, &note.owner)));
         commands.extend(state.missing_privacy());
         let (tables, expiry_ms) = (state.tables().clone(), now.wall_ms.saturating_sub(TOMBSTONE_MS));

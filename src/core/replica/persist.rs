@@ -150,6 +150,8 @@ pub struct StoredState {
     pub former_peers: Vec<SocketAddr>,
     /// The zones that were private in the node's last run. They are recorded outside the store too.
     pub private_zones: BTreeSet<Name>,
+    /// Whether the store was just restored from a backup, and so is older than that record.
+    pub is_restored: bool,
 }
 
 /// One incarnation in the store.

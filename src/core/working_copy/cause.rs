@@ -1,7 +1,8 @@
 //! The reasons why a file is held, with messages that say what to do.
 
 use super::TextHash;
-use crate::master::{Diagnostic, Level};
+use crate::access::marked_but_public;
+use crate::master::{Diagnostic, Level, PRIVATE_LINE};
 use crate::zone::Name;
 
 /// The reason why a zone cannot be written into its file.
@@ -174,6 +175,18 @@ impl Hold {
     pub(super) fn drift(origin: &Name, hash: TextHash, what: &str) -> Hold {
         let reason = format!(
             "{what}; to make the zone equal to this file: `grapevine zone approve {origin}`, or save a change to the file"
+        );
+        Hold::new(HoldReason::Drift, Some(hash), reason)
+    }
+
+    pub(super) fn public(origin: &Name, hash: TextHash) -> Hold {
+        Hold::new(HoldReason::Refused, Some(hash), marked_but_public(&origin.without_view()))
+    }
+
+    pub(super) fn not_marked_private(hash: TextHash) -> Hold {
+        let reason = format!(
+            "the zone is private, but a new node would serve this file to every client until it has joined; begin the file with \
+             the line `{PRIVATE_LINE}`"
         );
         Hold::new(HoldReason::Drift, Some(hash), reason)
     }

@@ -47,8 +47,10 @@ impl WorkingCopy {
         if !is_free {
             return Vec::new();
         }
-        match drift(&text.zone, &served) {
-            Some(what) => drop(self.hold(origin, Hold::drift(origin, text.hash, &what), Some(SavedText::again(text)))),
+        let is_unmarked = self.private.contains(origin) && !text.zone.is_marked_private;
+        let hold = drift(&text.zone, &served).map(|what| Hold::drift(origin, text.hash, &what));
+        match hold.or_else(|| is_unmarked.then(|| Hold::not_marked_private(text.hash))) {
+            Some(hold) => drop(self.hold(origin, hold, Some(SavedText::again(text)))),
             None => file.state = FileState::Settled,
         }
         vec![FileEffect::Shown]

@@ -323,6 +323,9 @@ impl WorkingCopy {
             self.file(&origin).state = FileState::Waiting { saved };
             return vec![FileEffect::Wait(RETRY)];
         }
+        if self.is_marked_but_public(&saved.text, &served) {
+            return self.hold(&origin, Hold::public(&origin, saved.text.hash), Some(saved));
+        }
         if self.kind == DirectoryKind::Declared {
             return self.decide_declared(saved, &served, may_shrink);
         }
@@ -403,6 +406,12 @@ impl WorkingCopy {
                 vec![FileEffect::Find(marker)]
             }
         }
+    }
+
+    /// Whether the author of a text expects a public zone to be private. An outdated marker alone does not count.
+    fn is_marked_but_public(&self, text: &Text, served: &Zone) -> bool {
+        let is_outdated = || text.marker.is_some_and(|it| it.is_private) && served.has_same_content(&text.zone);
+        text.zone.is_marked_private && !self.private.contains(served.origin()) && !is_outdated()
     }
 
     /// Handles a text of a zone that is not served.

@@ -106,6 +106,13 @@ impl WorkingCopy {
             return self.handle(origin, FileEvent::Read(saved), now);
         }
         file.is_served(&served);
+        if let FileState::Held { hold, saved: Some(saved) } = &file.state
+            && **hold == Hold::public(origin, saved.text.hash)
+            && self.private.contains(origin)
+        {
+            let saved = saved.clone();
+            return self.decide(saved, false);
+        }
         let has_kept = !file.taken_out.is_empty();
         if let Some(saved) = self.obsolete_hold(origin, &served) {
             return self.accept(&saved, None, None);

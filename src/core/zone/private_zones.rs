@@ -3,14 +3,14 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use rpds::HashTrieMapSync;
+use rpds::HashTrieSetSync;
 
 use super::Name;
 
 /// The names of the private zones. A copy is cheap.
 #[derive(Clone, Debug, Default)]
 pub struct PrivateZones {
-    rows: HashTrieMapSync<Name, bool>,
+    rows: HashTrieSetSync<Name>,
     /// See [`super::ZoneSet::remembered_private`].
     remembered: Arc<BTreeSet<Name>>,
 }
@@ -19,14 +19,20 @@ impl PrivateZones {
     /// Whether a zone is private, or the overlay of a private one. The zone need not exist.
     #[inline]
     pub fn contains(&self, origin: &Name) -> bool {
-        !(self.rows.is_empty() && self.remembered.is_empty()) && self.look_up(origin)
+        !self.is_empty() && self.look_up(origin)
+    }
+
+    /// Whether no zone is private.
+    #[inline]
+    pub fn is_empty(&self) -> bool {
+        self.rows.is_empty() && self.remembered.is_empty()
     }
 
     fn look_up(&self, origin: &Name) -> bool {
         if origin.has_view() {
             return self.look_up(&origin.without_view());
         }
-        self.rows.get(origin).copied().unwrap_or_else(|| self.remembered.contains(origin))
+        self.rows.contains(origin) || self.remembered.contains(origin)
     }
 
     /// Whether this is an unchanged copy of another value. It takes constant time.
@@ -36,18 +42,19 @@ impl PrivateZones {
 
     /// All of them.
     pub fn origins(&self) -> BTreeSet<Name> {
-        self.rows.keys().chain(self.remembered.iter()).filter(|origin| self.contains(origin)).cloned().collect()
+        self.rows.iter().chain(self.remembered.iter()).cloned().collect()
     }
 
-    /// Follows the row of a zone. `None` if it has none.
-    pub(crate) fn set(&mut self, origin: Name, is_private: Option<bool>) {
-        match is_private {
-            Some(is_private) => self.rows.insert_mut(origin, is_private),
-            None => drop(self.rows.remove_mut(&origin)),
+    /// Follows the row of a zone.
+    pub(crate) fn set(&mut self, origin: Name, is_private: bool) {
+        if is_private {
+            self.rows.insert_mut(origin);
+        } else {
+            self.rows.remove_mut(&origin);
         }
     }
 
-    /// The zones that count as private unless they have a row.
+    /// The zones that are private although no row says so.
     pub(crate) fn remembered(&self) -> &Arc<BTreeSet<Name>> {
         &self.remembered
     }

@@ -120,11 +120,12 @@ pub(crate) async fn add_rule(
     let members = shared.transactions.commit_config(&caller, EntryChange::add_rule(&rule), Some(ALL_MEMBERS)).await?;
     let key = rule.key().filter(|name| shared.cluster.decisions().key(name).is_none());
     let zones = shared.cluster.zones.load();
-    let exists = |zone: &Name| zones.get(zone).is_some();
+    let is_query = rule.action() == ClientAction::Query;
+    let exists = |zone: &Name| zones.get(zone).is_some() || is_query && zones.overlays_of(zone).next().is_some();
     let zone = rule.zone().filter(|zone| !exists(zone) && !zone.in_view(rule.view()).is_ok_and(|it| exists(&it)));
     let view = rule.view().filter(|view| zones.views().position(view).is_none()).map(|view| format!("view {view}"));
     let missing = key.map(|key| format!("key {key}")).into_iter().chain(zone.map(|zone| format!("zone {zone}")));
-    let is_public = |zone: &&Name| rule.action() == ClientAction::Query && !zones.state().private().contains(zone);
+    let is_public = |zone: &&Name| is_query && !zones.state().private().contains(zone);
     let public = rule.zone().filter(is_public).map(|zone| {
         format!("{zone} is public, so every client can query it until you run `grapevine zone set {zone} private`")
     });

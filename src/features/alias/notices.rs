@@ -14,7 +14,7 @@ use crate::host::unix_time;
 use crate::observation::{AliasObservation, AliasTarget, NameAddresses};
 use crate::text::span;
 use crate::transaction::{Diagnostic, WarningCode, ZoneEffect};
-use crate::zone::{Alias, Name, RecordType, Zone, ZoneSet, lua_warning};
+use crate::zone::{Alias, Name, RecordType, Zone, lua_warning};
 
 /// The maximum number of names reported per zone.
 pub(super) const MAX_TOLD: usize = 20;
@@ -131,10 +131,13 @@ impl AliasFeature {
     }
 
     /// The problem with an alias's target, and the reason if it is not resolved externally.
-    fn alias_problem(&self, zones: &ZoneSet, zone: &Zone, alias: &Alias) -> Option<String> {
+    fn alias_problem(&self, zones: &ClusterSnapshot, zone: &Zone, alias: &Alias) -> Option<String> {
         let problem = problem(zone, alias, &zone.alias_observation(alias)?, unix_time())?;
-        let resolver = self.resolver.get().filter(|_| zones.find(alias.target.as_wire()).is_none());
-        let why = resolver.and_then(|resolver| resolver.reason_for_own_answer(&alias.target, RecordType::A));
+        let why = match zones.find(alias.target.as_wire()).map(|target| target.origin()) {
+            Some(target) => (*target != zone.origin().without_view() && zones.state().private().contains(target))
+                .then_some("its zone is private"),
+            None => self.resolver.get().and_then(|it| it.reason_for_own_answer(&alias.target, RecordType::A)),
+        };
         Some(match why {
             Some(why) => format!("{problem}. About {}: {why}", alias.target),
             None => problem,
@@ -148,7 +151,7 @@ impl AliasFeature {
         let (origin, added) = (edit.zone.origin(), BTreeSet::from_iter(added.chain(of_new_zone)));
         let end = Instant::now() + limit.map_or(LOOK_TIME, |limit| limit.min(LOOK_TIME));
         loop {
-            let zones = self.cluster.zones.load().zones().clone();
+            let zones = ClusterSnapshot::clone(&self.cluster.zones.load());
             let Some(zone) = zones.get(origin).filter(|zone| !added.is_empty() && !zone.is_signed()) else {
                 return Vec::new();
             };

@@ -5,3 +5,4 @@ mod feature;
 mod restore_job;
 
 pub(crate) use feature::BackupFeature;
+pub(crate) use restore_job::RESTORE_FILE;

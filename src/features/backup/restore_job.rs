@@ -12,7 +12,7 @@ use crate::node::Command;
 use crate::replica::{NoteKind, catalog_notes};
 
 /// The empty file that `grapevine restore` leaves in the data directory, until the node has recorded the restore.
-pub(super) const RESTORE_FILE: &str = "restored";
+pub(crate) const RESTORE_FILE: &str = "restored";
 
 /// Runs until it has succeeded once.
 pub(super) struct RestoreJob {

@@ -102,6 +102,9 @@ pub(crate) async fn explain(
     let (name, rtype, client) = (parse_question(&name)?, query.rtype()?, shared.client_of(&query, &caller).await?);
     let node = shared.cluster.node_status().await.name.clone();
     let (answer, traced) = shared.trace(&name, rtype, client).await;
+    let mut answer = read(node, answer);
+    // The error code in the response conceals a private zone. The step has the real reason.
+    answer.reason.take_if(|_| traced.steps.iter().any(|step| matches!(step.source, StepSource::PrivateZone(_))));
     let (mut steps, mut first_outside, served) = (Vec::<ExplainStep>::new(), None, shared.zones_for(client));
     for TraceStep { name, source } in traced.steps {
         // An alias, even one in a zone that the caller may read, can lead to any name.
@@ -137,7 +140,7 @@ pub(crate) async fn explain(
     let cached = first_outside.zip(resolver).map(|(name, resolver)| resolver.cached(&name)).unwrap_or_default();
     let domain = psl::domain_str(name.to_string().trim_end_matches('.')).map(str::to_owned);
     let group = client.filter(|_| caller.may(Needs::QueryReader, None)).and_then(|it| shared.devices.group_of(it));
-    Ok(Json(ExplainReport { answer: read(node, answer), steps, cached, view: served.view().cloned(), domain, group }))
+    Ok(Json(ExplainReport { answer, steps, cached, view: served.view().cloned(), domain, group }))
 }
 
 /// A step to a name that no zone of the cluster has.

@@ -184,7 +184,7 @@ impl ZoneImportArgs {
                 BindServer::read(&statements, None).map(|server| (server.with_private_view(), Vec::new()))
             }
             // `--view` says that its zones are for all clients.
-            (Some(view), _) => BindServer::read(&statements, Some(view)).map(|server| (server, Vec::new())),
+            (Some(view), _) => BindServer::read(&statements, Some(view)).map(|server| (server.for_all_clients(), Vec::new())),
         };
         server.map_err(|error| self.unusable(error))
     }

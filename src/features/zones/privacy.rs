@@ -7,7 +7,7 @@ use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
 
 use super::state::Ctx;
-use crate::access::{AccessRule, ClientAction, ZonePrivacy};
+use crate::access::ZonePrivacy;
 use crate::admin::api_request::{ApiRequest, post_body};
 use crate::admin::{ApiError, Caller, parse_origin, read};
 use crate::cluster_state::{ClusterSnapshot, EntryChange, ZoneOperation};
@@ -46,13 +46,17 @@ pub(super) async fn set(
     Path(origin): Path<String>,
     body: Bytes,
 ) -> Result<(Confirmation, Json<PrivacyReport>), ApiError> {
-    let (origin, PrivacyRequest { private, in_advance }) = (parse_origin(&origin)?.without_view(), read(&body)?);
+    let (origin, PrivacyRequest { private, in_advance }) = (parse_origin(&origin)?, read(&body)?);
+    if origin.has_view() {
+        let message = format!("a zone is private or public in all its views; name the zone {}", origin.without_view());
+        return Err(ApiError::new(StatusCode::UNPROCESSABLE_ENTITY, message));
+    }
     let zones = ClusterSnapshot::clone(&shared.cluster.zones.load());
     let was_private = zones.state().private().contains(&origin);
     if !was_private && !in_advance && zones.is_vacant(&origin) && zones.overlays_of(&origin).next().is_none() {
         return Err(CommandError::NoSuchZone(origin).into());
     }
-    if private && !was_private {
+    if private {
         let status = shared.cluster.node_status().await;
         let older = Vec::from_iter(status.upgrade_waits_for().map(|member| member.name.as_str()));
         if let Some(reason) = obstacle(&zones, &origin, &older) {
@@ -71,14 +75,13 @@ fn obstacle(zones: &ClusterSnapshot, origin: &Name, older: &[&str]) -> Option<St
     if !older.is_empty() {
         return Some(format!("{} would answer every client; upgrade or remove these members first", older.join(", ")));
     }
+    if zones.state().private().contains(origin) {
+        return None;
+    }
     if !zones.allows(origin, ZoneOperation::Answer) {
         return Some("it is no ordinary zone, and answers only the clients that may transfer it".to_owned());
     }
-    let decisions = zones.state().decisions();
-    let rules = decisions.rules().into_iter().filter_map(|text| text.parse::<AccessRule>().ok());
-    let transfers = rules.filter(|rule| rule.action() == ClientAction::Transfer && rule.zone() == Some(origin));
-    let mut keys = transfers.filter_map(|rule| rule.key().cloned());
-    let catalog = keys.find(|key| key != origin && decisions.access().is_for_one_key(key))?.to_string();
+    let catalog = zones.state().decisions().access().publishing_key(origin)?.to_string();
     let name = catalog.trim_end_matches(".catalog.invalid.");
     Some(format!("it is published to {name}; withdraw it first with `grapevine zone publish {name} {origin} --remove`"))
 }

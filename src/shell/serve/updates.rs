@@ -225,6 +225,12 @@ impl Updates {
                     (Rcode::REFUSED, missing.to_string())
                 }
             })?;
+        if let Some(hidden) = prerequisites.iter().find(|it| !access.may_test(requester, &zone, it.name())) {
+            return Err((
+                Rcode::REFUSED,
+                format!("{zone} is private, and no rule lets this client test {}", hidden.name()),
+            ));
+        }
         rules.iter().for_each(|rule| self.audit.used(CredentialKind::Rule, rule, requester.address));
         if view.is_some() && !prerequisites.is_empty() {
             let open = overlay_prerequisites(prerequisites, &zones, &written);

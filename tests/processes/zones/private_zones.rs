@@ -31,6 +31,8 @@ fn a_zone_stays_private_without_its_store_and_after_the_restore_of_an_older_back
     node.start();
     expect(node.dns, OUTSIDE, "www.example.test", "192.0.2.80");
     let backup = scene.path("backup");
+    // The backup has a row that says "public".
+    command(&node, "zone set example.test private\nzone set example.test public");
     command(&node, &format!("backup {}\n{PROTECT}", text(&backup)));
     expect(node.dns, INSIDE, "www.example.test", "192.0.2.80");
     until("the record", || fs::read_to_string(node.data.join("peers")).is_ok_and(|it| it.contains("private")));
@@ -68,6 +70,15 @@ fn a_key_allows_queries_and_nsupdate_finds_the_zone_with_its_key() {
     expect(node.dns, OUTSIDE, &format!("-y {} pc.example.test", key("audit")), "10.0.0.7");
     expect(node.dns, OUTSIDE, &format!("-y {} pc.example.test", key("dhcp")), "");
     assert_refused(&node, OUTSIDE);
+
+    // Prerequisites tell nothing about the names that the key may not update.
+    command(&node, "access remove dhcp update example.test\naccess add dhcp update example.test pc.example.test");
+    let outcomes = ["pc", "www", "absent"].map(|name| {
+        let update = format!("prereq yxdomain {name}.example.test\nupdate add pc.example.test 60 A 10.0.0.7");
+        fs::write(&script, format!("{server}\nlocal {OUTSIDE}\n{update}\nsend\n")).expect("the directory is ours");
+        said(&run("nsupdate", &["-y", key("dhcp"), text(&script)])).contains("REFUSED")
+    });
+    assert_eq!(outcomes, [false, true, true]);
 }
 
 #[test]

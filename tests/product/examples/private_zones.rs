@@ -74,6 +74,9 @@ fn no_alias_and_no_reverse_name_leads_others_into_the_zone() {
     cluster.await_answer("flat.example.test", "A", &[MARKERS[1]]);
     node.run("zone set secret.test private");
     cluster.await_answer("flat.example.test", "A", &[]);
+    node.run_all("zone add team.test --private\naccess add 10.2.0.0/16 query team.test");
+    node.run("record add team.test flat ALIAS db.secret.test.");
+    assert_eq!(node.ask(GUEST, "flat.team.test", "A").data("A"), [""; 0], "another private zone has other clients");
     for name in ["link.example.test", "db.tree.example.test", "nas.lan", "back.public.net"] {
         assert_eq!(node.ask(STAFF, name, "A").data("A"), [MARKERS[1]], "{name}");
         for client in [GUEST, STRANGER] {
@@ -174,13 +177,21 @@ fn the_property_travels_with_the_file_and_with_an_export() {
 }
 
 #[test]
-fn a_token_for_records_cannot_make_a_zone_private() {
-    let scene = Scene::new();
-    let node = scene.serving_node("one");
+fn a_text_that_says_private_is_not_served_from_a_public_zone() {
+    let cluster = Cluster::start(1);
+    let (node, marked) = (&cluster.nodes[0], format!("; grapevine: [private]\n{ZONE}db A {}\n", MARKERS[1]));
     let token = node.run("token add ci --scope records:example.test:all:all");
-    let body = serde_json::json!({ "content": format!("; grapevine: [private]\n{ZONE}") }).to_string();
-    assert_eq!(node.http_as(&token, "POST", "/v1/zones/example.test/declare", &body).status, 403);
-    assert_eq!(rcode(&node, STRANGER, "www.example.test"), "NOERROR");
+    let body = serde_json::json!({ "content": marked }).to_string();
+    let refused = node.http_as(&token, "POST", "/v1/zones/example.test/declare", &body);
+    assert!(refused.body.contains("zone set example.test. private"), "{}", refused.body);
+    cluster.await_files(ORIGIN);
+    node.save_zone(ORIGIN, &marked);
+    until("the held file", || node.status().to_string().contains("zone set example.test. private"));
+    assert_eq!(["www.example.test", "db.example.test"].map(|it| rcode(node, STRANGER, it)), ["NOERROR", "NXDOMAIN"]);
+    node.run_all("access add 10.1.0.0/16 query example.test\nzone set example.test private");
+    until("the save", || node.ask(STAFF, "db.example.test", "A").data("A") == [MARKERS[1]]);
+    assert!(!node.ctl(&["zone", "set", "example.test.@lab.", "public"]).is_ok());
+    assert_eq!(rcode(node, STRANGER, "db.example.test"), "REFUSED");
 }
 
 #[test]

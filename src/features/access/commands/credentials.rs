@@ -4,6 +4,7 @@
 use serde::de::DeserializeOwned;
 
 use crate::access::CredentialKind;
+use crate::access::{AccessRule, ClientAction};
 use crate::admin::ApiCall;
 use crate::cli::{CommandFailure, ControlArgs, Exit, TextTable, ago, ask, print, print_json};
 use crate::features::access::credentials::{
@@ -55,13 +56,15 @@ pub(crate) fn table<const N: usize>(columns: [&str; N], rows: Vec<[String; N]>, 
     table.render() + &unknown("last uses", &report.unknown_on)
 }
 
-fn cells(CredentialReport { kind, made, last_use, .. }: &CredentialReport, now_ms: u64) -> [String; 2] {
+fn cells(CredentialReport { kind, name, made, last_use }: &CredentialReport, now_ms: u64) -> [String; 2] {
     let none = || "-".to_owned();
     let made = made.as_ref().map_or_else(none, |MadeBy { who, node, at_ms }| {
         let by = if who.is_empty() { String::new() } else { format!(" by {who}") };
         format!("{}{by} on {node}", ago(*at_ms, now_ms))
     });
-    let last_use = last_use.as_ref().map_or_else(none, |LastUse { at_ms, client, node }| {
+    let is_query_rule = name.parse().is_ok_and(|rule: AccessRule| rule.action() == ClientAction::Query);
+    let unused = || if is_query_rule { "not recorded".to_owned() } else { none() };
+    let last_use = last_use.as_ref().map_or_else(unused, |LastUse { at_ms, client, node }| {
         // Nodes also sign their own messages to other servers.
         let direction = if *kind == CredentialKind::Key { "with" } else { "from" };
         format!("{} {direction} {client} on {node}", ago(*at_ms, now_ms))

@@ -25,7 +25,7 @@ pub(super) struct Roles<'p> {
     part: &'p ServicePart,
     /// The addresses that have been in the plan, each with the time of its addition.
     added: BTreeMap<IpAddr, Instant>,
-    /// The virtual IPs that the previous release knew, until their kinds are stored.
+    /// The virtual IPs that an earlier release knew, until their kinds are stored.
     legacy: BTreeMap<IpAddr, String>,
     storing: JoinSet<()>,
     links: Vec<Link>,

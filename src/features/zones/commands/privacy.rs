@@ -1,8 +1,7 @@
 //! `grapevine zone set`: makes a zone private or public.
 
-use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, ask};
+use crate::cli::{CommandFailure, ConfirmArgs, ControlArgs, Exit, JsonArgs, ask, warn};
 use crate::client::ClientError;
-use crate::features::access::report_unconfirmed;
 use crate::features::zones::privacy::{PrivacyReport, PrivacyRequest, SET_PRIVACY, without_clients};
 use crate::zone::Name;
 
@@ -39,7 +38,11 @@ pub(crate) fn run(args: &ZoneSetArgs) -> Result<Exit, CommandFailure> {
         ask(send(false))?
     };
     args.json.print(&report, || render(&report, &members.nodes()))?;
-    report_unconfirmed(&members).map(|()| Exit::Ok)
+    if let Some(names) = members.missing() {
+        let before = if private { "answers every client" } else { "refuses clients without a rule" };
+        warn(format!("not confirmed by {names}: a node {before} until it reaches another node"));
+    }
+    Ok(Exit::Ok)
 }
 
 fn render(PrivacyReport { origin, private, rules }: &PrivacyReport, nodes: &str) -> String {

@@ -70,7 +70,7 @@ export async function importZones(files, origin) {
   const configs = texts.filter(({ content }) => /^\s*zone\s+"?[^\s"{]+"?[^{;]*\{/m.test(content));
   if (configs.some(({ content }) => (content.match(/^\s*view\s/gm) ?? []).length > 1))
     throw new Error("This configuration has views. Import it with `grapevine zone import`.");
-  if (texts.some(({ content }) => RESTRICTION.test(withoutComments(content))))
+  if (texts.some(({ content }) => RESTRICTION.test(withoutComments(content.replace(/^\s*;.*/gm, "")))))
     throw new Error(
       "This configuration restricts who may query its zones. Import it with `grapevine zone import`, which makes them private.",
     );
@@ -81,7 +81,7 @@ export async function importZones(files, origin) {
       `This is a BIND configuration. Import it together with its zone files: ${shortList([...known.keys()])}.`,
     );
   const note = configs.length
-    ? ["TSIG keys and access rules are not imported here; `grapevine zone import` does that."]
+    ? ["TSIG keys and access rules are not imported here, and new zones are public; `grapevine zone import` imports all of that."]
     : [];
   let last = "";
   for (const { name, content } of zones)
