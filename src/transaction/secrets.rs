@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use crate::blocking::POLICY_ZONE;
 use crate::cluster::{Cluster, ClusterKeys, Component, Parts};
-use crate::encryption::{KeySealer, without_secrets};
+use crate::encryption::{KeySealer, without_credentials};
 use crate::settings::ClusterSetting;
 use crate::zone::{Change, Name, Record, RecordKey, Zone};
 
@@ -36,12 +36,12 @@ pub(crate) fn readable_setting() -> String {
 impl UrlSealer {
     /// A warning if a change of the settings has a secret that cannot be encrypted.
     pub(crate) fn readable_secret(&self, change: &ClusterSetting) -> Option<String> {
-        (!self.keys.is_secret() && change.without_secrets() != *change).then(readable_setting)
+        (!self.keys.is_secret() && change.has_credentials()).then(readable_setting)
     }
 
     /// A warning if the URL of a new list has a secret that cannot be encrypted.
     pub(super) fn readable_url(&self, url: &str) -> Option<String> {
-        (!self.keys.is_secret() && without_secrets(url) != url).then(readable)
+        (!self.keys.is_secret() && without_credentials(url) != url).then(readable)
     }
 
     /// Whether a URL in the policy zone needs a former key of the cluster.

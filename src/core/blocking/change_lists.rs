@@ -11,7 +11,7 @@ use super::hours::Hours;
 use super::policy_zones::{group_origin, list_origin};
 use super::refusal::{BlockingRefusal, SourceError};
 use super::tables::{ListRefresh, Subscription};
-use crate::encryption::{HIDDEN, LockedUrl, shown_url, without_secrets};
+use crate::encryption::{HIDDEN, LockedUrl, shown_url, without_credentials, without_secrets};
 use crate::tables::{ChangeRefused, RowId, Trouble};
 use crate::zone::Name;
 
@@ -176,7 +176,10 @@ fn told(known: &Subscription, list: &Subscription) -> String {
     let mut changes = Vec::new();
     if known.source != *source {
         changes.push(match (shown_url(source), shown_url(&known.source)) {
-            (new, old) if new == old => format!("{new} has another password or token now"),
+            (new, old) if new == old && without_credentials(source) != *source => {
+                format!("{new} has another password or token now")
+            }
+            (new, old) if new == old => format!("{new} has another path or query now"),
             (new, old) => format!("it comes from {new} now, and no longer from {old}"),
         });
     }

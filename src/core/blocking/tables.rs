@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::group_member::{GroupMember, check_short_name};
 use super::hours::Hours;
-use crate::encryption::without_secrets;
+use crate::encryption::without_credentials;
 use crate::net::is_public;
 use crate::tables::{Field, InvalidRow, Kind, Permission, Role};
 
@@ -121,7 +121,7 @@ pub struct RestrictedList {
 impl RestrictedList {
     /// The row for a list with this URL.
     pub fn new(list: &str, url: &str) -> RestrictedList {
-        let hash = blake3::hash(without_secrets(url).as_bytes());
+        let hash = blake3::hash(without_credentials(url).as_bytes());
         RestrictedList { list: list.to_owned(), url: hash.to_hex()[..16].to_owned() }
     }
 

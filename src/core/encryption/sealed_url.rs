@@ -5,7 +5,7 @@
 //! ```
 
 use super::sealer::KeySealer;
-use super::secret_url::{HIDDEN, HIDDEN_IN_RECORDS, SEAL_MARK, is_sealed_url, without_secrets};
+use super::secret_url::{HIDDEN, HIDDEN_IN_RECORDS, SEAL_MARK, is_sealed_url, without_credentials};
 use crate::blocking::is_list_record;
 use crate::zone::{Change, Rdata, Record, RecordKey, RecordType, Zone, rdata};
 
@@ -32,7 +32,11 @@ impl KeySealer {
 
     /// The encrypted form of a URL with a secret. `None` if it has none.
     pub fn seal_url(&self, url: &str) -> Option<String> {
-        let shown = without_secrets(url);
+        self.seal_url_behind(url, &without_credentials(url))
+    }
+
+    /// The encrypted form of a URL, of which only `shown` stays readable. `None` if that is all of it.
+    pub fn seal_url_behind(&self, url: &str, shown: &str) -> Option<String> {
         let in_record = shown.replace(HIDDEN, HIDDEN_IN_RECORDS);
         let seal = || Some(format!("{in_record}{SEAL_MARK}{}", self.seal_text(&format!("{PURPOSE}{url}"))?));
         (shown != url && !is_sealed_url(url)).then(seal).flatten()
@@ -71,7 +75,7 @@ impl KeySealer {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::encryption::secret_url::shown_url;
+    use crate::encryption::{shown_url, without_secrets};
     use crate::zone::Name;
 
     fn record(owner: &str, text: &str) -> RecordKey {

@@ -1,4 +1,7 @@
-//! Redacts passwords and tokens in URLs, which must not appear in logs, messages and tables.
+//! Recognises passwords and tokens in URLs. A URL with one is stored encrypted.
+//!
+//! The names and hashes of stored rows derive from [`without_credentials`], so its result must not change. Texts for users
+//! go through `redacted_url`, which also hides secrets of unknown forms.
 
 use std::ops::Range;
 
@@ -25,17 +28,9 @@ pub fn is_sealed_url(text: &str) -> bool {
     text.contains(SEAL_MARK)
 }
 
-/// A URL, encrypted or not, as users may see it.
-pub fn shown_url(text: &str) -> String {
-    match text.split_once(SEAL_MARK) {
-        None => without_secrets(text),
-        Some((shown, _)) => shown.replace(HIDDEN_IN_RECORDS, HIDDEN),
-    }
-}
-
 /// The text with `…` for each password and each token in its URLs: before the host, in parameters, and, as far as they
 /// can be distinguished from names, in paths.
-pub fn without_secrets(text: &str) -> String {
+pub fn without_credentials(text: &str) -> String {
     let mut shown = String::new();
     let mut from = 0;
     for secret in secrets(text) {
@@ -49,12 +44,18 @@ pub fn without_secrets(text: &str) -> String {
     shown + &text[from..]
 }
 
+/// The remote URLs in a text without their schemes, each with its position.
+pub(super) fn urls(text: &str) -> impl Iterator<Item = (usize, &str)> {
+    text.match_indices("://").filter(|(at, _)| !text[..*at].ends_with("file")).map(|(at, mark)| {
+        let start = at + mark.len();
+        (start, text[start..].split(|c: char| c.is_whitespace() || "\"<>`".contains(c)).next().unwrap_or_default())
+    })
+}
+
 /// The ranges of all secrets, in order.
 fn secrets(text: &str) -> Vec<Range<usize>> {
     let mut found = Vec::new();
-    for (at, mark) in text.match_indices("://").filter(|(at, _)| !text[..*at].ends_with("file")) {
-        let start = at + mark.len();
-        let url = text[start..].split(|c: char| c.is_whitespace() || "\"<>`".contains(c)).next().unwrap_or_default();
+    for (start, url) in urls(text) {
         let host = userinfo(url).map_or(0, |(length, secret)| {
             found.push(start + secret.start..start + secret.end);
             length
@@ -151,8 +152,8 @@ mod tests {
             ("https://lists.example/?9e107d9d372bb6826bd81d3542a419d6", "https://lists.example/?…"),
             ("https://a.example/?url=https://ann:secret@b.example/", "https://a.example/?url=https://ann:…@b.example/"),
         ] {
-            assert_eq!(without_secrets(url), shown);
-            assert_eq!(without_secrets(shown), shown, "it can be done again");
+            assert_eq!(without_credentials(url), shown);
+            assert_eq!(without_credentials(shown), shown, "it can be done again");
         }
     }
 
@@ -170,9 +171,9 @@ mod tests {
             "file://ns1/srv/9e107d9d372bb6826bd81d3542a419d6/list.txt",
             "://",
         ] {
-            assert_eq!(without_secrets(text), text);
+            assert_eq!(without_credentials(text), text);
         }
         let two = "from \"https://a:b@a.example/\" to https://c:d@ü.example/?key=ü: 7 rules";
-        assert_eq!(without_secrets(two), "from \"https://a:…@a.example/\" to https://c:…@ü.example/?key=… 7 rules");
+        assert_eq!(without_credentials(two), "from \"https://a:…@a.example/\" to https://c:…@ü.example/?key=… 7 rules");
     }
 }

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::encryption::without_secrets;
+use crate::encryption::{without_credentials, without_secrets};
 
 /// A change of one setting.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
@@ -63,6 +63,11 @@ pub struct CheckedValue {
 }
 
 impl ClusterSetting {
+    /// Whether the values have a password or a token, and are stored encrypted.
+    pub fn has_credentials(&self) -> bool {
+        self.value.iter().chain(&self.before).any(|value| without_credentials(value) != *value)
+    }
+
     /// The change with `…` for each secret in its values.
     pub fn without_secrets(&self) -> ClusterSetting {
         let shown = |value: &Option<String>| value.as_deref().map(without_secrets);

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use super::kind::{Kind, Role, Schema, Secrecy};
 use super::migration;
 use crate::codec;
-use crate::encryption::{KeySealer, without_secrets};
+use crate::encryption::{KeySealer, without_credentials};
 use crate::settings::SettingChange;
 use crate::zone::{Name, Rdata, Record, RecordKey, RecordType, catalog_name, wire_parent};
 
@@ -112,7 +112,8 @@ impl Cell {
     }
 
     pub(super) fn secrecy(&self, schema: &Schema) -> Secrecy {
-        let has_secret = || self.value.iter().chain(&self.register.element).any(|text| without_secrets(text) != *text);
+        let has_secret =
+            || self.value.iter().chain(&self.register.element).any(|text| without_credentials(text) != *text);
         match schema.field(&self.register.field).map(|field| field.secrecy) {
             Some(Secrecy::Sealed) => Secrecy::Sealed,
             Some(Secrecy::SealedUrls) if has_secret() => Secrecy::SealedUrls,
@@ -128,7 +129,7 @@ impl Cell {
             None => (PLAIN, plain),
         };
         // Each element has a name of its own, so the size of a list does not affect the cost of storing a change.
-        let element = self.register.element.as_deref().map(without_secrets);
+        let element = self.register.element.as_deref().map(without_credentials);
         let label = HEXLOWER.encode(&blake3::hash(&codec::encode(&(key, element))).as_bytes()[..10]);
         let owner = ROWS.child(schema.table.as_bytes()).and_then(|table| table.child(label.as_bytes()));
         let rdata = Rdata::new(codec::encode(&Envelope { key: key.to_owned(), format, body }));

@@ -20,7 +20,7 @@ use crate::blocking::{
     Subject, device_rules, filter_of, filter_url, listed_names, policy_zone, rule_count,
 };
 use crate::cluster::versions;
-use crate::encryption::without_secrets;
+use crate::encryption::{is_sealed_url, shown_url, without_credentials};
 use crate::features::local::answered_owner;
 use crate::host::wall_ms;
 use crate::tables::IgnoredRecord;
@@ -189,10 +189,15 @@ pub(crate) async fn blocking(State(shared): Ctx, caller: Caller) -> Result<Json<
         let state = states.iter().find(|state| state.name == list.name);
         // The last download says nothing about a zone that was deleted since.
         let rules = state.and_then(|state| state.rules).filter(|_| zones.get(&list.zone).is_some());
+        let of_filter = filter_url(&list.name, &list.source, &shared.filter_source());
+        let source = of_filter.as_ref().unwrap_or(&list.source);
         ListReport {
             name: list.name.clone(),
-            source: filter_url(&list.name, &list.source, &shared.filter_source())
-                .map_or_else(|| list.shown_source(), |url| without_secrets(&url)),
+            source: if caller.sees_secrets() && !is_sealed_url(source) {
+                without_credentials(source)
+            } else {
+                shown_url(source)
+            },
             allow: list.purpose == ListPurpose::Allow,
             rules: rules.or_else(|| counts.get(&list.name).copied()),
             read: state.and_then(|state| state.read.clone()),

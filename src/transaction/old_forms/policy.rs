@@ -8,7 +8,7 @@ use super::{MAX_NAMED, Translation, listed};
 use crate::admin::{ApiError, Caller, Needs};
 use crate::blocking::{Subscription, policy_zone, row_of, translate_edit};
 use crate::cluster_state::{ClusterSnapshot, EntryChange};
-use crate::encryption::{shown_url, without_secrets};
+use crate::encryption::{shown_url, without_credentials, without_secrets};
 use crate::master::record_to_text;
 use crate::node::Declare;
 use crate::tables::{IgnoredRecord, RowChange, Tables};
@@ -118,10 +118,11 @@ impl Transactions {
     /// The record with its secret encrypted. `None` if that is impossible, and the caller may not read it.
     fn shown(&self, caller: &Caller, record: &Record) -> Option<Record> {
         let text = joined_strings(record.rdata.as_wire()).unwrap_or_default();
-        match self.urls.sealer.seal_url(&text).filter(|_| self.urls.keys.is_secret()) {
+        let shown = if caller.sees_secrets() { without_credentials(&text) } else { without_secrets(&text) };
+        match self.urls.sealer.seal_url_behind(&text, &shown).filter(|_| self.urls.keys.is_secret()) {
             _ if text == Subscription::LOCKED_SOURCE => None,
             Some(sealed) => Some(Record { rdata: txt(&[sealed]), ..record.clone() }),
-            None => (caller.sees_secrets() || without_secrets(&text) == text).then(|| record.clone()),
+            None => (caller.sees_secrets() || shown == text).then(|| record.clone()),
         }
     }
 }

@@ -112,7 +112,7 @@ impl Form {
 
     /// Whether a text has a secret, and should be encrypted.
     pub(super) fn is_secret(&self, plain: &str) -> bool {
-        let has_url = || serde_json::from_str::<ClusterSetting>(plain).is_ok_and(|it| it.without_secrets() != it);
+        let has_url = || serde_json::from_str::<ClusterSetting>(plain).is_ok_and(|it| it.has_credentials());
         self.is_sealed || self.table == Setting::TABLE && has_url()
     }
 

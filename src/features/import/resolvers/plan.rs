@@ -11,7 +11,7 @@ use super::report::OptionId;
 use super::rules::Scope;
 use super::settings::{WantedRoute, route_key};
 use crate::blocking::GroupMember;
-use crate::encryption::without_secrets;
+use crate::encryption::without_credentials;
 use crate::features::blocking::BlockingReport;
 use crate::features::devices::DeviceReport;
 use crate::features::history::OneChange;
@@ -307,7 +307,7 @@ impl Imported {
         let (known, mut pieces) = (&existing.blocking.lists, Vec::new());
         let mut names = BTreeSet::from_iter(known.iter().map(|list| list.name.clone()));
         for (mut list, option) in self.lists.drain(..) {
-            let source = without_secrets(&list.source);
+            let source = without_credentials(&list.source);
             let covers = |groups: &[String]| {
                 groups.is_empty() == list.groups.is_empty() && list.groups.iter().all(|it| groups.contains(it))
             };

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use crate::cli::wrap;
-use crate::encryption::without_secrets;
+use crate::encryption::without_credentials;
 use crate::text::plural;
 
 /// The most options that the text shows for one reason. The JSON has all.
@@ -171,11 +171,12 @@ impl Report {
             if notes.is_empty() {
                 if has_effect { &mut lists.imported } else { &mut lists.without_effect }.push(listed(key, None));
             }
-            let shown =
-                |part: Option<String>| without_secrets(part.as_ref().unwrap_or(&text)).chars().take(MAX_TEXT).collect();
-            lists
-                .reported
-                .extend(notes.into_iter().map(|(part, reason)| listed(shown(part), Some(without_secrets(&reason)))));
+            let shown = |part: Option<String>| {
+                without_credentials(part.as_ref().unwrap_or(&text)).chars().take(MAX_TEXT).collect()
+            };
+            lists.reported.extend(
+                notes.into_iter().map(|(part, reason)| listed(shown(part), Some(without_credentials(&reason)))),
+            );
         }
         lists
     }
