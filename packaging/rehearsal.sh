@@ -145,7 +145,7 @@ step 'The machine with the address loses its power. Which one is it?'
 stop 1
 until_says 'ns1 has been down' 3 grapevine status
 show 3 grapevine status
-printf 'the page: %s\n' "$(on 2 curl -s "http://$network.2:8053/v1/status" | sed 's/.*"summary":"\([^"]*\)".*/\1/')"
+printf 'the page: %s\n' "$(on 2 curl -s "http://$network.2:8053/v1/summary" | sed 's/.*"summary":"\([^"]*\)".*/\1/')"
 printf 'metrics:  %s\n' "$(on 2 curl -s "http://$network.2:8053/metrics" | grep '^grapevine_member_up.* 0')"
 printf 'the log:  %s\n' "$(on 2 journalctl --quiet --output cat --unit grapevine --grep 'ns1.*down' | tail -n 1)"
 show 3 dig +short "@$network.53" www.corp.example

@@ -1,4 +1,5 @@
 # Alerts for Prometheus. docs/guides/monitoring.md says what each means and what to do.
+# A scrape without a token has totals instead of the labels that name a zone.
 groups:
   - name: grapevine
     rules:
@@ -31,7 +32,7 @@ groups:
         expr: min by (zone) (grapevine_zone_signatures_expire_timestamp_seconds) - time() < 6 * 86400
         for: 1h
         labels: { severity: critical }
-        annotations: { summary: "The signatures of {{ $labels.zone }} expire in {{ $value | humanizeDuration }}, and no node renews them." }
+        annotations: { summary: 'The signatures of {{ or $labels.zone "a zone" }} expire in {{ $value | humanizeDuration }}, and no node renews them.' }
       - alert: GrapevineCheckedAddressDown
         expr: >-
           time() - min by (name, address, reason, nodes) (grapevine_check_address_down_timestamp_seconds)
@@ -40,8 +41,9 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: >-
-            {{ $labels.address }} of {{ $labels.name }} has been down for {{ $value | humanizeDuration }}:
-            {{ $labels.reason }}, seen by {{ $labels.nodes }}.
+            {{ if $labels.name }}{{ $labels.address }} of {{ $labels.name }} has been down for {{ $value | humanizeDuration }}:
+            {{ $labels.reason }}, seen by {{ $labels.nodes }}.{{ else }}A checked address has been down for
+            {{ $value | humanizeDuration }}. `grapevine check list` shows it.{{ end }}
       - alert: GrapevineHiddenAddressDown
         expr: max(grapevine_check_hidden_addresses_down) > 0
         for: 1m
@@ -51,12 +53,12 @@ groups:
         expr: min by (name) (grapevine_check_name_up) == 0 or max(grapevine_check_hidden_names_down) > 0
         for: 15s
         labels: { severity: critical }
-        annotations: { summary: 'No address of {{ or $labels.name "a name in a view" }} works.' }
+        annotations: { summary: 'No address of {{ or $labels.name "a checked name" }} works.' }
       - alert: GrapevineAliasDown
         expr: min by (name) (grapevine_alias_up) == 0
         for: 2m
         labels: { severity: warning }
-        annotations: { summary: "The target of the alias {{ $labels.name }} cannot be resolved, or has no address." }
+        annotations: { summary: 'The target of {{ with $labels.name }}the alias {{ . }}{{ else }}an alias{{ end }} cannot be resolved, or has no address.' }
       - alert: GrapevineEditsRefused
         expr: increase(grapevine_edits_refused_total[5m]) > 0
         labels: { severity: critical }
@@ -73,7 +75,7 @@ groups:
           or max by (zone) (grapevine_zone_contested) > 0
         for: 10m
         labels: { severity: warning }
-        annotations: { summary: "Edits of {{ $labels.zone }} contradict each other: grapevine conflict list shows them." }
+        annotations: { summary: 'Edits of {{ or $labels.zone "a zone" }} contradict each other: grapevine conflict list shows them.' }
       - alert: GrapevineAnswersFail
         expr: increase(grapevine_answers_panicked_total[10m]) > 0
         labels: { severity: critical }

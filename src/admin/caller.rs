@@ -168,6 +168,11 @@ impl Caller {
         self.reads
     }
 
+    /// Whether the caller gets only totals, which name no zone, domain, upstream or client.
+    pub(crate) fn sees_only_totals(&self) -> bool {
+        self.is_public_reader && !self.reads
+    }
+
     /// Whether the caller is authenticated.
     pub(crate) fn has_scope(&self) -> bool {
         self.scope.is_some()

@@ -63,7 +63,7 @@ pub(crate) fn document(routes: &[ApiRoute]) -> Value {
                 "token": {
                     "type": "http",
                     "scheme": "bearer",
-                    "description": "`grapevine token add` makes one. Without a token clients can read, if the node permits that."
+                    "description": "`grapevine token add` makes one. Clients without one can read only if `http.anonymous` is true."
                 }
             },
             "responses": {
@@ -111,8 +111,10 @@ fn operation(
         operation["requestBody"] =
             json!({ "required": !is_optional, "content": { "application/json": { "schema": schema } } });
     }
-    if route.needs == Needs::Nobody {
-        operation["security"] = json!([]);
+    match route.needs {
+        Needs::Nobody => operation["security"] = json!([]),
+        Needs::Monitor => operation["security"] = json!([{}, { "token": [] }]),
+        _ => {}
     }
     operation
 }

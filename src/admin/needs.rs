@@ -9,6 +9,8 @@ use crate::zone::Name;
 pub(crate) enum Needs {
     /// No permission is needed.
     Nobody,
+    /// Totals that name no zone, domain, upstream or client. They need no token, unless `http.anonymous` is false.
+    Monitor,
     Reader,
     /// Any permission to edit. The handler checks each change with `Permissions::check_right`.
     AnyEditor,
@@ -31,7 +33,7 @@ impl Needs {
     pub(crate) fn are_within(self, scope: &TokenScope, zone: Option<&Name>) -> bool {
         let covers = |zones: &[Name]| zones.is_empty() || zone.is_some_and(|zone| zones.contains(zone));
         match (self, scope) {
-            (_, TokenScope::Admin) | (Needs::Nobody | Needs::Reader, _) => true,
+            (_, TokenScope::Admin) | (Needs::Nobody | Needs::Monitor | Needs::Reader, _) => true,
             (Needs::PolicyReader, TokenScope::Read | TokenScope::Queries | TokenScope::Edit(_)) => true,
             (Needs::QueryReader, TokenScope::Queries) => true,
             (Needs::RecordEditor, TokenScope::Records(records)) => covers(records.zones()),
@@ -47,7 +49,7 @@ impl Needs {
     pub(crate) fn least_scope(self, zone: Option<&Name>) -> TokenScope {
         let zones = zone.into_iter().cloned().collect();
         match self {
-            Needs::Nobody | Needs::Reader | Needs::PolicyReader => TokenScope::Read,
+            Needs::Nobody | Needs::Monitor | Needs::Reader | Needs::PolicyReader => TokenScope::Read,
             Needs::QueryReader => TokenScope::Queries,
             Needs::RecordEditor | Needs::AnyEditor => TokenScope::Records(RecordsScope::in_zones(zones)),
             Needs::Editor | Needs::PolicyEditor => TokenScope::Edit(zones),

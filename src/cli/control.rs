@@ -94,7 +94,11 @@ impl ControlArgs {
         }
         let path = match self.control.clone().or_else(|| variable("GRAPEVINE_CONTROL").map(PathBuf::from)) {
             Some(path) => socket_at(&path),
-            None => Config::control_path(&Overrides::of_file(self.config.clone())).map_err(settings::wrong)?,
+            None => {
+                let overrides = Overrides::of_file(self.config.clone());
+                settings::warn_if_ignored(&overrides);
+                Config::control_path(&overrides).map_err(settings::wrong)?
+            }
         };
         Ok(ControlClient::new(&path))
     }

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use clap::{Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches};
 
 use super::exit::{CommandFailure, Exit};
+use super::output::eprint;
 use crate::config::{Config, ConfigErrors, Flag, Overrides, SETTINGS};
 
 /// The flag that names the configuration file.
@@ -56,7 +57,15 @@ impl FromArgMatches for Overrides {
 
 /// Reads the configuration.
 pub(crate) fn load(overrides: &Overrides) -> Result<Config, CommandFailure> {
+    warn_if_ignored(overrides);
     Config::load(overrides).map_err(wrong)
+}
+
+/// Reports a configuration file that is not used because any user can write it.
+pub(super) fn warn_if_ignored(overrides: &Overrides) {
+    if let Some(untrusted) = Config::ignored_file(overrides) {
+        eprint(&format!("warning: a configuration file is ignored unless --config names it: {untrusted}\n"));
+    }
 }
 
 pub(crate) fn wrong(errors: ConfigErrors) -> CommandFailure {

@@ -29,7 +29,7 @@ pub struct RemoteServer {
     host: String,
     port: u16,
     has_tls: bool,
-    token: Option<String>,
+    pub(super) token: Option<String>,
 }
 
 impl RemoteServer {

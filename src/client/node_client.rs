@@ -88,6 +88,11 @@ impl ControlClient {
         ControlClient { endpoint: NodeAddress::Server(server), change_key: None }
     }
 
+    /// Whether the client uses an HTTP interface without a token.
+    pub fn is_anonymous(&self) -> bool {
+        matches!(&self.endpoint, NodeAddress::Server(server) if server.token.is_none())
+    }
+
     /// Groups the client's requests into one change in the history, with one undo.
     pub fn in_one_change(self) -> ControlClient {
         ControlClient { change_key: Some(random()), ..self }

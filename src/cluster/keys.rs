@@ -29,6 +29,12 @@ pub enum ClusterKeysError {
     /// The cluster has no key.
     #[error("this cluster has no key: start its nodes with --key-file, see `grapevine key generate`")]
     NoKey,
+    /// The node has opened no gossip port.
+    #[error(
+        "this node has no gossip port, so no machine can join it: restart it with --gossip ADDRESS and --key-file FILE, see \
+         `grapevine key generate`"
+    )]
+    Standalone,
     /// This node has begun another rotation.
     #[error("{0} is rotating the key at the moment; try again in two minutes")]
     Busy(String),

@@ -52,7 +52,7 @@ pub use problem::{Audience, Notice, Problem};
 pub(crate) use reports::cluster_facts::ClusterFacts;
 pub(crate) use reports::compare::ReportDiskFault;
 pub(crate) use reports::facts::Refresh;
-pub(crate) use reports::gauge::{Gauge, label};
+pub(crate) use reports::gauge::{Gauge, Total, label};
 pub(crate) use reports::lag::Lag;
 pub(crate) use reports::publish::publish_reports;
 pub use reports::state::OwnReport;

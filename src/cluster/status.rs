@@ -42,6 +42,13 @@ pub struct Status {
     pub overview: Overview,
 }
 
+impl Status {
+    /// The number of problems and held files.
+    pub(crate) fn problem_count(&self) -> usize {
+        self.overview.notices.len() + self.held.len() + self.held_elsewhere.len()
+    }
+}
+
 /// Constant information about the daemon's process.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct Process {
@@ -71,6 +78,9 @@ pub struct Process {
     /// Its advertised address, if the machine does not have it, as behind NAT.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub nat_address: Option<IpAddr>,
+    /// Whether the node has no gossip port, because it was given no key, seed or gossip address.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_standalone: bool,
 }
 
 /// One zone in detail.

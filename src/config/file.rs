@@ -11,6 +11,7 @@ use toml::de::{DeTable, DeValue};
 use super::settings::SETTINGS;
 use super::{ConfigError, ConfigErrors, SettingPlace};
 use crate::named_file::read_soon;
+use crate::private_file;
 use crate::text::legible;
 
 /// The longest configuration file, and the longest file of a setting. Some have routes for a hundred thousand domains.
@@ -35,9 +36,13 @@ pub(super) struct Document<'s> {
 }
 
 impl ConfigText {
-    /// Reads the requested file, which must exist, or else the first existing one of the usual files.
+    /// Reads the requested file, which must exist, or else the first usual one that exists and that not any
+    /// user can write.
     pub(super) fn find(wanted: Option<&Path>, usual: &[&Path]) -> Result<Option<ConfigText>, ConfigErrors> {
-        let candidates = wanted.map_or(usual.to_vec(), |path| vec![path]);
+        let candidates = match wanted {
+            Some(path) => vec![path],
+            None => usual.iter().copied().filter(|path| private_file::check_path(path).is_ok()).collect(),
+        };
         for path in candidates {
             match read_soon(path, MAX_BYTES) {
                 Ok(bytes) => return ConfigText::decode(path, &bytes).map(Some),

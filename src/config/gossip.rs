@@ -19,6 +19,9 @@ pub const GOSSIP_PORT: u16 = 7946;
 pub struct GossipConfig {
     /// The address and the port where the node listens, for UDP and TCP.
     pub listen: (OwnAddress, u16),
+    /// Whether the node opens no gossip port, because it has no key, seed or gossip address. Without a key, every user of
+    /// the machine could join it.
+    pub is_standalone: bool,
     /// Those where others reach it, if they differ.
     pub advertise: Option<(OwnAddress, u16)>,
     /// Members through which the node finds the cluster.
@@ -42,11 +45,17 @@ impl GossipConfig {
             |seed: &Seed| seed.host == "localhost" || seed.host.parse().is_ok_and(|ip: IpAddr| ip.is_loopback());
         let is_automatic = discover || (key_file.is_some() || insecure) && !join.iter().all(is_local);
         let usual = if is_automatic { OwnAddress::Automatic } else { OwnAddress::Literal(Ipv4Addr::LOCALHOST.into()) };
-        let (address, port) = layers.one(GOSSIP_LISTEN, (usual, Some(GOSSIP_PORT)));
+        let usual = (usual, Some(GOSSIP_PORT));
+        let given = match discover || key_file.is_some() || !join.is_empty() {
+            true => Some(layers.one(GOSSIP_LISTEN, usual.clone())),
+            false => layers.maybe(GOSSIP_LISTEN),
+        };
+        let (address, port) = given.clone().unwrap_or(usual);
         let listen = (address, port.unwrap_or(GOSSIP_PORT));
         let advertise = layers.maybe::<OwnSocket>(GOSSIP_ADVERTISE).map(|(it, port)| (it, port.unwrap_or(listen.1)));
         let absence_timeout = layers.maybe(GOSSIP_ABSENCE_TIMEOUT).map(|Age::<1>(time)| time);
-        GossipConfig { listen, advertise, join, discover, key_file, insecure, absence_timeout }
+        let is_standalone = given.is_none() && advertise.is_none();
+        GossipConfig { listen, is_standalone, advertise, join, discover, key_file, insecure, absence_timeout }
     }
 
     /// Whether gossip without a key is forbidden, because it can leave the machine.

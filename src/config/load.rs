@@ -19,6 +19,7 @@ use crate::blocking::{FILTER_SOURCE, POLICY_ZONE, TimeZone};
 use crate::devices::USUAL_LEASE_FILES;
 use crate::gossip::LocatorSettings;
 use crate::node::{Wait, WaitFor};
+use crate::private_file::{self, Untrusted};
 use crate::query_store::{ClientDetail, QuerySettings};
 use crate::report::DEFAULT_SITE;
 use crate::resolver::ResolverSettings;
@@ -178,8 +179,8 @@ pub struct HttpConfig {
     pub tls: bool,
     /// Names by which browsers may open the web console, besides addresses and `localhost`.
     pub hosts: Vec<String>,
-    /// Whether clients without a token may read.
-    pub anonymous: bool,
+    /// Whether clients without a token may read. If it is not set, they get only totals.
+    pub anonymous: Option<bool>,
 }
 
 /// The settings for the log.
@@ -204,7 +205,19 @@ impl Config {
         let source = ConfigText::find(overrides.config.as_deref(), &USUAL_FILES.map(Path::new))?;
         let mut layers = Layers::new(overrides, source.as_ref(), None);
         let path = read_control(&mut layers).1;
+        check_default(&mut layers, CONTROL, &path);
         if layers.errors.is_empty() { Ok(path) } else { Err(ConfigErrors(layers.errors)) }
+    }
+
+    /// The reason why the first usual file is ignored, if it is.
+    pub fn ignored_file(overrides: &Overrides) -> Option<Untrusted> {
+        let first = USUAL_FILES.map(Path::new).into_iter().find(|path| path.exists());
+        private_file::check_path(first.filter(|_| overrides.config.is_none())?).err()
+    }
+
+    /// The reason why the file of this configuration would be ignored now, if it would.
+    pub fn untrusted_file(&self) -> Option<Untrusted> {
+        private_file::check_path(&self.text.as_ref().filter(|_| self.flags.config.is_none())?.path).err()
     }
 
     /// The service addresses with their site limits and covering prefixes.
@@ -350,9 +363,19 @@ fn read(layers: &mut Layers<'_>) -> Config {
 fn read_control(layers: &mut Layers<'_>) -> (PathBuf, PathBuf) {
     let data = layers.one(DATA, PathBuf::from("data"));
     let control: PathBuf = layers.one(CONTROL, data.join(SOCKET));
+    check_default(layers, DATA, &data);
     // Commands take the data directory too, so users set one variable for both.
     let control = if control == data || control.is_dir() { control.join(SOCKET) } else { control };
     (data, control)
+}
+
+/// Refuses a default path that another user has planted, as in /tmp.
+fn check_default(layers: &mut Layers<'_>, setting: Setting, path: &Path) {
+    if !layers.is_set(setting)
+        && let Err(planted) = private_file::check_owner(path)
+    {
+        layers.blame(setting, format!("{planted}; name the path to use it anyway, or work in another directory"));
+    }
 }
 
 fn read_dns(layers: &mut Layers<'_>) -> DnsConfig {
@@ -453,7 +476,7 @@ fn read_http(layers: &mut Layers<'_>, name: &str, dns: &DnsConfig) -> HttpConfig
     let hosts: Vec<Name> = layers.list(HTTP_HOSTS, Vec::new());
     let hosts = hosts.iter().map(|host| host.to_string().trim_end_matches('.').to_owned());
     let hosts = hosts.chain([name.to_owned()]).collect();
-    HttpConfig { listen, tls, hosts, anonymous: layers.one(HTTP_ANONYMOUS, true) }
+    HttpConfig { listen, tls, hosts, anonymous: layers.maybe(HTTP_ANONYMOUS) }
 }
 
 fn read_queries(layers: &mut Layers<'_>, data: &Path) -> QuerySettings {

@@ -1,6 +1,6 @@
 //! A node with real sockets and a real store. They are opened first, so that a failure ends it before any task runs.
 
-use std::net::TcpListener;
+use std::net::{IpAddr, Ipv4Addr, SocketAddr, TcpListener};
 use std::sync::Arc;
 
 use anyhow::Context;
@@ -17,23 +17,27 @@ use super::{dns, first_settings, service_manager, store};
 use crate::address_holder::AddressPermission;
 use crate::admin::{self, ControlSocket, HttpOptions};
 use crate::cluster::Cluster;
-use crate::config::Config;
+use crate::config::{Config, GOSSIP_PORT};
 use crate::features::blocking::lists::inherited_files::{InheritedFiles, inherited_files};
 use crate::features::encryption::load_keys;
 use crate::features::service_address::GossipPort;
-use crate::gossip::{Endpoint, Locator, LocatorSettings, Network, Sealer, Secrets};
+use crate::gossip::{Locator, LocatorSettings, Network, Sealer, Secrets};
 use crate::metrics::Metrics;
 use crate::ports::Published;
 use crate::query_store::QueryStore;
 use crate::store::{Store, Writer};
+
+/// The address that identifies a node without a gossip port as a member.
+const STANDALONE: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), GOSSIP_PORT);
 
 /// A daemon with all sockets and files open.
 pub(super) struct Daemon {
     pub(super) instance: Instance,
     signals: Signals,
     store: Store,
-    locator: Locator,
-    endpoint: Endpoint,
+    /// `None` in a standalone node.
+    locator: Option<Locator>,
+    network: Network,
     control: ControlSocket,
     http: Vec<TcpListener>,
 }
@@ -45,26 +49,33 @@ impl Daemon {
         let secrets = Arc::new(Secrets::new(&config.cluster, &load_keys(&config)?));
         let (mut store, saved, former) = store::open(&config)?;
         let members = saved.facts.peers.iter().map(|peer| peer.ip()).collect();
-        let (locator, endpoint) =
-            Locator::bind(LocatorSettings { members, ..config.locator() }, secrets.clone(), metrics.clone()).await?;
+        let (locator, network, port) = if config.gossip.is_standalone {
+            (None, Network::Closed(metrics.clone()), STANDALONE.port())
+        } else {
+            let settings = LocatorSettings { members, ..config.locator() };
+            let (locator, endpoint) = Locator::bind(settings, secrets.clone(), metrics.clone()).await?;
+            let port = endpoint.local_addr().port();
+            (Some(locator), Network::Real(endpoint), port)
+        };
         let (control, http) = (ControlSocket::bind(&config.control).await?, admin::bind_http(&config.http.listen)?);
-        let gossip = locator.advertised();
+        let gossip = locator.as_ref().map_or(STANDALONE, Locator::advertised);
         let options = InstanceOptions { saved, former, gossip, secrets, metrics, streams, listens: true };
         let mut instance = Instance::new(config, options)?;
         let Instance { config, parts, .. } = &mut instance;
         parts.get::<Arc<QueryStore>>().start().context("the query log")?;
         // Before the driver runs, these are the stored zones.
         let files = inherited_files(&config.data, &mut store, &config.name, &parts.get::<Arc<Published>>().load());
-        parts.provide(InheritedFiles(files)).provide(GossipPort(endpoint.local_addr().port()));
-        Ok(Daemon { instance, signals, store, locator, endpoint, control, http })
+        parts.provide(InheritedFiles(files)).provide(GossipPort(port));
+        Ok(Daemon { instance, signals, store, locator, network, control, http })
     }
 
     /// Runs until the daemon is told to stop, or a task fails.
     pub(super) async fn run(self, log: LogLevel, permission: AddressPermission) -> anyhow::Result<()> {
-        let Daemon { instance, signals, store, locator, endpoint, control, http } = self;
-        let (gossip, shares) = (locator.advertised(), instance.shares);
+        let Daemon { instance, signals, store, locator, network, control, http } = self;
+        let (gossip, shares) =
+            (locator.as_ref().map_or("off".to_owned(), |it| it.advertised().to_string()), instance.shares);
         let Running { mut tasks, registry, mut reload, servers, later_listeners, offered, ports } =
-            instance.start(Network::Real(endpoint), Some(log), permission);
+            instance.start(network, Some(log), permission);
         let (config, streams) = (reload.started.clone(), reload.server_parts.streams.clone());
         let Cluster { status_handle, .. } = registry.get();
 
@@ -75,7 +86,10 @@ impl Daemon {
         tasks.spawn(store::keep(writer, ports.history, snapshots));
         let names = (config.name.clone(), config.cluster.clone());
         tasks.spawn(store::back_up(names, ports.backups, snapshots_in, tasks.stop()));
-        let locator = locator.run(reload.locator.subscribe(), Sealer::new(registry.get()), ports.events);
+        let locator = match locator {
+            Some(it) => it.run(reload.locator.subscribe(), Sealer::new(registry.get()), ports.events).left_future(),
+            None => Locator::run_standalone(reload.locator.subscribe(), ports.events).right_future(),
+        };
         tasks.spawn_until_stop("the locator", locator);
         let reporting = service_manager::keep_reporting(status_handle.clone());
         tasks.spawn_until_stop("the reports to the service manager", reporting);

@@ -9,6 +9,7 @@ use crate::config::{Config, FIRST_SETTINGS, FIRST_USER};
 use crate::encryption::without_secrets;
 use crate::features::settings::{CHANGE_SETTING, ChangeSetting, SETTINGS_LOG};
 use crate::features::users::{ADD_USER, SetUser};
+use crate::private_file;
 
 /// How soon the node is asked again while it starts.
 const AGAIN: Duration = Duration::from_millis(200);
@@ -34,6 +35,13 @@ pub(super) async fn apply(config: Config, ready: impl FnOnce()) {
 /// Sets them as a user would, and removes the file.
 async fn set(config: Config) {
     let path = config.data.with_file_name(FIRST_SETTINGS);
+    if !path.exists() {
+        return;
+    }
+    // The file can add an administrator, and the directory above the data may be /tmp.
+    if let Err(untrusted) = private_file::check_content(&path) {
+        return tracing::warn!("the settings from `grapevine init` are ignored: {untrusted}");
+    }
     let Ok(text) = std::fs::read_to_string(&path) else { return };
     let client = ControlClient::new(&config.control);
     for (key, value) in text.lines().filter_map(|line| line.split_once(" = ")) {

@@ -161,6 +161,7 @@ fn process(config: &Config, dns: &[SocketAddr]) -> Process {
         certificate: config.dns.tls.as_ref().map(|tls| tls.certificate.clone()),
         encrypted: encrypted.map(|(protocol, addresses)| (protocol.to_owned(), addresses.clone())).collect(),
         http: config.http.listen.clone(),
+        is_standalone: config.gossip.is_standalone,
         nat_address: advertised.filter(|address| std::net::UdpSocket::bind((*address, 0)).is_err()),
     }
 }

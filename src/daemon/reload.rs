@@ -94,6 +94,9 @@ impl Reload {
 
     /// Reads everything again and logs the result. If something has an error, its old state stays.
     pub(super) fn run(&mut self) {
+        if let Some(problem) = self.last.untrusted_file() {
+            return tracing::error!("nothing was reloaded: {problem}");
+        }
         let loaded = Config::load(&self.started.flags)
             .and_then(|written| Ok((written.for_reload(&self.started, &self.cluster.values)?, written)));
         let ((config, refused), written) = match loaded {
@@ -106,6 +109,9 @@ impl Reload {
         // The sockets stay where they were opened.
         if config.gossip.key_file.is_none() && self.started.gossip.needs_key() {
             return tracing::error!("nothing was reloaded: restart this node to remove gossip.key-file");
+        }
+        if written.gossip.is_standalone && !self.started.gossip.is_standalone {
+            return tracing::error!("nothing was reloaded: restart this node to close its gossip port");
         }
         if let Some(problem) = self.unreadable_password(&config) {
             return tracing::error!("nothing was reloaded: {problem}");

@@ -1,10 +1,11 @@
 //! The tasks around the store: requests about the history, backups, and the record of the peers.
 
 use std::io::{self, BufWriter};
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::Context;
+use anyhow::{Context, anyhow};
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio_util::sync::CancellationToken;
 
@@ -14,6 +15,7 @@ use crate::dnssec::Signer;
 use crate::features::backup::RESTORE_FILE;
 use crate::host::{spawn_blocking, wall_ms};
 use crate::ports::{BackupRequest, HistoryRequest, Published};
+use crate::private_file;
 use crate::replica::{Facts, StoredState};
 use crate::store::{BackupHead, KnownCluster, PeerRecord, SnapshotReply, Store, Writer};
 
@@ -27,6 +29,7 @@ const RECORD_AGAIN: Duration = Duration::from_secs(1);
 pub(super) fn open(config: &Config) -> anyhow::Result<(Store, StoredState, KnownCluster)> {
     std::fs::create_dir_all(&config.zones)
         .with_context(|| format!("zone directory {} cannot be made", config.zones.display()))?;
+    protect_data(config)?;
     let (mut store, mut saved) = Store::open(&config.data)?;
     super::zone_files::take_over(&config.data, &mut store, &mut saved)
         .with_context(|| format!("cannot convert {}", config.data.join("bases").display()))?;
@@ -36,6 +39,18 @@ pub(super) fn open(config: &Config) -> anyhow::Result<(Store, StoredState, Known
     saved.is_restored = config.data.join(RESTORE_FILE).exists();
     let former = if saved.facts.initialised { KnownCluster::default() } else { known };
     Ok((store, saved, former))
+}
+
+/// Makes existing data private. The directory itself stays readable, because users may keep zone files in it.
+fn protect_data(config: &Config) -> anyhow::Result<()> {
+    let warn = |path: &Path, error| tracing::warn!(%error, "other users keep their access to {}", path.display());
+    for path in config.data_files() {
+        private_file::check_owner(&path)
+            .map_err(|planted| anyhow!("{planted}; remove it, or choose another --data"))?;
+        private_file::protect(&path).unwrap_or_else(|error| warn(&path, error));
+    }
+    private_file::protect_entries(&config.data).unwrap_or_else(|error| warn(&config.data, error));
+    Ok(())
 }
 
 /// The record of this node's peers outside the store.

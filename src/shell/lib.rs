@@ -26,6 +26,7 @@ pub mod named_file;
 pub mod netlink;
 pub mod pace;
 pub mod ports;
+pub mod private_file;
 pub mod query_store;
 pub mod recursion;
 pub mod resolver;

@@ -422,6 +422,7 @@ fn process() -> Process {
     Process {
         encrypted: [].into(),
         nat_address: None,
+        is_standalone: false,
         version: "1.2.3".to_owned(),
         pid: 42,
         started_ms: 0,

@@ -10,6 +10,7 @@ use grapevine::config::{Config, Overrides, SETTINGS, Setting};
 const INTRODUCTION: &str = r#"# Configuration reference
 
 Grapevine reads the file that `--config` names, else `grapevine.toml` in the working directory, else `/etc/grapevine/grapevine.toml`.
+It ignores the last two, with a warning, if [any user can write them](security.md#file-permissions).
 Flags override the file, the file overrides the [cluster settings](../guides/cluster-settings.md), and those override the defaults.
 `grapevine local-config show` prints every setting with its value and its source. If the configuration is invalid, the node does not start, and
 reports all errors with their line numbers.

@@ -22,7 +22,12 @@ pub struct DirectApi {
 }
 
 impl DirectApi {
-    pub(crate) fn new(registry: Registry, hosts: Vec<String>, anonymous: bool, connections: usize) -> DirectApi {
+    pub(crate) fn new(
+        registry: Registry,
+        hosts: Vec<String>,
+        anonymous: Option<bool>,
+        connections: usize,
+    ) -> DirectApi {
         let gate = Arc::new(Gate::new(&registry, hosts, anonymous));
         let control = router(registry, connections);
         DirectApi { http: control.clone().layer(middleware::from_fn_with_state(gate, admit)), control }

@@ -38,8 +38,8 @@ pub(super) struct Gate {
     routes: Vec<ApiRoute>,
     /// The host names at which browsers may open the web console.
     hosts: Vec<String>,
-    /// Whether clients without a token may read.
-    anonymous: bool,
+    /// Whether clients without a token may read. If it is not set, they get only totals.
+    anonymous: Option<bool>,
 }
 
 /// The identity that a client claims.
@@ -101,7 +101,7 @@ pub(super) async fn admit(State(gate): State<Arc<Gate>>, mut request: Request, n
 }
 
 impl Gate {
-    pub(super) fn new(registry: &Registry, hosts: Vec<String>, anonymous: bool) -> Gate {
+    pub(super) fn new(registry: &Registry, hosts: Vec<String>, anonymous: Option<bool>) -> Gate {
         let routes = registry.get::<RouteTable>().routes();
         let (cluster, logins, keys) = (registry.get(), registry.get(), registry.get());
         Gate { cluster, logins, keys, audit: registry.get(), metrics: registry.get(), routes, hosts, anonymous }
@@ -161,7 +161,7 @@ impl Gate {
                 let (reason, status) = (RefusalReason::UnknownToken, StatusCode::UNAUTHORIZED);
                 return Err(Refused { reason, status, message, least: None });
             }
-            Identity::Nobody => peer.clone().reading(self.anonymous),
+            Identity::Nobody => peer.clone().reading(self.anonymous == Some(true)),
         };
         let (needs, zone) = needed(&self.routes, request.method(), request.uri().path());
         let may_see = || self.may_read(&caller, &self.cluster.zones.load(), request.uri().path());
@@ -172,7 +172,9 @@ impl Gate {
         };
         let is_within = || match caller.has_scope() {
             true => caller.may_in(&self.cluster.zones.load(), needs, zone.as_ref()),
-            false => self.anonymous && needs.are_within(&TokenScope::Read, zone.as_ref()),
+            false => self.anonymous.map_or(needs == Needs::Monitor, |is_open| {
+                is_open && needs.are_within(&TokenScope::Read, zone.as_ref())
+            }),
         };
         let is_allowed = needs == Needs::Nobody || may_see && is_within();
         if is_allowed {
@@ -329,7 +331,7 @@ mod tests {
         for (method, path, expected) in [
             (Method::GET, "/", (Needs::Nobody, None)),
             (Method::GET, "/readyz", (Needs::Nobody, None)),
-            (Method::GET, "/metrics", (Needs::Reader, None)),
+            (Method::GET, "/metrics", (Needs::Monitor, None)),
             (Method::GET, "/v1/status", (Needs::Reader, None)),
             (Method::GET, "/v1/tsig", (Needs::Admin, None)),
             (Method::GET, "/v1/backup", (Needs::Admin, None)),

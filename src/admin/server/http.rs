@@ -46,8 +46,8 @@ pub struct HttpOptions {
     pub service: watch::Receiver<Vec<IpAddr>>,
     /// The host names at which browsers may open the web console, besides addresses and `localhost`.
     pub hosts: Vec<String>,
-    /// Whether clients without a token may read.
-    pub anonymous: bool,
+    /// The value of `http.anonymous`.
+    pub anonymous: Option<bool>,
 }
 
 /// Serves until `stop`.

@@ -1,17 +1,22 @@
 //! The file of the control socket. Only its owner can open it. It replaces the file of a dead process, never that of a
 //! live one.
 
-use std::fs::{self, DirBuilder, Permissions};
+use std::fs::{self, Permissions};
 use std::io::{self, ErrorKind};
-use std::os::unix::fs::{DirBuilderExt, FileTypeExt, MetadataExt, PermissionsExt};
+use std::os::unix::fs::{FileTypeExt, MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use tokio::net::{UnixListener, UnixStream};
+use tokio::net::{UnixListener, UnixSocket, UnixStream};
 use tokio::time::timeout;
+
+use crate::private_file;
 
 /// The maximum length of a socket path on Linux, without the trailing NUL.
 const MAX_PATH: usize = 107;
+
+/// The most connections that wait to be accepted: the default limit of Linux.
+const BACKLOG: u32 = 4096;
 
 /// How long a process may take to accept a connection. After that it counts as alive but busy.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
@@ -81,15 +86,17 @@ impl ControlSocket {
             Err(error) if error.kind() != ErrorKind::NotFound => return Err(failed(error)),
             _ => {}
         }
-        // Under its final name, the socket is never open to others, not even for a moment. The rename replaces the file
-        // of a dead process.
-        let listener = UnixListener::bind(&new_path).map_err(failed)?;
+        // It listens only once its mode is set, so that no other user connects in between. The rename replaces the file of a
+        // dead process.
+        let socket = UnixSocket::new_stream().map_err(failed)?;
+        socket.bind(&new_path).map_err(failed)?;
         let finish = || {
             fs::set_permissions(&new_path, Permissions::from_mode(0o600))?;
+            let listener = socket.listen(BACKLOG)?;
             fs::rename(&new_path, path)?;
-            fs::symlink_metadata(path).map(|metadata| metadata.ino())
+            fs::symlink_metadata(path).map(|metadata| (listener, metadata.ino()))
         };
-        let inode = finish().map_err(failed)?;
+        let (listener, inode) = finish().map_err(failed)?;
         Ok(ControlSocket { listener, path: path.to_owned(), inode })
     }
 
@@ -113,7 +120,7 @@ impl ControlSocket {
         let is_gone = fs::symlink_metadata(&path).is_err_and(|error| error.kind() == ErrorKind::NotFound);
         let Some(directory) = path.parent().filter(|_| is_gone) else { return };
         // A client that looks for the socket reports the error. The bind is retried.
-        let _ = DirBuilder::new().recursive(true).mode(0o700).create(directory);
+        let _ = private_file::create_directory(directory);
         if let Ok(new) = ControlSocket::bind(&path).await {
             tracing::warn!(path = %path.display(), "the control socket was deleted, and was created again");
             *self = new;

@@ -7,11 +7,32 @@ pub(crate) struct Gauge {
     pub(crate) help: &'static str,
     /// The labels of each sample in braces, and its value.
     pub(crate) samples: Vec<(String, u64)>,
+    total: Option<Total>,
 }
+
+/// Combines two samples for a caller that may not see their labels.
+pub(crate) type Total = fn(u64, u64) -> u64;
 
 impl Gauge {
     pub(crate) fn new(name: &'static str, help: &'static str) -> Gauge {
-        Gauge { name, help, samples: Vec::new() }
+        Gauge { name, help, samples: Vec::new(), total: None }
+    }
+
+    /// Sets how its samples are combined.
+    pub(crate) fn with_total(self, total: Total) -> Gauge {
+        Gauge { total: Some(total), ..self }
+    }
+
+    /// The gauge without labels. If it has no total, its samples with labels are omitted.
+    pub(crate) fn without_labels(mut self) -> Gauge {
+        match self.total {
+            Some(total) => {
+                let value = self.samples.drain(..).map(|(_, value)| value).reduce(total);
+                self.samples.extend(value.map(|value| (String::new(), value)));
+            }
+            None => self.samples.retain(|(labels, _)| labels.is_empty()),
+        }
+        self
     }
 
     /// Adds a sample.

@@ -57,12 +57,11 @@ pub struct ValidLease {
     pub expires_s: u64,
 }
 
-/// The default lease files of dnsmasq, Kea, Pi-hole and OpenWrt.
-pub const USUAL_LEASE_FILES: [&str; 6] = [
+/// The default lease files of dnsmasq, Kea and Pi-hole. OpenWrt's is in /tmp, where any user could create it.
+pub const USUAL_LEASE_FILES: [&str; 5] = [
     "/var/lib/misc/dnsmasq.leases",
     "/var/lib/dnsmasq/dnsmasq.leases",
     "/var/lib/kea/kea-leases4.csv",
     "/var/lib/kea/kea-leases6.csv",
     "/etc/pihole/dhcp.leases",
-    "/tmp/dhcp.leases",
 ];

@@ -118,9 +118,11 @@ impl AliasFeature {
     /// Whether the target of each alias that the caller may read resolves.
     pub(super) fn alias_gauge(&self, caller: &Caller) -> Gauge {
         let mut up =
-            Gauge::new("alias_up", "0 if the alias's target cannot be resolved or has no address, otherwise 1.");
-        let zones = self.cluster.zones.load();
-        for zone in caller.readable(&zones).filter(|zone| zone.has_aliases()) {
+            Gauge::new("alias_up", "0 if the alias's target cannot be resolved or has no address, otherwise 1.")
+                .with_total(u64::min);
+        let (zones, of_all) = (self.cluster.zones.load(), Caller::default());
+        let reader = if caller.sees_only_totals() { &of_all } else { caller };
+        for zone in reader.readable(&zones).filter(|zone| zone.has_aliases()) {
             for alias in zone.aliases() {
                 let Some(AliasObservation { state, .. }) = zone.alias_observation(&alias) else { continue };
                 let labels = [("zone", zone.origin().to_string()), ("name", alias.owner.to_string())];

@@ -1,8 +1,8 @@
 //! `grapevine backup` and `grapevine restore`: saves a node's zones to one file, and restores them.
 
-use std::fs::{self, File, OpenOptions};
+use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
-use std::os::unix::fs::{MetadataExt, OpenOptionsExt, chown, lchown};
+use std::os::unix::fs::{MetadataExt, chown, lchown};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, UNIX_EPOCH};
 
@@ -11,6 +11,7 @@ use serde::Serialize;
 use super::restore_job::RESTORE_FILE;
 use crate::cli::{CommandFailure, ControlArgs, Exit, JsonArgs, ask, print, print_json};
 use crate::host::wall_ms;
+use crate::private_file;
 use crate::store::{Backup, BackupError, BackupHead, BackupZone, StoreSnapshot};
 use crate::text::plural;
 
@@ -87,7 +88,7 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<Exit, CommandFailure> {
     let backup = Backup::read(&args.file)?;
     let Some(data) = &args.data else { return show(&args.file, &backup, args.json.json, "whole") };
     backup.restore(data)?;
-    File::create_new(data.join(RESTORE_FILE))
+    private_file::create(&data.join(RESTORE_FILE))
         .and_then(|_| give_to_service(data))
         .map_err(|error| cannot_write(data, &error))?;
     show(&args.file, &backup, args.json.json, &format!("restored into {}", data.display()))
@@ -107,9 +108,7 @@ fn give_to_service(data: &Path) -> io::Result<()> {
 
 fn write(args: &BackupArgs, part: &Path) -> Result<(), CommandFailure> {
     let failed = |error: io::Error| cannot_write(part, &error);
-    // Zones may be internal, so only the owner can read the file. One that exists could have any mode, or be a link.
-    let _ = fs::remove_file(part);
-    let file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(part).map_err(failed)?;
+    let file = private_file::create(part).map_err(failed)?;
     let mut out = BufWriter::new(file);
     match &args.data {
         Some(data) => StoreSnapshot::of_directory(data)?.write(&BackupHead::new(wall_ms(), "", ""), &mut out)?,

@@ -50,12 +50,15 @@ impl ChecksFeature {
 
     /// The checks that the caller may not read are only counted.
     pub(super) fn check_gauges(&self, caller: &Caller) -> Vec<Gauge> {
-        let mut names = Gauge::new("check_name_up", "0 if no address of the checked name works, not even a backup.");
-        let mut up = Gauge::new("check_address_up", "0 if the probed address was found dead, otherwise 1.");
+        let mut names = Gauge::new("check_name_up", "0 if no address of the checked name works, not even a backup.")
+            .with_total(u64::min);
+        let mut up =
+            Gauge::new("check_address_up", "0 if the probed address was found dead, otherwise 1.").with_total(u64::min);
         let mut down = Gauge::new(
             "check_address_down_timestamp_seconds",
             "When the address was found dead, as Unix time, with the reason and the nodes that saw it.",
-        );
+        )
+        .with_total(u64::min);
         let mut maintenance = Gauge::new("check_address_maintenance", "1 for each address in maintenance.");
         let mut unprobed = Gauge::new("check_address_unprobed", "1 for each address that its check does not probe.");
         let (readable, hidden) = self.split_by_reader(self.reports(&Caller::default(), |_| true), caller);
@@ -82,7 +85,10 @@ impl ChecksFeature {
                     AddressHealth::Down => {
                         up.add(&labels, 0);
                         let cause = [("reason", it.reason.unwrap_or_default()), ("nodes", it.nodes.join(","))];
-                        down.add(&[&labels[..], &cause].concat(), it.since_ms.unwrap_or_default() / 1000);
+                        // Without labels, an alert cannot exclude the addresses in maintenance.
+                        if !(it.is_in_maintenance && caller.sees_only_totals()) {
+                            down.add(&[&labels[..], &cause].concat(), it.since_ms.unwrap_or_default() / 1000);
+                        }
                     }
                 }
                 if it.is_in_maintenance {

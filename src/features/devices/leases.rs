@@ -19,6 +19,7 @@ use crate::devices::{Sighting, USUAL_LEASE_FILES, ValidLease};
 use crate::host::spawn_blocking;
 use crate::named_file::read_soon;
 use crate::net::HardwareAddress;
+use crate::private_file;
 use crate::text::{shell_word, text_of};
 
 /// How often the files are polled.
@@ -105,8 +106,7 @@ pub(crate) async fn follow_leases(devices: Arc<KnownDevices>, mut files: watch::
             news.into_iter().for_each(|lease| devices.see(lease));
             is_complete &= problem.as_ref().is_none_or(is_absent);
             // Most machines have no DHCP server.
-            let is_usual = USUAL_LEASE_FILES.iter().any(|usual| Path::new(usual) == path);
-            let is_missing = |error: &io::Error| is_usual && is_absent(error);
+            let is_missing = |error: &io::Error| is_usual(&path) && is_absent(error);
             let problem = problem.filter(|error| !is_missing(error)).map(|error| describe(&path, &error));
             devices.note_problem(&path.to_string_lossy(), problem);
         }
@@ -125,6 +125,10 @@ pub(crate) async fn follow_leases(devices: Arc<KnownDevices>, mut files: watch::
     }
 }
 
+fn is_usual(path: &Path) -> bool {
+    USUAL_LEASE_FILES.iter().any(|usual| Path::new(usual) == path)
+}
+
 fn is_absent(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::NotADirectory)
 }
@@ -136,6 +140,11 @@ fn look(path: &Path, before: ReadFile, others: &[&ClientIds]) -> (ReadFile, Vec<
         Err(error) if is_absent(&error) => return (ReadFile::default(), Vec::new(), Some(error)),
         Err(error) => return (ReadFile { state: None, ..before }, Vec::new(), Some(error)),
     };
+    if is_usual(path)
+        && let Err(untrusted) = private_file::check_path(path)
+    {
+        return (ReadFile::default(), Vec::new(), Some(io::Error::other(untrusted)));
+    }
     if before.state == Some(state) {
         return (before, Vec::new(), None);
     }

@@ -12,6 +12,7 @@ use crate::config::Config;
 use crate::encryption::{KeyChange, KeySealer, KeyStep};
 use crate::gossip::{ClusterKey, InheritedSettings, Keyring, Secrets};
 use crate::ports::{CredentialCheck, Published};
+use crate::private_file;
 use crate::serve::CookieRoots;
 
 /// How long a key rotation may take for its next step. Until then no other rotation can begin: members that took part
@@ -28,6 +29,7 @@ pub(crate) struct NodeKeys {
     state: Mutex<KeyState>,
     /// The settings that invited machines copy.
     inherited: InheritedSettings,
+    is_standalone: bool,
 }
 
 struct KeyState {
@@ -48,8 +50,8 @@ impl NodeKeys {
         let state = Mutex::new(KeyState { file: config.gossip.key_file.clone(), exchange: None });
         let is_reachable = config.http.listen.iter().any(|address| !address.ip().is_loopback());
         let inherited =
-            InheritedSettings { is_reachable, is_anonymous: config.http.anonymous, discover: config.gossip.discover };
-        NodeKeys { secrets, sealer, zones, cookies, state, inherited }
+            InheritedSettings { is_reachable, anonymous: config.http.anonymous, discover: config.gossip.discover };
+        NodeKeys { secrets, sealer, zones, cookies, state, inherited, is_standalone: config.gossip.is_standalone }
     }
 
     /// Reads the key file again. Returns the number of keys if they have changed.
@@ -87,6 +89,9 @@ impl ClusterKeys for NodeKeys {
         service: &[String],
         inviter: CredentialCheck,
     ) -> Result<String, ClusterKeysError> {
+        if self.is_standalone {
+            return Err(ClusterKeysError::Standalone);
+        }
         let state = self.state.lock();
         let file = state.file.as_ref().ok_or(ClusterKeysError::NoKey)?;
         // The key file may have been replaced since it was last read.
@@ -121,6 +126,8 @@ impl ClusterKeys for NodeKeys {
 /// The keys in the configured file.
 pub(crate) fn load_keys(config: &Config) -> anyhow::Result<Keyring> {
     let Some(path) = &config.gossip.key_file else { return Ok(Keyring::insecure()) };
+    // A file of another user, or on a read-only mount, keeps its mode. Its group was given access on purpose.
+    let _ = private_file::withdraw(path, private_file::OTHERS);
     let loaded = Keyring::load(path)?;
     if loaded.exposed {
         tracing::warn!(path = %path.display(), "other users can read the key file; protect it with chmod 600");

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt::{Display, Write};
 
-use crate::cluster::{Gauge, LagReport, Status, label};
+use crate::cluster::{Gauge, LagReport, Status, Total, label};
 use crate::dnssec::SigningPlan;
 use crate::features::members::word;
 use crate::membership::MemberState;
@@ -13,23 +13,52 @@ use crate::resolution::{ResolverReport, UpstreamReport};
 use crate::service_address::NodeSession;
 use crate::zone::Name;
 
-/// A per-zone gauge: name, help and value.
-type ZoneGauge = (&'static str, &'static str, fn(&ZoneStatus) -> u64);
+/// A per-zone gauge: name, help, value and total.
+type ZoneGauge = (&'static str, &'static str, fn(&ZoneStatus) -> u64, Option<Total>);
+
+const SUM: Option<Total> = Some(u64::saturating_add);
+const MIN: Option<Total> = Some(u64::min);
 
 const ZONE_GAUGES: &[ZoneGauge] = &[
-    ("zone_serial", "The SOA serial as served.", |zone| zone.serial.into()),
-    ("zone_records", "Records served, including the SOA.", |zone| zone.records as u64),
-    ("zone_same_on", "Live members that serve the same content, including this node.", |zone| zone.same_on as u64),
-    ("zone_live_members", "Live members, including this node.", |zone| zone.live as u64),
-    ("zone_shadowed", "Records that are not served because they conflict with others.", |zone| zone.shadowed as u64),
-    ("zone_contested", "RRsets with conflicting concurrent edits.", |zone| zone.contested as u64),
-    ("zone_drift", "Declared records that were removed by hand since the last deployment.", |zone| zone.drift as u64),
-    ("zone_conflicts", "Other incarnations of the zone that are kept but not served.", |zone| zone.conflicts as u64),
-    ("zone_quarantined", "Edits of other nodes that this node cannot apply.", |zone| zone.quarantined as u64),
-    ("zone_ambiguous_serials", "Serials that were served with two contents, since the start.", |zone| zone.ambiguous),
-    ("zone_provisional", "1 while the zone is served from this node's file alone.", |zone| zone.provisional.into()),
-    ("zone_stale", "1 if no member was reachable for longer than the SOA's EXPIRE.", |zone| zone.stale.into()),
+    ("zone_serial", "The SOA serial as served.", |it| it.serial.into(), None),
+    ("zone_records", "Records served, including the SOA.", |it| it.records as u64, SUM),
+    ("zone_same_on", "Live members that serve the same content, including this node.", |it| it.same_on as u64, MIN),
+    ("zone_live_members", "Live members, including this node.", |it| it.live as u64, MIN),
+    ("zone_shadowed", "Records that are not served because they conflict with others.", |it| it.shadowed as u64, SUM),
+    ("zone_contested", "RRsets with conflicting concurrent edits.", |it| it.contested as u64, SUM),
+    ("zone_drift", "Declared records that were removed by hand since the last deployment.", |it| it.drift as u64, SUM),
+    ("zone_conflicts", "Other incarnations of the zone that are kept but not served.", |it| it.conflicts as u64, SUM),
+    ("zone_quarantined", "Edits of other nodes that this node cannot apply.", |it| it.quarantined as u64, SUM),
+    ("zone_ambiguous_serials", "Serials that were served with two contents, since the start.", |it| it.ambiguous, SUM),
+    ("zone_provisional", "1 while the zone is served from this node's file alone.", |it| it.provisional.into(), SUM),
+    ("zone_stale", "1 if no member was reachable for longer than the SOA's EXPIRE.", |it| it.stale.into(), SUM),
 ];
+
+/// The zones, domains and upstreams that the labels of a page may name.
+#[derive(Clone, Copy)]
+pub(crate) enum Names<'c> {
+    /// None. Each such metric has one sample without labels, so that the same alerts work.
+    Hidden,
+    /// All, except for the zones that this function refuses.
+    Listed(&'c dyn Fn(&Name) -> bool),
+}
+
+impl Names<'_> {
+    /// The labels of a counter of a zone. A caller that may not know the lists and groups gets their sums, under `list.`
+    /// and `group.`.
+    fn of_zone(self, zone: String) -> String {
+        let Names::Listed(may_list) = self else { return String::new() };
+        let parent = zone.parse::<Name>().ok().filter(|zone| !may_list(zone)).and_then(|zone| zone.parent());
+        labels("zone", parent.map_or(zone, |parent| parent.to_string()))
+    }
+
+    fn gauges(self, page: &mut String, gauges: impl IntoIterator<Item = Gauge>) {
+        for it in gauges {
+            let it = if matches!(self, Names::Hidden) { it.without_labels() } else { it };
+            gauge(page, it.name, it.help, it.samples);
+        }
+    }
+}
 
 /// Renders the metrics in the text exposition format, version 0.0.4.
 pub(crate) fn render(
@@ -38,22 +67,18 @@ pub(crate) fn render(
     signed: &[SigningPlan],
     resolver: Option<&ResolverReport>,
     of_features: Vec<Gauge>,
-    may_list: &dyn Fn(&Name) -> bool,
+    names: Names<'_>,
 ) -> String {
     let mut page = String::new();
     counters(&mut page, metrics);
-    answers(&mut page, &metrics.answers);
+    answers(&mut page, &metrics.answers, names);
     let mut blocked = BTreeMap::<String, u64>::new();
     for (zone, count) in metrics.blocked.by_zone() {
-        // A caller that may not know the lists and groups gets their sums, under `list.` and `group.`.
-        let parent = zone.parse::<Name>().ok().filter(|zone| !may_list(zone)).and_then(|zone| zone.parent());
-        *blocked.entry(parent.map_or(zone, |parent| parent.to_string())).or_default() += count;
+        *blocked.entry(names.of_zone(zone)).or_default() += count;
     }
     if !blocked.is_empty() {
         head(&mut page, "blocked_total", "Answers blocked by a policy zone or a blocklist, by zone.", "counter");
-        for (zone, count) in blocked {
-            let _ = writeln!(page, "grapevine_blocked_total{{zone={}}} {count}", label(&zone));
-        }
+        samples(&mut page, "blocked_total", blocked);
     }
     let version = labels("version", &status.process.version);
     gauge(&mut page, "build_info", "Always 1. The label contains the version.", [(version, 1)]);
@@ -77,13 +102,7 @@ pub(crate) fn render(
     let offsets = health.filter_map(|(node, it)| Some((labels("member", node), it.clock_offset_ms? as f64 / 1000.0)));
     gauge(&mut page, "member_clock_offset_seconds", "How far the member's clock is ahead of this node's.", offsets);
     gauge(&mut page, "files_held_now", "Zone files held at the moment.", [(String::new(), status.held.len() as u64)]);
-    for (name, help, value) in ZONE_GAUGES {
-        let zones = status.node_status.zones.iter();
-        gauge(&mut page, name, help, zones.map(|zone| (labels("zone", &zone.origin), value(zone))));
-    }
-    let signed = signed.iter().map(|plan| (labels("zone", &plan.origin), plan.expiration_s()));
-    let help = "The earliest signature expiry of a zone that the cluster signs, as Unix time.";
-    gauge(&mut page, "zone_signatures_expire_timestamp_seconds", help, signed);
+    names.gauges(&mut page, zone_gauges(&status.node_status.zones, signed));
     lags(&mut page, status);
     let held = status.overview.service.iter().map(|address| {
         let is_here = address.holders.iter().any(|holder| holder.node == status.node_status.name);
@@ -105,10 +124,22 @@ pub(crate) fn render(
     let has_bfd = own.map(|it| (of(it), u64::from(it.session.has_bfd)));
     gauge(&mut page, "router_bfd_up", "1 if the BFD session with the router is up.", has_bfd);
     if let Some(resolver) = resolver {
-        resolver_gauges(&mut page, resolver);
+        resolver_gauges(&mut page, resolver, names);
     }
-    of_features.into_iter().for_each(|it| gauge(&mut page, it.name, it.help, it.samples));
+    names.gauges(&mut page, of_features);
     page
+}
+
+fn zone_gauges(zones: &[ZoneStatus], signed: &[SigningPlan]) -> impl Iterator<Item = Gauge> {
+    let help = "The earliest signature expiry of a zone that the cluster signs, as Unix time.";
+    let mut expiry = Gauge::new("zone_signatures_expire_timestamp_seconds", help).with_total(u64::min);
+    signed.iter().for_each(|plan| expiry.add(&[("zone", plan.origin.to_string())], plan.expiration_s().into()));
+    let of_zones = ZONE_GAUGES.iter().map(|(name, help, value, total)| {
+        let mut gauge = total.iter().copied().fold(Gauge::new(name, help), Gauge::with_total);
+        zones.iter().for_each(|zone| gauge.add(&[("zone", zone.origin.to_string())], value(zone)));
+        gauge
+    });
+    of_zones.chain([expiry])
 }
 
 /// Counters that were exported under their plain names before the `_total` suffix. Queries and alerts may still use
@@ -176,7 +207,7 @@ fn counters(page: &mut String, metrics: &Metrics) {
 }
 
 /// The counts of `metrics.answers`. While that is off, there are none.
-fn answers(page: &mut String, counts: &AnswerCounts) {
+fn answers(page: &mut String, counts: &AnswerCounts, names: Names<'_>) {
     let by_type = counts.by_type();
     if by_type.is_empty() {
         return;
@@ -186,9 +217,11 @@ fn answers(page: &mut String, counts: &AnswerCounts) {
         let _ = writeln!(page, "grapevine_answers_total{{type=\"{rtype}\",rcode=\"{rcode}\"}} {count}");
     }
     head(page, "zone_answers_total", "Answers by zone, estimated from one in 64.", "counter");
+    let mut by_zone = BTreeMap::<String, u64>::new();
     for (zone, count) in counts.by_zone() {
-        let _ = writeln!(page, "grapevine_zone_answers_total{{zone={}}} {count}", label(&zone));
+        *by_zone.entry(names.of_zone(zone)).or_default() += count;
     }
+    samples(page, "zone_answers_total", by_zone);
     let times = counts.times();
     let name = "answer_seconds";
     head(page, name, "The response latency of UDP queries, sampled one in 64.", "histogram");
@@ -213,15 +246,19 @@ fn lags(page: &mut String, status: &Status) {
     gauge(page, "member_lag_seconds", "The age of the first edit that a live member lacks.", each(|lag| lag.seconds));
 }
 
-fn resolver_gauges(page: &mut String, resolver: &ResolverReport) {
+fn resolver_gauges(page: &mut String, resolver: &ResolverReport, names: Names<'_>) {
     gauge(page, "cache_answers", "Answers in the resolver cache.", [(String::new(), resolver.answers)]);
     gauge(page, "cache_bytes", "The memory size of the cache.", [(String::new(), resolver.bytes)]);
     // An address can be both an upstream and a fallback. A series must be unique, so it has the sum of both.
     let mut upstreams = BTreeMap::<String, UpstreamReport>::new();
     for upstream in &resolver.upstreams {
-        let labels = format!("{{upstream={},domain={}}}", label(&upstream.address), label(&upstream.domain));
+        let labels = match names {
+            Names::Hidden => String::new(),
+            Names::Listed(_) => format!("{{upstream={},domain={}}}", label(&upstream.address), label(&upstream.domain)),
+        };
         let sum = upstreams.entry(labels).or_insert_with(|| UpstreamReport { asked: 0, failed: 0, ..upstream.clone() });
         (sum.asked, sum.failed) = (sum.asked + upstream.asked, sum.failed + upstream.failed);
+        sum.latency_ms = sum.latency_ms.max(upstream.latency_ms);
     }
     let each =
         |value: fn(&UpstreamReport) -> f64| upstreams.iter().map(move |(labels, sum)| (labels.clone(), value(sum)));
@@ -236,8 +273,12 @@ fn labels(name: &str, value: impl Display) -> String {
     format!("{{{name}={}}}", label(&value.to_string()))
 }
 
-fn gauge<T: Display>(page: &mut String, name: &str, help: &str, samples: impl IntoIterator<Item = (String, T)>) {
+fn gauge<T: Display>(page: &mut String, name: &str, help: &str, values: impl IntoIterator<Item = (String, T)>) {
     head(page, name, help, "gauge");
+    samples(page, name, values);
+}
+
+fn samples<T: Display>(page: &mut String, name: &str, samples: impl IntoIterator<Item = (String, T)>) {
     for (labels, value) in samples {
         let _ = writeln!(page, "grapevine_{name}{labels} {value}");
     }

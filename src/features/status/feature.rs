@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::state::StatusFeature;
 use super::{commands, events, handlers};
-use crate::admin::Needs::{Nobody, Reader};
+use crate::admin::Needs::{Monitor, Nobody, Reader};
 use crate::admin::routes::{ApiRoute, get, on};
 use crate::admin::{ConsoleFile, console_file};
 use crate::cli::{CommandSpec, HelpGroup};
@@ -22,11 +22,12 @@ impl Feature for StatusFeature {
     fn routes() -> Vec<ApiRoute> {
         vec![
             on(STATUS, Reader, handlers::status).query::<handlers::StatusQuery>(),
+            on(handlers::SUMMARY, Monitor, handlers::summary),
             on(CHANGES, Reader, events::changes).query::<events::ChangesQuery>(),
             get("/v1/events", Reader, events::events)
                 .about("The state of the cluster as server-sent events")
                 .sends("text/event-stream"),
-            get("/metrics", Reader, handlers::metrics).about("Counters and gauges for Prometheus").sends("text/plain"),
+            get("/metrics", Monitor, handlers::metrics).about("Counters and gauges for Prometheus").sends("text/plain"),
             get("/livez", Nobody, handlers::live).about("Whether the process answers").sends("text/plain"),
             get("/readyz", Nobody, handlers::ready).about("Whether the node should get queries").sends("text/plain"),
         ]

@@ -6,14 +6,17 @@ use axum::Json;
 use axum::extract::{Query, State};
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
-use super::exposition;
+use super::exposition::{self, Names};
+use super::overview::{is_own_zone, summary_without_zones};
 use super::state::{Ctx, StatusFeature};
 use crate::admin::Caller;
-use crate::cluster::{Overview, Refresh, Status, others, shown_held};
+use crate::admin::api_request::{ApiRequest, get};
+use crate::cluster::{Gauge, Overview, Refresh, Status, others, shown_held};
 use crate::readiness::ReadinessState;
 use crate::working_copy::{HeldFile, HeldOn};
+use crate::zone::Name;
 
 #[derive(Debug, Deserialize, schemars::JsonSchema)]
 pub(crate) struct StatusQuery {
@@ -36,18 +39,40 @@ pub(crate) async fn status(State(shared): Ctx, caller: Caller, Query(query): Que
     Json(status)
 }
 
+/// The state of the cluster in numbers. It names no zone, domain, upstream or client.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub(crate) struct Summary {
+    /// The numbers of nodes and zones, in one sentence.
+    pub(crate) summary: String,
+    /// Whether all nodes serve the same zones, and nothing needs attention.
+    pub(crate) is_well: bool,
+    /// The number of problems and held files.
+    pub(crate) problems: usize,
+}
+
+pub(crate) const SUMMARY: ApiRequest<(), Summary> = get("/v1/summary", "The state of the cluster in numbers");
+
+pub(crate) async fn summary(State(shared): Ctx, caller: Caller) -> Json<Summary> {
+    let (status, _) = shared.whole_status(Refresh::Differing, &caller).await;
+    let summary = summary_without_zones(&shared.cluster.zones.load(), &status);
+    Json(Summary { summary, is_well: status.overview.is_well, problems: status.problem_count() })
+}
+
 pub(crate) async fn metrics(State(shared): Ctx, caller: Caller) -> Response {
     let (mut status, _) = shared.whole_status(Refresh::Nobody, &caller).await;
-    status.node_status.zones.retain(|zone| caller.may_list(&shared.cluster.zones.load(), &zone.origin));
+    let (zones, of_all) = (shared.cluster.zones.load(), Caller::default());
+    let may_list = |zone: &Name| caller.may_list(&zones, zone);
+    // Totals cover all zones.
+    let (names, reader) =
+        if caller.sees_only_totals() { (Names::Hidden, &of_all) } else { (Names::Listed(&may_list), &caller) };
+    status.node_status.zones.retain(|zone| reader.may_list(&zones, &zone.origin));
+    let mut count = Gauge::new("zones", "Zones, without those of blocking and of views.");
+    count.add(&[], status.node_status.zones.iter().filter(|zone| is_own_zone(&zones, &zone.origin)).count() as u64);
+    let mut gauges = shared.reports.gauges(&caller);
+    gauges.push(count);
     let resolver = shared.resolver.get().map(|resolver| resolver.report());
-    let page = exposition::render(
-        &shared.metrics,
-        &status,
-        &shared.dnssec.listed_plans(&caller),
-        resolver.as_ref(),
-        shared.reports.gauges(&caller),
-        &|zone| caller.may_list(&shared.cluster.zones.load(), zone),
-    );
+    let signed = shared.dnssec.listed_plans(reader);
+    let page = exposition::render(&shared.metrics, &status, &signed, resolver.as_ref(), gauges, names);
     ([(header::CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8")], page).into_response()
 }
 

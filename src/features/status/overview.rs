@@ -19,6 +19,9 @@ use crate::node::{MemberStatus, NodeStatus, ZoneStatus};
 use crate::text::{plural, span};
 use crate::zone::Name;
 
+/// The summary for a caller that may not know which zone a member lacks edits of.
+const A_ZONE_DIFFERS: &str = "a zone differs between the nodes";
+
 impl StatusFeature {
     /// The overview of an otherwise complete status, and its variant for `reader`, who lacks the scope `read`.
     pub(crate) fn overview(&self, status: &Status, facts: ClusterFacts, reader: &Caller) -> (Overview, Overview) {
@@ -49,7 +52,7 @@ impl StatusFeature {
                  blocks its gossip port"
             ))
         }));
-        notices.extend(members_away(node_status));
+        notices.extend(without_gossip(status).into_iter().chain(members_away(node_status)));
         notices.extend(
             node_status.zones.iter().flat_map(|zone| of_zone(zone).into_iter().map(|it| it.about(&zone.origin))),
         );
@@ -138,10 +141,18 @@ fn for_reader(mut overview: Overview, of_texts: Audience, zones: &ClusterSnapsho
         (report.health.problems, report.health.warnings) = Default::default();
     }
     if overview.lags.first().is_some_and(|lag| !reader.may_list(zones, &lag.zone)) {
-        "a zone differs between the nodes".clone_into(&mut overview.summary);
+        A_ZONE_DIFFERS.clone_into(&mut overview.summary);
     }
     overview.lags.retain(|lag| reader.may_list(zones, &lag.zone));
     Overview { settings: Vec::new(), ..overview }
+}
+
+/// The one-sentence summary for a caller that may know no zone.
+pub(super) fn summary_without_zones(zones: &ClusterSnapshot, status: &Status) -> String {
+    match status.overview.lags.is_empty() {
+        true => summary(zones, &status.node_status, &status.overview.health, None),
+        false => A_ZONE_DIFFERS.to_owned(),
+    }
 }
 
 /// The one-sentence summary of the cluster.
@@ -197,6 +208,16 @@ fn summary(
 pub(super) fn is_own_zone(zones: &ClusterSnapshot, origin: &Name) -> bool {
     let kind = zones.kind_of(origin);
     !kind.is_managed() && kind != ZoneKind::Overlay
+}
+
+/// The notice of a node that had other members, and now has no gossip port.
+fn without_gossip(status: &Status) -> Option<Notice> {
+    let (node_status, node) = (&status.node_status, status.node_status.name.clone());
+    let reason = "it has no gossip port, so its members cannot reach it; restart it with --key-file or --gossip";
+    let text = format!("{node}: {reason}");
+    let is_cut_off =
+        status.process.is_standalone && (!node_status.initialised || node_status.missing().next().is_some());
+    is_cut_off.then(|| Problem::OfMember { node, reason: reason.to_owned() }.says(text))
 }
 
 /// Notices about members that are down or were stopped.

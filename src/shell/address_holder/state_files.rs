@@ -7,6 +7,7 @@ use std::net::IpAddr;
 use std::path::PathBuf;
 
 use super::holder_state::DrainError;
+use crate::private_file;
 
 /// An empty file that exists during a persistent drain.
 const DRAINED: &str = "drained";
@@ -24,7 +25,11 @@ impl StateFiles {
 
     pub(super) fn set_drained(&self, is_drained: bool) -> Result<(), DrainError> {
         let path = self.0.join(DRAINED);
-        let changed = if is_drained { File::create(&path).map(drop) } else { fs::remove_file(&path) };
+        let changed = if is_drained {
+            private_file::options().create(true).truncate(true).open(&path).map(drop)
+        } else {
+            fs::remove_file(&path)
+        };
         let verb = if is_drained { "create" } else { "remove" };
         let sync = |()| File::open(&self.0)?.sync_all();
         match changed {

@@ -1,10 +1,9 @@
 //! The journal of one node: in memory, and in a file that is written rarely.
 
 use std::collections::BTreeMap;
-use std::fs::{self, File, OpenOptions};
+use std::fs;
 use std::io::{self, Write};
 use std::net::IpAddr;
-use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,6 +15,7 @@ use tokio_util::sync::CancellationToken;
 use super::refusals::Refusals;
 use crate::access::{Credential, CredentialKind, CredentialUse, RefusalReason, RefusedAttempts};
 use crate::host::{spawn_blocking, wall_ms};
+use crate::private_file;
 
 /// The file in the data directory.
 const FILE: &str = "access.json";
@@ -133,8 +133,7 @@ impl AuditJournal {
         let text = serde_json::to_vec(&file)?;
         let (path, new) = (data.join(FILE), data.join(format!("{FILE}.new")));
         let write = || {
-            let mut options = OpenOptions::new();
-            let mut file: File = options.write(true).create(true).truncate(true).mode(0o600).open(&new)?;
+            let mut file = private_file::create(&new)?;
             file.write_all(&text)?;
             file.sync_all()?;
             fs::rename(&new, &path)

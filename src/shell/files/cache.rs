@@ -23,6 +23,7 @@ use super::write_journal::Rewrite;
 use super::{atomic_write, origin};
 use crate::codec::{self, DecodeError};
 use crate::master::{Marker, ZoneFile};
+use crate::private_file;
 use crate::working_copy::IncludeBases;
 use crate::zone::Name;
 
@@ -71,7 +72,7 @@ pub(super) enum RewritesError {
 impl Cache {
     /// Opens the cache in a directory and creates the directory if it is missing.
     pub(super) fn open(root: PathBuf) -> io::Result<Cache> {
-        fs::create_dir_all(&root)?;
+        private_file::create_directory(&root)?;
         let names = fs::read_dir(&root)?.map(|entry| Ok(entry?.file_name())).collect::<io::Result<Vec<_>>>()?;
         let with_directory = names.iter().filter_map(|name| name.to_str().filter(|name| !is_short(name)));
         let with_directory = with_directory.filter_map(origin::of_stem).collect();
@@ -330,7 +331,7 @@ impl Cache {
 
     /// Creates the zone's directory, and returns the path for a part in it.
     fn new_file(&self, origin: &Name, part: Part) -> io::Result<PathBuf> {
-        fs::create_dir_all(self.directory(origin))?;
+        private_file::create_directory(&self.directory(origin))?;
         self.contents.lock().with_directory.insert(origin.clone());
         Ok(self.path(origin, part))
     }

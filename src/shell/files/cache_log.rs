@@ -16,6 +16,7 @@ use std::sync::Arc;
 
 use super::atomic_write;
 use super::checksum::{checked, with_checksum};
+use crate::private_file;
 use crate::zone::{Name, wire_name_len};
 
 /// The most bytes in a value.
@@ -69,7 +70,7 @@ pub(super) struct CacheLog {
 impl CacheLog {
     /// Opens or creates a log. It ends before the first damaged record, such as one that a power cut left incomplete.
     pub(super) fn open(path: &Path) -> io::Result<CacheLog> {
-        let file = Arc::new(File::options().read(true).write(true).create(true).truncate(false).open(path)?);
+        let file = Arc::new(private_file::options().create(true).truncate(false).open(path)?);
         let mut reader = BufReader::new(Arc::clone(&file));
         let (path, index) = (path.to_owned(), HashMap::new());
         let mut log = CacheLog { path, file, index, end: 0, live: 0, compact_at: MIN_COMPACTED };
@@ -165,7 +166,7 @@ impl CacheLog {
     fn compact(&mut self) -> io::Result<()> {
         let temporary = self.path.with_extension("new");
         let copy = || {
-            let file = File::options().read(true).write(true).create(true).truncate(true).open(&temporary)?;
+            let file = private_file::options().create(true).truncate(true).open(&temporary)?;
             let mut writer = BufWriter::new(file);
             for extent in self.index.values().flatten().filter(|extent| extent.length > 0) {
                 writer.write_all(&self.record(*extent)?)?;

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use super::cache::{self, Cache};
 use crate::master::Marker;
+use crate::private_file;
 use crate::replica::FileNote;
 use crate::working_copy::accepted_note;
 use crate::zone::Name;
@@ -45,7 +46,7 @@ impl OldTexts {
                 }
             }
         }
-        self.new.parent().map_or(Ok(()), fs::create_dir_all)?;
+        self.new.parent().map_or(Ok(()), private_file::create_directory)?;
         fs::rename(&self.old, &self.new)
     }
 }

@@ -212,6 +212,7 @@ impl Driver {
         let mut services = JoinSet::new();
         let (metrics, transport) = match network {
             Network::Real(it) => (it.metrics.clone(), Transport::Real(Sockets::start(it, requests_in, &mut services))),
+            Network::Closed(metrics) => (metrics, Transport::Closed),
             Network::Simulated(sent, metrics) => (metrics, Transport::Simulated(sent)),
         };
         let ports = Ports {
@@ -498,6 +499,12 @@ impl Driver {
     fn send(&mut self, effect: Effect) {
         let sockets = match &self.transport {
             Transport::Real(sockets) => sockets,
+            Transport::Closed => {
+                if let Effect::SendRequest { id, .. } = effect {
+                    self.requests.spawn(async move { (id, Err("this node has no gossip port".to_owned())) });
+                }
+                return;
+            }
             Transport::Simulated(network) => return drop(network.send(effect)),
         };
         match effect {

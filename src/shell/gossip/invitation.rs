@@ -19,6 +19,10 @@ use crate::ports::CredentialCheck;
 /// How long the whole exchange may take.
 const EXCHANGE_TIME: Duration = Duration::from_secs(10);
 
+/// The message that says whether `http.anonymous` is set.
+const SET: &str = "set";
+const UNSET: &str = "unset";
+
 /// An open invitation.
 pub(super) struct Invitation {
     pub(super) key: Arc<Derived>,
@@ -38,19 +42,20 @@ pub(super) struct Invitation {
 pub struct InheritedSettings {
     /// Whether `http.listen` has a non-loopback address.
     pub is_reachable: bool,
-    /// The value of `http.anonymous`. False if the inviting node runs an earlier release, which does not send it.
-    pub is_anonymous: bool,
+    /// The value of `http.anonymous`, if it is set.
+    pub anonymous: Option<bool>,
     /// The value of `gossip.discover`.
     pub discover: bool,
 }
 
 impl Invitation {
-    /// The messages for the new machine. Earlier releases read four, and would open a listener to anonymous clients.
-    pub(super) fn messages(&self) -> [&str; 7] {
-        let InheritedSettings { is_reachable, is_anonymous, discover } = self.settings;
+    /// The messages for the new machine. Earlier releases read four or seven, and open their listener if those say so.
+    pub(super) fn messages(&self) -> [&str; 8] {
+        let InheritedSettings { is_reachable, anonymous, discover } = self.settings;
+        let (is_open, is_set) = (anonymous == Some(true), if anonymous.is_some() { SET } else { UNSET });
         let flag = |is_set| if is_set { "yes" } else { "" };
-        let [open, reachable, anonymous] = [is_reachable && is_anonymous, is_reachable, is_anonymous].map(flag);
-        [&self.keys, &self.names, &self.service, open, reachable, anonymous, flag(discover)]
+        let [open, reachable, anonymous] = [is_reachable && is_open, is_reachable, is_open].map(flag);
+        [&self.keys, &self.names, &self.service, open, reachable, anonymous, flag(discover), is_set]
     }
 }
 
@@ -149,7 +154,12 @@ pub async fn accept_invitation(host: &str, token: &str) -> Result<Invited, Invit
         let (names, service) = (lines().await?, lines().await?);
         let [open, reachable, anonymous] = [lines().await?, lines().await?, lines().await?].map(|it| !it.is_empty());
         let discover = !lines().await?.is_empty();
-        let settings = InheritedSettings { is_reachable: open || reachable, is_anonymous: anonymous, discover };
+        let anonymous = match lines().await?.first() {
+            Some(state) => (state == SET).then_some(anonymous),
+            // Release 0.2.0 also sends true if nobody has set it.
+            None => (!anonymous).then_some(false),
+        };
+        let settings = InheritedSettings { is_reachable: open || reachable, anonymous, discover };
         Ok(Invited { cluster: cluster.to_owned(), keys, names, service, settings })
     };
     timeout(EXCHANGE_TIME, exchange).await.unwrap_or_else(|_| Err(InvitationError::Silent(host.to_owned())))

@@ -5,7 +5,7 @@
 
 use std::fmt;
 use std::io::{ErrorKind, Write as _};
-use std::os::unix::fs::{MetadataExt, OpenOptionsExt, PermissionsExt, chown};
+use std::os::unix::fs::{MetadataExt, PermissionsExt, chown};
 use std::path::{Path, PathBuf};
 
 use data_encoding::{BASE64, HEXLOWER};
@@ -13,6 +13,7 @@ use data_encoding::{BASE64, HEXLOWER};
 use crate::encryption::KeyStep;
 use crate::host::random;
 use crate::named_file::read_soon;
+use crate::private_file;
 
 /// The most keys in a keyring. A rotation needs two, and each key is checked for every stream and datagram.
 const MAX_KEYS: usize = 16;
@@ -185,8 +186,7 @@ impl Keyring {
             ErrorKind::AlreadyExists => KeyError::Exists(path.to_owned()),
             _ => KeyError::Io { path: path.to_owned(), error },
         };
-        let mut options = std::fs::OpenOptions::new();
-        let mut file = options.write(true).create_new(true).mode(0o600).open(path).map_err(failed)?;
+        let mut file = private_file::options().create_new(true).open(path).map_err(failed)?;
         let text =
             format!("# grapevine cluster key {}; the same file belongs on every node\n{}\n", key.id(), key.to_base64());
         file.write_all(text.as_bytes()).and_then(|()| file.sync_all()).map_err(failed)
@@ -205,10 +205,8 @@ impl Keyring {
         // The file may be a link to the place where secrets are kept. Several nodes of one machine may share it.
         let path = &path.canonicalize().map_err(failed)?;
         let temporary = path.with_added_extension(format!("{}.new", std::process::id()));
-        // An earlier process may have left it.
-        let _ = std::fs::remove_file(&temporary);
         let write = || {
-            let mut file = std::fs::OpenOptions::new().write(true).create_new(true).mode(0o600).open(&temporary)?;
+            let mut file = private_file::create(&temporary)?;
             let new = file.metadata()?;
             if new.uid() != old.uid() {
                 chown(&temporary, Some(old.uid()), None)?;

@@ -1,6 +1,7 @@
 //! Tells the node where it is and where the others are: follows its own address, resolves its seeds, and listens to its LAN.
 
 use std::collections::BTreeSet;
+use std::io::Write;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -22,6 +23,7 @@ use crate::late_address::{is_here, is_own};
 use crate::metrics::Metrics;
 use crate::node::Event;
 use crate::pace::polls;
+use crate::private_file;
 
 /// How often the machine's addresses are read.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
@@ -116,6 +118,17 @@ impl LocatorSettings {
 }
 
 impl Locator {
+    /// Takes the place of [`Locator::run`] in a node without a gossip port.
+    pub async fn run_standalone(mut settings: watch::Receiver<LocatorSettings>, node: mpsc::Sender<Event>) {
+        let _ = node.send(Event::Seeds { addresses: Vec::new(), are_all: true }).await;
+        settings.mark_changed();
+        while settings.changed().await.is_ok() {
+            let absence_timeout = settings.borrow_and_update().absence_timeout;
+            let _ = node.send(Event::AbsenceTimeout(absence_timeout)).await;
+        }
+        node.closed().await;
+    }
+
     /// Chooses the first address, and opens the sockets there.
     pub async fn bind(
         mut settings: LocatorSettings,
@@ -268,7 +281,8 @@ impl Locator {
         if std::mem::replace(&mut self.remembered, index) != index
             && let Some(link) = crate::netlink::interfaces().into_iter().flatten().find(|it| Some(it.index) == index)
             && self.settings.lan.replace(link.name.clone()).as_ref() != Some(&link.name)
-            && let Err(error) = std::fs::write(&self.settings.lan_file, link.name)
+            && let Err(error) =
+                private_file::create(&self.settings.lan_file).and_then(|mut file| file.write_all(link.name.as_bytes()))
         {
             self.warn(format!("cannot write {}: {error}", self.settings.lan_file.display()));
         }

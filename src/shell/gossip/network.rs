@@ -20,6 +20,8 @@ use crate::node::Effect;
 pub enum Network {
     /// Sockets.
     Real(Endpoint),
+    /// No sockets: nothing arrives, and requests fail.
+    Closed(Arc<Metrics>),
     /// The channel gets the effects that send something. Whatever arrives enters through `Ports::events`.
     Simulated(mpsc::UnboundedSender<Effect>, Arc<Metrics>),
 }
@@ -27,6 +29,7 @@ pub enum Network {
 /// The network of a running driver.
 pub(super) enum Transport {
     Real(Sockets),
+    Closed,
     Simulated(mpsc::UnboundedSender<Effect>),
 }
 

@@ -1,13 +1,14 @@
 //! Blocks of queries on disk: a file for each, and one for the block that still grows. They are replaced as a whole, so a node that
 //! loses its power has the last whole one.
 
-use std::fs::{self, OpenOptions};
+use std::fs;
 use std::io::{self, Write};
-use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use super::log_block::{LogBlock, remove};
+
+use crate::private_file;
 
 /// The ending of a block's file. Its name is its number.
 const ENDING: &str = "queries";
@@ -31,9 +32,9 @@ impl BlockFiles {
 
     fn write(&self, name: &str, bytes: &[u8]) -> io::Result<PathBuf> {
         // Others on this machine must not know who asked what.
-        fs::DirBuilder::new().recursive(true).mode(0o700).create(&self.0)?;
+        private_file::create_directory(&self.0)?;
         let (path, unfinished) = (self.path(name), self.0.join(format!("{name}.{UNFINISHED}")));
-        let mut file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&unfinished)?;
+        let mut file = private_file::create(&unfinished)?;
         let written =
             file.write_all(bytes).and_then(|()| file.sync_data()).and_then(|()| fs::rename(&unfinished, &path));
         if written.is_err() {

@@ -8,6 +8,7 @@ use std::time::Duration;
 use std::{fs, io};
 
 use crate::host::system_time;
+use crate::private_file;
 
 /// After this time without an update, the file can lack a new key. A new key is published for longer before it is used.
 const MAX_AGE: Duration = Duration::from_secs(60 * 24 * 3600);
@@ -22,7 +23,7 @@ pub(super) fn prepare(directory: &Path, anchors: &str) -> io::Result<PathBuf> {
         file.len() > 0 && age.is_none_or(|age| age < MAX_AGE)
     });
     if !is_current {
-        fs::create_dir_all(directory)?;
+        private_file::create_directory(directory)?;
         fs::write(&path, anchors)?;
     }
     Ok(path)

@@ -16,6 +16,7 @@ use serde::{Deserialize, Serialize};
 use super::rows::{FILE_NOTES, META, META_FACTS, META_HOME, RowKey, TABLES, transact};
 use super::{FORMAT, StoreError, database, home, load, migrate};
 use crate::codec;
+use crate::private_file;
 use crate::replica::{Facts, Replica};
 use crate::zone::Name;
 
@@ -236,10 +237,8 @@ impl Backup {
             Err(error) => return Err(failed("read", error)),
         }
         let _claim = home::claim(data_dir)?;
-        // The usual error is that there is no such file.
-        let _ = fs::remove_file(&unfinished);
         let made = (|| -> Result<(), BackupError> {
-            let file = File::create_new(&unfinished).map_err(|error| failed("write to", error))?;
+            let file = private_file::create(&unfinished).map_err(|error| failed("write to", error))?;
             let database = Builder::new().create_with_backend(FileBackend::new(file)).map_err(snapshot_error)?;
             fill(&self.path, &database)?;
             transact(&database, renew).map_err(snapshot_error)?;

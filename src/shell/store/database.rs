@@ -19,6 +19,7 @@ use super::rows::{CHUNKS, HEADS, JOURNAL, META, META_FORMAT, META_LIST_FILES, TA
 use super::{BackupError, Retention, StoreError, StoreSnapshot, commit, history, home, load, migrate};
 use crate::expiry_clock::ExpiryClock;
 use crate::host::wall_ms;
+use crate::private_file;
 use crate::replica::{Facts, HistoryError, HistoryPage, HistoryQuery, StoredState, Write};
 
 pub use crate::replica::STORE_FORMAT as FORMAT;
@@ -276,19 +277,13 @@ fn create(
     make: impl FnOnce(&WriteTransaction) -> Result<(), redb::Error>,
 ) -> Result<(), StoreError> {
     let unfinished = path.with_extension("new");
-    match fs::remove_file(&unfinished) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => {
-            return Err(StoreError::directory("replace", &unfinished)(error));
-        }
-        _ => {}
-    }
     let fill = || -> Result<(), redb::Error> {
         let database = Builder::new().set_cache_size(CACHE_BYTES).create(&unfinished)?;
         transact(&database, make)?;
         Ok(database.close()?)
     };
     // If no file can be created at all, the cause is the directory and not the disk.
-    File::create(&unfinished).map_err(StoreError::directory("create", &unfinished))?;
+    private_file::create(&unfinished).map_err(StoreError::directory("create", &unfinished))?;
     fill().map_err(|source| StoreError::Write { path: unfinished.clone(), source: Box::new(source) })?;
     fs::rename(&unfinished, path).map_err(StoreError::directory("create", path))?;
     home::sync_directory(data_dir).map_err(StoreError::directory("write to", data_dir))

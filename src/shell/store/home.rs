@@ -1,9 +1,9 @@
 //! The data directory. It is created if it is missing, locked for one process at a time, and distinguished from a copy
 //! of itself.
 
-use std::fs::{self, DirBuilder, File, OpenOptions, TryLockError};
+use std::fs::{self, File, TryLockError};
 use std::io::{self, Read, Write};
-use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt};
+use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::time::{Duration, UNIX_EPOCH};
 
@@ -13,6 +13,7 @@ use tokio::time::Instant;
 use super::StoreError;
 use super::rows::{META, META_FACTS, META_HOME, RowKey, transact};
 use crate::codec;
+use crate::private_file;
 use crate::replica::Facts;
 
 /// The lock file of the directory. It contains the process number of the last holder and is not deleted.
@@ -38,19 +39,11 @@ pub(super) fn retry<T>(mut attempt: impl FnMut() -> Result<T, StoreError>) -> Re
 
 /// Creates the directory and locks it for this process until the returned file is dropped.
 pub(super) fn claim(data_dir: &Path) -> Result<File, StoreError> {
-    // Only the owner may read the store: zones may be internal.
-    DirBuilder::new()
-        .recursive(true)
-        .mode(0o700)
-        .create(data_dir)
-        .map_err(StoreError::directory("create data directory", data_dir))?;
+    private_file::create_directory(data_dir).map_err(StoreError::directory("create data directory", data_dir))?;
     let path = data_dir.join(LOCK_FILE);
-    let mut file = OpenOptions::new()
-        .read(true)
-        .write(true)
+    let mut file = private_file::options()
         .create(true)
         .truncate(false)
-        .mode(0o600)
         .open(&path)
         .map_err(StoreError::directory("open", &path))?;
     match file.try_lock() {

@@ -5,13 +5,14 @@
 //! if the file system has no such attributes.
 
 use std::collections::BTreeSet;
-use std::fs::{self, File};
+use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
 use rustix::fs::{XattrFlags, getxattr, removexattr, setxattr};
 
+use crate::private_file;
 use crate::zone::Name;
 
 const IN_DATA: &str = "peers";
@@ -87,17 +88,17 @@ impl PeerRecord {
         let zones = signed.chain(private.iter().map(|origin| format!("{PRIVATE}{origin}")));
         let lines: Vec<String> = peers.iter().take(MAX_PEERS).map(ToString::to_string).chain(zones).collect();
         let text = format!("{}\n{}\n", self.owner, lines.join("\n"));
-        let in_data = replace(&self.data, IN_DATA, &text);
+        let in_data = replace(&self.data, IN_DATA, &text, &private_file::options());
         if text.len() <= MAX_BYTES && setxattr(&self.zones, ATTRIBUTE, text.as_bytes(), XattrFlags::empty()).is_ok() {
             return in_data;
         }
         let _ = removexattr(&self.zones, ATTRIBUTE);
-        in_data.and(replace(&self.zones, IN_ZONES, &text))
+        in_data.and(replace(&self.zones, IN_ZONES, &text, File::options().write(true)))
     }
 }
 
 /// Replaces a file as a whole, unless it has this text.
-fn replace(directory: &Path, name: &str, text: &str) -> io::Result<()> {
+fn replace(directory: &Path, name: &str, text: &str, options: &OpenOptions) -> io::Result<()> {
     let (path, unfinished) = (directory.join(name), directory.join(format!("{name}.new")));
     if fs::read(&path).is_ok_and(|old| old == text.as_bytes()) {
         return Ok(());
@@ -105,7 +106,7 @@ fn replace(directory: &Path, name: &str, text: &str) -> io::Result<()> {
     let write = || {
         // Others may write to the zone directory, so a link there must not be followed.
         let _ = fs::remove_file(&unfinished);
-        let mut file = File::create_new(&unfinished)?;
+        let mut file = options.clone().create_new(true).open(&unfinished)?;
         file.write_all(text.as_bytes())?;
         file.sync_data()?;
         fs::rename(&unfinished, &path)

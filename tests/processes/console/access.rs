@@ -50,7 +50,8 @@ fn a_user_can_be_removed_and_can_log_out() {
     );
     browser.press("ops");
     browser.press("Log out");
-    browser.await_text("banner", "Log in");
+    browser.await_text("dialog", "requires a login");
+    browser.press("Cancel");
     browser.script("release(); return check.then(() => fetch('/v1/session')).then(it => it.text())");
     browser.press("Log in");
     browser.press("Cancel");

@@ -112,10 +112,8 @@ fn a_virtual_ip_is_added_handed_over_and_takes_the_console_along() {
     let browser = Browser::start(false);
     browser.resize(1280, 900);
     browser.open("http://10.98.0.1:8053/#cluster");
-    browser.press("Log in");
     browser.click("link", "https://*");
     until("HTTPS", || browser.script("return location.protocol") == "https:");
-    browser.press("Log in");
     type_password(&browser, "ops");
     browser.press("Add address");
     browser.submit(&[("IP address", VIRTUAL_IP)], "Add address");
@@ -137,6 +135,7 @@ fn a_virtual_ip_is_added_handed_over_and_takes_the_console_along() {
     }
 
     browser.open(&format!("https://{VIRTUAL_IP}:8053/#zones/example.test."));
+    type_password(&browser, "ops");
     browser.fill("Name", "typed");
     let last = wait_for("a holder", || holder().ok_or("none"));
     // The browser's connection stays open.

@@ -165,8 +165,9 @@ fn undo_does_not_offer_the_previous_change_during_a_save() {
 fn the_page_offers_the_other_nodes_and_another_release_of_itself() {
     // The link to another node keeps the port.
     let port = free_address().port();
-    let mut cluster =
-        Cluster::start_each(2, |index| vec!["--http".to_owned(), format!("127.0.0.{}:{port}", 2 - index)]);
+    let mut cluster = Cluster::start_each(2, |index| {
+        ["--http", &format!("127.0.0.{}:{port}", 2 - index), "--config", ANONYMOUS].map(str::to_owned).into()
+    });
     let browser = Browser::start(false);
     browser.open(&page_of(&cluster.nodes[0]));
     browser.await_text("banner", "2 of 2 nodes");

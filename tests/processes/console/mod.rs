@@ -65,13 +65,26 @@ fn healthy_cluster(count: usize) -> Cluster {
     Cluster::start_each(count, |_| vec!["--http".to_owned(), free_address().to_string()])
 }
 
+/// Nodes with these flags, and with pages that visitors may read without a login.
+fn public_cluster(count: usize, flags: &[&str]) -> Cluster {
+    Cluster::start_each(count, |_| {
+        ["--http", &free_address().to_string(), "--config", ANONYMOUS]
+            .iter()
+            .chain(flags)
+            .map(ToString::to_string)
+            .collect()
+    })
+}
+
 /// A browser in which a new user with these rights has opened a page.
 fn logged_in(node: &Node, rights: &str, page: &str) -> Browser {
     add_person(node, "ops", rights);
     let browser = Browser::start(false);
     browser.open(&format!("{}#{page}", page_of(node)));
-    browser.press("Log in");
     type_password(&browser, "ops");
+    until("the first state", || {
+        browser.script("return import('/console/api.js').then(({ live }) => !!live.state)") == true
+    });
     browser
 }
 

@@ -10,7 +10,7 @@ use crate::support::client::dig;
 use crate::support::harness::*;
 use crate::zones::views::clients::command;
 
-use super::{add_person, cluster_with_pages, healthy_cluster, logged_in, page_of, type_password, visit};
+use super::{add_person, cluster_with_pages, logged_in, page_of, public_cluster, type_password, visit};
 
 const PAGES: [&str; 20] = [
     "dashboard",
@@ -85,7 +85,6 @@ fn every_page_is_accessible_and_fits_a_phone() {
     for (dark, width) in [(false, 1280), (true, 390)] {
         let browser = Browser::start(dark);
         browser.open(&page_of(&cluster.nodes[1]));
-        browser.press("Log in");
         type_password(&browser, "ops");
         browser.resize(width, 900);
         for view in PAGES {
@@ -111,7 +110,7 @@ fn describe(violation: &Value) -> String {
 #[test]
 #[ignore = "runs alone: measures the time to load"]
 fn the_page_is_usable_at_once_also_on_a_slow_phone() {
-    let cluster = healthy_cluster(2);
+    let cluster = public_cluster(2, &[]);
     let browser = Browser::start(false);
     browser.resize(390, 844);
     browser.slow_down(6);
@@ -135,7 +134,6 @@ fn two_people_who_change_one_record_both_see_it() {
     add_person(one, "ops", "edit");
     let browser = Browser::start(false);
     browser.open(&format!("{}#zones/example.test.", page_of(one)));
-    browser.press("Log in");
     type_password(&browser, "ops");
     browser.press("Edit www A");
     browser.keys("192.0.2.81");
@@ -153,7 +151,7 @@ fn two_people_who_change_one_record_both_see_it() {
 
 #[test]
 fn the_page_follows_the_cluster_and_settles_what_is_to_be_decided() {
-    let mut cluster = healthy_cluster(3);
+    let mut cluster = public_cluster(3, &[]);
     add_person(&cluster.nodes[0], "ops", "admin");
     let browser = Browser::start(false);
     browser.open(&page_of(&cluster.nodes[0]));
@@ -181,9 +179,8 @@ fn the_page_follows_the_cluster_and_settles_what_is_to_be_decided() {
 #[test]
 fn a_console_for_people_with_names_shows_nothing_before() {
     let scene = Scene::new();
-    let (config, address) = (scene.path("node.toml"), free_address());
-    std::fs::write(&config, format!("[http]\nlisten = [\"{address}\"]\nanonymous = false\n")).expect("ours");
-    let mut node = scene.node("one").flag("--config", text(&config));
+    let address = free_address();
+    let mut node = scene.node("one").flag("--http", address);
     node.save(ORIGIN, ZONE);
     node.start();
     add_person(&node, "ann", "read");
@@ -191,6 +188,7 @@ fn a_console_for_people_with_names_shows_nothing_before() {
     browser.open(&format!("http://{address}/"));
     until("the question", || browser.shows("dialog", "requires a login"));
     assert!(!browser.script("return document.body.innerHTML").to_string().contains("example.test"));
+    assert_eq!(node.metric("http_refused"), 0, "a visit of the login page is no refused request");
     type_password(&browser, "ann");
     until("the state", || browser.shows("main", "1 zone is served"));
 }

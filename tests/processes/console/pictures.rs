@@ -74,7 +74,6 @@ fn the_documentation_shows_the_console() {
         let browser = Browser::start(name.ends_with("dark"));
         browser.resize(1280, height);
         browser.open(&format!("https://10.98.0.{}:8053/", (holder + 1) % 5 + 1));
-        browser.press("Log in");
         type_password(&browser, "admin");
         browser.press("Hide setup");
         if name == "cluster" {

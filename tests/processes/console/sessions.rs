@@ -109,7 +109,7 @@ fn a_session_at_a_service_address_survives_the_death_of_its_node() {
     // Passwords are not taken where others could read along, and a token still is.
     let plain = client(&["-d", &body, "http://10.98.0.1:8053/v1/session"]);
     assert!(plain.contains("403") && plain.contains("https://"), "{plain}");
-    assert!(client(&["http://10.98.0.1:8053/v1/status"]).contains("\"cluster\""));
+    assert!(client(&["http://10.98.0.1:8053/v1/summary"]).contains("\"is_well\""));
     let trusting = ["--cacert", text(&authority), "-b", text(&jar), "-c", text(&jar)];
     until("the login", || client(&[&trusting[..], &["-d", &body, at]].concat()).contains("\"who\":\"ops\""));
     let holder = wait_for("the holder", || net.holder("10.98.0.53").ok_or("none"));

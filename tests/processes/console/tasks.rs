@@ -6,7 +6,7 @@ use crate::support::browser::{Browser, ENTER, ESCAPE};
 use crate::support::client::dig;
 use crate::support::harness::*;
 
-use super::{add_person, cluster_with_pages, page_of, type_password};
+use super::{add_person, page_of, public_cluster, type_password};
 
 /// How somebody uses the page: by the keyboard, or by clicks that are counted.
 struct Person<'b> {
@@ -53,7 +53,7 @@ impl Person<'_> {
 
 #[test]
 fn each_task_works_by_keyboard_and_by_finger_in_few_clicks() {
-    let cluster = cluster_with_pages(2);
+    let cluster = public_cluster(2, &["--upstream", &free_address().to_string()]);
     let [one, two] = &cluster.nodes[..] else { panic!("two nodes were asked for") };
     add_person(one, "ops", "admin");
     one.told(&["settings", "set", "queries.keep", "7d"]);

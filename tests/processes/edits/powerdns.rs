@@ -353,11 +353,11 @@ fn deleting_a_mirrored_zone_ends_the_mirroring() {
     let zone = tool.read();
     assert_eq!((&zone["kind"], &zone["masters"]), (&json!("Slave"), &json!([primary.dns.to_string()])));
     tool.succeed("204", "DELETE", "/t.example.", &Value::Null);
-    assert_eq!(curl(&url, "/v1/mirrors", &[]), ("200".to_owned(), "[]".to_owned()));
+    assert_eq!(curl(&url, "/v1/mirrors", &["-H", &tool.key]), ("200".to_owned(), "[]".to_owned()));
     assert!(node.zone("t.example").is_none());
     // The primary has no such zone, so no version arrives.
     node.told(&["zone", "mirror", "late.example", &primary.dns.to_string()]);
     tool.succeed("204", "DELETE", "/late.example.", &Value::Null);
-    assert_eq!(curl(&url, "/v1/mirrors", &[]), ("200".to_owned(), "[]".to_owned()));
+    assert_eq!(curl(&url, "/v1/mirrors", &["-H", &tool.key]), ("200".to_owned(), "[]".to_owned()));
     tool.succeed("201", "POST", "", &json!({"name": ZONE_ID, "kind": "Native"}));
 }

@@ -24,6 +24,12 @@ pub(crate) fn with_http(scene: &Scene, name: &str) -> (Node, String) {
     (node, format!("http://{address}"))
 }
 
+/// A node that clients without a token may read.
+pub(crate) fn with_anonymous_http(scene: &Scene, name: &str) -> (Node, String) {
+    let (node, at) = with_http(scene, name);
+    (node.flag("--config", ANONYMOUS), at)
+}
+
 #[test]
 fn a_token_permits_what_its_scope_says_on_every_node() {
     let scene = Scene::new();
@@ -66,7 +72,7 @@ fn a_token_permits_what_its_scope_says_on_every_node() {
 #[test]
 fn pages_of_other_sites_cannot_use_a_browser_to_reach_a_node() {
     let scene = Scene::new();
-    let (mut node, at) = with_http(&scene, "node");
+    let (mut node, at) = with_anonymous_http(&scene, "node");
     node.start();
     assert_eq!(curl(&at, "/v1/status", &["-H", "Host: attacker.example"]).0, "421");
     assert_eq!(curl(&at, "/v1/status", &["-H", "Origin: http://attacker.example"]).0, "403");
@@ -98,7 +104,7 @@ fn is_closed(stream: &mut TcpStream) -> bool {
 #[test]
 fn slow_and_many_clients_cost_the_others_nothing() {
     let scene = Scene::new();
-    let (mut node, at) = with_http(&scene, "node");
+    let (mut node, at) = with_anonymous_http(&scene, "node");
     node.save(ORIGIN, ZONE);
     node.start();
     let address = at.trim_start_matches("http://");
@@ -212,11 +218,11 @@ fn the_api_of_powerdns_takes_what_powerdns_takes_and_refuses_the_rest() {
         let (status, said) = send(method, path, body);
         assert!(status == "422" && said.contains(reason), "{status} {said}");
     }
-    let (status, text) = curl(&url, "/api/v1/servers/localhost/zones/t.example./export", &[]);
+    let (status, text) = curl(&url, "/api/v1/servers/localhost/zones/t.example./export", &["-H", &key]);
     assert!(status == "200" && text.contains("www.t.example.\t300\tIN\tA\t192.0.2.2\n"), "{text}");
 
     // Refusals of the HTTP library look like the others, and keep the methods that are allowed.
-    let (status, said) = curl(&url, "/v1/zones/t.example./undo?serial=1", &["-i"]);
+    let (status, said) = curl(&url, "/v1/zones/t.example./undo?serial=1", &["-i", "-H", &key]);
     assert!(status == "405" && said.contains("allow: POST") && said.contains("{\"error\":"), "{said}");
 
     // Probes of load balancers name no host.

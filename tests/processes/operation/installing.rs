@@ -106,21 +106,23 @@ fn three_machines_become_a_cluster_with_one_invitation() {
 
 #[test]
 fn a_joined_machine_is_as_closed_to_anonymous_clients_as_the_inviting_node() {
-    for is_anonymous in [true, false] {
+    for anonymous in [None, Some(true), Some(false)] {
         let scene = Scene::new();
         let mut node = scene.node("one").flag("--http", format!("0.0.0.0:{}", free_address().port()));
-        fs::write(node.home.join("grapevine.toml"), format!("[http]\nanonymous = {is_anonymous}\n"))
-            .expect("the directory is ours");
+        let setting = anonymous.map_or_default(|value| {
+            format!(
+                "http.anonymous = {value}
+"
+            )
+        });
+        fs::write(node.home.join("grapevine.toml"), setting).expect("the directory is ours");
         node.start();
         let joined = set_up(&scene, 2, &["join", &node.gossip.to_string(), "--token", node.told(&["invite"]).trim()]);
-        assert!(
-            joined.status.success() && said(&joined).contains("needs a login") != is_anonymous,
-            "{}",
-            said(&joined)
-        );
+        let is_closed = said(&joined).contains("needs a login");
+        assert!(joined.status.success() && is_closed == (anonymous != Some(true)), "{}", said(&joined));
         let config =
             Config::load(&Overrides::of_file(Some(scene.path("machine2/grapevine.toml")))).expect("a valid file");
-        assert_eq!((config.http.listen.len(), config.http.anonymous), (1, is_anonymous));
+        assert_eq!((config.http.listen.len(), config.http.anonymous), (1, anonymous));
     }
 }
 

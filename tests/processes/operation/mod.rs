@@ -1,6 +1,7 @@
 //! Running nodes: installing, settings, rights, addresses, and what people and tools see of them.
 
-pub(crate) mod discovery;
+pub(crate) mod closed;
+mod discovery;
 pub(crate) mod forms;
 pub(crate) mod glance;
 pub(crate) mod http;

@@ -83,7 +83,7 @@ fn the_alerts_fire_for_aliases_and_for_failing_checks_that_the_scraper_may_not_s
     let series = ["names", "addresses"]
         .map(|it| json!({"series": format!("grapevine_check_hidden_{it}_down"), "values": "2x5"}));
     let expected = [
-        ("GrapevineCheckedNameDown", "critical", "No address of a name in a view works."),
+        ("GrapevineCheckedNameDown", "critical", "No address of a checked name works."),
         (
             "GrapevineHiddenAddressDown",
             "warning",

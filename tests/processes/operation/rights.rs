@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
-use crate::operation::http::{curl, with_http};
+use crate::operation::http::{curl, with_anonymous_http, with_http};
 use crate::support::client::dig;
 use crate::support::harness::*;
 
@@ -202,7 +202,7 @@ fn only_an_administrator_names_a_local_file_and_never_a_secret_one() {
 #[test]
 fn a_restored_backup_approves_no_file_and_the_zone_of_a_former_list_stays_private() {
     let scene = Scene::new();
-    let (node, at) = with_http(&scene, "one");
+    let (node, at) = with_anonymous_http(&scene, "one");
     let mut node = node.flag("--allow-transfer", "192.0.2.53");
     node.start();
     std::fs::write(scene.path("ads"), "ads.example\n").expect("the directory is ours");

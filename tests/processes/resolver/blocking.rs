@@ -5,7 +5,7 @@ use std::process::Command;
 
 use serde_json::{Value, json};
 
-use crate::operation::http::{curl, with_http};
+use crate::operation::http::{curl, with_anonymous_http, with_http};
 use crate::support::client::dig;
 use crate::support::harness::*;
 
@@ -44,7 +44,7 @@ fn ok(message: &str) -> (String, String) {
 #[test]
 fn programs_block_names_and_keep_lists_groups_and_pauses() {
     let scene = Scene::new();
-    let (node, first) = with_http(&scene, "one");
+    let (node, first) = with_anonymous_http(&scene, "one");
     // Nobody answers there, and blocked names need nobody.
     let mut one = node.flag("--upstream", free_address());
     one.start();

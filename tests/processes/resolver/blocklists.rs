@@ -4,7 +4,7 @@ use std::io::{self, Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::process::{Command, Stdio};
 
-use crate::operation::http::{curl, with_http};
+use crate::operation::http::{curl, with_anonymous_http};
 use crate::support::harness::*;
 
 /// Serves the files of a scene.
@@ -155,7 +155,7 @@ const PASSWORD: &str = "pass-4711";
 #[test]
 fn the_password_of_a_private_list_is_read_by_nobody_but_the_nodes() {
     let scene = Scene::new();
-    let (node, at) = with_http(&scene, "n1");
+    let (node, at) = with_anonymous_http(&scene, "n1");
     let mut node = node.flag("--allow-transfer", "127.0.0.1/32");
     node.start();
     let (web, list) = (free_address(), scene.path("hosts"));

@@ -4,7 +4,7 @@ use std::time::UNIX_EPOCH;
 
 use serde_json::json;
 
-use crate::operation::http::{curl, with_http};
+use crate::operation::http::{curl, with_anonymous_http};
 use crate::support::cluster::Cluster;
 use crate::support::harness::*;
 use crate::support::upstream::{Outcome, Upstream, assert_outcomes};
@@ -202,7 +202,7 @@ fn the_import_uses_only_the_settings_that_apply_to_a_client() {
 #[test]
 fn one_change_ends_a_shared_filter_for_two_groups_and_visitors_see_no_filter_of_a_group() {
     let scene = Scene::new();
-    let (mut node, page) = with_http(&scene, "one");
+    let (mut node, page) = with_anonymous_http(&scene, "one");
     node.start();
     let registry = Registry::start(&node);
     command(&node, "group add kids 127.0.0.8\ngroup add teens 127.0.0.9\nfilter add youtube --group kids");

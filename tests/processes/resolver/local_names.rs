@@ -8,7 +8,7 @@ use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
 
-use crate::operation::http::{curl, with_http};
+use crate::operation::http::{curl, with_anonymous_http};
 use crate::operation::shared_settings::outsider;
 use crate::support::client::{dig, resolve};
 use crate::support::cluster::Cluster;
@@ -225,7 +225,7 @@ fn imported_names_outlast_blocking_rules_pauses_and_another_import() {
 #[test]
 fn local_names_need_no_upstream_and_reach_only_clients_that_may_resolve() {
     let scene = Scene::new();
-    let (mut node, url) = with_http(&scene, "one");
+    let (mut node, url) = with_anonymous_http(&scene, "one");
     node.save(ORIGIN, ZONE);
     node.start();
     command(

@@ -7,7 +7,7 @@ use std::process::Stdio;
 use hickory_server::proto::rr::RecordType;
 use serde_json::Value;
 
-use crate::operation::http::{curl, with_http};
+use crate::operation::http::{curl, with_anonymous_http};
 use crate::support::client::{ask, dig};
 use crate::support::harness::*;
 
@@ -28,7 +28,7 @@ fn found(node: &Node, arguments: &[&str]) -> Vec<String> {
 #[test]
 fn what_clients_ask_of_any_node_is_found_on_all() {
     let scene = Scene::new();
-    let (node, at) = with_http(&scene, "one");
+    let (node, at) = with_anonymous_http(&scene, "one");
     let mut one = node.flag("--upstream", free_address());
     one.start();
     let mut two = scene.node("two").joining(&one).flag("--upstream", free_address());

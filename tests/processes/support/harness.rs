@@ -22,6 +22,8 @@ pub(crate) use crate::support::ports::{free_address, free_sockets};
 
 /// The program under test.
 pub(crate) const PROGRAM: &str = env!("CARGO_BIN_EXE_grapevine");
+/// A configuration file that lets HTTP clients without a token read.
+pub(crate) const ANONYMOUS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/processes/support/anonymous.toml");
 /// How long to wait for any fact. Facts take milliseconds, or more on a machine that is busy with other tests.
 pub(crate) const DEADLINE: Duration = Duration::from_secs(45);
 /// The pause between the first two checks of a fact. Later ones grow with the time that has passed, because most checks start a

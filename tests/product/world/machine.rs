@@ -62,7 +62,8 @@ impl Machine {
         let (home, name) = (machine.home.display(), machine.home.file_name().expect("a name"));
         let config = format!(
             "name = {name:?}\nzones = '{home}/zones'\ndata = '{home}/data'\ndns.listen = ['127.0.0.{}:53']\n\
-             devices.leases = ['{home}/leases']\ngossip.key-file = '{home}/key'\ngossip.join = {seeds:?}\n{settings}\n",
+             devices.leases = ['{home}/leases']\ngossip.key-file = '{home}/key'\ngossip.join = {seeds:?}\n\
+             http.anonymous = true\n{settings}\n",
             index + 1
         );
         fs::write(machine.home.join("grapevine.toml"), config).expect("writable");

@@ -11,6 +11,7 @@ use std::io::{self, ErrorKind};
 use std::path::Path;
 
 use crate::cluster_state::ClusterSnapshot;
+use crate::private_file;
 use crate::store::Store;
 
 const FILE: &str = "list-files.json";
@@ -69,7 +70,7 @@ pub(crate) fn inherited_files(
 
 fn write(path: &Path, sources: &BTreeSet<String>) -> io::Result<()> {
     let new = path.with_extension("new");
-    let mut file = fs::File::create(&new)?;
+    let mut file = private_file::create(&new)?;
     serde_json::to_writer(&mut file, sources)?;
     // A file that a crash leaves empty counts as one without sources, so a new node need not wait for its disk.
     if !sources.is_empty() {

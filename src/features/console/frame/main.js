@@ -135,7 +135,9 @@ live.session = JSON.parse(byId("session").textContent || "null");
 // If this fails, so does the stream, which reports it.
 if (token.get()) await refreshSession().catch(() => null);
 else if (embedded) receive(embedded);
-connect();
+// The node would list a request for its state among the refused ones.
+if (live.session?.reads || token.get()) connect();
+else onRefused();
 // The request extends the session.
 if (live.session?.who) checkSession();
 // A browser does not retry a failed import, so the other pages are loaded before a node can fail under them.

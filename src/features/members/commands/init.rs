@@ -2,7 +2,7 @@
 
 use std::io::{BufRead, IsTerminal, Write};
 use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
-use std::os::unix::fs::{OpenOptionsExt, chown};
+use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt, chown};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -20,6 +20,7 @@ use crate::features::service_address::{allow_service, has_service};
 use crate::features::users::{ask_new_hash, page_url};
 use crate::gossip::{AddressChoice, ClusterKey, InheritedSettings, Keyring, OwnAddress, accept_invitation};
 use crate::net::network;
+use crate::private_file;
 use crate::users::User;
 
 /// The user of the package's service.
@@ -171,7 +172,7 @@ impl FirstNode {
     /// The choices from the flags. The rest keeps its defaults.
     fn of_flags(args: &InitArgs) -> Result<FirstNode, CommandFailure> {
         let mut node = args.machine.complete(None)?;
-        node.settings = InheritedSettings { is_reachable: false, is_anonymous: true, discover: args.discover };
+        node.settings = InheritedSettings { is_reachable: false, anonymous: None, discover: args.discover };
         node.cluster = answer(args.cluster.clone(), "--cluster", "Name of the cluster", "grapevine")?;
         let service = address_of(args.service.as_deref().unwrap_or_default());
         let service = service.map_err(|problem| CommandFailure::say(Exit::Usage, problem))?;
@@ -200,7 +201,7 @@ impl FirstNode {
             line("upstreams", Some("root".to_owned()), "upstream resolvers; root for full recursion"),
             line("networks", Some(networks.join(" ")), "may use recursion"),
             line("query-log", Some("7d".to_owned()), "its retention time; off disables it"),
-            line("console", Some("yes".to_owned()), "the web console; anyone who reaches it can read the zones"),
+            line("console", Some("yes".to_owned()), "the web console, the API and the metrics"),
             line("user", Some("admin".to_owned()), "logs in to the console with a password, which comes next"),
         ];
         let title = "This machine becomes the first node of a new cluster.";
@@ -235,7 +236,7 @@ impl FirstNode {
             },
             node: {
                 let (discover, is_reachable) = (is_on("discover")?, is_on("console")?);
-                let settings = InheritedSettings { is_reachable, is_anonymous: true, discover };
+                let settings = InheritedSettings { is_reachable, anonymous: None, discover };
                 NewNode { name, address, cluster, join: None, file: file.to_owned(), settings }
             },
             user: match value("user") {
@@ -283,9 +284,7 @@ pub(crate) fn join(args: &JoinArgs) -> Result<Exit, CommandFailure> {
     }
     (node.cluster, node.settings) = (invited.cluster, invited.settings);
     node.make_directory()?;
-    let mut options = std::fs::OpenOptions::new();
-    let mut key_file =
-        options.write(true).create_new(true).mode(0o600).open(node.state_file(KEY_FILE)).or_exit(Exit::No)?;
+    let mut key_file = private_file::options().create_new(true).open(node.state_file(KEY_FILE)).or_exit(Exit::No)?;
     key_file.write_all(invited.keys.as_bytes()).or_exit(Exit::No)?;
     if !invited.service.is_empty() {
         node.permit_service()?;
@@ -294,7 +293,10 @@ pub(crate) fn join(args: &JoinArgs) -> Result<Exit, CommandFailure> {
     let (start, NewNode { name, address, cluster, file, .. }) = (node.start(), &node);
     let file = file.display();
     let page = if node.settings.is_reachable {
-        let login = if node.settings.is_anonymous { "" } else { ", and needs a login (http.anonymous = false)" };
+        let login = match node.settings.anonymous {
+            Some(true) => ", and shows the zones without a login (http.anonymous = true)",
+            _ => ", and needs a login",
+        };
         format!("its web console will be at {}{login}\n", page_url(node.at(PAGE_PORT)))
     } else {
         String::new()
@@ -366,9 +368,9 @@ impl NewNode {
             return if path.exists() { std::fs::remove_file(path).or_exit(Exit::No) } else { Ok(()) };
         }
         let lines: String = settings.iter().map(|(key, value)| format!("{key} = {value}\n")).collect();
-        let mut options = std::fs::OpenOptions::new();
-        let mut file = options.write(true).create(true).truncate(true).mode(0o600).open(&path).or_exit(Exit::No)?;
-        file.write_all(lines.as_bytes()).or_exit(Exit::No)?;
+        let written = private_file::create(&path).and_then(|mut file| file.write_all(lines.as_bytes()));
+        written
+            .map_err(|error| CommandFailure::say(Exit::No, format_args!("cannot write {}: {error}", path.display())))?;
         match ids_of(SERVICE_USER).filter(|_| self.is_system()) {
             Some((user, group)) => chown(path, Some(user), Some(group)).or_exit(Exit::No),
             None => Ok(()),
@@ -398,14 +400,16 @@ impl NewNode {
     fn make_directory(&self) -> Result<(), CommandFailure> {
         let state = self.is_system().then_some(Path::new(SYSTEM_STATE));
         for directory in [self.directory()].into_iter().chain(state) {
-            std::fs::create_dir_all(directory).or_exit(Exit::No)?;
+            std::fs::DirBuilder::new().recursive(true).mode(0o755).create(directory).or_exit(Exit::No)?;
         }
         Ok(())
     }
 
     /// Writes the configuration and the first settings of the cluster, if the node can use them.
     fn write(&self, first: &[(&str, Option<String>)]) -> Result<(), CommandFailure> {
-        std::fs::write(&self.file, self.text()).or_exit(Exit::No)?;
+        // The service's user reads it. No umask lets others write it.
+        let file = private_file::options().create_new(true).mode(0o644).open(&self.file);
+        file.and_then(|mut file| file.write_all(self.text().as_bytes())).or_exit(Exit::No)?;
         if self.is_system()
             && let Some((user, group)) = ids_of(SERVICE_USER)
         {
@@ -439,7 +443,7 @@ impl NewNode {
         let gossip = if is_automatic { "auto".to_owned() } else { gossip.to_string() };
         let discover = if self.settings.discover { "" } else { "# " };
         let off = if self.settings.is_reachable { "" } else { "# " };
-        let closed = if self.settings.is_anonymous { String::new() } else { format!("{off}anonymous = false\n") };
+        let anonymous = self.settings.anonymous.map_or_default(|value| format!("{off}anonymous = {value}\n"));
         format!(
             "\
 # This node of a Grapevine cluster. `grapevine local-config show` shows all settings, and SIGHUP applies most changes.
@@ -458,10 +462,10 @@ listen = [\"{dns}\"]
 # upstreams = [\"system\"]
 # allow = [\"192.0.2.0/24\"]
 
-# The web console, metrics, and the API. Changes need a token: `grapevine token add`.
+# The web console, metrics, and the API. Clients need a login, or a token from `grapevine token add`.
 {off}[http]
 {off}listen = [\"{http}\"]
-{closed}
+{anonymous}
 [gossip]
 listen = \"{gossip}\"
 key-file = \"{state}{KEY_FILE}\"

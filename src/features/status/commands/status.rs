@@ -5,8 +5,11 @@ use std::fmt::Write;
 use crate::cli::{
     Colour, CommandFailure, ControlArgs, Exit, JsonArgs, ask, held, paint, print, print_json, span, wrap,
 };
+use crate::client::ControlClient;
 use crate::cluster::{Problem, STATUS, Status};
 use crate::features::members::commands::members;
+use crate::features::status::handlers::SUMMARY;
+use crate::features::users::session::SESSION;
 use crate::features::zones::commands::list;
 use crate::host::wall_ms;
 use crate::service_address::ServiceAddress;
@@ -19,6 +22,8 @@ const MAX_NOTICES: usize = 6;
 const MAX_HELD: usize = 4;
 const MAX_REMARKS: usize = 3;
 const MAX_SETTINGS: usize = 3;
+/// The gossip address of a standalone node.
+const NO_GOSSIP: &str = "off; to add nodes, restart this one with --key-file and --gossip";
 
 /// Shows whether all nodes serve the same zones, and what needs attention on any node
 #[derive(clap::Args, Debug)]
@@ -36,14 +41,25 @@ pub(crate) struct StatusArgs {
 }
 
 pub(crate) fn run(args: &StatusArgs) -> Result<Exit, CommandFailure> {
-    let status = match args.control.client().and_then(|client| ask(client.send(STATUS))) {
+    match args.control.client().and_then(|client| show(args, &client)) {
         // Monitoring systems show what is on standard output.
         Err(failure) if args.check && failure.exit() == Exit::Unreachable => {
             print(&format!("{failure}\n"))?;
-            return Ok(failure.exit());
+            Ok(failure.exit())
         }
-        status => status?,
-    };
+        exit => exit,
+    }
+}
+
+fn show(args: &StatusArgs, client: &ControlClient) -> Result<Exit, CommandFailure> {
+    let exit = |is_well: bool| if args.check && !is_well { Exit::No } else { Exit::Ok };
+    if args.check && client.is_anonymous() && !ask(client.send(SESSION))?.reads {
+        let counts = ask(client.send(SUMMARY))?;
+        let advice = if counts.is_well { "" } else { "a token with the scope `read` shows the details\n" };
+        args.json.print(&counts, || with_count(&counts.summary, counts.problems) + advice)?;
+        return Ok(exit(counts.is_well));
+    }
+    let status = ask(client.send(STATUS))?;
     if args.json.json {
         print_json(&status)?
     } else if args.check {
@@ -54,14 +70,17 @@ pub(crate) fn run(args: &StatusArgs) -> Result<Exit, CommandFailure> {
     if args.all && !args.json.json {
         print(&details(&status, wall_ms()))?;
     }
-    Ok(if args.check && !status.overview.is_well { Exit::No } else { Exit::Ok })
+    Ok(exit(status.overview.is_well))
 }
 
 /// One line for monitoring systems, which may show no other.
 fn headline(status: &Status) -> String {
-    let Status { overview, held, held_elsewhere, .. } = status;
-    let summary = format!("{}{}", worst_problem(status).map(|it| it + "; ").unwrap_or_default(), overview.summary);
-    match overview.notices.len() + held.len() + held_elsewhere.len() {
+    let worst = worst_problem(status).map(|it| it + "; ").unwrap_or_default();
+    with_count(&(worst + &status.overview.summary), status.problem_count())
+}
+
+fn with_count(summary: &str, problems: usize) -> String {
+    match problems {
         0 => format!("{summary}\n"),
         1 => format!("{summary}; 1 thing needs attention\n"),
         count => format!("{summary}; {count} things need attention\n"),
@@ -175,7 +194,7 @@ fn details(status: &Status, now_ms: u64) -> String {
         ("node", format!("{} in cluster {}", node_status.name, node_status.cluster)),
         ("process", format!("{}, version {}, up {}", process.pid, process.version, span(status.uptime_ms / 1000))),
         ("dns", addresses(&process.dns)),
-        ("gossip", node_status.gossip.to_string()),
+        ("gossip", if process.is_standalone { NO_GOSSIP.to_owned() } else { node_status.gossip.to_string() }),
         ("zone files", process.zones_dir.display().to_string()),
         ("data", process.data_dir.display().to_string()),
     ];

@@ -227,7 +227,7 @@ async fn keys_rotate_without_a_gap_and_old_ones_lose_their_streams() {
 async fn an_invitation_is_valid_until_its_time_whatever_others_are_made() {
     let server = Server::start(secrets("home", &[1])).await;
     let host = server.addr.to_string();
-    let http = crate::gossip::InheritedSettings { is_reachable: true, is_anonymous: false, discover: true };
+    let http = crate::gossip::InheritedSettings { is_reachable: true, anonymous: Some(false), discover: true };
     let invite = |valid: u64| {
         server.secrets.invite(&keyring(&[1]), Duration::from_secs(valid), &[], &[], http, Default::default())
     };

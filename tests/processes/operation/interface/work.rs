@@ -50,7 +50,8 @@ impl Worked {
         write(&scene, "zones/signed.example.zone", &(ZONE.replace("corp", "signed") + &signature));
         let settings = format!(
             "name = 'Node-1'\ncluster = 'releases'\nzones = 'zones'\ndata = 'data'\n[dns]\nlisten = ['{dns}']\nnotify = 'no'\n\
-             [gossip]\nlisten = '{}'\nkey-file = 'key'\n[http]\nlisten = ['{http}']\n[metrics]\nanswers = true\n\
+             [gossip]\nlisten = '{}'\nkey-file = 'key'\n[http]\nlisten = ['{http}']\nanonymous = true\n\
+             [metrics]\nanswers = true\n\
              [resolver]\nupstreams = ['{upstream}']\n[log]\nformat = 'json'\n",
             free_address()
         );

@@ -53,7 +53,7 @@ impl Planted {
             (scene.path("one.toml"), ["server.pem", "server.key"].map(|file| scene.path(file)));
         let settings = format!(
             "# marker-in-config\n[dns]\nallow-transfer = [\"127.0.0.1/32\"]\nnotify = \"no\"\n\
-             [dns.tls]\ncertificate = {chain:?}\nkey = {key:?}\n[queries]\nkeep = \"1h\"\n"
+             [dns.tls]\ncertificate = {chain:?}\nkey = {key:?}\n[queries]\nkeep = \"1h\"\n[http]\nanonymous = true\n"
         );
         fs::write(&config, settings).expect("the directory is ours");
         let mut node = node.flag("--config", text(&config));
@@ -93,9 +93,9 @@ impl Planted {
     fn plant_secrets(&mut self) {
         let (node, scene, nobody) = (&self.node, &self.scene, free_address());
         node.told(&["tsig", "add", "acme", "--secret", TSIG_SECRET]);
-        node.told(&["blocklist", "add", "paid", &format!("http://ann:pass-4711@{nobody}/hosts")]);
+        node.told(&["blocklist", "add", "paid", &format!("http://ann:pass-4711@{nobody}/accountid/hosts")]);
         let upstreams =
-            [self._servers.0.dns.to_string(), format!("https://{nobody}/dns-query?token=token-0815#a.example")];
+            [self._servers.0.dns.to_string(), format!("https://{nobody}/profileid?token=token-0815#a.example")];
         node.told(&["settings", "set", "resolver.upstreams", &upstreams[0], &upstreams[1], "--yes"]);
         let keys = scene.path("keys");
         fs::create_dir(&keys).expect("the directory is ours");
@@ -114,6 +114,8 @@ impl Planted {
             ("TSIG keys", TSIG_SECRET),
             ("passwords in the URLs of blocklists", "pass-4711"),
             ("passwords in the URLs of upstream resolvers", "token-0815"),
+            ("paths and queries in those URLs", "accountid"),
+            ("paths and queries in those URLs", "profileid"),
             (
                 "private keys of signed zones",
                 signing.lines().find_map(|line| line.strip_prefix("PrivateKey: ")).expect("a key"),

@@ -5,7 +5,7 @@ use std::fs;
 use serde_json::json;
 
 use super::clients::*;
-use crate::operation::http::{curl, with_http};
+use crate::operation::http::{curl, with_anonymous_http};
 use crate::operation::shared_settings::outsider;
 use crate::support::harness::*;
 
@@ -126,7 +126,7 @@ fn an_alias_in_the_base_ignores_an_upstream_that_returns_the_addresses_of_a_view
 
 /// A node with an HTTP listener, [`ZONE`] and the view `inside`.
 fn with_view(scene: &Scene) -> (Node, String) {
-    let (mut node, url) = with_http(scene, "one");
+    let (mut node, url) = with_anonymous_http(scene, "one");
     node.save(ORIGIN, ZONE);
     node.start();
     command(&node, ADD_INSIDE);
