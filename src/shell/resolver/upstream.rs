@@ -19,7 +19,7 @@ use super::settings::{UpstreamAddress, UpstreamOrder, UpstreamProtocol};
 use super::transport::{SharedByUpstreams, UpstreamTransport};
 use super::upstream_query::UpstreamQuery;
 use super::upstream_reply::UpstreamReply;
-use super::validator::{Validator, Validity};
+use super::validator::{UseLimit, Validator, Validity};
 use crate::encryption::without_secrets;
 use crate::host::{unix_time, wall_ms};
 use crate::metrics::{Metrics, UpstreamTime};
@@ -66,9 +66,7 @@ impl Upstream {
         trial: Arc<TrialQuery>,
     ) -> Upstream {
         let transport = shared.transport(address);
-        // Full recursion already validates.
-        let anchors = anchors.filter(|_| address.protocol != UpstreamProtocol::Root);
-        let validator = anchors.map(|anchors| Validator::new(anchors, transport.clone()));
+        let validator = Validator::new(anchors, transport.clone());
         let (address, metrics) = (address.clone(), Arc::clone(&shared.metrics));
         let shown = without_secrets(&address.to_string()).into();
         let (health, answered, latency, asked, failed) = Default::default();
@@ -214,8 +212,7 @@ impl Upstream {
     async fn request(&self, mut query: UpstreamQuery) -> Result<UpstreamReply, Fault> {
         // A client that validates itself gets what there is.
         let validator = self.validator.as_ref().filter(|_| !query.checking_disabled);
-        // Otherwise an upstream that validates too would withhold the reason.
-        query.checking_disabled |= validator.is_some();
+        query.checking_disabled |= validator.is_some_and(Validator::needs_checking_disabled);
         let message = self.transport.ask(&query).await?;
         if Addresses::read(&message, &query.name).is_none() && !message_records::is_complete(&message) {
             return Err(Fault::Malformed);
@@ -223,16 +220,18 @@ impl Upstream {
         if message_records::is_referral(&message) {
             return Err(Fault::Referral);
         }
-        let (is_authentic, invalid, message) = match validator {
-            None => (message.header().ad() && self.address.is_trusted(), None, message),
+        let (is_authentic, invalid, message, limit) = match validator {
+            None => (message.header().ad() && self.address.is_trusted(), None, message, UseLimit::default()),
             // A future of some kilobytes, which most answers do not need.
-            Some(validator) => match Box::pin(validator.check(&message)).await {
-                Validity::Secure(validated) => (true, None, validated),
-                Validity::Insecure => (false, None, message),
-                Validity::Bogus(reason) => (false, Some(reason), message),
+            Some(validator) => match Box::pin(validator.check(&message, &|_| false)).await {
+                Validity::Secure(checked, limit) => (true, None, checked, limit),
+                Validity::Insecure(checked, limit) => (false, None, checked, limit),
+                Validity::Stripped(reason) | Validity::Bogus(reason) | Validity::Indeterminate(reason) => {
+                    (false, Some(reason), message, UseLimit::default())
+                }
             },
         };
-        Ok(UpstreamReply { message, is_authentic, invalid, upstream: Arc::clone(&self.shown) })
+        Ok(UpstreamReply { message, is_authentic, invalid, limit, upstream: Arc::clone(&self.shown) })
     }
 
     /// The error text for clients if the upstream fails. They need not know its address.

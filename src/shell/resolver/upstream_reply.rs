@@ -9,6 +9,7 @@ use domain::base::iana::Rcode;
 use super::fault::Fault;
 use super::message_records;
 use super::reason::Reason;
+use super::validator::UseLimit;
 
 /// The answer of an upstream.
 #[derive(Clone, Debug)]
@@ -18,6 +19,8 @@ pub(super) struct UpstreamReply {
     pub(super) is_authentic: bool,
     /// Why the answer is invalid.
     pub(super) invalid: Option<Reason>,
+    /// How validation limits its use.
+    pub(super) limit: UseLimit,
     /// The upstream, for display.
     pub(super) upstream: Arc<str>,
 }

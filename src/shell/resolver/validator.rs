@@ -21,21 +21,32 @@ use super::transport::UpstreamTransport;
 use super::upstream_query::UpstreamQuery;
 use super::validator_input::{prepared, restored};
 use crate::host::unix_time;
-use crate::zone::RecordType;
+use crate::zone::{Name, RecordType};
 
 /// The number of zones whose keys each upstream's validator keeps.
 const MAX_ZONES: u64 = 10_000;
 
-/// The result of a validation.
+/// Whether a name is exempt from validation. It gets each owner in a chain of aliases.
+pub(super) type IsExempt<'a> = &'a (dyn Fn(&Name) -> bool + Sync);
+
+/// The result of a validation. Clients get SERVFAIL for each variant that has a reason.
 #[derive(Debug)]
 pub(super) enum Validity {
     /// Every signature up to a trusted key is valid. The message has only the validated data.
-    Secure(Message<Bytes>),
-    /// The answer is from a zone that is not signed.
-    Insecure,
+    Secure(Message<Bytes>, UseLimit),
+    /// Clients get the message without AD: a part of it is exempt or from an unsigned zone, or it is an error.
+    Insecure(Message<Bytes>, UseLimit),
+    /// Signatures are absent: the answer has none, and neither has the response at which the chain of trust breaks.
+    Stripped(Reason),
     /// The answer is forged, expired, or from a broken zone.
     Bogus(Reason),
+    /// The upstream does not respond to a query for keys.
+    Indeterminate(Reason),
 }
+
+/// How validation limits the use of an answer, whatever its TTL.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(super) struct UseLimit {}
 
 /// How long the answer about a zone's keys may take, if only the reason for a failure depends on it.
 const KEYS_TIME: Duration = Duration::from_secs(1);
@@ -60,22 +71,30 @@ impl fmt::Debug for Validator {
 }
 
 impl Validator {
-    pub(super) fn new(anchors: &Anchors, upstream: UpstreamTransport) -> Validator {
+    /// The validator of an upstream. A forwarder has none without anchors. Full recursion always has one, with its own
+    /// anchors.
+    pub(super) fn new(anchors: Option<&Anchors>, upstream: UpstreamTransport) -> Option<Validator> {
+        let anchors = anchors.filter(|_| !matches!(upstream, UpstreamTransport::Root(_)))?;
         let context = ArcSwap::new(Arc::new(new_context(anchors, &upstream)));
-        Validator { anchors: anchors.clone(), upstream, context, second_opinion: Mutex::default() }
+        Some(Validator { anchors: anchors.clone(), upstream, context, second_opinion: Mutex::default() })
     }
 
-    /// Validates an answer that has all DNSSEC records.
-    pub(super) async fn check(&self, message: &Message<Bytes>) -> Validity {
+    /// Whether queries need the CD bit. Without it, a forwarder that validates too would withhold a bogus answer.
+    pub(super) fn needs_checking_disabled(&self) -> bool {
+        !matches!(self.upstream, UpstreamTransport::Root(_))
+    }
+
+    /// Validates a response of the upstream. RRsets and denials at exempt names are insecure.
+    pub(super) async fn check(&self, message: &Message<Bytes>, _is_exempt: IsExempt<'_>) -> Validity {
         if !message_records::is_answer(message.header().rcode()) {
-            return Validity::Insecure;
+            return Validity::Insecure(message.clone(), UseLimit::default());
         }
         let first = validate(&self.context.load_full(), message).await;
         if !matches!(first, Validity::Bogus(_)) {
             return first;
         }
         if !self.may_revalidate() {
-            return Validity::Bogus(bogus::reason(message, now_s()).0);
+            return failure(bogus::reason(message, now_s()).0);
         }
         let new = Arc::new(new_context(&self.anchors, &self.upstream));
         let second = validate(&new, message).await;
@@ -84,7 +103,7 @@ impl Validator {
             self.context.store(new);
             return second;
         }
-        Validity::Bogus(self.reason(message).await)
+        failure(self.reason(message).await)
     }
 
     /// Why an answer is invalid. Also looks at the keys of its zone, whose signatures can have expired alone.
@@ -110,6 +129,10 @@ impl Validator {
     }
 }
 
+fn failure(reason: Reason) -> Validity {
+    if reason.code == ExtendedErrorCode::RRSIGS_MISSING { Validity::Stripped(reason) } else { Validity::Bogus(reason) }
+}
+
 /// The time in seconds since 1970, as signatures have it.
 fn now_s() -> u32 {
     unix_time().as_secs() as u32
@@ -128,13 +151,13 @@ async fn validate(context: &ValidationContext<UpstreamTransport>, response: &Mes
     let Some(mut message) = prepared(response.for_slice()) else { return bogus() };
     match context.validate_msg::<Bytes, Vec<u8>>(&mut message).await {
         Ok((ValidationState::Secure, _)) => {
-            restored(message, response.for_slice()).map_or_else(bogus, Validity::Secure)
+            restored(message, response.for_slice()).map_or_else(bogus, |it| Validity::Secure(it, UseLimit::default()))
         }
-        Ok((ValidationState::Insecure, _)) => Validity::Insecure,
+        Ok((ValidationState::Insecure, _)) => Validity::Insecure(response.clone(), UseLimit::default()),
         Ok(_) => bogus(),
         Err(error) => {
             tracing::debug!(%error, "an answer could not be validated");
-            Validity::Bogus(ExtendedErrorCode::DNSSEC_INDETERMINATE.into())
+            Validity::Indeterminate(ExtendedErrorCode::DNSSEC_INDETERMINATE.into())
         }
     }
 }
