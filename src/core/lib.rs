@@ -44,6 +44,7 @@ pub mod tables;
 pub mod text;
 pub mod update;
 pub mod users;
+pub mod validation;
 pub mod view;
 pub mod working_copy;
 pub mod zone;

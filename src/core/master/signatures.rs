@@ -7,23 +7,17 @@
 use std::collections::HashSet;
 
 use data_encoding::BASE32HEX_NOPAD;
-use domain::base::iana::SecurityAlgorithm;
-use domain::crypto::common::PublicKey;
-use domain::rdata::Dnskey;
 
+use crate::validation::{MAX_ITERATIONS, PublicKey, Signature};
 use crate::zone::{
     Name, NameEntry, RecordType, Rrset, Zone, hides_names_below, is_wire_at_or_below, is_wire_occluded, nsec3_hash,
-    signed_bytes, type_bitmap, wire_name_len,
+    type_bitmap, wire_name_len,
 };
 
 /// The most signatures that are verified. That takes a core about a second.
 const MAX_VERIFIED: usize = 20_000;
 /// The most names that are reported. If the keys are wrong, nothing fits.
 const MAX_FOUND: usize = 20;
-/// Clients take a zone with more iterations for unsigned (RFC 9276 §3.2).
-const MAX_ITERATIONS: u16 = 150;
-/// The position of the signer's name in a signature (RFC 4034 §3.1).
-const SIGNER: usize = 18;
 
 /// An RRset that does not fit.
 pub(super) struct Unfit {
@@ -111,25 +105,12 @@ fn is_visible(zone: &Zone, entry: NameEntry<'_>) -> bool {
 }
 
 /// The public keys of a zone.
-struct KeySet(Vec<ZonePublicKey>);
-
-struct ZonePublicKey {
-    algorithm: u8,
-    tag: u16,
-    /// `None` if signatures of this kind cannot be verified here.
-    key: Option<PublicKey>,
-}
+struct KeySet(Vec<PublicKey>);
 
 impl KeySet {
     fn of(zone: &Zone) -> KeySet {
-        let read = |rdata: &[u8]| {
-            let (&[f0, f1, protocol, algorithm], public) = rdata.split_first_chunk()?;
-            let flags = u16::from_be_bytes([f0, f1]);
-            let dnskey = Dnskey::new(flags, protocol, SecurityAlgorithm::from_int(algorithm), public).ok()?;
-            Some(ZonePublicKey { algorithm, tag: dnskey.key_tag(), key: PublicKey::from_dnskey(&dnskey).ok() })
-        };
         let dnskeys = zone.apex().get(RecordType::DNSKEY);
-        KeySet(dnskeys.iter().flat_map(|rrset| rrset.rdatas()).filter_map(read).collect())
+        KeySet(dnskeys.iter().flat_map(|rrset| rrset.rdatas()).filter_map(PublicKey::read).collect())
     }
 
     /// The first RRset of a name that has no signature, or none that fits.
@@ -152,15 +133,10 @@ impl KeySet {
 
     /// Whether one of the keys made this signature of an RRset.
     fn made(&self, entry: NameEntry<'_>, rrset: Rrset<'_>, rrsig: &[u8]) -> Option<bool> {
-        let length = SIGNER + wire_name_len(rrsig.get(SIGNER..)?).ok()?;
-        let (head, signature) = rrsig.split_at(length);
-        let (algorithm, tag) = (head[2], u16::from_be_bytes([head[SIGNER - 2], head[SIGNER - 1]]));
-        let mut head = head.to_vec();
-        head[SIGNER..].make_ascii_lowercase();
-        let mut keys = self.0.iter().filter(|key| (key.algorithm, key.tag) == (algorithm, tag)).peekable();
-        keys.peek()?;
-        let bytes = signed_bytes(&head, entry.owner(), rrset);
-        Some(keys.any(|key| key.key.as_ref().is_none_or(|key| key.verify(&bytes, signature).is_ok())))
+        let signature = Signature::read(rrsig)?;
+        let (message, value) = signature.message_and_value(entry.owner(), rrset);
+        let mut keys = self.0.iter().filter(|key| key.id() == signature.key_id());
+        Some(keys.any(|key| !key.is_supported() || key.verifies(&message, value)))
     }
 }
 

@@ -153,6 +153,11 @@ impl Name {
         (!self.is_root()).then(|| Name(self.0[1 + self.0[0] as usize..].into()))
     }
 
+    /// The name itself, its parent, and so on up to the root.
+    pub fn ancestors(&self) -> impl Iterator<Item = Name> + use<> {
+        std::iter::successors(Some(self.clone()), Name::parent)
+    }
+
     /// Whether `self` equals `other` or lies below it.
     pub fn is_at_or_below(&self, other: &Name) -> bool {
         is_wire_at_or_below(&self.0, &other.0)

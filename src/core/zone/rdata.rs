@@ -280,7 +280,7 @@ pub fn canonical(rtype: RecordType, rdata: &[u8]) -> Vec<u8> {
 }
 
 /// The length of `field` at the start of `rest`. If `rest` is too short, the result exceeds its length.
-fn field_len(field: Field, rest: &[u8]) -> Result<usize, &'static str> {
+pub(crate) fn field_len(field: Field, rest: &[u8]) -> Result<usize, &'static str> {
     use Field::*;
     let counted = |at: usize| rest.get(at).map(|&n| at + 1 + n as usize).ok_or("too short");
     match field {

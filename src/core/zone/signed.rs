@@ -76,6 +76,7 @@ impl Zone {
 pub fn signed_bytes(rrsig: &[u8], owner: &[u8], rrset: Rrset<'_>) -> Vec<u8> {
     let mut rdatas: Vec<Vec<u8>> = rrset.rdatas().map(|rdata| signed_form(rrset.rtype, rdata)).collect();
     rdatas.sort_unstable();
+    rdatas.dedup();
     let mut bytes = rrsig.to_vec();
     for rdata in rdatas {
         bytes.extend_from_slice(owner);

@@ -14,6 +14,11 @@ pub fn unix_time() -> Duration {
     system_time().duration_since(UNIX_EPOCH).unwrap_or_default()
 }
 
+/// The same in seconds, for comparisons with the times of signatures.
+pub fn unix_time_s() -> i64 {
+    unix_time().as_secs() as i64
+}
+
 /// The same in milliseconds.
 pub fn wall_ms() -> u64 {
     unix_time().as_millis() as u64

@@ -9,7 +9,7 @@ mod random;
 mod simulation;
 mod threads;
 
-pub use clock::{system_time, unix_time, wall_ms};
+pub use clock::{system_time, unix_time, unix_time_s, wall_ms};
 pub use network::{AnyStream, connect};
 pub use random::random;
 pub use simulation::{BlockingWork, Simulation, set_simulation, simulation};

@@ -14,9 +14,14 @@ use crate::private_file;
 const MAX_AGE: Duration = Duration::from_secs(60 * 24 * 3600);
 const NAME: &str = "root.key";
 
+/// Its path in the directory for keys.
+pub(super) fn path(directory: &Path) -> PathBuf {
+    directory.join(NAME)
+}
+
 /// The path of a file that can be used.
 pub(super) fn prepare(directory: &Path, anchors: &str) -> io::Result<PathBuf> {
-    let path = directory.join(NAME);
+    let path = path(directory);
     let is_current = fs::metadata(&path).is_ok_and(|file| {
         let age = file.modified().ok().and_then(|time| system_time().duration_since(time).ok());
         // A time in the future says nothing.

@@ -77,8 +77,8 @@ pub(super) struct Resolved {
     pub(super) message: Result<Vec<u8>, u8>,
     /// Whether all of it is signed, up to a trusted key.
     pub(super) is_secure: bool,
-    /// Why its signatures are wrong, if they are.
-    pub(super) bogus: Option<String>,
+    /// Whether validation has failed.
+    pub(super) is_bogus: bool,
 }
 
 /// Events that the library reported during a call.
@@ -104,21 +104,17 @@ extern "C" fn note_result(
     message: *mut c_void,
     length: c_int,
     security: c_int,
-    reason: *mut c_char,
+    _reason: *mut c_char,
 ) {
     let length = usize::try_from(length).unwrap_or(0);
     let has_message = rcode == 0 && !message.is_null() && length > 0;
-    // SAFETY: without an error the library passes a message of this length, which is valid during the call. So is the reason,
-    // which ends with a zero.
-    let (message, reason) = unsafe {
-        let message = has_message.then(|| std::slice::from_raw_parts(message.cast::<u8>(), length).to_vec());
-        (message, (!reason.is_null()).then(|| CStr::from_ptr(reason).to_string_lossy().into_owned()))
-    };
+    // SAFETY: without an error the library passes a message of this length, which is valid during the call.
+    let message = has_message.then(|| unsafe { std::slice::from_raw_parts(message.cast::<u8>(), length) }.to_vec());
     let resolved = Resolved {
         tag: tag.addr(),
         message: message.ok_or(rcode as u8),
         is_secure: security == SECURE,
-        bogus: (security == BOGUS).then(|| reason.unwrap_or_default()),
+        is_bogus: security == BOGUS,
     };
     HAPPENED.with_borrow_mut(|happened| happened.resolved.push(resolved));
 }

@@ -39,8 +39,9 @@ const OPTIONS: &[(&std::ffi::CStr, &str)] = &[
     // Reverse names of private networks are the node's concern.
     (c"unblock-lan-zones:", "yes"),
     (c"local-zone:", "home.arpa. nodefault"),
-    // The reasons for invalid answers.
-    (c"val-log-level:", "2"),
+    // The times of signatures count exactly, as with forwarders. The node decides about those that are not yet valid.
+    (c"val-sig-skew-min:", "0"),
+    (c"val-sig-skew-max:", "0"),
 ];
 
 /// Why the process cannot resolve. It reports this to the node and ends.
@@ -241,8 +242,8 @@ impl Link {
 
 /// The response with what the library found.
 fn answer(query: &Message<Vec<u8>>, resolved: Resolved) -> Vec<u8> {
-    if let Some(reason) = resolved.bogus.as_deref().filter(|_| !query.header().cd()) {
-        return failure(query, &explain(reason));
+    if resolved.is_bogus && !query.header().cd() {
+        return failure(query, &ExtendedErrorCode::DNSSEC_BOGUS.into());
     }
     let message = resolved.message.unwrap_or_else(|rcode| {
         let mut message = MessageBuilder::new_vec();
@@ -258,41 +259,6 @@ fn answer(query: &Message<Vec<u8>>, resolved: Resolved) -> Vec<u8> {
     header.set_ad(resolved.is_secure);
     header.set_cd(query.header().cd());
     message.into_octets()
-}
-
-/// The extended error for a reason in the library's words, such as `validation failure <www.example. A IN>: signature
-/// expired from 192.0.2.1 for key example. while building chain of trust`.
-fn explain(reason: &str) -> ExtendedError<Vec<u8>> {
-    let after = |mark: &str| reason.rsplit_once(mark)?.1.split(' ').next();
-    let zone = after(" for key ").or_else(|| after(" for DS ")).or_else(|| after(" for trust anchor "));
-    let whose = match zone.or_else(|| after("<")) {
-        None => "the domain".to_owned(),
-        Some(".") => "the root zone".to_owned(),
-        Some(name) => name.to_owned(),
-    };
-    let expired = format!("the signatures of {whose} have expired");
-    let early = format!("the signatures of {whose} are not valid yet, or the clock of this machine is wrong");
-    let missing = if zone == Some(".") {
-        "the root zone is not signed with the trusted keys: something on the way changes answers, or the setting \
-         resolver.trust-anchor is wrong"
-            .to_owned()
-    } else {
-        format!("{whose} is signed, but the answers lack the signatures; something on the way may remove them")
-    };
-    let no_key = format!("{whose} does not have the keys that its parent zone names");
-    let known = [
-        ("signature expired", ExtendedErrorCode::SIGNATURE_EXPIRED, expired),
-        ("signature before inception", ExtendedErrorCode::SIGNATURE_NOT_YET_VALID, early),
-        ("signature missing", ExtendedErrorCode::RRSIGS_MISSING, missing.clone()),
-        ("no signatures", ExtendedErrorCode::RRSIGS_MISSING, missing),
-        ("no DNSKEY", ExtendedErrorCode::DNSKEY_MISSING, no_key.clone()),
-        ("no keys have", ExtendedErrorCode::DNSKEY_MISSING, no_key),
-    ];
-    let found = known.into_iter().find(|(words, ..)| reason.contains(words));
-    let wrong = || (ExtendedErrorCode::DNSSEC_BOGUS, format!("the signatures of {whose} are wrong"));
-    let (code, text) = found.map_or_else(wrong, |(_, code, text)| (code, text));
-    // Names have 1023 characters at most, so the text is not too long.
-    ExtendedError::new_with_str(code, &text).unwrap_or_else(|_| code.into())
 }
 
 /// SERVFAIL with a reason.
@@ -323,47 +289,15 @@ mod tests {
     }
 
     #[test]
-    fn the_reason_names_the_zone() {
-        let expired = "signature expired from 192.0.2.1 for key ex. while building chain of trust";
-        for (reason, expected) in [
-            (format!("validation failure <www.ex. A IN>: {expired}"), "the signatures of ex. have expired"),
-            (
-                format!("validation failure <no.ex. A IN>: key for validation ex. is marked as invalid because of a \
-                         previous validation failure <www.ex. A IN>: {expired}"),
-                "the signatures of ex. have expired",
-            ),
-            (
-                "validation failure <www.ex. A IN>: signature expired from 192.0.2.1".to_owned(),
-                "the signatures of www.ex. have expired",
-            ),
-            (
-                "validation failure <www.ex. A IN>: signature missing from 192.0.2.1 for trust anchor . while building \
-                 chain of trust"
-                    .to_owned(),
-                "the root zone is not signed with the trusted keys: something on the way changes answers, or the setting \
-                 resolver.trust-anchor is wrong",
-            ),
-            (String::new(), "the signatures of the domain are wrong"),
-        ] {
-            let error = explain(&reason);
-            assert_eq!(error.text_slice().map(String::from_utf8_lossy).as_deref(), Some(expected), "{reason}");
-        }
-    }
-
-    #[test]
     fn an_invalid_answer_is_a_failure_unless_the_client_checks_it_itself() {
-        let bogus = || {
-            let reason = "validation failure <www.example. A IN>: signature expired from 192.0.2.1".to_owned();
-            let message = Ok(query(false).into_octets());
-            Resolved { tag: 1, message, is_secure: false, bogus: Some(reason) }
-        };
+        let bogus = || Resolved { tag: 1, message: Ok(query(false).into_octets()), is_secure: false, is_bogus: true };
         let read = |checking_disabled| {
             let response = Message::from_octets(answer(&query(checking_disabled), bogus())).expect("a message");
             let opt = response.opt();
             let error = opt.as_ref().and_then(|opt| opt.opt().iter::<ExtendedError<_>>().flatten().next());
             (response.header().id(), response.header().rcode(), error.map(|error| error.code()))
         };
-        assert_eq!(read(false), (7, Rcode::SERVFAIL, Some(ExtendedErrorCode::SIGNATURE_EXPIRED)));
+        assert_eq!(read(false), (7, Rcode::SERVFAIL, Some(ExtendedErrorCode::DNSSEC_BOGUS)));
         assert_eq!(read(true), (7, Rcode::NOERROR, None));
     }
 }

@@ -6,6 +6,7 @@ use std::mem::MaybeUninit;
 use std::os::fd::{AsFd, OwnedFd};
 use std::os::unix::net::UnixStream as StdStream;
 use std::os::unix::process::CommandExt;
+use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -22,6 +23,7 @@ use tokio::sync::Mutex as AsyncMutex;
 use tokio::time::{Instant, timeout};
 
 use super::engine_error::EngineError;
+use super::key_file;
 use super::link::Link;
 use super::root_servers::RootServers;
 use super::settings::{EngineSettings, LONGEST};
@@ -58,6 +60,16 @@ impl RootEngine {
     pub fn new(settings: EngineSettings) -> RootEngine {
         let servers = RootServers::new(settings.root_servers.clone());
         RootEngine { settings, state: AsyncMutex::default(), servers, is_flushed: AtomicBool::new(false) }
+    }
+
+    /// The trusted keys that it begins with, as text.
+    pub fn configured_anchors(&self) -> &str {
+        &self.settings.anchors
+    }
+
+    /// The file with the keys that have replaced them since, if the library keeps one (RFC 5011).
+    pub fn anchor_file(&self) -> Option<PathBuf> {
+        self.settings.key_directory.as_deref().map(key_file::path)
     }
 
     /// Empties the library's caches, by starting a new child for the next query. The old one ends with its last query.

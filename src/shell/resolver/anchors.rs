@@ -2,10 +2,11 @@
 
 use domain::base::iana::{Class, Rtype};
 use domain::base::name::ToName;
-use domain::dnssec::validator::anchor::TrustAnchors;
+use domain::base::rdata::ComposeRecordData;
 use domain::zonefile::inplace::{Entry, Zonefile};
 
-use crate::zone::Name as ZoneName;
+use crate::validation::TrustAnchors;
+use crate::zone::{Name as ZoneName, RecordType};
 
 /// The keys of the root zone, as IANA publishes them.
 const ROOT_ANCHORS: &str = "\
@@ -13,19 +14,27 @@ const ROOT_ANCHORS: &str = "\
 . IN DS 38696 8 2 683D2D0ACB8C9B712A1948B27F741219298D0A450D612C483AF444A4C0FB2B16
 ";
 
-/// Keys that are trusted: DS or DNSKEY records as text.
+/// Keys that are trusted: DS or DNSKEY records.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Anchors(String);
+pub struct Anchors {
+    text: String,
+    trusted: TrustAnchors,
+}
 
 impl Anchors {
     /// The keys of the public root zone.
     pub fn root() -> Anchors {
-        Anchors(ROOT_ANCHORS.to_owned())
+        Anchors::parse(ROOT_ANCHORS).expect("they are valid")
     }
 
     /// Their records, as text.
     pub(super) fn as_text(&self) -> &str {
-        &self.0
+        &self.text
+    }
+
+    /// The same for the validator.
+    pub(super) fn trusted(&self) -> &TrustAnchors {
+        &self.trusted
     }
 
     /// Reads the keys in a file. It can be one that another program updates (RFC 5011), such as unbound-anchor: then
@@ -37,17 +46,19 @@ impl Anchors {
         let mut file = Zonefile::new();
         file.set_default_class(Class::IN);
         file.extend_from_slice(format!("{}\n", lines.join("\n")).as_bytes());
-        let mut keys = Vec::new();
+        let (mut keys, mut trusted) = (Vec::new(), TrustAnchors::default());
         for entry in file {
             if let Entry::Record(record) = entry.ok()?
                 && matches!(record.rtype(), Rtype::DS | Rtype::DNSKEY)
             {
                 let owner = ZoneName::from_wire(record.owner().to_name::<Vec<u8>>().as_slice()).ok()?;
                 keys.push(format!("{owner} IN {} {}", record.rtype(), record.data()));
+                let mut rdata = Vec::new();
+                record.data().compose_rdata(&mut rdata).ok()?;
+                trusted.add(&owner, RecordType(record.rtype().to_int()), &rdata);
             }
         }
-        let anchors = Anchors(keys.join("\n"));
-        (!keys.is_empty() && TrustAnchors::from_u8(anchors.0.as_bytes()).is_ok()).then_some(anchors)
+        (!keys.is_empty()).then(|| Anchors { text: keys.join("\n"), trusted })
     }
 }
 
@@ -62,7 +73,7 @@ mod tests {
         };
         let (valid, revoked) = (line("state=2 [  VALID  ]"), line("state=4 [ REVOKED ]").replace("AwEAAQ", "AwEAAg"));
         let both = format!("; autotrust trust anchor file\n{valid}{revoked}");
-        let Anchors(kept) = Anchors::parse(&both).expect("one key");
+        let kept = Anchors::parse(&both).expect("one key").text;
         assert_eq!(kept, ". IN DNSKEY 257 3 8 AwEAAQ==");
         for wrong in ["", "; nothing", &revoked, ". IN DS nonsense"] {
             assert_eq!(Anchors::parse(wrong), None, "{wrong}");
@@ -79,6 +90,6 @@ mod tests {
                 E06D44B80B8F1D39A95C0B0D7C65D084\n\
                 58E880409BBC683457104237C7F8EC8D )\n";
         assert_eq!(Anchors::parse(several), Anchors::parse(one));
-        assert_eq!(Anchors::parse(several).expect("a key").0.lines().count(), 1);
+        assert_eq!(Anchors::parse(several).expect("a key").text.lines().count(), 1);
     }
 }

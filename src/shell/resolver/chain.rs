@@ -87,7 +87,7 @@ impl<'a> AliasChain<'a> {
 }
 
 /// The names from this one along its aliases, and whether the last one leads on: after a loop, or beyond the limit.
-pub(super) fn follow(records: &[AnyRecord<'_>], name: Name<Vec<u8>>) -> (Vec<Name<Vec<u8>>>, bool) {
+fn follow(records: &[AnyRecord<'_>], name: Name<Vec<u8>>) -> (Vec<Name<Vec<u8>>>, bool) {
     let mut names = vec![name];
     loop {
         let last = &names[names.len() - 1];

@@ -129,13 +129,6 @@ impl From<&Error> for Fault {
     }
 }
 
-/// Errors of the library `domain` carry a fault through the validator.
-impl From<Fault> for Error {
-    fn from(fault: Fault) -> Error {
-        Error::StreamReadError(io::Error::other(fault).into())
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -151,7 +144,6 @@ mod tests {
             (io::Error::other(Fault::HandshakeStalls), "its TLS handshake does not end"),
         ] {
             assert_eq!(Fault::from(&error).to_string(), words);
-            assert_eq!(Fault::from(&Error::from(Fault::from(error))).to_string(), words, "it survives the library");
         }
     }
 }

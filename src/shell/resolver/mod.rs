@@ -13,9 +13,9 @@
 //!  │       │   ├─ named_upstream  the addresses of a host name
 //!  │       │   ├─ quirks      workarounds for old servers and broken paths
 //!  │       │   ├─ sockets     a random port for each query
-//!  │       │   ├─ connection  the connection that queries share
+//!  │       │   ├─ connection  the connection that queries share, and its `tls_client`
 //!  │       │   └─ fault       why there is no usable answer
-//!  │       └─ validator  DNSSEC, with `validator_input`, and why an answer is invalid (`bogus`)
+//!  │       └─ validator  DNSSEC, with `anchors`, the `key_cache`, and whether the clock is trusted (`clock_check`)
 //!  └─ response  keeps the answer, and adds it to a response
 //!      ├─ addresses    the most frequent response
 //!      ├─ chain        the records that belong to the question
@@ -29,15 +29,16 @@
 mod address_lookup;
 mod addresses;
 mod anchors;
-mod bogus;
 mod cache;
 mod chain;
+mod clock_check;
 mod connection;
 mod datagram;
 mod discovery;
 mod dns64;
 mod fault;
 mod health;
+mod key_cache;
 mod latency;
 mod local;
 mod merge;
@@ -61,13 +62,13 @@ mod sockets;
 mod streams;
 #[cfg(test)]
 mod tests;
+mod tls_client;
 mod transport;
 mod trial;
 mod upstream;
 mod upstream_query;
 mod upstream_reply;
 mod validator;
-mod validator_input;
 mod wire_answer;
 mod without_ipv6;
 
@@ -83,5 +84,5 @@ pub use settings::{
     UpstreamProtocol,
 };
 pub use slot::ResolverSlot;
-pub use transport::client_config;
+pub use tls_client::client_config;
 pub use trial::{any_answers, silent_upstreams};

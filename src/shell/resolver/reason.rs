@@ -5,6 +5,8 @@ use domain::base::Message;
 use domain::base::iana::ExtendedErrorCode;
 use domain::base::opt::ExtendedError;
 
+use crate::validation::Failure;
+
 /// The most characters of an upstream's explanation that are passed on.
 const MAX_TEXT: usize = 200;
 
@@ -18,6 +20,12 @@ pub(super) struct Reason {
 impl From<ExtendedErrorCode> for Reason {
     fn from(code: ExtendedErrorCode) -> Reason {
         Reason { code, text: Box::default() }
+    }
+}
+
+impl From<Failure> for Reason {
+    fn from(failure: Failure) -> Reason {
+        Reason::new(failure.problem.code(), failure.to_string())
     }
 }
 

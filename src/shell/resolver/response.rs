@@ -1,5 +1,6 @@
 //! Answers of upstreams, kept as they are sent: a response to a client is a copy with other TTLs.
 
+mod expiry;
 mod modified;
 
 use std::net::IpAddr;
@@ -12,6 +13,7 @@ use domain::base::{Message, MessageBuilder, Name, Ttl};
 use domain::rdata::AllRecordData;
 use tokio::time::Instant;
 
+use self::expiry::{has_passed, remaining_s};
 use super::addresses::Addresses;
 use super::chain::AliasChain;
 use super::settings::ResolverSettings;
@@ -21,6 +23,7 @@ use super::message_records::{addresses, answer_to, is_answer, records};
 use super::private_address::private_address;
 use super::reason::Reason;
 use super::upstream_reply::UpstreamReply;
+use super::validator::UseLimit;
 use super::wire_answer::{
     ADDITIONAL, ANSWERS, FLAGS, MessagePart, OPTION_HEADER, WireAnswer, add_option, join, own_records,
 };
@@ -77,6 +80,8 @@ pub struct Answer {
     /// Set if it is used beyond its lifetime.
     stale_until: Option<Instant>,
     is_authentic: bool,
+    /// It is never used beyond the expiration of a signature.
+    limit: UseLimit,
     error: Option<Reason>,
     /// Why it differs from the upstream's answer.
     pub(super) modification: Option<Modification>,
@@ -106,24 +111,29 @@ impl Answer {
         let is_authentic = reply.is_authentic;
         if let Some(addresses) = Addresses::read(&reply.message, name) {
             let answer = Answer::made_here(addresses.answer(name), addresses.ttl().min(MAX_TTL));
-            return Some(Answer { is_authentic, upstream, ..answer });
+            return Some(Answer { is_authentic, limit: reply.limit, upstream, ..answer });
         }
         let answer = Answer::read(reply.message.for_slice(), name)?;
-        Some(Answer { is_authentic, error: Reason::of_upstream(&reply.message), upstream, ..answer })
+        let limit = answer.limit_by_signatures(reply.limit, Duration::ZERO);
+        Some(Answer { is_authentic, limit, error: Reason::of_upstream(&reply.message), upstream, ..answer })
     }
 
     /// The answer of another member.
     pub(super) fn from_member(shared: &SharedAnswer, name: &[u8]) -> Option<Answer> {
         let message = Message::from_slice(&shared.message).ok()?;
-        let received = Instant::now().checked_sub(Duration::from_millis(shared.age_ms))?;
-        let upstream = Some(Arc::clone(&OTHER_NODE));
-        Some(Answer { received, upstream, is_authentic: shared.is_authentic, ..Answer::read(message, name)? })
+        let (age, answer) = (Duration::from_millis(shared.age_ms), Answer::read(message, name)?);
+        let (received, upstream) = (Instant::now().checked_sub(age)?, Some(Arc::clone(&OTHER_NODE)));
+        // The member's clock can be behind, so any expired signature counts if it has validated the answer.
+        let limit =
+            answer.limit_by_signatures(UseLimit::default(), if shared.is_authentic { Duration::MAX } else { age });
+        let answer = Answer { received, upstream, limit, is_authentic: shared.is_authentic, ..answer };
+        (!answer.has_expired(Instant::now())).then_some(answer)
     }
 
-    /// The answer for another member. Failures and stale answers are not shared, nor those that this node has replaced: the
+    /// The answer for another member. Failures, stale and provisional answers are not shared, nor those that this node has replaced: the
     /// other member tells its clients the reason.
     pub(super) fn share(&self) -> Option<SharedAnswer> {
-        if self.is_failure() || self.stale_until.is_some() || self.is_withheld() {
+        if self.is_failure() || self.stale_until.is_some() || self.is_withheld() || self.limit.is_provisional {
             return None;
         }
         let age_ms = self.received.elapsed().as_millis().try_into().unwrap_or(u64::MAX);
@@ -202,6 +212,7 @@ impl Answer {
             lifetime,
             stale_until: None,
             is_authentic: false,
+            limit: UseLimit::default(),
             error: None,
             modification: None,
             targets: Vec::new(),
@@ -338,33 +349,41 @@ impl Answer {
         Answer { next, ..self }
     }
 
-    /// The same answer for use beyond its lifetime.
+    /// The same answer for use beyond its lifetime, or a failure if a signature has expired meanwhile.
     pub(super) fn stale(&self, time: Duration) -> Answer {
+        if self.has_expired(Instant::now()) {
+            return Answer::unreachable();
+        }
         let (stale_until, error) = (Some(Instant::now() + time), Some(ExtendedErrorCode::STALE_ANSWER.into()));
         Answer { stale_until, error, ..self.clone() }
     }
 
     /// Whether the answer can be used without querying an upstream.
     pub(super) fn is_fresh(&self, now: Instant) -> bool {
-        now < self.end()
+        now < self.end() && !self.has_expired(now)
     }
 
     /// Whether the answer has just expired. It can be used if it is renewed at the same time, so that no client has to wait.
     pub(super) fn is_renewable(&self, now: Instant) -> bool {
         let may_be_used = self.stale_until.is_none() && self.lifetime >= MIN_RENEWED;
-        may_be_used && !self.is_fresh(now) && now < self.end() + RENEWAL
+        may_be_used && (self.end()..self.end() + RENEWAL).contains(&now) && !self.has_expired(now)
     }
 
-    /// The moment at which it expires.
+    /// Whether a signature that the answer depends on has expired.
+    fn has_expired(&self, now: Instant) -> bool {
+        self.limit.end_s.is_some_and(|end_s| has_passed(end_s, now))
+    }
+
+    /// The moment at which its TTL ends.
     fn end(&self) -> Instant {
         // A TTL of 0 from the start forbids any further use (RFC 1035 §3.2.1).
         let last_second = if self.lifetime.is_zero() { Duration::ZERO } else { LAST_SECOND };
         self.stale_until.unwrap_or(self.received + self.lifetime + last_second)
     }
 
-    /// Whether the answer's lifetime has ended less than this time ago.
+    /// Whether the answer's lifetime has ended less than this time ago, and its signatures are still valid.
     pub(super) fn is_within(&self, time: Duration) -> bool {
-        self.received.elapsed() < self.lifetime + time
+        self.received.elapsed() < self.lifetime + time && !self.has_expired(Instant::now())
     }
 
     /// Whether there is no answer.
@@ -442,7 +461,7 @@ impl Answer {
     /// The TTL of a record at this moment.
     fn ttl(&self, original: u32, now: Instant) -> u32 {
         if self.stale_until.is_some() {
-            return STALE_TTL;
+            return STALE_TTL.min(remaining_s(self.limit));
         }
         let age = now.duration_since(self.received).as_secs().try_into().unwrap_or(u32::MAX);
         let most = if self.full.has_answers() { MAX_TTL } else { MAX_ABSENCE };

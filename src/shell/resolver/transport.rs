@@ -1,15 +1,11 @@
 //! The transports to an upstream: over UDP and TCP, TLS, or HTTPS.
 
 use std::collections::HashMap;
-use std::fmt;
 use std::net::SocketAddr;
-use std::pin::Pin;
-use std::sync::{Arc, LazyLock};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use domain::base::Message;
-use domain::net::client::request::{Error, GetResponse, RequestMessage, SendRequest};
-use rustls::{ClientConfig, RootCertStore};
 
 use super::anchors::Anchors;
 use super::fault::Fault;
@@ -19,6 +15,7 @@ use super::requests::{HttpsTransport, https_transport};
 use super::response::MAX_TTL;
 use super::settings::{ResolverSettings, UpstreamAddress, UpstreamOrder, UpstreamProtocol};
 use super::streams::{StreamTransport, stream_transport};
+use super::tls_client::upstream_config;
 use super::upstream_query::{UDP_PAYLOAD, UpstreamQuery};
 use crate::metrics::Metrics;
 use crate::recursion::{EngineSettings, RootEngine};
@@ -106,10 +103,10 @@ impl TransportFactory {
             UpstreamProtocol::Root => UpstreamTransport::Root(Arc::clone(&self.root)),
             UpstreamProtocol::Plain => UpstreamTransport::Plain(PlainTransport::new(upstream, self.sockets).into()),
             UpstreamProtocol::Tls { name } => {
-                UpstreamTransport::Tls(stream_transport(upstream, Some((name.clone(), client_config(DNS_ALPN)))))
+                UpstreamTransport::Tls(stream_transport(upstream, Some((name.clone(), upstream_config(DNS_ALPN)))))
             }
             UpstreamProtocol::Https { name, path } => {
-                UpstreamTransport::Https(https_transport(upstream, name, path, client_config(HTTP_ALPN)))
+                UpstreamTransport::Https(https_transport(upstream, name, path, upstream_config(HTTP_ALPN)))
             }
         }
     }
@@ -130,49 +127,3 @@ impl UpstreamTransport {
         }
     }
 }
-
-/// For the library's validator, which queries for keys.
-impl SendRequest<RequestMessage<Vec<u8>>> for UpstreamTransport {
-    fn send_request(&self, request: RequestMessage<Vec<u8>>) -> Box<dyn GetResponse + Send + Sync> {
-        let transport = self.clone();
-        Box::new(KeyQuery(Box::pin(async move {
-            transport.ask(&UpstreamQuery::of_validator(&request)?).await.map_err(Error::from)
-        })))
-    }
-}
-
-/// A query in flight. It advances only while a task waits for the response.
-struct KeyQuery(Pin<Box<dyn Future<Output = Result<Message<Bytes>, Error>> + Send + Sync>>);
-
-impl fmt::Debug for KeyQuery {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("KeyQuery")
-    }
-}
-
-impl GetResponse for KeyQuery {
-    fn get_response(&mut self) -> Pin<Box<dyn Future<Output = Result<Message<Bytes>, Error>> + Send + Sync + '_>> {
-        Box::pin(self.0.as_mut())
-    }
-}
-
-/// A TLS client that trusts the certificate authorities of the system. `SSL_CERT_FILE` can name others.
-pub fn client_config(alpn: &[u8]) -> Arc<ClientConfig> {
-    let mut config = ClientConfig::clone(&CLIENT_CONFIG);
-    config.alpn_protocols = vec![alpn.to_vec()];
-    Arc::new(config)
-}
-
-/// Trusts the certificate authorities of the system.
-static CLIENT_CONFIG: LazyLock<ClientConfig> = LazyLock::new(|| {
-    let mut authorities = RootCertStore::empty();
-    let found = rustls_native_certs::load_native_certs();
-    let (_, unusable) = authorities.add_parsable_certificates(found.certs);
-    if authorities.is_empty() || unusable > 0 || !found.errors.is_empty() {
-        let (number, errors) = (authorities.len(), found.errors);
-        tracing::warn!(number, unusable, ?errors, "not all certificate authorities of the system can be used");
-    }
-    let builder = ClientConfig::builder_with_provider(crate::tls_provider()).with_safe_default_protocol_versions();
-    let builder = builder.expect("the provider has cipher suites for every version");
-    builder.with_root_certificates(authorities).with_no_client_auth()
-});

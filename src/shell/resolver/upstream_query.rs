@@ -4,9 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use domain::base::iana::{Class, Rtype};
-use domain::base::name::ToName;
 use domain::base::{Header, Message};
-use domain::net::client::request::{ComposeRequest, Error, RequestMessage};
+use domain::net::client::request::{ComposeRequest, RequestMessage};
 
 use super::fault::Fault;
 use super::wire_answer::{HEADER, TYPE_AND_CLASS};
@@ -46,6 +45,11 @@ impl UpstreamQuery {
         UpstreamQuery { name: name.into(), rtype: rtype.0, checking_disabled: false, is_recursive: true }
     }
 
+    /// The same with the CD bit, for an answer that is validated here.
+    pub(super) fn unchecked(name: &[u8], rtype: RecordType) -> UpstreamQuery {
+        UpstreamQuery { checking_disabled: true, ..UpstreamQuery::new(name, rtype) }
+    }
+
     /// The message, with the id 0. It asks for responses up to this size, or has no OPT record.
     pub(super) fn message(&self, payload: Option<u16>) -> Vec<u8> {
         let mut header = Header::new();
@@ -73,14 +77,6 @@ impl UpstreamQuery {
         request.set_dnssec_ok(true);
         Ok(request)
     }
-
-    /// A query of the library's validator.
-    pub(super) fn of_validator(request: &RequestMessage<Vec<u8>>) -> Result<UpstreamQuery, Error> {
-        let message = request.to_message()?;
-        let question = message.sole_question().map_err(|_| Error::MessageParseError)?;
-        let query = UpstreamQuery::new(question.qname().to_vec().as_slice(), RecordType(question.qtype().to_int()));
-        Ok(UpstreamQuery { checking_disabled: request.header().cd(), ..query })
-    }
 }
 
 #[cfg(test)]
@@ -107,6 +103,5 @@ mod tests {
         assert_eq!(read(query.message(None)), None);
         let request = query.request().expect("it is well-formed");
         assert!(read(request.to_vec().expect("it fits")).is_some_and(|(_, dnssec_ok)| dnssec_ok));
-        assert_eq!(UpstreamQuery::of_validator(&request).expect("it has a question"), query);
     }
 }

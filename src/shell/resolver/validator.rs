@@ -1,30 +1,31 @@
-//! Validates answers with DNSSEC (RFC 4035).
+//! Validates the answers of one upstream with DNSSEC. [`crate::validation`] has the rules.
 
-use std::fmt;
-use std::sync::Arc;
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-use arc_swap::ArcSwap;
 use bytes::Bytes;
 use domain::base::Message;
-use domain::base::iana::ExtendedErrorCode;
-use domain::dnssec::validator::anchor::TrustAnchors;
-use domain::dnssec::validator::context::{Config, ValidationContext, ValidationState};
-use parking_lot::Mutex;
+use domain::base::iana::{ExtendedErrorCode, Rcode};
+use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout};
 
 use super::anchors::Anchors;
-use super::bogus;
-use super::message_records;
+use super::clock_check::{self, WITNESS};
+use super::key_cache::{KeyCache, Walk};
+use super::message_records::is_answer;
 use super::reason::Reason;
 use super::transport::UpstreamTransport;
 use super::upstream_query::UpstreamQuery;
-use super::validator_input::{prepared, restored};
-use crate::host::unix_time;
+use crate::host::{spawn_blocking, unix_time_s};
+use crate::recursion::RootEngine;
+use crate::validation::{Claims, Failure, Problem, Response, Security, Verdict};
 use crate::zone::{Name, RecordType};
 
-/// The number of zones whose keys each upstream's validator keeps.
-const MAX_ZONES: u64 = 10_000;
+/// How long an answer is used whose signatures are not yet valid, in seconds.
+const PROVISIONAL_TTL: u32 = 5;
+/// The time between two queries for the witness of the clock, and how long one may take.
+const WITNESS_INTERVAL: Duration = Duration::from_secs(5);
+const WITNESS_TIME: Duration = Duration::from_secs(1);
 
 /// Whether a name is exempt from validation. It gets each owner in a chain of aliases.
 pub(super) type IsExempt<'a> = &'a (dyn Fn(&Name) -> bool + Sync);
@@ -46,37 +47,31 @@ pub(super) enum Validity {
 
 /// How validation limits the use of an answer, whatever its TTL.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub(super) struct UseLimit {}
-
-/// How long the answer about a zone's keys may take, if only the reason for a failure depends on it.
-const KEYS_TIME: Duration = Duration::from_secs(1);
-/// How long an invalid key is remembered, and the time between two second opinions.
-const BOGUS_TIME: Duration = Duration::from_secs(5);
+pub(super) struct UseLimit {
+    /// The end of its use, also as a stale answer. In seconds since 1970.
+    pub(super) end_s: Option<u32>,
+    /// Whether the answer was accepted only because the clock can be wrong. Other members do not get it.
+    pub(super) is_provisional: bool,
+}
 
 /// Validates the answers of one upstream. An upstream that lies about keys can so only harm its own answers.
-///
-/// The library remembers for ever that a signature is invalid, also if the only reason was the clock of this machine. So
-/// an invalid answer is validated again without that memory.
+#[derive(Debug)]
 pub(super) struct Validator {
     anchors: Anchors,
     upstream: UpstreamTransport,
-    context: ArcSwap<ValidationContext<UpstreamTransport>>,
-    second_opinion: Mutex<Option<Instant>>,
-}
-
-impl fmt::Debug for Validator {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("Validator")
-    }
+    keys: KeyCache,
+    witness_asked: Mutex<Option<Instant>>,
 }
 
 impl Validator {
     /// The validator of an upstream. A forwarder has none without anchors. Full recursion always has one, with its own
     /// anchors.
     pub(super) fn new(anchors: Option<&Anchors>, upstream: UpstreamTransport) -> Option<Validator> {
-        let anchors = anchors.filter(|_| !matches!(upstream, UpstreamTransport::Root(_)))?;
-        let context = ArcSwap::new(Arc::new(new_context(anchors, &upstream)));
-        Some(Validator { anchors: anchors.clone(), upstream, context, second_opinion: Mutex::default() })
+        let anchors = match &upstream {
+            UpstreamTransport::Root(engine) => Anchors::parse(engine.configured_anchors())?,
+            _ => anchors?.clone(),
+        };
+        Some(Validator { anchors, keys: KeyCache::new(upstream.clone()), upstream, witness_asked: Mutex::default() })
     }
 
     /// Whether queries need the CD bit. Without it, a forwarder that validates too would withhold a bogus answer.
@@ -85,79 +80,136 @@ impl Validator {
     }
 
     /// Validates a response of the upstream. RRsets and denials at exempt names are insecure.
-    pub(super) async fn check(&self, message: &Message<Bytes>, _is_exempt: IsExempt<'_>) -> Validity {
-        if !message_records::is_answer(message.header().rcode()) {
-            return Validity::Insecure(message.clone(), UseLimit::default());
+    pub(super) async fn check(&self, message: &Message<Bytes>, is_exempt: IsExempt<'_>) -> Validity {
+        match &self.upstream {
+            UpstreamTransport::Root(engine) if is_refused_as_bogus(message) => {
+                self.review(engine, message, is_exempt).await.unwrap_or_else(|| Validity::Bogus(any_reason()))
+            }
+            UpstreamTransport::Root(_) if message.header().ad() => self.confirm(message, is_exempt),
+            UpstreamTransport::Root(_) => Validity::Insecure(message.clone(), UseLimit::default()),
+            _ if !is_answer(message.header().rcode()) => Validity::Insecure(message.clone(), UseLimit::default()),
+            _ => {
+                let Some(response) = Response::read(message.as_slice()) else { return Validity::Bogus(any_reason()) };
+                match self.judge(&response, &self.anchors, is_exempt).await {
+                    Ok(verdict) => self.accept(&verdict, &self.anchors).await,
+                    Err(failure) => match failure.problem {
+                        Problem::Stripped if !response.has_signatures() => Validity::Stripped(failure.into()),
+                        Problem::Unavailable => Validity::Indeterminate(failure.into()),
+                        _ => Validity::Bogus(failure.into()),
+                    },
+                }
+            }
         }
-        let first = validate(&self.context.load_full(), message).await;
-        if !matches!(first, Validity::Bogus(_)) {
-            return first;
-        }
-        if !self.may_revalidate() {
-            return failure(bogus::reason(message, now_s()).0);
-        }
-        let new = Arc::new(new_context(&self.anchors, &self.upstream));
-        let second = validate(&new, message).await;
-        if !matches!(second, Validity::Bogus(_)) {
-            tracing::debug!("an earlier validation was wrong, probably because of the clock");
-            self.context.store(new);
-            return second;
-        }
-        failure(self.reason(message).await)
     }
 
-    /// Why an answer is invalid. Also looks at the keys of its zone, whose signatures can have expired alone.
-    async fn reason(&self, message: &Message<Bytes>) -> Reason {
-        let now = now_s();
-        let (reason, signer) = bogus::reason(message, now);
-        let Some(signer) = signer.filter(|_| !bogus::is_about_time(&reason)) else { return reason };
-        let query =
-            UpstreamQuery { checking_disabled: true, ..UpstreamQuery::new(signer.as_slice(), RecordType::DNSKEY) };
-        let keys = timeout(KEYS_TIME, self.upstream.ask(&query)).await;
-        let of_keys = keys.ok().and_then(Result::ok).map(|keys| bogus::reason(&keys, now).0);
-        of_keys.filter(bogus::is_about_time).unwrap_or(reason)
+    /// An answer that Unbound's library has found secure.
+    fn confirm(&self, message: &Message<Bytes>, is_exempt: IsExempt<'_>) -> Validity {
+        let Some(response) = Response::read(message.as_slice()) else { return Validity::Bogus(any_reason()) };
+        if let Some(inception_s) = response.newest_inception_s(unix_time_s()) {
+            clock_check::note_valid(inception_s);
+        }
+        match Claims::of(&response, self.anchors.trusted(), is_exempt).has_exempt_name() {
+            true => Validity::Insecure(message.clone(), UseLimit::default()),
+            false => Validity::Secure(message.clone(), UseLimit::default()),
+        }
     }
 
-    /// Whether an invalid answer is validated again. Forged answers must not cause too many queries about keys.
-    fn may_revalidate(&self) -> bool {
-        let mut last = self.second_opinion.lock();
-        let is_due = last.is_none_or(|last| last.elapsed() >= BOGUS_TIME);
-        if is_due {
-            *last = Some(Instant::now());
+    /// Validates an answer that Unbound's library has refused. The library knows neither exempt names nor the rule for
+    /// the clock. `None` if only the library can judge it, because it has more algorithms.
+    async fn review(&self, engine: &RootEngine, refusal: &Message<Bytes>, is_exempt: IsExempt<'_>) -> Option<Validity> {
+        let refusal = Response::read(refusal.as_slice())?;
+        let (name, rtype) = refusal.question();
+        let response = self.ask(name, rtype).await?;
+        let file = engine.anchor_file();
+        let current = spawn_blocking(move || Anchors::parse(&std::fs::read_to_string(file?).ok()?)).await.ok()?;
+        let anchors = current.as_ref().unwrap_or(&self.anchors);
+        match self.judge(&response, anchors, is_exempt).await {
+            Ok(verdict) if verdict.security == Security::Unsupported => None,
+            Ok(verdict) => Some(self.accept(&verdict, anchors).await),
+            // No forwarder is there to remove them, but a private root zone can be unsigned.
+            Err(Failure { problem: Problem::Stripped, zone }) if zone.is_root() => {
+                Some(Validity::Bogus(Problem::AnchorKeyMissing.of(&zone).into()))
+            }
+            Err(failure) => Some(Validity::Bogus(failure.into())),
         }
-        is_due
+    }
+
+    /// A failure is checked again with new keys: the zone can have replaced the cached ones before their TTL has ended.
+    async fn judge<'r>(
+        &self,
+        response: &'r Response,
+        anchors: &Anchors,
+        is_exempt: IsExempt<'_>,
+    ) -> Result<Verdict<'r>, Failure> {
+        let claims = Claims::of(response, anchors.trusted(), is_exempt);
+        let mut walk = Walk::new(&self.keys, anchors.trusted());
+        match prove(&claims, &mut walk).await {
+            Err(failure) if failure.problem != Problem::Unavailable && walk.distrust_old_links() => {
+                prove(&claims, &mut walk).await
+            }
+            result => result,
+        }
+    }
+
+    /// Applies the rule for the clock to an answer whose signatures are good and have not expired.
+    async fn accept(&self, verdict: &Verdict<'_>, anchors: &Anchors) -> Validity {
+        let period = &verdict.period;
+        let is_provisional = period.inception_s > unix_time_s();
+        if !is_provisional {
+            clock_check::note_valid(period.inception_s);
+        } else {
+            self.ask_witness(anchors).await;
+            if clock_check::has_been_right() {
+                return Validity::Bogus(Problem::NotYetValid.of(&period.newest_signer).into());
+            }
+        }
+        let (now_s, max_ttl) = (unix_time_s(), if is_provisional { PROVISIONAL_TTL } else { u32::MAX });
+        let limit =
+            UseLimit { end_s: period.expiration_s.min(now_s + i64::from(max_ttl)).try_into().ok(), is_provisional };
+        match Message::from_octets(verdict.message(now_s, max_ttl).into()) {
+            Ok(message) if verdict.security == Security::Secure && !is_provisional => Validity::Secure(message, limit),
+            Ok(message) => Validity::Insecure(message, limit),
+            Err(_) => Validity::Bogus(any_reason()),
+        }
+    }
+
+    /// Finds out whether the clock is behind, or only one zone is ahead.
+    async fn ask_witness(&self, anchors: &Anchors) {
+        let mut asked = self.witness_asked.lock().await;
+        if asked.is_some_and(|at| at.elapsed() < WITNESS_INTERVAL) {
+            return;
+        }
+        let inception_s = async {
+            let response = self.ask(&Name::from_valid_wire(WITNESS), RecordType::SOA).await?;
+            Some(self.judge(&response, anchors, &|_| false).await.ok()?.period.inception_s)
+        };
+        if let Ok(Some(inception_s)) = timeout(WITNESS_TIME, inception_s).await {
+            clock_check::note_witness(inception_s);
+        }
+        *asked = Some(Instant::now());
+    }
+
+    /// The upstream's answer, which it has not validated.
+    async fn ask(&self, name: &Name, rtype: RecordType) -> Option<Response> {
+        let message = self.upstream.ask(&UpstreamQuery::unchecked(name.as_wire(), rtype)).await.ok()?;
+        Response::read(message.as_slice()).filter(|_| is_answer(message.header().rcode()))
     }
 }
 
-fn failure(reason: Reason) -> Validity {
-    if reason.code == ExtendedErrorCode::RRSIGS_MISSING { Validity::Stripped(reason) } else { Validity::Bogus(reason) }
-}
-
-/// The time in seconds since 1970, as signatures have it.
-fn now_s() -> u32 {
-    unix_time().as_secs() as u32
-}
-
-fn new_context(anchors: &Anchors, upstream: &UpstreamTransport) -> ValidationContext<UpstreamTransport> {
-    let anchors = TrustAnchors::from_u8(anchors.as_text().as_bytes()).expect("they were parsed before");
-    let mut config = Config::new();
-    config.set_max_node_cache(MAX_ZONES);
-    config.set_max_bogus_validity(BOGUS_TIME);
-    ValidationContext::with_config(anchors, upstream.clone(), config)
-}
-
-async fn validate(context: &ValidationContext<UpstreamTransport>, response: &Message<Bytes>) -> Validity {
-    let bogus = || Validity::Bogus(ExtendedErrorCode::DNSSEC_BOGUS.into());
-    let Some(mut message) = prepared(response.for_slice()) else { return bogus() };
-    match context.validate_msg::<Bytes, Vec<u8>>(&mut message).await {
-        Ok((ValidationState::Secure, _)) => {
-            restored(message, response.for_slice()).map_or_else(bogus, |it| Validity::Secure(it, UseLimit::default()))
-        }
-        Ok((ValidationState::Insecure, _)) => Validity::Insecure(response.clone(), UseLimit::default()),
-        Ok(_) => bogus(),
-        Err(error) => {
-            tracing::debug!(%error, "an answer could not be validated");
-            Validity::Indeterminate(ExtendedErrorCode::DNSSEC_INDETERMINATE.into())
+async fn prove<'r>(claims: &Claims<'r>, walk: &mut Walk<'_>) -> Result<Verdict<'r>, Failure> {
+    let mut chains = BTreeMap::new();
+    for name in claims.chains() {
+        if !chains.contains_key(name) {
+            chains.insert(name.clone(), walk.chain(name).await?);
         }
     }
+    claims.judge(&chains, unix_time_s())
+}
+
+fn is_refused_as_bogus(message: &Message<Bytes>) -> bool {
+    message.header().rcode() == Rcode::SERVFAIL && Reason::of_upstream(message).is_some_and(|reason| reason.is_bogus())
+}
+
+fn any_reason() -> Reason {
+    ExtendedErrorCode::DNSSEC_BOGUS.into()
 }

@@ -18,3 +18,4 @@ mod loopback_delegations;
 pub(crate) mod one_resolver;
 pub(crate) mod queries;
 pub(crate) mod resolving;
+mod signed_tree;

@@ -1,11 +1,14 @@
 //! Validates the signatures in a response, as a resolver with the zone's keys would.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::convert::Infallible;
 
 use domain::base::iana::Rtype;
+use domain::base::name::ToName;
+use domain::base::rdata::ComposeRecordData;
 use domain::base::{Message as Parsed, ParsedName, Record};
-use domain::dnssec::validator::base::RrsigExt;
-use domain::rdata::ZoneRecordData;
+use domain::crypto::common::PublicKey;
+use domain::rdata::{Rrsig, ZoneRecordData};
 
 use crate::world::Message;
 
@@ -29,19 +32,44 @@ pub(crate) fn validate(response: &Message, origin: &str, keys: &Message, now_s: 
     if response.header_counts().ancount() == 0 && !has(Rtype::NSEC) && !has(Rtype::NSEC3) {
         return Err("a negative answer has no proof");
     }
-    for ((owner, rtype), mut rrset) in rrsets {
-        let mut is_valid = |signature: &ParsedRecord<'_>| {
+    for ((owner, rtype), rrset) in rrsets {
+        let is_valid = |signature: &ParsedRecord<'_>| {
             let ZoneRecordData::Rrsig(signature) = signature.data() else { return false };
             // The period includes its last second (RFC 4035 §5.3.1).
-            let (mut signed, period) =
-                (Vec::new(), signature.inception().into_int()..=signature.expiration().into_int());
-            signature.signed_data(&mut signed, &mut rrset).expect("a vector grows");
-            let verifies = |key: &ParsedRecord<'_>| matches!(key.data(), ZoneRecordData::Dnskey(key) if signature.verify_signed_data(key, &signed).is_ok());
+            let period = signature.inception().into_int()..=signature.expiration().into_int();
+            let signed = signed_data(signature, &rrset);
+            let verifies = |key: &ParsedRecord<'_>| {
+                let ZoneRecordData::Dnskey(key) = key.data() else { return false };
+                PublicKey::from_dnskey(key).is_ok_and(|key| key.verify(&signed, signature.signature()).is_ok())
+            };
             signature.type_covered() == rtype && period.contains(&now_s) && keys.iter().any(verifies)
         };
-        if !all.iter().filter(|it| it.owner() == owner).any(&mut is_valid) {
+        if !all.iter().filter(|it| it.owner() == owner).any(is_valid) {
             return Err("an RRset has no valid signature");
         }
     }
     Ok(())
+}
+
+/// The bytes that a signature covers (RFC 4035 §5.3.2). They are built without the product's code, which signs and validates.
+fn signed_data(signature: &Rrsig<&[u8], ParsedName<&[u8]>>, rrset: &[&ParsedRecord<'_>]) -> Vec<u8> {
+    let canonical = |data: &dyn Fn(&mut Vec<u8>) -> Result<(), Infallible>| {
+        let mut bytes = Vec::new();
+        let Ok(()) = data(&mut bytes);
+        bytes
+    };
+    let mut signed = canonical(&|bytes| signature.compose_canonical_rdata(bytes));
+    signed.truncate(signed.len() - signature.signature().len());
+    let owner = rrset[0].owner().to_canonical_name::<Vec<u8>>();
+    let expanded = owner.label_count() - 1 - usize::from(signature.labels());
+    let suffix = owner.iter_suffixes().nth(expanded).expect("a suffix");
+    let owner = [if expanded > 0 { &b"\x01*"[..] } else { &[] }, suffix.as_slice()].concat();
+    let rdatas = rrset.iter().map(|record| canonical(&|bytes| record.data().compose_canonical_rdata(bytes)));
+    for rdata in BTreeSet::from_iter(rdatas) {
+        let (kind, ttl) = ([rrset[0].rtype().to_int(), 1].map(u16::to_be_bytes), signature.original_ttl().as_secs());
+        signed.extend(
+            [&owner, kind.as_flattened(), &ttl.to_be_bytes(), &(rdata.len() as u16).to_be_bytes(), &rdata].concat(),
+        );
+    }
+    signed
 }

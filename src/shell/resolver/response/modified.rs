@@ -4,14 +4,13 @@ use std::time::Duration;
 
 use domain::base::Message;
 use domain::base::iana::{Rcode, Rtype};
-use domain::rdata::AllRecordData;
 
+use super::expiry::remaining_s;
 use super::{Answer, MAX_TTL};
-use crate::host::unix_time;
 use crate::net::Dns64;
 use crate::querylog::Modification;
 use crate::resolver::dns64::{ipv6_addresses, translated};
-use crate::resolver::message_records::{has_type, records};
+use crate::resolver::message_records::has_type;
 use crate::resolver::without_ipv6::without_ipv6;
 
 /// The highest TTL of synthetic records if no SOA record gives one (RFC 6147 §5.1.7).
@@ -35,7 +34,7 @@ impl Answer {
         }
         let is_synthetic = self.modification == Some(Modification::Dns64);
         let min_s = if self.full.has_answers() && !self.has_soa() && !is_synthetic { min_s.min(max_s) } else { 0 };
-        let min_s = self.signature_lifetimes_s().fold(min_s, u32::min);
+        let min_s = min_s.min(remaining_s(self.limit));
         for wire in [&mut self.full].into_iter().chain(&mut self.plain) {
             let mut message = std::mem::take(&mut wire.message);
             wire.set_ttls(&mut message, wire.records, |ttl| ttl.clamp(min_s, max_s));
@@ -96,15 +95,6 @@ impl Answer {
         Some(Answer { full, plain, is_authentic: false, ..self.clone() })
     }
 
-    fn signature_lifetimes_s(&self) -> impl Iterator<Item = u32> {
-        let answers = self.full.parsed().and_then(|message| message.answer().ok()).into_iter().flat_map(records);
-        let now_s = unix_time().as_secs() as u32;
-        answers.flatten().filter_map(move |record| match record.data() {
-            AllRecordData::Rrsig(signature) => Some(signature.expiration().into_int().saturating_sub(now_s)),
-            _ => None,
-        })
-    }
-
     fn has_ipv6(&self) -> bool {
         self.full.parsed().is_some_and(|message| ipv6_addresses(message).next().is_some())
     }
@@ -122,6 +112,7 @@ mod tests {
     use domain::rdata::{A, Rrsig};
 
     use super::*;
+    use crate::host::unix_time;
     use crate::resolver::message_records::answer_to;
 
     fn with_addresses(count: u32) -> AnswerBuilder<Vec<u8>> {
@@ -133,7 +124,8 @@ mod tests {
     }
 
     fn read(message: AnswerBuilder<Vec<u8>>) -> Answer {
-        Answer::read(message.into_message().for_slice(), &[0]).expect("it is well-formed")
+        let answer = Answer::read(message.into_message().for_slice(), &[0]).expect("it is well-formed");
+        Answer { limit: answer.limit_by_signatures(answer.limit, Duration::ZERO), ..answer }
     }
 
     #[test]
