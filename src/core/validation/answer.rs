@@ -238,11 +238,14 @@ impl<'r> Judge<'r> {
         }
         let (qtype, mut rcode) = (self.verdict.response.qtype, self.verdict.response.rcode());
         self.prove(keys, |denials| {
-            (rcode == Rcode::NXDOMAIN).then(|| denials.no_name(name)).flatten().or_else(|| {
-                // Some servers answer NXDOMAIN for an empty non-terminal, with the proof of NODATA.
-                rcode = Rcode::NOERROR;
-                denials.no_data(name, qtype)
-            })
+            if rcode == Rcode::NXDOMAIN {
+                let proof = denials.no_name(name);
+                if proof.is_some() || !denials.are_nsec() {
+                    return proof;
+                }
+            }
+            rcode = Rcode::NOERROR;
+            denials.no_data(name, qtype)
         })?;
         self.verdict.rcode = rcode;
         Ok(())

@@ -64,6 +64,11 @@ impl Denials {
         if self.nsec3.are_exhausted() { Problem::TooMuchWork } else { Problem::DenialMissing }.of(&self.zone)
     }
 
+    /// Whether the records are of type NSEC. They show an empty non-terminal only by a gap, which some servers take for NXDOMAIN.
+    pub(super) fn are_nsec(&self) -> bool {
+        self.nsec3.is_empty()
+    }
+
     /// Proves NXDOMAIN: neither the name nor a wildcard for it exists.
     pub(super) fn no_name(&mut self, name: &Name) -> Option<Proof> {
         if self.nsec3.have_too_many_iterations() {
@@ -119,16 +124,16 @@ impl Denials {
     }
 
     fn exists(&mut self, name: &Name) -> bool {
-        if self.nsec3.is_empty() { self.nsec.show(name) } else { self.nsec3.types_at(name).is_some() }
+        if self.are_nsec() { self.nsec.show(name) } else { self.nsec3.types_at(name).is_some() }
     }
 
     fn types_at(&mut self, name: &Name) -> Option<Types> {
-        if self.nsec3.is_empty() { self.nsec.types_at(name) } else { self.nsec3.types_at(name) }
+        if self.are_nsec() { self.nsec.types_at(name) } else { self.nsec3.types_at(name) }
     }
 
     /// Proves that a name does not exist, whatever wildcards there are.
     fn cover(&mut self, name: &Name) -> Option<Proof> {
-        if self.nsec3.is_empty() {
+        if self.are_nsec() {
             return self.nsec.cover(name).then_some(Proof::Secure);
         }
         self.nsec3.cover(name).map(|is_opt_out| if is_opt_out { Proof::Insecure } else { Proof::Secure })

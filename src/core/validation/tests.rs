@@ -199,8 +199,9 @@ fn a_real_nsec_record_denies_only_what_it_knows() {
         ("www.ex. A", NOERROR, "v.ex. NSEC z.ex. A"),
         ("x.wild.ex. A", NXDOMAIN, "*.wild.ex. NSEC z.ex. A"),
         ("x.wild.ex. A", NOERROR, "*.wild.ex. NSEC z.ex. A"),
+        ("x.wild.ex. A", NOERROR, "v.ex. NSEC *.wild.ex. A;host.wild.ex. NSEC z.ex. A"),
     ] {
-        let proof = [signed("ex. NSEC a.ex. NS SOA"), signed(proof)].concat();
+        let proof = Vec::from_iter(proof.split(';').chain(["ex. NSEC a.ex. NS SOA"]).flat_map(signed));
         assert_eq!(denial(question, rcode, &proof), Err(Problem::DenialMissing), "{question}");
     }
     let of_wildcard = expanded(signed("*.ex. NSEC a.ex. TXT"), "www.ex.");

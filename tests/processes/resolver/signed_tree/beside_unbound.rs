@@ -17,7 +17,7 @@ const ALGORITHMS: [&str; 7] =
     ["RSASHA1", "RSASHA1-NSEC3-SHA1", "RSASHA256", "RSASHA512", "ECDSAP256SHA256", "ECDSAP384SHA384", "ED25519"];
 const DENIALS: [Denial; 4] =
     [Denial::Nsec, Denial::Nsec3 { iterations: 0 }, Denial::Nsec3 { iterations: 150 }, Denial::OptOut];
-const FLAWS: [Flaw; 17] = [
+const FLAWS: [Flaw; 16] = [
     Flaw::Unsigned,
     Flaw::WithoutDs,
     Flaw::UnknownAlgorithm,
@@ -29,7 +29,6 @@ const FLAWS: [Flaw; 17] = [
     Flaw::AddedAddress,
     Flaw::RemovedAddress,
     Flaw::RemovedName,
-    Flaw::RemovedWildcard,
     Flaw::RemovedDenials,
     Flaw::StrippedAddress,
     Flaw::StrippedDenials,
@@ -39,7 +38,8 @@ const FLAWS: [Flaw; 17] = [
 /// The number of zones in the longest chain of delegations.
 const DEPTH: usize = 12;
 
-/// The queries for each zone: names relative to it, and their types.
+/// The queries for each zone: names relative to it, and their types. Unbound 1.17 is wrong about two cases, which
+/// other tests cover: it refuses a query for the CNAME of a DNAME, and takes any wildcard at the end of an NSEC record for empty.
 const QUERIES: [(&str, &str); 19] = [
     ("", "SOA DS DNSKEY A"),
     ("www.", "A AAAA TXT MX AFSDB KX SRV DS ANY"),
@@ -58,7 +58,7 @@ const QUERIES: [(&str, &str); 19] = [
     ("alias.", "A AAAA CNAME"),
     ("dangling.", "A"),
     ("x.aliases.", "A AAAA"),
-    ("www.moved.", "A AAAA CNAME"),
+    ("www.moved.", "A AAAA"),
     ("alias.moved.", "A"),
 ];
 
@@ -110,7 +110,10 @@ fn the_verdicts_about_generated_zones_are_those_of_unbound() {
                 *counts.entry(expected.word()).or_default() += 1;
                 let is_equal = (expected.rcode, expected.word()) == (found.rcode, found.word())
                     && (expected.records == found.records || rtype == "ANY");
-                if !is_equal || found.word() == "bogus" && found.reason.is_empty() {
+                // NSD itself fails for some damaged zones.
+                let needs_reason =
+                    || found.word() == "bogus" && Verdict::of(tree.forwarder, &name, rtype).word() != "bogus";
+                if !is_equal || found.reason.is_empty() && needs_reason() {
                     differences.push(format!("{name} {rtype} in {zone:?}\n  Unbound: {expected:?}\n  node: {found:?}"));
                 }
             }

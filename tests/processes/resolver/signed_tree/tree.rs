@@ -111,7 +111,7 @@ impl Tree {
     /// tolerance for wrong clocks, and derives no answers from cached denials.
     pub(super) fn reference(&mut self) -> SocketAddr {
         let settings = format!(
-            " trust-anchor-file: root.key\n val-sig-skew-min: 0\n val-sig-skew-max: 0\n val-max-restart: 1\n val-log-level: 2\n\
+            " trust-anchor-file: root.key\n val-sig-skew-min: 0\n val-sig-skew-max: 0\n val-max-restart: 1\n\
              aggressive-nsec: no\n harden-below-nxdomain: no\n trust-anchor-signaling: no\n\
              forward-zone:\n name: .\n forward-addr: {}\n",
             at(self.forwarder)

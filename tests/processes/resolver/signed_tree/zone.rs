@@ -37,7 +37,6 @@ pub(super) enum Flaw {
     AddedAddress,
     RemovedAddress,
     RemovedName,
-    RemovedWildcard,
     RemovedDenials,
     StrippedAddress,
     StrippedDenials,
@@ -158,9 +157,8 @@ impl Zone {
             }
             match (self.flaw, name, rtype, is_signature) {
                 (Flaw::RemovedKeys, _, "DNSKEY", _)
-                | (Flaw::RemovedAddress, "www." | "*.wild.", "A", _)
+                | (Flaw::RemovedAddress, "www.", "A", _)
                 | (Flaw::RemovedName, "mail." | "host.wild." | "a.empty.wild.", ..)
-                | (Flaw::RemovedWildcard, "*.wild.", ..)
                 | (Flaw::RemovedDenials, _, "NSEC" | "NSEC3", _)
                 | (Flaw::StrippedAddress, _, "A", true)
                 | (Flaw::StrippedDenials, _, "NSEC" | "NSEC3", true)
