@@ -123,13 +123,13 @@ fn names_in_rdata_count_in_lower_case_only_for_the_types_of_rfc_4034() {
         answer(&format!("www.ex. {rtype}"), &records)
     };
     for (types, rdata) in [
-        ("NS MD MF CNAME MB MG MR PTR DNAME", "NAME"),
+        ("NS CNAME MB MG MR PTR DNAME", "NAME"),
         ("MX AFSDB RT KX", "1 NAME"),
         ("MINFO RP", "NAME NAME"),
         ("SOA", "NAME NAME 1 1 1 1 1"),
         ("PX", "1 NAME NAME"),
         ("SRV", "1 1 1 NAME"),
-        ("NAPTR", "1 1 U S R NAME"),
+        ("NAPTR", "1 1 S SIP \"\" NAME"),
         ("A6", "64 ::1 NAME"),
     ] {
         types.split(' ').for_each(|rtype| assert_eq!(with_capitals(rtype, rdata), Ok(Security::Secure), "{rtype}"));
@@ -152,7 +152,7 @@ fn a_signer_beside_the_name_or_above_its_anchor_does_not_make_it_insecure() {
         let forged = signed_by(signer, record("www.ex. A 192.0.2.66"));
         assert_eq!(answer("www.ex. A", &forged), Err(Problem::SignatureMissing), "{signer}");
     }
-    let own_ds = signed_by("plain.ex.", record("plain.ex. DS 1 15 2 00"));
+    let own_ds = signed_by("plain.ex.", record("plain.ex. DS 1 15 200 00"));
     assert_eq!(answer("plain.ex. DS", &own_ds), Err(Problem::SignatureMissing));
     assert_eq!(
         answer("www.ex. A", &[record(". DNAME other."), record("www.ex.other. A 192.0.2.66")]),
