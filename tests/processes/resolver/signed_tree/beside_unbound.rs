@@ -38,8 +38,9 @@ const FLAWS: [Flaw; 16] = [
 /// The number of zones in the longest chain of delegations.
 const DEPTH: usize = 12;
 
-/// The queries for each zone: names relative to it, and their types. Unbound 1.17 is wrong about two cases, which
-/// other tests cover: it refuses a query for the CNAME of a DNAME, and takes any wildcard at the end of an NSEC record for empty.
+/// The queries for each zone: names relative to it, and their types. Three cases are left out, because Unbound 1.17 is wrong
+/// about them. It refuses a query for the CNAME of a DNAME, and NODATA from an insecure zone behind a wildcard CNAME of an ancestor.
+/// It accepts NODATA for a wildcard that is the next name in an NSEC record.
 const QUERIES: [(&str, &str); 19] = [
     ("", "SOA DS DNSKEY A"),
     ("www.", "A AAAA TXT MX AFSDB KX SRV DS ANY"),
@@ -57,7 +58,7 @@ const QUERIES: [(&str, &str); 19] = [
     ("x.empty.wild.", "A"),
     ("alias.", "A AAAA CNAME"),
     ("dangling.", "A"),
-    ("x.aliases.", "A AAAA"),
+    ("x.aliases.", "A"),
     ("www.moved.", "A AAAA"),
     ("alias.moved.", "A"),
 ];
