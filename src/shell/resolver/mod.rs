@@ -19,6 +19,7 @@
 //!  └─ response  keeps the answer, and adds it to a response
 //!      ├─ addresses    the most frequent response
 //!      ├─ chain        the records that belong to the question
+//!      ├─ use_limit    when its signatures expire
 //!      ├─ reason       why there is no answer
 //!      ├─ without_ipv6, dns64
 //!      └─ wire_answer  their bytes
@@ -68,6 +69,7 @@ mod trial;
 mod upstream;
 mod upstream_query;
 mod upstream_reply;
+mod use_limit;
 mod validator;
 mod wire_answer;
 mod without_ipv6;

@@ -1,6 +1,5 @@
 //! Answers of upstreams, kept as they are sent: a response to a client is a copy with other TTLs.
 
-mod expiry;
 mod modified;
 
 use std::net::IpAddr;
@@ -13,7 +12,6 @@ use domain::base::{Message, MessageBuilder, Name, Ttl};
 use domain::rdata::AllRecordData;
 use tokio::time::Instant;
 
-use self::expiry::{has_passed, remaining_s};
 use super::addresses::Addresses;
 use super::chain::AliasChain;
 use super::settings::ResolverSettings;
@@ -23,7 +21,7 @@ use super::message_records::{addresses, answer_to, is_answer, records};
 use super::private_address::private_address;
 use super::reason::Reason;
 use super::upstream_reply::UpstreamReply;
-use super::validator::UseLimit;
+use super::use_limit::UseLimit;
 use super::wire_answer::{
     ADDITIONAL, ANSWERS, FLAGS, MessagePart, OPTION_HEADER, WireAnswer, add_option, join, own_records,
 };
@@ -114,7 +112,7 @@ impl Answer {
             return Some(Answer { is_authentic, limit: reply.limit, upstream, ..answer });
         }
         let answer = Answer::read(reply.message.for_slice(), name)?;
-        let limit = answer.limit_by_signatures(reply.limit, Duration::ZERO);
+        let limit = reply.limit.with_signatures(answer.full.parsed(), Duration::ZERO);
         Some(Answer { is_authentic, limit, error: Reason::of_upstream(&reply.message), upstream, ..answer })
     }
 
@@ -125,9 +123,9 @@ impl Answer {
         let (received, upstream) = (Instant::now().checked_sub(age)?, Some(Arc::clone(&OTHER_NODE)));
         // The member's clock can be behind, so any expired signature counts if it has validated the answer.
         let limit =
-            answer.limit_by_signatures(UseLimit::default(), if shared.is_authentic { Duration::MAX } else { age });
+            answer.limit.with_signatures(answer.full.parsed(), if shared.is_authentic { Duration::MAX } else { age });
         let answer = Answer { received, upstream, limit, is_authentic: shared.is_authentic, ..answer };
-        (!answer.has_expired(Instant::now())).then_some(answer)
+        (!answer.limit.has_ended(Instant::now())).then_some(answer)
     }
 
     /// The answer for another member. Failures, stale and provisional answers are not shared, nor those that this node has replaced: the
@@ -351,7 +349,7 @@ impl Answer {
 
     /// The same answer for use beyond its lifetime, or a failure if a signature has expired meanwhile.
     pub(super) fn stale(&self, time: Duration) -> Answer {
-        if self.has_expired(Instant::now()) {
+        if self.limit.has_ended(Instant::now()) {
             return Answer::unreachable();
         }
         let (stale_until, error) = (Some(Instant::now() + time), Some(ExtendedErrorCode::STALE_ANSWER.into()));
@@ -360,18 +358,13 @@ impl Answer {
 
     /// Whether the answer can be used without querying an upstream.
     pub(super) fn is_fresh(&self, now: Instant) -> bool {
-        now < self.end() && !self.has_expired(now)
+        now < self.end() && !self.limit.has_ended(now)
     }
 
     /// Whether the answer has just expired. It can be used if it is renewed at the same time, so that no client has to wait.
     pub(super) fn is_renewable(&self, now: Instant) -> bool {
         let may_be_used = self.stale_until.is_none() && self.lifetime >= MIN_RENEWED;
-        may_be_used && (self.end()..self.end() + RENEWAL).contains(&now) && !self.has_expired(now)
-    }
-
-    /// Whether a signature that the answer depends on has expired.
-    fn has_expired(&self, now: Instant) -> bool {
-        self.limit.end_s.is_some_and(|end_s| has_passed(end_s, now))
+        may_be_used && (self.end()..self.end() + RENEWAL).contains(&now) && !self.limit.has_ended(now)
     }
 
     /// The moment at which its TTL ends.
@@ -383,7 +376,7 @@ impl Answer {
 
     /// Whether the answer's lifetime has ended less than this time ago, and its signatures are still valid.
     pub(super) fn is_within(&self, time: Duration) -> bool {
-        self.received.elapsed() < self.lifetime + time && !self.has_expired(Instant::now())
+        self.received.elapsed() < self.lifetime + time && !self.limit.has_ended(Instant::now())
     }
 
     /// Whether there is no answer.
@@ -461,7 +454,7 @@ impl Answer {
     /// The TTL of a record at this moment.
     fn ttl(&self, original: u32, now: Instant) -> u32 {
         if self.stale_until.is_some() {
-            return STALE_TTL.min(remaining_s(self.limit));
+            return STALE_TTL.min(self.limit.remaining_s());
         }
         let age = now.duration_since(self.received).as_secs().try_into().unwrap_or(u32::MAX);
         let most = if self.full.has_answers() { MAX_TTL } else { MAX_ABSENCE };

@@ -9,7 +9,7 @@ use domain::base::iana::Rcode;
 use super::fault::Fault;
 use super::message_records;
 use super::reason::Reason;
-use super::validator::UseLimit;
+use super::use_limit::UseLimit;
 
 /// The answer of an upstream.
 #[derive(Clone, Debug)]

@@ -16,6 +16,7 @@ use super::message_records::is_answer;
 use super::reason::Reason;
 use super::transport::UpstreamTransport;
 use super::upstream_query::UpstreamQuery;
+pub(super) use super::use_limit::UseLimit;
 use crate::host::{spawn_blocking, unix_time_s};
 use crate::recursion::RootEngine;
 use crate::validation::{Claims, Failure, Problem, Response, Security, Verdict};
@@ -43,15 +44,6 @@ pub(super) enum Validity {
     Bogus(Reason),
     /// The upstream does not respond to a query for keys.
     Indeterminate(Reason),
-}
-
-/// How validation limits the use of an answer, whatever its TTL.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub(super) struct UseLimit {
-    /// The end of its use, also as a stale answer. In seconds since 1970.
-    pub(super) end_s: Option<u32>,
-    /// Whether the answer was accepted only because the clock can be wrong. Other members do not get it.
-    pub(super) is_provisional: bool,
 }
 
 /// Validates the answers of one upstream. An upstream that lies about keys can so only harm its own answers.

@@ -5,7 +5,6 @@ use std::time::Duration;
 use domain::base::Message;
 use domain::base::iana::{Rcode, Rtype};
 
-use super::expiry::remaining_s;
 use super::{Answer, MAX_TTL};
 use crate::net::Dns64;
 use crate::querylog::Modification;
@@ -34,7 +33,7 @@ impl Answer {
         }
         let is_synthetic = self.modification == Some(Modification::Dns64);
         let min_s = if self.full.has_answers() && !self.has_soa() && !is_synthetic { min_s.min(max_s) } else { 0 };
-        let min_s = min_s.min(remaining_s(self.limit));
+        let min_s = min_s.min(self.limit.remaining_s());
         for wire in [&mut self.full].into_iter().chain(&mut self.plain) {
             let mut message = std::mem::take(&mut wire.message);
             wire.set_ttls(&mut message, wire.records, |ttl| ttl.clamp(min_s, max_s));
@@ -125,7 +124,7 @@ mod tests {
 
     fn read(message: AnswerBuilder<Vec<u8>>) -> Answer {
         let answer = Answer::read(message.into_message().for_slice(), &[0]).expect("it is well-formed");
-        Answer { limit: answer.limit_by_signatures(answer.limit, Duration::ZERO), ..answer }
+        Answer { limit: answer.limit.with_signatures(answer.full.parsed(), Duration::ZERO), ..answer }
     }
 
     #[test]
